@@ -182,10 +182,11 @@ const want = (wanted: WantedUnit["state"] | undefined): Action => ({
   version: 0,
 });
 const finish = (how: Outcome): Action => ({ do: "finish", name: "db.service", outcome: how });
-/** The unit manager carries out a load or a start, but its answer is lost, and the unit should no longer be there or run. */
+/** The unit manager carries out a load, a start or an unload, but its answer is lost, and the desired state changes. */
 const LOST_ANSWERS: [Action[]][] = [
   [[want("launched"), want(undefined), finish("is lost")]],
   [[want("launched"), finish("works"), finish("is lost"), want("loaded")]],
+  [[want("loaded"), finish("works"), want(undefined), finish("works"), want("launched"), finish("is lost")]],
 ];
 
 it("after any order of events the units are as the registry wants them, and no operation begins twice", () => {

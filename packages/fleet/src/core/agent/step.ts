@@ -19,6 +19,8 @@ import { planUnit } from "./plan.ts";
 const REQUIREMENTS = ["Requires", "Requisite", "BindsTo"];
 const RETRY_MIN_MS = 500;
 const RETRY_MAX_MS = 30_000;
+/** Differs from the hash of every unit file. */
+const UNKNOWN_HASH = "";
 const NOTHING: UnitMemory = { launched: undefined, isUnconfirmed: false, dependents: [] };
 
 /** Returns a unit of which nothing is known. */
@@ -145,6 +147,8 @@ function finish(unit: Unit, effects: readonly Effect[]): Step {
 function finishOperation(unit: Unit, work: Work, answer: Answer): Step {
   const { target, now } = work;
   const { memory } = unit;
+  // After an unload without an answer the unit may be gone, so it has to be loaded again before a start.
+  if (answer.type === "failed" && now.do === "unload") return fail({ ...unit, loaded: UNKNOWN_HASH }, work, answer);
   if (answer.type === "failed" || answer.type === "skipped") return fail(unit, work, answer);
   if (answer.type === "dependents") {
     const dependents = [...new Set([...memory.dependents, ...answer.running])];
