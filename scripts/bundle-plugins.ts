@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
+import { mendUsing } from "./mend-using.ts";
 
 /** Modules of Node that a start rarely needs, and that take a tenth of it. Those that are functions themselves cannot be here, except assert. */
 const LATE_BUILTINS =
@@ -82,7 +83,7 @@ export const threads = (options: BuildOptions): Plugin => ({
       if (name === undefined) return undefined;
       const entryPoints = [join(dirname(path), `${name}.ts`)];
       const { outputFiles } = await build({ ...options, entryPoints, write: false, plugins: [builtins] });
-      const program = Buffer.from(outputFiles[0]?.contents ?? "").toString("base64");
+      const program = Buffer.from(mendUsing(outputFiles[0]?.text ?? "")).toString("base64");
       return { contents: source.replace(THREAD, `new URL("data:text/javascript;base64,${program}")`), loader: "ts" };
     });
   },

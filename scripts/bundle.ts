@@ -2,6 +2,7 @@ import { copyFile, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises
 import { dirname, join, resolve } from "node:path";
 import { build, type Metafile } from "esbuild";
 import { builtins, latePackages, pageFiles, threads, withoutProtoLoader } from "./bundle-plugins.ts";
+import { mendedUsing } from "./mend-using.ts";
 
 /**
  * Bundles the programs of one app for the image: `node scripts/bundle.ts apps/etcd` writes `dist/<name>.mjs` (and
@@ -65,7 +66,7 @@ for (const [name, entry] of Object.entries(bin)) {
     banner: { js: bannerOf(name) },
     // dbus-next's optional X11 address lookup.
     external: ["x11"],
-    plugins: [builtins, latePackages, withoutProtoLoader, pageFiles, threads(OPTIONS)],
+    plugins: [builtins, latePackages, withoutProtoLoader, pageFiles, threads(OPTIONS), mendedUsing],
     metafile: true,
     logLevel: "warning",
   });

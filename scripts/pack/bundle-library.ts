@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { type BuildOptions, build, type Metafile, type Plugin } from "esbuild";
 import { builtins, threads, withoutProtoLoader } from "../bundle-plugins.ts";
 import { ROOT } from "../lib.ts";
+import { mendedUsing } from "../mend-using.ts";
 import type { Entry } from "./library.ts";
 import { bundleNativeModule, NATIVE_MODULE, nativeModule } from "./native-module.ts";
 
@@ -72,7 +73,7 @@ export async function bundleLibrary(entries: readonly Entry[], outdir: string): 
     outExtension: { ".js": ".mjs" },
     splitting: true,
     external: [...DEPENDENCIES.keys()],
-    plugins: [nativeModule, builtins, withoutProtoLoader, sharedErrors, threads(options)],
+    plugins: [nativeModule, builtins, withoutProtoLoader, sharedErrors, threads(options), mendedUsing],
     metafile: true,
   });
   await build({

@@ -29,7 +29,7 @@ beforeEach(async () => {
     await mkdir(join(clone, folder), { recursive: true });
   await symlink(join(ROOT, "node_modules/esbuild"), join(clone, "node_modules/esbuild"));
   await cp(join(ROOT, "packages/cli/src/clone"), join(clone, "packages/cli/src/clone"), { recursive: true });
-  for (const name of ["clone-bundle", "bundle-plugins", "source-lines", "lib"])
+  for (const name of ["clone-bundle", "bundle-plugins", "mend-using", "source-lines", "lib"])
     await cp(join(ROOT, `scripts/${name}.ts`), join(clone, `scripts/${name}.ts`));
   await writeFile(join(clone, "package.json"), '{ "type": "module" }');
   await write("main.ts", MAIN);

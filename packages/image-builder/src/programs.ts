@@ -148,7 +148,13 @@ async function sourceKey(repository: string, apps: readonly string[]): Promise<s
       for (const file of files.toSorted((a, b) => (a < b ? -1 : 1))) await look(join(directory, "src", file));
     }
   }
-  for (const file of ["scripts/bundle.ts", "scripts/bundle-plugins.ts", "pnpm-lock.yaml", "node_modules/node/bin/node"])
+  for (const file of [
+    "scripts/bundle.ts",
+    "scripts/bundle-plugins.ts",
+    "scripts/mend-using.ts",
+    "pnpm-lock.yaml",
+    "node_modules/node/bin/node",
+  ])
     await look(join(repository, file));
   return keyOf(facts);
 }

@@ -84,9 +84,9 @@ async function sourceHash(repository: string): Promise<string> {
       await fileLine(repository, `${tree}/package.json`),
       ...(await treeLines(repository, `${tree}/src`)),
     ]),
-    ...["pnpm-lock.yaml", "scripts/bundle.ts", "scripts/bundle-plugins.ts"].map(async (file) => [
-      await fileLine(repository, file),
-    ]),
+    ...["pnpm-lock.yaml", "scripts/bundle.ts", "scripts/bundle-plugins.ts", "scripts/mend-using.ts"].map(
+      async (file) => [await fileLine(repository, file)],
+    ),
   ]);
   for (const line of lines.flat()) hash.update(line);
   return hash.update(process.version).digest("hex").slice(0, 16);
