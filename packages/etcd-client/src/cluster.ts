@@ -83,6 +83,12 @@ export class ClusterClient {
     return this.endpoints;
   }
 
+  /** Replaces the endpoints, as clientv3's SetEndpoints does. Watches and leases continue. @throws {EtcdError} ERR_INVALID_ENDPOINT */
+  setEndpoints(endpoints: readonly string[]): void {
+    if (endpoints.length === 0) throw new EtcdError("ERR_INVALID_ENDPOINT", "no etcd endpoint is given");
+    this.#caller.pool.replace(endpoints, this.#caller.requestTimeoutMs);
+  }
+
   /** Returns the status that one member reports. Works without a leader. */
   async status(endpoint: string, limits: CallLimits = {}): Promise<MemberStatus> {
     return toStatus(endpoint, await this.at(endpoint, Maintenance.method.status, {}, limits));

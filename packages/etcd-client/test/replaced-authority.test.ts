@@ -82,6 +82,6 @@ it("Debian's etcdctl loses its watch when its certificate is revoked", async ({ 
   await eventually(() => count(CLOSED) === 1, WAIT);
   await admin.put("k", "after");
   // It tries again, and is refused.
-  await eventually(() => count("rejected connection on client endpoint") >= 2, WAIT);
+  await eventually(() => count("rejected connection on client endpoint") === 1, WAIT);
   expect(watch.output()).not.toContain("after");
 });

@@ -125,7 +125,8 @@ describe("a client is rejected, and the reason is logged", () => {
       await new Promise((resolve) => socket.resume().on("close", resolve));
     }
     const refusals = lines.filter((line) => line.includes("first record does not look like a TLS handshake"));
-    expect(refusals).toHaveLength(2);
+    // The same refusal of the same host is logged once a minute.
+    expect(refusals).toHaveLength(1);
   });
 });
 

@@ -89,6 +89,10 @@ export class ServerCall implements CallContext, StreamHandler {
     return this.#peer.certificateName;
   }
 
+  get certificate(): Peer["certificate"] {
+    return this.#peer.certificate;
+  }
+
   get deadlineMs(): number | undefined {
     return this.#deadlineMs;
   }

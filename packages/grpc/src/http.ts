@@ -1,3 +1,4 @@
+import type { X509Certificate } from "node:crypto";
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -23,6 +24,8 @@ export interface HttpRequest {
   readonly peer: string;
   /** The common name of the client's certificate, if TLS has verified one. */
   readonly certificateName: string | undefined;
+  /** The client's certificate, if TLS has verified one. The requests of a connection have the same object. */
+  readonly certificate?: X509Certificate | undefined;
   /** Whether the connection is encrypted. */
   readonly secure: boolean;
   /** Fires when the client has gone, so that a long response can end. */
@@ -126,6 +129,7 @@ function toRequest(line: RequestLine, source: Readable, signal: AbortSignal): Ht
     headers: line.headers,
     peer: line.peer.address,
     certificateName: line.peer.certificateName,
+    certificate: line.peer.certificate,
     secure: line.peer.secure,
     signal,
     chunks,

@@ -64,11 +64,7 @@ export class Listeners {
   #serverFor(addresses: readonly ListenAddress[]): Server {
     const { accept, tls, handshakeTimeoutMs: timeoutMs, onPlain } = this.#options;
     if (onPlain !== undefined && addresses[0]?.kind === "tcp") {
-      const acceptPlain = (socket: Socket) => {
-        onPlain(socket);
-        accept(socket);
-      };
-      return new SharedPort({ secure: tls(accept), accept: acceptPlain, timeoutMs });
+      return new SharedPort({ secure: tls(accept), accept, onPlain, timeoutMs });
     }
     if (!addresses.some((address) => address.tls)) return createServer({ noDelay: true }, accept);
     const secure = tls(accept);

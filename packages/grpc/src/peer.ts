@@ -1,3 +1,4 @@
+import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
@@ -7,6 +8,8 @@ export interface Peer {
   readonly address: string;
   /** The common name of its certificate, if TLS has verified it; it counts as a login. */
   readonly certificateName: string | undefined;
+  /** Its certificate, if TLS has verified it. */
+  readonly certificate?: X509Certificate | undefined;
   /** Whether the connection is encrypted. */
   readonly secure: boolean;
 }
@@ -22,8 +25,18 @@ export function peerOf(socket: Socket): Peer {
   return {
     address: remoteAddress === undefined ? UNKNOWN_PEER.address : `${remoteAddress}:${remotePort}`,
     certificateName: verifiedName(socket),
+    certificate: verifiedCertificate(socket),
     secure: socket instanceof TLSSocket,
   };
+}
+
+/** By connection: HTTP/1.1 asks for each request, and callers keep what they have derived from a certificate by its object. */
+const CERTIFICATES = new WeakMap<Socket, X509Certificate | undefined>();
+
+function verifiedCertificate(socket: Socket): X509Certificate | undefined {
+  if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
+  if (!CERTIFICATES.has(socket)) CERTIFICATES.set(socket, socket.getPeerX509Certificate());
+  return CERTIFICATES.get(socket);
 }
 
 function verifiedName(socket: Socket): string | undefined {

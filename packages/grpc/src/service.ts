@@ -1,3 +1,4 @@
+import type { X509Certificate } from "node:crypto";
 import type {
   DescMessage,
   DescMethod,
@@ -29,6 +30,8 @@ export interface CallContext {
   readonly peer: string;
   /** The common name of the client's certificate, if TLS has verified one. */
   readonly certificateName: string | undefined;
+  /** The client's certificate, if TLS has verified one. The calls of a connection have the same object. */
+  readonly certificate?: X509Certificate | undefined;
   /** The time of `performance.now()` at which the client stops waiting. */
   readonly deadlineMs: number | undefined;
   /**

@@ -58,6 +58,7 @@ function toRequest(req: IncomingMessage, messages: RequestQueue<Uint8Array>, sig
     headers: token === undefined ? headers : { ...headers, authorization: `Bearer ${token}` },
     peer: peer.address,
     certificateName: peer.certificateName,
+    certificate: peer.certificate,
     secure: peer.secure,
     signal,
     chunks: messages,

@@ -4,7 +4,7 @@ import type { TLSSocket } from "node:tls";
 import { formatErrorChain } from "@keelson/types";
 import type { TlsMaterial } from "./material.ts";
 import { verifyPeer } from "./peer.ts";
-import { parseSerial } from "./revocation.ts";
+import { keyHashOf, parseSerial } from "./revocation.ts";
 import type { TlsSettings } from "./settings.ts";
 import { addressText } from "./x509/address-text.ts";
 import type { Certificate } from "./x509/certificate.ts";
@@ -17,13 +17,13 @@ import { hostNameProblem } from "./x509/host-name.ts";
 export async function refusalOf(
   socket: TLSSocket,
   settings: TlsSettings,
-  { trust, revoked }: Pick<TlsMaterial, "trust" | "revoked">,
+  material: Pick<TlsMaterial, "trust" | keyof Revoked>,
   checkAddress: boolean,
   nowMs?: number,
 ): Promise<string | undefined> {
   let sent: readonly [Certificate, ...Certificate[]] | undefined;
   try {
-    sent = verifyPeer(socket, trust, undefined, nowMs);
+    sent = verifyPeer(socket, material.trust, undefined, nowMs);
   } catch (error) {
     return `tls: failed to verify certificate: ${formatErrorChain(error)}`;
   }
@@ -36,11 +36,25 @@ export async function refusalOf(
       allowedHostnames.some((host) => hostNameProblem(certificate, host) === undefined));
   if (!isAllowed) return "client certificate authentication failed";
   const wrongAddress = checkAddress ? await wrongAddressOf(certificate, socket.remoteAddress ?? "") : undefined;
-  return wrongAddress ?? revocationOf(sent, revoked);
+  return (
+    wrongAddress ?? revocationOf(sent, material) ?? wrongOrganizationOf(certificate, settings.allowedOrganizations)
+  );
 }
 
+/** Returns the reason why a certificate is refused if organizations are listed, and it has another one. */
+export function wrongOrganizationOf({ x509 }: Certificate, allowed: readonly string[] = []): string | undefined {
+  if (allowed.length === 0 || allowed.includes(subjectField(x509, "O"))) return undefined;
+  return `tls: the certificate of ${commonName(x509)} does not have the organization ${allowed.join(" or ")}`;
+}
+
+type Revoked = Pick<TlsMaterial, "revoked" | "revokedKeys">;
+
 /** Returns the reason why certificates are refused if one of them was revoked. */
-export function revocationOf(sent: readonly Certificate[], revoked: ReadonlySet<bigint>): string | undefined {
+export function revocationOf(sent: readonly Certificate[], { revoked, revokedKeys }: Revoked): string | undefined {
+  const [own] = sent;
+  if (own !== undefined && revokedKeys?.size && revokedKeys.has(keyHashOf(own.x509.publicKey))) {
+    return `transport: the key of ${commonName(own.x509)} is revoked`;
+  }
   const found = sent.find(({ x509 }) => revoked.has(parseSerial(x509.serialNumber)));
   return found && `transport: certificate serial ${found.x509.serialNumber.toLowerCase()} revoked`;
 }
@@ -53,9 +67,14 @@ export function alternativeNames({ extensions }: Certificate): { addresses: stri
 
 /** Returns the common name, or "" without one. `certificate.subject` has it with escapes: `Acme\\, Inc.`. */
 export function commonName(certificate: X509Certificate): string {
+  return subjectField(certificate, "CN");
+}
+
+/** Returns the common name, the organization or its unit, or "" without one. */
+export function subjectField(certificate: X509Certificate, field: "CN" | "O" | "OU"): string {
   // Node 26.10: if this is the first use of TLS in a process, tls.createSecureContext is missing afterwards.
   process.getBuiltinModule("node:tls");
-  const name: string | string[] | undefined = certificate.toLegacyObject().subject?.CN;
+  const name: string | string[] | undefined = certificate.toLegacyObject().subject?.[field];
   // Of several, Go takes the last.
   return (Array.isArray(name) ? name.at(-1) : name) ?? "";
 }

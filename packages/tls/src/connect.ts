@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { formatErrorChain } from "@keelson/types";
-import { revocationOf } from "./client-certificate.ts";
+import { revocationOf, wrongOrganizationOf } from "./client-certificate.ts";
 import type { TlsMaterial, TlsSource } from "./material.ts";
 import { verifyPeer } from "./peer.ts";
 import { CertificateError } from "./x509/verify.ts";
@@ -9,6 +9,8 @@ import { CertificateError } from "./x509/verify.ts";
 export interface ServerCheck {
   /** Name that the server's certificate must have, if it differs from the host. */
   readonly serverName?: string | undefined;
+  /** Allowed organizations of the server's certificate. Default: all. */
+  readonly organizations?: readonly string[] | undefined;
   /** Encrypts without verifying the server. */
   readonly skipVerify?: boolean;
 }
@@ -20,7 +22,7 @@ export interface ServerCheck {
 export function connectTls(
   options: ConnectionOptions,
   source: TlsSource,
-  { serverName, skipVerify = false }: ServerCheck = {},
+  { serverName, organizations, skipVerify = false }: ServerCheck = {},
 ): TLSSocket {
   const material = source.current();
   // Node's HTTP agents give a Unix socket's path, and no host.
@@ -37,7 +39,7 @@ export function connectTls(
   // The first listener: the others find a destroyed socket if the server is refused.
   socket.prependOnceListener("secureConnect", () => {
     if (skipVerify) return;
-    const judge = (now: TlsMaterial, atMs?: number) => refusalOf(socket, host, now, atMs);
+    const judge = (now: TlsMaterial, atMs?: number) => refusalOf(socket, { host, organizations }, now, atMs);
     const refusal = judge(material);
     socket.authorized = refusal === undefined;
     if (refusal === undefined) source.open.add(socket, material, judge);
@@ -49,13 +51,14 @@ export function connectTls(
 /** Returns the reason why a server is not trusted, or undefined. */
 function refusalOf(
   socket: TLSSocket,
-  host: string,
-  { trust, revoked }: TlsMaterial,
+  { host, organizations }: Pick<ServerCheck, "organizations"> & { readonly host: string },
+  material: TlsMaterial,
   nowMs?: number,
 ): string | undefined {
   try {
-    const sent = verifyPeer(socket, trust, host, nowMs);
-    return sent === undefined ? "tls: the server sent no certificate" : revocationOf(sent, revoked);
+    const sent = verifyPeer(socket, material.trust, host, nowMs);
+    if (sent === undefined) return "tls: the server sent no certificate";
+    return revocationOf(sent, material) ?? wrongOrganizationOf(sent[0], organizations);
   } catch (error) {
     return error instanceof CertificateError
       ? error.message

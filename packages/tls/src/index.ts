@@ -12,5 +12,6 @@ export { checkTlsSettings, type TlsPolicy, type TlsSettings } from "./settings.t
 export { SharedPort, type SharedPortOptions } from "./shared-port.ts";
 export { TlsFiles } from "./tls-files.ts";
 export { TlsListener } from "./tls-listener.ts";
+export { UNPROVEN_MAX } from "./unproven.ts";
 export type { ReadFile } from "./watched-files.ts";
 export { CertificateError } from "./x509/verify.ts";

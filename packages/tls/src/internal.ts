@@ -1,4 +1,8 @@
 // For other packages of this repository. These names may change with the code that uses them.
+export { subjectField } from "./client-certificate.ts";
+export { sentBy } from "./peer.ts";
+export { RefusalLog } from "./refusal-log.ts";
+export { keyHashOf } from "./revocation.ts";
 export { Certificate, certificatesOf } from "./x509/certificate.ts";
 export { element, elementsOf, integer, oid, TAG, time } from "./x509/der.ts";
 export { TrustStore } from "./x509/trust-store.ts";

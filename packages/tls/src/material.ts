@@ -8,6 +8,8 @@ export interface TlsMaterial {
   readonly trust: TrustStore | undefined;
   /** Serial numbers of revoked certificates. */
   readonly revoked: ReadonlySet<bigint>;
+  /** Hashes of revoked keys. */
+  readonly revokedKeys?: ReadonlySet<string>;
   /** Whether the files do not exist yet. */
   readonly isAbsent?: boolean;
 }

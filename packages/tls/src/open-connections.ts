@@ -75,7 +75,7 @@ export class OpenConnections {
     this.#isChecking = false;
   }
 
-  #end(socket: TLSSocket, problem: string, { revoked }: TlsMaterial): void {
+  #end(socket: TLSSocket, problem: string, material: TlsMaterial): void {
     if (socket.destroyed) return;
     this.#logger.warn("closed a connection whose certificate is no longer allowed", {
       "remote-addr": remoteAddressOf(socket),
@@ -83,7 +83,7 @@ export class OpenConnections {
     });
     // Without a listener, the error would end the process.
     const end = () => socket.destroy(socket.listenerCount("error") > 0 ? new CertificateError(problem) : undefined);
-    const isRevoked = revocationOf(sentBy(socket) ?? [], revoked) !== undefined;
+    const isRevoked = revocationOf(sentBy(socket) ?? [], material) !== undefined;
     if (!isRevoked && socket.emit(RETIRE)) setTimeout(end, RETIRE_MS).unref();
     else end();
   }

@@ -12,12 +12,17 @@ const SHOWN_MAX = 20;
 export class PlainClients {
   readonly #endpoint: string;
   readonly #logger: Logger;
+  readonly #admit: ((socket: Socket) => void) | undefined;
   readonly #open = new Map<Socket, string>();
   #reported = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param endpoint name of the endpoint in log lines */
-  constructor(endpoint: string, logger: Logger) {
+  /**
+   * @param endpoint name of the endpoint in log lines
+   * @param admit receives each connection first, and may destroy it
+   */
+  constructor(endpoint: string, logger: Logger, admit?: (socket: Socket) => void) {
+    this.#admit = admit;
     this.#endpoint = endpoint;
     this.#logger = logger;
   }
@@ -25,6 +30,8 @@ export class PlainClients {
   readonly add = (socket: Socket): void => {
     // A Unix socket is on this machine, and has no TLS anyway.
     if (socket.remoteAddress === undefined) return;
+    this.#admit?.(socket);
+    if (socket.destroyed) return;
     const host = remoteAddressOf(socket).replace(/:\d*$/, "");
     this.#open.set(socket, host);
     socket.once("close", () => this.#open.delete(socket));

@@ -1,3 +1,4 @@
+import { createHash, type KeyObject } from "node:crypto";
 import { type DerElement, DerError, elementsOf, TAG } from "./x509/der.ts";
 
 const PEM_BLOCK = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
@@ -35,6 +36,13 @@ function serialsOf(der: Uint8Array): bigint[] {
 /** Returns the serial number of a certificate from OpenSSL's text. Some authorities issue negative ones, such as `-7AFEFE`. */
 export function parseSerial(text: string): bigint {
   return text.startsWith("-") ? -BigInt(`0x${text.slice(1)}`) : BigInt(`0x${text}`);
+}
+
+/** Returns the SHA-256 of a public key's SubjectPublicKeyInfo in base64url, by which a list of revoked keys names it. */
+export function keyHashOf(publicKey: KeyObject): string {
+  return createHash("sha256")
+    .update(publicKey.export({ type: "spki", format: "der" }))
+    .digest("base64url");
 }
 
 function sequence(element: DerElement | undefined): Uint8Array {

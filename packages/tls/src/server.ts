@@ -30,7 +30,7 @@ export function createTlsServer(
   const judge = (socket: TLSSocket) => {
     try {
       const sent = verifyPeer(socket, trust, undefined);
-      const problem = sent === undefined ? "the client sent no certificate" : revocationOf(sent, revoked);
+      const problem = sent === undefined ? "the client sent no certificate" : revocationOf(sent, { revoked });
       if (problem !== undefined) throw new Error(problem);
       socket.authorized = true;
     } catch (error) {

@@ -1,3 +1,4 @@
+import type { Socket } from "node:net";
 import type { SecureVersion } from "node:tls";
 import { TlsConfigError } from "./errors.ts";
 
@@ -20,6 +21,10 @@ export interface TlsSettings {
   readonly clientCertAuth?: boolean;
   /** Revoked certificates (a CRL), PEM or DER. */
   readonly crlFile?: string;
+  /** Revoked keys, whatever certificate they have: a line for each, with the SHA-256 of its SubjectPublicKeyInfo in base64url. */
+  readonly revokedKeysFile?: string;
+  /** Allowed organizations (O) of the other side's certificate, of clients and of servers. */
+  readonly allowedOrganizations?: readonly string[];
   /** Allowed common names of client certificates. */
   readonly allowedNames?: readonly string[];
   /** Allowed subject alternative names of client certificates. Excludes `allowedNames`. */
@@ -43,6 +48,8 @@ export interface TlsPolicy {
    * missing at first. Default false.
    */
   readonly optional?: boolean;
+  /** With `optional`: receives each TCP connection without TLS before it is served, and may destroy it. */
+  readonly onPlain?: (socket: Socket) => void;
   /** Validity of self-signed certificates in years. Default 1. */
   readonly selfSignedYears?: number;
 }

@@ -1,5 +1,6 @@
 import { Server, type Socket } from "node:net";
 import { peek } from "./peek.ts";
+import { UnprovenConnections } from "./unproven.ts";
 
 /** The record type with which every TLS connection begins (RFC 8446, section 5.1). */
 const TLS_HANDSHAKE = 0x16;
@@ -9,6 +10,8 @@ export interface SharedPortOptions {
   readonly secure: Server;
   /** Receives the plain connections. */
   readonly accept: (socket: Socket) => void;
+  /** Receives each plain connection before `accept`, and may destroy it. */
+  readonly onPlain?: ((socket: Socket) => void) | undefined;
   /** Time within which a client has to send its first byte. */
   readonly timeoutMs: number;
 }
@@ -17,7 +20,7 @@ export interface SharedPortOptions {
 export class SharedPort extends Server {
   readonly #options: SharedPortOptions;
   /** Connections that have not sent their first byte. */
-  readonly #silent = new Set<Socket>();
+  readonly #silent = new UnprovenConnections();
 
   constructor(options: SharedPortOptions) {
     super({ noDelay: true });
@@ -26,20 +29,20 @@ export class SharedPort extends Server {
   }
 
   override close(callback?: (error?: Error) => void): this {
-    for (const socket of this.#silent) socket.destroy();
+    this.#silent.destroyAll();
     this.#options.secure.close();
     return super.close(callback);
   }
 
   #route(socket: Socket): void {
-    const { secure, accept, timeoutMs } = this.#options;
+    const { secure, accept, onPlain, timeoutMs } = this.#options;
     this.#silent.add(socket);
-    const forget = () => this.#silent.delete(socket);
-    socket.on("close", forget);
     const isTls = (seen: Buffer) => seen[0] === TLS_HANDSHAKE;
     peek(socket, timeoutMs, isTls, (isEncrypted) => {
-      forget();
+      this.#silent.delete(socket);
       if (isEncrypted) return void secure.emit("connection", socket);
+      onPlain?.(socket);
+      if (socket.destroyed) return;
       accept(socket);
       // `accept` has read the bytes that were put back; now the rest can follow.
       socket.resume();

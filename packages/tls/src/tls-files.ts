@@ -28,7 +28,8 @@ export class TlsFiles implements TlsSource {
     const cert = asClient ? settings.clientCertFile : settings.certFile;
     const key = asClient ? settings.clientKeyFile : settings.keyFile;
     this.settings = settings;
-    const sets = [[cert ?? "", key ?? ""], [settings.trustedCaFile ?? ""], [settings.crlFile ?? ""]];
+    const { trustedCaFile = "", crlFile = "", revokedKeysFile = "" } = settings;
+    const sets = [[cert ?? "", key ?? ""], [trustedCaFile], [crlFile], [revokedKeysFile]];
     const absent = policy.optional === true ? absentMaterial() : undefined;
     const read = (files: readonly Buffer[]) => load(files, sets.flat(), policy);
     this.#files = new WatchedFiles({ sets, logger, readFile, absent, load: read });
@@ -46,7 +47,7 @@ function absentMaterial(): TlsMaterial {
 }
 
 function load(files: readonly Buffer[], paths: readonly string[], policy: TlsPolicy): TlsMaterial {
-  const [cert, key, ca, crl] = files as [Buffer, Buffer, Buffer, Buffer];
+  const [cert, key, ca, crl, keys] = files as [Buffer, Buffer, Buffer, Buffer, Buffer];
   checkKeyPair(cert, key);
   const ciphers = opensslCiphers(policy.cipherSuites);
   const { minVersion = "TLSv1.2", maxVersion } = policy;
@@ -54,6 +55,7 @@ function load(files: readonly Buffer[], paths: readonly string[], policy: TlsPol
   return {
     trust: hasCa ? trustOf(ca, paths[2] as string) : undefined,
     revoked: paths[3] === "" ? new Set<bigint>() : revokedSerials(crl),
+    revokedKeys: new Set(keys.toString().match(/\S+/g)),
     context: createSecureContext({
       cert,
       key,

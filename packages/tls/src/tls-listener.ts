@@ -1,11 +1,14 @@
-import { Server, Socket } from "node:net";
+import { Server, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { formatErrorChain, type Logger } from "@keelson/types";
 import { acceptTls, HANDSHAKE_MS } from "./accept.ts";
 import { alternativeNames, refusalOf } from "./client-certificate.ts";
 import type { TlsMaterial } from "./material.ts";
+import { peek } from "./peek.ts";
+import { RefusalLog } from "./refusal-log.ts";
 import { remoteAddressOf } from "./remote-address.ts";
 import type { TlsFiles } from "./tls-files.ts";
+import { UnprovenConnections } from "./unproven.ts";
 import { Certificate } from "./x509/certificate.ts";
 
 export interface TlsListenerOptions {
@@ -15,6 +18,11 @@ export interface TlsListenerOptions {
   /** Name of the endpoint in log lines. */
   readonly endpoint: "client" | "peer";
   readonly logger: Logger;
+  /**
+   * Whether clients with any certificate are passed on, for a server with a call by which they get a valid one. Only those whose certificate is valid are
+   * `authorized`. The connections of the others end after 30 s.
+   */
+  readonly admitsStrangers?: boolean;
 }
 
 /**
@@ -25,8 +33,8 @@ export class TlsListener extends Server {
   readonly #options: TlsListenerOptions;
   readonly #accept: (socket: Socket) => void;
   readonly #wantsCertificate: boolean;
-  /** Remote addresses of connections in their handshake. */
-  readonly #pending = new Map<string, Socket>();
+  readonly #unproven = new UnprovenConnections();
+  readonly #refusals: RefusalLog;
 
   constructor(options: TlsListenerOptions, accept: (socket: Socket) => void) {
     super({ noDelay: true });
@@ -34,19 +42,27 @@ export class TlsListener extends Server {
     this.#accept = accept;
     const { clientCertAuth = false, trustedCaFile = "" } = options.files.settings;
     this.#wantsCertificate = clientCertAuth || trustedCaFile !== "";
-    this.on("connection", (socket: Socket) => this.#handshake(socket));
+    this.#refusals = new RefusalLog(options.logger, `rejected connection on ${options.endpoint} endpoint`);
+    this.on("connection", (socket: Socket) => this.#receive(socket));
   }
 
   override close(callback?: (error?: Error) => void): this {
-    for (const socket of this.#pending.values()) socket.destroy();
+    this.#unproven.destroyAll();
     return super.close(callback);
+  }
+
+  /** Begins the handshake with the client's first byte: until then a connection costs little. */
+  #receive(raw: Socket): void {
+    const host = this.#unproven.add(raw);
+    if (host !== undefined) this.#refusals.warn(host, { "remote-addr": host, error: TOO_MANY });
+    peek(raw, HANDSHAKE_MS, Boolean, () => this.#handshake(raw));
   }
 
   #handshake(raw: Socket): void {
     const material = this.#options.files.current();
+    // A closed socket no longer has its address.
     const from = remoteAddressOf(raw);
-    this.#pending.set(from, raw);
-    raw.on("close", () => this.#pending.delete(from));
+    const refuse = (socket: TLSSocket, reason: string) => this.#refuse(socket, from, reason);
     const options = {
       secureContext: material.context,
       ALPNProtocols: [...this.#options.protocols],
@@ -56,42 +72,48 @@ export class TlsListener extends Server {
     acceptTls(raw, options, {
       // OpenSSL may fail to compare an unusual certificate, which must not end the process.
       secure: (socket) =>
-        void this.#judge(socket, material).catch((error: unknown) => this.#refuse(socket, formatErrorChain(error))),
+        void this.#judge(socket, material)
+          .catch(formatErrorChain)
+          .then((refusal) =>
+            refusal === undefined || this.#options.admitsStrangers === true
+              ? this.#pass(socket, raw, refusal === undefined)
+              : refuse(socket, refusal),
+          ),
       failed: (error, socket) =>
-        this.#refuse(
-          socket,
-          material.isAbsent === true ? "tls: the certificate files do not exist yet" : reasonOf(error),
-        ),
+        refuse(socket, material.isAbsent === true ? "tls: the certificate files do not exist yet" : reasonOf(error)),
     });
   }
 
-  async #judge(socket: TLSSocket, material: TlsMaterial): Promise<void> {
+  /** Returns the reason why the client is refused, or undefined. */
+  async #judge(socket: TLSSocket, material: TlsMaterial): Promise<string | undefined> {
     socket.on("error", noop);
-    if (this.#wantsCertificate) {
-      const timer = setTimeout(() => socket.destroy(), HANDSHAKE_MS);
-      const { files, endpoint } = this.#options;
-      const isPeer = endpoint === "peer" && files.settings.skipClientSanVerification !== true;
-      const refusal = await refusalOf(socket, files.settings, material, isPeer).finally(() => clearTimeout(timer));
-      if (refusal !== undefined) return this.#refuse(socket, refusal);
-      socket.authorized = true;
-      // The address was right, and names may resolve to others since.
-      files.open.add(socket, material, (now, atMs) => refusalOf(socket, files.settings, now, false, atMs));
-    }
+    if (!this.#wantsCertificate) return undefined;
+    const { files, endpoint } = this.#options;
+    const isPeer = endpoint === "peer" && files.settings.skipClientSanVerification !== true;
+    const refusal = await refusalOf(socket, files.settings, material, isPeer);
+    socket.authorized = refusal === undefined;
+    if (refusal !== undefined) return refusal;
+    // The address was right, and names may resolve to others since.
+    files.open.add(socket, material, (now, atMs) => refusalOf(socket, files.settings, now, false, atMs));
+    return undefined;
+  }
+
+  #pass(socket: TLSSocket, raw: Socket, isProven: boolean): void {
     if (socket.destroyed) return;
     socket.off("error", noop);
-    this.#pending.delete(remoteAddressOf(socket));
+    if (isProven) this.#unproven.delete(raw);
     this.#accept(socket);
   }
 
-  #refuse(socket: TLSSocket, reason: string): void {
-    const { endpoint, logger } = this.#options;
-    // Does not log port scans and health checks that only connect.
-    logger[reason === "EOF" ? "debug" : "warn"](`rejected connection on ${endpoint} endpoint`, {
-      "remote-addr": remoteAddressOf(socket.remoteAddress === undefined ? below(socket) : socket),
+  #refuse(socket: TLSSocket, from: string, reason: string): void {
+    const fields = {
+      "remote-addr": from,
       "server-name": typeof socket.servername === "string" ? socket.servername : "",
       ...namesOf(socket),
       error: reason,
-    });
+    };
+    // Does not log port scans and health checks that only connect.
+    if (reason !== "EOF") this.#refusals.warn(`${from.replace(/:\d*$/, "")} ${reason}`, fields);
     socket.on("error", noop);
     socket.destroy();
   }
@@ -111,11 +133,8 @@ function namesOf(socket: TLSSocket): { readonly [field: string]: readonly string
     return {};
   }
 }
-/** TCP sockets by their TLS socket. They keep the remote address after both are closed. */
-function below(socket: TLSSocket): Socket {
-  return "_parent" in socket && socket._parent instanceof Socket ? socket._parent : socket;
-}
 
+const TOO_MANY = "too many connections have not completed their handshake; closed the oldest one of this host";
 const NOT_TLS = "tls: first record does not look like a TLS handshake";
 /** Go's texts for failed handshakes. */
 const FAILURES: Readonly<Record<string, string>> = {

@@ -25,6 +25,7 @@ export class GatewayCall implements CallContext {
   readonly metadata: Metadata;
   readonly peer: string;
   readonly certificateName = undefined;
+  readonly certificate: CallContext["certificate"];
   readonly deadlineMs: number | undefined;
   readonly #startMs = performance.now();
   readonly #late = new AbortController();
@@ -36,6 +37,7 @@ export class GatewayCall implements CallContext {
   constructor(request: HttpRequest, host: GatewayHost) {
     this.#host = host;
     this.peer = request.peer;
+    this.certificate = request.certificate;
     this.metadata = metadataOf(request);
     const timeout = request.headers["grpc-timeout"];
     const timeoutMs = typeof timeout === "string" ? parseTimeout(timeout, GATEWAY_TIMEOUT_CHARS_MAX) : undefined;
