@@ -3,6 +3,7 @@ import type { TlsPolicy, TlsSettings } from "@keelson/tls";
 import type { Logger } from "@keelson/types";
 import { DEFAULT_CONFIG, type ServerConfig } from "./config.ts";
 import { ConfigError } from "./core/errors.ts";
+import type { Guard } from "./guard/guard.ts";
 import type { ClientHttpOptions } from "./services/client-http.ts";
 import type { EtcdEvent } from "./start/etcd-events.ts";
 import { isPeerUrl, type ResolveOptions, sameUrls } from "./transport/peer-urls.ts";
@@ -43,6 +44,8 @@ export interface EtcdOptions
   readonly peerTls?: TlsSettings | "auto";
   /** Versions and cipher suites, for client and peer URLs. */
   readonly tlsPolicy?: TlsPolicy;
+  /** Limits what clients may do by their certificate, besides etcd's own users and roles. Needs `clientTls` with `clientCertAuth`. */
+  readonly guard?: Guard;
   /** Maximum number of concurrent calls on a client connection. Default 2^32-1. */
   readonly maxConcurrentStreams?: number;
   /** Pings of idle client connections. Default every 2 h with 20 s to answer. */
@@ -63,6 +66,9 @@ export function withListenUrls(options: EtcdOptions): ListeningOptions {
   const { port, clientTls, peerTls, listenClientUrls, listenPeerUrls } = options;
   if (port !== undefined && listenClientUrls !== undefined) {
     throw new ConfigError("port and listenClientUrls exclude each other: put the port into the URLs");
+  }
+  if (options.guard !== undefined && (typeof clientTls !== "object" || clientTls.clientCertAuth !== true)) {
+    throw new ConfigError("guard needs clientTls with clientCertAuth: it judges clients by their certificate");
   }
   const urls = (tls: unknown, at = 0) => [`${tls === undefined ? "http" : "https"}://127.0.0.1:${at}`];
   return {

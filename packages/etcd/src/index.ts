@@ -13,6 +13,7 @@ export {
 export { Etcd } from "./etcd.ts";
 export { EtcdCluster, type EtcdClusterOptions } from "./etcd-cluster.ts";
 export { type EtcdOptions, parseInitialCluster } from "./etcd-options.ts";
+export type { Guard, Need, Rights } from "./guard/guard.ts";
 export type { MemberEvents } from "./member/member-events.ts";
 export { EtcdServer, type EtcdServerOptions } from "./server.ts";
 export type { EtcdAlarm, EtcdEvent } from "./start/etcd-events.ts";

@@ -8,6 +8,11 @@ import { type WebAccess, withAccess } from "./web-access.ts";
 
 const GATEWAY_PREFIX = "/v3/";
 
+/** Reports whether a path belongs to the JSON gateway, with one of its present and former prefixes. */
+export function isGatewayPath(path: string): boolean {
+  return /^\/v3(?:alpha|beta)?\//.test(path);
+}
+
 /** The options of `Etcd` for plain HTTP. */
 export interface ClientHttpOptions extends Partial<WebAccess> {
   /** Whether the JSON gateway serves `/v3/`. Default true. */

@@ -13,12 +13,13 @@ import { Cluster } from "@keelson/proto";
 import { FAST_CODECS } from "@keelson/proto/fast";
 import type { Logger } from "@keelson/types";
 import type { ListeningOptions } from "../etcd-options.ts";
+import { Gatekeeper } from "../guard/gatekeeper.ts";
 import type { EtcdServer } from "../server.ts";
 import type { Cleanup } from "../start/cleanup.ts";
 import { storeDir } from "../start/store-dir.ts";
 import type { EndpointTls } from "../transport/member-tls.ts";
 import { Admission } from "./admission.ts";
-import { clientHttp } from "./client-http.ts";
+import { clientHttp, isGatewayPath } from "./client-http.ts";
 import { monitoringPages, onceServing } from "./http.ts";
 import type { ServerMetrics } from "./server-metrics.ts";
 import { etcdServices, toRpcError } from "./services.ts";
@@ -46,12 +47,11 @@ export async function serveClients(
   const encrypted = tls === undefined ? {} : { tls: tls.serve };
   const { listenClientHttpUrls: httpUrls = [], slowRequestMs: slowMs = SLOW_REQUEST_MS } = options;
   const admission = new Admission(server);
+  const keeper = options.guard && new Gatekeeper(options.guard, (id) => server.member.view.lessor.keysOf(id));
+  const onWatchResponse = metrics.watches.onSent.bind(metrics.watches);
+  const services = etcdServices(server, { storeBytes, health, onWatchResponse });
   const calls = {
-    services: etcdServices(server, {
-      storeBytes,
-      health,
-      onWatchResponse: metrics.watches.onSent.bind(metrics.watches),
-    }),
+    services: keeper?.services(services) ?? services,
     maxRequestBytes: server.config.maxRequestBytes + GRPC_OVERHEAD_BYTES,
     codecs: FAST_CODECS,
     intercept: (method: BoundMethod, context: CallContext) => {
@@ -69,7 +69,9 @@ export async function serveClients(
     onMessage: metrics.calls.onMessage.bind(metrics.calls),
   };
   const monitoring = { metrics, storeBytes, profiling: options.profiling === true };
-  const pages = clientHttp(server, calls, options, monitoring, logger);
+  const allPages = clientHttp(server, calls, options, monitoring, logger);
+  const pages = keeper?.pages(allPages, isGatewayPath) ?? allPages;
+  const metricsPages = onceServing(server, monitoringPages(server, monitoring));
   const rpc = new RpcServer({
     ...calls,
     ...(httpUrls.length > 0 ? {} : { http: pages }),
@@ -81,7 +83,7 @@ export async function serveClients(
   cleanup.add(() => rpc.close(STOP_GRACE_MS));
   const urls = await rpc.listenAll(options.listenClientUrls);
   await serveHttp(httpUrls, pages);
-  await serveHttp(options.listenMetricsUrls ?? [], onceServing(server, monitoringPages(server, monitoring)));
+  await serveHttp(options.listenMetricsUrls ?? [], keeper?.pages(metricsPages) ?? metricsPages);
   return urls;
 
   async function serveHttp(listenUrls: readonly string[], handler: HttpHandler): Promise<void> {

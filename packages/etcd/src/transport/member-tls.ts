@@ -75,8 +75,16 @@ function createTls(options: EndpointTlsOptions): EndpointTls | undefined {
       settings.clientCertAuth === true ? accept : (socket) => accept(withoutLogin(socket)),
     );
   return {
-    serve: policy.optional === true ? Object.assign(serve, { onPlain: new PlainClients(endpoint, logger).add }) : serve,
-    connect: (to) => connectTls(to, shown, { serverName: settings.serverName, skipVerify: isAuto }),
+    serve:
+      policy.optional === true
+        ? Object.assign(serve, { onPlain: new PlainClients(endpoint, logger, policy.onPlain).add })
+        : serve,
+    connect: (to) =>
+      connectTls(to, shown, {
+        serverName: settings.serverName,
+        organizations: settings.allowedOrganizations,
+        skipVerify: isAuto,
+      }),
     generatedCertificate: isAuto ? read(settings.certFile).toString() : undefined,
   };
 }
@@ -109,6 +117,8 @@ function generated({ endpoint, dataDir, listenUrls, policy, logger }: EndpointTl
 }
 
 function warnOfPlainUrls({ endpoint, listenUrls, policy, logger }: EndpointTlsOptions, settings: TlsSettings): void {
+  // The caller decides about each client without TLS.
+  if (policy.onPlain !== undefined) return;
   if (policy.optional === true) {
     logger.warn(`TLS is optional for the ${endpoint} URLs; without it, nobody needs a certificate there`);
     return;
