@@ -112,7 +112,10 @@ async function run(config: ProgramConfig, logger: Logger, onReady: OnReady, fail
   const { Etcd } = await import("@keelson/etcd");
   const { withInitialCluster } = await import("./discovery/initial-cluster.ts");
   const options = await withInitialCluster(config, logger);
-  const etcd = await Etcd.start({ ...options, logger });
+  const { trust } = config;
+  const closed = trust && (await import("@keelson/trust/etcd")).closedMember(trust.directory, trust.socket, logger);
+  const tlsPolicy = { ...options.tlsPolicy, ...closed?.tlsPolicy };
+  const etcd = await Etcd.start({ ...options, ...closed, tlsPolicy, logger });
   close = () => etcd.close();
   void etcd.failed.then((error) => {
     if (stopping) return;

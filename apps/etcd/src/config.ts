@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import type { EtcdOptions } from "@keelson/etcd";
 import { parseHostUrl } from "@keelson/host/host-url";
 import { defaultHost, reachableUrls } from "./default-host.ts";
@@ -15,6 +16,8 @@ import { type FlagValues, UsageError } from "./usage.ts";
 export interface ProgramConfig {
   readonly options: EtcdOptions & { readonly name: string; readonly advertisePeerUrls: readonly string[] };
   readonly dataDir: string;
+  /** Set for a member of a closed cluster. */
+  readonly trust?: { readonly directory: string; readonly socket: string };
   readonly discovery: DiscoveryConfig;
   readonly log: LogConfig;
   /** Given flags without effect, with the reason. */
@@ -57,11 +60,12 @@ export function toConfig(given: FlagValues, host = defaultHost): ProgramConfig {
   const discovery = discoveryConfig(get);
   const dataDir = get("data-dir") || `${name}.etcd`;
   const itself = advertisePeerUrls.map((url) => `${name}=${url}`).join(",");
+  const [directory, socket] = [get("trust-directory"), get("local-socket")];
   const options = {
     name,
     dataDir,
     walDir: get("wal-dir"),
-    listenClientUrls,
+    listenClientUrls: socket === "" ? listenClientUrls : [...listenClientUrls, `unix://${resolve(socket)}`],
     listenPeerUrls,
     ...moreListeners(get),
     ...advertiseClient(get("advertise-client-urls") === "" ? [] : advertise("advertise-client-urls", listenClientUrls)),
@@ -73,7 +77,8 @@ export function toConfig(given: FlagValues, host = defaultHost): ProgramConfig {
     ...tlsOptions(get),
     ...limits(get),
   };
-  return { options, dataDir, discovery, log, ignored: ignoredFlags(values), deprecated: notes };
+  const trust = directory === "" ? {} : { trust: { directory, socket } };
+  return { options, dataDir, ...trust, discovery, log, ignored: ignoredFlags(values), deprecated: notes };
 }
 
 function limits(get: Get): EtcdOptions {

@@ -148,6 +148,12 @@ const SECURITY: Readonly<Record<string, Row>> = {
     "false",
     "serve clients and peers with and without TLS on each port, whatever the scheme of its URL, to change over",
   ),
+  "trust-directory": used(
+    "string",
+    "",
+    "directory in which fleetd keeps the certificates of a closed cluster; replaces the flags about TLS, and applies roles",
+  ),
+  "local-socket": used("string", "", "path of a Unix socket for clients of this machine, besides --listen-client-urls"),
   cors: used("string", "*", "comma-separated origins whose web pages may read responses"),
   "host-whitelist": used("string", "*", "comma-separated host names that HTTP requests without TLS may use"),
 };

@@ -27,6 +27,8 @@ export interface TrustDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** Called after each event. */
+  readonly onStep?: () => void;
 }
 
 /** Runs the state machine of a machine: handles one event at a time, and saves the memory before the effects of a step begin. */
@@ -37,6 +39,7 @@ export class TrustAgent implements AsyncDisposable {
   #machine: Machine;
   #turn: Promise<void> = Promise.resolve();
   #alarm: Disposable | undefined;
+  #poll = new AbortController();
 
   private constructor(deps: TrustDeps, machine: Machine) {
     this.#deps = deps;
@@ -47,7 +50,9 @@ export class TrustAgent implements AsyncDisposable {
   static async start(deps: TrustDeps, name: string, settings: Settings): Promise<TrustAgent> {
     const saved = await deps.disk.load();
     const isUsable = saved !== undefined && !isSpent(saved, settings);
-    const memory = isUsable ? saved : newMemory(deps.signer.newKey(), name);
+    // Until it has joined, a machine may get another host name.
+    const isUnnamed = saved?.role === undefined && saved?.door === undefined;
+    const memory = isUsable ? { ...saved, ...(isUnnamed ? { name } : {}) } : newMemory(deps.signer.newKey(), name);
     if (!isUsable) await deps.disk.save(memory);
     const agent = new TrustAgent(deps, startMachine(memory, settings));
     void agent.dispatch({ type: "start" });
@@ -65,6 +70,11 @@ export class TrustAgent implements AsyncDisposable {
     return this.#turn;
   }
 
+  /** Reads the records again now. A watch does not report that etcd no longer accepts this machine. */
+  reread(): void {
+    this.#poll.abort();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
     this.#joined.resolve();
@@ -80,6 +90,8 @@ export class TrustAgent implements AsyncDisposable {
     const { memory, problem } = machine;
     if (memory !== before) await this.#persist("save", () => disk.save(memory));
     if (problem !== undefined && problem !== this.#machine.problem) logger.warn("no certificate", { problem });
+    // An answer has the revision of all of etcd, which the records do not reach by themselves while other keys are written.
+    if (machine.floor > this.#machine.floor) this.reread();
     this.#machine = machine;
     for (const effect of effects) {
       if (this.#stop.signal.aborted) return;
@@ -90,6 +102,7 @@ export class TrustAgent implements AsyncDisposable {
       } else this.#begin(effect);
     }
     if (memory.own !== undefined) this.#joined.resolve();
+    this.#deps.onStep?.();
   }
 
   /** Repeats what needs the disk until it succeeds: nothing may go on without it. */
@@ -124,7 +137,13 @@ export class TrustAgent implements AsyncDisposable {
     switch (effect.do) {
       case "ask": {
         const { server, trusted, token } = effect;
-        return { type: "answered", answer: await asker.ask({ server, trusted, token, memory }, signal) };
+        return {
+          type: "answered",
+          answer: await asker.ask(
+            { server, trusted, token, memory, machineId: settings.machineId, host: settings.address.host },
+            signal,
+          ),
+        };
       }
       case "sign": {
         const statement = { name: memory.name, role: "voter", hosts: settings.hosts, nowMs: clock.wallMs() } as const;
@@ -149,12 +168,12 @@ export class TrustAgent implements AsyncDisposable {
     await this.#joined.promise;
     for (let failures = 0, next = AWAY_FAILURES; !signal.aborted; ) {
       try {
+        this.#poll = new AbortController();
         const snapshot = await store.read([{ prefix: TRUST_PREFIX }], signal);
         await this.dispatch({ type: "view", view: viewOf(snapshot) });
         [failures, next] = [0, AWAY_FAILURES];
-        const poll = new AbortController();
-        using _timer = clock.after(POLL_MS, () => poll.abort());
-        await store.changed(TRUST_PREFIX, snapshot.revision, AbortSignal.any([signal, poll.signal]));
+        using _timer = clock.after(POLL_MS, () => this.reread());
+        await store.changed(TRUST_PREFIX, snapshot.revision, AbortSignal.any([signal, this.#poll.signal]));
       } catch (error) {
         if (signal.aborted) return;
         if (++failures === next) {
@@ -162,7 +181,8 @@ export class TrustAgent implements AsyncDisposable {
           logger.warn("etcd does not answer; asking other machines for a certificate", { error });
           await this.dispatch({ type: "away" });
         }
-        await sleep(clock, STORE_RETRY_MS, signal);
+        this.#poll = new AbortController();
+        await sleep(clock, STORE_RETRY_MS, AbortSignal.any([signal, this.#poll.signal]));
       }
     }
   }

@@ -1,102 +1,76 @@
-import type { X509Certificate } from "node:crypto";
-import { request } from "node:https";
-import type { TLSSocket } from "node:tls";
+import { networkInterfaces } from "node:os";
 import { readAll } from "@keelson/host/read-all";
-import { Certificate, certificatesOf, TrustStore, verify } from "@keelson/tls/internal";
 import { isJsonObject, parseJsonObject } from "@keelson/types";
 import { keyIdOf } from "./certificates/keys.ts";
 import { bareCertificate } from "./certificates/statements.ts";
+import { type Chain, foreign, isSignedBy, post } from "./connection.ts";
 import type { Answer } from "./core/answer.ts";
 import { TrustError } from "./core/errors.ts";
+import type { KeyId } from "./core/ids.ts";
 import { formatAddress } from "./core/token.ts";
+import { identityOf } from "./identity.ts";
 import type { Asker, Question } from "./ports.ts";
 
 /** The call for joining, renewing and logging in. */
 export const CERTIFICATE_PATH = "/trust/v1/certificate";
 const ANSWER_BYTES_MAX = 1 << 20;
 const TIMEOUT_MS = 20_000;
-const HOUR_MS = 3_600_000;
 
-/** Asks voters over HTTPS. Shows the machine's key by a certificate that may have expired, and judges the server without looking at the clock. */
+/** Options of {@link HttpsAsker}. */
+export interface AskerOptions {
+  /** Whether a person asks, not a machine. */
+  readonly isUser?: boolean;
+  /** Keys of voters that count with any certificate, as after the theft of an authority. */
+  readonly voters?: readonly KeyId[];
+  readonly connectMs?: number;
+}
+
+/** Asks voters over HTTPS. Shows the caller's key by a certificate that may have expired, and judges the server without looking at the clock. */
 export class HttpsAsker implements Asker {
+  readonly #options: AskerOptions;
+
+  constructor(options: AskerOptions = {}) {
+    this.#options = options;
+  }
+
   async ask(question: Question, signal: AbortSignal): Promise<Answer> {
-    const { server, memory } = question;
-    const cert = memory.own?.certificate ?? bareCertificate(memory.name, memory.key);
-    const ended = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
-    const text = await new Promise<string>((resolve, reject) => {
-      const fail = (cause: unknown) => {
-        if (cause instanceof TrustError) return reject(cause);
-        reject(new TrustError("ERR_NO_ANSWER", `no answer from ${formatAddress(server)}`, { cause }));
-      };
-      const call = request({
-        ...server,
-        method: "POST",
-        path: CERTIFICATE_PATH,
-        headers: { "Content-Type": "application/json" },
-        cert,
-        key: memory.key,
-        agent: false,
-        signal: ended,
-        // The server is judged below, before anything is sent to it.
-        rejectUnauthorized: false,
-      });
-      call.on("error", fail);
-      call.on("response", (response) => {
-        readAll(response, ANSWER_BYTES_MAX).then((body) => resolve(body?.toString() ?? ""), fail);
-      });
-      call.on("socket", (socket) => {
-        socket.once("secureConnect", () => {
-          try {
-            const proof = proofOf(socket as TLSSocket, question);
-            const token =
-              proof === "token" && question.token
-                ? { id: question.token.id, secret: question.token.secret }
-                : undefined;
-            call.end(JSON.stringify({ name: memory.name, isMachine: true, token }));
-          } catch (error) {
-            call.destroy(error as Error);
-          }
-        });
-      });
+    const { server, memory, machineId } = question;
+    const { isUser = false, voters = [], connectMs = TIMEOUT_MS } = this.#options;
+    const response = await post({
+      server,
+      path: CERTIFICATE_PATH,
+      cert: memory.own?.certificate ?? bareCertificate(memory.name || "user", memory.key),
+      key: memory.key,
+      from: ownAddresses().find((own) => own === question.host),
+      connectMs,
+      signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
+      bodyFor: (chain) => {
+        const { id, secret } = (proofOf(chain, question, voters) === "token" && question.token) || {};
+        const token = id === undefined ? undefined : { id, secret };
+        return JSON.stringify({ name: memory.name, isMachine: !isUser, machineId, token });
+      },
     });
-    const answer = parseJsonObject(text);
+    const text = await readAll(response, ANSWER_BYTES_MAX).catch(() => undefined);
+    const answer = parseJsonObject(text?.toString() ?? "");
     if (isJsonObject(answer) && typeof answer["kind"] === "string") return answer as unknown as Answer;
     throw new TrustError("ERR_NO_ANSWER", `${formatAddress(server)} did not answer as a machine of a cluster does`);
   }
 }
 
-/** Returns by what the server has proved to be a voter of the cluster. @throws TrustError if it has not */
-function proofOf(socket: TLSSocket, { server, trusted, token, memory }: Question): "token" | "authority" {
-  const sent: X509Certificate[] = [];
-  for (
-    let next = socket.getPeerX509Certificate();
-    next !== undefined && sent.length < 50;
-    next = next.issuerCertificate
-  ) {
-    sent.push(next);
-  }
-  const [leaf] = sent;
-  const foreign = (cause?: unknown) =>
-    new TrustError("ERR_FOREIGN", `${formatAddress(server)} does not belong to this cluster; nothing was sent to it`, {
-      cause,
-    });
-  if (leaf === undefined || !/^O=voter$/m.test(leaf.subject) || memory.revoked.includes(keyIdOf(leaf.publicKey))) {
-    throw foreign();
-  }
-  const chain = sent.map((one) => new Certificate(one.raw, one)) as [Certificate, ...Certificate[]];
-  const isProven = (roots: readonly Certificate[]) => {
-    if (roots.length === 0) return false;
-    // Any voter may answer, at any address. The time is that of the issue, since this machine's clock may be wrong by years.
-    const nowMs = leaf.validFromDate.getTime() + HOUR_MS;
-    verify(chain, { roots: new TrustStore(roots), purpose: "server", nowMs });
-    return true;
-  };
+function ownAddresses(): string[] {
+  return Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+}
+
+/** Returns by what the server has proved to be a voter of the cluster. Any voter may answer, at any address. @throws TrustError if it has not */
+function proofOf(
+  chain: Chain,
+  { server, trusted, token, memory }: Question,
+  voters: readonly KeyId[],
+): "token" | "known" {
+  const who = identityOf(chain[0].x509);
+  if (who?.role !== "voter" || memory.revoked.includes(who.key)) throw foreign(server);
   const named = chain.filter(({ x509 }) => token !== undefined && keyIdOf(x509.publicKey) === token.authority);
-  try {
-    if (isProven(named.slice(-1))) return "token";
-    if (isProven(trusted.flatMap(({ certificate }) => certificatesOf(certificate)))) return "authority";
-  } catch (cause) {
-    throw foreign(cause);
-  }
-  throw foreign();
+  if (isSignedBy(chain, named.slice(-1))) return "token";
+  if (voters.includes(who.key) || isSignedBy(chain, trusted)) return "known";
+  throw foreign(server);
 }

@@ -7,6 +7,7 @@ import { chainOf } from "./core/authority.ts";
 import { TrustError } from "./core/errors.ts";
 import { isKeyId } from "./core/ids.ts";
 import type { Memory } from "./core/machine/model.ts";
+import { FILES } from "./files.ts";
 import type { TrustDisk } from "./ports.ts";
 
 /** Where a machine keeps its keys and certificates. */
@@ -18,10 +19,10 @@ export const TRUST_DIRECTORY = "/var/lib/keelson/trust";
  */
 export class TrustDirectory implements TrustDisk {
   readonly path: string;
-  readonly #onPublish: (memory: Memory) => void;
+  readonly #onPublish: (memory: Memory) => void | Promise<void>;
 
   /** @param onPublish brings the new certificate, authorities and revoked keys into force in this process */
-  constructor(path: string = TRUST_DIRECTORY, onPublish: (memory: Memory) => void = () => undefined) {
+  constructor(path: string = TRUST_DIRECTORY, onPublish: (memory: Memory) => void | Promise<void> = () => undefined) {
     this.path = path;
     this.#onPublish = onPublish;
   }
@@ -40,31 +41,50 @@ export class TrustDirectory implements TrustDisk {
       return memory as unknown as Memory;
     }
     // A new key would make this machine a stranger, so that is for the operator to decide.
-    const remedy = "remove it and give the machine a token: osctl token --name NAME";
+    const remedy = "make the machine again: osctl cluster replace NAME";
     throw new TrustError("ERR_TRUST_FILE", `${path} is damaged; ${remedy}`);
   }
 
   async save(memory: Memory): Promise<void> {
     await makeDirectories(this.path, 0o700);
-    await this.#replace("state.json", JSON.stringify(memory));
+    const path = join(this.path, "state.json");
+    await replaceFile(path, JSON.stringify(memory), { mode: 0o600, temporary: `${path}.new` });
   }
 
   async publish(memory: Memory): Promise<void> {
-    const { own, key, name, authorities, revoked } = memory;
-    // Without a certificate, after a removal, the machine still shows its key to ask for another one.
-    const chain = own === undefined ? bareCertificate(name, key) : own.certificate;
-    const links = own === undefined || authorities === undefined ? "" : chainOf(authorities);
-    const trusted = (authorities?.trusted ?? []).map(({ certificate }) => certificate).join("");
-    // One file for certificate and key, so that no reader sees a pair that does not fit.
-    await this.#replace("machine.pem", chain + links + key);
-    await this.#replace("revoked", revoked.map((id) => `${id}\n`).join(""));
-    if (trusted === "") await rm(join(this.path, "authorities.pem"), { force: true });
-    else await this.#replace("authorities.pem", trusted);
-    this.#onPublish(memory);
+    await publishFiles(this.path, memory, 0o600);
+    await this.#onPublish(memory);
   }
+}
 
-  async #replace(name: string, content: string): Promise<void> {
-    const path = join(this.path, name);
-    await replaceFile(path, content, { mode: 0o600, temporary: `${path}.new` });
+/** Returns the contents of the files for programs that read PEM. One file has certificate and key, so that no reader sees a pair that does not fit. */
+export function filesOf({
+  own,
+  key,
+  name,
+  authorities,
+  revoked,
+  door,
+}: Memory): Record<"machine" | "authorities" | "revoked" | "door", string | undefined> {
+  // Without a certificate, after a removal, the machine still shows its key to ask for another one.
+  const chain =
+    own === undefined ? bareCertificate(name, key) : own.certificate + (authorities ? chainOf(authorities) : "");
+  return {
+    revoked: revoked.map((id) => `${id}\n`).join(""),
+    // Before the certificate, which may be from a new authority.
+    authorities: authorities?.trusted.map(({ certificate }) => certificate).join(""),
+    machine: chain + key,
+    door: door && JSON.stringify(door),
+  };
+}
+
+/** Writes those of these files to a directory that differ. */
+export async function publishFiles(directory: string, memory: Memory, mode: number): Promise<void> {
+  for (const [name, content] of Object.entries(filesOf(memory))) {
+    const path = join(directory, FILES[name as keyof typeof FILES]);
+    if (content === undefined) await rm(path, { force: true });
+    else if (content !== (await readFile(path, "utf8").catch(() => undefined))) {
+      await replaceFile(path, content, { mode, temporary: `${path}.new` });
+    }
   }
 }

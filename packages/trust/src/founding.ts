@@ -23,11 +23,11 @@ export function proofOfFirst({ memory, settings: { token } }: Machine): string |
 }
 
 /**
- * Takes the authority with its key from the operator, whose certificate proves his key. Resolves when the disk has them. `body` is JSON with `certificate`, `key` and the
- * operator's `name`. @throws TrustError if the settings name another authority, or the machine has a cluster already
+ * Takes the authority with its key from the operator, whose certificate proves his key. Resolves when the disk has them. `body` is JSON with `certificate`, `key`, and the
+ * operator's `name` and time, `nowMs`. @throws TrustError if the settings name another authority, or the machine has a cluster already
  */
 export async function found(agent: TrustAgent, operator: X509Certificate, body: string): Promise<void> {
-  const { certificate, key, name } = parseJsonObject(body) ?? {};
+  const { certificate, key, name, nowMs } = parseJsonObject(body) ?? {};
   if (typeof certificate !== "string" || typeof key !== "string" || !isName(name)) {
     throw new TrustError("ERR_REFUSED", "the request needs certificate, key and name");
   }
@@ -42,5 +42,10 @@ export async function found(agent: TrustAgent, operator: X509Certificate, body: 
   const problem = whyNotFounded(agent.machine, id);
   if (problem !== undefined) throw new TrustError("ERR_REFUSED", problem);
   const founder = { id: keyIdOf(operator.publicKey), name };
-  await agent.dispatch({ type: "founded", authority: { id, certificate, key }, founder });
+  await agent.dispatch({
+    type: "founded",
+    authority: { id, certificate, key },
+    founder,
+    nowMs: typeof nowMs === "number" ? nowMs : undefined,
+  });
 }

@@ -4,9 +4,10 @@ import { isJsonObject, parseJsonObject } from "@keelson/types";
 import { hashOf, keyIdOf } from "./certificates/keys.ts";
 import type { CertificateRequest } from "./core/admit.ts";
 import type { Answer } from "./core/answer.ts";
-import { isName } from "./core/ids.ts";
+import { isMachineId, isName } from "./core/ids.ts";
 import type { Memory } from "./core/machine/model.ts";
-import { type Caller, isRole } from "./core/roles.ts";
+import type { Caller } from "./core/roles.ts";
+import { identityOf } from "./identity.ts";
 import { answerRequest, type IssuerDeps } from "./issuer.ts";
 
 /** Maximum size of a request. */
@@ -33,13 +34,14 @@ export async function handleCertificate(
     return refuse(401, "show a certificate with a P-256 key; it may be self-signed");
   }
   if (fields === undefined) return refuse(400, "the request is not a JSON object of at most 4 KiB");
-  const { name, token } = fields;
+  const { name, token, machineId } = fields;
   const isToken = isJsonObject(token) && typeof token["id"] === "string" && typeof token["secret"] === "string";
   const introduced = introductionOf(certificate, memory, deps.clock.wallMs());
   const request: CertificateRequest = {
     key: keyIdOf(certificate.publicKey),
     isMachine: fields["isMachine"] === true,
     ...(isName(name) ? { name } : {}),
+    ...(isMachineId(machineId) ? { machineId } : {}),
     ...(isToken ? { token: { id: String(token["id"]), hash: hashOf(String(token["secret"])) } } : {}),
     ...(introduced === undefined ? {} : { introduced }),
   };
@@ -60,7 +62,6 @@ function introductionOf(certificate: X509Certificate, { authorities }: Memory, n
   } catch {
     return undefined;
   }
-  const [, role] = /^O=(.*)$/m.exec(certificate.subject) ?? [];
-  const [, name] = /^CN=(.*)$/m.exec(certificate.subject) ?? [];
-  return isRole(role) && isName(name) ? { name, role } : undefined;
+  const who = identityOf(certificate);
+  return who && { name: who.name, role: who.role };
 }

@@ -48,8 +48,8 @@ export async function answerRequest(
         const { isCommitted } = await store.commit(transaction.conditions, transaction.writes);
         if (!isCommitted) continue;
       }
-      const { name, role, days } = record;
-      const issued = signer.issue(authority, publicKey, { name, role, days, hosts: [address], nowMs });
+      const { name, role, days, machineId } = record;
+      const issued = signer.issue(authority, publicKey, { name, role, days, machineId, hosts: [address], nowMs });
       return grant(issuer, record, issued, nowMs);
     }
     return unavailable("too many machines are joining; try again");

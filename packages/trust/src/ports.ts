@@ -21,6 +21,8 @@ export interface IssueOptions extends Caller {
   readonly hosts: readonly string[];
   readonly nowMs: number;
   readonly days?: number | undefined;
+  /** A machine's id in fleet, about which it may write. */
+  readonly machineId?: string | undefined;
 }
 
 /** What a machine sends to a voter. */
@@ -30,7 +32,13 @@ export interface Question {
   readonly trusted: readonly Authority[];
   /** Sent to a server of the token's authority only. */
   readonly token: Token | undefined;
-  readonly memory: Memory;
+  readonly memory: Pick<Memory, "name" | "key" | "revoked"> & {
+    readonly own?: { readonly certificate: string } | undefined;
+  };
+  /** The address that the certificate is wanted for. The call comes from it, unless it is a translated one. */
+  readonly host?: string;
+  /** The machine's id in fleet. */
+  readonly machineId?: string | undefined;
 }
 
 /** Asks voters for certificates. */

@@ -1,6 +1,6 @@
 import { createPublicKey, type KeyObject, X509Certificate } from "node:crypto";
 import { keyIdOf, newPrivateKey } from "./certificates/keys.ts";
-import { authorityCertificate, linkCertificate, memberCertificate } from "./certificates/statements.ts";
+import { authorityCertificate, linkCertificate, memberCertificate, nameOf } from "./certificates/statements.ts";
 import type { Authority, AuthorityKey, Issued, MadeAuthority } from "./core/authority.ts";
 import type { IssueOptions, Signer } from "./ports.ts";
 
@@ -19,7 +19,7 @@ export class CertificateSigner implements Signer {
   }
 
   makeAuthority({ id, certificate, key: oldKey }: Authority & Partial<AuthorityKey>, nowMs: number): MadeAuthority {
-    const name = /^CN=(.*)$/m.exec(new X509Certificate(certificate).subject)?.[1] ?? "";
+    const name = nameOf(certificate);
     const key = newPrivateKey();
     const made = { id: keyIdOf(key), key, certificate: authorityCertificate(name, key, nowMs) };
     if (oldKey === undefined) return made;

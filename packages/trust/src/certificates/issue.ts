@@ -14,6 +14,8 @@ export interface Statement extends Pick<ExtensionOptions, "isAuthority" | "purpo
   readonly name: string;
   /** Organization: the role of a machine or user. */
   readonly organization?: string;
+  /** Organizational unit: a machine's id. */
+  readonly unit?: string | undefined;
   readonly from: Date;
   readonly until: Date;
 }
@@ -22,10 +24,11 @@ const ECDSA_WITH_SHA256 = element(TAG.sequence, oid("1.2.840.10045.4.3.2"));
 
 /** Signs a certificate (RFC 5280) for a public key. Both keys are on P-256. Without `issuer` the key in `own` signs itself. */
 export function issue(by: { issuer: KeyPair } | { own: string }, publicKey: KeyObject, statement: Statement): string {
-  const { name, organization, from, until } = statement;
+  const { name, organization, unit, from, until } = statement;
   const subject = element(
     TAG.sequence,
     ...(organization === undefined ? [] : [attribute("2.5.4.10", organization)]),
+    ...(unit === undefined ? [] : [attribute("2.5.4.11", unit)]),
     attribute("2.5.4.3", name),
   );
   const issuer = "issuer" in by ? new X509Certificate(by.issuer.certificate) : undefined;

@@ -1,4 +1,5 @@
 import { createHash, createPublicKey, generateKeyPairSync, type KeyObject, randomBytes } from "node:crypto";
+import { keyHashOf } from "@keelson/tls/internal";
 import type { KeyId } from "../core/ids.ts";
 
 /** A new private key on P-256, as PKCS #8 in PEM. Old clients know neither Ed25519 nor other curves. */
@@ -10,7 +11,7 @@ export function newPrivateKey(): string {
 /** Returns the id of a public key, or of the public half of a private key in PEM. */
 export function keyIdOf(key: KeyObject | string): KeyId {
   const publicKey = typeof key !== "string" && key.type === "public" ? key : createPublicKey(key);
-  return hashOf(publicKey.export({ type: "spki", format: "der" }));
+  return keyHashOf(publicKey);
 }
 
 /** SHA-256 in base64url: of a token's secret, as etcd keeps it. */

@@ -10,6 +10,7 @@ import { element, integer, oid, TAG } from "@keelson/tls/internal";
 import { TrustError } from "../core/errors.ts";
 import type { KeyPair } from "./issue.ts";
 import { pem } from "./pem.ts";
+import { nameOf } from "./statements.ts";
 
 /** Cost of a guess: 16 MiB and about 0.2 s. OpenSSL refuses files that need more than 32 MiB. */
 const SCRYPT = { N: 16_384, r: 8, p: 5 } as const;
@@ -75,8 +76,4 @@ function encrypt(key: KeyObject, passphrase: string): Buffer {
 /** Keyboards and editors encode an accented letter in two ways, and a file with the passphrase ends with a line break. */
 function normalized(passphrase: string): string {
   return passphrase.replace(/\r?\n$/, "").normalize("NFC");
-}
-
-function nameOf(certificate: string): string {
-  return /^CN=(.*)$/m.exec(new X509Certificate(certificate).subject)?.[1] ?? "";
 }

@@ -1,4 +1,5 @@
 import { createPublicKey, type KeyObject, X509Certificate } from "node:crypto";
+import { commonName } from "@keelson/tls";
 import { type Caller, isMachineRole } from "../core/roles.ts";
 import { issue, type KeyPair } from "./issue.ts";
 
@@ -20,8 +21,8 @@ export function authorityCertificate(name: string, key: string, nowMs: number): 
 
 /** Returns the certificate of an authority, signed by the one before it, for those that know only that one. */
 export function linkCertificate(before: KeyPair, authority: string): string {
-  const { publicKey, validFromDate: from, validToDate: until, subject } = new X509Certificate(authority);
-  const name = /^CN=(.*)$/m.exec(subject)?.[1] ?? "";
+  const { publicKey, validFromDate: from, validToDate: until } = new X509Certificate(authority);
+  const name = nameOf(authority);
   return issue({ issuer: before }, publicKey, { ...AUTHORITY, name, from, until });
 }
 
@@ -29,12 +30,13 @@ export function linkCertificate(before: KeyPair, authority: string): string {
 export function memberCertificate(
   issuer: KeyPair,
   publicKey: KeyObject,
-  { name, role, hosts, nowMs, days = CERTIFICATE_DAYS }: MemberOptions,
+  { name, role, hosts, nowMs, machineId, days = CERTIFICATE_DAYS }: MemberOptions,
 ): string {
   const isMachine = isMachineRole(role);
   return issue({ issuer }, publicKey, {
     name,
     organization: role,
+    unit: machineId,
     isAuthority: false,
     purposes: isMachine ? ["server", "client"] : ["client"],
     hosts: isMachine ? hosts : [],
@@ -47,6 +49,7 @@ export interface MemberOptions extends Caller {
   readonly hosts: readonly string[];
   readonly nowMs: number;
   readonly days?: number | undefined;
+  readonly machineId?: string | undefined;
 }
 
 /** Returns a certificate with which a machine or user without one shows its key. It states nothing, and never ends. */
@@ -54,6 +57,11 @@ export function bareCertificate(name: string, key: string): string {
   const dates = { from: new Date(0), until: NEVER };
   const statement = { name, isAuthority: false, purposes: ["server", "client"], hosts: [], ...dates } as const;
   return issue({ own: key }, createPublicKey(key), statement);
+}
+
+/** Returns the name of an authority, which is that of its cluster. */
+export function nameOf(authority: string): string {
+  return commonName(new X509Certificate(authority));
 }
 
 function validity(nowMs: number, days: number): { from: Date; until: Date } {

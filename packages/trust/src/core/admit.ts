@@ -1,7 +1,7 @@
 import type { Transaction } from "@keelson/coordination";
 import type { RefusalCode } from "./answer.ts";
 import { isName, type KeyId } from "./ids.ts";
-import { admission, machinesNamed } from "./members.ts";
+import { admission, liveKeys, machinesNamed } from "./members.ts";
 import type { KeyRecord, TokenRecord } from "./records.ts";
 import { type Caller, isMachineRole } from "./roles.ts";
 import { AUTHORITIES_KEY, KEYS_PREFIX, put, SEEN_PREFIX, TOKENS_PREFIX, type TrustView, unchanged } from "./view.ts";
@@ -16,6 +16,7 @@ export interface CertificateRequest {
   readonly isMachine: boolean;
   /** Name that a joining machine or user gives itself. */
   readonly name?: string;
+  readonly machineId?: string;
   readonly token?: { readonly id: string; readonly hash: string };
   /** What a valid certificate of the authority says about the caller. The recovery file can make one. */
   readonly introduced?: Caller;
@@ -49,7 +50,8 @@ function renew(view: TrustView, id: KeyId, record: KeyRecord, nowMs: number): Ad
   return withReport(view, id, record, { conditions: [unchanged(view, KEYS_PREFIX + id)], writes: [] }, nowMs);
 }
 
-function join(view: TrustView, { key, isMachine, name, token }: CertificateRequest, nowMs: number): Admission {
+function join(view: TrustView, request: CertificateRequest, nowMs: number): Admission {
+  const { key, isMachine, name, token, machineId } = request;
   const found = token === undefined ? undefined : view.tokens.get(token.id);
   if (token === undefined || found === undefined || found.hash !== token.hash) {
     const what = token === undefined ? "there is no token" : "the token is not valid";
@@ -69,8 +71,15 @@ function join(view: TrustView, { key, isMachine, name, token }: CertificateReque
   }
   // Only a token for this very name replaces a machine.
   if (found.name === undefined && isMachineRole(found.role) && machinesNamed(view, wanted).length > 0) {
-    const remedy = `for a machine that has lost its disk, use osctl token --name ${wanted}`;
+    const remedy = `for a machine that has lost its disk, use osctl cluster replace ${wanted}`;
     return { refused: "name", message: `there is another machine ${wanted}; ${remedy}` };
+  }
+  const twin = liveKeys(view).find(([, other]) => other.name !== wanted && other.machineId === (machineId ?? ""));
+  if (twin !== undefined) {
+    return {
+      refused: "name",
+      message: `${twin[1].name} has the same /etc/machine-id; make each machine from a new disk`,
+    };
   }
   const { role, days } = found;
   const record: KeyRecord = {
@@ -80,6 +89,7 @@ function join(view: TrustView, { key, isMachine, name, token }: CertificateReque
     sinceMs: nowMs,
     by: `token ${token.id}`,
     ...(days === undefined ? {} : { days }),
+    ...(isMachine && machineId !== undefined ? { machineId } : {}),
   };
   const { conditions, writes } = admission(view, key, record);
   const tokenKey = TOKENS_PREFIX + token.id;

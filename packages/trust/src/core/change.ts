@@ -88,6 +88,15 @@ export function waitsFor(view: TrustView, nowMs: number): string[] {
     .map(([, { name }]) => name);
 }
 
+/** Takes the next step of the replacement if it waits only for machines and users with these names. They get the new authority when they return. */
+export function advanceWithout(view: TrustView, names: readonly string[], nowMs: number): Transaction | undefined {
+  const keys = new Map([...view.keys].filter(([, { name }]) => !names.includes(name)));
+  const hasHolder = [...keys.keys()].some((id) =>
+    view.seen.get(id)?.holds.includes(view.authorities?.change?.next ?? ""),
+  );
+  return hasHolder ? advance({ ...view, keys }, nowMs) : undefined;
+}
+
 /** Ends the replacement without those for which it waits. @throws TrustError if the new authority signs nothing yet */
 export function finishChange(view: TrustView): Transaction {
   const { authorities } = view;

@@ -20,6 +20,11 @@ export function isName(value: unknown): value is string {
   return typeof value === "string" && value.length <= NAME_MAX && /^[a-z0-9_](?:[\w.@+-]*\w)?$/i.test(value);
 }
 
+/** Reports whether a value can be the id of a machine in fleet. */
+export function isMachineId(value: unknown): value is string {
+  return typeof value === "string" && /^[\w-]{1,64}$/.test(value);
+}
+
 /** Returns the name of a machine or a user. @throws TrustError */
 export function checkName(name: string): string {
   if (isName(name)) return name;

@@ -1,6 +1,6 @@
 import { parseJsonObject } from "@keelson/types";
 import type { Authorities, Authority, Link } from "./authority.ts";
-import { isKeyId, isName, type KeyId } from "./ids.ts";
+import { isKeyId, isMachineId, isName, type KeyId } from "./ids.ts";
 import { isRole, type Role } from "./roles.ts";
 import type { Address } from "./token.ts";
 
@@ -23,6 +23,8 @@ export interface KeyRecord extends VersionedRecord {
   readonly revokedBy?: string;
   /** Validity of its certificates if it is not the usual one, for programs that cannot renew. */
   readonly days?: number;
+  /** A machine's id in fleet. It belongs to one machine at a time, since a worker may write the states of this id. */
+  readonly machineId?: string;
 }
 
 /** A token. It stays until its end, so that a second use can be explained. */
@@ -70,8 +72,20 @@ export interface SeenRecord extends VersionedRecord {
   readonly trusts: readonly KeyId[];
   /** Authorities whose key it has. */
   readonly holds: readonly KeyId[];
-  /** Where a voter issues certificates. */
+  /** Where the machine's fleetd listens. */
   readonly address?: Address;
+}
+
+/** How far a cluster that was open has come. One without this record has always been closed. */
+export interface Door extends VersionedRecord {
+  /**
+   * `adopting`: machines get their certificates. `open`: they use them, and other clients still need none. `closing`: closed on trial, until `untilMs`.
+   * `closed`: the operator has confirmed the trial.
+   */
+  readonly phase: "adopting" | "open" | "closing" | "closed";
+  readonly untilMs?: number;
+  /** Whether programs of a machine itself still need no certificate. */
+  readonly keepsLoopback?: boolean;
 }
 
 export function parseKey(text: string): KeyRecord | undefined {
@@ -83,6 +97,15 @@ export function parseKey(text: string): KeyRecord | undefined {
     revokedMs: optional(isTime),
     revokedBy: optional(isText),
     days: optional(isTime),
+    machineId: optional(isMachineId),
+  });
+}
+
+export function parseDoor(text: string): Door | undefined {
+  return checked<Door>(text, {
+    phase: (value) => ["adopting", "open", "closing", "closed"].includes(String(value)),
+    untilMs: optional(isTime),
+    keepsLoopback: optional((value) => typeof value === "boolean"),
   });
 }
 

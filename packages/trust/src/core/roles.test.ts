@@ -10,6 +10,7 @@ const ACTIONS: readonly Action[] = [
   "unit-run",
   "unit-write",
   "unit-state",
+  "lock",
   "machine-run",
   "machine-write",
   "trust",
@@ -24,15 +25,15 @@ it("allows each role what the design lists", () => {
   expect(ROLES.map((role) => `${role}: ${allowed(role)}`)).toEqual([
     "read: status logs",
     "operate: status logs unit-run machine-run",
-    "admin: status logs unit-texts etcd-read etcd-write unit-run unit-write machine-run machine-write trust",
-    "worker: status unit-texts",
+    "admin: status logs unit-texts etcd-read etcd-write unit-run unit-write lock machine-run machine-write trust",
+    "worker: status unit-texts lock",
     `voter: ${ACTIONS.join(" ")}`,
   ]);
 });
 
 it("allows a worker to write about itself only", () => {
-  expect(allowed("worker", "m1")).toBe("status logs unit-texts unit-state trust-report");
-  expect(allowed("worker", "m2")).toBe("status unit-texts");
+  expect(allowed("worker", "m1")).toBe("status logs unit-texts unit-state lock trust-report");
+  expect(allowed("worker", "m2")).toBe("status unit-texts lock");
 });
 
 it.each([

@@ -24,6 +24,8 @@ const TABLE = {
   /** Any text that is not in the registry yet: a unit, a drop-in, the replacement of a template. */
   "unit-write": ["bring in the text of a unit", "no", "no", "yes", "no", "yes"],
   "unit-state": ["report the states of units", "no", "no", "no", "own", "yes"],
+  /** The reboot lock, the denied versions, and leases, with which machines hold it. */
+  lock: ["take the reboot lock", "no", "no", "yes", "yes", "yes"],
   /** Cordon, reboot, update, restart of a service, disarming of an alarm. */
   "machine-run": ["restart and update machines", "no", "yes", "yes", "no", "yes"],
   /** Settings, metadata, reading files, running commands. */

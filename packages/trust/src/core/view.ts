@@ -3,8 +3,10 @@ import type { Revision } from "@keelson/types";
 import type { KeyId } from "./ids.ts";
 import {
   type AuthoritiesRecord,
+  type Door,
   type KeyRecord,
   parseAuthorities,
+  parseDoor,
   parseKey,
   parseSeen,
   parseTokenRecord,
@@ -15,6 +17,7 @@ import {
 /** Prefix of all keys of this package in etcd. */
 export const TRUST_PREFIX = "/_keelson/trust/";
 export const AUTHORITIES_KEY = `${TRUST_PREFIX}authorities`;
+export const DOOR_KEY = `${TRUST_PREFIX}door`;
 export const KEYS_PREFIX = `${TRUST_PREFIX}keys/`;
 export const TOKENS_PREFIX = `${TRUST_PREFIX}tokens/`;
 export const SEEN_PREFIX = `${TRUST_PREFIX}seen/`;
@@ -23,6 +26,7 @@ export const SEEN_PREFIX = `${TRUST_PREFIX}seen/`;
 export interface TrustView {
   readonly revision: Revision;
   readonly authorities: AuthoritiesRecord | undefined;
+  readonly door?: Door | undefined;
   readonly keys: ReadonlyMap<KeyId, KeyRecord>;
   readonly tokens: ReadonlyMap<string, TokenRecord>;
   readonly seen: ReadonlyMap<KeyId, SeenRecord>;
@@ -47,6 +51,7 @@ export function viewOf({ revision, entries }: Snapshot): TrustView {
   return {
     revision,
     authorities: below(AUTHORITIES_KEY, parseAuthorities).get(""),
+    door: below(DOOR_KEY, parseDoor).get(""),
     keys: below(KEYS_PREFIX, parseKey),
     tokens: below(TOKENS_PREFIX, parseTokenRecord),
     seen: below(SEEN_PREFIX, parseSeen),
@@ -60,6 +65,6 @@ export function unchanged(view: TrustView, key: string): Condition {
   return { key, modRevision: view.modRevisions.get(key) ?? 0 };
 }
 
-export function put(key: string, record: KeyRecord | TokenRecord | AuthoritiesRecord | SeenRecord): Write {
+export function put(key: string, record: KeyRecord | TokenRecord | AuthoritiesRecord | SeenRecord | Door): Write {
   return { type: "put", key, value: JSON.stringify(record) };
 }

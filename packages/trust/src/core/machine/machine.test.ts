@@ -55,12 +55,12 @@ it("renews each day, and after a year without power", () => {
   for (const name of ["m1", "w1"]) expect(machineOf(cluster, name).memory.own?.untilMs).toBe(nowMs + 7 * DAY_MS);
 });
 
-it("gets another certificate at once when its address changes", () => {
+it("reports a new address at once, and gets a certificate for it", () => {
   const cluster = foundedCluster();
   addMachines(cluster, "worker", "w1");
   cluster.log.length = 0;
   cluster.send("w1", { type: "moved", hosts: ["10.0.0.9"], address: { host: "10.0.0.9", port: 1 } });
-  expect(cluster.log).toEqual(["w1 ask", "w1 publish"]);
+  expect(cluster.log).toEqual(["w1 commit", "w1 ask", "w1 publish"]);
 });
 
 it("sets a clock that is two days ahead to the cluster's time, and does not ask again at once", () => {

@@ -25,7 +25,7 @@ export function removed(memory: Memory): Memory {
 export function learn(memory: Memory, view: TrustView, nowMs: number): Memory {
   const record = view.keys.get(memory.id);
   // The first machine has not written itself yet, or the records are from a snapshot without this machine.
-  if (record === undefined || memory.isRemoved) return memory;
+  if (record === undefined || memory.isRemoved || lacksFounding(memory, view)) return memory;
   if (record.revokedMs !== undefined) return removed(memory);
   const { founder: _, made, ...rest } = memory;
   const authorities = view.authorities ?? memory.authorities;
@@ -43,10 +43,20 @@ export function learn(memory: Memory, view: TrustView, nowMs: number): Memory {
     authorityKeys: keys.filter(({ id }) => isTrusted(id)),
     ...(isWanted ? { made } : {}),
     revoked: revokedKeys(view),
+    // A machine that was never open stays closed.
+    door: memory.door && view.door,
     servers: servers.length > 0 ? servers : memory.servers,
     knownMs: Math.abs(nowMs - memory.knownMs) > DAY_MS ? nowMs : memory.knownMs,
   };
   return isSame(next, memory) ? memory : next;
+}
+
+/** Reports whether the records lack what the first machine has to write: itself, its operator or its authority. */
+export function lacksFounding(
+  { id, founder, authorities }: Memory,
+  { keys, authorities: recorded }: TrustView,
+): boolean {
+  return founder !== undefined && !(keys.has(id) && keys.has(founder.id) && recorded?.issuing === authorities?.issuing);
 }
 
 /** Reports whether a voter lacks a key with which it has to sign, now or soon. */
@@ -57,6 +67,11 @@ export function lacksKey({ role, authorities, authorityKeys }: Memory, view: Tru
 }
 
 function isSame(a: Memory, b: Memory): boolean {
-  const sorted = (memory: Memory) => JSON.stringify(Object.entries(memory).sort(([x], [y]) => (x < y ? -1 : 1)));
+  const sorted = (memory: Memory) =>
+    JSON.stringify(
+      Object.entries(memory)
+        .filter(([, value]) => value !== undefined)
+        .sort(([x], [y]) => (x < y ? -1 : 1)),
+    );
   return sorted(a) === sorted(b);
 }

@@ -3,6 +3,7 @@ import type { Revision } from "@keelson/types";
 import type { Answer } from "../answer.ts";
 import type { Authorities, Authority, AuthorityKey, Issued, MadeAuthority } from "../authority.ts";
 import type { KeyId } from "../ids.ts";
+import type { Door } from "../records.ts";
 import type { Role } from "../roles.ts";
 import type { Address, Token } from "../token.ts";
 import type { TrustView } from "../view.ts";
@@ -29,6 +30,8 @@ export interface Memory {
   readonly servers: readonly Address[];
   /** The operator who started the cluster with this machine. Both are written to etcd if they are not there. */
   readonly founder?: { readonly id: KeyId; readonly name: string };
+  /** Set on a machine that was part of an open cluster. */
+  readonly door?: Door | undefined;
   /** Id of the token with which the machine joined. */
   readonly joinedBy?: string;
   /** Whether the machine was removed from the cluster. Only a new key can join again. */
@@ -44,6 +47,8 @@ export interface Settings {
   readonly hosts: readonly string[];
   /** Address of its own port for certificates, as other machines reach it. */
   readonly address: Address;
+  /** Its id in fleet. */
+  readonly machineId?: string;
 }
 
 /** Complete state. Only `memory` survives a restart. */
@@ -63,6 +68,8 @@ export interface Machine {
   readonly failures: number;
   /** Number of requests so far, which decides which voter is asked. */
   readonly asked: number;
+  /** Where somebody has said that the voters are. They have to prove it like all others. */
+  readonly hints?: readonly Address[];
   /** Why the last request failed, for the operator. */
   readonly problem?: string;
 }
@@ -102,7 +109,13 @@ export type MachineEvent =
       readonly type: "founded";
       readonly authority: Authority & AuthorityKey;
       readonly founder: { readonly id: KeyId; readonly name: string };
+      /** The operator's time. */
+      readonly nowMs?: number | undefined;
     }
+  /** etcd has the records of a snapshot now, to which the machine has to add itself and the operator. */
+  | { readonly type: "restored"; readonly founder: { readonly id: KeyId; readonly name: string } }
+  /** Somebody says where the voters are, and that it is worth asking now. */
+  | { readonly type: "hinted"; readonly servers: readonly Address[] }
   /** The records in etcd have changed. */
   | { readonly type: "view"; readonly view: TrustView }
   /** etcd has not answered for a while. */

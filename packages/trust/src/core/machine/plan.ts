@@ -63,7 +63,7 @@ function ask(machine: Machine): Work | undefined {
   const { memory, settings, asked } = machine;
   const op = machine.op + 1;
   const token = newToken(machine);
-  const known = [...(token?.servers ?? []), ...memory.servers];
+  const known = [...(machine.hints ?? []), ...(token?.servers ?? []), ...memory.servers];
   const servers = known.filter(({ host, port }) => host !== settings.address.host || port !== settings.address.port);
   const server = servers[asked % Math.max(1, servers.length)];
   if (server === undefined) return undefined;

@@ -34,6 +34,15 @@ export function stepMachine(machine: Machine, event: MachineEvent, moment: Momen
       );
     case "founded":
       return found(machine, event, moment);
+    case "restored":
+      return plan(
+        { ...machine, memory: { ...machine.memory, founder: event.founder }, view: undefined, floor: 0 },
+        moment,
+      );
+    case "hinted": {
+      const work = machine.work === "pause" ? undefined : machine.work;
+      return plan({ ...machine, hints: event.servers, work, failures: 0, asked: 0 }, moment);
+    }
     case "view": {
       if (event.view.revision < machine.floor) return { machine, effects: [] };
       const memory = learn(machine.memory, event.view, moment.nowMs);
@@ -80,7 +89,9 @@ function found(machine: Machine, event: Extract<MachineEvent, { type: "founded" 
     founder,
     joinedBy: FIRST_TOKEN,
   };
-  return plan({ ...machine, memory }, moment);
+  const { nowMs = moment.nowMs } = event;
+  if (Math.abs(nowMs - moment.nowMs) < HOUR_MS) return plan({ ...machine, memory }, moment);
+  return plan({ ...machine, memory }, { ...moment, nowMs }, [{ do: "set-clock", nowMs }]);
 }
 
 function finish(machine: Machine, event: WorkEvent, moment: Moment): Step {
@@ -119,7 +130,12 @@ function takeAnswer(machine: Machine, answer: Answer, moment: Moment): Step {
     ...memory,
     name,
     role,
-    own: { ...issued, renewMs: renewMs({ ...moment, nowMs }), hosts: settings.hosts },
+    // This certificate has one address. A voter then signs one with all of its own.
+    own: {
+      ...issued,
+      renewMs: renewMs({ ...moment, nowMs }),
+      hosts: role === "voter" && settings.hosts.length > 1 ? [] : settings.hosts,
+    },
     authorities,
     authorityKeys: keys.filter(({ id }) => authorities.trusted.some((authority) => authority.id === id)),
     revoked,

@@ -1,0 +1,21 @@
+import { expect, it } from "vitest";
+import { whyForbiddenInEtcd } from "./etcd-rights.ts";
+import { idOf } from "./testing/little-cluster.ts";
+
+const worker = { name: "w1", role: "worker", key: idOf("w1"), machineId: "own" } as const;
+const FLEET = "/_coreos.com/fleet";
+
+it.each([
+  ["read", `${FLEET}/`, `${FLEET}0`, true],
+  ["read", `${FLEET}/`, `${FLEET}1`, false],
+  ["read", `${FLEET}/`, "\0", false],
+  ["read", FLEET, `${FLEET}0`, false],
+  ["write", "coreos.com/updateengine/rebootlock/semaphore", "", true],
+  ["write", "coreos.com/updateengine/", "\0", false],
+  ["write", `${FLEET}/states/a.service/own`, "", true],
+  ["write", `${FLEET}/states/a.service/own`, `${FLEET}/states/z`, false],
+  ["write", `${"x".repeat(FLEET.length)}/states/a.service/own`, "", false],
+  ["write", `/_keelson/trust/seen/${worker.key}`, "", true],
+] as const)("a worker may %s from %j to %j: %s", (verb, key, end, isAllowed) => {
+  expect(whyForbiddenInEtcd(worker, { do: verb, key, end }) === undefined).toBe(isAllowed);
+});

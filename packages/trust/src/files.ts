@@ -1,0 +1,9 @@
+/** Names of the files that fleetd writes for other programs of its machine. */
+export const FILES = {
+  machine: "machine.pem",
+  authorities: "authorities.pem",
+  revoked: "revoked",
+  door: "door.json",
+  /** Written by etcd, beside its socket. */
+  plainClients: "plain-clients.json",
+} as const;

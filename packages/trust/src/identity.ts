@@ -1,0 +1,12 @@
+import type { X509Certificate } from "node:crypto";
+import { keyHashOf, subjectField } from "@keelson/tls/internal";
+import type { Identity } from "./core/etcd-rights.ts";
+import { isName } from "./core/ids.ts";
+import { isRole } from "./core/roles.ts";
+
+/** Returns what a certificate says about its owner, or undefined if it names no role. The caller has verified it. */
+export function identityOf(certificate: X509Certificate): Identity | undefined {
+  const [name, role, machineId] = (["CN", "O", "OU"] as const).map((field) => subjectField(certificate, field));
+  if (!isName(name) || !isRole(role)) return undefined;
+  return { name, role, key: keyHashOf(certificate.publicKey), machineId: machineId || undefined };
+}
