@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { decodeText } from "@keelson/cli";
+import { withCluster } from "@keelson/desk/variables";
 import { runProgram } from "./program.ts";
 
 const interrupted = new AbortController();
@@ -8,7 +9,8 @@ process.once("SIGINT", () => interrupted.abort());
 // The reader may close the pipe early: `fleetctl list-units | head -1`.
 process.stdout.on("error", () => process.exit());
 
-process.exitCode = await runProgram(process.argv.slice(2), process.env, {
+const argv = process.argv.slice(2);
+process.exitCode = await runProgram(argv, await withCluster("fleetctl", process.env, argv), {
   out: (text) => void process.stdout.write(text),
   err: (line) => void process.stderr.write(`${line}\n`),
   isWatched: process.stderr.isTTY === true,

@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
 import { cat, journal, status, why } from "./commands/inspect.ts";
-import { destroy, load, restart, start, stop, submit, unload } from "./commands/lifecycle.ts";
+import { destroy, load, move, restart, start, stop, submit, unload } from "./commands/lifecycle.ts";
 import {
   listMachines,
   listUnitFiles,
@@ -144,6 +144,14 @@ function addLifecycle(add: Add): void {
       "stop and start units, one at a time",
       "Stops and starts loaded units, one at a time.\n\nExample:\n  fleetctl restart web@1.service",
       (c, a, f) => restart(c, a, blocking(f)),
+    ),
+  );
+  blocks(
+    add(
+      "move [unit-and-machine...]",
+      "move a unit to another machine",
+      "Stops a unit, and starts it on a machine, which is given by name, id or prefix. Units that must be on its machine follow.\n\nExample:\n  fleetctl move web@1.service m2",
+      (c, a, f) => move(c, a, blocking(f)),
     ),
   );
 }

@@ -1,5 +1,5 @@
 import { dirname, join } from "node:path";
-import type { DesiredState, UnitEntity } from "@keelson/fleet/client";
+import { type DesiredState, hashOfUnit, type UnitEntity } from "@keelson/fleet/client";
 import { formatErrorChain } from "@keelson/types";
 import {
   checkRequirements,
@@ -125,7 +125,7 @@ function mayReplace(
   { replace }: CreateOptions,
 ): boolean {
   if (source === undefined) return false;
-  if (hashOptions(source.options) === hashOptions(unit.options)) {
+  if (hashOptions(source.options) === hashOfUnit(unit)) {
     if (replace) io.out(`Found same Unit(${unit.name}) in Registry, nothing to do\n`);
     return false;
   }

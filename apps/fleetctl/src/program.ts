@@ -23,7 +23,7 @@ const GONE: Readonly<Record<string, string>> = {
 
 /** fleet's exit code for an invalid command line. */
 const USAGE_EXIT = 1;
-const COMMANDS_OF_UNITS = "submit load start stop unload destroy restart cat status journal why".split(" ");
+const COMMANDS_OF_UNITS = "submit load start stop unload destroy restart move cat status journal why".split(" ");
 /** Prints the units of the cluster, to complete their names. */
 const UNIT_NAMES = "fleetctl list-unit-files --no-legend --fields unit 2>/dev/null";
 

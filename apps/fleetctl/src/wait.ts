@@ -2,10 +2,10 @@ import {
   ApiError,
   type DesiredState,
   type FleetClient,
+  hashOfUnit,
   type UnitEntity,
   type UnitStateEntity,
 } from "@keelson/fleet/client";
-import { hashOptions } from "@keelson/unit";
 import { startError } from "./failure.ts";
 import { CommandError, type Context, type Io } from "./io.ts";
 import { machineLegend, namedLegend } from "./legend.ts";
@@ -182,7 +182,7 @@ async function stateOf(client: FleetClient, unit: UnitEntity | undefined): Promi
 function refusalOf(unit: UnitEntity | undefined, state: UnitStateEntity | undefined): UnitStateEntity | undefined {
   if (unit === undefined || unit.desiredState === "inactive" || state?.problem === undefined) return undefined;
   // A state with another hash belongs to an earlier version of the unit file.
-  return state.hash === hashOptions(unit.options) ? state : undefined;
+  return state.hash === hashOfUnit(unit) ? state : undefined;
 }
 
 /** Reports whether only a change of the unit file can end a refusal. */

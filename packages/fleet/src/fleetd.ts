@@ -5,8 +5,9 @@ import { type Clock, type Logger, type Random, sleep } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
 import { Agent, type LeaveOptions, type MachineIdentity } from "./agent/agent.ts";
 import type { AgentMemoryStore } from "./agent/record.ts";
+import type { ApiAccess } from "./api/context.ts";
 import { ApiServer } from "./api/server.ts";
-import { apiTls } from "./api/tls.ts";
+import { type ApiTls, apiTls } from "./api/tls.ts";
 import { Engine } from "./engine/engine.ts";
 
 import { Metrics, meterStore } from "./metrics.ts";
@@ -29,6 +30,10 @@ export interface FleetdOptions {
   /** For `https://` addresses, and to reach those of other machines. With `trustedCaFile` clients must present a certificate. */
   readonly tls?: TlsSettings;
   readonly tlsPolicy?: TlsPolicy;
+  /** Instead of `tls`, for certificates that are not files. */
+  readonly apiTls?: ApiTls;
+  /** Decides who may make which call. Default: every client may make all. */
+  readonly access?: ApiAccess | undefined;
   /** Time to live of the machine's and the engine's lease. Default 4 s. */
   readonly ttlMs?: number;
   readonly keyPrefix?: string;
@@ -104,7 +109,8 @@ export class Fleetd {
       metrics,
       clock,
       logger,
-      tls: options.tls === undefined ? undefined : apiTls(options.tls, options.tlsPolicy ?? {}, logger),
+      tls: options.apiTls ?? (options.tls && apiTls(options.tls, options.tlsPolicy ?? {}, logger)),
+      access: options.access,
       tokenLimit: options.tokenLimit ?? 100,
       problem: () => (late.fleetd === undefined ? "starting" : late.fleetd.agent.problem),
     });

@@ -1,9 +1,13 @@
 export { EtcdStore, LeaseGoneError, StoreCompactedError, StoreUnavailableError } from "@keelson/coordination";
 export { Agent, type AgentOptions, type LeaveOptions, type MachineIdentity } from "./agent/agent.ts";
 export { type AgentMemory, type AgentMemoryStore, FileAgentMemory, MemoryAgentMemory } from "./agent/record.ts";
-export type { ApiContext } from "./api/context.ts";
+export { ALL_RIGHTS } from "./api/access.ts";
+export type { ApiAccess, ApiContext } from "./api/context.ts";
 export type { MachineEntity, UnitEntity, UnitStateEntity, WhyEntity } from "./api/entities.ts";
+export { type ApiRequest, type FleetAction, type Rights, readJson, sendJson } from "./api/http.ts";
+export { ROUTES as FLEET_ROUTES } from "./api/routes.ts";
 export { ApiServer } from "./api/server.ts";
+export type { ApiTls } from "./api/tls.ts";
 export { DEFAULT_ENDPOINT, FleetClient, type FleetClientOptions, parseEndpoint } from "./client/client.ts";
 export type { ClusterView, Decision, DesiredState, Job, Machine, Plan } from "./core/model.ts";
 export {

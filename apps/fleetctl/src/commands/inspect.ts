@@ -24,6 +24,7 @@ export async function cat({ io, client }: Context, args: readonly string[]): Pro
   const name = unitName(arg);
   const unit = await client.unit(name);
   if (unit === undefined) throw new CommandError(`Unit ${name} not found`);
+  if (unit.hiddenHash !== undefined) throw new CommandError(`Unable to print unit ${name}: this needs the role admin`);
   io.out(formatOptions(unit.options));
   return 0;
 }

@@ -1,4 +1,4 @@
-import type { DesiredState, UnitEntity, UnitStateEntity } from "@keelson/fleet/client";
+import { type DesiredState, moveUnit, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
 import { formatErrorChain } from "@keelson/types";
 import { type CreateOptions, createUnits } from "../create.ts";
 import { CommandError, type Context } from "../io.ts";
@@ -152,6 +152,25 @@ export async function restart(context: Context, args: readonly string[], blockin
     await waitForActive(context, [unit.name], blocking);
   }
   return exitCode;
+}
+
+/** `fleetctl move UNIT MACHINE`: waits until the unit is in its desired state there. */
+export async function move(context: Context, args: readonly string[], blocking: Blocking): Promise<number> {
+  const { client, io } = context;
+  const [unit, wanted] = args;
+  if (unit === undefined || wanted === undefined || args.length > 2)
+    throw new CommandError("One unit and one machine must be provided");
+  const name = unitName(unit);
+  const machines = await client.machines();
+  const named = machines.filter((machine) => machine.name === wanted);
+  const [machine, ...others] = named.length > 0 ? named : machines.filter(({ id }) => id.startsWith(wanted));
+  if (machine === undefined) throw new CommandError(`there is no machine ${wanted}`);
+  if (others.length > 0) throw new CommandError("found more than one machine");
+  await moveUnit(client, name, machine.id, io.signal);
+  const state = (await client.unit(name))?.desiredState === "loaded" ? "loaded" : "launched";
+  await waitForState(context, [name], state, "move", blocking);
+  if (state === "launched") await waitForActive(context, [name], blocking);
+  return 0;
 }
 
 function nothing({ io }: Context): number {

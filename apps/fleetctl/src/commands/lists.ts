@@ -1,7 +1,6 @@
 import { tabTable } from "@keelson/cli";
-import { ApiError, type MachineEntity, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
+import { ApiError, hashOfUnit, type MachineEntity, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
 import { formatErrorChain } from "@keelson/types";
-import { hashOptions } from "@keelson/unit";
 import { CommandError, type Context } from "../io.ts";
 import { formatMetadata, machineIdLegend, machineLegend } from "../legend.ts";
 import { descriptionOf, isGlobal } from "../names.ts";
@@ -47,7 +46,7 @@ const target: Field<UnitEntity> = (unit, isFull, machines) => {
 
 export const UNIT_FIELDS: Fields<UnitEntity> = {
   unit: (unit) => unit.name,
-  hash: (unit, isFull) => shortHash(hashOptions(unit.options), isFull),
+  hash: (unit, isFull) => shortHash(hashOfUnit(unit), isFull),
   dstate: (unit) => orDash(unit.desiredState),
   state: (unit) => (isGlobal(unit) ? "-" : orDash(unit.currentState)),
   target,

@@ -1,8 +1,10 @@
+import type { IncomingMessage } from "node:http";
 import type { Clock, Logger, MachineId } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
 import type { Metrics } from "../metrics.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { RegistryWriter } from "../registry/writer.ts";
+import type { ApiRequest, Rights } from "./http.ts";
 import type { ApiTls } from "./tls.ts";
 
 /** The dependencies of the API's handlers. */
@@ -17,8 +19,18 @@ export interface ApiContext {
   readonly logger: Logger;
   /** For `https://` addresses, this machine's and others'. */
   readonly tls: ApiTls | undefined;
+  /** Default: every client may make every call. */
+  readonly access?: ApiAccess | undefined;
   /** Maximum number of items in a page. */
   readonly tokenLimit: number;
   /** Returns why this machine is not in the cluster; undefined when it is. */
   readonly problem: () => string | undefined;
+}
+
+/** Decides who may make which call, and serves calls that are not fleet's on the same sockets. */
+export interface ApiAccess {
+  /** Answers a request with a path of its own, and reports whether it did. Called first, also while etcd is away. @throws ApiError */
+  serve(context: ApiContext, request: Omit<ApiRequest, "rights">, path: string): Promise<boolean>;
+  /** Returns the rights of the client. @throws ApiError if it has none */
+  rightsOf(request: IncomingMessage): Rights;
 }

@@ -12,6 +12,8 @@ export interface UnitEntity {
   readonly machineID?: string;
   readonly name: string;
   readonly options: readonly UnitOption[];
+  /** Set if the client may not read the unit file: its hash. `options` has only those of [X-Fleet] then. */
+  readonly hiddenHash?: string;
 }
 
 export interface UnitStateEntity {

@@ -5,6 +5,12 @@ import { ApiError } from "../errors.ts";
 /** Maximum size of a request body: more than any unit file, and less than etcd accepts. */
 export const BODY_BYTES_MAX = 1 << 20;
 
+/** What a call does. `unit-write` brings in or removes the text of a unit; `unit-run` only uses texts that are there. */
+export type FleetAction = "status" | "logs" | "unit-texts" | "unit-run" | "unit-write" | "machine-write";
+
+/** Returns why the client may not do something, or undefined if it may. */
+export type Rights = (action: FleetAction) => string | undefined;
+
 /** A request, as handlers receive it. */
 export interface ApiRequest {
   readonly method: string;
@@ -13,6 +19,7 @@ export interface ApiRequest {
   readonly response: ServerResponse;
   /** Aborts when the client disconnects or the server closes. */
   readonly signal: AbortSignal;
+  readonly rights: Rights;
 }
 
 /** Sends a JSON response. A response with status 204 has no body. */

@@ -1,51 +1,66 @@
 import { ApiError } from "../errors.ts";
+import { demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import { discovery } from "./discovery.ts";
-import { type ApiRequest, sendJson } from "./http.ts";
+import { type ApiRequest, type FleetAction, sendJson } from "./http.ts";
 import { listMachines, patchMachines } from "./machines.ts";
 import { unitJournal, unitStatus } from "./owner.ts";
+import { placeUnit } from "./place.ts";
 import { getState, listStates } from "./states.ts";
 import { deleteUnit, getUnit, listUnits, putUnit, whyUnit } from "./units.ts";
 
 type Handler = (context: ApiContext, request: ApiRequest, name: string) => void | Promise<void>;
 
 interface Route {
-  readonly path: RegExp;
-  readonly methods: Readonly<Record<string, Handler>>;
+  /** `:name` stands for the name of a unit. */
+  readonly path: string;
+  /** Each with the least that a client needs for it. */
+  readonly methods: Readonly<Record<string, readonly [FleetAction, Handler]>>;
   /** fleet's error for any other method. */
   readonly refusal: { readonly status: number; readonly message: string };
 }
 
 const only = (methods: string) => ({ status: 405, message: `only ${methods} supported against this resource` });
+const describe: Handler = (_, { raw, response }) => sendJson(response, 200, discovery(raw.headers.host ?? "localhost"));
 
-const ROUTES: readonly Route[] = [
+/** All calls below `/fleet/v1`. */
+export const ROUTES: readonly Route[] = [
   {
-    path: /^\/discovery$/,
-    methods: { GET: (_, { raw, response }) => sendJson(response, 200, discovery(raw.headers.host ?? "localhost")) },
+    path: "/discovery",
+    methods: { GET: ["status", describe] },
     refusal: { status: 400, message: "only HTTP GET supported against this resource" },
   },
-  { path: /^\/machines$/, methods: { GET: listMachines, PATCH: patchMachines }, refusal: only("GET and PATCH") },
-  { path: /^\/units$/, methods: { GET: listUnits }, refusal: only("GET") },
   {
-    path: /^\/units\/([^/]+)$/,
-    methods: { GET: getUnit, DELETE: deleteUnit, PUT: putUnit },
+    path: "/machines",
+    methods: { GET: ["status", listMachines], PATCH: ["machine-write", patchMachines] },
+    refusal: only("GET and PATCH"),
+  },
+  { path: "/units", methods: { GET: ["status", listUnits] }, refusal: only("GET") },
+  {
+    path: "/units/:name",
+    methods: { GET: ["status", getUnit], DELETE: ["unit-run", deleteUnit], PUT: ["unit-run", putUnit] },
     refusal: only("GET, PUT and DELETE"),
   },
-  { path: /^\/units\/([^/]+)\/why$/, methods: { GET: whyUnit }, refusal: only("GET") },
-  { path: /^\/units\/([^/]+)\/status$/, methods: { GET: unitStatus }, refusal: only("GET") },
-  { path: /^\/units\/([^/]+)\/journal$/, methods: { GET: unitJournal }, refusal: only("GET") },
-  { path: /^\/state$/, methods: { GET: listStates }, refusal: only("GET") },
-  { path: /^\/state\/([^/]+)$/, methods: { GET: getState }, refusal: only("GET") },
+  { path: "/units/:name/place", methods: { PUT: ["unit-run", placeUnit] }, refusal: only("PUT") },
+  { path: "/units/:name/why", methods: { GET: ["status", whyUnit] }, refusal: only("GET") },
+  { path: "/units/:name/status", methods: { GET: ["status", unitStatus] }, refusal: only("GET") },
+  { path: "/units/:name/journal", methods: { GET: ["logs", unitJournal] }, refusal: only("GET") },
+  { path: "/state", methods: { GET: ["status", listStates] }, refusal: only("GET") },
+  { path: "/state/:name", methods: { GET: ["status", getState] }, refusal: only("GET") },
 ];
+
+const PATTERNS = ROUTES.map((one) => [new RegExp(`^${one.path.replace(":name", "([^/]+)")}$`), one] as const);
 
 /** Handles a request below `/fleet/v1` or `/v1-alpha`; `path` is the rest of its path. @throws ApiError */
 export async function route(context: ApiContext, request: ApiRequest, path: string): Promise<void> {
   if (path === "") throw new ApiError(405, "");
-  for (const { path: pattern, methods, refusal } of ROUTES) {
+  for (const [pattern, { methods, refusal }] of PATTERNS) {
     const match = pattern.exec(path);
     if (match === null) continue;
-    const handler = Object.hasOwn(methods, request.method) ? methods[request.method] : undefined;
-    if (handler === undefined) throw new ApiError(refusal.status, refusal.message);
+    const found = Object.hasOwn(methods, request.method) ? methods[request.method] : undefined;
+    if (found === undefined) throw new ApiError(refusal.status, refusal.message);
+    const [action, handler] = found;
+    demand(request, action);
     return await handler(context, request, decodeName(match[1] ?? ""));
   }
   throw new ApiError(404, "");

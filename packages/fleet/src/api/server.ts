@@ -5,6 +5,7 @@ import { METRICS_CONTENT_TYPE } from "@keelson/types/metrics";
 import { UnitManagerUnavailableError } from "@keelson/unit";
 import { ApiError, ContentionError } from "../errors.ts";
 import { VERSION } from "../version.ts";
+import { ALL_RIGHTS, demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import { sendError, sendJson } from "./http.ts";
 import { route } from "./routes.ts";
@@ -49,7 +50,11 @@ export class ApiServer implements AsyncDisposable {
     try {
       const url = new URL(raw.url ?? "/", "http://fleet");
       const signal = AbortSignal.any([gone.signal, this.#closing.signal]);
-      const request = { method: raw.method ?? "GET", query: url.searchParams, raw, response, signal };
+      const received = { method: raw.method ?? "GET", query: url.searchParams, raw, response, signal };
+      const { access } = this.#context;
+      if (access !== undefined && (await access.serve(this.#context, received, url.pathname))) return;
+      const request = { ...received, rights: access?.rightsOf(raw) ?? ALL_RIGHTS };
+      demand(request, "status");
       if (this.#serveOwn(url.pathname, response)) return;
       this.#checkAvailable(response);
       const path = /^\/(?:fleet\/v1|v1-alpha)(\/.*)?$/.exec(url.pathname);

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer as createHttpServer, type Server as HttpServer, type RequestListener } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { isSocketInUse, listenOnSocket } from "@keelson/host/socket";
-import { SharedPort } from "@keelson/tls";
+import { SharedPort, UNPROVEN_MAX } from "@keelson/tls";
 import { ConfigError } from "../errors.ts";
 import { type ListenAddress, parseListenAddress } from "./listen-address.ts";
 import type { ApiTls } from "./tls.ts";
@@ -45,7 +45,8 @@ export class ApiSockets implements AsyncDisposable {
   async #bind(group: readonly ListenAddress[]): Promise<AddressInfo | undefined> {
     const http = createHttpServer(this.#serve);
     const front = this.#frontOf(group, http);
-    front.maxConnections = CONNECTIONS_MAX;
+    // With TLS, connections that have not proved anything have a limit of their own, and cannot use up this one.
+    front.maxConnections = front === http ? CONNECTIONS_MAX : CONNECTIONS_MAX + 2 * UNPROVEN_MAX;
     const { place } = group[0] as ListenAddress;
     const url = group.map((address) => address.url).join(",");
     try {
@@ -76,11 +77,7 @@ export class ApiSockets implements AsyncDisposable {
     const secure = tls.serve(accept);
     if (onPlain === undefined && "fd" in place) return passedFront(accept, secure);
     if (onPlain === undefined && group.every(({ isSecure }) => isSecure)) return secure;
-    const acceptPlain = (socket: Socket) => {
-      onPlain?.(socket);
-      accept(socket);
-    };
-    return new SharedPort({ secure, accept: acceptPlain, timeoutMs: FIRST_BYTE_MS });
+    return new SharedPort({ secure, accept, onPlain, timeoutMs: FIRST_BYTE_MS });
   }
 }
 

@@ -31,7 +31,7 @@ export function apiTls(settings: TlsSettings, policy: TlsPolicy, logger: Logger)
     const own = new TlsFiles("server", settings, policy, logger);
     const shown = new TlsFiles("client", settings, policy, logger);
     return {
-      onPlain: policy.optional === true ? new PlainClients("client", logger).add : undefined,
+      onPlain: policy.optional === true ? new PlainClients("client", logger, policy.onPlain).add : undefined,
       serve: (accept) => new TlsListener({ files: own, protocols: ["http/1.1"], endpoint: "client", logger }, accept),
       connect: (to) => connectTls(to, shown),
     };

@@ -16,8 +16,10 @@ import type { DesiredState } from "../core/model.ts";
 import { explain } from "../core/reconcile.ts";
 import { ApiError } from "../errors.ts";
 import { isSlowWhy, parseDesired, type UnitRecord } from "../registry/records.ts";
+import type { RegistryView } from "../registry/view.ts";
+import { demand, isTextOf, publicOptions, templateOf } from "./access.ts";
 import type { ApiContext } from "./context.ts";
-import { currentState, stateOn, unitEntity, type WhyEntity } from "./entities.ts";
+import { currentState, stateOn, type UnitEntity, unitEntity, type WhyEntity } from "./entities.ts";
 import { type ApiRequest, readJson, requireJson, sendJson } from "./http.ts";
 import { pageOf } from "./paging.ts";
 import { streamChanges } from "./watch.ts";
@@ -26,7 +28,7 @@ import { streamChanges } from "./watch.ts";
 export async function listUnits({ registry, tokenLimit }: ApiContext, request: ApiRequest): Promise<void> {
   const { view } = registry;
   const keyOf = (unit: UnitRecord) => unit.name;
-  const entityOf = (unit: UnitRecord) => unitEntity(unit, view);
+  const entityOf = (unit: UnitRecord) => shownUnit(unit, view, request);
   if (request.query.has("watch")) {
     const partsOf = (unit: UnitRecord) => [unit, currentState(unit, view)];
     return await streamChanges(registry, request, { all: () => view.unitsAfter(""), keyOf, entityOf, partsOf });
@@ -37,10 +39,16 @@ export async function listUnits({ registry, tokenLimit }: ApiContext, request: A
 }
 
 /** Answers `GET /units/<n>`. */
-export function getUnit({ registry }: ApiContext, { response }: ApiRequest, name: string): void {
+export function getUnit({ registry }: ApiContext, request: ApiRequest, name: string): void {
   const unit = registry.view.unit(name);
   if (unit === undefined) throw new ApiError(404, "unit does not exist");
-  sendJson(response, 200, unitEntity(unit, registry.view));
+  sendJson(request.response, 200, shownUnit(unit, registry.view, request));
+}
+
+function shownUnit(unit: UnitRecord, view: RegistryView, { rights }: ApiRequest): UnitEntity {
+  const entity = unitEntity(unit, view);
+  if (rights("unit-texts") === undefined) return entity;
+  return { ...entity, options: publicOptions(entity.options), hiddenHash: unit.hash };
 }
 
 /** Answers `GET /units/<n>/why`. */
@@ -71,9 +79,12 @@ export function whyUnit({ registry }: ApiContext, { response }: ApiRequest, name
 }
 
 /** Answers `DELETE /units/<n>`. */
-export async function deleteUnit({ writer }: ApiContext, { response }: ApiRequest, name: string): Promise<void> {
+export async function deleteUnit({ registry, writer }: ApiContext, request: ApiRequest, name: string): Promise<void> {
+  const unit = registry.view.unit(name);
+  // Only an instance can be created again without its text.
+  if (unit !== undefined && templateOf(registry.view, name)?.hash !== unit.hash) demand(request, "unit-write");
   if (!(await writer.destroyUnit(name))) throw new ApiError(404, "unit does not exist");
-  sendJson(response, 204);
+  sendJson(request.response, 204);
 }
 
 /** `PUT /units/<n>`: creates a unit, replaces its text, or changes its desired state. Source: fleet api/units.go. */
@@ -87,7 +98,8 @@ export async function putUnit(context: ApiContext, request: ApiRequest, name: st
   }
   const info = refuse(() => parseUnitName(name));
   const unit = registry.view.unit(name);
-  const { options, desiredState } = body;
+  const { desiredState } = body;
+  const options = allowedText(registry.view, request, name, body.options);
   if (unit === undefined && options.length === 0) {
     throw new ApiError(409, "unit does not exist and options field empty");
   }
@@ -111,6 +123,25 @@ export async function putUnit(context: ApiContext, request: ApiRequest, name: st
     throw new ApiError(409, "unit does not exist and options field empty");
   }
   sendJson(request.response, 204);
+}
+
+/**
+ * Returns the text that a request brings in. A client that may not bring in any can name that of the unit, which changes nothing, or create an instance with the text of
+ * its template. @throws ApiError 403
+ */
+function allowedText(
+  view: RegistryView,
+  request: ApiRequest,
+  name: string,
+  options: readonly UnitOption[],
+): readonly UnitOption[] {
+  if (request.rights("unit-write") === undefined) return options;
+  const unit = view.unit(name);
+  if (unit !== undefined && isTextOf(unit, options)) return [];
+  const template = unit === undefined ? templateOf(view, name) : undefined;
+  if (template !== undefined && isTextOf(template, options)) return template.options;
+  if (options.length > 0 || unit === undefined) demand(request, "unit-write");
+  return options;
 }
 
 interface UnitBody {

@@ -24,7 +24,7 @@ export interface FleetClientOptions {
   readonly endpoint: string;
   /** Time without an answer, or without more of one, after which a request fails. Default 10 s. */
   readonly timeoutMs?: number;
-  /** Certificates for an `https` endpoint: a TLS proxy before fleetd. Default: the authorities of the system, and no client certificate. */
+  /** Certificates for an `https` endpoint. Default: the authorities of the system, and no client certificate. */
   readonly tls?: TlsClientOptions | undefined;
 }
 
@@ -73,6 +73,11 @@ export class FleetClient {
 
   async setDesiredState(name: string, desiredState: DesiredState): Promise<void> {
     await this.#json("PUT", unitPath(name), { name, desiredState });
+  }
+
+  /** Schedules an inactive unit on a machine of the caller's choice. */
+  async placeUnit(name: string, machineID: string, desiredState: DesiredState): Promise<void> {
+    await this.#json("PUT", `${unitPath(name)}/place`, { machineID, desiredState });
   }
 
   /** Destroys a unit. Returns false when it does not exist. */

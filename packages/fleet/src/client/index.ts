@@ -5,3 +5,4 @@ export type { DesiredState } from "../core/model.ts";
 export { ApiError, ConfigError } from "../errors.ts";
 export { VERSION } from "../version.ts";
 export { DEFAULT_ENDPOINT, FleetClient, type FleetClientOptions, parseEndpoint } from "./client.ts";
+export { hashOfUnit, moveUnit, restartUnit } from "./units.ts";

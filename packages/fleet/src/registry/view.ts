@@ -177,7 +177,9 @@ export class RegistryView {
     if (kind === "job" && leaf !== undefined) return this.#applyJob(name, leaf, entry);
     if (kind === "unit" && leaf === undefined) return this.#applyBlob(name, entry);
     if (kind === "states" && leaf !== undefined) {
-      this.#states.set(name, leaf, entry === undefined ? undefined : parseState(entry.value));
+      const state = entry === undefined ? undefined : parseState(entry.value);
+      // A worker can write only keys with its own id, and must not report for another machine by their value.
+      this.#states.set(name, leaf, state?.machineId === leaf ? state : undefined);
       return "states";
     }
     if (kind !== "machines") return undefined;

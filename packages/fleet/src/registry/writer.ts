@@ -56,6 +56,26 @@ export class RegistryWriter {
     });
   }
 
+  /** Schedules an inactive unit on a machine. Returns false when there is no such unit, or it is wanted or scheduled already. */
+  place(name: UnitName, machineId: MachineId, desired: DesiredState): Promise<boolean> {
+    const { keys, view } = this.#registry;
+    return this.#attempt<boolean>(() => {
+      const unit = view.unit(name);
+      if (unit?.desired !== "inactive" || unit.target !== undefined) return { done: false };
+      return {
+        conditions: [
+          { key: keys.jobObject(name), createRevision: unit.createRevision },
+          { key: keys.target(name), createRevision: 0 },
+        ],
+        writes: [
+          { type: "put", key: keys.target(name), value: machineId },
+          { type: "put", key: keys.targetState(name), value: desired },
+        ],
+        then: true,
+      };
+    });
+  }
+
   /** Destroys a unit, and its unit file when no other unit uses it. Returns false when there is no such unit. */
   destroyUnit(name: UnitName): Promise<boolean> {
     const { keys, view } = this.#registry;
