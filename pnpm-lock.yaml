@@ -121,6 +121,9 @@ importers:
       '@keelson/tls':
         specifier: workspace:*
         version: link:../../packages/tls
+      '@keelson/trust':
+        specifier: workspace:*
+        version: link:../../packages/trust
       '@keelson/types':
         specifier: workspace:*
         version: link:../../packages/types
@@ -149,6 +152,9 @@ importers:
       '@keelson/cli':
         specifier: workspace:*
         version: link:../../packages/cli
+      '@keelson/desk':
+        specifier: workspace:*
+        version: link:../../packages/desk
       '@keelson/etcd':
         specifier: workspace:*
         version: link:../../packages/etcd
@@ -226,6 +232,9 @@ importers:
       '@keelson/cli':
         specifier: workspace:*
         version: link:../../packages/cli
+      '@keelson/desk':
+        specifier: workspace:*
+        version: link:../../packages/desk
       '@keelson/fleet':
         specifier: workspace:*
         version: link:../../packages/fleet
@@ -281,6 +290,9 @@ importers:
       '@keelson/log':
         specifier: workspace:*
         version: link:../../packages/log
+      '@keelson/machine':
+        specifier: workspace:*
+        version: link:../../packages/machine
       '@keelson/types':
         specifier: workspace:*
         version: link:../../packages/types
@@ -380,6 +392,9 @@ importers:
       '@keelson/cli':
         specifier: workspace:*
         version: link:../../packages/cli
+      '@keelson/desk':
+        specifier: workspace:*
+        version: link:../../packages/desk
       '@keelson/etcd-client':
         specifier: workspace:*
         version: link:../../packages/etcd-client
@@ -414,6 +429,15 @@ importers:
       '@keelson/cluster':
         specifier: workspace:*
         version: link:../../packages/cluster
+      '@keelson/console':
+        specifier: workspace:*
+        version: link:../../packages/console
+      '@keelson/desk':
+        specifier: workspace:*
+        version: link:../../packages/desk
+      '@keelson/fleet':
+        specifier: workspace:*
+        version: link:../../packages/fleet
       '@keelson/host':
         specifier: workspace:*
         version: link:../../packages/host
@@ -426,9 +450,15 @@ importers:
       '@keelson/log':
         specifier: workspace:*
         version: link:../../packages/log
+      '@keelson/oci':
+        specifier: workspace:*
+        version: link:../../packages/oci
       '@keelson/ostree':
         specifier: workspace:*
         version: link:../../packages/ostree
+      '@keelson/trust':
+        specifier: workspace:*
+        version: link:../../packages/trust
       '@keelson/types':
         specifier: workspace:*
         version: link:../../packages/types
@@ -559,6 +589,9 @@ importers:
       '@keelson/console':
         specifier: workspace:*
         version: link:../packages/console
+      '@keelson/desk':
+        specifier: workspace:*
+        version: link:../packages/desk
       '@keelson/etcd-client':
         specifier: workspace:*
         version: link:../packages/etcd-client
@@ -586,6 +619,9 @@ importers:
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../packages/testkit
+      '@keelson/trust':
+        specifier: workspace:*
+        version: link:../packages/trust
       '@keelson/types':
         specifier: workspace:*
         version: link:../packages/types
@@ -827,6 +863,22 @@ importers:
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/desk:
+    dependencies:
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/trust':
+        specifier: workspace:*
+        version: link:../trust
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+    devDependencies:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
@@ -1279,6 +1331,55 @@ importers:
         specifier: 'catalog:'
         version: 10.4.0
     devDependencies:
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/machine:
+    dependencies:
+      '@keelson/coordination':
+        specifier: workspace:*
+        version: link:../coordination
+      '@keelson/desk':
+        specifier: workspace:*
+        version: link:../desk
+      '@keelson/etcd-client':
+        specifier: workspace:*
+        version: link:../etcd-client
+      '@keelson/fleet':
+        specifier: workspace:*
+        version: link:../fleet
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/locksmith':
+        specifier: workspace:*
+        version: link:../locksmith
+      '@keelson/log':
+        specifier: workspace:*
+        version: link:../log
+      '@keelson/tls':
+        specifier: workspace:*
+        version: link:../tls
+      '@keelson/trust':
+        specifier: workspace:*
+        version: link:../trust
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+      '@keelson/update':
+        specifier: workspace:*
+        version: link:../update
+    devDependencies:
+      '@keelson/etcd':
+        specifier: workspace:*
+        version: link:../etcd
+      '@keelson/proto':
+        specifier: workspace:*
+        version: link:../proto
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))

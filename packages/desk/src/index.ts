@@ -1,0 +1,8 @@
+export type * from "./calls.ts";
+export { Desk } from "./desk.ts";
+export { DeskError } from "./errors.ts";
+export { greet } from "./greet.ts";
+export { isPassing, Line } from "./line.ts";
+export { logInByRecovery, logInByToken, signAdmin } from "./login.ts";
+export type { Environment } from "./places.ts";
+export { Profile } from "./profile.ts";
