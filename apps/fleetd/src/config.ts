@@ -40,6 +40,8 @@ export interface Config {
   readonly memoryPath: string;
   readonly listen: readonly string[];
   readonly apiTls: ApiTls;
+  /** Set on a machine that can be part of a closed cluster. */
+  readonly trust?: { readonly directory: string; readonly joinFile: string };
   /** Address of the web page. */
   readonly console?: string;
   /** File that gets the machine's addresses as variables for units. */
@@ -64,6 +66,8 @@ export function loadConfig(
   const environmentFile = settings.string("environment_file");
   const listen = settings.list("listen");
   const tls = apiTls(settings);
+  const trust = { directory: settings.string("trust_directory"), joinFile: settings.string("join_file") };
+  if (trust.directory === "" && trust.joinFile !== "") throw new ConfigError("--join-file needs --trust-directory");
   return {
     verbosity: settings.int("verbosity"),
     name: settings.string("name"),
@@ -83,6 +87,7 @@ export function loadConfig(
     memoryPath: join(dirname(join(settings.string("units_directory"), ".")), "agent.json"),
     listen,
     apiTls: tls,
+    ...(trust.directory === "" ? {} : { trust }),
     ...(page === "" ? {} : { console: loopbackUrl(page) }),
     ...(environmentFile === "" ? {} : { environmentFile }),
     tokenLimit: settings.int("token_limit"),

@@ -1,6 +1,8 @@
-import type { Fleetd } from "@keelson/fleet";
+import type { Fleetd, Reconfiguration } from "@keelson/fleet";
+import type { ClosedMachine } from "@keelson/machine";
 import type { Logger } from "@keelson/types";
 import { machineAddress } from "./address.ts";
+import { inClosedCluster } from "./closed.ts";
 import type { Config } from "./config.ts";
 import { publishAddresses } from "./environment-file.ts";
 
@@ -9,9 +11,19 @@ export class LiveSettings {
   readonly #fleetd: Pick<Fleetd, "reconfigure">;
   readonly #read: () => Config;
   readonly #logger: Logger;
+  readonly #closed: Pick<ClosedMachine, "memory" | "moveTo" | "onChange"> | undefined;
   #current: Config;
+  /** What engine and agent run with. */
+  #applied = "";
 
-  constructor(fleetd: Pick<Fleetd, "reconfigure">, current: Config, read: () => Config, logger: Logger) {
+  constructor(
+    fleetd: Pick<Fleetd, "reconfigure">,
+    current: Config,
+    read: () => Config,
+    logger: Logger,
+    closed?: Pick<ClosedMachine, "memory" | "moveTo" | "onChange">,
+  ) {
+    this.#closed = closed;
     this.#fleetd = fleetd;
     this.#current = current;
     this.#read = read;
@@ -41,10 +53,28 @@ export class LiveSettings {
     await this.#apply({ ...this.#current, machine: { ...machine, publicIp } });
   }
 
+  /** Applies what follows from the machine's place in a closed cluster whenever that changes. @param started what fleetd was started with */
+  followCluster(started: Reconfiguration): void {
+    this.#applied = JSON.stringify(started);
+    const check = () => {
+      if (JSON.stringify(this.#changes()) !== this.#applied) void this.#apply(this.#current);
+    };
+    this.#closed?.onChange(check);
+    check();
+  }
+
   async #apply(next: Config): Promise<void> {
     this.#current = next;
+    const changes = this.#changes();
+    this.#applied = JSON.stringify(changes);
+    this.#closed?.moveTo(next.machine.publicIp);
     await publishAddresses(next, this.#logger);
-    const { machine, ttlMs, hasEngine } = next;
-    await this.#fleetd.reconfigure({ machine, ttlMs, hasEngine });
+    await this.#fleetd.reconfigure(changes);
+  }
+
+  #changes(): Reconfiguration {
+    const { machine, ttlMs, hasEngine } =
+      this.#closed === undefined ? this.#current : inClosedCluster(this.#current, this.#closed);
+    return { machine, ttlMs, hasEngine };
   }
 }

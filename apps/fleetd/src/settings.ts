@@ -70,6 +70,12 @@ export const SETTINGS = {
     fallback: "false",
     help: "serve clients with and without TLS on each port, whatever the scheme of its address, to change over",
   },
+  trust_directory: {
+    kind: "string",
+    fallback: "",
+    help: "directory for the keys of a machine of Keelson OS in a closed cluster (default: none, it cannot join one)",
+  },
+  join_file: { kind: "string", fallback: "", help: "file with the token for a closed cluster; it need not exist" },
   advertise_url: {
     kind: "string",
     fallback: "",

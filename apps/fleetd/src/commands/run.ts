@@ -6,7 +6,9 @@ import { ServiceNotifier } from "@keelson/linux/notify";
 import { setProcessName } from "@keelson/linux/process-name";
 import { createLogger, SystemClock, terminationSignal } from "@keelson/log";
 import type { Logger } from "@keelson/types";
+import type { UnitManager } from "@keelson/unit";
 import { filesToOthers } from "../api-tls.ts";
+import { adoptable, inClosedCluster, openClosed } from "../closed.ts";
 import type { Config } from "../config.ts";
 import type { FleetSourceOptions } from "../console.ts";
 import { publishAddresses, withFirstAddress } from "../environment-file.ts";
@@ -45,16 +47,15 @@ export async function runFleetd(
   void ended.then(() => stopping.abort());
   const config = await withFirstAddress(given, stopping.signal);
   await publishAddresses(config, logger);
-  const { etcd } = config;
-  await using client = new EtcdClient({
-    endpoints: etcd.servers,
-    requestTimeoutMs: etcd.requestTimeoutMs,
-    logger,
-    ...(etcd.tls === undefined ? {} : { tls: etcd.tls }),
-    ...(etcd.credentials === undefined ? {} : { credentials: etcd.credentials }),
-  });
+  await using closed = await openClosed(config, logger);
+  await using client = closed?.etcd ?? connectEtcd(config, logger);
   const { manager, launchProof } = await openManager(config.manager, logger);
   await using _ = manager;
+  // Other machines run its units now.
+  if (closed?.memory.isRemoved === true) await removeUnits(manager, logger);
+  const restart = Promise.withResolvers<string>();
+  void closed?.restart.then(restart.resolve);
+  const { machine, listen, hasEngine } = closed === undefined ? config : inClosedCluster(config, closed);
   const sockets = passedSockets(env);
   const fleetd = await Fleetd.start({
     store: new EtcdStore(client),
@@ -63,20 +64,22 @@ export async function runFleetd(
     memory: new FileAgentMemory(config.memoryPath),
     clock: new SystemClock(),
     logger,
-    machine: config.machine,
-    listen: sockets.length > 0 ? sockets : config.listen,
-    ...config.apiTls,
+    machine,
+    listen: sockets.length > 0 ? sockets : listen,
+    ...(closed === undefined ? config.apiTls : { apiTls: closed.tls }),
+    access: closed?.access ?? adoptable(config, client, restart.resolve),
     ttlMs: config.ttlMs,
-    keyPrefix: etcd.keyPrefix,
-    hasEngine: config.hasEngine,
+    keyPrefix: config.etcd.keyPrefix,
+    hasEngine,
     tokenLimit: config.tokenLimit,
   });
+  const settings = new LiveSettings(fleetd, config, reload, logger, closed);
   await using page = await openPage(config, {
     fleetd,
     manager,
     machineId: config.machine.id,
     etcd: client,
-    tls: filesToOthers(config.apiTls),
+    tls: closed?.files ?? filesToOthers(config.apiTls),
   }).catch(async (error: unknown) => {
     await fleetd.stop({ graceMs: config.restartGraceMs });
     throw error;
@@ -87,10 +90,10 @@ export async function runFleetd(
   const problem = await systemd.ready(`fleetd on ${fleetd.urls.join(", ")}`);
   if (problem !== undefined) logger.warn("failed to notify systemd for readiness", { error: problem });
   process.on("SIGUSR1", () => void process.stdout.write(`${JSON.stringify(dump(fleetd))}\n`));
-  const settings = new LiveSettings(fleetd, config, reload, logger);
+  settings.followCluster({ machine, ttlMs: config.ttlMs, hasEngine });
   process.on("SIGHUP", () => void handleReload(settings, systemd));
   setInterval(() => void settings.followAddress(), ADDRESS_MS).unref();
-  const how = await Promise.race([ended, fleetd.failed.catch((error: unknown) => ({ error }))]);
+  const how = await Promise.race([ended, restart.promise, fleetd.failed.catch((error: unknown) => ({ error }))]);
   await sleep(SIGNALS_MS);
   // Each unit has its own time limit, and other machines must not start it before it has stopped here.
   if (!isDraining) {
@@ -99,12 +102,34 @@ export async function runFleetd(
       process.exit(1);
     }, SHUTDOWN_MAX_MS).unref();
   }
+  // Other machines need not wait for the return of one that was removed.
+  const drain = isDraining || closed?.memory.isRemoved === true;
   if (typeof how === "object") logger.error("fleetd stops after an error", how);
-  else logger.info("fleetd stops", { signal: how, units: isDraining ? "stopped" : "keep running" });
+  else logger.info("fleetd stops", { signal: how, units: drain ? "stopped" : "keep running" });
   await systemd.stopping();
-  await fleetd.stop({ drain: isDraining, graceMs: config.restartGraceMs });
+  await fleetd.stop({ drain, graceMs: config.restartGraceMs });
   clearInterval(alive);
   return typeof how === "object" ? 1 : 0;
+}
+
+function connectEtcd({ etcd }: Config, logger: Logger): EtcdClient {
+  return new EtcdClient({
+    endpoints: etcd.servers,
+    requestTimeoutMs: etcd.requestTimeoutMs,
+    logger,
+    ...(etcd.tls === undefined ? {} : { tls: etcd.tls }),
+    ...(etcd.credentials === undefined ? {} : { credentials: etcd.credentials }),
+  });
+}
+
+/** Stops and unloads all of fleet's units on this machine. */
+async function removeUnits(manager: UnitManager, logger: Logger): Promise<void> {
+  const removals = (await manager.list()).map(async ({ name }) => {
+    await manager.stop(name);
+    await manager.unload([name]);
+    logger.info("stopped a unit, since the machine was removed from the cluster", { unit: name });
+  });
+  await Promise.all(removals);
 }
 
 /** Loads the page's server only if a setting asks for it. */

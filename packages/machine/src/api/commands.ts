@@ -1,0 +1,96 @@
+import { randomBytes } from "node:crypto";
+import type { LogLine, Output } from "@keelson/desk/calls";
+import { ApiError } from "@keelson/fleet";
+import { linesOf } from "@keelson/host/lines";
+import { parseJsonObject } from "@keelson/types";
+import { asRoot, systemctl } from "../system.ts";
+import type { Call, Handlers } from "./call.ts";
+import { outputOf } from "./output.ts";
+
+const LINES_MAX = 100_000;
+const YEARS_MS = 100 * 366 * 86_400_000;
+
+/** The calls that run a program, and answer with its output. */
+export const COMMANDS: Handlers<"logs" | "exec" | "read" | "list" | "apply"> = {
+  logs({ fields, signal }) {
+    const unit = fields.has("unit") ? fields.text("unit", /^[\w:.@*\\-]+$/) : undefined;
+    const sinceS = fields.has("ageMs") ? (Date.now() - fields.number("ageMs", 0, YEARS_MS)) / 1_000 : undefined;
+    const argv = [
+      [
+        "--output=json",
+        "--all",
+        "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,_COMM",
+        `--lines=${fields.number("lines", 0, LINES_MAX)}`,
+      ],
+      unit === undefined ? [] : [unit === "kernel" ? "--dmesg" : `--unit=${unit}`],
+      sinceS === undefined ? [] : [`--since=@${Math.max(0, Math.floor(sinceS))}`],
+      fields.has("grep") ? [`--grep=${fields.text("grep")}`] : [],
+      fields.isSet("follow") ? ["--follow"] : [],
+    ];
+    return logLines(outputOf(["journalctl", ...argv.flat()], { signal }));
+  },
+
+  exec(call) {
+    const argv = call.fields.texts("argv");
+    if (argv.length === 0) throw new ApiError(400, "argv is empty");
+    return whileCalled(call, argv);
+  },
+
+  read: (call) => whileCalled(call, ["cat", "--", call.fields.text("path")]),
+  list: (call) => whileCalled(call, ["ls", "-lAH", "--time-style=long-iso", "--", call.fields.text("path")]),
+
+  apply({ fields, input, who, signal }) {
+    const flag = { change: "--yes", "dry-run": "--dry-run", check: "--check" }[
+      fields.oneOf("mode", ["change", "dry-run", "check"])
+    ];
+    // It goes on without its caller, since it may restart the network or fleetd.
+    const argv = ["osctl", "apply", "--local", flag, ...(fields.isSet("hasFile") ? ["-"] : [])];
+    return encoded(outputOf(asRoot(`osctl apply by ${who?.name}`, argv), { input, signal }));
+  },
+};
+
+/** Runs a command as a transient unit, which is stopped when the caller has gone. */
+async function* whileCalled({ who, input, signal }: Call, argv: readonly string[]): AsyncGenerator<Output> {
+  const unit = `keelson-exec-${randomBytes(4).toString("hex")}`;
+  try {
+    yield* encoded(outputOf(asRoot(`command of ${who?.name}`, argv, unit), { input, signal }));
+  } finally {
+    if (signal.aborted) await systemctl("--no-block", "stop", unit).catch(() => {});
+  }
+}
+
+/** Returns the output of a program as the items of a call. */
+export async function* encoded(output: ReturnType<typeof outputOf>): AsyncGenerator<Output> {
+  for await (const part of output) {
+    if ("exitCode" in part) yield part;
+    else yield part.isError ? { stderr: part.bytes.toString("base64") } : { stdout: part.bytes.toString("base64") };
+  }
+}
+
+async function* logLines(output: ReturnType<typeof outputOf>): AsyncGenerator<LogLine> {
+  async function* stdout() {
+    let errors = "";
+    for await (const part of output) {
+      if ("bytes" in part && !part.isError) yield part.bytes;
+      else if ("bytes" in part) errors = (errors + part.bytes.toString()).slice(-1_000);
+      // Without a message, the status 1 means that no line matches.
+      else if (part.exitCode !== 0 && errors !== "") throw new ApiError(400, errors.trim());
+    }
+  }
+  for await (const line of linesOf(stdout())) {
+    const {
+      __REALTIME_TIMESTAMP: at,
+      MESSAGE: message,
+      SYSLOG_IDENTIFIER: name,
+      _COMM: command,
+    } = parseJsonObject(line) ?? {};
+    if (at !== undefined)
+      yield { atMs: Number(at) / 1_000, program: fieldText(name ?? command), text: fieldText(message) };
+  }
+}
+
+/** The journal has text with control characters as a list of bytes. */
+function fieldText(value: unknown): string {
+  if (typeof value === "string") return value;
+  return Array.isArray(value) ? Buffer.from(value as number[]).toString() : "";
+}

@@ -1,0 +1,33 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { PassThrough, Readable } from "node:stream";
+
+/** A piece of a program's output, or at last its exit code. */
+export type OutputPart = { readonly bytes: Buffer; readonly isError: boolean } | { readonly exitCode: number };
+
+/** Runs a program and yields its output as it comes. A slow reader holds the program up. The signal, and a reader that stops, end the program. */
+export async function* outputOf(
+  [file, ...args]: readonly [string, ...string[]],
+  { input, signal }: { readonly input?: AsyncIterable<Uint8Array>; readonly signal: AbortSignal },
+): AsyncGenerator<OutputPart> {
+  const child = spawn(file, args, { signal });
+  const parts = new PassThrough({ objectMode: true, highWaterMark: 4 });
+  const copy = async (source: Readable, isError: boolean) => {
+    for await (const bytes of source) if (!parts.write({ bytes, isError })) await once(parts, "drain", { signal });
+  };
+  // The program may end without reading its input.
+  child.stdin.on("error", () => {});
+  Readable.from(input ?? [])
+    .on("error", (error) => parts.destroy(error))
+    .pipe(child.stdin);
+  Promise.all([once(child, "close"), copy(child.stdout, false), copy(child.stderr, true)]).then(
+    ([[code]]) => parts.end({ exitCode: code ?? 1 }),
+    (error: Error) => parts.destroy(error),
+  );
+  try {
+    yield* parts;
+  } finally {
+    child.on("error", () => {}).kill();
+    for (const pipe of [child.stdout, child.stderr]) pipe.destroy();
+  }
+}

@@ -1,0 +1,1 @@
+export { ClosedMachine, type ClosedMachineOptions } from "./closed-machine.ts";

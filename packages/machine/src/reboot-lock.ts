@@ -1,0 +1,42 @@
+import { rm } from "node:fs/promises";
+import { setTimeout } from "node:timers/promises";
+import { EtcdClient } from "@keelson/etcd-client";
+import type { QuorumSource, Semaphore } from "@keelson/locksmith";
+import type { Parts } from "./api/call.ts";
+import { textOf } from "./services.ts";
+import { bootId } from "./system.ts";
+import { machineTls } from "./variables.ts";
+
+const POLL_MS = 1_000;
+
+/** Returns the cluster's reboot lock, and what tells whether etcd keeps its majority without this machine. Loaded at first use. */
+export async function rebootLock({
+  etcd,
+  store,
+  layout,
+  agent,
+}: Parts): Promise<{ semaphore: Semaphore; quorum: QuorumSource }> {
+  const locksmith = await import("@keelson/locksmith");
+  const connect = (endpoints: readonly string[]) => new EtcdClient({ endpoints, tls: machineTls(layout) });
+  const quorum = new locksmith.EtcdMembers({ client: etcd, connect, selfName: agent.machine.memory.name });
+  return { semaphore: new locksmith.Semaphore({ store }), quorum };
+}
+
+/** Releases the lock that `osctl reboot` took before this boot, once the machine is part of the cluster again. Never rejects. */
+export async function releaseAfterReboot(parts: Parts, signal: AbortSignal): Promise<void> {
+  const { layout, keeper, machineId, logger } = parts;
+  const before = await textOf(layout.rebooting).catch(() => undefined);
+  while (before !== undefined && before !== bootId() && !signal.aborted) {
+    try {
+      await setTimeout(POLL_MS, undefined, { signal });
+      if (keeper.problem !== undefined) continue;
+      const { semaphore, quorum } = await rebootLock(parts);
+      const { members, self } = await quorum.look(signal);
+      if (members.some(({ id, isHealthy }) => id === self && !isHealthy)) continue;
+      await semaphore.unlockLeased(machineId, signal);
+      return await rm(layout.rebooting, { force: true });
+    } catch (error) {
+      logger.debug("reboot lock not released yet", { error });
+    }
+  }
+}
