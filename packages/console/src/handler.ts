@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, formatErrorChain, sleep } from "@keelson/types";
-import type { Action } from "./core/state.ts";
+import type { Action, UnitAction } from "./core/state.ts";
 import { Feed } from "./feed.ts";
 import { FILES } from "./files.ts";
 import { checkHost, checkOrigin, checkToken } from "./guard.ts";
@@ -26,6 +26,7 @@ const HEADERS = {
 };
 
 const ACTIONS: readonly Action[] = ["kill", "cut-off", "restore"];
+const UNIT_ACTIONS: readonly UnitAction[] = ["start", "stop", "restart", "move"];
 
 /** Answers the requests of the page: its files, its content as a stream, logs as streams, and actions. */
 export class Handler implements Disposable {
@@ -63,6 +64,8 @@ export class Handler implements Disposable {
         return await this.#sendLog(response, query);
       case "POST /act":
         return await this.#act(response, query);
+      case "POST /control":
+        return await this.#control(response, query);
       default:
         return reply(response, 404, "not found");
     }
@@ -85,7 +88,10 @@ export class Handler implements Disposable {
     const stream = new EventStream(response);
     let sent = "";
     while (!response.closed) {
-      const line = JSON.stringify(await read().catch((error: unknown) => ({ problem: formatErrorChain(error) })));
+      const content = await read().catch((error: unknown) => ({ problem: formatErrorChain(error) }));
+      const why = unit === undefined ? undefined : await source.why?.(unit).catch(formatErrorChain);
+      const actions = unit === undefined || source.control === undefined ? undefined : UNIT_ACTIONS;
+      const line = JSON.stringify({ ...content, why, actions });
       if (line !== sent) stream.send(line);
       sent = line;
       await sleep(clock, everyMs);
@@ -97,13 +103,26 @@ export class Handler implements Disposable {
     const action = ACTIONS.find((name) => name === query.get("action"));
     if (source.act === undefined) return reply(response, 403, "this page is read-only");
     if (action === undefined) return reply(response, 400, `action is not one of ${ACTIONS.join(", ")}`);
-    try {
-      await source.act(action, query.get("machine") ?? "");
-      reply(response, 200, "");
-    } catch (error) {
-      reply(response, 409, formatErrorChain(error));
-    }
+    await replyAfter(response, async () => await source.act?.(action, query.get("machine") ?? ""));
   }
+
+  async #control(response: ServerResponse, query: URLSearchParams): Promise<void> {
+    const { source } = this.#options;
+    const action = UNIT_ACTIONS.find((name) => name === query.get("action"));
+    if (source.control === undefined) return reply(response, 403, "this page controls no units");
+    if (action === undefined) return reply(response, 400, `action is not one of ${UNIT_ACTIONS.join(", ")}`);
+    await replyAfter(
+      response,
+      async () => await source.control?.(action, query.get("unit") ?? "", query.get("machine") ?? ""),
+    );
+  }
+}
+
+async function replyAfter(response: ServerResponse, work: () => Promise<void>): Promise<void> {
+  await work().then(
+    () => reply(response, 200, ""),
+    (error: unknown) => reply(response, 409, formatErrorChain(error)),
+  );
 }
 
 function reply(response: ServerResponse, status: number, text: string, type = "text/plain"): void {

@@ -1,4 +1,4 @@
-import type { Action, ClusterState } from "./core/state.ts";
+import type { Action, ClusterState, UnitAction } from "./core/state.ts";
 
 /** Source of the page's content. */
 export interface ConsoleSource {
@@ -10,4 +10,8 @@ export interface ConsoleSource {
   unitLog(unit: string, machine: string | undefined): Promise<string>;
   /** Controls a machine. Without this method, the page shows no buttons for it. */
   act?(action: Action, machine: string): Promise<void>;
+  /** Controls a unit. `machine` is the one to which it is to move. Without this method, the page shows no buttons for it. */
+  control?(action: UnitAction, unit: string, machine: string): Promise<void>;
+  /** Explains where a unit runs, or why it does not. */
+  why?(unit: string): Promise<string>;
 }

@@ -44,3 +44,6 @@ export interface UnitState {
 
 /** Actions of the page's buttons on a machine. `restore` undoes the other two. */
 export type Action = "kill" | "cut-off" | "restore";
+
+/** Actions of the page's buttons on a unit. */
+export type UnitAction = "start" | "stop" | "restart" | "move";

@@ -41,7 +41,7 @@ function drawMachine(card, machine, units) {
     actions,
     (action) => ACTION_TEXTS[action],
     name,
-    (action) => act(action, name),
+    (action) => act("act", { action, machine: name }),
   );
   drawButtons(
     find(card, ".dismiss"),

@@ -1,7 +1,7 @@
 /** @import { Page } from "../core/page.ts" */
 import { withoutDismissed } from "./dismissed.mjs";
 import { byId, each, setLabel, setText } from "./dom.mjs";
-import { closeLog } from "./log.mjs";
+import { closeLog, offerMachines } from "./log.mjs";
 import { drawMachines, drawUnits } from "./machines.mjs";
 import { drawMap } from "./map.mjs";
 import { notice, receive } from "./server.mjs";
@@ -33,6 +33,7 @@ function draw(page) {
   );
   drawMap(shown);
   drawMachines(byId("machines"), machines, units);
+  offerMachines(machines.filter(({ status }) => status.tone === "good").map((machine) => machine.name));
   const waiting = units.filter(({ machine }) => machine === undefined);
   byId("waiting-section").hidden = waiting.length === 0;
   drawUnits(byId("waiting"), waiting);

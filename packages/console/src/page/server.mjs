@@ -53,13 +53,13 @@ async function explain(source, path, url) {
 }
 
 /**
- * Controls a machine.
- * @param {string} action
- * @param {string} machine
+ * Controls a machine or a unit.
+ * @param {"act" | "control"} path
+ * @param {Record<string, string>} query
  */
-export async function act(action, machine) {
+export async function act(path, query) {
   const headers = { Authorization: `Bearer ${token}` };
-  notice("act", await answerOf(`act?${new URLSearchParams({ action, machine })}`, { method: "POST", headers }));
+  notice("act", await answerOf(`${path}?${new URLSearchParams(query)}`, { method: "POST", headers }));
 }
 
 /**
