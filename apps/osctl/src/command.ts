@@ -32,12 +32,15 @@ const io: Io = {
   err: (text) => void process.stderr.write(text),
 };
 
-const program = new Command("osctl").description("Builds, runs and updates Keelson OS.");
+const program = new Command("osctl").description("Builds Keelson OS, and operates its machines and clusters.");
 // `osctl build --version 2` sets the version of the image.
 program.enablePositionalOptions();
-// The commands that build images are slow to load, and a node does not need them.
+// The commands that build images are slow to load, and neither a node nor the desk needs them.
 const isForNodes = ["apply", "update", "grow-root", "version", "--version", "-V"].includes(process.argv[2] ?? "");
-if (!isForNodes) (await import("./commands/index.ts")).addImageCommands(program, io);
+if (!isForNodes) (await import("./desk/index.ts")).addDeskCommands(program, io);
+if (!isForNodes && !program.commands.some((command) => command.name() === process.argv[2])) {
+  (await import("./commands/index.ts")).addImageCommands(program, io);
+}
 program.addCommand(applyCommand(io)).addCommand(updateCommand(io)).addCommand(growRootCommand(io), { hidden: true });
 addStandardCommands(program);
 for (const command of [program, ...program.commands.flatMap((c) => [c, ...c.commands])]) command.exitOverride();

@@ -1,8 +1,9 @@
-import { createInterface } from "node:readline/promises";
 import { FlagError } from "@keelson/cli";
 import type { MachineChange } from "@keelson/ignition";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import type { Io } from "../io.ts";
+import { isConfirmed } from "../terminal.ts";
+import { isAtDesk } from "./place.ts";
 
 /** Exit codes besides 0. `--check` differs: 1 is drift, so a failure is 2, as with diff(1) and kubectl diff. */
 const EXIT = { failed: 1, drift: 1, notChecked: 2 } as const;
@@ -10,7 +11,9 @@ const EXIT = { failed: 1, drift: 1, notChecked: 2 } as const;
 /** Time limits for servers that send a configuration or its files: for a check, and for a change. */
 const READ_MS = { check: 60_000, change: 600_000 } as const;
 
-interface Flags {
+export interface ApplyFlags {
+  readonly nodes?: string;
+  readonly local?: boolean;
   readonly dryRun?: boolean;
   readonly check?: boolean;
   readonly yes?: boolean;
@@ -20,25 +23,34 @@ const EXAMPLES = `
 Examples:
   osctl apply machine.bu              show what changes, ask, and change it
   osctl apply --dry-run machine.bu    only show what would change
+  osctl apply site/m2.bu              at the desk: change the machine m2 of the cluster
   osctl apply --check                 report drift: differences between this machine and what was applied last
 
 Without a terminal it does not ask. Exit codes: 0 success, 1 failure, 2 invalid command line. With --check: 0 no drift, 1 drift, 2 failure.`;
 
-/** Creates `osctl apply`, which changes the machine that it runs on. */
+/** Creates `osctl apply`. */
 export function applyCommand(io: Io): Command {
   return new Command("apply")
-    .summary("change this machine to what a configuration says")
-    .description("Changes this machine to what a configuration says: Ignition or Butane, as for its first boot.")
+    .summary("change a machine to what a configuration says")
+    .description(
+      "Changes a machine to what a configuration says: Ignition or Butane, as for its first boot. That is this machine, unless you have a closed cluster.",
+    )
     .argument("[file]", "the configuration: a file, - for the standard input, or a URL")
     .option("--dry-run", "only print the plan")
     .option("--check", "report drift by the exit code; without a file, from the configuration that was applied last")
     .option("-y, --yes", "apply without asking")
+    .option(
+      "-n, --nodes <names>",
+      "the machines of a closed cluster to change (default: the one that the file is named after)",
+    )
+    .addOption(new Option("--local").hideHelp())
     .addHelpText("after", EXAMPLES)
-    .action(async (file: string | undefined, flags: Flags) => {
+    .action(async (file: string | undefined, flags: ApplyFlags) => {
       if (file === undefined && flags.check !== true)
         throw new FlagError("name a configuration: osctl apply machine.bu");
       try {
-        const code = await apply(file, flags, io);
+        const isRemote = flags.local !== true && (flags.nodes !== undefined || isAtDesk());
+        const code = await (isRemote ? (await import("../desk/apply.ts")).applyTo : apply)(file, flags, io);
         if (code !== 0) process.exitCode = code;
       } catch (error) {
         if (flags.check !== true) throw error;
@@ -48,7 +60,7 @@ export function applyCommand(io: Io): Command {
     });
 }
 
-async function apply(file: string | undefined, flags: Flags, io: Io): Promise<number> {
+async function apply(file: string | undefined, flags: ApplyFlags, io: Io): Promise<number> {
   if (process.getuid?.() !== 0) throw new Error("osctl apply needs root");
   const { formatPlan, hasChanges, prepareChange, readMachineConfig } = await import("@keelson/ignition");
   const limitMs = flags.check === true ? READ_MS.check : READ_MS.change;
@@ -65,7 +77,7 @@ async function apply(file: string | undefined, flags: Flags, io: Io): Promise<nu
   }
   io.out(formatPlan(change.plan));
   if (flags.check === true) return EXIT.drift;
-  if (flags.dryRun === true || !(flags.yes === true || (await isConfirmed(io)))) return 0;
+  if (flags.dryRun === true || !(flags.yes === true || (await isConfirmed(io, "Apply these changes?")))) return 0;
   return await carryOut(change, io);
 }
 
@@ -82,18 +94,4 @@ async function carryOut(change: MachineChange, io: Io): Promise<number> {
   const { countsOf } = await import("@keelson/ignition");
   io.out(`Apply complete: ${countsOf(change.plan)}.\n`);
   return problems.length === 0 ? 0 : EXIT.failed;
-}
-
-/** Asks on a terminal. Without one, nobody could answer. */
-async function isConfirmed(io: Io): Promise<boolean> {
-  if (!process.stdin.isTTY || !process.stdout.isTTY) return true;
-  const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  try {
-    const answer = await terminal.question("\nApply these changes? Only 'yes' is accepted: ", { signal: io.signal });
-    if (answer.trim() === "yes") return true;
-    io.out("Apply cancelled.\n");
-    return false;
-  } finally {
-    terminal.close();
-  }
 }

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { AgentClient, StatusView } from "@keelson/update/client";
 import { Command, Option } from "commander";
 import type { Io } from "../io.ts";
+import { isAtDesk } from "./place.ts";
 
 const SOCKET = "/run/keelson/updated.sock";
 const WAIT_MS_MAX = 60_000;
@@ -12,11 +13,15 @@ export const UPDATE_EXIT = { failed: 1, usage: 2, refused: 3 } as const;
 
 interface Flags {
   readonly socket: string;
+  readonly nodes?: string;
   readonly output: "text" | "json";
 }
 
+/** The agent of this machine, or of one in a closed cluster. */
+export type Agent = Pick<AgentClient, "status" | "history" | "command" | "allow">;
+
 /** Runs a command with its argument, if it has one, and resolves with the exit code. */
-type Run = (client: AgentClient, flags: Flags, argument: string) => Promise<number>;
+type Run = (client: Agent, io: Io, flags: Flags, argument: string) => Promise<number>;
 
 const EXAMPLES = `
 Examples:
@@ -28,43 +33,51 @@ Examples:
 Exit codes: 0 success, 1 updated does not answer, 2 invalid command line, 3 updated refused and gave the reason.`;
 
 /** Creates `osctl update`, a client of updated's socket. It loads nothing that builds images. */
-export function updateCommand(io: Io): Command {
+export function updateCommand(own: Io): Command {
   const update = new Command("update")
-    .summary("show and control the updates of this machine")
+    .summary("show and control the updates of machines")
     .addHelpText("after", EXAMPLES);
   const sub = (name: string, summary: string, run: Run) => {
     const command = new Command(name)
       .summary(summary)
       .description(summary)
       .addOption(new Option("--socket <path>", "socket of updated").env("UPDATED_SOCKET").default(SOCKET))
+      .option("-n, --nodes <names>", "machines of a closed cluster (default at the desk: all)")
       .addOption(new Option("-o, --output <format>", "output format").choices(["text", "json"]).default("text"))
       .action(async () => {
         const flags = command.opts<Flags>();
-        const { AgentClient: Client } = await import("@keelson/update/client");
-        const code = await run(new Client(flags.socket), flags, command.args[0] ?? "");
+        const runOn = (client: Agent, to: Io) => run(client, to, flags, command.args[0] ?? "");
+        const isRemote =
+          flags.nodes !== undefined || (command.getOptionValueSource("socket") === "default" && isAtDesk());
+        const code = isRemote
+          ? await (await import("../desk/update.ts")).onAgents(flags, own, runOn)
+          : await runOn(new (await import("@keelson/update/client")).AgentClient(flags.socket), own);
         if (code !== 0) process.exitCode = code;
       });
     update.addCommand(command);
     return command;
   };
-  const json = (value: unknown) => io.out(`${JSON.stringify(value, null, 2)}\n`);
-  sub("status", "show the running version, the state of updates, and the reason for it", async (client, { output }) => {
-    const status = await client.status();
-    if (output === "json") json(status);
-    else io.out((await import("./update-text.ts")).formatStatus(status));
-    return 0;
-  });
-  sub("history", "list past updates and rollbacks", async (client, { output }) => {
+  sub(
+    "status",
+    "show the running version, the state of updates, and the reason for it",
+    async (client, io, { output }) => {
+      const status = await client.status();
+      if (output === "json") json(io, status);
+      else io.out((await import("./update-text.ts")).formatStatus(status));
+      return 0;
+    },
+  );
+  sub("history", "list past updates and rollbacks", async (client, io, { output }) => {
     const history = await client.history();
-    if (output === "json") json({ history });
+    if (output === "json") json(io, { history });
     else io.out((await import("./update-text.ts")).formatHistory(history));
     return 0;
   });
-  sub("check", "check for an update now", async (client, { output }) => {
+  sub("check", "check for an update now", async (client, io, { output }) => {
     const code = exitOf(io, "check", await client.command("check"));
     if (code !== 0) return code;
     const status = await settled(io, client);
-    if (output === "json") json(status);
+    if (output === "json") json(io, status);
     else io.out((await import("./update-text.ts")).formatCheckResult(status));
     return status.lastCheck.error === null ? 0 : UPDATE_EXIT.failed;
   });
@@ -76,15 +89,15 @@ export function updateCommand(io: Io): Command {
     ],
     ["rollback", "reboot into the previous version", "rolling back"],
   ] as const) {
-    sub(name, summary, async (client, { output }) => {
+    sub(name, summary, async (client, io, { output }) => {
       const code = exitOf(io, name, await client.command(name));
       if (code !== 0) return code;
-      if (output === "json") json({ accepted: name });
+      if (output === "json") json(io, { accepted: name });
       else io.out(`${done}; follow it with: osctl update status\n`);
       return 0;
     });
   }
-  sub("allow", "install a denied version on this machine again", async (client, { output }, version) => {
+  sub("allow", "install a denied version on this machine again", async (client, io, { output }, version) => {
     const code = exitOf(io, "allow", await client.allow(version));
     if (code !== 0) return code;
     const isDenied = ({ denied }: StatusView, by: "machine" | "cluster") =>
@@ -93,11 +106,15 @@ export function updateCommand(io: Io): Command {
     if (isDenied(status, "cluster")) {
       io.err(`osctl: the cluster still denies ${version}; to allow it there: locksmithctl allow ${version}\n`);
     }
-    if (output === "json") json({ accepted: "allow" });
+    if (output === "json") json(io, { accepted: "allow" });
     else io.out(`${version} is allowed on this machine; follow it with: osctl update status\n`);
     return 0;
   }).argument("<version>", "version that osctl update status shows as denied");
   return update;
+}
+
+function json(io: Io, value: unknown): void {
+  io.out(`${JSON.stringify(value, null, 2)}\n`);
 }
 
 function exitOf(io: Io, name: string, { refused }: { readonly refused?: string }): number {
@@ -107,7 +124,7 @@ function exitOf(io: Io, name: string, { refused }: { readonly refused?: string }
 }
 
 /** Polls the status until the check is over and `isReady` holds, or for `WAIT_MS_MAX`. */
-async function settled(io: Io, client: AgentClient, isReady: (status: StatusView) => boolean = () => true) {
+async function settled(io: Io, client: Agent, isReady: (status: StatusView) => boolean = () => true) {
   const startedMs = performance.now();
   for (;;) {
     const status = await client.status();

@@ -1,0 +1,119 @@
+import { FlagError } from "@keelson/cli";
+import { type Desk, DeskError, type KnownMachine } from "@keelson/desk";
+import { formatErrorChain } from "@keelson/types";
+import type { Command } from "commander";
+import type { Io } from "../io.ts";
+import { type Answer, chosen, type DeskFlags, machineCommand, openDesk, printAnswers, say, until } from "./common.ts";
+
+interface Flags extends DeskFlags {
+  readonly force?: boolean;
+}
+
+/** Creates the commands that restart services and machines. They take one machine at a time, and stop at the first failure. */
+export function controlCommands(io: Io): Command[] {
+  const inTurn = async (
+    flags: Flags,
+    done: string,
+    work: (desk: Desk, machine: KnownMachine, force: boolean) => Promise<void>,
+    isWanted: (machine: KnownMachine) => boolean = () => true,
+  ) => {
+    const desk = await openDesk(io);
+    const answers: Answer<{ seconds: number }>[] = [];
+    for (const machine of chosen(desk, flags).filter(isWanted)) {
+      const startMs = performance.now();
+      const error = await work(desk, machine, flags.force === true).catch(formatErrorChain);
+      answers.push(
+        error === undefined
+          ? { machine, value: { seconds: Math.round(performance.now() - startMs) / 1_000 } }
+          : { machine, error },
+      );
+      if (error !== undefined) break;
+    }
+    printAnswers(io, flags, answers, {
+      head: ["RESULT"],
+      rows: ({ seconds }) => [[`${done} ${seconds.toFixed(1)} s`]],
+    });
+  };
+  const named = (flags: Flags) => {
+    if (flags.nodes === undefined) throw new FlagError("name the machines: -n m1, or -n all");
+    return flags;
+  };
+  const force = ["--force", "also if etcd loses its majority by it"] as const;
+  return [
+    machineCommand("restart <service>", "restart a service, on one machine at a time")
+      .option(...force)
+      .action(async (unit: string, flags: Flags) => {
+        const runsIt = ({ role }: KnownMachine) =>
+          role === "voter" || flags.nodes !== undefined || !/^etcd(?:\.service)?$/.test(unit);
+        await inTurn(
+          flags,
+          `${unit} restarted in`,
+          (desk, machine, force) => restart(io, desk, machine, { unit, force }),
+          runsIt,
+        );
+      }),
+    machineCommand("reboot", "take the reboot lock and reboot, one machine at a time", "")
+      .option("--force", "without the lock, and also if etcd loses its majority by it")
+      .action(
+        async (flags: Flags) =>
+          await inTurn(named(flags), "back after", (desk, machine, force) => reboot(io, desk, machine, force)),
+      ),
+    machineCommand("shutdown", "switch machines off", "")
+      .option(...force)
+      .action(async (flags: Flags) => {
+        await inTurn(named(flags), "off after", async (desk, machine, force) => {
+          await desk.to(machine).call("shutdown", { force });
+          // The next machine must see that this member is gone.
+          const isUp = () =>
+            desk
+              .to(machine)
+              .call("hello", {})
+              .then(Boolean, () => false);
+          await until(io, async () => ((await isUp()) ? `${machine.name} is shutting down` : undefined));
+        });
+      }),
+  ];
+}
+
+/** Restarts a service, and waits until the machine is as healthy as it was. */
+export async function restart(
+  io: Io,
+  desk: Desk,
+  machine: KnownMachine,
+  request: { readonly unit: string; readonly force: boolean },
+): Promise<void> {
+  const line = desk.to(machine);
+  const before = await line.call("status", {});
+  await line.call("restart", request);
+  const isFleetd = /^fleetd(?:\.service)?$/.test(request.unit);
+  await until(io, async () => {
+    const { problem, startId } = await line.call("status", {});
+    if (isFleetd && startId === before.startId) return `${machine.name}: fleetd is stopping`;
+    return problem === undefined || before.problem !== undefined ? undefined : `${machine.name}: ${problem}`;
+  });
+}
+
+async function reboot(io: Io, desk: Desk, machine: KnownMachine, force: boolean): Promise<void> {
+  const line = desk.to(machine);
+  let before: string | undefined;
+  try {
+    for await (const item of line.stream("reboot", { force })) {
+      if ("waiting" in item) say(io, `waiting: ${machine.name}: ${item.waiting}`);
+      else before = item.bootId;
+    }
+  } catch (error) {
+    // The machine may go down before the end of its answer.
+    if (before === undefined || error instanceof DeskError) throw error;
+  }
+  await until(io, async () => {
+    // It may come back with another address.
+    const now =
+      (await desk.cluster().catch(() => undefined))?.machines.find(({ key }) => key === machine.key) ?? machine;
+    const status = await desk
+      .to(now)
+      .call("status", {})
+      .catch(() => undefined);
+    if (status === undefined || status.bootId === before) return `${machine.name} is rebooting`;
+    return status.problem === undefined || force ? undefined : `${machine.name}: ${status.problem}`;
+  });
+}

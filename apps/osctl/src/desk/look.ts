@@ -1,0 +1,138 @@
+import { EXIT, formatAge, formatBytes } from "@keelson/cli";
+import type { Line, Status } from "@keelson/desk";
+import type { Command } from "commander";
+import type { Io } from "../io.ts";
+import { askAll, chosen, type DeskFlags, machineCommand, openDesk, printAnswers } from "./common.ts";
+
+const LOOK_MS = 20_000;
+/** Difference to this computer's clock from which `status` names a machine. */
+const CLOCK_MS = 60_000;
+const TOP_PROCESSES = 10;
+
+/** The status of a machine, and how far its clock is ahead of this computer's. */
+export type TimedStatus = Status & { readonly offsetMs: number };
+
+export async function statusOf(line: Line): Promise<TimedStatus> {
+  const status = await line.call("status", {}, LOOK_MS);
+  // The machine reads its clock right before it answers.
+  return { ...status, offsetMs: status.nowMs - Date.now() };
+}
+
+/** Returns what is wrong with a machine. */
+export function problemOf({ problem, offsetMs }: TimedStatus): string | undefined {
+  if (Math.abs(offsetMs) < CLOCK_MS) return problem;
+  return [`its clock is ${formatAge(Math.abs(offsetMs))} ${offsetMs > 0 ? "ahead" : "behind"}`, problem]
+    .filter(Boolean)
+    .join("; ");
+}
+
+export function memoryOf({ memory }: Status): string {
+  return `${formatBytes(memory.usedBytes)} of ${formatBytes(memory.totalBytes)}`;
+}
+
+/** Creates the commands that print a table of what machines answer. */
+export function lookCommands(io: Io): Command[] {
+  const look = <T>(
+    name: string,
+    summary: string,
+    ask: (line: Line) => Promise<T>,
+    table: Parameters<typeof printAnswers<T>>[3],
+  ) =>
+    machineCommand(name, summary).action(async (flags: DeskFlags) => {
+      const desk = await openDesk(io);
+      printAnswers(io, flags, await askAll(desk, chosen(desk, flags), ask), table);
+    });
+  const checked = async (line: Line) => {
+    const status = await statusOf(line);
+    if (problemOf(status) !== undefined) process.exitCode = EXIT.failed;
+    return status;
+  };
+  const load = async (line: Line) => {
+    const [status, processes] = await Promise.all([statusOf(line), line.call("top", {}, LOOK_MS)]);
+    return { ...status, processes: processes.toSorted((a, b) => b.cpu - a.cpu || b.memoryBytes - a.memoryBytes) };
+  };
+  return [
+    look("status", "show the machines of the cluster; the exit code is 1 if one has a problem", checked, {
+      head: ["ADDRESS", "UP", "VERSION", "ROLE", "ETCD", "UNITS", "CERT", "PROBLEM"],
+      rows: (one, { address, role }) => {
+        const certificate = formatAge(Math.max(0, (one.certificateUntilMs ?? 0) - one.nowMs));
+        return [
+          [
+            address?.host ?? "",
+            formatAge(one.uptimeMs),
+            one.version,
+            role,
+            one.etcd ?? "-",
+            String(one.units),
+            certificate,
+            problemOf(one) ?? "-",
+          ],
+        ];
+      },
+    }),
+    look("services", "list the services that run or have failed", (line) => line.call("services", {}, LOOK_MS), {
+      head: ["SERVICE", "STATE", "SINCE", "MEMORY", "RESTARTS"],
+      rows: (all) =>
+        all
+          .filter(({ sub }) => sub !== "exited")
+          .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+          .map((one) => [
+            one.name,
+            `${one.active} (${one.sub})`,
+            formatAge(one.ageMs),
+            one.memoryBytes === undefined ? "-" : formatBytes(one.memoryBytes),
+            String(one.restarts),
+          ]),
+    }),
+    look("top", "show load and memory, and the busiest processes", load, {
+      head: ["PID", "CPU", "MEMORY", "PROGRAM", "UNIT"],
+      rows: (one) => [
+        ["all", `load ${one.load.toFixed(2)}`, memoryOf(one), "", ""],
+        ...one.processes
+          .slice(0, TOP_PROCESSES)
+          .map(({ pid, cpu, memoryBytes, program, unit }) => [
+            String(pid),
+            `${Math.round(100 * cpu)} %`,
+            formatBytes(memoryBytes),
+            program,
+            unit,
+          ]),
+      ],
+    }),
+    look("disks", "show how full the file systems are", (line) => line.call("disks", {}, LOOK_MS), {
+      head: ["MOUNT", "USED", "SIZE", "FULL", "DEVICE", "ERRORS"],
+      rows: (all) =>
+        all.map(({ mount, usedBytes, totalBytes, device, errors }) => [
+          mount,
+          formatBytes(usedBytes),
+          formatBytes(totalBytes),
+          `${Math.round((100 * usedBytes) / (totalBytes || 1))} %`,
+          device,
+          String(errors),
+        ]),
+    }),
+    look(
+      "network",
+      "show addresses, routes, and the programs that listen",
+      (line) => line.call("network", {}, LOOK_MS),
+      {
+        head: ["KIND", "WHAT", "OF"],
+        rows: ({ addresses, routes, listeners }) => [
+          ...addresses.map(({ address, device }) => ["address", address, device]),
+          ...routes.map(({ to, via, device }) => ["route", via === undefined ? to : `${to} via ${via}`, device]),
+          ...listeners.map(({ protocol, host, port, program }) => [
+            "listener",
+            `${protocol} ${host.includes(":") ? `[${host}]` : host}:${port}`,
+            program,
+          ]),
+        ],
+      },
+    ),
+    look("clock", "compare the clocks of the machines with this computer's", statusOf, {
+      head: ["AHEAD", "TIME SERVER"],
+      rows: ({ offsetMs, isSynchronized }) => [
+        [`${offsetMs < 0 ? "" : "+"}${(offsetMs / 1_000).toFixed(3)} s`, isSynchronized ? "synchronized" : "none"],
+      ],
+    }),
+  ];
+}

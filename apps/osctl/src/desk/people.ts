@@ -1,0 +1,163 @@
+import { X509Certificate } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { userInfo } from "node:os";
+import { basename } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { decodeText, FlagError } from "@keelson/cli";
+import { type Desk, logInByRecovery, logInByToken, type TokenRequest } from "@keelson/desk";
+import {
+  checkName,
+  decodeRecovery,
+  formatToken,
+  hashOf,
+  identityOf,
+  newSecret,
+  parseAddresses,
+  parseToken,
+  type Role,
+} from "@keelson/trust";
+import { type Command, Option } from "commander";
+import type { Io } from "../io.ts";
+import { askSecret } from "../terminal.ts";
+import {
+  command,
+  durationMs,
+  openDesk,
+  outputOption,
+  patiently,
+  printJson,
+  printTable,
+  wholeNumber,
+} from "./common.ts";
+
+const HOUR_MS = 3_600_000;
+export const TOKEN_MS = 24 * HOUR_MS;
+
+/** Makes a token, and has the cluster accept it. Its secret is sent nowhere. */
+export async function makeToken(io: Io, desk: Desk, request: Omit<TokenRequest, "id" | "hash">): Promise<string> {
+  const { id, secret } = newSecret();
+  await patiently(io, () => desk.voter().call("token", { ...request, id, hash: hashOf(secret) }));
+  const { authorities } = await desk.cluster();
+  return formatToken({ id, secret, authority: authorities.issuing, servers: desk.profile.known.servers });
+}
+
+/** Returns the name under which this computer's user acts, by default. */
+export function ownName(): string {
+  try {
+    return checkName(process.env["SUDO_USER"] ?? userInfo().username);
+  } catch {
+    return "admin";
+  }
+}
+
+/** Reads a file as people save it, or the standard input for `-`. */
+export async function readText(file: string): Promise<string> {
+  return decodeText(file === "-" ? await buffer(process.stdin) : await readFile(file), file);
+}
+
+/** Creates the commands that admit and remove people, and admit machines that have files of their own. */
+export function peopleCommands(io: Io): Command[] {
+  const token = command("token", "print a line for /etc/keelson/join.env, with which a machine joins")
+    .option("--voter", "the machine gets a member of etcd, and the authority's key")
+    .option("--name <name>", "host name that the machine must have")
+    .option("--for <duration>", "validity (default: 1h)", durationMs)
+    .option("--uses <n>", "number of machines that it admits (default: 1)", wholeNumber)
+    .action(async (flags: { voter?: boolean; name?: string; for?: number; uses?: number }) => {
+      const request = {
+        role: flags.voter === true ? "voter" : "worker",
+        name: flags.name,
+        uses: flags.uses,
+        forMs: flags.for ?? HOUR_MS,
+      } as const;
+      io.out(`KEELSON_JOIN=${await makeToken(io, await openDesk(io), request)}\n`);
+    });
+  const env = command("env", "print the variables with which upstream's etcdctl and fleetctl reach the cluster").action(
+    async () => {
+      const variables = Object.entries((await openDesk(io)).variables());
+      io.out(variables.map(([name, value]) => `export ${name}='${value.replaceAll("'", "'\\''")}'\n`).join(""));
+    },
+  );
+  return [token, userCommand(io), loginCommand(io), env];
+}
+
+function userCommand(io: Io): Command {
+  const add = command("add <name>", "print a token with which a person logs in once")
+    .addOption(
+      new Option("--role <role>", "what the person may do").choices(["read", "operate", "admin"]).makeOptionMandatory(),
+    )
+    .option("--days <n>", "validity of each certificate, for programs that do not renew it (default: 7)", wholeNumber)
+    .option("--for <duration>", "validity of the token (default: 24h)", durationMs)
+    .action(
+      async (name: string, { role, days, for: forMs = TOKEN_MS }: { role: Role; days?: number; for?: number }) => {
+        io.out(`${await makeToken(io, await openDesk(io), { name: checkName(name), role, days, forMs })}\n`);
+        io.err(`Give this line to ${name} as a file, for: osctl login FILE\n`);
+      },
+    );
+  const remove = command("remove <name>", "revoke all keys of a person; open connections end").action(
+    async (name: string) => {
+      const desk = await openDesk(io);
+      await patiently(io, () => desk.voter().call("remove", { name, kind: "user", isStolen: false }));
+      io.out(`${name} is removed\n`);
+    },
+  );
+  const list = command("list", "list the people and their keys")
+    .addOption(outputOption())
+    .action(async ({ output }: { output: string }) => {
+      const { users } = await (await openDesk(io)).cluster();
+      if (output === "json") printJson(io, users);
+      else
+        printTable(io, [
+          ["USER", "ROLE", "KEY", "ADMITTED BY"],
+          ...users.map(({ name, role, key, by }) => [name, role, key.slice(0, 8), by]),
+        ]);
+    });
+  return command("user", "admit, list and remove people").addCommand(add).addCommand(remove).addCommand(list);
+}
+
+interface LoginFlags {
+  readonly recovery?: string;
+  readonly server?: string;
+  readonly passphraseFile?: string;
+  readonly user: string;
+}
+
+function loginCommand(io: Io): Command {
+  return command(
+    "login [file]",
+    "make a key for this computer, and have it admitted by the token in a file (- for the standard input)",
+  )
+    .option("--recovery <file>", "become an admin by the recovery file instead")
+    .option("--server <addresses>", "with --recovery: addresses of voters, with commas between them")
+    .option("--passphrase-file <file>", "with --recovery: its passphrase (default: ask)")
+    .option("--user <name>", "with --recovery: your name in the cluster", ownName())
+    .action(async (file: string | undefined, flags: LoginFlags) => {
+      if ((file === undefined) === (flags.recovery === undefined))
+        throw new FlagError("name the file with your token, or --recovery FILE");
+      if (/^keelson\d+\./.test(file ?? ""))
+        throw new FlagError(
+          "other users can see a command line: put the token into a file, or pipe it to osctl login -",
+        );
+      const profile =
+        file === undefined
+          ? await recover(io, flags)
+          : await logInByToken(process.env, parseToken(await readText(file)), io.signal);
+      const who = identityOf(new X509Certificate(profile.certificate));
+      io.out(
+        `You are ${who?.name}, with the role ${who?.role}. For fleetctl, etcdctl and locksmithctl:\n  export KEELSON_PROFILE=${basename(profile.directory)}\n`,
+      );
+    });
+}
+
+async function recover(io: Io, { recovery = "", server = "", passphraseFile, user }: LoginFlags) {
+  const file = await readText(recovery);
+  const passphrase =
+    passphraseFile === undefined && process.stdin.isTTY
+      ? await askSecret(io, "Passphrase: ")
+      : await readText(passphraseFile ?? "-");
+  return await logInByRecovery(
+    process.env,
+    decodeRecovery(file, passphrase),
+    { user: checkName(user), servers: parseAddresses(server) },
+    io.signal,
+  );
+}

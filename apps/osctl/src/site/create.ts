@@ -1,0 +1,150 @@
+import { isIPv4 } from "node:net";
+import { basename, join, resolve } from "node:path";
+import { FlagError } from "@keelson/cli";
+import { Profile, signAdmin } from "@keelson/desk";
+import { clusterNames } from "@keelson/desk/places";
+import { replaceFile } from "@keelson/host/files";
+import * as trust from "@keelson/trust";
+import type { Command } from "commander";
+import { ownName, readText } from "../desk/people.ts";
+import type { Io } from "../io.ts";
+import { hostOf, type SiteMachine } from "./butane.ts";
+import { passphraseFor, Site, shown } from "./site.ts";
+
+const VOTERS_MAX = 7;
+const MACHINES_MAX = 1_000;
+
+/** The flags of all commands that make a new cluster. */
+export interface NewClusterFlags {
+  readonly name?: string;
+  readonly user: string;
+  readonly passphraseFile?: string;
+  readonly sshKey?: string;
+  readonly gateway?: string;
+  readonly dns?: string;
+  readonly updateServer?: string;
+}
+
+export interface CreateFlags extends NewClusterFlags {
+  readonly machines?: number;
+  readonly voters?: number;
+  readonly addresses?: string;
+}
+
+/** Adds the flags of a command that makes a new cluster. */
+export function withNewClusterFlags(made: Command): Command {
+  return made
+    .option("--name <name>", "name of the cluster (default: that of the directory)")
+    .option("--user <name>", "your name in the cluster", ownName())
+    .option("--passphrase-file <file>", "passphrase of the recovery file (default: a random one)")
+    .option("--ssh-key <file>", "public keys with which the user core logs in (default: none, and no SSH server)")
+    .option("--update-server <url>", "where the machines look for updates")
+    .option("--gateway <address>", "for machines with an address (default: the first address of their network)")
+    .option("--dns <address>", "their name server (default: the gateway)");
+}
+
+/** Returns where a profile has the authority's key, until the first machine has it. */
+export function authorityKeyFile({ directory }: Pick<Profile, "directory">): string {
+  return join(directory, "authority.key");
+}
+
+/** `osctl cluster create`: writes files only. */
+export async function createCluster(directory: string, flags: CreateFlags, io: Io): Promise<void> {
+  const machines = machinesOf(flags);
+  const servers = machines.flatMap(({ role, address }) =>
+    role === "voter" && address ? trust.parseAddresses(hostOf(address)) : [],
+  );
+  const { site, profile, advice } = await newCluster(directory, flags, async (made, authority) => {
+    for (const [i, machine] of machines.entries()) {
+      const token =
+        i === 0 ? { ...trust.newSecret(), id: trust.FIRST_TOKEN, servers: [] } : { ...trust.newSecret(), servers };
+      await made.put(machine, trust.formatToken({ ...token, authority }), io);
+    }
+  });
+  const start =
+    servers.length > 0
+      ? "osctl cluster start"
+      : `osctl cluster start ${machines.map(({ name }) => `ADDRESS-OF-${name}`).join(" ")}`;
+  const files = machines.map(
+    ({ name, role, address }) => `     ${shown(site.configOf(name))}  (${role}, ${address ?? "DHCP"})\n`,
+  );
+  io.out(`The cluster ${profile.known.name} has a Butane file for each machine in ${shown(site.directory)}. Next:
+  1. Boot a machine with each of these files:
+${files.join("")}  2. ${start}
+  3. export KEELSON_PROFILE=${profile.known.name}
+${advice}\n`);
+}
+
+/** Makes the authority, the recovery file, the site and the operator's profile. `addMachines` receives the site and the id of the authority. */
+export async function newCluster(
+  directory: string,
+  flags: NewClusterFlags,
+  addMachines?: (site: Site, authority: string) => Promise<void>,
+) {
+  const name = trust.checkName(flags.name ?? basename(resolve(directory)));
+  const home = Profile.directoryOf(process.env, name);
+  // Either would lose the keys of a cluster that may be running.
+  if (Site.exists(directory))
+    throw new Error(`${directory} has a cluster already; osctl cluster add adds a machine to it`);
+  if (clusterNames(process.env).includes(name))
+    throw new Error(`you have a cluster ${name} already: choose another --name, or remove ${home}`);
+  const site = new Site(directory, { name, machines: [], ...(await settingsOf(flags)) });
+  const [key, own] = [trust.newPrivateKey(), trust.newPrivateKey()];
+  const authority = { id: trust.keyIdOf(key), certificate: trust.authorityCertificate(name, key, Date.now()) };
+  const certificate = signAdmin({ ...authority, key }, own, trust.checkName(flags.user));
+  const { passphrase, advice } = await passphraseFor(home, flags.passphraseFile);
+  await site.writeSecret(site.recoveryFile, trust.encodeRecovery({ ...authority, key }, passphrase));
+  await addMachines?.(site, authority.id);
+  const profile = new Profile(
+    home,
+    { key: own, certificate },
+    { name, authorities: [authority], revoked: [], machines: [], servers: [], site: site.directory },
+  );
+  await profile.create();
+  await replaceFile(authorityKeyFile(profile), key, { mode: 0o600 });
+  await site.save();
+  return {
+    site,
+    profile,
+    advice: `Keep a copy of ${shown(site.recoveryFile)} elsewhere: with it you get in after the loss of this computer.${advice}`,
+  };
+}
+
+async function settingsOf({ sshKey, gateway, dns, updateServer }: NewClusterFlags) {
+  for (const [flag, value] of Object.entries({ gateway, dns })) {
+    if (value !== undefined && !isIPv4(value)) throw new FlagError(`--${flag} ${value} is not an IPv4 address`);
+  }
+  if (updateServer !== undefined && !/^https?:\/\/[^\s"'\\$]+$/.test(updateServer))
+    throw new FlagError(`--update-server ${updateServer} is not an http or https URL`);
+  const lines = sshKey === undefined ? [] : (await readText(sshKey)).split(/\r?\n/).map((line) => line.trim());
+  const sshKeys = lines.filter((line) => line !== "" && !line.startsWith("#"));
+  if (!sshKeys.every((line) => /(?:^|\s)(?:ssh|ecdsa|sk)-\S+ AAAA/.test(line)))
+    throw new FlagError(`--ssh-key ${sshKey} is not a file of public keys, such as id_ed25519.pub`);
+  return { sshKeys, gateway, dns, updateServer };
+}
+
+function machinesOf(flags: CreateFlags): SiteMachine[] {
+  const addresses =
+    flags.addresses
+      ?.split(/[\s,]+/)
+      .filter(Boolean)
+      .map(parseAddress) ?? [];
+  const { machines: count = addresses.length || 3, voters = count < 3 ? 1 : 3 } = flags;
+  if (count < 1 || count > MACHINES_MAX) throw new FlagError(`--machines is not from 1 to ${MACHINES_MAX}`);
+  if (voters < 1 || voters > Math.min(count, VOTERS_MAX))
+    throw new FlagError(`--voters is not from 1 to ${Math.min(count, VOTERS_MAX)}`);
+  if (addresses.length > 0 && new Set(addresses.map(hostOf)).size !== count)
+    throw new FlagError(`--addresses needs ${count} different addresses, one for each machine`);
+  return Array.from({ length: count }, (_, i) => ({
+    name: `m${i + 1}`,
+    role: i < voters ? "voter" : "worker",
+    address: addresses[i],
+  }));
+}
+
+/** Returns an address with the length of its prefix, which is 24 unless it is given. @throws FlagError */
+export function parseAddress(text: string): string {
+  const [host = "", bits = "24", ...more] = text.split("/");
+  if (isIPv4(host) && /^(?:[1-9]|[12]\d|3[01])$/.test(bits) && more.length === 0) return `${host}/${bits}`;
+  throw new FlagError(`${JSON.stringify(text)} is not an address such as 192.168.122.11 or 10.0.0.11/16`);
+}

@@ -1,0 +1,143 @@
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { readFile, rm } from "node:fs/promises";
+import { join, relative, resolve } from "node:path";
+import type { Profile } from "@keelson/desk";
+import { createFile, makeDirectories, replaceFile } from "@keelson/host/files";
+import { parseToken, type Token } from "@keelson/trust";
+import { parseJsonObject } from "@keelson/types";
+import type { Io } from "../io.ts";
+import { butaneOf, type SiteMachine, type SiteSettings } from "./butane.ts";
+import { translate } from "./translate.ts";
+
+const INDEX = "cluster.json";
+const JOIN_FILE = "/etc/keelson/join.env";
+
+/** What `cluster.json` of a site has. The first machine is the one that starts the cluster. */
+export interface SiteIndex extends SiteSettings {
+  readonly name: string;
+  readonly machines: readonly SiteMachine[];
+}
+
+/** The directory with a Butane file for each machine of a cluster, for version control. Tokens and the recovery file are in `secrets`, which git ignores. */
+export class Site {
+  readonly directory: string;
+  #index: SiteIndex;
+
+  constructor(directory: string, index: SiteIndex) {
+    this.directory = resolve(directory);
+    this.#index = index;
+  }
+
+  static exists(directory: string): boolean {
+    return existsSync(join(directory, INDEX));
+  }
+
+  /** Opens the site of a cluster, and notes in the profile where it is. */
+  static async open(profile: Profile, given?: string): Promise<Site> {
+    const directory = given ?? profile.known.site;
+    if (directory === undefined || !Site.exists(directory)) {
+      throw new Error(
+        `${directory === undefined ? "the cluster's directory is unknown" : `${directory} has no ${INDEX}`}: name the one of osctl cluster create with --site`,
+      );
+    }
+    const index = parseJsonObject(await readFile(join(directory, INDEX), "utf8"));
+    if (
+      index?.["name"] !== profile.known.name ||
+      !Array.isArray(index["machines"]) ||
+      !Array.isArray(index["sshKeys"])
+    ) {
+      throw new Error(`${join(directory, INDEX)} is damaged, or not of the cluster ${profile.known.name}`);
+    }
+    const site = new Site(directory, index as unknown as SiteIndex);
+    await profile.update({ site: site.directory });
+    return site;
+  }
+
+  get machines(): readonly SiteMachine[] {
+    return this.#index.machines;
+  }
+
+  get recoveryFile(): string {
+    return this.#secret(`${this.#index.name}.recovery`);
+  }
+
+  /** Returns the path of the file with which a machine boots. */
+  configOf(name: string): string {
+    return this.#secret(`${name}.ign`);
+  }
+
+  /** Writes a machine's files. A Butane file that exists is the operator's, and stays. */
+  async put(machine: SiteMachine, token: string, io: Io): Promise<void> {
+    const butane = join(this.directory, `${machine.name}.bu`);
+    await this.writeSecret(this.#secret(`${machine.name}.join`), `KEELSON_JOIN=${token}\n`);
+    if (!existsSync(butane)) await createFile(butane, butaneOf(machine, this.#index));
+    await this.render(machine.name, io);
+    const isKnown = this.machines.some(({ name }) => name === machine.name);
+    const machines = isKnown
+      ? this.machines.map((one) => (one.name === machine.name ? machine : one))
+      : [...this.machines, machine];
+    this.#index = { ...this.#index, machines };
+  }
+
+  /** Forgets a machine. Its Butane file stays. */
+  async drop(name: string): Promise<void> {
+    this.#index = { ...this.#index, machines: this.machines.filter((one) => one.name !== name) };
+    for (const file of [this.configOf(name), this.#secret(`${name}.join`)]) await rm(file, { force: true });
+    await this.save();
+  }
+
+  /** Returns the token of a machine, unless its file is gone. */
+  async tokenOf(name: string): Promise<Token | undefined> {
+    const file = this.#secret(`${name}.join`);
+    return existsSync(file) ? parseToken(await readFile(file, "utf8")) : undefined;
+  }
+
+  /** Writes the file with which a machine boots. */
+  async render(name: string, io: Io): Promise<void> {
+    const text = await readFile(this.#secret(`${name}.join`), "utf8");
+    const json = await translate(shown(join(this.directory, `${name}.bu`)), io, { path: JOIN_FILE, text });
+    await this.writeSecret(this.configOf(name), `${json}\n`);
+  }
+
+  async writeSecret(path: string, text: string): Promise<void> {
+    await makeDirectories(this.directory);
+    await makeDirectories(this.#secret(""), 0o700);
+    await replaceFile(this.#secret(".gitignore"), "*\n");
+    await replaceFile(path, text, { mode: 0o600 });
+  }
+
+  async save(): Promise<void> {
+    await replaceFile(join(this.directory, INDEX), `${JSON.stringify(this.#index, null, 2)}\n`);
+  }
+
+  #secret(name: string): string {
+    return join(this.directory, "secrets", name);
+  }
+}
+
+/** Returns a path as the user would type it. */
+export function shown(path: string): string {
+  const below = relative(".", path);
+  return below.startsWith("..") ? path : below;
+}
+
+/** Returns the passphrase for a new recovery file: the given one, or else one that is kept in the profile until the operator moves it elsewhere. */
+export async function passphraseFor(
+  profileDirectory: string,
+  given: string | undefined,
+): Promise<{ passphrase: string; advice: string }> {
+  const file = given ?? join(profileDirectory, "recovery.passphrase");
+  if (given === undefined && !existsSync(file)) {
+    await makeDirectories(profileDirectory, 0o700);
+    await replaceFile(
+      file,
+      `${randomBytes(15)
+        .toString("hex")
+        .replace(/.{6}(?=.)/g, "$&-")}\n`,
+      { mode: 0o600 },
+    );
+  }
+  const advice = given === undefined ? ` Its passphrase is in ${file}: move it to your password manager.` : "";
+  return { passphrase: await readFile(file, "utf8"), advice };
+}

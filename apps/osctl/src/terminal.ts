@@ -1,0 +1,30 @@
+import { createInterface } from "node:readline/promises";
+import { Writable } from "node:stream";
+import type { Io } from "./io.ts";
+
+/** Asks on a terminal. Without one, nobody could answer. */
+export async function isConfirmed(io: Io, question: string): Promise<boolean> {
+  if (!process.stdin.isTTY || !process.stdout.isTTY) return true;
+  using terminal = createInterface({ input: process.stdin, output: process.stdout });
+  const answer = await terminal.question(`\n${question} Only 'yes' is accepted: `, { signal: io.signal });
+  if (answer.trim() !== "yes") io.out("Cancelled.\n");
+  return answer.trim() === "yes";
+}
+
+/** Reads a line from the terminal without showing it. */
+export async function askSecret(io: Io, question: string): Promise<string> {
+  const output = new Writable({ write: (_text, _encoding, done) => done() });
+  using terminal = createInterface({ input: process.stdin, output, terminal: true });
+  io.err(question);
+  const answer = await terminal.question("", { signal: io.signal });
+  io.err("\n");
+  return answer;
+}
+
+/** Returns text of a machine without the characters by which it could control the terminal. */
+export function printable(text: string): string {
+  return text.replace(
+    /(?![\n\t])\p{Cc}/gu,
+    (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`,
+  );
+}
