@@ -19,6 +19,7 @@ const COMPARED: Readonly<Record<string, readonly string[]>> = {
   pods: ["packages/pods/bench/start.ts", "packages/images/bench/pull.ts"],
   image: ["e2e/bench/image.ts"],
   vm: ["e2e/bench/vm.ts"],
+  tls: ["e2e/bench/tls.ts"],
   start: ["packages/etcd/bench/start.ts"],
   etcd: ["kv", "neighbours", "watch", "scale"].map((name) => `packages/etcd/bench/${name}.ts`),
 };

@@ -13,6 +13,8 @@ import type { Lan } from "./lan.ts";
 
 const BOOT_TIMEOUT_MS = 600_000;
 
+const LONG_AGO = new Date("2001-02-03T04:05:06Z");
+
 export interface LanMachineOptions {
   readonly name: string;
   readonly lan: Lan;
@@ -25,6 +27,8 @@ export interface LanMachineOptions {
   readonly config?: string;
   /** Script that writes settings to the disk, as operators of version 0.1 did. `$etc` and `$var` are the machine's directories. */
   readonly settings?: string;
+  /** Returns the time of the hardware clock at each power-on. Default: in 2001. */
+  readonly clock?: () => Date;
   readonly onEvent?: (what: string, detail?: string) => void;
 }
 
@@ -47,7 +51,6 @@ export async function prepareLanMachine(options: LanMachineOptions): Promise<Qem
   await writeFile(at("debug"), "1\n");
   const urlOf = (port: number) => `http://${address}:${port}`;
   const extra = [
-    ["-rtc", "base=2001-02-03T04:05:06"],
     CHANNEL_ARGUMENTS,
     ["-netdev", `tap,id=lan,ifname=${tap},script=no,downscript=no`],
     ["-device", `virtio-net-pci,netdev=lan,mac=${mac},romfile=`],
@@ -70,7 +73,7 @@ export async function prepareLanMachine(options: LanMachineOptions): Promise<Qem
           firmware: { kind: "direct", ...firmware },
           disk: { file: at("disk.raw"), format: "raw" },
           fwCfg: { "opt/keelson/debug": at("debug") },
-          extra,
+          extra: ["-rtc", `base=${(options.clock?.() ?? LONG_AGO).toISOString().slice(0, 19)}`, ...extra],
         });
         return {
           argv: [

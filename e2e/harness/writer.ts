@@ -1,4 +1,4 @@
-import { EtcdClient, EtcdError } from "@keelson/etcd-client";
+import { EtcdClient, type EtcdClientOptions, EtcdError } from "@keelson/etcd-client";
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const VERIFY_TIMEOUT_MS = 60_000;
@@ -20,6 +20,7 @@ export interface WriterOptions {
   readonly prefix?: string;
   /** Pause between writes. */
   readonly everyMs?: number;
+  readonly tls?: EtcdClientOptions["tls"];
 }
 
 /**
@@ -41,9 +42,10 @@ export class EtcdWriter implements AsyncDisposable {
   #longestGapMs = 0;
 
   constructor(options: WriterOptions) {
-    this.#options = { prefix: "e2e/writer/", everyMs: 200, ...options };
+    this.#options = { prefix: "e2e/writer/", everyMs: 200, ...options, tls: options.tls ?? {} };
     this.#client = new EtcdClient({
       endpoints: [...options.endpoints],
+      tls: this.#options.tls ?? {},
       dialTimeoutMs: REQUEST_TIMEOUT_MS,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
     });
@@ -52,6 +54,13 @@ export class EtcdWriter implements AsyncDisposable {
 
   get acknowledged(): number {
     return this.#acks;
+  }
+
+  /** Returns the longest time between two acknowledgements, in seconds, and measures it from now on. */
+  takeLongestGapS(): number {
+    const gapS = this.#longestGapMs / 1000;
+    this.#longestGapMs = 0;
+    return gapS;
   }
 
   /** Stops writing. */
@@ -66,6 +75,7 @@ export class EtcdWriter implements AsyncDisposable {
     const lost: string[] = [];
     await using reader = new EtcdClient({
       endpoints: [...this.#options.endpoints],
+      tls: this.#options.tls ?? {},
       dialTimeoutMs: VERIFY_TIMEOUT_MS,
       requestTimeoutMs: VERIFY_TIMEOUT_MS,
     });

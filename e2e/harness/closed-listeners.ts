@@ -1,0 +1,67 @@
+import { expect } from "vitest";
+import { type Credentials, type Row, statusOf, tableOf } from "./closed-clients.ts";
+import type { ClosedSite } from "./closed-site.ts";
+
+/** A request for each port, and its answers to the clients of `allClients`, in their order. */
+const PORTS: Readonly<Record<number, readonly [path: string, answers: string]>> = {
+  2379: ["/version", "- - - - - - 200 200 200 200 200"],
+  2380: ["/version", "- - - - - - - - - - 200"],
+  49153: ["/fleet/v1/machines", "- - 401 401 401 401 200 200 200 200 200"],
+};
+
+/** Ports of systemd, which take no commands: the clients of DHCP and DHCPv6. */
+const UDP_PORTS = [68, 546];
+
+/** Sockets of systemd that are meant for all users. D-Bus and the manager check the user of each call. */
+const OPEN_SOCKETS =
+  /^\/run\/(?:dbus\/system_bus_socket|systemd\/(?:journal\/stdout|(?:userdb|netif|resolve)\/[\w.]+|io\.systemd\.\w+))$|^@\w+\/bus\/systemd/;
+
+/** Connects to each socket of the arguments, and prints those that let it in. */
+const CONNECT = `for (const path of process.argv.slice(1)) { const socket = net.connect(path.replace(/^@/, "\\0"), () => (console.log(path), socket.destroy())).on("error", () => {}); }`;
+
+/** Runs the rest of a command line as the user `nobody`. */
+export const AS_NOBODY = "setpriv --reuid 65534 --regid 65534 --clear-groups";
+
+/** Prints and checks what each listening socket of some voters answers to each client. The kernel names the sockets. */
+export async function checkListeners(
+  site: ClosedSite,
+  voters: readonly string[],
+  clients: Record<string, Credentials>,
+): Promise<void> {
+  const rows: Row[] = [["machine", "socket", ...Object.keys(clients)]];
+  const sockets: string[][] = [["machine", "socket", "user nobody"]];
+  for (const name of voters) {
+    const host = site.hypervisor.addressOf(name);
+    for (const port of await portsOf(site, name, "tcp")) {
+      const answers = [];
+      for (const client of Object.values(clients))
+        answers.push(await statusOf({ host, port, path: PORTS[port]?.[0] ?? "/" }, client));
+      rows.push([name, `tcp ${port}`, ...answers]);
+    }
+    rows.push(...(await portsOf(site, name, "udp")).map((port) => [name, `udp ${port}`]));
+    const paths = [
+      ...new Set(
+        (await site.on(name, "cat /proc/net/unix"))
+          .matchAll(/ 00010000 \w+ 01 +\d+ (\S+)$/gm)
+          .map(([, path = ""]) => path),
+      ),
+    ];
+    const open = await site.on(name, `cd /; ${AS_NOBODY} /usr/lib/keelson/node -e '${CONNECT}' ${paths.join(" ")}`);
+    sockets.push(...paths.sort().map((path) => [name, path, open.split("\n").includes(path) ? "connects" : "-"]));
+  }
+  process.stdout.write(`${tableOf(rows)}\n${tableOf(sockets)}`);
+  const expected = voters.flatMap((name) =>
+    Object.entries(PORTS).map(([port, [, answers]]) => `${name} tcp ${port} ${answers}`),
+  );
+  const lines = rows.slice(1).map((row) => row.join(" "));
+  expect(lines.filter((line) => !UDP_PORTS.some((port) => line.endsWith(` udp ${port}`)))).toEqual(expected);
+  expect(sockets.map(([, path]) => path)).toEqual(expect.arrayContaining(["/run/etcd/etcd.sock", "/run/fleet.sock"]));
+  expect(sockets.filter(([, path = "", result]) => result === "connects" && !OPEN_SOCKETS.test(path))).toEqual([]);
+}
+
+/** Returns the ports on which a machine waits for others. */
+export async function portsOf(site: ClosedSite, name: string, protocol: "tcp" | "udp"): Promise<number[]> {
+  const text = await site.on(name, `cat /proc/net/${protocol} /proc/net/${protocol}6 2>/dev/null || true`);
+  const ports = text.matchAll(/^ *\d+: \w+:(\w{4}) 0+:0000 /gm).map(([, port = ""]) => Number.parseInt(port, 16));
+  return [...new Set(ports)].sort((a, b) => a - b);
+}

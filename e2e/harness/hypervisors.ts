@@ -1,0 +1,155 @@
+import { randomBytes } from "node:crypto";
+import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { ClusterNetwork, type Machine, type Services } from "@keelson/cluster";
+import { ContainerMachine } from "@keelson/cluster/container";
+import { probeAcceleration } from "@keelson/cluster/qemu";
+import { run } from "@keelson/host/command";
+import { ensureImage } from "@keelson/image-builder";
+import { Lan } from "./lan.ts";
+import { prepareLanMachine } from "./lan-machine.ts";
+import { ROOT } from "./tools.ts";
+
+/** Makes machines from the image and a configuration, in a network that the host reaches. */
+export interface Hypervisor extends AsyncDisposable {
+  /** Entries of `storage.files` in a Butane file, with which machines of this kind bear a busy host. */
+  readonly files: string;
+  /** Time for a machine to do something. */
+  readonly patienceMs: number;
+  addressOf(name: string): string;
+  /** Returns a machine that is switched off. */
+  prepare(name: string, directory: string, config: string): Promise<Machine>;
+}
+
+/** Returns an entry of `storage.files`. */
+export function fileEntry(path: string, ...lines: readonly string[]): string {
+  return `    - path: ${path}\n      contents:\n        inline: |\n${lines.map((line) => `          ${line}\n`).join("")}`;
+}
+
+function timing(heartbeatMs: number, ttlS: number): string {
+  const dropIn = (unit: string, variables: string) =>
+    fileEntry(`/etc/systemd/system/${unit}.service.d/timing.conf`, "[Service]", `Environment=${variables}`);
+  return (
+    dropIn("etcd", `ETCD_HEARTBEAT_INTERVAL=${heartbeatMs} ETCD_ELECTION_TIMEOUT=${10 * heartbeatMs}`) +
+    dropIn("fleetd", `FLEET_AGENT_TTL=${ttlS}s`)
+  );
+}
+
+/** Machines as containers with the image's systemd. They have no first boot, so the files of their configuration are written before it. */
+export class Containers implements Hypervisor {
+  readonly files = timing(150, 10);
+  readonly patienceMs = 120_000;
+  readonly #parts: AsyncDisposableStack;
+  readonly #network: ClusterNetwork;
+  readonly #rootfs: string;
+  readonly #links = new Map<string, string>();
+  /** The root file system of new machines, if it is not the current one. */
+  earlierRootfs: string | undefined;
+
+  private constructor(parts: AsyncDisposableStack, network: ClusterNetwork, rootfs: string) {
+    this.#parts = parts;
+    this.#network = network;
+    this.#rootfs = rootfs;
+  }
+
+  static async create(names: readonly string[]): Promise<Containers> {
+    await using parts = new AsyncDisposableStack();
+    const image = parts.use(await ensureImage({ repository: ROOT }));
+    const network = parts.use(await ClusterNetwork.create(names, "veth"));
+    return new Containers(parts.move(), network, join(image.directory, "rootfs"));
+  }
+
+  addressOf(name: string): string {
+    return this.#planOf(name).hostAddress;
+  }
+
+  /** Changes the addresses of a machine's card: `add` or `del`. */
+  async changeAddress(name: string, verb: "add" | "del", address: string): Promise<void> {
+    const { netns } = this.#planOf(name);
+    await run(["ip", "netns", "exec", netns, "sysctl", "-qw", "net.ipv4.conf.eth1.promote_secondaries=1"]);
+    await run(["ip", "-n", netns, "address", verb, `${address}/24`, "dev", "eth1"]);
+  }
+
+  async prepare(name: string, directory: string, config: string): Promise<Machine> {
+    const network = this.#planOf(name);
+    const [upper, rootfs] = [join(directory, "disk/upper"), join(directory, "rootfs")];
+    await mkdir(upper, { recursive: true });
+    await symlink(this.earlierRootfs ?? this.#rootfs, rootfs);
+    this.#links.set(name, rootfs);
+    await writeFile(join(directory, "config"), config);
+    await run(
+      [join(ROOT, "bin/ignition"), "apply", "--stage", "files", "--root", upper, "--config", join(directory, "config")],
+      { timeoutMs: 120_000 },
+    );
+    const urlOf = (port: number) => `http://${network.hostAddress}:${port}`;
+    const spec = { name, machineId: randomBytes(16).toString("hex"), metadata: {} };
+    return new ContainerMachine({
+      spec,
+      directory,
+      rootfs,
+      network,
+      etcdUrl: urlOf(2379),
+      fleetUrl: urlOf(49153),
+      urlOf,
+      etc: {},
+    });
+  }
+
+  /** Gives a machine the current version from its next boot on. */
+  async update(name: string): Promise<void> {
+    const link = this.#links.get(name) ?? "";
+    await rm(link);
+    await symlink(this.#rootfs, link);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#parts.disposeAsync();
+  }
+
+  #planOf(name: string) {
+    const found = this.#network.plan.machines.find((machine) => machine.name === name);
+    if (found === undefined) throw new Error(`no machine ${name} in the network`);
+    return found;
+  }
+}
+
+/** Virtual machines in a network with DHCP. Each finds its configuration on a disc called cidata. */
+export class Vms implements Hypervisor {
+  readonly files = timing(600, 20);
+  readonly patienceMs = 600_000;
+  readonly lan: Lan;
+  readonly #image: string;
+  /** Returns the time of a machine's hardware clock at power-on. */
+  clockOf = (_name: string): Date => new Date();
+
+  private constructor(lan: Lan, image: string) {
+    this.lan = lan;
+    this.#image = image;
+  }
+
+  /** @param image directory of `osctl build` */
+  static async create(names: readonly string[], image: string, services: Services): Promise<Vms> {
+    return new Vms(await Lan.create(names, services), image);
+  }
+
+  addressOf(name: string): string {
+    return this.lan.cardOf(name).address;
+  }
+
+  async prepare(name: string, directory: string, config: string): Promise<Machine> {
+    const acceleration = await probeAcceleration("qemu-system-x86_64", join(this.#image, "vmlinuz"));
+    return await prepareLanMachine({
+      name,
+      lan: this.lan,
+      image: this.#image,
+      directory,
+      acceleration,
+      config,
+      clock: () => this.clockOf(name),
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.lan[Symbol.asyncDispose]();
+  }
+}

@@ -1,0 +1,91 @@
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { statusOf } from "../harness/closed-clients.ts";
+import { underLoad } from "../harness/closed-load.ts";
+import { blockWith, ClosedSite } from "../harness/closed-site.ts";
+import { Containers, fileEntry } from "../harness/hypervisors.ts";
+import { whyNot } from "../harness/kinds.ts";
+
+const reason = whyNot("container");
+if (reason !== undefined) process.stdout.write(`skipped: an open cluster is closed: ${reason}\n`);
+
+const NAMES = ["m1", "m2", "m3"];
+/** A clone of an earlier version with a built image. The cluster begins with that version. */
+const EARLIER = process.env["KEELSON_EARLIER"];
+
+/** Returns the file of a machine of an open cluster, as in docs/operating/machines.md. */
+function openMachine(name: string, containers: Containers): string {
+  const urlOf = (port: number, one = name) => `http://${containers.addressOf(one)}:${port}`;
+  const etcd = [
+    `ETCD_NAME=${name}`,
+    `ETCD_INITIAL_CLUSTER=${NAMES.map((one) => `${one}=${urlOf(2380, one)}`).join()}`,
+    `ETCD_INITIAL_ADVERTISE_PEER_URLS=${urlOf(2380)}`,
+    `ETCD_LISTEN_PEER_URLS=${urlOf(2380)}`,
+    `ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:2379,${urlOf(2379)}`,
+    `ETCD_ADVERTISE_CLIENT_URLS=${urlOf(2379)}`,
+  ];
+  const fleet = [
+    `FLEET_PUBLIC_IP=${containers.addressOf(name)}`,
+    `FLEET_LISTEN=unix:///run/fleet.sock,${urlOf(49153)}`,
+  ];
+  const files = [
+    fileEntry("/etc/hostname", name),
+    fileEntry("/etc/keelson/etcd.env", ...etcd),
+    fileEntry("/etc/keelson/fleet.env", ...fleet),
+  ];
+  return `variant: keelson\nversion: 1.0.0\nstorage:\n  files:\n${files.join("")}${containers.files}`;
+}
+
+it.skipIf(reason !== undefined)(
+  "an open cluster is closed while it serves, and opens again without a confirmation",
+  async () => {
+    const containers = await Containers.create(NAMES);
+    const site = await ClosedSite.create(containers);
+    onTestFinished(async ({ task }) => {
+      await using _ = site;
+      if (task.result?.state === "fail") await site.keepEvidence("closed-adoption");
+    });
+    const host = containers.addressOf("m1");
+    const open = (script: string) => `unset KEELSON_PROFILE; export FLEETCTL_ENDPOINT=http://${host}:49153; ${script}`;
+    const plainAnswers = async () => [
+      await statusOf({ host, port: 2379, path: "/version" }, "plain"),
+      await statusOf({ host, port: 49153, path: "/fleet/v1/units" }, "plain"),
+    ];
+    const threeMachines = open('test "$(fleetctl list-machines --no-legend | wc -l)" = 3');
+    if (EARLIER !== undefined) containers.earlierRootfs = join(EARLIER, "out/image/rootfs");
+    await Promise.all(NAMES.map((name) => site.boot(name, openMachine(name, containers))));
+    await site.eventually(threeMachines);
+    await site.sh(
+      open(
+        "printf '[Service]\\nExecStart=/bin/sleep infinity\\n[X-Fleet]\\nGlobal=true\\n' > web.service; fleetctl start web.service",
+      ),
+    );
+    if (EARLIER !== undefined) {
+      await site.sh(`${blockWith("trust adopt").trim()} 2>&1 | grep "update it first"`);
+      for (const name of NAMES) {
+        await containers.update(name);
+        await site.machine(name).kill();
+        await site.machine(name).restart();
+        await site.eventually(`${threeMachines}; fleetctl list-units | grep '${containers.addressOf(name)}.*running'`);
+      }
+    }
+    const pids = () => Promise.all(NAMES.map((name) => site.on(name, "systemctl show -P MainPID web")));
+    await expect.poll(pids).not.toContain("0\n");
+    const before = await pids();
+
+    await underLoad(site, NAMES, () => site.sh(blockWith("trust adopt").replace("\n", " --yes\n")), "http");
+    expect(await site.sh("osctl trust status")).toMatch(/open.*Connections without a certificate/s);
+    expect((await site.try(blockWith("trust close"))).stderr).toContain("--force");
+
+    await underLoad(site, NAMES, async () => {
+      await site.sh("osctl trust close --force --for 8s");
+      await expect.poll(plainAnswers).toEqual(["-", "-"]);
+      await expect.poll(plainAnswers).toEqual([200, 200]);
+      await site.sh("osctl trust close --force");
+      await site.sh(blockWith("trust confirm"));
+    });
+    expect(await plainAnswers()).toEqual(["-", "-"]);
+    expect(await site.sh("osctl status; etcdctl member list")).not.toContain("http://");
+    expect(await pids()).toEqual(before);
+  },
+);

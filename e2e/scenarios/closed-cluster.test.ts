@@ -1,0 +1,331 @@
+import { once } from "node:events";
+import { appendFile, readFile, writeFile } from "node:fs/promises";
+import { connect } from "node:net";
+import { waitFor } from "@keelson/cluster";
+import { ACTIONS, DESK_PATH } from "@keelson/desk/calls";
+import { FLEET_ROUTES } from "@keelson/fleet";
+import { startProcess } from "@keelson/testkit";
+import { parseToken, ROLES, whyForbidden } from "@keelson/trust";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { allClients, authorityOf, type Credentials, type Row, statusOf, tableOf } from "../harness/closed-clients.ts";
+import { AS_NOBODY, checkListeners, portsOf } from "../harness/closed-listeners.ts";
+import { underLoad } from "../harness/closed-load.ts";
+import { blockWith, ClosedSite } from "../harness/closed-site.ts";
+import { Containers, fileEntry } from "../harness/hypervisors.ts";
+import { whyNot, whyNotFull } from "../harness/kinds.ts";
+
+const reason = whyNot("container");
+if (reason !== undefined) process.stdout.write(`skipped: a closed cluster: ${reason}\n`);
+
+// Steps that wait for time limits, and that no later step needs.
+const isShort = whyNotFull() !== undefined;
+if (reason === undefined && isShort)
+  process.stdout.write("skipped: losses of a closed cluster: set KEELSON_E2E=full\n");
+
+const VOTERS = ["m1", "m2", "m3"];
+const PASSWORD = "correct-horse";
+const WEB = `[Service]\nEnvironment=PASSWORD=${PASSWORD}\nExecStart=/bin/sh -c 'echo serving %i; exec sleep infinity'\n`;
+
+// Each test goes on with the cluster of the previous one, as docs/operating/security.md does.
+describe.skipIf(reason !== undefined)("a closed cluster", () => {
+  let containers: Containers;
+  let site: ClosedSite;
+  let clients: Record<string, Credentials>;
+  const refusal = async (script: string, user?: string) => {
+    const { code, stdout, stderr } = await site.try(script, user);
+    return code === 0 ? `it worked: ${stdout}` : stdout + stderr;
+  };
+  const runsOn = (unit: string, name: string) =>
+    site.eventually(`fleetctl list-units | grep '${unit}.*${containers.addressOf(name)}.*running'`);
+
+  beforeAll(async () => {
+    containers = await Containers.create([...VOTERS, "m4"]);
+    site = await ClosedSite.create(containers);
+    await site.sh(blockWith("cluster create"));
+    await site.tune(VOTERS);
+    await Promise.all(VOTERS.map((name) => site.boot(name)));
+    await site.sh(blockWith("export KEELSON_PROFILE"));
+    await writeFile(site.work.join("web@.service"), WEB);
+    await site.sh("fleetctl submit web@.service; fleetctl start web@1.service");
+    clients = await allClients(site);
+  });
+  afterAll(async () => await site?.[Symbol.asyncDispose]());
+  afterEach(async ({ task }) => {
+    if (task.result?.state === "fail") await site?.keepEvidence("closed-cluster");
+  });
+
+  it("answers on each socket only those who belong to it", async () => {
+    await checkListeners(site, VOTERS, clients);
+    for (const command of ["etcdctl put a b", "fleetctl list-units", "osctl user add me --role admin"])
+      expect(await site.machine("m1").exec(`cd /; ${AS_NOBODY} ${command}`)).not.toMatchObject({ exitCode: 0 });
+    expect(await site.on("m1", "etcdctl put a b; fleetctl list-units; osctl status")).toMatch(/^OK\n.*web@1.*m3/s);
+  });
+
+  it("applies the roles to each call of fleetd and of the desk", async () => {
+    const calls = [
+      ...FLEET_ROUTES.flatMap(({ path, methods }) =>
+        Object.entries(methods).map(([method, [action]]) => ({
+          method,
+          action,
+          path: `/fleet/v1${path.replace(":name", "none@1.service")}`,
+        })),
+      ),
+      ...Object.entries(ACTIONS).map(([name, action]) => ({ method: "POST", action, path: DESK_PATH + name })),
+    ];
+    const rows: Row[] = [["call", "foreign", ...ROLES]];
+    for (const { action, ...call } of calls) {
+      // No call does anything with a body that is not JSON.
+      const probe = {
+        ...call,
+        host: containers.addressOf("m2"),
+        port: 49153,
+        ...(call.method.startsWith("P") ? { body: "?" } : {}),
+      };
+      const statuses = await Promise.all(["foreign", ...ROLES].map((name) => statusOf(probe, clients[name] ?? {})));
+      rows.push([`${call.method} ${call.path}`, ...statuses]);
+      const isRefused = ROLES.map(
+        (role) => action !== "anyone" && whyForbidden({ name: "somebody", role }, action) !== undefined,
+      );
+      expect
+        .soft(
+          statuses.map((status) => status === 401 || status === 403),
+          call.path,
+        )
+        .toEqual([action !== "anyone", ...isRefused]);
+    }
+    process.stdout.write(tableOf(rows));
+    const fromPage = { host: containers.addressOf("m1"), path: "/version", headers: { Origin: "https://example.org" } };
+    for (const port of [2379, 49153]) expect(await statusOf({ ...fromPage, port }, clients["admin"] ?? {})).toBe(403);
+  });
+
+  it("lets operate run what an admin has brought in, and no new text", async () => {
+    await site.sh(
+      "fleetctl start web@2.service; fleetctl restart web@2.service; fleetctl move web@2.service m3",
+      "runner",
+    );
+    await runsOn("web@2", "m3");
+    await site.sh("fleetctl destroy web@2.service", "runner");
+    await site.sh(
+      "mkdir own; cd own; printf '[Service]\\nExecStart=/bin/id\\n' | tee new.service web@3.service > web@.service",
+    );
+    for (const command of [
+      "start new.service",
+      "start ./web@3.service",
+      "submit --replace web@.service",
+      "destroy web@.service",
+      "start 'web@a\\x3bid.service'",
+    ])
+      expect(
+        await refusal(
+          `mv web@.service away; trap 'mv ../away ../web@.service' EXIT; cd own; fleetctl ${command}`,
+          "runner",
+        ),
+      ).toMatch(/needs the role admin/);
+    for (const user of ["reader", "runner"]) {
+      for (const command of ["fleetctl cat web@1.service", "etcdctl get a", "osctl read -n m1 /etc/hostname"])
+        expect(await refusal(command, user)).toMatch(/admin/);
+    }
+    expect(await site.sh("osctl logs fleetd --grep '\"change\"'")).toMatch(
+      /"by":"runner".*web%402\.service\/place|"by":"runner".*web@2\.service\/place/,
+    );
+  });
+
+  it("serves its page with what the role may do", async () => {
+    for (const [user, status] of [
+      ["reader", 403],
+      ["runner", 200],
+    ] as const) {
+      await using page = startProcess("osctl", ["console", "--port", "0"], { env: site.envOf(user) });
+      const url = new URL((await page.waitForLine(/^http.*/))[0]);
+      const token = new URLSearchParams(url.search + url.hash.replace("#", "&")).get("token");
+      const control = await fetch(`${url.origin}/control?token=${token}&action=move&unit=web@1.service&machine=m3`, {
+        method: "POST",
+      });
+      expect({ status: control.status, text: await control.text() }).toMatchObject({ status });
+      const events = (await fetch(`${url.origin}/events?token=${token}`)).body?.pipeThrough(new TextDecoderStream());
+      for await (const text of events ?? []) if (/web@1/.test(text) && /load \d/.test(text)) break;
+    }
+    await runsOn("web@1", "m3");
+  });
+
+  it("is operated from the desk", async () => {
+    expect(await site.sh("osctl services -n m1; osctl top -n m2; osctl disks; osctl network -n m3")).toMatch(
+      /fleetd.*load.*49153/s,
+    );
+    expect(await site.sh("osctl logs -n m3 web@1.service")).toContain("serving 1");
+    await appendFile(site.work.join("prod/m2.bu"), fileEntry("/etc/motd", "closed"));
+    await site.sh("osctl apply -n m2 --yes prod/m2.bu");
+    expect(await site.sh("osctl read -n m2 /etc/motd; osctl exec -n m1,m3 -- hostname")).toMatch(
+      /^closed\n(?=.*m1)(?=.*m3)/s,
+    );
+    const bootId = await site.machine("m2").bootId();
+    await site.sh("osctl restart -n m1 etcd; osctl reboot -n m2; osctl status");
+    expect(await site.machine("m2").bootId()).not.toBe(bootId);
+  });
+
+  it("admits a colleague once, and ends her streams when she is removed", async () => {
+    await site.sh(blockWith("user add ann"));
+    expect(await site.sh(blockWith("login ann.token"), "ann")).toContain("with the role read");
+    expect(await refusal("osctl login ann.token", "mallory")).toMatch(/token/);
+    await using follower = startProcess("osctl", ["logs", "-n", "m3", "-f", "web@1.service"], {
+      env: site.envOf("ann"),
+    });
+    await follower.waitForLine(/serving/);
+    await site.sh(blockWith("user remove ann"));
+    expect(await follower.waitForExit()).toMatchObject({ code: 1 });
+    expect(await refusal("osctl status", "ann")).toMatch(/removed|revoked/);
+  });
+
+  it("has no secret in a snapshot, a support bundle or a log", async () => {
+    await site.sh("etcdctl snapshot save backup.db; osctl support-bundle bundle.tar.gz");
+    const bundle = await site.sh("tar -xzOf bundle.tar.gz");
+    const logs = await Promise.all(VOTERS.map((name) => site.machine(name).logs("system")));
+    const read = (path: string) => readFile(site.work.join(path), "latin1");
+    const tokens = await Promise.all(["ann.token", ...VOTERS.map((name) => `prod/secrets/${name}.join`)].map(read));
+    const secrets = [
+      ...tokens.map((text) => parseToken(text).secret),
+      (await authorityOf(site)).key.split("\n")[2] ?? "",
+      "PRIVATE KEY",
+    ];
+    for (const text of [bundle, await read("backup.db"), ...logs])
+      expect(secrets.filter((secret) => text.includes(secret))).toEqual([]);
+    expect(bundle).toContain("web@1.service");
+    expect(bundle).not.toContain(PASSWORD);
+  });
+
+  it("bounds idle and malformed connections, and serves the others meanwhile", async () => {
+    const host = containers.addressOf("m3");
+    const descriptors = async (unit: string) =>
+      Number(await site.on("m3", `ls /proc/$(systemctl show -P MainPID ${unit})/fd | wc -l`));
+    for (const [port, unit] of [
+      [2379, "etcd"],
+      [2380, "etcd"],
+      [49153, "fleetd"],
+    ] as const) {
+      using idle = new DisposableStack();
+      const starts = [
+        "",
+        "",
+        "",
+        "\x16\x03\x01\x02\x00\x01",
+        "\x16\x03\x01\xff\xff".padEnd(200, "x"),
+        "GET / HTTP/1.1\r\nHo",
+      ];
+      for (let i = 0; i < (isShort ? 3_000 : 10_000); i += 100) {
+        const some = Array.from({ length: 100 }, () =>
+          idle.adopt(
+            connect(port, host)
+              .on("error", () => {})
+              .resume(),
+            (one) => one.destroy(),
+          ),
+        );
+        await Promise.all(
+          some.map(
+            async (one, n) => (await once(one, "connect")) && one.write(starts[n % starts.length] ?? "", "latin1"),
+          ),
+        );
+      }
+      await site.sh(`etcdctl --endpoints https://${host}:2379 put a b; osctl services -n m3`);
+      expect(await descriptors(unit)).toBeLessThan(2_200);
+    }
+    expect((await site.machine("m3").logs("system")).match(/refused|rejected|handshake/g)?.length).toBeLessThan(60);
+  });
+
+  it("adds a worker, which stops its units when it is removed", async () => {
+    await site.sh(blockWith("cluster add m4"));
+    await site.tune(["m4"]);
+    await site.boot("m4");
+    await site.eventually("osctl status -n m4 && fleetctl move web@1.service m4");
+    expect(await portsOf(site, "m4", "tcp")).toEqual([49153]);
+    expect(await site.on("m4", "locksmithctl status; etcdctl put a c 2>&1; ls /var/lib/keelson/trust-etcd")).toMatch(
+      /Available: 1.*permission denied/s,
+    );
+    await site.sh(blockWith("cluster remove m4"));
+    await site.eventually(`fleetctl list-units | grep -v ${containers.addressOf("m4")} | grep running`);
+    await expect.poll(async () => (await site.machine("m4").exec("systemctl is-active web@1")).exitCode).not.toBe(0);
+    await site.machine("m4").kill();
+  });
+
+  it("replaces its authority under load", async () => {
+    await underLoad(
+      site,
+      VOTERS,
+      async () => await site.sh(`${blockWith("trust rotate")}osctl trust rotate --without reader,runner`),
+    );
+  });
+
+  it.skipIf(isShort)("replaces it with a machine away until the end, and with a crash", async () => {
+    await site.machine("m2").kill();
+    await underLoad(site, VOTERS, async () => {
+      await using first = startProcess("osctl", ["trust", "rotate"], { env: site.envOf(), cwd: site.work.path });
+      await first.waitForLine(/m2/);
+      first.kill("SIGKILL");
+      await site.machine("m1").killService("fleetd");
+      await site.sh("osctl trust rotate --without m2,reader,runner");
+    });
+    await site.machine("m2").restart();
+    await site.eventually("osctl status");
+    await site.sh("osctl status", "reader");
+  });
+
+  it.skipIf(isShort)("follows a voter to another address", async () => {
+    const [old, next] = [containers.addressOf("m2"), containers.addressOf("m2").replace(/\d+$/, "99")];
+    await underLoad(site, VOTERS, async () => {
+      await site.on("m2", `echo FLEET_PUBLIC_IP=${next} > /etc/keelson/fleet.env`);
+      await containers.changeAddress("m2", "add", next);
+      await containers.changeAddress("m2", "del", old);
+      await site.on("m2", "systemctl restart fleetd");
+      await site.eventually(`osctl status && etcdctl member list | grep ${next}:2380.*${next}:2379`);
+    });
+    await containers.changeAddress("m2", "add", old);
+  });
+
+  it("replaces a stolen voter, whose disk is then of no use", async () => {
+    const thief = await site.on("m3", "cat /var/lib/keelson/trust/machine.pem");
+    await site.sh("cp prod/secrets/prod.recovery old.recovery");
+    await underLoad(site, ["m1", "m2"], async () => await site.sh(blockWith("--stolen")));
+    for (const [port, path] of [
+      [2379, "/version"],
+      [2380, "/version"],
+      [49153, "/fleet/v1/units"],
+    ] as const)
+      expect(await statusOf({ host: containers.addressOf("m1"), port, path }, { cert: thief, key: thief })).not.toBe(
+        200,
+      );
+    await site.machine("m3").kill();
+    await site.machine("m3").restart();
+    await waitFor("the refusal", async () => /removed/.test(await site.machine("m3").logs("fleetd")), {
+      timeoutMs: 120_000,
+    });
+    expect(await site.sh("etcdctl member list")).not.toContain("m3");
+    await site.boot("m3");
+    await site.eventually("osctl status -n m3");
+  });
+
+  it("lets the operator in again by the recovery file", async () => {
+    await site.sh("cp home/operator/prod/recovery.passphrase passphrase.txt");
+    expect(await refusal(blockWith("login --recovery").replace("prod/secrets/prod", "old"), "heir")).toMatch(
+      /newer file/,
+    );
+    await site.sh(blockWith("login --recovery"), "heir");
+    expect(await site.sh("osctl user list", "heir")).toMatch(/heir\s+admin/);
+  });
+
+  it.skipIf(isShort)("goes on with one voter when the majority is lost", async () => {
+    for (const name of ["m2", "m3"]) await site.machine(name).kill();
+    await site.sh("osctl cluster recover m1; osctl cluster replace m2; osctl cluster remove m3");
+    await site.boot("m2");
+    await site.eventually("osctl status -n m2 && osctl status");
+    expect(await site.sh("etcdctl get a --print-value-only; fleetctl list-unit-files")).toMatch(/^b\n.*web@1/s);
+  });
+
+  it.skipIf(isShort)("begins again from a snapshot when all voters are lost", async () => {
+    await site.sh("mv prod lost; mv home/operator lost/");
+    await site.sh(blockWith("cluster create"));
+    await site.tune(VOTERS);
+    await Promise.all(VOTERS.map((name) => site.boot(name)));
+    await site.sh(blockWith("--snapshot"));
+    await site.eventually("osctl status && fleetctl list-units | grep 'web@1.*running'");
+  });
+});
