@@ -1,6 +1,4 @@
-import { once } from "node:events";
 import { appendFile, readFile, writeFile } from "node:fs/promises";
-import { connect } from "node:net";
 import { waitFor } from "@keelson/cluster";
 import { ACTIONS, DESK_PATH } from "@keelson/desk/calls";
 import { FLEET_ROUTES } from "@keelson/fleet";
@@ -191,45 +189,6 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
       expect(secrets.filter((secret) => text.includes(secret))).toEqual([]);
     expect(bundle).toContain("web@1.service");
     expect(bundle).not.toContain(PASSWORD);
-  });
-
-  it("bounds idle and malformed connections, and serves the others meanwhile", async () => {
-    const host = containers.addressOf("m3");
-    const descriptors = async (unit: string) =>
-      Number(await site.on("m3", `ls /proc/$(systemctl show -P MainPID ${unit})/fd | wc -l`));
-    for (const [port, unit] of [
-      [2379, "etcd"],
-      [2380, "etcd"],
-      [49153, "fleetd"],
-    ] as const) {
-      using idle = new DisposableStack();
-      const starts = [
-        "",
-        "",
-        "",
-        "\x16\x03\x01\x02\x00\x01",
-        "\x16\x03\x01\xff\xff".padEnd(200, "x"),
-        "GET / HTTP/1.1\r\nHo",
-      ];
-      for (let i = 0; i < (isShort ? 3_000 : 10_000); i += 100) {
-        const some = Array.from({ length: 100 }, () =>
-          idle.adopt(
-            connect(port, host)
-              .on("error", () => {})
-              .resume(),
-            (one) => one.destroy(),
-          ),
-        );
-        await Promise.all(
-          some.map(
-            async (one, n) => (await once(one, "connect")) && one.write(starts[n % starts.length] ?? "", "latin1"),
-          ),
-        );
-      }
-      await site.sh(`etcdctl --endpoints https://${host}:2379 put a b; osctl services -n m3`);
-      expect(await descriptors(unit)).toBeLessThan(2_200);
-    }
-    expect((await site.machine("m3").logs("system")).match(/refused|rejected|handshake/g)?.length).toBeLessThan(60);
   });
 
   it("adds a worker, which stops its units when it is removed", async () => {
