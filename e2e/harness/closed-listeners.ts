@@ -1,3 +1,4 @@
+import { waitFor } from "@keelson/cluster";
 import { expect } from "vitest";
 import { type Credentials, type Row, statusOf, tableOf } from "./closed-clients.ts";
 import type { ClosedSite } from "./closed-site.ts";
@@ -33,9 +34,13 @@ export async function checkListeners(
   for (const name of voters) {
     const host = site.hypervisor.addressOf(name);
     for (const port of await portsOf(site, name, "tcp")) {
-      const answers = [];
-      for (const client of Object.values(clients))
-        answers.push(await statusOf({ host, port, path: PORTS[port]?.[0] ?? "/" }, client));
+      const answers: Row[number][] = [];
+      for (const client of Object.values(clients)) {
+        // On a busy host, emulated machines lose their majority for a while.
+        const ask = () =>
+          statusOf({ host, port, path: PORTS[port]?.[0] ?? "/" }, client).then((status) => status !== 503 && status);
+        answers.push(await waitFor("an answer", ask, { timeoutMs: site.hypervisor.patienceMs, everyMs: 1_000 }));
+      }
       rows.push([name, `tcp ${port}`, ...answers]);
     }
     rows.push(...(await portsOf(site, name, "udp")).map((port) => [name, `udp ${port}`]));
