@@ -166,7 +166,8 @@ export function ownershipTests(get: () => EtcdClient, fresh: () => string): void
       for (let i = 0; i < 20; i++) await client.get(name);
       await client.delete(held.key);
       expect(await aborted(held.lost)).toBeInstanceOf(NotOwnerError);
-      expect(watch.mock.calls.length).toBeLessThanOrEqual(2);
+      // Two for each holder: the compaction may also overtake the first one's watch.
+      expect(watch.mock.calls.length).toBeLessThanOrEqual(4);
       watch.mockRestore();
     });
 
