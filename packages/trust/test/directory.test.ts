@@ -30,6 +30,6 @@ it("writes a certificate for a machine without one, so that it can show its key"
 it("does not replace a damaged key by another one", async () => {
   await using dir = await tempDir();
   await writeFile(dir.join("state.json"), '{"id":');
-  const remedy = "remove it and give the machine a token: osctl token --name NAME";
+  const remedy = "make the machine again: osctl cluster replace NAME";
   await expect(new TrustDirectory(dir.path).load()).rejects.toThrow(`${dir.join("state.json")} is damaged; ${remedy}`);
 });
