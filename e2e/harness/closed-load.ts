@@ -11,13 +11,12 @@ const CALM_WRITES = 50;
 /**
  * Runs a change while a client writes and Debian's etcdctl watches, each with the files that it has read at its start. No write may be lost, and both must
  * work afterwards. Prints the longest pause before and during the change.
- * @param scheme `http` for a cluster that is open
  */
 export async function underLoad(
   site: ClosedSite,
   voters: readonly string[],
   change: () => Promise<unknown>,
-  scheme = "https",
+  { scheme = "https", isWatched = true } = {},
 ): Promise<void> {
   const endpoints = voters.map((name) => `${scheme}://${site.hypervisor.addressOf(name)}:2379`);
   const tls = scheme === "https" ? site.filesOf() : undefined;
@@ -26,7 +25,7 @@ export async function underLoad(
     waitFor(`${count} writes`, () => Promise.resolve(writer.acknowledged >= count), {
       timeoutMs: site.hypervisor.patienceMs,
     });
-  await using watcher = await watch(endpoints, tls, prefix);
+  await using watcher = isWatched ? await watch(endpoints, tls, prefix) : undefined;
   await using writer = new EtcdWriter({ endpoints, prefix, everyMs: EVERY_MS, tls });
   await writes(writer, 1);
   writer.takeLongestGapS();

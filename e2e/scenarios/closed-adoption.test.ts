@@ -73,7 +73,7 @@ it.skipIf(reason !== undefined)(
     await expect.poll(pids).not.toContain("0\n");
     const before = await pids();
 
-    await underLoad(site, NAMES, () => site.sh(blockWith("trust adopt").replace("\n", " --yes\n")), "http");
+    await underLoad(site, NAMES, () => site.sh(blockWith("trust adopt").replace("\n", " --yes\n")), { scheme: "http" });
     expect(await site.sh("osctl trust status")).toMatch(/open.*Connections without a certificate/s);
     expect((await site.try(blockWith("trust close"))).stderr).toContain("--force");
 

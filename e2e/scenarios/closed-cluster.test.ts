@@ -243,7 +243,8 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
   it("replaces a stolen voter, whose disk is then of no use", async () => {
     const thief = await site.on("m3", "cat /var/lib/keelson/trust/machine.pem");
     await site.sh("cp prod/secrets/prod.recovery old.recovery");
-    await underLoad(site, ["m1", "m2"], async () => await site.sh(blockWith("--stolen")));
+    // etcdctl reads its CA file once, and a stolen authority does not vouch for the next one.
+    await underLoad(site, ["m1", "m2"], async () => await site.sh(blockWith("--stolen")), { isWatched: false });
     for (const [port, path] of [
       [2379, "/version"],
       [2380, "/version"],
