@@ -27,7 +27,7 @@ describe("a cluster in the background", () => {
   beforeAll(async () => {
     const up = await bench.run("cluster", "up", ...NAME, "--machines", "3", "--demo");
     expect(up.err).toMatch(/^keelson: starting 3 machines \(process\)\n(keelson: .*\n)*$/);
-    expect(up.code, up.err).toBe(0);
+    expect({ code: up.code, err: up.err }).toEqual({ code: 0, err: up.err });
     expect(up.out).toMatch(/^cluster a: 3 machines \(process\), quorum\n/);
     expect(up.out).toMatch(/hello\.service +launched +m\d +active +running/);
     expect(up.out).toContain("npm run -s keelson -- kill --name a m1");
