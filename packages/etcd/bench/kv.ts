@@ -6,7 +6,7 @@ import { Channel } from "@keelson/grpc";
 import { KV, Lease } from "@keelson/proto";
 import { type Figure, notMeasured, saveFigures, tempDir } from "@keelson/testkit";
 import { findH2load, type Load, type LoadResult, runH2load } from "./h2load.ts";
-import { type Subject, startOurs, startTheirs } from "./subject.ts";
+import { type Subject, startOurs, startTheirs, THEIRS } from "./subject.ts";
 
 const { values } = parseArgs({
   options: {
@@ -106,7 +106,7 @@ function toFigures(what: string, a: Measured, b: Measured | string): Figure[] {
   const isAlone = typeof b === "string";
   const of = (pick: (m: Measured) => number, digits: number) => ({
     value: Number(pick(a).toFixed(digits)),
-    ...(isAlone ? {} : { upstream: { name: "etcd 3.5", value: Number(pick(b).toFixed(digits)) } }),
+    ...(isAlone ? {} : { upstream: { name: THEIRS, value: Number(pick(b).toFixed(digits)) } }),
   });
   const mean = `mean ${a.meanMs.toFixed(2)} ms`;
   const note = isAlone ? `${mean}; ${b}` : `${mean} against ${b.meanMs.toFixed(2)}; more is better`;

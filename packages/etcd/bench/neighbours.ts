@@ -6,7 +6,7 @@ import { Channel } from "@keelson/grpc";
 import { KV } from "@keelson/proto";
 import { type Figure, notMeasured, saveFigures, tempDir } from "@keelson/testkit";
 import { findH2load, runH2load } from "./h2load.ts";
-import { type Subject, startOurs, startTheirs } from "./subject.ts";
+import { type Subject, startOurs, startTheirs, THEIRS } from "./subject.ts";
 
 const { values } = parseArgs({
   options: {
@@ -84,7 +84,7 @@ async function compare(): Promise<Figure[]> {
       what: `read of a key while others read ${KEYS}: ${field === "p99Ms" ? "99 of 100 within" : "median"}`,
       unit: "ms",
       value: mine,
-      ...(other === undefined ? {} : { upstream: { name: "etcd 3.5", value: other } }),
+      ...(other === undefined ? {} : { upstream: { name: THEIRS, value: other } }),
       note: typeof upstream === "string" ? upstream : "less is better",
     };
   });

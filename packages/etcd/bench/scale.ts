@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { Channel } from "@keelson/grpc";
 import { KV, Maintenance } from "@keelson/proto";
 import { type Figure, saveFigures, tempDir } from "@keelson/testkit";
-import { type Subject, startOurs, startTheirs } from "./subject.ts";
+import { type Subject, startOurs, startTheirs, THEIRS } from "./subject.ts";
 
 const { values } = parseArgs({ options: { keys: { type: "string", default: "100000" } } });
 const KEYS = Number(values.keys);
@@ -109,7 +109,7 @@ const figures = WHAT.map(([what, unit], i): Figure => {
     what: `${KEYS} keys: ${what}`,
     unit,
     value: Number((mine[i] as number).toPrecision(3)),
-    ...(other === undefined ? {} : { upstream: { name: "etcd 3.5", value: Number(other.toPrecision(3)) } }),
+    ...(other === undefined ? {} : { upstream: { name: THEIRS, value: Number(other.toPrecision(3)) } }),
     ...(typeof upstream === "string" ? { note: upstream } : {}),
   };
 });

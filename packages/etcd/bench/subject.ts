@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { EtcdOptions } from "@keelson/etcd";
 import {
@@ -27,14 +28,17 @@ export interface Subject extends AsyncDisposable {
   restoreSnapshot(file: string, dataDir: string): Promise<void>;
 }
 
-const MEMBER = fileURLToPath(new URL("member.ts", import.meta.url));
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
+/** A clone of an earlier release with its packages, which is measured instead of upstream's etcd. */
+const EARLIER = process.env["KEELSON_EARLIER"];
+/** Name of the other side in the figures. */
+export const THEIRS = EARLIER ?? "etcd 3.5";
 /** Of a clock tick in /proc, on every Linux that we know. */
 const TICK_MS = 10;
 const START_MS_MAX = 10 * 60_000;
 
 /** Starts members of ours on free ports. */
-export async function startOurs(size: 1 | 3): Promise<Subject> {
+export async function startOurs(size: 1 | 3, root = ROOT): Promise<Subject> {
   const dir = await tempDir("bench");
   const names = Array.from({ length: size }, (_, i) => `m${i + 1}`);
   const peers = await Promise.all(names.map(async () => `http://127.0.0.1:${await freePort()}`));
@@ -48,7 +52,9 @@ export async function startOurs(size: 1 | 3): Promise<Subject> {
       listenPeerUrls: [peers[i] as string],
       initialCluster,
     };
-    return startProcess(process.execPath, [MEMBER, JSON.stringify(options)], { name: `our ${names[i]}` });
+    return startProcess(process.execPath, [join(root, "packages/etcd/bench/member.ts"), JSON.stringify(options)], {
+      name: `our ${names[i]}`,
+    });
   };
   const members = names.map((_, i) => start(i));
   let etcdutl: Promise<string> | undefined;
@@ -71,7 +77,7 @@ export async function startOurs(size: 1 | 3): Promise<Subject> {
       await ready(members[0]);
     },
     async restoreSnapshot(file, dataDir) {
-      etcdutl ??= bundleEtcdutl(dir.join("etcdutl"));
+      etcdutl ??= bundleEtcdutl(root, dir.join("etcdutl"));
       await restore(process.execPath, [await etcdutl], file, dataDir);
     },
     [Symbol.asyncDispose]: () => stop(members, dir),
@@ -80,6 +86,7 @@ export async function startOurs(size: 1 | 3): Promise<Subject> {
 
 /** Starts Debian's etcd 3.5, unpacked and not installed; a reason where it cannot be had. */
 export async function startTheirs(size: 1 | 3): Promise<Subject | string> {
+  if (EARLIER !== undefined) return await startOurs(size, EARLIER);
   try {
     const etcd = await startUpstreamEtcd({ version: "3.5", members: size, isOnDisk: true });
     const [first] = etcd.members;
@@ -105,8 +112,12 @@ export async function startTheirs(size: 1 | 3): Promise<Subject | string> {
 }
 
 /** Returns the program as it is installed: from the sources it needs longer to start. */
-async function bundleEtcdutl(dir: string): Promise<string> {
-  const { code, stderr } = await runProcess(process.execPath, [`${ROOT}scripts/bundle.ts`, `${ROOT}apps/etcdutl`, dir]);
+async function bundleEtcdutl(root: string, dir: string): Promise<string> {
+  const { code, stderr } = await runProcess(process.execPath, [
+    join(root, "scripts/bundle.ts"),
+    join(root, "apps/etcdutl"),
+    dir,
+  ]);
   if (code !== 0) throw new ProgramError(`etcdutl was not bundled:\n${stderr}`);
   return `${dir}/etcdutl.mjs`;
 }

@@ -4,7 +4,7 @@ import { Channel } from "@keelson/grpc";
 import { KV, Watch } from "@keelson/proto";
 import { type Figure, saveFigures } from "@keelson/testkit";
 import { CountingStream, openConnection } from "./counting-stream.ts";
-import { type Subject, startOurs, startTheirs } from "./subject.ts";
+import { type Subject, startOurs, startTheirs, THEIRS } from "./subject.ts";
 
 const { values } = parseArgs({
   options: { watchers: { type: "string", default: "10000" }, rounds: { type: "string", default: "5" } },
@@ -58,7 +58,7 @@ async function fanOut(subject: Subject, keys: number): Promise<Result> {
 function toFigures(what: string, a: Result, b: Result | string): Figure[] {
   const isAlone = typeof b === "string";
   const upstream = (v: (r: Result) => number) =>
-    isAlone ? {} : { upstream: { name: "etcd 3.5", value: Number(v(b).toFixed(1)) } };
+    isAlone ? {} : { upstream: { name: THEIRS, value: Number(v(b).toFixed(1)) } };
   const why = isAlone ? `; ${b}` : "";
   return [
     {

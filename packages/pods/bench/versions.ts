@@ -53,24 +53,25 @@ async function boot(root: string): Promise<Harness.PodMachine> {
 /** Runs a command, and returns its time and the processor time of the whole machine in ms. */
 async function measure(machine: Harness.PodMachine, { command, before = "" }: (typeof CASES)[string]) {
   const { exitCode, stdout, stderr } = await machine.shell(`set -eu
-    now() { read -r up _ </proc/uptime; read -r _ cpu </sys/fs/cgroup/cpu.stat; }
+    now() { up=$(date +%s%N); read -r _ cpu </sys/fs/cgroup/cpu.stat; }
     ${before}
     now; started=$up used=$cpu; ${command}; now; echo "$started $up $used $cpu"`);
   if (exitCode !== 0) throw new Error(`${command}: exit status ${exitCode}: ${stderr}`);
   const [started = 0, ended = 0, used = 0, cpu = 0] = stdout.trimEnd().split(" ").map(Number);
-  return { wall: 1000 * (ended - started), cpu: (cpu - used) / 1000 };
+  return { wall: (ended - started) / 1e6, cpu: (cpu - used) / 1000 };
 }
 
-const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? 0;
+const quantile = (values: readonly number[], share: number) =>
+  values.toSorted((a, b) => a - b)[Math.floor(values.length * share)] ?? 0;
 
 await using ours = await boot(resolve(import.meta.dirname, "../../.."));
 await using other = await boot(resolve(checkout));
 const row = (what: string, cells: readonly string[]) =>
   console.log(what.padEnd(40) + cells.map((cell) => cell.padStart(9)).join(""));
 console.log(
-  `medians of ${runs} starts in ms, this version and ${checkout} in turns. On a busy host, compare the processor time.`,
+  `medians of ${runs} starts in ms, this version and ${checkout} in turns. Half of the other's starts lie within "noise". On a busy host, compare the processor time.`,
 );
-row("", ["time", "other", "ratio", "CPU", "other", "ratio"]);
+row("", ["time", "other", "ratio", "noise", "CPU", "other", "ratio", "noise"]);
 for (const [what, each] of Object.entries(CASES)) {
   const results = { ours: [] as { wall: number; cpu: number }[], other: [] as { wall: number; cpu: number }[] };
   for (let i = 0; i < Number(runs); i++) {
@@ -78,8 +79,10 @@ for (const [what, each] of Object.entries(CASES)) {
     results.other.push(await measure(other, each));
   }
   const compare = (of: "wall" | "cpu") => {
-    const [a, b] = [median(results.ours.map((one) => one[of])), median(results.other.map((one) => one[of]))];
-    return [a.toFixed(0), b.toFixed(0), (a / b).toFixed(2)];
+    const [mine = [], theirs = []] = [results.ours, results.other].map((all) => all.map((one) => one[of]));
+    const [a, b] = [quantile(mine, 0.5), quantile(theirs, 0.5)];
+    const noise = [0.25, 0.75].map((share) => quantile(theirs, share).toFixed(0)).join("-");
+    return [a.toFixed(0), b.toFixed(0), (a / b).toFixed(2), noise];
   };
   row(what, [...compare("wall"), ...compare("cpu")]);
 }
