@@ -1,4 +1,4 @@
-import { type BboltBucket, BboltReader, FileSource } from "@keelson/bbolt";
+import { type BboltBucket, type BboltLeaf, BboltReader, FileSource, type LeafRange } from "@keelson/bbolt";
 import { decodeUpstreamRecord, type UpstreamRecord } from "@keelson/mvcc";
 import type { Revision } from "@keelson/types";
 import { UpstreamDataError } from "./errors.ts";
@@ -61,6 +61,16 @@ export class UpstreamDatabase implements Disposable {
   /** Iterates over all changes that were not compacted, in revision order. */
   *records(): Generator<UpstreamRecord> {
     for (const { key, value } of this.#entries("key")) yield decodeUpstreamRecord(key, value);
+  }
+
+  /**
+   * Iterates over the pages that contain the {@link records}. A page is valid only until the next one is read.
+   *
+   * @param range selects the pages that may contain certain revisions
+   */
+  *recordPages(range?: LeafRange): Generator<BboltLeaf> {
+    const bucket = this.#buckets.get("key");
+    if (bucket !== undefined) yield* bucket.leaves(range);
   }
 
   /** Log position of the last applied entry; zeros if the database has none. */

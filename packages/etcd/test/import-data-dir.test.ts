@@ -16,14 +16,17 @@ async function restore(keys: number, rounds: number, compacted: number) {
   using db = new UpstreamDatabase(dir.join("db"));
   const imported = await importDataDir(dir.join("data"), CLUSTER, { db, entries: [], bumpRevision: 0 });
   const storeDir = join(dir.join("data"), "member", "db");
-  let logBytes = 0;
+  let [logBytes, earlierBytes, laterBytes] = [0, 0, 0];
   for (const name of await readdir(storeDir)) {
-    if (name.endsWith(".log")) logBytes += (await stat(join(storeDir, name))).size;
+    const { size } = await stat(join(storeDir, name));
+    if (name.endsWith(".log")) logBytes += size;
+    else if (name.endsWith(".ldb") && Number.parseInt(name, 10) < 1_000_000) earlierBytes += size;
+    else if (name.endsWith(".ldb")) laterBytes += size;
   }
   let records = 0;
   await using store = await openLevelStore(storeDir);
   for await (const chunk of store.scan()) records += chunk.length;
-  return { ...imported, logBytes, records };
+  return { ...imported, logBytes, earlierBytes, laterBytes, records };
 }
 
 it("writes keys as tables: the log of the new store does not grow with them", async () => {
@@ -37,6 +40,12 @@ it("omits records that an unfinished compaction of the source has made unreadabl
   expect([all.keys, compacted.keys, compacted.compactRevision]).toEqual([5_000, 5_000, 17_501]);
   // One more record says how far the compaction is. At its revision, 5,000 keys have one change each, and 2,500 come after it.
   expect(all.records - compacted.records + 1).toBe(20_000 - 5_000 - 2_500);
+});
+
+it("imports half of a large database in another thread", async () => {
+  const [small, large] = [await restore(10_000, 1, 0), await restore(50_000, 3, 0)];
+  expect([small.laterBytes, large.keys, large.records - small.records]).toEqual([0, 50_000, 140_000]);
+  expect(Math.abs(large.earlierBytes / large.laterBytes - 1)).toBeLessThan(0.2);
 });
 
 it("imports a large delete from the end of the source's log, and the writes after it", async () => {

@@ -5,6 +5,7 @@ import {
   decodeUpstreamRecord,
   encodeUpstreamKey,
   encodeUpstreamValue,
+  type ImportTarget,
   MemoryBackend,
   MissingRevisionError,
   MvccImport,
@@ -28,18 +29,68 @@ function upstreamRecords(backend: MemoryBackend): UpstreamRecord[] {
   });
 }
 
+/** Writes imported records into a backend. */
+function targetOf(backend: MemoryBackend): ImportTarget {
+  let bytes = new Uint8Array(0);
+  return {
+    get bytes() {
+      return bytes;
+    },
+    begin: (key, valueBytes) => {
+      bytes = new Uint8Array(valueBytes);
+      backend.put(Uint8Array.from(key), bytes);
+      return 0;
+    },
+    end: () => undefined,
+  };
+}
+
+/** Adds the records from pages that are overwritten, like those of a file reader. */
+function feed(task: MvccImport, records: readonly UpstreamRecord[]): void {
+  for (let from = 0; from < records.length; from += 7) {
+    const parts = records.slice(from, from + 7).map(({ main, sub, tombstone, kv }) => {
+      return [encodeUpstreamKey(main, sub, tombstone), encodeUpstreamValue(kv, tombstone)] as const;
+    });
+    const page = new Uint8Array(Buffer.concat(parts.flat()));
+    let at = 0;
+    for (const [key, value] of parts) {
+      task.add(page, at, at + key.length, at + key.length + value.length);
+      at += key.length + value.length;
+    }
+    task.endPage(page);
+    page.fill(0xff);
+  }
+}
+
 /** Imports the records, and again if changes are hidden. */
-function importOf(
-  records: readonly UpstreamRecord[],
-  compactRevision: number,
-  hidden?: ReadonlySet<number>,
-): MemoryBackend {
+function importOf(records: readonly UpstreamRecord[], compactRevision: number, hidden?: Uint8Array): MemoryBackend {
   const backend = new MemoryBackend();
-  const put = (key: Uint8Array, value: Uint8Array) => backend.put(key, value);
-  const task = new MvccImport({ put, prefix: PREFIX, compactRevision, hidden });
-  for (const record of records) task.add(record);
+  const task = new MvccImport({ target: targetOf(backend), prefix: PREFIX, compactRevision, hidden });
+  feed(task, records);
   const result = task.finish();
   if (result.hidden !== undefined && hidden === undefined) return importOf(records, compactRevision, result.hidden);
+  for (const [key, value] of result.meta) backend.put(key, value);
+  return backend;
+}
+
+/** Imports the records up to a revision separately from the later ones. Returns undefined if they cannot be imported in parts. */
+function importInParts(
+  records: readonly UpstreamRecord[],
+  compactRevision: number,
+  after: number,
+): MemoryBackend | undefined {
+  const backend = new MemoryBackend();
+  const options = { target: targetOf(backend), prefix: PREFIX, compactRevision };
+  const later = new MvccImport({ ...options, after });
+  const laterRecords = records.filter(({ main }) => main > after);
+  feed(later, laterRecords);
+  const part = later.finishPart();
+  const task = new MvccImport(options);
+  const earlierRecords = records.filter(({ main }) => main <= after);
+  feed(task, earlierRecords);
+  if (part === undefined || !task.join(structuredClone(part))) return undefined;
+  const result = task.finish();
+  if (result.hidden !== undefined) return undefined;
   for (const [key, value] of result.meta) backend.put(key, value);
   return backend;
 }
@@ -100,6 +151,24 @@ describe("MvccImport", () => {
     });
   });
 
+  it("creates the same records in two parts as in one", async () => {
+    let inParts = 0;
+    await withSeeds("mvcc import in parts", {
+      seeds: 200,
+      run: ({ rng }) => {
+        const source = new MemoryBackend();
+        const store = new MvccStore({ backend: source, prefix: PREFIX });
+        for (let i = rng.below(60); i > 0; i--) change(store, rng);
+        const records = upstreamRecords(source);
+        const backend = importInParts(records, store.compactRevision, rng.between(1, store.revision));
+        if (backend === undefined) return;
+        inParts++;
+        expect(backend.entries()).toEqual(importOf(records, store.compactRevision).entries());
+      },
+    });
+    expect(inParts).toBeGreaterThan(100);
+  });
+
   const put = (main: number, sub: number, key: string, version = 1, createRevision = main): UpstreamRecord => {
     const kv = { key: b(key), value: b("v"), lease: 0n, modRevision: main, version, createRevision };
     return { main, sub, tombstone: false, kv };
@@ -145,6 +214,7 @@ describe("MvccImport", () => {
     ["a put without a version", [put(2, 0, "a", 0)], CorruptValueError, /revision 2\/0 has no version/],
     ["a revision that leaves nothing", [put(2, 0, "a"), del(2, 1, "a")], MissingRevisionError, /compact the source/],
   ])("refuses %s", (_title, records, type, message) => {
+    expect(() => expect(importInParts(records, 0, 2)).toBeDefined()).toThrow();
     expect(() => importOf(records, 0)).toThrow(type);
     expect(() => importOf(records, 0)).toThrow(message);
   });

@@ -13,7 +13,8 @@ export {
 } from "./errors.ts";
 export type { EventLogLimits, WatchSource } from "./event-log.ts";
 export type { HistoryOptions } from "./history.ts";
-export { type ImportOptions, type ImportResult, MvccImport } from "./import.ts";
+export { type ImportOptions, type ImportResult, type ImportTarget, MvccImport } from "./import.ts";
+export type { ImportPart } from "./import-part.ts";
 export { isEmptyRange, type KeyRange, keyRange, prefixEnd, rangeContains } from "./key-range.ts";
 export type { KvHashTask } from "./kv-hash.ts";
 export { MemoryBackend } from "./memory-backend.ts";

@@ -20,8 +20,8 @@ const KEY_BYTES = 17;
 const SHORT_BYTES = 40;
 
 /**
- * Converts stored records to upstream's encoding (see upstream-record.ts) directly in the caller's buffer. With objects for
- * each record, a saved snapshot takes four times the processor time. One instance is used for all records.
+ * Converts stored records to upstream's encoding (see upstream-record.ts) directly in the caller's buffer, so that a
+ * snapshot of a million keys creates no object for each key. One instance is used for all records.
  */
 export class UpstreamTranscoder {
   /** Sizes of the last record that was read. */

@@ -30,6 +30,11 @@ function checksum(key: Uint8Array, keyBytes: number, bytes: Uint8Array, at: numb
   return end - at <= SHORT_BYTES ? shortCrc32(hash, bytes, at, end) : crc32(bytes.subarray(at, end), hash >>> 0);
 }
 
+/** Writes the checksum of the value `bytes[at, end)` before it. The key is the first `keyBytes` bytes of `key`. */
+export function writeChecksum(bytes: Uint8Array, at: number, end: number, key: Uint8Array, keyBytes: number): void {
+  putU32(bytes, at - CHECKSUM_BYTES, checksum(key, keyBytes, bytes, at, end));
+}
+
 /**
  * Returns a value as it is stored: a checksum of key and value, then the value. LevelDB has a checksum for each block,
  * but verifies it neither on reads nor in compactions by default, and classic-level cannot turn that on. This one is

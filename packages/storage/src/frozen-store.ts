@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { BlockMemory } from "./block-memory.ts";
 import { checkLog } from "./check-log.ts";
 import { CHECKSUM_BYTES, isIntact } from "./checksum.ts";
 import type { Cursor } from "./cursor.ts";
@@ -9,7 +10,7 @@ import { LogCursor, readLogs } from "./log-cursor.ts";
 import { type LateCursor, MergedCursor } from "./merged-cursor.ts";
 import { type Manifest, readManifest } from "./read-manifest.ts";
 import { TableCursor } from "./table-cursor.ts";
-import { BlockMemory, TableFile } from "./table-file.ts";
+import { TableFile } from "./table-file.ts";
 
 export { CHECKSUM_BYTES };
 
@@ -30,9 +31,6 @@ interface Source {
 /**
  * A read-only view of a range of a LevelDB store at one moment, read from its files while another thread has the store open and writes to it. It
  * includes all writes that completed before {@link open}, and each batch as a whole or not at all. The tables stay open, so LevelDB may remove them.
- *
- * LevelDB's own iterator works only in the thread that has the store open. With it, a saved snapshot of a million keys takes 2.4 times the processor time,
- * and requests of other clients take three times as long until it ends.
  */
 export class FrozenStore implements Disposable {
   readonly #gte: Uint8Array;

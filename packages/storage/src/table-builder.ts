@@ -1,6 +1,6 @@
 import { assert, crc32c } from "@keelson/types";
 import { putVarint } from "@keelson/types/wire";
-import { CHECKSUM_BYTES, putU32, sealInto } from "./checksum.ts";
+import { CHECKSUM_BYTES, putU32, writeChecksum } from "./checksum.ts";
 import { maskCrc } from "./mask-crc.ts";
 
 const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);
@@ -21,24 +21,27 @@ export interface BuiltTable {
 }
 
 /**
- * Builds a LevelDB table (doc/table_format.md) in memory from entries in key order. Blocks are not compressed and there
- * is no filter; LevelDB adds both when it compacts the table.
+ * Builds a LevelDB table (doc/table_format.md) in memory from entries in key order. The caller writes each value
+ * directly into the table, so an entry allocates nothing. Blocks are not compressed and there is no filter; LevelDB
+ * adds both when it compacts the table.
  */
 export class TableBuilder {
-  /** The table is `#bytes[0, #end)`, and its current block starts at `#blockAt`. */
-  #bytes: Uint8Array<ArrayBuffer>;
+  /** Buffer that contains the table so far. {@link begin} may replace it. */
+  bytes: Uint8Array<ArrayBuffer>;
+  /** The table is `bytes[0, #end)`, and its current block starts at `#blockAt`. */
   #end = 0;
   #blockAt = 0;
   #entries = 0;
   readonly #restarts: number[] = [];
   #key = Buffer.alloc(64);
   #keyBytes = 0;
+  #valueAt = 0;
   #smallest: Uint8Array | undefined;
   #index: { readonly key: Uint8Array; readonly at: number; readonly bytes: number }[] = [];
 
   /** @param memory for the first table; a larger one replaces it if needed */
   constructor(memory: Uint8Array<ArrayBuffer>) {
-    this.#bytes = memory;
+    this.bytes = memory;
   }
 
   /** Bytes of the complete blocks and the current one. */
@@ -46,23 +49,32 @@ export class TableBuilder {
     return this.#end;
   }
 
-  /** Adds an entry, whose key must be greater than the last one. */
-  put(key: Uint8Array, value: Uint8Array): void {
+  /**
+   * Starts an entry. Returns the position in {@link bytes} at which to write its value before {@link end} is called.
+   * `key` may be reused.
+   */
+  begin(key: Uint8Array, valueBytes: number): number {
     if (this.#end - this.#blockAt >= BLOCK_BYTES) this.#endBlock();
     const shared = this.#takeKey(key);
-    this.#reserve(key.length + value.length + ENTRY_OVERHEAD_BYTES + 4 * this.#restarts.length);
-    const bytes = this.#bytes;
+    this.#reserve(key.length + valueBytes + ENTRY_OVERHEAD_BYTES + 4 * this.#restarts.length);
+    const { bytes } = this;
     const isRestart = this.#entries % RESTART_INTERVAL === 0;
     if (isRestart) this.#restarts.push(this.#end - this.#blockAt);
     this.#entries++;
     const from = isRestart ? 0 : shared;
     let at = putVarint(bytes, this.#end, from);
     at = putVarint(bytes, at, key.length - from + PUT.length);
-    at = putVarint(bytes, at, CHECKSUM_BYTES + value.length);
+    at = putVarint(bytes, at, CHECKSUM_BYTES + valueBytes);
     for (let i = from; i < key.length; i++) bytes[at++] = key[i] as number;
     for (let i = 0; i < PUT.length; i++) bytes[at++] = PUT[i] as number;
-    this.#end = at + CHECKSUM_BYTES + value.length;
-    sealInto(bytes.subarray(at, this.#end), key, value);
+    this.#valueAt = at + CHECKSUM_BYTES;
+    this.#end = this.#valueAt + valueBytes;
+    return this.#valueAt;
+  }
+
+  /** Ends an entry whose value was written. */
+  end(): void {
+    writeChecksum(this.bytes, this.#valueAt, this.#end, this.#key, this.#keyBytes);
   }
 
   /** Returns the table, and starts the next one in `memory`. Returns undefined if there are no entries. */
@@ -71,8 +83,8 @@ export class TableBuilder {
     this.#endBlock();
     const smallest = this.#smallest;
     const largest = this.#index.at(-1)?.key as Uint8Array;
-    const table = this.#bytes.subarray(0, this.#writeIndex());
-    this.#bytes = memory;
+    const table = this.bytes.subarray(0, this.#writeIndex());
+    this.bytes = memory;
     this.#end = 0;
     this.#blockAt = 0;
     this.#index = [];
@@ -100,10 +112,10 @@ export class TableBuilder {
   }
 
   #reserve(bytes: number): void {
-    if (this.#end + bytes <= this.#bytes.length) return;
+    if (this.#end + bytes <= this.bytes.length) return;
     const larger = new Uint8Array(2 * (this.#end + bytes));
-    larger.set(this.#bytes.subarray(0, this.#end));
-    this.#bytes = larger;
+    larger.set(this.bytes.subarray(0, this.#end));
+    this.bytes = larger;
   }
 
   #endBlock(): void {
@@ -116,7 +128,7 @@ export class TableBuilder {
 
   /** Ends a block with its restart points, type and checksum. Returns its size without the last two. */
   #seal(restarts: readonly number[]): number {
-    const bytes = this.#bytes;
+    const { bytes } = this;
     let end = this.#end;
     for (const restart of restarts) end = putU32(bytes, end, restart);
     end = putU32(bytes, end, restarts.length);
@@ -133,7 +145,7 @@ export class TableBuilder {
     this.#reserve(
       blocks.reduce((sum, { key }) => sum + key.length + ENTRY_OVERHEAD_BYTES, FOOTER_BYTES + ENTRY_OVERHEAD_BYTES),
     );
-    const bytes = this.#bytes;
+    const { bytes } = this;
     const metaAt = this.size;
     const metaBytes = this.#seal([0]);
     const indexAt = this.size;

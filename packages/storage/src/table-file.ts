@@ -1,5 +1,6 @@
 import { readSync } from "node:fs";
 import { crc32c } from "@keelson/types";
+import { BLOCK_MEMORY_BYTES, type BlockMemory } from "./block-memory.ts";
 import { StoreCorruptError } from "./errors.ts";
 import { unmaskCrc } from "./mask-crc.ts";
 import { readVarint, unsnappyInto } from "./snappy.ts";
@@ -13,22 +14,6 @@ const SNAPPY = 1;
 const BLOCK_BYTES_MAX = 512 * 1024 * 1024;
 
 const NOTHING = new Uint8Array(0);
-
-/** Size of each piece. Adjacent blocks of a table are read into it with one system call. */
-const BLOCK_MEMORY_BYTES = 64 * 1024;
-
-/** Memory for the blocks of tables, which is reused when a table has been read. */
-export class BlockMemory {
-  readonly #free: Uint8Array[] = [];
-
-  take(): Uint8Array {
-    return this.#free.pop() ?? new Uint8Array(BLOCK_MEMORY_BYTES);
-  }
-
-  release(piece: Uint8Array): void {
-    if (piece.length === BLOCK_MEMORY_BYTES) this.#free.push(piece);
-  }
-}
 
 /** Position of a block in its table. */
 export interface BlockHandle {

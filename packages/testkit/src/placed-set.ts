@@ -1,7 +1,6 @@
 /**
- * The operations that a search has placed, with a short key that is unique for each set. Operations of known outcome are placed in about the order of
- * their calls. For 0 to 5, 7 and 8 of them, the key has the first number that is missing, 6, and the later ones, 7 and 8. Operations of unknown
- * outcome can be placed at any time, so the key has all of their numbers.
+ * The operations that a search has placed, with a short key that is unique for each set. Nearly all early operations of known outcome are placed,
+ * so the key lists the first one that is not, the later ones that are, and the placed ones of unknown outcome.
  */
 export class PlacedSet {
   readonly #known: Uint8Array;

@@ -106,13 +106,10 @@ async function replayAll(store: KvStore, entries: readonly Entry[], onProgress: 
   return state;
 }
 
-/** Returns the last revision. */
+/** Returns the last revision. Reads only the pages of the database, not the records on them. */
 function latestRevision(db: UpstreamDatabase): number {
   let latest = Math.max(1, db.compaction.revision);
-  for (const changes of db.buckets().get("key")?.chunks() ?? []) {
-    const last = changes.at(-1);
-    if (last !== undefined) latest = Math.max(latest, decodeUpstreamKey(last.key).main);
-  }
+  for (const page of db.recordPages()) latest = Math.max(latest, decodeUpstreamKey(page.key(page.count - 1)).main);
   return latest;
 }
 
