@@ -1,9 +1,9 @@
-import { StoreCompactedError } from "@keelson/coordination";
+import { StoreCompactedError, StoreUnavailableError } from "@keelson/coordination";
 import { MemoryEtcd, MemoryStore } from "@keelson/coordination/testing";
 import { Prng, SimClock } from "@keelson/testkit";
-import { silentLogger } from "@keelson/types";
+import { type Logger, silentLogger } from "@keelson/types";
 import { parseOptions } from "@keelson/unit";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import type { FleetStore } from "../store.ts";
 import { Registry } from "./registry.ts";
 import { RegistryWriter } from "./writer.ts";
@@ -69,4 +69,20 @@ it("keeps the units when the cluster has lost all data", async () => {
   await using registry = await followed();
   await registry.restore("none.service");
   expect(registry.units()).toEqual(["a.service", "b.service", "c.service"]);
+});
+
+it("logs once that it cannot reach the store", async () => {
+  const clock = new SimClock();
+  const read = vi.fn<FleetStore["read"]>(() => Promise.reject(new StoreUnavailableError("no connection")));
+  const warn = vi.fn<Logger["warn"]>();
+  const store = Object.assign(new MemoryStore(new MemoryEtcd(clock)), { read });
+  const stop = new AbortController();
+  const running = new Registry({ store, clock, random: new Prng(1), logger: { ...silentLogger, warn } }).run(
+    stop.signal,
+  );
+  await clock.runAsync(60_000);
+  stop.abort();
+  await running;
+  expect(read.mock.calls.length).toBeGreaterThan(10);
+  expect(warn).toHaveBeenCalledTimes(1);
 });

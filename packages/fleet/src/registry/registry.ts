@@ -55,10 +55,13 @@ export class Registry {
   /** Keeps the view up to date until the signal aborts, through failures of the store. */
   async run(signal: AbortSignal): Promise<void> {
     const backoff = new Backoff({ clock: this.#clock, random: this.#random, minMs: 100, maxMs: 2_000 });
+    /** The reason that was logged last. A machine may wait for its cluster for days. */
+    let logged = "";
     while (!signal.aborted) {
       try {
         await this.sync();
         backoff.reset();
+        logged = "";
         for await (const batch of this.store.watch(this.keys.prefix, this.#revision, signal)) {
           // `sync` may have read a later revision than the watch has reached.
           if (batch.revision <= this.#revision) continue;
@@ -75,7 +78,9 @@ export class Registry {
       } catch (error) {
         if (signal.aborted) return;
         if (!(error instanceof StoreCompactedError) && !(error instanceof StoreUnavailableError)) throw error;
-        this.#logger.warn("registry lost its watch, re-reading all keys", { error });
+        const reason = formatErrorChain(error);
+        if (reason !== logged) this.#logger.warn("registry lost its watch, re-reading all keys", { error });
+        logged = reason;
         await backoff.wait(signal);
       }
     }
