@@ -40,14 +40,14 @@ export async function followRotation(
     if (rest.length === 0 || rest.some(isMachine))
       return `${PHASES[change.phase]}${rest.length === 0 ? "" : `: ${rest.join(", ")}`}`;
     // This user's own certificate has just been renewed.
-    people = (await desk.cluster()).change?.waitsFor ?? [];
+    people = (await desk.cluster()).change?.waitsFor.filter((name) => !skipped.includes(name)) ?? [];
     return people.length > 0 && !people.some(isMachine) ? undefined : PHASES[change.phase];
   });
   if (!isReplaced) return;
   if (people.length === 0) say(io, "the old authority is no longer trusted");
   else
     io.out(
-      `The old authority is trusted until these have used osctl, or their certificates have expired: ${people.join(", ")}. To end it now: osctl trust rotate --without ${people.join(",")}\n`,
+      `The old authority is trusted until these have used osctl, or their certificates have expired: ${people.join(", ")}. To end it now: osctl trust rotate --without ${[without, ...people].filter(Boolean).join(",")}\n`,
     );
   await writeRecovery(io, desk, passphraseFile);
 }
