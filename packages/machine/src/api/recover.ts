@@ -31,7 +31,10 @@ export const RECOVER: Handlers<"stand-alone" | "restore"> = {
   async "stand-alone"(call) {
     const { agent, services, keeper, etcd } = call;
     if (services.start === undefined) throw new ApiError(409, "this machine has no member of etcd");
-    if (await etcd.cluster.memberList().then(Boolean, () => false)) {
+    const members = await etcd.cluster.memberList().catch(() => undefined);
+    // The same call was interrupted, or its answer was lost.
+    if (members?.length === 1 && members[0]?.name === agent.machine.memory.name) return {};
+    if (members !== undefined) {
       throw new ApiError(409, "etcd has a majority; osctl cluster replace makes a lost machine again");
     }
     const { memory, settings } = agent.machine;
