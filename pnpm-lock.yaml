@@ -355,6 +355,9 @@ importers:
       '@keelson/fleet':
         specifier: workspace:*
         version: link:../../packages/fleet
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../../packages/host
       '@keelson/image-builder':
         specifier: workspace:*
         version: link:../../packages/image-builder

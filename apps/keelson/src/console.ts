@@ -11,11 +11,10 @@ import {
   rejoin,
   type UnitState,
 } from "@keelson/console";
-import { FleetClient } from "@keelson/fleet/client";
 import { SystemClock } from "@keelson/log/system";
 import { probeRebootLock } from "./etcd-probe.ts";
 import type { SystemWatch } from "./system-watch.ts";
-import { type ClusterView, look, MAY_RUN, type MachineView } from "./view.ts";
+import { type ClusterView, fleetOf, look, MAY_RUN, type MachineView } from "./view.ts";
 
 /** Number of lines of a log that the page shows. */
 const LOG_LINES = 200;
@@ -93,13 +92,13 @@ export class HostSource implements ConsoleSource {
     const home = machine ?? this.#units.find((known) => known.unit === unit)?.machine;
     if (machines.some(({ name, state }) => name === home && state !== "running"))
       throw new Error(`the log of ${unit} is on ${home}, which does not run`);
-    const endpoint = machines.find(({ state }) => state === "running")?.fleetUrl;
-    if (endpoint === undefined) throw new Error("no machine runs");
+    const asked = machines.find(({ state }) => state === "running");
+    if (asked === undefined) throw new Error("no machine runs");
     const options = {
       lines: LOG_LINES,
       ...(machine === undefined ? {} : { machineID: this.#host.machine(machine).spec.machineId }),
     };
-    return (await Array.fromAsync(new FleetClient({ endpoint }).journal(unit, options))).join("\n");
+    return (await Array.fromAsync(fleetOf(asked).journal(unit, options))).join("\n");
   }
 
   async act(action: Action, name: string): Promise<void> {

@@ -9,7 +9,7 @@ const LOCK_TIMEOUT_MS = 4_000;
 export interface EtcdProbe {
   readonly answers: boolean;
   readonly hasLeader: boolean;
-  /** `leader`, `follower`, `learner`, `no leader`, or `down`; `-` when the machine does not run. */
+  /** `leader`, `follower`, `learner`, `no leader`, or `down`; `-` when the machine does not run, or is a worker. */
   readonly role: string;
   readonly raftTerm: number;
   readonly raftIndex: number;
@@ -20,20 +20,32 @@ const DOWN: EtcdProbe = { answers: false, hasLeader: false, role: "down", raftTe
 /** Clients by their endpoints, kept until the program exits. */
 const clients = new Map<string, EtcdClient>();
 
-function clientOf(urls: readonly string[], timeoutMs = PROBE_TIMEOUT_MS): EtcdClient {
+/** Returns the machines that have a member of etcd. */
+export function membersOf(machines: readonly MachineInfo[]): MachineInfo[] {
+  return machines.filter(({ isWorker }) => isWorker !== true);
+}
+
+function clientOf(machines: readonly MachineInfo[], timeoutMs = PROBE_TIMEOUT_MS): EtcdClient {
+  const urls = machines.map(({ etcdUrl }) => etcdUrl);
   const key = urls.join(",");
   const known = clients.get(key);
   if (known !== undefined) return known;
-  const client = new EtcdClient({ endpoints: urls, dialTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs });
+  const tls = machines[0]?.tls;
+  const client = new EtcdClient({
+    endpoints: urls,
+    ...(tls && { tls }),
+    dialTimeoutMs: timeoutMs,
+    requestTimeoutMs: timeoutMs,
+  });
   clients.set(key, client);
   return client;
 }
 
 /** Requests the status of one member. Never throws. */
 export async function probeEtcd(machine: MachineInfo): Promise<EtcdProbe> {
-  if (machine.state !== "running") return { ...DOWN, role: "-" };
+  if (machine.state !== "running" || machine.isWorker === true) return { ...DOWN, role: "-" };
   try {
-    const status = await clientOf([machine.etcdUrl]).cluster.status(machine.etcdUrl, { timeoutMs: PROBE_TIMEOUT_MS });
+    const status = await clientOf([machine]).cluster.status(machine.etcdUrl, { timeoutMs: PROBE_TIMEOUT_MS });
     const hasLeader = status.leader !== 0n;
     const role = !hasLeader
       ? "no leader"
@@ -61,10 +73,7 @@ export function inMajority(machines: readonly MachineInfo[], probes: readonly Et
 /** Returns the ids of the machines that hold the reboot lock, or undefined when no member answers. Never throws. */
 export async function probeRebootLock(machines: readonly MachineInfo[]): Promise<ReadonlySet<string> | undefined> {
   const { EtcdStore, Semaphore } = await import("@keelson/locksmith");
-  const client = clientOf(
-    machines.map((m) => m.etcdUrl),
-    LOCK_TIMEOUT_MS,
-  );
+  const client = clientOf(membersOf(machines), LOCK_TIMEOUT_MS);
   try {
     const { holders } = await new Semaphore({ store: new EtcdStore(client) }).status();
     return new Set(holders.map(({ id }) => id));

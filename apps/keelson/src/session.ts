@@ -1,17 +1,18 @@
 import { join } from "node:path";
 import { ClusterError, ClusterHost, type ClusterInfo, waitFor } from "@keelson/cluster";
-import { FleetClient } from "@keelson/fleet/client";
 import { demoOf, launchDemo, WEB_PORT } from "./demo.ts";
 import { IS_BUNDLE, typedName } from "./programs.ts";
 import { type Kind, providerFactory } from "./providers.ts";
 import { startFault } from "./start-fault.ts";
-import { type ClusterView, look } from "./view.ts";
+import { type ClusterView, fleetOf, look } from "./view.ts";
 
 export interface SessionOptions {
   readonly name: string;
   readonly kind: Kind;
   readonly machines: number;
   readonly demo: boolean;
+  /** Only VMs can be. */
+  readonly closed: boolean;
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
   readonly onDown: () => void;
@@ -54,7 +55,7 @@ export async function openSession(options: SessionOptions): Promise<ClusterHost>
     if (options.demo) {
       const demo = demoOf(host.info());
       const names = demo.units.join(" and ");
-      await launchDemo(new FleetClient({ endpoint: host.info().machines[0]?.fleetUrl ?? "" }), demo);
+      await launchDemo(fleetOf(host.info().machines[0] ?? { fleetUrl: "" }), demo);
       await wait(`${names} active`, (view) => runs(view, demo.units));
       options.print(`${names} ${demo.units.length > 1 ? "run" : "runs"} (${seconds()})`);
       if (demo.isWeb) {
@@ -95,7 +96,7 @@ export function nextCommands(info: ClusterInfo, view: ClusterView): string {
   return `${pageHint(info)}${updateCommands(info, view, name)}Try, ${IS_BUNDLE ? "" : "from the repository "}in another terminal:
 
   ${tool} fleetctl list-units
-  ${tool} etcdctl endpoint status -w table
+  ${tool} etcdctl endpoint status -w table${info.variables === undefined ? "" : `\n  ${tool} osctl status`}
   ${PROGRAM} kill${name} m1        # its units move to the others
   ${PROGRAM} restart${name} m1     # it comes back and rejoins
   ${PROGRAM} partition${name} m1   # cut m1 off; heal with: heal

@@ -1,7 +1,7 @@
 import { spacedTable } from "@keelson/cli";
 import type { ClusterInfo, MachineInfo } from "@keelson/cluster";
 import { FleetClient, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
-import { inMajority, probeEtcd, probeRebootLock } from "./etcd-probe.ts";
+import { inMajority, membersOf, probeEtcd, probeRebootLock } from "./etcd-probe.ts";
 import type { SystemView, SystemWatch } from "./system-watch.ts";
 
 /** Timeout of a request to one fleetd, after which the next one is used. */
@@ -50,6 +50,11 @@ export interface ClusterView {
   readonly fleetError?: string;
 }
 
+/** Returns a client of a machine's fleetd. */
+export function fleetOf({ fleetUrl, tls }: Pick<MachineInfo, "fleetUrl" | "tls">, timeoutMs?: number): FleetClient {
+  return new FleetClient({ endpoint: fleetUrl, ...(tls && { tls }), ...(timeoutMs && { timeoutMs }) });
+}
+
 /** Queries all machines concurrently. `watch` adds the state of machines that update themselves. */
 export async function look(info: ClusterInfo, watch?: SystemWatch): Promise<ClusterView> {
   const probes = Promise.all(info.machines.map((m) => probeEtcd(m)));
@@ -77,7 +82,7 @@ export async function look(info: ClusterInfo, watch?: SystemWatch): Promise<Clus
     kind: info.kind,
     machines,
     units: unitRows(info, fleet, copies),
-    hasQuorum: answering * 2 > info.machines.length,
+    hasQuorum: answering * 2 > membersOf(info.machines).length,
   };
   return fleet === undefined ? { ...view, fleetError: "no fleetd answers" } : view;
 }
@@ -98,8 +103,8 @@ interface FleetAnswer {
 
 /** Returns machines and units from the first fleetd that answers. */
 async function lookAtFleet(machines: readonly MachineInfo[]): Promise<FleetAnswer | undefined> {
-  for (const { fleetUrl } of machines) {
-    const api = new FleetClient({ endpoint: fleetUrl, timeoutMs: FLEET_TIMEOUT_MS });
+  for (const machine of machines) {
+    const api = fleetOf(machine, FLEET_TIMEOUT_MS);
     try {
       const [ids, units, states] = await Promise.all([api.machines(), api.units(), api.states()]);
       return { machineIds: new Set(ids.map((m) => m.id)), units, states };
@@ -117,10 +122,10 @@ async function lookAtCutOff(
 ): Promise<UnitStateEntity[]> {
   const others = machines.filter((machine) => machine.state === "running" && !connected.includes(machine));
   const found = await Promise.all(
-    others.map(async ({ fleetUrl, machineId }) => {
-      const api = new FleetClient({ endpoint: fleetUrl, timeoutMs: FLEET_TIMEOUT_MS });
+    others.map(async (machine) => {
+      const api = fleetOf(machine, FLEET_TIMEOUT_MS);
       // A machine that boots does not answer, and runs no unit yet.
-      return await api.states({ machineID: machineId }).catch(() => []);
+      return await api.states({ machineID: machine.machineId }).catch(() => []);
     }),
   );
   return found.flat().filter(({ systemdActiveState }) => /^(?:active|activating|reloading)$/.test(systemdActiveState));

@@ -15,18 +15,24 @@ const START_MS = 900_000;
 const ROLLOUT_MS = 1_500_000;
 const NEXT = "9.0.0";
 
+/** Connects to each port of the machine, sends a request, and counts the sockets in the container's files. */
+const FROM_A_CONTAINER = `for port in 2379 2380 49153; do
+  busybox wget -O - http://127.0.0.1:$port/version 2>&1 | busybox grep -q "error getting response" && echo $port refuses
+done
+echo $(busybox find / -xdev -type s | busybox wc -l) sockets`;
+
 /** The output of `npm start -- --vm`, with the next commands. */
 describe.skipIf(reason !== undefined)("virtual machines that update themselves", () => {
-  const bench = new CliBench();
+  const bench = new CliBench("v");
   const NAME = ["--name", "v"];
   const status = async (): Promise<ClusterView> =>
     JSON.parse((await bench.run("status", ...NAME, "-o", "json")).out) as ClusterView;
   let screen = "";
 
   beforeAll(async () => {
-    const up = await bench.run("cluster", "up", ...NAME, "--vm", "--demo");
+    const up = await bench.run("cluster", "up", ...NAME, "--vm", "--closed", "--demo");
     screen = up.out;
-    expect([up.code, up.err]).toEqual([0, ""]);
+    expect(up).toMatchObject({ code: 0, err: expect.stringContaining("osctl cluster start") });
   }, START_MS);
 
   afterAll(async () => {
@@ -43,6 +49,24 @@ describe.skipIf(reason !== undefined)("virtual machines that update themselves",
     const url = /curl (http:\S+)/.exec(screen)?.[1] ?? "";
     await holds(async () => expect(await (await fetch(url)).text()).toBe("hello from a container\n"), 180_000);
   }, 240_000);
+
+  it("are reached by the tools, and not from a container in the host's network", async () => {
+    expect((await bench.run("etcdctl", "put", "a", "b")).out).toBe("OK\n");
+    const image = /\S+\/web:1/.exec((await bench.run("fleetctl", "cat", "web@1.service")).out)?.[0] ?? "";
+    const run = `rkt run --quiet --net=host --insecure-options=http ${image} --exec /bin/sh -- -c`;
+    const { machines } = await status();
+    for (const { name } of machines) {
+      const { out } = await bench.run("osctl", "exec", "-n", name, "--", ...run.split(" "), FROM_A_CONTAINER);
+      expect(out).toBe("2379 refuses\n2380 refuses\n49153 refuses\n0 sockets\n");
+    }
+  }, 600_000);
+
+  it("are separated by a partition", async () => {
+    await bench.run("partition", ...NAME, "m1");
+    await holds(async () => expect((await status()).machines[0]?.etcd).toBe("no leader"), 180_000);
+    await bench.run("heal", ...NAME);
+    await holds(async () => expect(await bench.run("osctl", "status")).toMatchObject({ code: 0 }), 180_000);
+  }, 400_000);
 
   it(
     "update to a released version one at a time",
@@ -61,7 +85,7 @@ describe.skipIf(reason !== undefined)("virtual machines that update themselves",
       }, ROLLOUT_MS);
       // At most one machine updates at a time.
       expect([...seen].toSorted()).toEqual(["", "m1", "m2", "m3"]);
-      const history = await bench.run("exec", ...NAME, "m2", "osctl", "update", "history");
+      const history = await bench.run("osctl", "update", "history", "-n", "m2");
       expect(history.out).toMatch(/updated from \S+ to 9\.0\.0, after \d+ s\n$/);
     },
     ROLLOUT_MS,

@@ -10,6 +10,7 @@ export {
 export { clusterDirectory, createPrivateDirectory, sweepDirectory } from "./host/record.ts";
 export { ClusterNetwork } from "./network/network.ts";
 export type {
+  ClosedCluster,
   ExecResult,
   HostShell,
   Machine,

@@ -49,28 +49,50 @@ export function etcdEnv(node: NodeAddress, all: readonly NodeAddress[], timing: 
     ETCD_INITIAL_CLUSTER: all.map((n) => `${n.spec.name}=${peer(n)}`).join(","),
     ETCD_INITIAL_CLUSTER_STATE: "new",
     ETCD_INITIAL_CLUSTER_TOKEN: CLUSTER_TOKEN,
-    ETCD_HEARTBEAT_INTERVAL: String(timing.heartbeatMs),
-    ETCD_ELECTION_TIMEOUT: String(timing.electionMs),
+    ...etcdTiming(timing),
   });
+}
+
+function etcdTiming({ heartbeatMs, electionMs }: Timing): Record<string, string> {
+  return { ETCD_HEARTBEAT_INTERVAL: String(heartbeatMs), ETCD_ELECTION_TIMEOUT: String(electionMs) };
 }
 
 /** Returns a machine's `fleet.env`. Lists its own etcd first, then the others as a fallback. */
 export function fleetEnv(node: NodeAddress, all: readonly NodeAddress[], timing: Timing): string {
   const others = all.filter((n) => n !== node).map((n) => `http://${n.peerAddress}:${ETCD_CLIENT_PORT}`);
   return envFile({
-    FLEET_NAME: node.spec.name,
+    ...fleetMachine(node.spec, node.peerAddress, timing),
     FLEET_ETCD_SERVERS: [`http://127.0.0.1:${ETCD_CLIENT_PORT}`, ...others].join(","),
-    FLEET_PUBLIC_IP: node.peerAddress,
-    FLEET_METADATA: Object.entries(node.spec.metadata)
-      .map(([key, value]) => `${key}=${value}`)
-      .join(","),
-    FLEET_AGENT_TTL: `${timing.agentTtlMs}ms`,
     // fleetd announces the first HTTP address to the other machines, which forward requests for journals and status to it.
     FLEET_LISTEN: [
       "unix:///run/fleet.sock",
       ...new Set([node.peerAddress, node.hostAddress].map((address) => `http://${address}:${FLEET_PORT}`)),
     ].join(","),
   });
+}
+
+function fleetMachine({ name, metadata }: MachineSpec, address: string, timing: Timing): Record<string, string> {
+  return {
+    FLEET_NAME: name,
+    FLEET_PUBLIC_IP: address,
+    FLEET_METADATA: Object.entries(metadata)
+      .map(([key, value]) => `${key}=${value}`)
+      .join(","),
+    FLEET_AGENT_TTL: `${timing.agentTtlMs}ms`,
+  };
+}
+
+/**
+ * Returns the settings of a machine in a closed cluster, where fleetd finds the members by itself. Such a machine has one address for the host and for the
+ * other machines. `routes` lead those through the network between machines, so that a partition separates them.
+ */
+export function closedSettings(node: NodeAddress, all: readonly NodeAddress[], timing: Timing) {
+  const others = all.filter((one) => one !== node);
+  return {
+    etcd: envFile(etcdTiming(timing)),
+    fleet: envFile(fleetMachine(node.spec, node.hostAddress, timing)),
+    routes: others.map((one) => `[Route]\nDestination=${one.hostAddress}/32\nGateway=${one.peerAddress}\n`).join(""),
+  };
 }
 
 /** Formats an environment file. Quotes every value, because systemd interprets `#`, quotes and backslashes. */

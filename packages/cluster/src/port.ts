@@ -98,10 +98,26 @@ export interface Supports {
   readonly volatileCache: boolean;
 }
 
+/** Makes the machines of a provider a closed cluster, as an operator would. */
+export interface ClosedCluster {
+  /** The operator's certificate, with which the host reaches etcd and fleetd. */
+  readonly tls: { readonly caFile: string; readonly certFile: string; readonly keyFile: string };
+  /** Variables that lead `osctl` and the other tools to the cluster. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** Names of the machines without a member of etcd. */
+  readonly workers: readonly string[];
+  /** Returns the configuration of a new machine, which also writes `files`. */
+  configure(name: string, files: Readonly<Record<string, string>>): Promise<string>;
+  /** Starts the cluster when the machines with these addresses have booted. */
+  start(addresses: readonly string[]): Promise<void>;
+}
+
 /** Creates machines of one kind. Each provider owns one cluster with its directory, network and processes. */
 export interface MachineProvider extends AsyncDisposable {
   readonly kind: "process" | "container" | "qemu";
   readonly supports: Supports;
+  /** Undefined if etcd and fleetd answer everybody who reaches them. */
+  readonly closed?: ClosedCluster | undefined;
   /** Factor for timeouts, relative to machines made of processes: 1, 2 or 10. */
   readonly slowness: number;
   /** Starts all machines as one etcd cluster. Resolves when they are running, not when they have a quorum. */

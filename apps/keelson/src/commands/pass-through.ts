@@ -5,14 +5,20 @@ import { ClusterError, ControlClient, clusterDirectory, type MachineInfo } from 
 import { formatErrorChain } from "@keelson/types";
 import { Command } from "commander";
 import { exitCodeOf } from "../child.ts";
-import { inMajority, probeEtcd } from "../etcd-probe.ts";
+import { inMajority, membersOf, probeEtcd } from "../etcd-probe.ts";
 import { commandOf } from "../programs.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The variable that names a tool's server, and its value for a cluster. `osctl` has no server. */
+/** The variable that names a tool's server, and its value for a cluster. `osctl` has no server: it gets the profile of a closed cluster. */
 const SERVERS = {
-  etcdctl: { variable: "ETCDCTL_ENDPOINTS", of: (machines) => machines.map(({ etcdUrl }) => etcdUrl).join(",") },
+  etcdctl: {
+    variable: "ETCDCTL_ENDPOINTS",
+    of: (machines) =>
+      membersOf(machines)
+        .map(({ etcdUrl }) => etcdUrl)
+        .join(","),
+  },
   fleetctl: { variable: "FLEETCTL_ENDPOINT", of: ([machine]) => machine?.fleetUrl ?? "" },
   osctl: undefined,
 } satisfies Record<string, { variable: string; of: (machines: readonly MachineInfo[]) => string } | undefined>;
@@ -60,19 +66,18 @@ async function serverOf(
   clusterName: string,
 ): Promise<{ readonly env: Environment; readonly problem?: string }> {
   const server = SERVERS[tool];
+  if (server === undefined) {
+    const info = await new ControlClient(clusterName).info().catch(() => undefined);
+    return { env: info?.variables ?? {} };
+  }
   // etcdctl rejects the flag together with its variable.
-  if (
-    server === undefined ||
-    (env[server.variable] ?? "") !== "" ||
-    args.some((word) => /^--?endpoints?(=|$)/.test(word))
-  )
-    return { env: {} };
+  if ((env[server.variable] ?? "") !== "" || args.some((word) => /^--?endpoints?(=|$)/.test(word))) return { env: {} };
   try {
-    const { machines } = await new ControlClient(clusterName).info();
+    const { machines, variables } = await new ControlClient(clusterName).info();
     const reachable = inMajority(machines, await Promise.all(machines.map(probeEtcd)));
     if (reachable.length === 0)
       throw new ClusterError(`no machine of cluster ${clusterName} runs: start one with "keelson restart m1"`);
-    return { env: { [server.variable]: server.of(reachable) } };
+    return { env: { ...variables, [server.variable]: server.of(reachable) } };
   } catch (error) {
     const nowhere = `unix://${join(clusterDirectory(clusterName), NOWHERE)}`;
     return { env: { [server.variable]: nowhere }, problem: formatErrorChain(error) };

@@ -25,6 +25,7 @@ interface UpOptions {
   readonly machines: number;
   readonly container?: boolean;
   readonly vm?: boolean;
+  readonly closed?: boolean;
   readonly demo?: boolean;
   readonly foreground?: boolean;
   readonly once?: boolean;
@@ -44,6 +45,11 @@ export function upCommand(defaultName: string, io: Io): Command {
     .option("--name <cluster>", "name of the cluster", defaultName)
     .addOption(new Option("--container", "machines with real systemd in namespaces (Linux, root)").conflicts("vm"))
     .addOption(new Option("--vm", "virtual machines booted from the image (QEMU)"))
+    .addOption(
+      new Option("--closed", "VMs from osctl cluster create, whose ports need a certificate")
+        .implies({ vm: true })
+        .conflicts("container"),
+    )
     .option("--demo", "start a demo unit: a web container on two VMs, else hello.service")
     .option("--foreground", "stay in the foreground with a live status; Ctrl-C stops the cluster")
     .option("--once", "with --foreground: stop as soon as everything runs, for tests and measurements")
@@ -56,14 +62,17 @@ export function upCommand(defaultName: string, io: Io): Command {
     );
 }
 
-/** Creates `start`, which is `cluster up --foreground --demo`. */
+/** Creates `start`, which is `cluster up --foreground --demo`, and for VMs `--closed`. */
 export function startCommand(defaultName: string, io: Io): Command {
   return upCommand(defaultName, io)
     .name("start")
     .summary("start a cluster with a demo unit and show it until Ctrl-C")
-    .description("Start a cluster with a demo unit and show it until Ctrl-C: cluster up --foreground --demo.")
+    .description(
+      "Start a cluster with a demo unit and show it until Ctrl-C: cluster up --foreground --demo, and for VMs --closed.",
+    )
     .setOptionValue("foreground", true)
-    .setOptionValue("demo", true);
+    .setOptionValue("demo", true)
+    .hook("preAction", (command) => void command.setOptionValue("closed", command.opts<UpOptions>().vm));
 }
 
 function parseCount(value: string): number {
@@ -93,6 +102,7 @@ async function inForeground(opts: UpOptions, io: Io): Promise<void> {
       kind: kindOf(opts),
       machines: opts.machines,
       demo: opts.demo === true,
+      closed: opts.closed === true,
       signal: end.signal,
       print,
       onDown: () => end.abort(new Error("ended by keelson cluster down")),
@@ -195,6 +205,7 @@ function spawnHost(opts: UpOptions, logFile: string): ChildProcess {
   const log = openSync(logFile, "w", 0o600);
   const flags = ["--machines", String(opts.machines), "--name", opts.name];
   if (opts.vm === true) flags.push("--vm");
+  if (opts.closed === true) flags.push("--closed");
   if (opts.container === true) flags.push("--container");
   if (opts.demo === true) flags.push("--demo");
   const [node, main] = commandOf("keelson");

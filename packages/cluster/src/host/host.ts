@@ -1,7 +1,7 @@
 import { rm } from "node:fs/promises";
 import { ClusterError } from "../errors.ts";
 import { completeGroups } from "../groups.ts";
-import type { HostShell, Machine, MachineProvider } from "../port.ts";
+import type { ClosedCluster, HostShell, Machine, MachineProvider } from "../port.ts";
 import type { Services } from "../services/open.ts";
 import { makeSpecs } from "../spec.ts";
 import { type ControlledCluster, ControlServer } from "./control-server.ts";
@@ -33,6 +33,8 @@ export interface ClusterInfo {
   readonly machines: readonly MachineInfo[];
   /** URL of the web page that shows and controls the cluster. A secret of the user: it has the page's token. */
   readonly page?: string;
+  /** See {@link ClosedCluster.variables}. Only in a closed cluster. */
+  readonly variables?: ClosedCluster["variables"];
 }
 
 /** A machine in {@link ClusterInfo}. */
@@ -45,6 +47,10 @@ export interface MachineInfo {
   readonly fleetUrl: string;
   /** See {@link Machine.shell}. */
   readonly shell?: HostShell;
+  /** What a client of the URLs needs. Only in a closed cluster. */
+  readonly tls?: ClosedCluster["tls"];
+  /** Whether it has no member of etcd. Only in a closed cluster. */
+  readonly isWorker?: boolean;
 }
 
 /** A running cluster with a control socket for other processes of the same user. */
@@ -94,12 +100,14 @@ export class ClusterHost implements ControlledCluster, AsyncDisposable {
   }
 
   info(): ClusterInfo {
+    const { closed } = this.#provider;
     const machines = this.machines.map(({ spec, state, etcdUrl, fleetUrl, shell }) => ({
       ...spec,
       state,
       etcdUrl,
       fleetUrl,
       ...(shell === undefined ? {} : { shell }),
+      ...(closed === undefined ? {} : { tls: closed.tls, isWorker: closed.workers.includes(spec.name) }),
     }));
     return {
       name: this.name,
@@ -109,6 +117,7 @@ export class ClusterHost implements ControlledCluster, AsyncDisposable {
       services: this.#provider.services ?? {},
       machines,
       ...(this.page === undefined ? {} : { page: this.page }),
+      ...(closed === undefined ? {} : { variables: closed.variables }),
     };
   }
 

@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { etcdEnv, fleetEnv, type NodeAddress, networkFile, type Timing } from "../node-config.ts";
+import { closedSettings, etcdEnv, fleetEnv, type NodeAddress, networkFile, type Timing } from "../node-config.ts";
 import type { HostLink } from "./cards.ts";
 
 /** Machine to be configured. */
@@ -15,6 +15,8 @@ export interface ConfiguredMachine {
   readonly config: Readonly<Record<string, string>> | undefined;
   /** Whether the machine gets a configuration for its first boot, as people's own machines do, instead of settings of the harness. */
   readonly isConfigured: boolean;
+  /** Returns the configuration of a machine in a closed cluster that has these files, too. */
+  readonly closed?: ((files: Readonly<Record<string, string>>) => Promise<string>) | undefined;
 }
 
 const ENV = "opt/keelson/";
@@ -24,11 +26,15 @@ const NETWORK = "opt/io.systemd.credentials/network.network.";
 export async function writeFwCfg(directory: string, machine: ConfiguredMachine): Promise<Record<string, string>> {
   const { node, nodes, mac, link, timing } = machine;
   const hostSide = [node.hostAddress, ...(link.kind === "tap" ? [link.network.serviceSideAddress] : [])];
+  const { etcd, fleet, routes } =
+    machine.closed === undefined
+      ? { etcd: etcdEnv(node, nodes, timing), fleet: fleetEnv(node, nodes, timing), routes: "" }
+      : closedSettings(node, nodes, timing);
   const own = {
-    "opt/keelson/etcd.env": etcdEnv(node, nodes, timing),
-    "opt/keelson/fleet.env": fleetEnv(node, nodes, timing),
+    "opt/keelson/etcd.env": etcd,
+    "opt/keelson/fleet.env": fleet,
     ...machine.config,
-    [`${NETWORK}10-peer`]: networkFile(mac.peer, [`${node.peerAddress}/24`]),
+    [`${NETWORK}10-peer`]: networkFile(mac.peer, [`${node.peerAddress}/24`]) + routes,
   };
   const host = {
     // The host may have another network at the next start.
@@ -38,24 +44,30 @@ export async function writeFwCfg(directory: string, machine: ConfiguredMachine):
     ),
     "opt/keelson/debug": "1\n",
   };
-  const passed = machine.isConfigured ? { "opt/com.coreos/config": ignitionConfig(own) } : own;
+  const configure = machine.closed ?? (machine.isConfigured ? ignitionConfig : undefined);
+  const passed = configure === undefined ? own : { "opt/com.coreos/config": await configure(byPath(own)) };
   const files: Record<string, string> = {};
   for (const [name, content] of Object.entries({ ...passed, ...host })) {
     const file = join(directory, name.slice(name.lastIndexOf("/") + 1));
-    await writeFile(file, content);
+    await writeFile(file, content, { mode: 0o600 });
     files[name] = file;
   }
   return files;
 }
 
-/** Returns a configuration that writes the same settings to the machine's disk. */
-function ignitionConfig(settings: Readonly<Record<string, string>>): string {
+/** Returns settings by the paths that they have on a machine's disk. */
+function byPath(settings: Readonly<Record<string, string>>): Record<string, string> {
   const pathOf = (name: string) =>
     name.startsWith(NETWORK)
       ? `/etc/systemd/network/${name.slice(NETWORK.length)}.network`
       : `/etc/keelson/${name.slice(ENV.length)}`;
-  const files = Object.entries(settings).map(([name, text]) => ({
-    path: pathOf(name),
+  return Object.fromEntries(Object.entries(settings).map(([name, text]) => [pathOf(name), text]));
+}
+
+/** Returns a configuration that writes these files. */
+function ignitionConfig(texts: Readonly<Record<string, string>>): string {
+  const files = Object.entries(texts).map(([path, text]) => ({
+    path,
     mode: 0o644,
     contents: { source: `data:,${encodeURIComponent(text)}` },
   }));

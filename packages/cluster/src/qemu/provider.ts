@@ -15,7 +15,7 @@ import {
   type NodeAddress,
   type Timing,
 } from "../node-config.ts";
-import type { MachineProvider, MachineSpec } from "../port.ts";
+import type { ClosedCluster, MachineProvider, MachineSpec } from "../port.ts";
 import { checkServices, type ServiceAddress, type Services, serviceAddress } from "../services/open.ts";
 import { checkSpecs } from "../spec.ts";
 import { type Acceleration, machineArguments } from "./arguments.ts";
@@ -74,6 +74,8 @@ export interface QemuProviderOptions {
    * boot writes to the disk. Those that have a disk get them from QEMU.
    */
   readonly settings?: "fw_cfg" | "ignition";
+  /** Configures new machines instead, as those of a closed cluster. Needs `tap`. */
+  readonly closed?: ClosedCluster | undefined;
   /** Services of the host to offer to machines. Needs `tap`. */
   readonly services?: Services;
   /** Ports of the machines that the host can reach, besides those of etcd and fleet. With `tap` it reaches all. */
@@ -90,6 +92,7 @@ export function whyNotQemu(): string | undefined {
 export class QemuProvider implements MachineProvider {
   readonly kind = "qemu";
   readonly supports;
+  readonly closed;
   readonly #options: QemuProviderOptions;
   readonly #hub = new Hub();
   #acceleration: Acceleration = "tcg";
@@ -100,6 +103,7 @@ export class QemuProvider implements MachineProvider {
 
   constructor(options: QemuProviderOptions) {
     this.#options = options;
+    this.closed = options.closed;
     this.supports = { reboot: true, volatileCache: options.disk === "volatile-cache" };
   }
 
@@ -139,7 +143,7 @@ export class QemuProvider implements MachineProvider {
     const network = await HostNetwork.create(
       specs.map((spec) => spec.name),
       {
-        kind: this.#options.network,
+        kind: this.closed === undefined ? this.#options.network : "tap",
         services,
         ports: [...new Set([ETCD_CLIENT_PORT, FLEET_PORT, ...ports])],
         directory: this.#directory,
@@ -156,6 +160,7 @@ export class QemuProvider implements MachineProvider {
       this.#machines.push(await this.#prepare(qemu, disk, { node, nodes, index: i, network, fallback }));
     }
     await Promise.all(this.#machines.map((machine) => machine.boot(options.signal)));
+    await this.closed?.start(nodes.map(({ hostAddress }) => hostAddress));
     return this.#machines;
   }
 
@@ -202,6 +207,7 @@ export class QemuProvider implements MachineProvider {
           timing,
           config: options.config,
           isConfigured: isNew && options.settings === "ignition",
+          closed: this.closed?.configure.bind(this.closed, spec.name),
         }),
         extra: deviceArguments(mac, link),
       },
@@ -214,13 +220,14 @@ export class QemuProvider implements MachineProvider {
       fallback: machine.fallback,
     });
     const urlOf = (port: number) => network.urlOf(spec.name, port);
+    const apiOf = (port: number) => (this.closed === undefined ? urlOf(port) : urlOf(port).replace("http", "https"));
     return new QemuMachine({
       spec,
       directory,
       power,
       volatile,
-      etcdUrl: urlOf(ETCD_CLIENT_PORT),
-      fleetUrl: urlOf(FLEET_PORT),
+      etcdUrl: apiOf(ETCD_CLIENT_PORT),
+      fleetUrl: apiOf(FLEET_PORT),
       urlOf,
       bootTimeoutMs: BOOT_TIMEOUT_MS[this.#acceleration],
       onEvent: options.onEvent,
