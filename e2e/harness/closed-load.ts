@@ -2,40 +2,59 @@ import { waitFor } from "@keelson/cluster";
 import { type ProcessHandle, startProcess, upstreamEtcdctl } from "@keelson/testkit";
 import { expect } from "vitest";
 import type { ClosedSite } from "./closed-site.ts";
+import { whyNotFull } from "./kinds.ts";
 import { EtcdWriter } from "./writer.ts";
 
 const EVERY_MS = 20;
-/** Number of writes before and after the change. */
+/** Number of writes after a change, whose pauses still count for it. */
 const CALM_WRITES = 50;
+
+/** Options of {@link underLoad}. */
+export interface LoadOptions {
+  readonly scheme?: "http" | "https";
+  readonly isWatched?: boolean;
+  /** Whether the time without a change is as long as the change. Default: with `KEELSON_E2E=full`. */
+  readonly isCompared?: boolean;
+  /** Causes the faults of the change again, without the change. */
+  readonly sameFaults?: () => Promise<unknown>;
+}
 
 /**
  * Runs a change while a client writes and Debian's etcdctl watches, each with the files that it has read at its start. No write may be lost, and both must
- * work afterwards. Prints the longest pause before and during the change.
+ * work afterwards. Prints the longest pause during the change, and that without one. osctl runs in both times, since it
+ * shares the CPUs with the machines.
  */
 export async function underLoad(
   site: ClosedSite,
   voters: readonly string[],
   change: () => Promise<unknown>,
-  { scheme = "https", isWatched = true } = {},
+  { scheme = "https", isWatched = true, isCompared = whyNotFull() === undefined, sameFaults }: LoadOptions = {},
 ): Promise<void> {
   const endpoints = voters.map((name) => `${scheme}://${site.hypervisor.addressOf(name)}:2379`);
   const tls = scheme === "https" ? site.filesOf() : undefined;
   const prefix = `load/${site.timeline.events.length}/`;
-  const writes = (writer: EtcdWriter, count: number) =>
-    waitFor(`${count} writes`, () => Promise.resolve(writer.acknowledged >= count), {
-      timeoutMs: site.hypervisor.patienceMs,
-    });
   await using watcher = isWatched ? await watch(endpoints, tls, prefix) : undefined;
   await using writer = new EtcdWriter({ endpoints, prefix, everyMs: EVERY_MS, tls });
-  await writes(writer, 1);
-  writer.takeLongestGapS();
-  await writes(writer, CALM_WRITES);
-  const calmS = writer.takeLongestGapS();
-  await change();
-  const last = writer.acknowledged + CALM_WRITES;
-  await writes(writer, last);
-  const { acknowledged, unknown, longestGapS, lost } = await writer.finish();
-  const pauses = `longest pause ${longestGapS.toFixed(2)} s, before the change ${calmS.toFixed(2)} s`;
+  const longestPauseOf = async (work?: () => Promise<unknown>) => {
+    writer.takeLongestGapS();
+    await work?.();
+    const count = writer.acknowledged + CALM_WRITES;
+    await waitFor(`${count} writes`, () => writer.acknowledged >= count, { timeoutMs: site.hypervisor.patienceMs });
+    return writer.takeLongestGapS();
+  };
+  // The first write waits for the connection.
+  await longestPauseOf();
+  const startS = site.timeline.s;
+  const pauseS = await longestPauseOf(change);
+  const endS = 2 * site.timeline.s - startS;
+  const calmS = await longestPauseOf(async () => {
+    if (!isCompared) return;
+    await sameFaults?.();
+    while (site.timeline.s < endS) await site.try("osctl status");
+  });
+  const { acknowledged, unknown, lost } = await writer.finish();
+  const ratio = (pauseS / calmS).toFixed(1);
+  const pauses = `longest pause ${pauseS.toFixed(2)} s, without a change ${calmS.toFixed(2)} s, ratio ${ratio}`;
   site.timeline.add(
     "writer",
     `${acknowledged} writes acknowledged, ${unknown} unknown, ${lost.length} lost; ${pauses}`,
@@ -44,7 +63,7 @@ export async function underLoad(
   if (watcher !== undefined)
     await expect
       .poll(() => Math.max(...watcher.lines().map(({ text }) => Number(text) || 0)))
-      .toBeGreaterThanOrEqual(last);
+      .toBeGreaterThanOrEqual(acknowledged);
 }
 
 async function watch(

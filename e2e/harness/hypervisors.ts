@@ -26,6 +26,29 @@ export function fileEntry(path: string, ...lines: readonly string[]): string {
   return `    - path: ${path}\n      contents:\n        inline: |\n${lines.map((line) => `          ${line}\n`).join("")}`;
 }
 
+/** Returns the file of a machine of an open cluster, as in docs/operating/machines.md. */
+export function openMachine(name: string, all: readonly string[], hypervisor: Hypervisor): string {
+  const urlOf = (port: number, one = name) => `http://${hypervisor.addressOf(one)}:${port}`;
+  const etcd = [
+    `ETCD_NAME=${name}`,
+    `ETCD_INITIAL_CLUSTER=${all.map((one) => `${one}=${urlOf(2380, one)}`).join()}`,
+    `ETCD_INITIAL_ADVERTISE_PEER_URLS=${urlOf(2380)}`,
+    `ETCD_LISTEN_PEER_URLS=${urlOf(2380)}`,
+    `ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:2379,${urlOf(2379)}`,
+    `ETCD_ADVERTISE_CLIENT_URLS=${urlOf(2379)}`,
+  ];
+  const fleet = [
+    `FLEET_PUBLIC_IP=${hypervisor.addressOf(name)}`,
+    `FLEET_LISTEN=unix:///run/fleet.sock,${urlOf(49153)}`,
+  ];
+  const files = [
+    fileEntry("/etc/hostname", name),
+    fileEntry("/etc/keelson/etcd.env", ...etcd),
+    fileEntry("/etc/keelson/fleet.env", ...fleet),
+  ];
+  return `variant: keelson\nversion: 1.0.0\nstorage:\n  files:\n${files.join("")}${hypervisor.files}`;
+}
+
 function timing(heartbeatMs: number, ttlS: number): string {
   const dropIn = (unit: string, variables: string) =>
     fileEntry(`/etc/systemd/system/${unit}.service.d/timing.conf`, "[Service]", `Environment=${variables}`);
@@ -121,6 +144,8 @@ export class Vms implements Hypervisor {
   readonly #image: string;
   /** Returns the time of a machine's hardware clock at power-on. */
   clockOf = (_name: string): Date => new Date();
+  /** Returns further arguments of a machine's QEMU at power-on. */
+  argumentsOf = (_name: string): readonly string[] => [];
 
   private constructor(lan: Lan, image: string) {
     this.lan = lan;
@@ -146,6 +171,7 @@ export class Vms implements Hypervisor {
       acceleration,
       config,
       clock: () => this.clockOf(name),
+      qemuArguments: () => this.argumentsOf(name),
     });
   }
 

@@ -29,6 +29,8 @@ export interface LanMachineOptions {
   readonly settings?: string;
   /** Returns the time of the hardware clock at each power-on. Default: in 2001. */
   readonly clock?: () => Date;
+  /** Returns further arguments of QEMU at each power-on. */
+  readonly qemuArguments?: () => readonly string[];
   readonly onEvent?: (what: string, detail?: string) => void;
 }
 
@@ -81,6 +83,7 @@ export async function prepareLanMachine(options: LanMachineOptions): Promise<Qem
             "qemu-system-x86_64",
             ...(config === undefined ? [] : disk("other").flat()),
             ...vm,
+            ...(options.qemuArguments?.() ?? []),
             // Proxmox and libvirt use a CD-ROM drive.
             ...(config === undefined ? [] : ["-drive", "if=ide,file=cidata.iso,format=raw,media=cdrom"]),
           ],

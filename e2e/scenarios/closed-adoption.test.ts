@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { statusOf } from "../harness/closed-clients.ts";
 import { underLoad } from "../harness/closed-load.ts";
 import { blockWith, ClosedSite } from "../harness/closed-site.ts";
-import { Containers, fileEntry } from "../harness/hypervisors.ts";
+import { Containers, openMachine } from "../harness/hypervisors.ts";
 import { whyNot } from "../harness/kinds.ts";
 
 const reason = whyNot("container");
@@ -12,29 +12,6 @@ if (reason !== undefined) process.stdout.write(`skipped: an open cluster is clos
 const NAMES = ["m1", "m2", "m3"];
 /** A clone of an earlier version with a built image. The cluster begins with that version. */
 const EARLIER = process.env["KEELSON_EARLIER"];
-
-/** Returns the file of a machine of an open cluster, as in docs/operating/machines.md. */
-function openMachine(name: string, containers: Containers): string {
-  const urlOf = (port: number, one = name) => `http://${containers.addressOf(one)}:${port}`;
-  const etcd = [
-    `ETCD_NAME=${name}`,
-    `ETCD_INITIAL_CLUSTER=${NAMES.map((one) => `${one}=${urlOf(2380, one)}`).join()}`,
-    `ETCD_INITIAL_ADVERTISE_PEER_URLS=${urlOf(2380)}`,
-    `ETCD_LISTEN_PEER_URLS=${urlOf(2380)}`,
-    `ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:2379,${urlOf(2379)}`,
-    `ETCD_ADVERTISE_CLIENT_URLS=${urlOf(2379)}`,
-  ];
-  const fleet = [
-    `FLEET_PUBLIC_IP=${containers.addressOf(name)}`,
-    `FLEET_LISTEN=unix:///run/fleet.sock,${urlOf(49153)}`,
-  ];
-  const files = [
-    fileEntry("/etc/hostname", name),
-    fileEntry("/etc/keelson/etcd.env", ...etcd),
-    fileEntry("/etc/keelson/fleet.env", ...fleet),
-  ];
-  return `variant: keelson\nversion: 1.0.0\nstorage:\n  files:\n${files.join("")}${containers.files}`;
-}
 
 it.skipIf(reason !== undefined)(
   "an open cluster is closed while it serves, and opens again without a confirmation",
@@ -53,7 +30,7 @@ it.skipIf(reason !== undefined)(
     ];
     const threeMachines = open('test "$(fleetctl list-machines --no-legend | wc -l)" = 3');
     if (EARLIER !== undefined) containers.earlierRootfs = join(EARLIER, "out/image/rootfs");
-    await Promise.all(NAMES.map((name) => site.boot(name, openMachine(name, containers))));
+    await Promise.all(NAMES.map((name) => site.boot(name, openMachine(name, NAMES, containers))));
     await site.eventually(threeMachines);
     await site.sh(
       open(

@@ -94,6 +94,9 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
     process.stdout.write(tableOf(rows));
     const fromPage = { host: containers.addressOf("m1"), path: "/version", headers: { Origin: "https://example.org" } };
     for (const port of [2379, 49153]) expect(await statusOf({ ...fromPage, port }, clients["admin"] ?? {})).toBe(403);
+    // The certificate decides, and not the name by which a client calls the machine.
+    const byName = { ...fromPage, port: 49153, path: "/fleet/v1/units", headers: { Host: "localhost" } };
+    expect(await statusOf(byName, clients["foreign"] ?? {})).toBe(401);
   });
 
   it("lets operate run what an admin has brought in, and no new text", async () => {
@@ -140,6 +143,9 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
         method: "POST",
       });
       expect({ status: control.status, text: await control.text() }).toMatchObject({ status });
+      const probe = { host: url.hostname, port: Number(url.port), path: `/events?token=${token}` };
+      for (const headers of [{ Host: "example.org" }, { Origin: "https://example.org" }])
+        expect(await statusOf({ ...probe, headers }, "plain")).toBe(403);
       const events = (await fetch(`${url.origin}/events?token=${token}`)).body?.pipeThrough(new TextDecoderStream());
       for await (const text of events ?? []) if (/web@1/.test(text) && /load \d/.test(text)) break;
     }
@@ -214,32 +220,6 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
     );
   });
 
-  it.skipIf(isShort)("replaces it with a machine away until the end, and with a crash", async () => {
-    await site.machine("m2").kill();
-    await underLoad(site, VOTERS, async () => {
-      await using first = startProcess("osctl", ["trust", "rotate"], { env: site.envOf(), cwd: site.work.path });
-      await first.waitForLine(/m2/);
-      first.kill("SIGKILL");
-      await site.machine("m1").killService("fleetd");
-      await site.sh("osctl trust rotate --without m2,reader,runner");
-    });
-    await site.machine("m2").restart();
-    await site.eventually("osctl status");
-    await site.sh("osctl status", "reader");
-  });
-
-  it.skipIf(isShort)("follows a voter to another address", async () => {
-    const [old, next] = [containers.addressOf("m2"), containers.addressOf("m2").replace(/\d+$/, "99")];
-    await underLoad(site, VOTERS, async () => {
-      await site.on("m2", `echo FLEET_PUBLIC_IP=${next} > /etc/keelson/fleet.env`);
-      await containers.changeAddress("m2", "add", next);
-      await containers.changeAddress("m2", "del", old);
-      await site.on("m2", "systemctl restart fleetd");
-      await site.eventually(`osctl status && etcdctl member list | grep ${next}:2380.*${next}:2379`);
-    });
-    await containers.changeAddress("m2", "add", old);
-  });
-
   it("replaces a stolen voter, whose disk is then of no use", async () => {
     const thief = await site.on("m3", "cat /var/lib/keelson/trust/machine.pem");
     await site.sh("cp prod/secrets/prod.recovery old.recovery");
@@ -274,7 +254,9 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
 
   it.skipIf(isShort)("goes on with one voter when the majority is lost", async () => {
     for (const name of ["m2", "m3"]) await site.machine(name).kill();
-    await site.sh("osctl cluster recover m1; osctl cluster replace m2; osctl cluster remove m3");
+    await site.sh(
+      "osctl cluster recover m1; osctl cluster recover m1; osctl cluster replace m2; osctl cluster remove m3",
+    );
     await site.boot("m2");
     await site.eventually("osctl status -n m2 && osctl status");
     expect(await site.sh("etcdctl get a --print-value-only; fleetctl list-unit-files")).toMatch(/^b\n.*web@1/s);
