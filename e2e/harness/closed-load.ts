@@ -13,7 +13,7 @@ const CALM_WRITES = 50;
 export interface LoadOptions {
   readonly scheme?: "http" | "https";
   readonly isWatched?: boolean;
-  /** Whether the time without a change is as long as the change. Default: with `KEELSON_E2E=full`. */
+  /** Whether a time without a change follows, of the same length. Default: with `KEELSON_E2E=full`. */
   readonly isCompared?: boolean;
   /** Causes the faults of the change again, without the change. */
   readonly sameFaults?: () => Promise<unknown>;
@@ -47,14 +47,14 @@ export async function underLoad(
   const startS = site.timeline.s;
   const pauseS = await longestPauseOf(change);
   const endS = 2 * site.timeline.s - startS;
-  const calmS = await longestPauseOf(async () => {
-    if (!isCompared) return;
+  const noChange = async () => {
     await sameFaults?.();
     while (site.timeline.s < endS) await site.try("osctl status");
-  });
+  };
+  const calmS = isCompared ? await longestPauseOf(noChange) : 0;
   const { acknowledged, unknown, lost } = await writer.finish();
-  const ratio = (pauseS / calmS).toFixed(1);
-  const pauses = `longest pause ${pauseS.toFixed(2)} s, without a change ${calmS.toFixed(2)} s, ratio ${ratio}`;
+  const compared = `, without a change ${calmS.toFixed(2)} s, ratio ${(pauseS / calmS).toFixed(1)}`;
+  const pauses = `longest pause ${pauseS.toFixed(2)} s${isCompared ? compared : ""}`;
   site.timeline.add(
     "writer",
     `${acknowledged} writes acknowledged, ${unknown} unknown, ${lost.length} lost; ${pauses}`,
