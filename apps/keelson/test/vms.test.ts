@@ -20,6 +20,7 @@ const FROM_A_CONTAINER = `for port in 2379 2380 49153; do
   busybox wget -O - http://127.0.0.1:$port/version 2>&1 | busybox grep -q "error getting response" && echo $port refuses
 done
 echo $(busybox find / -xdev -type s | busybox wc -l) sockets`;
+const REFUSED = "2379 refuses\n2380 refuses\n49153 refuses\n0 sockets\n";
 
 /** The output of `npm start -- --vm`, with the next commands. */
 describe.skipIf(reason !== undefined)("virtual machines that update themselves", () => {
@@ -53,11 +54,11 @@ describe.skipIf(reason !== undefined)("virtual machines that update themselves",
   it("are reached by the tools, and not from a container in the host's network", async () => {
     expect((await bench.run("etcdctl", "put", "a", "b")).out).toBe("OK\n");
     const image = /\S+\/web:1/.exec((await bench.run("fleetctl", "cat", "web@1.service")).out)?.[0] ?? "";
-    const run = `rkt run --quiet --net=host --insecure-options=http ${image} --exec /bin/sh -- -c`;
+    const run = `rkt run --net=host --insecure-options=http ${image} --exec /bin/sh -- -c`;
     const { machines } = await status();
     for (const { name } of machines) {
-      const { out } = await bench.run("osctl", "exec", "-n", name, "--", ...run.split(" "), FROM_A_CONTAINER);
-      expect(out).toBe("2379 refuses\n2380 refuses\n49153 refuses\n0 sockets\n");
+      const result = await bench.run("osctl", "exec", "-n", name, "--", ...run.split(" "), FROM_A_CONTAINER);
+      expect(result).toEqual({ code: 0, out: REFUSED, err: expect.any(String) });
     }
   }, 600_000);
 
