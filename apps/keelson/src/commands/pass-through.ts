@@ -26,6 +26,9 @@ const SERVERS = {
 /** Name of a socket that does not exist. */
 const NOWHERE = "none.sock";
 
+/** Commands of osctl that store a new key. */
+const MAKES_PROFILE = /^(?:cluster create|login|trust adopt)\b/;
+
 type Tool = keyof typeof SERVERS;
 
 /** Creates `keelson etcdctl …`, `fleetctl …` and `osctl …`, which run these tools on the cluster. */
@@ -67,6 +70,8 @@ async function serverOf(
 ): Promise<{ readonly env: Environment; readonly problem?: string }> {
   const server = SERVERS[tool];
   if (server === undefined) {
+    // The key of another cluster must not end with this cluster's directory.
+    if (env["KEELSON_PROFILE"] || MAKES_PROFILE.test(args.join(" "))) return { env: {} };
     const info = await new ControlClient(clusterName).info().catch(() => undefined);
     return { env: info?.variables ?? {} };
   }
