@@ -59,6 +59,12 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
     expect(await site.on("m1", "etcdctl put a b; fleetctl list-units; osctl status")).toMatch(/^OK\n.*web@1.*m3/s);
   });
 
+  it.each(["fleetd", "updated"])("lets %s see the machine's addresses in its sandbox", async (unit) => {
+    const limit = `--property="$(systemctl cat ${unit} | grep ^RestrictAddressFamilies=)"`;
+    const script = `systemd-run --quiet --pipe ${limit} /usr/lib/keelson/node -p 'os.networkInterfaces()'`;
+    expect(await site.on("m1", script)).toContain(containers.addressOf("m1"));
+  });
+
   it("applies the roles to each call of fleetd and of the desk", async () => {
     const calls = [
       ...FLEET_ROUTES.flatMap(({ path, methods }) =>
