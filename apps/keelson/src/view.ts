@@ -50,9 +50,16 @@ export interface ClusterView {
   readonly fleetError?: string;
 }
 
-/** Returns a client of a machine's fleetd. */
-export function fleetOf({ fleetUrl, tls }: Pick<MachineInfo, "fleetUrl" | "tls">, timeoutMs?: number): FleetClient {
-  return new FleetClient({ endpoint: fleetUrl, ...(tls && { tls }), ...(timeoutMs && { timeoutMs }) });
+/** Clients by their URL and timeout, kept until the program exits. */
+const clients = new Map<string, FleetClient>();
+
+/** Returns a client of a machine's fleetd. With TLS it keeps its connections: handshakes for each look would use up an emulated CPU. */
+export function fleetOf({ fleetUrl, tls }: Pick<MachineInfo, "fleetUrl" | "tls">, timeoutMs = 10_000): FleetClient {
+  const create = () => new FleetClient({ endpoint: fleetUrl, tls, timeoutMs, keepAlive: tls !== undefined });
+  const key = `${fleetUrl} ${timeoutMs}`;
+  const client = clients.get(key) ?? create();
+  clients.set(key, client);
+  return client;
 }
 
 /** Queries all machines concurrently. `watch` adds the state of machines that update themselves. */

@@ -1,3 +1,4 @@
+import { waitFor } from "@keelson/cluster";
 import { whyNotQemu, whyNotServices } from "@keelson/cluster/qemu";
 import { whyNotBuild } from "@keelson/image-builder";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -77,13 +78,16 @@ describe.skipIf(reason !== undefined)("virtual machines that update themselves",
         /^published 9\.0\.0 \(commit [0-9a-f]{12}\) in \d+\.\d s; from \S+ it is \d+\.\d kB\n$/,
       );
       const seen = new Set<string>();
-      await holds(async () => {
+      const isUpdated = async () => {
         const { machines } = await status();
         seen.add(machines.flatMap((m) => (m.os?.holdsLock === true ? [m.name] : [])).join(" and "));
         expect(machines.map((m) => [m.name, m.os?.version, m.os?.update, m.os?.holdsLock])).toEqual(
           ["m1", "m2", "m3"].map((name) => [name, NEXT, "idle", false]),
         );
-      }, ROLLOUT_MS);
+        return true;
+      };
+      // Each status costs the emulated machines seven handshakes.
+      await waitFor("the update of all machines", isUpdated, { timeoutMs: ROLLOUT_MS, everyMs: 10_000 });
       // At most one machine updates at a time.
       expect([...seen].toSorted()).toEqual(["", "m1", "m2", "m3"]);
       const history = await bench.run("osctl", "update", "history", "-n", "m2");

@@ -26,6 +26,8 @@ export interface FleetClientOptions {
   readonly timeoutMs?: number;
   /** Certificates for an `https` endpoint. Default: the authorities of the system, and no client certificate. */
   readonly tls?: TlsClientOptions | undefined;
+  /** Whether connections are used again, which spares a client that polls the handshakes. Default false. */
+  readonly keepAlive?: boolean;
 }
 
 type Method = "GET" | "PUT" | "DELETE";
@@ -43,7 +45,8 @@ export class FleetClient {
     this.endpoint = options.endpoint;
     this.#target = parseEndpoint(options.endpoint);
     const connectTls = /^https:/i.test(options.endpoint) ? tlsClient(options.tls).connect : undefined;
-    this.#http = new HttpClient({ env: {}, keepAlive: false, idleMs: options.timeoutMs ?? 10_000, connectTls });
+    const { keepAlive = false, timeoutMs: idleMs = 10_000 } = options;
+    this.#http = new HttpClient({ env: {}, keepAlive, idleMs, connectTls });
   }
 
   /** Returns all machines, sorted by id. */
