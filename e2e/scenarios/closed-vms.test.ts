@@ -135,7 +135,7 @@ describe.skipIf(reason !== undefined)("closed VMs with DHCP, and without a time 
     expect(await site.eventually("osctl user list")).toContain("operator");
   });
 
-  it("admit an admin for whoever controls a VM", async () => {
+  it("print a token for a new admin when fw_cfg asks for one", async () => {
     const printed = async () => /keelson1\.\S+(?=\s)/.exec(await site.machine("m1").serial())?.[0];
     const token = await waitFor("a token on the console", printed, { timeoutMs: vms.patienceMs });
     await writeFile(site.work.join("heir.token"), token);
