@@ -54,6 +54,10 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
 
   it("reports how an app ended: out of memory, with an exit code, by a signal, stopped", async () => {
     await rkt(`run --detach --pod-name=hungry --net=host ${web} --memory=16Mi --exec=/bin/busybox -- tail /dev/zero`);
+    // The kernel kills only the child, and the shell ignores SIGTERM as PID 1.
+    await rkt(
+      `run --detach --pod-name=parent --net=host ${web} --memory=16Mi --exec=/bin/sh -- -c 'busybox tail /dev/zero; sleep 1000'`,
+    );
     await rkt(`run --detach --pod-name=three --net=host ${web} --exec=/bin/sh -- -c 'exit 3'`);
     // The kernel ignores signals that PID 1 of a container sends to itself, so a child sends it to itself.
     await rkt(
@@ -64,6 +68,7 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
     );
     await rkt("stop asked");
     expect(await ended("hungry")).toMatch(/result=oom-kill/);
+    expect(await ended("parent")).toMatch(/result=oom-kill/);
     expect(await ended("three")).toMatch(/^app-\S+=3$/m);
     expect(await ended("ended")).toMatch(/^app-\S+=143$/m);
     expect(await ended("asked")).toMatch(/^app-\S+=0$/m);

@@ -384,7 +384,7 @@ describe.skipIf(problem !== undefined)("pods under real systemd", () => {
       "DevicePolicy=closed",
       "MemoryMax=67108864",
       "MemorySwapMax=0",
-      "OOMPolicy=kill",
+      "OOMPolicy=stop",
       "Slice=rkt.slice",
       "TasksMax=20",
     ]);
@@ -550,7 +550,10 @@ async function traces(machine: PodMachine): Promise<Record<string, string>> {
     machine.sh("find /sys/fs/cgroup -type d | grep -vE '/(init.scope|system.slice/(dbus|systemd-).*)$' | sort"),
     machine.sh("(iptables -S; iptables -t nat -S) | grep -v DNAT-MARK | grep -E '172|uuid|-j CNI-[0-9a-f]' || :"),
     machine.sh("ls /run/rkt/net 2>/dev/null; ls /run/rkt/ipam/default 2>/dev/null | grep ^172 || :"),
-    machine.sh("ls /sys/class/net | grep -v rkt0; ls /run/rkt/crun /run/rkt/mnt"),
+    // All containers share the empty mount points in /run/rkt/mnt.
+    machine.sh(
+      "ls /sys/class/net | grep -v rkt0; ls /run/rkt/crun; find /run/rkt/mnt -mindepth 1 | grep -vE '/mnt/([0-9]+|rootfs)$'",
+    ),
   ]);
   return { mounts, cgroups, rules, nets, links };
 }

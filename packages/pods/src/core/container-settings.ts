@@ -75,7 +75,8 @@ export function limitSettings(limits: ContainerPlan["limits"]): UnitSetting[] {
   if (limits.cpuMillis !== undefined) settings.push(["CPUQuota", `${limits.cpuMillis / 10}%`]);
   if (limits.cpuShares !== undefined) settings.push(["CPUWeight", String(cpuWeight(limits.cpuShares))]);
   if (limits.tasksMax !== undefined) settings.push(["TasksMax", String(limits.tasksMax)]);
-  if (limits.memoryBytes !== undefined) settings.push(["OOMPolicy", "kill"]);
+  // With `kill`, the kernel kills the processes one by one and reports each. After a late report, systemd would kill `rt-stop`, too.
+  if (limits.memoryBytes !== undefined) settings.push(["OOMPolicy", "stop"]);
   return settings;
 }
 
