@@ -1,5 +1,6 @@
 import { userInfo } from "node:os";
 import type { Digest } from "@keelson/oci";
+import type { CredentialStore } from "./registry/auth-entry.ts";
 import { defaultCertificateDirectories } from "./registry/certificates.ts";
 import { type PullSecurity, RegistryClient } from "./registry/client.ts";
 import { type CredentialPaths, defaultCredentialPaths, loadCredentials } from "./registry/credentials.ts";
@@ -18,6 +19,8 @@ export interface MachineImagesOptions extends Omit<ImageStoreOptions, "client"> 
   readonly environment?: NodeJS.ProcessEnv;
   /** Default: {@link defaultCredentialPaths}. */
   readonly credentials?: CredentialPaths;
+  /** Logins that count before those of the machine's files. */
+  readonly logins?: CredentialStore;
   /** Default: {@link REGISTRY_CONFIG_DIRECTORIES} and registries.conf, which is not read if this is set. */
   readonly registryDirectories?: readonly string[];
   readonly retry?: RetryPolicy;
@@ -30,18 +33,19 @@ export interface MachineImages extends Disposable {
 
 /** Opens the machine's image store with its registry settings, as `rkt` does. @throws StoreError */
 export async function openMachineImages(options: MachineImagesOptions = {}): Promise<MachineImages> {
-  const { environment = process.env, credentials, registryDirectories, retry, ...others } = options;
+  const { environment = process.env, credentials, logins, registryDirectories, retry, ...others } = options;
   const { home = homeOf(environment), ...store } = others;
   const config = await RegistryConfig.loadForPulls(
     registryDirectories ?? REGISTRY_CONFIG_DIRECTORIES,
     registryDirectories === undefined ? defaultRegistriesConfPaths(home, environment) : undefined,
   );
   const { credentialHelpers } = config;
+  const stored = await loadCredentials({
+    ...(credentials ?? defaultCredentialPaths(home, environment)),
+    ...(credentialHelpers === undefined ? {} : { credentialHelpers }),
+  });
   const client = new RegistryClient({
-    credentials: await loadCredentials({
-      ...(credentials ?? defaultCredentialPaths(home, environment)),
-      ...(credentialHelpers === undefined ? {} : { credentialHelpers }),
-    }),
+    credentials: { find: async (...wanted) => (await logins?.find(...wanted)) ?? (await stored.find(...wanted)) },
     config,
     certificateDirectories: defaultCertificateDirectories(home),
     ...(retry === undefined ? {} : { retry }),

@@ -17,12 +17,16 @@ export const ROOTFS = "/run/rkt/mnt/rootfs";
 
 /** Returns the configuration of a container for crun. `isTerminal` allocates a terminal. */
 export function containerConfig(container: ContainerPlan, isTerminal = false): OciConfig {
-  const { process, users, limits } = container;
+  const { process, users, limits, mountDirectory } = container;
   const sysctls = ownSysctls(container);
   return {
     ociVersion: OCI_VERSION,
-    root: { path: ROOTFS, readonly: container.readOnlyRootfs },
-    hostname: container.hostname,
+    root: {
+      path: mountDirectory === undefined ? ROOTFS : `${mountDirectory}/rootfs`,
+      readonly: container.readOnlyRootfs,
+    },
+    // The name of a shared namespace is set already.
+    ...((container.namespaces.uts ?? "own") === "own" ? { hostname: container.hostname } : {}),
     process: {
       terminal: isTerminal,
       user: {
@@ -36,6 +40,7 @@ export function containerConfig(container: ContainerPlan, isTerminal = false): O
       capabilities: capabilitySets(process),
       noNewPrivileges: process.noNewPrivileges,
       ...(limits.oomScoreAdjust === undefined ? {} : { oomScoreAdj: limits.oomScoreAdjust }),
+      ...(container.apparmorProfile === undefined ? {} : { apparmorProfile: container.apparmorProfile }),
       ...(process.rlimits.length === 0 ? {} : { rlimits: process.rlimits }),
     },
     mounts: [
@@ -51,11 +56,11 @@ export function containerConfig(container: ContainerPlan, isTerminal = false): O
       ...(container.seccomp === "none"
         ? {}
         : { seccomp: container.seccompProfile ?? defaultSeccomp(process.capabilities, container.image.architecture) }),
-      ...pathProtection(container),
+      ...(container.paths ?? pathProtection(container)),
       ...(Object.keys(sysctls).length === 0 ? {} : { sysctl: sysctls }),
       // Denies all devices except the standard nodes of /dev, which every runtime allows.
       resources: { devices: [{ allow: false, access: "rwm" }] },
-      rootfsPropagation: "private",
+      rootfsPropagation: container.propagation ?? "private",
     },
   };
 }

@@ -34,7 +34,7 @@ export function containerFiles(container: ContainerPlan, options: ContainerFileO
 
 function appVariables(container: ContainerPlan, isFresh: boolean): string {
   const { health, secrets, users } = container;
-  return assignments<(typeof APP_VARIABLES)[number]>({
+  return assignments<(typeof APP_VARIABLES)[number] | "RKT_MNT">({
     APP: container.name,
     APP_ID: container.id,
     // overlayfs expects the topmost layer first.
@@ -47,6 +47,7 @@ function appVariables(container: ContainerPlan, isFresh: boolean): string {
     APP_RESTART: container.restart.policy,
     APP_STOP_SIGNAL: String(container.stop.signal),
     APP_STOP_MS: String(container.stop.timeoutMs),
+    ...(container.mountDirectory === undefined ? {} : { RKT_MNT: container.mountDirectory }),
     ...(health === undefined ? {} : { APP_HEALTH: health.isNotifying ? "ready" : "status" }),
     ...(secrets === undefined ? {} : { APP_SECRETS: secretWords(secrets, users) }),
     ...(users === undefined

@@ -1,5 +1,5 @@
 import type { AppPlan } from "./app-plan.ts";
-import type { OciMount } from "./oci-config.ts";
+import type { OciConfig, OciMount } from "./oci-config.ts";
 import type { UserNamespace } from "./user-namespace.ts";
 
 /** A namespace that the container's service creates or joins. The container does not end it. */
@@ -15,6 +15,10 @@ export interface Namespaces {
   readonly ipc: "own" | "host" | { readonly pid: number } | ServiceNamespace;
   readonly pid: "own" | "host" | { readonly pid: number };
   readonly cgroup: "own" | "host";
+  /** Default: `own`. */
+  readonly uts?: "own" | "host" | { readonly pid: number };
+  /** The process whose user namespace has the container's `users`. Default: crun creates one. */
+  readonly user?: { readonly pid: number };
 }
 
 /**
@@ -32,4 +36,14 @@ export interface ContainerPlan extends Omit<AppPlan, "mounts"> {
   readonly users?: UserNamespace | undefined;
   /** Settings of its own namespaces. `rt-exec` sets those of a service's network from the file `sysctls` of the pod. */
   readonly sysctls: Readonly<Record<string, string>>;
+  /** All hidden and all read-only paths, in place of the defaults. */
+  readonly paths?: { readonly maskedPaths: readonly string[]; readonly readonlyPaths: readonly string[] };
+  /** Whether /sys and the control groups are writable. */
+  readonly isSysWritable?: boolean;
+  /** Whether mounts pass from the machine to the container, or both ways. Default: `private`. */
+  readonly propagation?: OciConfig["linux"]["rootfsPropagation"];
+  /** Where `rt-exec` mounts its layers, in place of the directory that all containers use. Not with secrets or a user namespace of its own. */
+  readonly mountDirectory?: string;
+  /** Name of a loaded profile of AppArmor. */
+  readonly apparmorProfile?: string;
 }

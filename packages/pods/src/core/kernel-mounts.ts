@@ -6,6 +6,7 @@ import type { OciMount } from "./oci-config.ts";
 /** Returns the mounts of the kernel's file systems and of memory. */
 export function kernelMounts(container: ContainerPlan): OciMount[] {
   const strict = ["nosuid", "noexec", "nodev"];
+  const sys = container.isSysWritable === true ? "rw" : "ro";
   return adaptMounts(container, [
     { destination: "/proc", type: "proc", source: "proc", options: strict },
     {
@@ -22,12 +23,12 @@ export function kernelMounts(container: ContainerPlan): OciMount[] {
     },
     { destination: "/dev/shm", type: "tmpfs", source: "shm", options: [...strict, "mode=1777", "size=65536k"] },
     { destination: "/dev/mqueue", type: "mqueue", source: "mqueue", options: strict },
-    { destination: "/sys", type: "sysfs", source: "sysfs", options: [...strict, "ro"] },
+    { destination: "/sys", type: "sysfs", source: "sysfs", options: [...strict, sys] },
     {
       destination: "/sys/fs/cgroup",
       type: "cgroup",
       source: "cgroup",
-      options: [...strict, "relatime", container.isSystemd === true ? "rw" : "ro"],
+      options: [...strict, "relatime", container.isSystemd === true ? "rw" : sys],
     },
     ...memoryMounts(container),
     ...deviceMounts(container.devices),
@@ -58,10 +59,12 @@ const MOUNTED = "/run/rkt/mnt";
  */
 function adaptMounts({ namespaces, users }: ContainerPlan, mounts: readonly OciMount[]): OciMount[] {
   const hasUsers = users !== undefined;
+  // A user namespace that the container joins has its network, too.
+  const isSysForeign = hasUsers && namespaces.user === undefined;
   const bound = new Map<string, string>([
     ...(namespaces.ipc === "host" ? [["/dev/shm", "/dev/shm"] as const] : []),
     ...(namespaces.pid === "host" && hasUsers ? [["/proc", `${MOUNTED}/proc`] as const] : []),
-    ...(hasUsers ? [["/sys", `${MOUNTED}/sys`] as const] : []),
+    ...(isSysForeign ? [["/sys", `${MOUNTED}/sys`] as const] : []),
   ]);
   // The image has no /dev/mqueue that could be bound.
   const possible = mounts.filter(({ type }) => type !== "mqueue" || !hasUsers || namespaces.ipc !== "host");

@@ -32,12 +32,12 @@ export function parseNamespaces(flags: ParsedFlags): SharedNamespace[] {
 }
 
 /** Files of `/proc/PID/ns`. */
-const PROCESS_FILES = { pid: "pid", ipc: "ipc", cgroup: "cgroup", network: "net" } as const;
+const PROCESS_FILES = { pid: "pid", ipc: "ipc", cgroup: "cgroup", network: "net", uts: "uts", user: "user" } as const;
 
 /** Returns the namespaces that crun creates or joins. A container inherits the others from its service. */
 export function ociNamespaces({ namespaces, users }: ContainerPlan): OciNamespace[] {
   const from = (type: keyof typeof PROCESS_FILES): OciNamespace[] => {
-    const source = namespaces[type];
+    const source = namespaces[type] ?? "own";
     if (source === "own") return [{ type }];
     return typeof source === "object" && "pid" in source
       ? [{ type, path: `/proc/${source.pid}/ns/${PROCESS_FILES[type]}` }]
@@ -47,9 +47,9 @@ export function ociNamespaces({ namespaces, users }: ContainerPlan): OciNamespac
     ...from("pid"),
     { type: "mount" },
     ...from("ipc"),
-    { type: "uts" },
+    ...from("uts"),
     ...from("cgroup"),
     ...from("network"),
-    ...(users === undefined ? [] : [{ type: "user" }]),
+    ...(users === undefined ? [] : from("user")),
   ];
 }

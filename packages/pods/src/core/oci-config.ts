@@ -8,6 +8,9 @@ export interface OciMount {
   readonly type: string;
   readonly source: string;
   readonly options: readonly string[];
+  /** With the option `idmap`: the IDs that the owners of its files get. */
+  readonly uidMappings?: readonly IdRange[];
+  readonly gidMappings?: readonly IdRange[];
 }
 
 /** A namespace of config.json. Without a path crun creates it. */
@@ -32,6 +35,7 @@ export interface OciConfig {
     >;
     readonly noNewPrivileges: boolean;
     readonly oomScoreAdj?: number;
+    readonly apparmorProfile?: string;
     readonly rlimits?: readonly { readonly type: string; readonly soft: number; readonly hard: number }[];
   };
   readonly mounts: readonly OciMount[];
@@ -45,6 +49,6 @@ export interface OciConfig {
     readonly readonlyPaths?: readonly string[];
     readonly sysctl?: Readonly<Record<string, string>>;
     readonly resources: { readonly devices: readonly { readonly allow: boolean; readonly access: string }[] };
-    readonly rootfsPropagation: "private";
+    readonly rootfsPropagation: "private" | "rslave" | "rshared";
   };
 }

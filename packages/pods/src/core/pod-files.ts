@@ -1,4 +1,4 @@
-import { cniChains } from "./cni.ts";
+import { type CniChain, cniChains } from "./cni.ts";
 import { type ContainerFileOptions, containerFiles, type PodFile } from "./container-files.ts";
 import { hostsFile } from "./hosts-file.ts";
 import { podNames } from "./names.ts";
@@ -65,7 +65,7 @@ export function podLayout(plan: PodPlan, options: LayoutOptions): PodLayout {
       ]),
       ...newVolumes(plan, options).map(([app, lines]) => file(appFile(app, "volumes"), lines)),
       ...(sysctls.length === 0 ? [] : [file(POD_FILES.sysctls, `${sysctls.join("\n")}\n`)]),
-      ...netFiles(plan).map(({ path, content }) => file(path, content)),
+      ...netFiles(cniChains(plan.network, podNames(plan))).map(({ path, content }) => file(path, content)),
     ],
   };
 }
@@ -114,8 +114,8 @@ function isOwn(volumeDirectory: string, source: string): boolean {
   return /^([^./][^/]*|\.units\/[^/]+\/[^/]+)$/.test(source.slice(volumeDirectory.length + 1));
 }
 
-function netFiles(plan: PodPlan): { path: string; content: string }[] {
-  const chains = cniChains(plan.network, podNames(plan));
+/** Returns the files that `rt-net` reads, with paths relative to the pod's directory. */
+export function netFiles(chains: readonly CniChain[]): { path: string; content: string }[] {
   const free = chains.length === 0 ? [] : [{ path: POD_FILES.freeNetworks, content: "yes\n" }];
   const files = chains.flatMap(({ name, interface: device, args, stages, names }, i) => {
     const at = `net/${i}-${name}`;

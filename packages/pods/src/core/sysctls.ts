@@ -2,7 +2,7 @@ import type { ContainerPlan } from "./container.ts";
 import { hasControl, refuse } from "./values.ts";
 
 /** Lets users other than root bind all ports and send pings in a network of their own, as Docker does. */
-const NETWORK_SYSCTLS: Readonly<Record<string, string>> = {
+export const NETWORK_SYSCTLS: Readonly<Record<string, string>> = {
   "net.ipv4.ip_unprivileged_port_start": "0",
   "net.ipv4.ping_group_range": "0 2147483647",
 };

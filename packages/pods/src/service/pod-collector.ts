@@ -116,7 +116,8 @@ export class PodCollector {
   /** Removes the network records of pods that no longer exist, whose plugins cannot be called. */
   async #freeForgottenNetworks(): Promise<void> {
     for (const uuid of await namesIn(join(this.#context.runDirectory, "net"))) {
-      if ((await this.#context.pods.find(uuid)) === undefined)
+      // The sandboxes of crid have ids without dashes.
+      if (uuid.includes("-") && (await this.#context.pods.find(uuid)) === undefined)
         await rm(join(this.#context.runDirectory, "net", uuid), { recursive: true, force: true });
     }
   }

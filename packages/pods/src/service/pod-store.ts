@@ -60,6 +60,16 @@ export class PodStore {
     return [...places.values()];
   }
 
+  /** Returns the images and layers of all pods. */
+  async imagesInUse(): Promise<{ readonly id: string; readonly diffIds: readonly string[] }[]> {
+    const plans = await Promise.all(
+      (await this.list()).map(async (place) => await this.plan(place).catch(() => undefined)),
+    );
+    return plans.flatMap((plan) =>
+      (plan?.apps ?? []).map(({ image, layers }) => ({ id: image.id, diffIds: layers.map(({ diffId }) => diffId) })),
+    );
+  }
+
   /** Returns a pod's directory and phase, or undefined when there is no such pod. */
   async find(uuid: string): Promise<PodPlace | undefined> {
     for (const phase of PHASES) {

@@ -199,12 +199,7 @@ export class PodRuntime {
 
   /** Returns the images and layers of all pods, which garbage collection of images must keep. */
   async imagesInUse(): Promise<{ readonly id: string; readonly diffIds: readonly string[] }[]> {
-    const plans = await Promise.all(
-      (await this.pods.list()).map(async (place) => await this.pods.plan(place).catch(() => undefined)),
-    );
-    return plans.flatMap((plan) =>
-      (plan?.apps ?? []).map(({ image, layers }) => ({ id: image.id, diffIds: layers.map(({ diffId }) => diffId) })),
-    );
+    return await this.pods.imagesInUse();
   }
 
   /** Returns the directory of a pod. */

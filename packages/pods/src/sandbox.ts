@@ -1,0 +1,24 @@
+// For packages with sandboxes of their own, such as cri: the parts from which pods are made, without the code that keeps rkt's.
+export { CAPABILITIES, capabilityName, DEFAULT_CAPABILITIES, parseBoundingSet } from "./core/capabilities.ts";
+export { addressesOf, cniChains } from "./core/cni.ts";
+export type { ContainerPlan, Namespaces } from "./core/container.ts";
+export { formatConfig } from "./core/container-config.ts";
+export { containerFiles, type PodFile } from "./core/container-files.ts";
+export { cpuWeight, DEVICES } from "./core/container-settings.ts";
+export { deviceSettings } from "./core/devices.ts";
+export { type NetworkConfig, parseNetworkConfig } from "./core/network-config.ts";
+export type { OciConfig, OciMount } from "./core/oci-config.ts";
+export type { PlanImage } from "./core/plan-app.ts";
+export { netFiles } from "./core/pod-files.ts";
+export { defaultSeccomp } from "./core/seccomp.ts";
+export { convertProfile } from "./core/seccomp-profile.ts";
+export { appFile, assignments, POD_FILES, type POD_VARIABLES, quote, script } from "./core/start-files.ts";
+export { type EndRecord, parseEnd } from "./core/state.ts";
+export { NETWORK_SYSCTLS } from "./core/sysctls.ts";
+export type { UnitSetting } from "./core/unit-names.ts";
+export type { UnitPlan } from "./core/units.ts";
+export { hostId, type UserNamespace } from "./core/user-namespace.ts";
+export { isNotFound, isPresent, namesIn, readText } from "./service/files.ts";
+export { PodStore } from "./service/pod-store.ts";
+export { bootId, isAlive, type ProcessKey } from "./service/process.ts";
+export { type ServiceManager, systemctlManager } from "./service/systemd.ts";
