@@ -95,6 +95,46 @@ importers:
 
   .: {}
 
+  apps/crid:
+    dependencies:
+      '@keelson/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
+      '@keelson/cri':
+        specifier: workspace:*
+        version: link:../../packages/cri
+      '@keelson/linux':
+        specifier: workspace:*
+        version: link:../../packages/linux
+      '@keelson/log':
+        specifier: workspace:*
+        version: link:../../packages/log
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../../packages/types
+      commander:
+        specifier: 'catalog:'
+        version: 15.1.0
+    devDependencies:
+      '@keelson/grpc':
+        specifier: workspace:*
+        version: link:../../packages/grpc
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../../packages/host
+      '@keelson/pods':
+        specifier: workspace:*
+        version: link:../../packages/pods
+      '@keelson/proto':
+        specifier: workspace:*
+        version: link:../../packages/proto
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../../packages/testkit
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
   apps/etcd:
     dependencies:
       '@keelson/cli':
@@ -592,6 +632,9 @@ importers:
       '@keelson/console':
         specifier: workspace:*
         version: link:../packages/console
+      '@keelson/cri':
+        specifier: workspace:*
+        version: link:../packages/cri
       '@keelson/desk':
         specifier: workspace:*
         version: link:../packages/desk
@@ -601,6 +644,9 @@ importers:
       '@keelson/fleet':
         specifier: workspace:*
         version: link:../packages/fleet
+      '@keelson/grpc':
+        specifier: workspace:*
+        version: link:../packages/grpc
       '@keelson/host':
         specifier: workspace:*
         version: link:../packages/host
@@ -841,6 +887,52 @@ importers:
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../testkit
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/cri:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 'catalog:'
+        version: 2.17.0
+      '@keelson/grpc':
+        specifier: workspace:*
+        version: link:../grpc
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/images':
+        specifier: workspace:*
+        version: link:../images
+      '@keelson/linux':
+        specifier: workspace:*
+        version: link:../linux
+      '@keelson/log':
+        specifier: workspace:*
+        version: link:../log
+      '@keelson/oci':
+        specifier: workspace:*
+        version: link:../oci
+      '@keelson/pods':
+        specifier: workspace:*
+        version: link:../pods
+      '@keelson/proto':
+        specifier: workspace:*
+        version: link:../proto
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    devDependencies:
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))

@@ -17,6 +17,7 @@ import { ROOT, run } from "./lib.ts";
 /** Programs that compare with upstream's. Each leaves its figures in the file that {@link FIGURES_VARIABLE} names. */
 const COMPARED: Readonly<Record<string, readonly string[]>> = {
   pods: ["packages/pods/bench/start.ts", "packages/images/bench/pull.ts"],
+  cri: ["apps/crid/bench/pods.ts"],
   image: ["e2e/bench/image.ts"],
   vm: ["e2e/bench/vm.ts"],
   tls: ["e2e/bench/tls.ts"],

@@ -9,6 +9,7 @@ const EXPOSURE_MAX = 2.5;
 
 /** Units above the maximum, with the reason. */
 const EXCUSES: Readonly<Record<string, string>> = {
+  "crid.service": "off until it is enabled; starts privileged containers and enters their namespaces",
   "keelson-configure.service": "runs once, before all others; writes whatever a configuration says, as root",
   "keelson-debug.service": "tests only: a root shell, on VMs whose operator asks for it by fw_cfg",
   "keelson-journal.service": "tests only, under the same condition; namespaces would slow every VM of a test",

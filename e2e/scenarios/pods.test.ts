@@ -1,10 +1,13 @@
 import { makeSpecs, waitFor } from "@keelson/cluster";
 import { createQemuProvider, type QemuMachine, type QemuProvider } from "@keelson/cluster/qemu";
+import { CriClient, images, runtime } from "@keelson/cri/testing";
+import { Channel } from "@keelson/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { TestRegistry, webImage, whyNoRegistry } from "../harness/registry.ts";
 
 const WEB_PORT = 8080;
+const CRI_PORT = 8081;
 const WAIT = { timeoutMs: 60_000, everyMs: 1_000 };
 
 const reason = whyNot("qemu") ?? whyNoRegistry();
@@ -20,7 +23,7 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
   beforeAll(async () => {
     registry = await TestRegistry.start();
     await registry.push("web:1", webImage("hello from a container", WEB_PORT));
-    provider = await createQemuProvider({ services: { registry: registry.port }, ports: [WEB_PORT] });
+    provider = await createQemuProvider({ services: { registry: registry.port }, ports: [WEB_PORT, CRI_PORT] });
     const [first] = await provider.start(makeSpecs("pods", 1));
     if (first === undefined) throw new Error("no machine");
     machine = first;
@@ -73,6 +76,30 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
     expect(await ended("ended")).toMatch(/^app-\S+=143$/m);
     expect(await ended("asked")).toMatch(/^app-\S+=0$/m);
     expect(await sh("systemctl is-active etcd fleetd")).toBe("active\nactive");
+  });
+
+  it("runs the containers of a kubelet within their limits, and changes these in place", async () => {
+    const { host, port } = provider.serviceAddress("registry");
+    await sh(`mkdir -p /etc/containers; printf '[[registry]]\\nlocation="${host}:${port}"\\ninsecure=true\\n' >/etc/containers/registries.conf
+      systemctl start crid
+      systemd-run --socket-property=ListenStream=${CRI_PORT} /usr/lib/systemd/systemd-socket-proxyd /run/crio/crio.sock`);
+    using channel = new Channel(new URL(machine.urlOf(CRI_PORT)).host);
+    const client = new CriClient({ channel, image: web, readFile: (path) => sh(`cat ${path}`) });
+    await client.call(images.pullImage, { image: { image: web } });
+    const sysctls = { "kernel.shm_rmid_forced": "1" };
+    // 2 is NODE, so that no CNI configuration is needed.
+    const sandbox = await client.sandbox({ linux: { sysctls, securityContext: { namespaceOptions: { network: 2 } } } });
+    const resources = { memoryLimitInBytes: 16n << 20n, cpuQuota: 50_000n, unified: { "memory.oom.group": "1" } };
+    const script = "until [ -e /dev/shm/go ]; do sleep 1; done; busybox tail /dev/zero; sleep 1000";
+    const containerId = await client.run(sandbox, script, { linux: { resources } });
+    await client.call(runtime.updateContainerResources, { containerId, linux: { cpuQuota: 200_000n } });
+    const limits = "cd /sys/fs/cgroup; busybox cat cpu.max memory.max /proc/sys/kernel/shm_rmid_forced";
+    expect(await client.exec(containerId, limits)).toBe("200000 100000\n16777216\n1");
+    const { stats } = await client.call(runtime.containerStats, { containerId });
+    expect(stats?.memory?.workingSetBytes?.value).toBeGreaterThan(0);
+    await sh(`: >/run/crid/${sandbox}/shm/go`);
+    expect(await client.ended(containerId)).toMatchObject({ reason: "OOMKilled", exitCode: 137 });
+    await client.call(runtime.removePodSandbox, { podSandboxId: sandbox });
   });
 
   it("forwards a port of the machine to a pod on the bridge, and removes its rules", async () => {

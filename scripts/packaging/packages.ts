@@ -55,9 +55,10 @@ export const PACKAGES: readonly Package[] = [
   },
   {
     name: "keelson-rkt",
-    programs: { rkt: "runs pods of containers under systemd" },
+    programs: { crid: "runs the pods of a kubelet", rkt: "runs pods of containers under systemd" },
     files: {
       ...unitsOfImage(
+        "crid.service",
         "rkt-auto-update.service",
         "rkt-auto-update.timer",
         "rkt-gc.service",
@@ -66,6 +67,7 @@ export const PACKAGES: readonly Package[] = [
         "rkt-resolv.service",
         "rkt-units.service",
       ),
+      "usr/lib/crid": "packages/cri/scripts",
       "usr/lib/rkt": "packages/pods/scripts",
       ...ofImage(
         "usr/lib/systemd/network/10-rkt.network",
@@ -74,7 +76,7 @@ export const PACKAGES: readonly Package[] = [
       ),
     },
     enabled: ["rkt-auto-update.timer", "rkt-gc.timer", "rkt-resolv.path"],
-    optional: [],
+    optional: ["crid.service"],
   },
   {
     name: "keelson-update",

@@ -21,6 +21,13 @@ const DAEMON = { none: "a daemon: it logs, and answers requests of its client" }
 
 /** All programs of Keelson. `{dir}` is the directory of the test, with a snapshot `backup.db` of etcd. */
 export const PROGRAMS: Readonly<Record<string, Program>> = {
+  crid: {
+    main: join(APPS, "crid/src/main.ts"),
+    usageExit: 2,
+    typo: ["verson", "version"],
+    json: DAEMON,
+    offline: DAEMON,
+  },
   etcd: {
     main: join(APPS, "etcd/src/main.ts"),
     usageExit: 2,

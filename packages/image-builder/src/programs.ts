@@ -9,6 +9,7 @@ import { runTool } from "./run-tool.ts";
 
 /** Apps in the image. `keelson` is missing because it runs on the operator's machine. */
 export const IMAGE_APPS = [
+  "crid",
   "etcd",
   "etcdctl",
   "etcdutl",

@@ -1,0 +1,205 @@
+// What a kubelet does not show: kills, full disks, lost processes, refusals.
+import { readFile } from "node:fs/promises";
+import { CONTAINER_RUNNING, CriClient, images, runtime } from "@keelson/cri/testing";
+import { Status } from "@keelson/grpc";
+import { NamespaceMode, PodSandboxState } from "@keelson/proto/cri";
+import { eventually, Prng } from "@keelson/testkit";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { IMAGE, PRIVATE, SOCKET, TestNode, whyNoNode } from "./harness/node.ts";
+
+const UNTIL_GO = "until [ -e /dev/shm/go ]; do sleep 0.05; done";
+const ADDRESSES = "ls /var/lib/cni/networks/pods | grep ^10 || :";
+
+describe.skipIf(whyNoNode !== undefined)("crid", () => {
+  let node: TestNode;
+  let client: CriClient;
+
+  beforeAll(async () => {
+    node = await TestNode.boot();
+    await node.addNetwork();
+    await node.startCrid();
+    client = new CriClient({
+      channel: node.channel,
+      image: IMAGE,
+      readFile: (path) => readFile(node.path(path), "utf8"),
+    });
+    await client.call(images.pullImage, { image: { image: IMAGE } });
+  });
+  afterAll(async () => await node?.[Symbol.asyncDispose]());
+
+  const go = (sandbox: string) => node.sh(`: >/run/crid/${sandbox}/shm/go`);
+  const sandboxStatus = async (podSandboxId: string) =>
+    (await client.call(runtime.podSandboxStatus, { podSandboxId })).status;
+  const startCrid = async () => {
+    await node.sh("systemctl start crid");
+    await client.ready();
+  };
+
+  it("has each line in the log once, although it is killed while it writes them", async () => {
+    const seed = Number(process.env["SEED"] ?? Date.now() % 1e6);
+    process.stdout.write(`SEED=${seed}\n`);
+    const random = new Prng(seed);
+    const sandbox = await client.sandbox();
+    const script =
+      "i=0; until [ -e /dev/shm/go ]; do seq $((i + 1)) $((i + 1000)); i=$((i + 1000)); sleep 0.02; done; printf end >&2";
+    const id = await client.run(sandbox, script);
+    const { logPath } = await client.status(id);
+    for (let kills = 0; kills < 4; kills++) {
+      const more = `size=$(($(stat -c %s ${logPath}) + ${random.between(1, 500_000)})); until [ $(stat -c %s ${logPath}) -gt $size ]; do :; done`;
+      await node.sh(`pid=$(systemctl show -P MainPID crid); ${more}; kill -KILL $pid`);
+      await client.ready();
+    }
+    await go(sandbox);
+    expect(await client.ended(id)).toMatchObject({ exitCode: 0, reason: "Completed" });
+    const lines = await client.log(id);
+    expect(lines.pop()).toBe("stderr F end");
+    expect(lines.findIndex((line, i) => line !== `stdout F ${i + 1}`)).toBe(-1);
+    expect(lines.length % 1000).toBe(0);
+  });
+
+  it("lets containers write and end while it is stopped, and frees the space of their output", async () => {
+    const sandbox = await client.sandbox();
+    const id = await client.run(sandbox, `${UNTIL_GO}; seq 300000; exit 6`);
+    await node.sh("systemctl stop crid");
+    await go(sandbox);
+    await eventually(() => node.sh(`! systemctl is-active crio-${id}`), { what: "the end of the container" });
+    await startCrid();
+    expect(await client.ended(id)).toMatchObject({ exitCode: 6, reason: "Error" });
+    expect(await client.log(id)).toHaveLength(300_000);
+    expect(Number.parseInt(await node.sh(`du -k /var/lib/rkt/pods/cri/${sandbox}/apps/${id}/stdout`), 10)).toBeLessThan(
+      300,
+    );
+  });
+
+  it("keeps a container alive on a full disk, and logs again afterwards", async () => {
+    const sandbox = await client.sandbox({ logDirectory: "/run/small/logs" });
+    const id = await client.create(sandbox, "seq 500000; : >/dev/shm/done; while :; do echo later; sleep 0.1; done");
+    const spool = `/var/lib/rkt/pods/cri/${sandbox}/apps/${id}/stdout`;
+    await node.sh(`mkdir /run/small; mount -t tmpfs -o size=1m t /run/small; : >/run/small/spool; mount --bind /run/small/spool ${spool}
+      cat /dev/zero >/run/small/ballast || :`);
+    await client.call(runtime.startContainer, { containerId: id });
+    await eventually(() => node.sh(`ls /run/crid/${sandbox}/shm/done; rm /run/small/ballast`), { what: "all output" });
+    await expect.poll(async () => (await client.log(id)).at(-1)).toBe("stdout F later");
+    expect((await client.status(id)).state).toBe(CONTAINER_RUNNING);
+    await client.call(runtime.stopContainer, { containerId: id });
+    await node.sh(`umount ${spool}`);
+  });
+
+  it("stops a container with its signal, or kills it after its time, and kills a command after its own", async () => {
+    const sandbox = await client.sandbox();
+    const [polite, deaf] = [
+      await client.run(sandbox, "trap 'exit 9' TERM; echo up; sleep 1000 & wait"),
+      await client.run(sandbox, "sleep 1000"),
+    ];
+    await expect(client.exec(deaf, "sleep 999 & sleep 998", 1n)).rejects.toMatchObject({
+      status: Status.DEADLINE_EXCEEDED,
+    });
+    await expect.poll(() => client.exec(deaf, "ps")).not.toMatch(/sleep 99/);
+    await expect.poll(() => client.log(polite)).toEqual(["stdout F up"]);
+    await client.call(runtime.stopContainer, { containerId: polite, timeout: 1000n });
+    await client.call(runtime.stopContainer, { containerId: deaf, timeout: 1n });
+    expect([await client.status(polite), await client.status(deaf)]).toMatchObject([
+      { exitCode: 9 },
+      { exitCode: 137 },
+    ]);
+  });
+
+  it("ends what a container among the processes of the node leaves behind", async () => {
+    const linux = { securityContext: { namespaceOptions: { pid: NamespaceMode.NODE } } };
+    const id = await client.run(await client.sandbox({ linux }), "sleep 997 & exit 2", { linux });
+    expect((await client.ended(id)).exitCode).toBe(2);
+    expect(await node.sh("ps -e -o args")).not.toMatch(/^sleep 997/m);
+  });
+
+  it("notices a sandbox whose process was killed, and frees its address", async () => {
+    const sandbox = await client.sandbox();
+    const id = await client.run(sandbox, "sleep 1000", {
+      annotations: { "io.kubernetes.pod.terminationGracePeriod": "0" },
+    });
+    const ip = (await sandboxStatus(sandbox))?.network?.ip;
+    expect((await node.sh(ADDRESSES)).split("\n")).toContain(ip);
+    await node.sh(`systemctl kill --signal=KILL --kill-who=main crio-${sandbox}`);
+    await client.ended(id);
+    expect((await sandboxStatus(sandbox))?.state).toBe(PodSandboxState.SANDBOX_NOTREADY);
+    await client.call(runtime.stopPodSandbox, { podSandboxId: sandbox });
+    expect((await node.sh(ADDRESSES)).split("\n")).not.toContain(ip);
+  });
+
+  it("shares the store with rkt, whose collection of garbage leaves its pods alone", async () => {
+    await node.machine.install("rkt");
+    const sandbox = await client.sandbox();
+    const id = await client.create(sandbox, "cat /www/index.html");
+    await node.sh("rkt gc --grace-period=0s; rkt image gc --grace-period=0s");
+    expect((await client.call(images.listImages, {})).images).toEqual([]);
+    await client.call(runtime.startContainer, { containerId: id });
+    await client.ended(id);
+    expect(await client.log(id)).toEqual(["stdout F hello from a pod"]);
+    expect(await node.sh(`ls /run/rkt/net/${sandbox}; rkt fetch ${IMAGE} >/dev/null`)).toBe("0-pods");
+    expect((await client.call(images.imageStatus, { image: { image: IMAGE } })).image?.repoTags).toEqual([IMAGE]);
+  });
+
+  it("uses the login of a pull for no other, and writes it to no log", async () => {
+    const { image, ...auth } = PRIVATE;
+    await client.call(images.pullImage, { image: { image }, auth });
+    await expect(client.call(images.pullImage, { image: { image } })).rejects.toThrow(/login/);
+    await expect(
+      client.call(images.pullImage, { image: { image }, auth: { ...auth, password: "wrong-word" } }),
+    ).rejects.toThrow(/login/);
+    expect(await node.sh("journalctl --unit crid")).not.toMatch(/wrong-word|secret\b/);
+  });
+
+  it("refuses what it cannot do with the way out, and leaves nothing of it", async () => {
+    const sandbox = await client.sandbox();
+    const files = () =>
+      node.sh(`ls /var/lib/rkt/pods/cri /var/lib/rkt/pods/cri/${sandbox}/apps 2>/dev/null | grep -v :; ${ADDRESSES}`);
+    const before = await files();
+    const onNode = { securityContext: { namespaceOptions: { network: NamespaceMode.NODE } } };
+    await expect(client.sandbox({ linux: { cgroupParent: "/kubepods/pod1" } })).rejects.toThrow(
+      "cgroupDriver to systemd",
+    );
+    await expect(client.sandbox({ linux: { ...onNode, sysctls: { "net.ipv4.ip_forward": "0" } } })).rejects.toThrow(
+      "the whole node",
+    );
+    await expect(client.sandbox({ linux: { sysctls: { "net.no.such": "1" } } })).rejects.toThrow(/net.no.such/);
+    await expect(client.create(sandbox, "true", { linux: { securityContext: { privileged: true } } })).rejects.toThrow(
+      "privileged sandbox",
+    );
+    await expect(
+      client.create(sandbox, "true", { linux: { securityContext: { runAsUsername: "ghost" } } }),
+    ).rejects.toThrow("ghost");
+    await node.write("/etc/cni/net.d/00-first.conf", '{"cniVersion":"1.0.0","name":"other","type":"absent"}');
+    await expect(client.sandbox()).rejects.toThrow("plugin absent is not in");
+    await node.sh("rm /etc/cni/net.d/00-first.conf");
+    expect((await files()).trim()).toBe(before.trim());
+  });
+
+  it("is closed to other users, and to a second crid", async () => {
+    expect(await node.sh(`stat -c %a /run/crio ${SOCKET}`)).toBe("700\n700");
+    expect(await node.machine.shell("crid")).toMatchObject({
+      exitCode: 1,
+      stderr: `crid: another runtime serves ${SOCKET}\n`,
+    });
+    const { url } = await client.call(runtime.portForward, { podSandboxId: await client.sandbox() });
+    const upgrade = (to: string) =>
+      node.sh(`printf 'POST ${new URL(to).pathname} HTTP/1.1\\r\\nHost: x\\r\\nConnection: Upgrade\\r\\nUpgrade: SPDY/3.1\\r\\nX-Stream-Protocol-Version: portforward.k8s.io\\r\\n\\r\\n\\377\\377\\0\\0\\0\\0\\0\\0' |
+        busybox nc 127.0.0.1 ${new URL(to).port} | head -n 1`);
+    expect(
+      [await upgrade(`${url}x`), await upgrade(url), await upgrade(url)].map((line) => line.split(" ")[1]),
+    ).toEqual(["404", "101", "404"]);
+  });
+
+  it("reports the pods of an earlier boot as ended, and frees their addresses", async () => {
+    const id = await client.run(await client.sandbox(), "sleep 1000");
+    // What a power cut leaves: the files on the disk, and nothing in /run.
+    await node.sh(`systemctl stop crid; cp -a /var/lib/rkt/pods/cri /var/lib/rkt/disk; cp -a /var/lib/cni/networks /var/lib/rkt/addresses
+      systemctl kill --signal=KILL 'crio-*' || :; systemctl stop 'crio-*' || :; rm -rf /run/crid /run/rkt/net /var/lib/rkt/pods/cri /var/lib/cni/networks
+      mv /var/lib/rkt/disk /var/lib/rkt/pods/cri; mv /var/lib/rkt/addresses /var/lib/cni/networks`);
+    expect(await node.sh(ADDRESSES)).not.toBe("");
+    await startCrid();
+    expect(await client.status(id)).toMatchObject({ exitCode: 255, reason: "Unknown" });
+    const { items } = await client.call(runtime.listPodSandbox, {});
+    expect(new Set(items.map(({ state }) => state))).toEqual(new Set([PodSandboxState.SANDBOX_NOTREADY]));
+    for (const { id: podSandboxId } of items) await client.call(runtime.removePodSandbox, { podSandboxId });
+    expect(await node.sh(`ls /var/lib/rkt/pods/cri; ${ADDRESSES}`)).toBe("");
+  });
+});

@@ -1,0 +1,77 @@
+import {
+  appFile,
+  assignments,
+  type ContainerPlan,
+  containerFiles,
+  DEVICES,
+  deviceSettings,
+  type PodFile,
+  script,
+  type UnitPlan,
+} from "@keelson/pods/sandbox";
+import { type ContainerInput, imageVolumes } from "./container-plan.ts";
+import { plainText, runDirectory, SCRIPTS, sliceDirectory, sliceOf, unitName } from "./layout.ts";
+import { withTerminal } from "./terminal.ts";
+
+/** Time for `rt-stop` in addition to the container's own. */
+const CLEAN_UP_MS = 60_000;
+
+/** Returns the files of a container, relative to the directory of its sandbox. */
+export function filesOf(input: ContainerInput, plan: ContainerPlan): PodFile[] {
+  const { id, config, sandbox } = input;
+  const service = assignments({
+    RUN: runDirectory(id),
+    SANDBOX_GROUP: `${sliceDirectory(sliceOf(sandbox.config.linux?.cgroupParent ?? ""))}/${unitName(sandbox.id)}`,
+    // A terminal has no end of input.
+    INPUT: config.tty || (config.stdin && !config.stdinOnce) ? "open" : config.stdin ? "once" : "none",
+    PRIVATE: plan.mountDirectory ?? "",
+  });
+  const { uid, gid } = plan.process.user;
+  const volumes = imageVolumes(input).map(({ source, path }) => `${source}\n${path}\n${uid}:${gid}\n`);
+  const file = (path: string, content: string): PodFile => ({ path, content, mode: 0o600 });
+  return [
+    ...containerFiles(plan, { isTerminal: config.tty }),
+    file(`apps/${id}/service`, service),
+    file(`apps/${id}/stdout`, ""),
+    file(`apps/${id}/stderr`, ""),
+    ...(volumes.length === 0 ? [] : [file(appFile(id, "volumes"), volumes.join(""))]),
+  ];
+}
+
+/** Returns the service of a container, without its limits. It ends with that of its sandbox. */
+export function unitOf({ id, directory, config, sandbox }: ContainerInput, plan: ContainerPlan): UnitPlan {
+  const { name = "", namespace = "" } = sandbox.config.metadata ?? {};
+  // systemd's PrivateMounts= would keep the mounts of the container from the node.
+  const propagation = plan.propagation === "rshared" ? "unchanged" : "slave";
+  const command = [
+    "unshare",
+    "--mount",
+    `--propagation=${propagation}`,
+    "--",
+    script("rt-exec"),
+    sandbox.directory,
+    id,
+  ];
+  // kubelet wants all processes to end with the first that the kernel kills, unless `singleProcessOOMKill` is set.
+  const isEndedByOom = config.linux?.resources?.unified["memory.oom.group"] === "1";
+  return {
+    name: unitName(id),
+    description: `${plainText(config.metadata?.name ?? "")} of pod ${plainText(`${namespace}/${name}`)}`,
+    settings: [
+      ["Slice", sliceOf(sandbox.config.linux?.cgroupParent ?? "")],
+      ["BindsTo", unitName(sandbox.id)],
+      ["After", unitName(sandbox.id)],
+      ["Type", "exec"],
+      ...(plan.protectPaths ? [...DEVICES, ...deviceSettings(plan.devices)] : []),
+      ["TasksMax", "infinity"],
+      ["ExecStop", `-${script("rt-kill")} ${sandbox.directory} ${id}`],
+      ["ExecStopPost", `-${script("rt-stop")} ${sandbox.directory} ${id}`],
+      ["KillSignal", "SIGKILL"],
+      ["OOMPolicy", isEndedByOom ? "stop" : "continue"],
+      ["TimeoutStopSec", `${plan.stop.timeoutMs + CLEAN_UP_MS}ms`],
+      ["SyslogIdentifier", "crid-container"],
+      ["CollectMode", "inactive-or-failed"],
+    ],
+    argv: [`${SCRIPTS}/container`, directory, ...(config.tty ? withTerminal(command) : command)],
+  };
+}

@@ -1,0 +1,2 @@
+export { ConfigError, NotFoundError, StateError } from "./errors.ts";
+export { type CriServerOptions, NETWORK_DIRECTORY, SOCKET, startCriServer } from "./server.ts";
