@@ -3,7 +3,7 @@ import { createQemuProvider, type QemuMachine, type QemuProvider } from "@keelso
 import { CriClient, images, runtime } from "@keelson/cri/testing";
 import { Channel } from "@keelson/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { whyNot } from "../harness/kinds.ts";
+import { whyNot, whyNotFull } from "../harness/kinds.ts";
 import { TestRegistry, webImage, whyNoRegistry } from "../harness/registry.ts";
 
 const WEB_PORT = 8080;
@@ -78,13 +78,15 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
     expect(await sh("systemctl is-active etcd fleetd")).toBe("active\nactive");
   });
 
-  it("runs the containers of a kubelet within their limits, and changes these in place", async () => {
+  it("runs the containers of a kubelet within their limits, and changes these in place", async (context) => {
+    context.skip(whyNotFull() !== undefined, "it takes a minute under emulation: set KEELSON_E2E=full");
     const { host, port } = provider.serviceAddress("registry");
-    await sh(`mkdir -p /etc/containers; printf '[[registry]]\\nlocation="${host}:${port}"\\ninsecure=true\\n' >/etc/containers/registries.conf
-      systemctl start crid
+    await sh(`set -e; mkdir -p /etc/containers; printf '[[registry]]\\nlocation="${host}:${port}"\\ninsecure=true\\n' >/etc/containers/registries.conf
+      systemctl start crid || { journalctl --unit crid >&2; exit 1; }
       systemd-run --socket-property=ListenStream=${CRI_PORT} /usr/lib/systemd/systemd-socket-proxyd /run/crio/crio.sock`);
     using channel = new Channel(new URL(machine.urlOf(CRI_PORT)).host);
     const client = new CriClient({ channel, image: web, readFile: (path) => sh(`cat ${path}`) });
+    await client.ready();
     await client.call(images.pullImage, { image: { image: web } });
     const sysctls = { "kernel.shm_rmid_forced": "1" };
     // 2 is NODE, so that no CNI configuration is needed.

@@ -151,7 +151,7 @@ describe.skipIf(whyNoNode !== undefined)("crid", () => {
   it("refuses what it cannot do with the way out, and leaves nothing of it", async () => {
     const sandbox = await client.sandbox();
     const files = () =>
-      node.sh(`ls /var/lib/rkt/pods/cri /var/lib/rkt/pods/cri/${sandbox}/apps 2>/dev/null | grep -v :; ${ADDRESSES}`);
+      node.sh(`ls /var/lib/rkt/pods/cri; find /var/lib/rkt/pods/cri/${sandbox} -path "*/apps/*"; ${ADDRESSES}`);
     const before = await files();
     const onNode = { securityContext: { namespaceOptions: { network: NamespaceMode.NODE } } };
     await expect(client.sandbox({ linux: { cgroupParent: "/kubepods/pod1" } })).rejects.toThrow(
@@ -170,7 +170,7 @@ describe.skipIf(whyNoNode !== undefined)("crid", () => {
     await node.write("/etc/cni/net.d/00-first.conf", '{"cniVersion":"1.0.0","name":"other","type":"absent"}');
     await expect(client.sandbox()).rejects.toThrow("plugin absent is not in");
     await node.sh("rm /etc/cni/net.d/00-first.conf");
-    expect((await files()).trim()).toBe(before.trim());
+    expect(await files()).toBe(before);
   });
 
   it("is closed to other users, and to a second crid", async () => {

@@ -93,6 +93,7 @@ export async function readDefinition(directory: string): Promise<ImageDefinition
     overlays: [
       { source: join(directory, "rootfs"), target: "/" },
       { source: join(directory, "../packages/pods/scripts"), target: "/usr/lib/rkt" },
+      { source: join(directory, "../packages/cri/scripts"), target: "/usr/lib/crid" },
     ],
     settings: parseSettings(await text("image.json"), join(directory, "image.json")),
     packages: [...new Set(await list("packages.txt", /^[a-z0-9][a-z0-9+.-]*$/, true))],
