@@ -41,6 +41,7 @@ Example:
 
 Exit codes: 0 after SIGTERM or SIGINT, 1 after an error, 2 for an invalid command line. Pods run on without crid.`;
 
+process.stdout.on("error", () => process.exit());
 const program = new Command("crid")
   .description("Runs the pods of a kubelet as systemd services: the Container Runtime Interface of Kubernetes.")
   .addHelpText("after", NOTES)
