@@ -104,7 +104,7 @@ process.chdir(ROOT);
 const args = process.argv.slice(2);
 const [file = ""] = args;
 const wanted = parse(args);
-if (/^(packages\/[^/]+|e2e)\/bench\/[^/]+\.ts$/.test(file) && existsSync(file)) {
+if (/^((packages|apps)\/[^/]+|e2e)\/bench\/[^/]+\.ts$/.test(file) && existsSync(file)) {
   process.exitCode = (await run([...NODE, ...args])).exitCode;
 } else if (wanted === undefined) {
   process.stderr.write(USAGE);

@@ -10,7 +10,7 @@ const REST_MS = 30_000;
 
 /** Prints the memory (PSS, in kB) of all processes that pods need, other than their programs. */
 const MEMORY = `for p in /proc/[0-9]*; do
-  case $(cat $p/comm):$(cat $p/cgroup) in sleep:*) ;; containerd-shim*|*kubepods*) cat $p/smaps_rollup ;; esac
+  case $(cat $p/comm):$(cat $p/cgroup) in sleep:*) ;; containerd-shim*|pause:*|*kubepods*) cat $p/smaps_rollup ;; esac
 done 2>/dev/null | awk '/^Pss:/ { sum += $2 } END { print sum + 0 }'`;
 
 interface Runtime {
@@ -25,12 +25,13 @@ async function startCrid(node: TestNode): Promise<Runtime> {
 }
 
 async function startContainerd(node: TestNode, directories: readonly string[]): Promise<Runtime> {
+  // runc fails to set limits in a machine without controllers, so containerd leaves control groups out. crid still makes its services.
   const cri = 'plugins."io.containerd.grpc.v1.cri"';
   await node.write(
     "/run/containerd.toml",
-    `version = 2\n[${cri}]\nsandbox_image = "${REGISTRY}/pause:1"\ndisable_apparmor = true\nrestrict_oom_score_adj = true\ndisable_hugetlb_controller = true
+    `version = 2\n[${cri}]\nsandbox_image = "${REGISTRY}/pause:1"\ndisable_apparmor = true\nrestrict_oom_score_adj = true\ndisable_hugetlb_controller = true\ndisable_cgroup = true
     [${cri}.cni]\nbin_dir = "/usr/lib/cni"
-    [${cri}.containerd.runtimes.runc]\nruntime_type = "io.containerd.runc.v2"\noptions = { SystemdCgroup = true }\n`,
+    [${cri}.containerd.runtimes.runc]\nruntime_type = "io.containerd.runc.v2"\n`,
   );
   await node.sh(`cd /var/lib/rkt; umoci init --layout pause; umoci new --image pause:1; umoci insert --image pause:1 /usr/bin/catatonit /pause
     umoci config --image pause:1 --config.entrypoint /pause --config.cmd=-P
@@ -46,7 +47,7 @@ async function addPods({ cluster }: Runtime, prefix: string, count: number): Pro
   await cluster.apply(
     ...Array.from({ length: count }, (_, i) => pod(`${prefix}-${i}`, "exec sleep 10000", { image: IMAGE })),
   );
-  await cluster.wait("--all");
+  await cluster.wait("--selector=app");
   return performance.now() - started;
 }
 
