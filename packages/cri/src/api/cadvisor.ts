@@ -32,7 +32,7 @@ function nameOf(name: string, attempt: number, { config }: Sandbox): string {
   return ["k8s", name, config.metadata?.name, config.metadata?.namespace, config.metadata?.uid, attempt].join("_");
 }
 
-/** cAdvisor counts the files in `diff` beside the directory `root`, if that is called `merged`, and else below it. */
+/** cAdvisor looks for the files that a container has written in `diff` below `root`. */
 async function ofContainer(container: Container): Promise<object> {
   const { status, directory, sandbox, pid = 0 } = container;
   await mkdir(join(directory, "rootfs/upper"), { recursive: true }).catch(() => {});

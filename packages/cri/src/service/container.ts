@@ -90,11 +90,6 @@ export class Container {
     return this.#starting;
   }
 
-  get #hasNodeProcesses(): boolean {
-    const modes = [this.config, this.sandbox.config].map(({ linux }) => linux?.securityContext?.namespaceOptions?.pid);
-    return modes.includes(cri.NamespaceMode.NODE);
-  }
-
   get #logPath(): string {
     const [directory, path] = [this.sandbox.config.logDirectory, this.config.logPath];
     return directory === "" || path === "" ? "" : join(directory, path);
@@ -119,7 +114,13 @@ export class Container {
   async check(): Promise<void> {
     if (this.state !== CONTAINER_RUNNING) return;
     await this.#run?.check();
-    if (this.#hasNodeProcesses && this.#run?.isOrphaned === true) await killLeftovers(this.group);
+    await this.#sweep();
+  }
+
+  /** Kills what a container among the processes of the node has left after the end of its first one. */
+  async #sweep(): Promise<void> {
+    const modes = [this.config, this.sandbox.config].map(({ linux }) => linux?.securityContext?.namespaceOptions?.pid);
+    if (modes.includes(cri.NamespaceMode.NODE) && this.#run?.isOrphaned === true) await killLeftovers(this.group);
   }
 
   /** Starts the container, and waits for its process. @throws StateError; the container has then exited, with the reason */
@@ -167,10 +168,7 @@ export class Container {
     };
     const isGraceful = graceMs > 0 && signal(this.#record.stopSignal);
     const timer = setTimeout(() => signal("SIGKILL"), isGraceful ? Math.min(graceMs, TIMER_MS_MAX) : 0);
-    const sweeper = setInterval(
-      () => void (this.#hasNodeProcesses && run.isOrphaned && killLeftovers(this.group)),
-      100,
-    );
+    const sweeper = setInterval(() => void this.#sweep(), 100);
     await run.ended;
     clearTimeout(timer);
     clearInterval(sweeper);
