@@ -40,7 +40,8 @@ export class Operations {
     const { manager, logger } = this.#options;
     let hasBegun = false;
     try {
-      await saved;
+      // A full disk must not keep a unit running.
+      await (operation.do === "stop" ? saved?.catch(() => {}) : saved);
       if (signal.aborted) return { type: "skipped" };
       hasBegun = true;
       return await this.#perform(name, operation, signal);

@@ -24,7 +24,7 @@ export interface UnitMemory {
    * finished still counts as launched.
    */
   readonly launched: string | undefined;
-  /** Whether it is not known if the unit manager has received the start. */
+  /** Whether it is not known if the unit manager has received the start or the stop. */
   readonly isUnconfirmed: boolean;
   /** Units that systemd stopped together with this one. They start again after it, as at a restart. */
   readonly dependents: readonly UnitName[];

@@ -22,7 +22,7 @@ type Outcome = "works" | "is refused" | "is lost" | "fails";
 interface Held {
   hash: string;
   activeState: "active" | "inactive" | "failed";
-  /** Whether its process has ended by itself since the last start. */
+  /** Whether it has ended since the last start: by itself, or with a unit that is removed or has missed it. */
   hasEnded: boolean;
 }
 
@@ -30,6 +30,8 @@ interface Held {
 class Machine {
   readonly held = new Map<Name, Held>();
   readonly #operations = new Map<Name, Operation>();
+  /** Dependents that were down at the last search. One that starts in the moment before the stop is not started again. */
+  readonly #missed = new Map<Name, Name[]>();
   #units = new Map<Name, Unit>();
   #queue: (readonly [Name, UnitEvent])[] = [];
 
@@ -93,6 +95,10 @@ class Machine {
         break;
       case "unload":
         this.held.delete(name);
+        for (const other of dependents(name)) {
+          const stopped = this.held.get(other);
+          if (stopped?.activeState === "inactive") stopped.hasEnded = true;
+        }
         break;
       case "start":
         if (held === undefined) throw new Error(`${name} is started without being loaded`);
@@ -101,12 +107,19 @@ class Machine {
       case "stop":
         for (const other of [name, ...dependents(name)]) {
           const stopped = this.held.get(other);
-          if (stopped !== undefined && (other === name || stopped.activeState === "active"))
-            stopped.activeState = "inactive";
+          if (stopped === undefined || (other !== name && stopped.activeState !== "active")) continue;
+          stopped.activeState = "inactive";
+          const isMissed = this.#missed.get(name)?.includes(other) === true;
+          if (isMissed || (other !== name && this.#units.get(name)?.work?.target === undefined))
+            stopped.hasEnded = true;
         }
         break;
       case "find-dependents": {
         const isUp = (other: Name) => this.#operations.get(other)?.do === "start" || isRunning(this.#statusOf(other));
+        this.#missed.set(
+          name,
+          dependents(name).filter((other) => !isUp(other)),
+        );
         return { type: "dependents", running: dependents(name).filter(isUp) };
       }
       case "await":
@@ -175,23 +188,30 @@ const action = fc.oneof<fc.WeightedArbitrary<Action>[]>(
   { weight: 1, arbitrary: fc.record({ do: fc.constant("restart"), isReceived: fc.boolean() }) },
 );
 
-const want = (wanted: WantedUnit["state"] | undefined): Action => ({
+const want = (wanted: WantedUnit["state"] | undefined, version = 0, name: Name = "db.service"): Action => ({
   do: "want",
-  name: "db.service",
+  name,
   state: wanted,
-  version: 0,
+  version,
 });
-const finish = (how: Outcome): Action => ({ do: "finish", name: "db.service", outcome: how });
-/** The unit manager carries out a load, a start or an unload, but its answer is lost, and the desired state changes. */
-const LOST_ANSWERS: [Action[]][] = [
+const finish = (how: Outcome, name: Name = "db.service"): Action => ({ do: "finish", name, outcome: how });
+const WORKS = finish("works");
+const RUNS = [want("launched"), WORKS, WORKS];
+const BOTH_RUN = [...RUNS, want("launched", 0, "web.service"), ...Array(2).fill(finish("works", "web.service"))];
+/** Orders that once went wrong: an answer is lost or fleetd is killed, and the desired state changes. */
+const KNOWN: [Action[]][] = [
   [[want("launched"), want(undefined), finish("is lost")]],
-  [[want("launched"), finish("works"), finish("is lost"), want("loaded")]],
-  [[want("loaded"), finish("works"), want(undefined), finish("works"), want("launched"), finish("is lost")]],
+  [[want("launched"), WORKS, finish("is lost"), want("loaded")]],
+  [[want("loaded"), WORKS, want(undefined), WORKS, want("launched"), finish("is lost")]],
+  [[...RUNS, want(undefined), want("launched"), { do: "restart", isReceived: true }]],
+  [[...RUNS, want("launched", 1), WORKS, WORKS, want("launched"), finish("is lost")]],
+  [[want("launched"), WORKS, want("launched", 1), finish("is refused"), want("launched")]],
+  [[...BOTH_RUN, want("loaded"), WORKS, WORKS, want("launched"), finish("is lost")]],
 ];
 
 it("after any order of events the units are as the registry wants them, and no operation begins twice", () => {
   fc.assert(
-    fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
+    fc.property(fc.array(action, { maxLength: 60, size: "max" }), (actions) => {
       const machine = new Machine();
       const wanted = new Map<Name, WantedUnit>();
       for (const one of actions) {
@@ -218,6 +238,6 @@ it("after any order of events the units are as the registry wants them, and no o
         expect(allowed).toContain(held?.activeState === "active");
       }
     }),
-    { numRuns: Number(process.env["FLEET_RUNS"] ?? 2_000), examples: LOST_ANSWERS },
+    { numRuns: Number(process.env["FLEET_RUNS"] ?? 2_000), examples: KNOWN },
   );
 });

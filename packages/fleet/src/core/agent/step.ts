@@ -44,7 +44,9 @@ export function stepUnit(unit: Unit, event: UnitEvent): Step {
       if (unit.work !== undefined || unit.loaded === undefined) return stay(unit);
       return stay({ ...unit, loaded: undefined, status: undefined });
     case "restart": {
-      const stopped = withLaunched(unit, undefined);
+      if (unit.wanted?.state !== "launched") return stay(unit);
+      // The unit may have been started meanwhile.
+      const stopped = withLaunched(unit, undefined, true);
       return unit.work === undefined ? plan(stopped) : stay(stopped);
     }
     case "resume":
@@ -112,8 +114,11 @@ function plan(unit: Unit): Step {
   if (task === undefined) {
     // The refusal of a start no longer matters when the unit should not run.
     const isOver = refusal !== undefined && wanted?.state !== "launched";
-    if (!isOver && unit.failures === 0) return stay(unit);
-    return stay({ ...unit, failures: 0, refusal: isOver ? undefined : refusal });
+    const isChanged = isOver || unit.failures > 0;
+    const settled = isChanged ? { ...unit, failures: 0, refusal: isOver ? undefined : refusal } : unit;
+    // Dependents are left only if the answer to the start was lost.
+    const isUp = isLaunched(unit) && unit.status !== undefined && isRunning(unit.status);
+    return isUp ? restartDependents(settled) : stay(settled);
   }
   const next = task.steps.flatMap((step): PlannedOperation[] => {
     if (step === "stop" && wanted !== undefined) return ["find-dependents", "stop"];
@@ -129,7 +134,9 @@ function proceed(unit: Unit, work: Omit<Work, "now">, effects: readonly Effect[]
   if (name === undefined || work.isInterrupted) return finish(unit, effects);
   const operation = operationOf(name, unit.name, work.target);
   const busy: Unit = { ...unit, work: { ...work, now: operation, next } };
-  return { unit: name === "start" ? withLaunched(busy, unit.loaded, true) : busy, effects, operation };
+  if (name === "start") return { unit: withLaunched(busy, unit.loaded, true), effects, operation };
+  // Otherwise the next fleetd would take the stopped unit for one that has ended by itself, and not start it.
+  return { unit: name === "stop" && isLaunched(unit) ? withLaunched(busy, undefined, true) : busy, effects, operation };
 }
 
 function operationOf(name: PlannedOperation, unit: UnitName, target: WantedUnit | undefined): Operation {
@@ -141,15 +148,20 @@ function operationOf(name: PlannedOperation, unit: UnitName, target: WantedUnit 
 
 function finish(unit: Unit, effects: readonly Effect[]): Step {
   const next = plan({ ...unit, work: undefined });
-  return { ...next, effects: [...effects, { do: "look" }, ...next.effects] };
+  // A list that arrived during the work was ignored.
+  const isOpen = unit.memory.isUnconfirmed && next.operation === undefined && !effects.some((one) => one.do === "list");
+  return { ...next, effects: [...effects, { do: isOpen ? "list" : "look" }, ...next.effects] };
 }
 
 function finishOperation(unit: Unit, work: Work, answer: Answer): Step {
   const { target, now } = work;
   const { memory } = unit;
-  // After an unload without an answer the unit may be gone, so it has to be loaded again before a start.
-  if (answer.type === "failed" && now.do === "unload") return fail({ ...unit, loaded: UNKNOWN_HASH }, work, answer);
-  if (answer.type === "failed" || answer.type === "skipped") return fail(unit, work, answer);
+  // After a load or an unload without an answer the old file may be gone, so a file has to be loaded before a start.
+  if (answer.type === "failed") {
+    const isReplaced = now.do === "load" && answer.problem === undefined && unit.loaded !== undefined;
+    return fail(isReplaced || now.do === "unload" ? { ...unit, loaded: UNKNOWN_HASH } : unit, work, answer);
+  }
+  if (answer.type === "skipped") return fail(unit, work, answer);
   if (answer.type === "dependents") {
     const dependents = [...new Set([...memory.dependents, ...answer.running])];
     // A new object even if it has the same units: an earlier one may not have been saved.
@@ -157,7 +169,7 @@ function finishOperation(unit: Unit, work: Work, answer: Answer): Step {
   }
   if (answer.type === "started") {
     const refusal = answer.problem === undefined ? undefined : { hash: target?.hash ?? "", reason: answer.problem };
-    const started = withLaunched({ ...unit, refusal }, memory.launched);
+    const started = withLaunched({ ...unit, refusal }, work.isInterrupted ? unit.loaded : memory.launched);
     const next = answer.result === "done" ? restartDependents(started) : stay(started);
     return proceed(next.unit, work, next.effects);
   }
@@ -200,7 +212,7 @@ function noteStatus(unit: Unit, { status, isForgotten }: Extract<UnitEvent, { ty
   const { launched, isUnconfirmed } = unit.memory;
   if (isForgotten)
     return unit.work === undefined && isLaunched(unit) ? plan(withLaunched(next, undefined)) : stay(next);
-  if (!isUnconfirmed || status.activeState === "inactive") return stay(next);
+  if (!isUnconfirmed || status.activeState === "inactive" || unit.work?.now.do === "stop") return stay(next);
   // The unit manager has received the start, although its answer may have been lost.
   return stay(withLaunched(next, launched ?? (isRunning(status) ? unit.loaded : undefined)));
 }
