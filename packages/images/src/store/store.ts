@@ -312,7 +312,7 @@ export class ImageStore {
     const removed: Digest[] = [];
     for (const { id } of await this.#records.images()) {
       const touched = (await stat(this.#layout.image(id)).catch(() => undefined))?.mtimeMs ?? 0;
-      if (used.has(id) || Date.now() - touched < graceMs) continue;
+      if (used.has(id) || (graceMs > 0 && Date.now() - touched < graceMs)) continue;
       await this.#forget(id);
       removed.push(id);
     }

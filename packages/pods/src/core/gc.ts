@@ -36,7 +36,8 @@ export interface GcOptions {
  */
 export function planGc(pods: readonly GcPod[], options: GcOptions): GcAction[] {
   const actions: GcAction[] = [];
-  const isOld = (pod: GcPod, ms: number) => options.nowMs - pod.sinceMs >= ms;
+  // The time of a file has fractions of a millisecond, so it can be ahead of the clock.
+  const isOld = (pod: GcPod, ms: number) => Math.max(0, options.nowMs - pod.sinceMs) >= ms;
   for (const pod of pods) {
     const mark = (to: "exited-garbage" | "garbage", reason: string) =>
       actions.push({ action: "mark", uuid: pod.uuid, to, reason });

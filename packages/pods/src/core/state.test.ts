@@ -141,6 +141,7 @@ describe("gc", () => {
     [pod("preparing"), {}, ""],
     [pod("prepared", 9_999_000), {}, ""],
     [pod("prepared"), {}, "mark garbage, delete"],
+    [pod("prepared", 10_000_000.6), { preparedMs: 0 }, "mark garbage, delete"],
     [pod("aborted prepare", 10_000_000), {}, "mark garbage, delete"],
     [pod("embryo", 9_999_999), {}, ""],
     [pod("embryo"), {}, "mark garbage, delete"],
