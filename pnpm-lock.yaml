@@ -1813,6 +1813,9 @@ importers:
       esbuild:
         specifier: 'catalog:'
         version: 0.28.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       knip:
         specifier: 'catalog:'
         version: 6.56.0

@@ -10,6 +10,7 @@ publicHoistPattern:
   - "@biomejs/biome"
   - "@types/node"
   - esbuild
+  - fast-check
   - knip
   - node
   - oxlint

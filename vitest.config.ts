@@ -54,7 +54,9 @@ export default defineConfig({
     maxWorkers: isUnit ? Math.min(Math.max(availableParallelism(), 2), 8) : 2,
     // Reloading fast-check and our own modules for every file takes longer than the tests; the guard keeps the files apart.
     isolate: !isUnit,
-    setupFiles: isUnit ? [join(import.meta.dirname, "scripts/vitest-guard.ts")] : [],
+    setupFiles: (isUnit ? ["seed", "guard"] : ["seed"]).map((name) =>
+      join(import.meta.dirname, `scripts/vitest-${name}.ts`),
+    ),
     // The runtime strips types itself in production; vitest must not down-level.
     reporters: ["default", skipReasons, "json", new FailureReporter()],
     outputFile: { json: `.test-results/${suite}.json` },
