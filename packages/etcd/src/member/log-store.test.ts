@@ -28,7 +28,7 @@ it("equals raft's memory storage after any appends, conflicts and compactions", 
     fc.record({ compact: fc.nat(4) }),
   ) as fc.Arbitrary<Action>;
   await fc.assert(
-    fc.asyncProperty(fc.array(action, { maxLength: 30 }), async (actions) => {
+    fc.asyncProperty(fc.array(action, { maxLength: 30, size: "max" }), async (actions) => {
       const store = new MemoryStore();
       const log = newLog(store);
       const model = new MemoryStorage();

@@ -253,27 +253,31 @@ describe("ServiceMachine", () => {
       kill: fc.constantFrom("control-group", "mixed", "process", "none"),
     });
     fc.assert(
-      fc.property(config, fc.array(fc.constantFrom(...Object.keys(EVENTS)), { maxLength: 40 }), (c, words) => {
-        const m = machine(
-          [
-            `Type=${c.type}\nRestart=${c.restart}\nRemainAfterExit=${c.remain}\nKillMode=${c.kill}\nExecStart=/m`,
-            c.pre ? "ExecStartPre=/p" : "",
-            c.post ? "ExecStartPost=/q\nExecStopPost=/t" : "",
-            c.stop ? "ExecStop=/s" : "",
-          ].join("\n"),
-        );
-        const open = { start: 0, stop: 0 };
-        const feed = (event: ServiceEvent) => {
-          if (event.type === "start" || event.type === "stop") open[event.type] = 1;
-          for (const effect of m.handle(event, 0)) if (effect.type === "job") open[effect.job] = 0;
-        };
-        for (const word of words) feed(EVENTS[word] ?? { type: "timer" });
-        // Then asked to stop, with time running out whenever it waits, it comes to rest.
-        feed({ type: "stop" });
-        for (let i = 0; i < 20 && m.activeState !== "inactive" && m.activeState !== "failed"; i++)
-          feed({ type: "timer" });
-        return (m.activeState === "inactive" || m.activeState === "failed") && open.start === 0 && open.stop === 0;
-      }),
+      fc.property(
+        config,
+        fc.array(fc.constantFrom(...Object.keys(EVENTS)), { maxLength: 40, size: "max" }),
+        (c, words) => {
+          const m = machine(
+            [
+              `Type=${c.type}\nRestart=${c.restart}\nRemainAfterExit=${c.remain}\nKillMode=${c.kill}\nExecStart=/m`,
+              c.pre ? "ExecStartPre=/p" : "",
+              c.post ? "ExecStartPost=/q\nExecStopPost=/t" : "",
+              c.stop ? "ExecStop=/s" : "",
+            ].join("\n"),
+          );
+          const open = { start: 0, stop: 0 };
+          const feed = (event: ServiceEvent) => {
+            if (event.type === "start" || event.type === "stop") open[event.type] = 1;
+            for (const effect of m.handle(event, 0)) if (effect.type === "job") open[effect.job] = 0;
+          };
+          for (const word of words) feed(EVENTS[word] ?? { type: "timer" });
+          // Then asked to stop, with time running out whenever it waits, it comes to rest.
+          feed({ type: "stop" });
+          for (let i = 0; i < 20 && m.activeState !== "inactive" && m.activeState !== "failed"; i++)
+            feed({ type: "timer" });
+          return (m.activeState === "inactive" || m.activeState === "failed") && open.start === 0 && open.stop === 0;
+        },
+      ),
       { numRuns: 500 },
     );
   });

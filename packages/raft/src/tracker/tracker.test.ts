@@ -18,7 +18,7 @@ describe("Inflights", () => {
       fc.property(
         fc.integer({ min: 1, max: 9 }),
         fc.nat(120),
-        fc.array(op, { maxLength: 80 }),
+        fc.array(op, { maxLength: 80, size: "max" }),
         (size, maxBytes, ops) => {
           const window = new Inflights(size, maxBytes);
           let model: { index: number; bytes: number }[] = [];

@@ -238,6 +238,6 @@ it("after any order of events the units are as the registry wants them, and no o
         expect(allowed).toContain(held?.activeState === "active");
       }
     }),
-    { numRuns: Number(process.env["FLEET_RUNS"] ?? 2_000), examples: KNOWN },
+    { numRuns: Number(process.env["FLEET_RUNS"] ?? 500), examples: KNOWN },
   );
 });

@@ -82,7 +82,8 @@ export function isBlank({ wanted, loaded, refusal, work, memory }: Unit): boolea
 export function hasStarted(unit: Unit): boolean {
   const { status, work } = unit;
   const isQueued = work?.now.do === "start" && (status?.activeState === "inactive" || status?.activeState === "failed");
-  return !isQueued && isLaunched(unit);
+  const isStopping = work?.now.do === "stop" && unit.memory.isUnconfirmed;
+  return isStopping || (!isQueued && isLaunched(unit));
 }
 
 export function isRunning({ activeState }: UnitStatus): boolean {
