@@ -23,7 +23,8 @@ export const staticChecks = (): Promise<boolean> => stepsAtOnce(STATIC_CHECKS, 2
 export const UNIT_TESTS = ["vitest", "run"] as const;
 
 if (import.meta.main) {
-  const unitTests = [...UNIT_TESTS, "--silent=passed-only", "--reporter=minimal"];
+  // With the cache, the next check transforms only files that have changed.
+  const unitTests = [...UNIT_TESTS, "--fsModuleCache", "--silent=passed-only", "--reporter=minimal"];
   const steps: readonly Step[] = [["unit tests", unitTests], ...STATIC_CHECKS];
   // The first of them takes most of a minute, and a step prints nothing before its end.
   process.stderr.write(`running ${steps.map(([title]) => title).join(", ")}\n`);
