@@ -1,3 +1,4 @@
+import { parseGoDuration } from "@keelson/types";
 import { type Command, Option } from "commander";
 import { cat, journal, status, why } from "./commands/inspect.ts";
 import { destroy, load, move, restart, start, stop, submit, unload } from "./commands/lifecycle.ts";
@@ -10,6 +11,7 @@ import {
   STATE_FIELDS,
   UNIT_FIELDS,
 } from "./commands/lists.ts";
+import { cordon, drain, uncordon } from "./commands/machines.ts";
 import { CommandError, type Context } from "./io.ts";
 
 /** Values of flags by the names that commander gives them. */
@@ -25,6 +27,7 @@ export type Add = (usage: string, summary: string, text: string, action: Action)
 export function addCommands(add: Add): void {
   addLists(add);
   addLifecycle(add);
+  addMaintenance(add);
   addInspection(add);
 }
 
@@ -154,6 +157,39 @@ function addLifecycle(add: Add): void {
       (c, a, f) => move(c, a, blocking(f)),
     ),
   );
+}
+
+function addMaintenance(add: Add): void {
+  add(
+    "cordon [machine...]",
+    "keep further units off a machine",
+    "Keeps further units off a machine, which is given by name, id or prefix. Its units stay. The cordon outlasts reboots.\n\nExample:\n  fleetctl cordon m2",
+    cordon,
+  );
+  add(
+    "drain [machine...]",
+    "cordon a machine and move its units away",
+    "Cordons a machine and takes its units off it, as fast as MinAvailable= allows. Units that fit no other machine wait; global units stay. A drain that cannot end is undone.\n\nExample:\n  fleetctl drain m2",
+    (c, a, f) => drain(c, a, { isBlocking: f["block"] !== false, timeoutMs: timeoutOf(f["timeout"]) }),
+  )
+    .option("--no-block", "return without waiting; the drain goes on until uncordon")
+    .option(
+      "--timeout <duration>",
+      "give up when MinAvailable= lets no unit leave for this long; 0 waits forever",
+      "45s",
+    );
+  add(
+    "uncordon [machine...]",
+    "let a machine take units again",
+    "Lets a machine take units again. Units that have moved do not come back.\n\nExample:\n  fleetctl uncordon m2",
+    (c, a, f) => uncordon(c, a, f["force"] === true),
+  ).option("--force", "also remove the cordon of an update");
+}
+
+function timeoutOf(text: unknown): number {
+  const duration = parseGoDuration(String(text));
+  if (duration.ms !== undefined && duration.ms >= 0) return duration.ms;
+  throw new CommandError(`--timeout is not a duration such as 90s or 5m: ${String(text)}`);
 }
 
 function addInspection(add: Add): void {

@@ -3,7 +3,7 @@ export { Agent, type AgentOptions, type LeaveOptions, type MachineIdentity } fro
 export { type AgentMemory, type AgentMemoryStore, FileAgentMemory, MemoryAgentMemory } from "./agent/record.ts";
 export { ALL_RIGHTS } from "./api/access.ts";
 export type { ApiAccess, ApiContext } from "./api/context.ts";
-export type { MachineEntity, UnitEntity, UnitStateEntity, WhyEntity } from "./api/entities.ts";
+export type { CordonEntity, MachineEntity, UnitEntity, UnitStateEntity, WhyEntity } from "./api/entities.ts";
 export { type ApiRequest, type FleetAction, type Rights, readJson, sendJson } from "./api/http.ts";
 export { ROUTES as FLEET_ROUTES } from "./api/routes.ts";
 export { ApiServer } from "./api/server.ts";

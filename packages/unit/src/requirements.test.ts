@@ -47,6 +47,20 @@ it.each([
   ["X-Conflicts=a", { conflicts: ["a"] }],
 ])("accepts the legacy %s", (text, want) => expect(parse(text).requirements).toMatchObject(want));
 
+it.each([
+  ["MinAvailable=2", { count: 2 }, ""],
+  ["MinAvailable=50%", { percent: 50 }, ""],
+  ["MinAvailable=50%%", { percent: 50 }, ""],
+  ["MinAvailable=2\nMinAvailable=", undefined, ""],
+  ["MinAvailable=two", undefined, "expected a number"],
+  ["MinAvailable=101%", undefined, "expected a number"],
+  ["MinAvailable=1\nGlobal=true", undefined, "leaves global units running"],
+])("reads the budget %j", (text, want, warning) => {
+  const { requirements, warnings } = parse(text, "web@1.service");
+  expect(requirements.minAvailable).toEqual(want);
+  expect(warnings.join()).toMatch(warning === "" ? /^$/ : warning);
+});
+
 it("combines values of the same key with OR and different keys with AND", () => {
   const { machineMetadata } = parse(
     "MachineMetadata=disk=ssd\nMachineMetadata=disk=nvme\nMachineMetadata=region=eu",

@@ -22,6 +22,8 @@ export interface Requirements {
   readonly replaces: readonly string[];
   /** Runs on every machine that meets the requirements. */
   readonly global: boolean;
+  /** Instances of the template that a drain leaves active: a number, or a share of those that are started. */
+  readonly minAvailable?: { readonly count: number } | { readonly percent: number };
 }
 
 /** Result of {@link parseRequirements}. */
@@ -39,6 +41,7 @@ const KNOWN = new Set([
   "Conflicts",
   "Replaces",
   "Global",
+  "MinAvailable",
   "X-ConditionMachineID",
   "X-ConditionMachineBootID",
   "X-ConditionMachineOf",
@@ -69,6 +72,8 @@ export function parseRequirements(options: readonly UnitOption[], unit?: UnitNam
     if (matchGlob(glob, "") === "bad-pattern")
       warnings.push(`the pattern ${JSON.stringify(glob)} is malformed and matches nothing`);
   }
+  const global = isTruthy(values.get("Global")?.at(-1));
+  const minAvailable = parseMinAvailable(values.get("MinAvailable")?.at(-1) ?? "", global, warnings);
   return {
     requirements: {
       ...(machineId !== undefined && machineId !== "" ? { machineId } : {}),
@@ -76,7 +81,8 @@ export function parseRequirements(options: readonly UnitOption[], unit?: UnitNam
       machineMetadata: parseMetadata(all("X-ConditionMachineMetadata", "MachineMetadata"), warnings),
       conflicts,
       replaces,
-      global: isTruthy(values.get("Global")?.at(-1)),
+      global,
+      ...(minAvailable === undefined ? {} : { minAvailable }),
     },
     warnings,
   };
@@ -158,6 +164,17 @@ function parseMetadata(entries: readonly string[], warnings: string[]): Map<stri
     metadata.set(key, accepted);
   }
   return metadata;
+}
+
+function parseMinAvailable(text: string, isGlobal: boolean, warnings: string[]): Requirements["minAvailable"] {
+  if (text === "") return undefined;
+  const [, digits, percent] = /^(\d{1,9})\s*(%%?)?$/.exec(text) ?? [];
+  const value = Number(digits);
+  if (isGlobal) warnings.push(`MinAvailable=${text} has no effect: a drain leaves global units running`);
+  else if (digits !== undefined && percent === undefined) return { count: value };
+  else if (value <= 100) return { percent: value };
+  else warnings.push(`MinAvailable=${text} has no effect: expected a number such as 2, or a share such as 50%`);
+  return undefined;
 }
 
 function isTruthy(value: string | undefined): boolean {

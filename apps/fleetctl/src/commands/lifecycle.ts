@@ -6,6 +6,7 @@ import { isGlobal, unitName } from "../names.ts";
 import { type Blocking, waitForActive, waitForGone, waitForState } from "../wait.ts";
 import { waitForGlobal, waitForGlobalStop } from "../wait-global.ts";
 import { warnOfUnsetVariables } from "../warn-unset.ts";
+import { findMachine } from "./machines.ts";
 
 /** Maximum number of units that are requested one by one; for more, the whole list is read. */
 const LOOKUPS_MAX = 16;
@@ -161,11 +162,7 @@ export async function move(context: Context, args: readonly string[], blocking: 
   if (unit === undefined || wanted === undefined || args.length > 2)
     throw new CommandError("One unit and one machine must be provided");
   const name = unitName(unit);
-  const machines = await client.machines();
-  const named = machines.filter((machine) => machine.name === wanted);
-  const [machine, ...others] = named.length > 0 ? named : machines.filter(({ id }) => id.startsWith(wanted));
-  if (machine === undefined) throw new CommandError(`there is no machine ${wanted}`);
-  if (others.length > 0) throw new CommandError("found more than one machine");
+  const machine = findMachine(await client.machines(), wanted);
   await moveUnit(client, name, machine.id, io.signal);
   const state = (await client.unit(name))?.desiredState === "loaded" ? "loaded" : "launched";
   await waitForState(context, [name], state, "move", blocking);

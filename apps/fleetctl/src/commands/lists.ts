@@ -24,6 +24,7 @@ export const MACHINE_FIELDS: Fields<MachineEntity> = {
   ip: (machine) => orDash(machine.primaryIP),
   metadata: (machine) => formatMetadata(machine.metadata),
   name: (machine) => orDash(machine.name),
+  cordon: (machine) => formatMetadata(machine.cordon),
 };
 
 /** The columns of upstream's fleetctl. */
@@ -55,13 +56,16 @@ export const UNIT_FIELDS: Fields<UnitEntity> = {
   global: (unit) => String(isGlobal(unit)),
 };
 
-/** `fleetctl list-machines`: people also get the names of the machines. Scripts, which ask for columns or no legend, get upstream's table. */
+/** `fleetctl list-machines`: people also get the names and cordons of the machines. Scripts, which ask for columns or no legend, get upstream's table. */
 export async function listMachines({ io, client }: Context, flags: ListFlags): Promise<number> {
   const columns = columnsOf(flags, MACHINE_FIELDS);
   try {
     const machines = await client.machines();
     const isNamed = machines.some(({ name = "" }) => name !== "");
     if (flags.legend && flags.fields === MACHINE_COLUMNS && isNamed) columns.push("name");
+    if (flags.legend && flags.fields === MACHINE_COLUMNS && machines.some(({ cordon }) => cordon !== undefined)) {
+      columns.push("cordon");
+    }
     print(io, machines, columns, MACHINE_FIELDS, flags, machines);
     return 0;
   } catch (error) {

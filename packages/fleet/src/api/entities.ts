@@ -1,7 +1,8 @@
 import type { MachineId } from "@keelson/types";
 import type { UnitOption } from "@keelson/unit";
+import type { Leaver } from "../core/drain.ts";
 import type { DesiredState } from "../core/model.ts";
-import type { MachineEntry } from "../registry/machine-table.ts";
+import type { Cordons, MachineEntry } from "../registry/machine-table.ts";
 import type { StateRecord, UnitRecord } from "../registry/records.ts";
 import type { RegistryView } from "../registry/view.ts";
 
@@ -33,6 +34,16 @@ export interface MachineEntity {
   readonly primaryIP: string;
   /** Host name of the machine. Upstream's API has none. */
   readonly name?: string;
+  /** Set if the machine is cordoned. */
+  readonly cordon?: Cordons;
+}
+
+/** Response of `GET /machines/<id>/cordon`. */
+export interface CordonEntity {
+  readonly machineID: string;
+  readonly by: Cordons;
+  /** Units that are scheduled to the machine or have not stopped there yet, without global ones. */
+  readonly units: readonly Leaver[];
 }
 
 /** Response of `GET /units/<n>/why`. */
@@ -94,10 +105,12 @@ export function stateEntity(name: string, state: StateRecord): UnitStateEntity {
 }
 
 export function machineEntity({ record }: MachineEntry, view: RegistryView): MachineEntity {
+  const cordon = view.cordonsOf(record.id);
   return {
     id: record.id,
     metadata: view.metadata(record.id, record.metadata),
     primaryIP: record.publicIp,
     ...(record.name === undefined ? {} : { name: record.name }),
+    ...(Object.keys(cordon).length === 0 ? {} : { cordon }),
   };
 }

@@ -6,7 +6,14 @@ import { ApiError } from "../errors.ts";
 export const BODY_BYTES_MAX = 1 << 20;
 
 /** What a call does. `unit-write` brings in or removes the text of a unit; `unit-run` only uses texts that are there. */
-export type FleetAction = "status" | "logs" | "unit-texts" | "unit-run" | "unit-write" | "machine-write";
+export type FleetAction =
+  | "status"
+  | "logs"
+  | "unit-texts"
+  | "unit-run"
+  | "unit-write"
+  | "machine-run"
+  | "machine-write";
 
 /** Returns why the client may not do something, or undefined if it may. */
 export type Rights = (action: FleetAction) => string | undefined;

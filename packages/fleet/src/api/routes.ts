@@ -1,6 +1,7 @@
 import { ApiError } from "../errors.ts";
 import { demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
+import { deleteCordon, getCordon, putCordon } from "./cordon.ts";
 import { discovery } from "./discovery.ts";
 import { type ApiRequest, type FleetAction, sendJson } from "./http.ts";
 import { listMachines, patchMachines } from "./machines.ts";
@@ -12,7 +13,7 @@ import { deleteUnit, getUnit, listUnits, putUnit, whyUnit } from "./units.ts";
 type Handler = (context: ApiContext, request: ApiRequest, name: string) => void | Promise<void>;
 
 interface Route {
-  /** `:name` stands for the name of a unit. */
+  /** `:name` stands for the name of a unit, or the id of a machine. */
   readonly path: string;
   /** Each with the least that a client needs for it. */
   readonly methods: Readonly<Record<string, readonly [FleetAction, Handler]>>;
@@ -34,6 +35,11 @@ export const ROUTES: readonly Route[] = [
     path: "/machines",
     methods: { GET: ["status", listMachines], PATCH: ["machine-write", patchMachines] },
     refusal: only("GET and PATCH"),
+  },
+  {
+    path: "/machines/:name/cordon",
+    methods: { GET: ["status", getCordon], PUT: ["machine-run", putCordon], DELETE: ["machine-run", deleteCordon] },
+    refusal: only("GET, PUT and DELETE"),
   },
   { path: "/units", methods: { GET: ["status", listUnits] }, refusal: only("GET") },
   {

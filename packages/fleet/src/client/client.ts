@@ -5,9 +5,10 @@ import { linesOf } from "@keelson/host/lines";
 import { TlsClient, type TlsClientOptions } from "@keelson/tls";
 import { isJsonObject, parseJsonObject, parseRetryAfter } from "@keelson/types";
 import type { UnitOption, UnitStatus } from "@keelson/unit";
-import type { MachineEntity, UnitEntity, UnitStateEntity, WhyEntity } from "../api/entities.ts";
+import type { CordonEntity, MachineEntity, UnitEntity, UnitStateEntity, WhyEntity } from "../api/entities.ts";
 import type { DesiredState } from "../core/model.ts";
 import { ApiError, ConfigError } from "../errors.ts";
+import type { CordonOwner } from "../registry/machine-table.ts";
 
 /** Default address of fleetd's API. */
 export const DEFAULT_ENDPOINT = "unix:///var/run/fleet.sock";
@@ -52,6 +53,21 @@ export class FleetClient {
   /** Returns all machines, sorted by id. */
   machines(): Promise<MachineEntity[]> {
     return this.#list<MachineEntity>("machines", "machines", {});
+  }
+
+  /** Keeps further units off a machine. With `drain` its units leave, within their budgets. */
+  async cordon(machineID: string, options: { readonly drain?: boolean } = {}): Promise<void> {
+    await this.#json("PUT", cordonPath(machineID), options);
+  }
+
+  /** Removes the cordon of one owner from a machine. */
+  async uncordon(machineID: string, by: CordonOwner = "operator"): Promise<void> {
+    await this.#json("DELETE", `${cordonPath(machineID)}?by=${by}`);
+  }
+
+  /** Returns who has cordoned a machine, and the units that a drain has to take off it. */
+  async cordonOf(machineID: string): Promise<CordonEntity> {
+    return (await this.#json("GET", cordonPath(machineID))) as CordonEntity;
   }
 
   /** Returns all units, sorted by name. */
@@ -228,6 +244,10 @@ export function parseEndpoint(text: string): Target {
 
 function unitPath(name: string): string {
   return `units/${encodeURIComponent(name)}`;
+}
+
+function cordonPath(machineID: string): string {
+  return `machines/${encodeURIComponent(machineID)}/cordon`;
 }
 
 function onMachine(machineID: string | undefined): string {

@@ -1,5 +1,5 @@
 // For programs that only talk to fleetd: nothing of the daemon is loaded.
-export type { MachineEntity, UnitEntity, UnitStateEntity, WhyEntity } from "../api/entities.ts";
+export type { CordonEntity, MachineEntity, UnitEntity, UnitStateEntity, WhyEntity } from "../api/entities.ts";
 export { NO_DOCKER_ADVICE } from "../core/missing-unit.ts";
 export type { DesiredState } from "../core/model.ts";
 export { ApiError, ConfigError } from "../errors.ts";

@@ -57,6 +57,7 @@ export class Board {
   refusal(job: Job, slot: Slot): string | undefined {
     const own = this.machineRefusal(job, slot);
     if (own !== undefined) return own;
+    if (slot.machine.cordon !== undefined && !job.requirements.global) return "machine is cordoned";
     const lost = job.requirements.machineOf.find((peer) => !slot.has(peer));
     if (lost !== undefined) return `required peer Unit(${lost}) is not scheduled locally`;
     const enemy = this.conflictOn(job.name, slot);
@@ -89,6 +90,7 @@ export class Board {
   /** Reports whether the machine, or a unit on it, excludes `job` whatever other units come with it. */
   isUnfit(job: Job, slot: Slot): boolean {
     return (
+      slot.machine.cordon !== undefined ||
       this.machineRefusal(job, slot) !== undefined ||
       slot.conflicts.hasOneAgainst(job.name) ||
       slot.conflicts.hasTargetOf(job.name) ||

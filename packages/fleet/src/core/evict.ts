@@ -1,6 +1,7 @@
 import type { UnitName } from "@keelson/types";
 import type { Board } from "./board.ts";
 import { cascade } from "./cascade.ts";
+import { dropDrained } from "./drain.ts";
 import { byAge, type Cause, type ClusterView, type Job } from "./model.ts";
 import type { Slot } from "./slot.ts";
 import type { Steps } from "./steps.ts";
@@ -29,6 +30,7 @@ export function* keepOrEvict(view: ClusterView, board: Board): Steps<Evictions> 
   yield;
   yield* dropEnemies(stay, board, evictions);
   dropReplaced(board, evictions);
+  dropDrained(board, evictions);
   yield* board.settleGlobals();
   dropOrphans(stay, board, evictions);
   return evictions;

@@ -16,12 +16,18 @@ export interface Job {
   readonly requirements: Requirements;
   /** Machine to which the unit is scheduled. Never set for global units. */
   readonly target?: MachineId;
+  /** Whether it is started, and active on its machine. */
+  readonly isUp?: boolean;
 }
+
+/** `cordon`: the machine gets no further units. `drain`: its units also leave. */
+export type Cordon = "cordon" | "drain";
 
 /** A live machine: its key is in the store. */
 export interface Machine {
   readonly id: MachineId;
   readonly metadata: Readonly<Record<string, string>>;
+  readonly cordon?: Cordon;
 }
 
 /** State of the whole cluster at one revision: the scheduler's only input. */
@@ -37,9 +43,10 @@ export interface ClusterView {
 
 /**
  * Kind of a {@link Cause}: the unit was not scheduled; it is no longer to be scheduled; its machine's key is gone; its
- * machine no longer fits it; a unit that is scheduled in the same plan replaces it or a unit that it needs.
+ * machine no longer fits it; a unit that is scheduled in the same plan replaces it or a unit that it needs; its
+ * machine is being drained.
  */
-export type CauseKind = "unscheduled" | "unwanted" | "machine-gone" | "machine-unfit" | "replaced";
+export type CauseKind = "unscheduled" | "unwanted" | "machine-gone" | "machine-unfit" | "replaced" | "drained";
 
 /** Why the target of a unit changes. */
 export interface Cause {

@@ -44,6 +44,8 @@ export class Engine {
   #leaderSinceMs = 0;
   #waitingUnits = 0;
   #isPlanning = false;
+  /** Whether a drained machine had units at the last plan. They may wait until other units are up. */
+  #isDraining = false;
   /** Time until which absent machines count as alive: they may have lost the store for a while, as this engine did. */
   #settledAtMs = 0;
 
@@ -137,7 +139,7 @@ export class Engine {
   async #lead(mandate: Mandate, end: AbortSignal): Promise<void> {
     const { registry, clock } = this.#options;
     const changed = new Signal();
-    using _ = registry.subscribe((topics) => topics.has("schedule") && changed.raise());
+    using _ = registry.subscribe((topics) => (topics.has("schedule") || this.#isDraining) && changed.raise());
     const unsettledMs = this.#settledAtMs - clock.monotonicMs();
     using _later = clock.after(Math.max(0, unsettledMs), () => changed.raise());
     changed.raise();
@@ -156,6 +158,8 @@ export class Engine {
     const { registry, clock, metrics } = this.#options;
     const startMs = clock.monotonicMs();
     const view = { ...registry.view.cluster(), isSettled: startMs >= this.#settledAtMs };
+    const drained = new Set(view.machines.filter(({ cordon }) => cordon === "drain").map(({ id }) => id));
+    this.#isDraining = drained.size > 0 && view.jobs.some(({ target = "" }) => drained.has(target));
     // The registry may change while a long plan is calculated. The writes are conditional on the units as the plan
     // saw them.
     const units = [...registry.view.eachUnit()];

@@ -48,6 +48,10 @@ export class Keys {
     return `${this.prefix}machines/${id}/metadata/${key}`;
   }
 
+  machineCordon(id: MachineId, owner: string): string {
+    return `${this.prefix}machines/${id}/cordon/${owner}`;
+  }
+
   get engineElection(): string {
     return `${this.prefix}lease/engine-leader`;
   }

@@ -1,5 +1,6 @@
 import type { Entry } from "@keelson/coordination";
 import type { MachineId, Revision } from "@keelson/types";
+import type { Cordon } from "../core/model.ts";
 import { type MachineRecord, parseMachine } from "./records.ts";
 import { SortedKeys } from "./sorted-keys.ts";
 
@@ -10,10 +11,17 @@ export interface MachineEntry {
   readonly modRevision: Revision;
 }
 
-/** The registered machines, and the metadata that was set through the API, also of machines that are not registered. */
+/** Those who cordon machines. Each has a key of its own, so that the end of an update does not lift an operator's cordon. */
+export const CORDON_OWNERS = ["operator", "update"] as const;
+export type CordonOwner = (typeof CORDON_OWNERS)[number];
+/** The cordons of one machine. */
+export type Cordons = Readonly<Partial<Record<CordonOwner, Cordon>>>;
+
+/** The registered machines, and the metadata and cordons that were set through the API, also of machines that are not registered. */
 export class MachineTable {
   readonly #machines = new Map<MachineId, MachineEntry>();
   readonly #overrides = new Map<MachineId, Map<string, string>>();
+  readonly #cordons = new Map<MachineId, Cordons>();
   readonly #ids = new SortedKeys();
 
   get(id: MachineId): MachineEntry | undefined {
@@ -58,7 +66,22 @@ export class MachineTable {
     return Object.fromEntries([...merged].filter(([, value]) => value !== ""));
   }
 
+  /** Sets a cordon from its key; undefined deletes it. */
+  setCordon(id: MachineId, name: string, value: string | undefined): void {
+    const owner = CORDON_OWNERS.find((known) => known === name);
+    if (owner === undefined) return;
+    const cordons = { ...this.cordons(id) };
+    if (value === undefined) delete cordons[owner];
+    else cordons[owner] = value === "drain" ? "drain" : "cordon";
+    if (Object.keys(cordons).length === 0) this.#cordons.delete(id);
+    else this.#cordons.set(id, cordons);
+  }
+
+  cordons(id: MachineId): Cordons {
+    return this.#cordons.get(id) ?? {};
+  }
+
   clear(): void {
-    for (const part of [this.#machines, this.#overrides, this.#ids]) part.clear();
+    for (const part of [this.#machines, this.#overrides, this.#cordons, this.#ids]) part.clear();
   }
 }

@@ -1,9 +1,9 @@
 import type { Entry } from "@keelson/coordination";
 import type { MachineId, Revision, UnitName } from "@keelson/types";
 import { isUnitName, parseRequirements, parseUnitName } from "@keelson/unit";
-import type { ClusterView, Job } from "../core/model.ts";
+import type { ClusterView, Job, Machine } from "../core/model.ts";
 import type { Keys } from "./keys.ts";
-import { type MachineEntry, MachineTable } from "./machine-table.ts";
+import { type Cordons, type MachineEntry, MachineTable } from "./machine-table.ts";
 import {
   type MachineRecord,
   parseDesired,
@@ -144,6 +144,11 @@ export class RegistryView {
     return this.#machines.metadata(id, announced);
   }
 
+  /** Returns who has cordoned a machine. */
+  cordonsOf(id: MachineId): Cordons {
+    return this.#machines.cordons(id);
+  }
+
   /**
    * Returns the input of the scheduler. `self` replaces the entry of a machine whose key may be missing at the
    * moment.
@@ -161,8 +166,19 @@ export class RegistryView {
 
   #clusterOf(units: Iterable<UnitRecord>, machines: readonly MachineRecord[]): ClusterView {
     const jobs: Job[] = [];
-    for (const unit of units) jobs.push(jobOf(unit));
-    return { jobs, machines: machines.map(({ id, metadata }) => ({ id, metadata: this.metadata(id, metadata) })) };
+    for (const unit of units) jobs.push(this.#isUp(unit) ? { ...jobOf(unit), isUp: true } : jobOf(unit));
+    return { jobs, machines: machines.map((machine) => this.#machineOf(machine)) };
+  }
+
+  #isUp({ name, hash, desired, target }: UnitRecord): boolean {
+    const state = desired === "launched" && target !== undefined ? this.#states.of(name).get(target) : undefined;
+    return state?.hash === hash && (state.activeState === "active" || state.activeState === "reloading");
+  }
+
+  #machineOf({ id, metadata }: MachineRecord): Machine {
+    const cordons = Object.values(this.cordonsOf(id));
+    const cordon = cordons.includes("drain") ? "drain" : cordons[0];
+    return { id, metadata: this.metadata(id, metadata), ...(cordon === undefined ? {} : { cordon }) };
   }
 
   clear(): void {
@@ -184,6 +200,7 @@ export class RegistryView {
     }
     if (kind !== "machines") return undefined;
     if (leaf === "object") this.#machines.set(name, entry);
+    else if (leaf === "cordon" && more !== undefined) this.#machines.setCordon(name, more, entry?.value);
     else if (leaf === "metadata" && more !== undefined) {
       this.#machines.override(name, more, entry?.value);
       this.#places.touch(name);

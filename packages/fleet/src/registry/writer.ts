@@ -1,8 +1,9 @@
 import type { Condition, Write } from "@keelson/coordination";
 import type { MachineId, UnitName } from "@keelson/types";
 import { formatOptions, hashOptions, type UnitOption } from "@keelson/unit";
-import type { DesiredState } from "../core/model.ts";
+import type { Cordon, DesiredState } from "../core/model.ts";
 import { ContentionError } from "../errors.ts";
+import type { CordonOwner } from "./machine-table.ts";
 import { formatJobObject, formatUnitBlob, type UnitRecord } from "./records.ts";
 import type { Registry } from "./registry.ts";
 
@@ -98,6 +99,13 @@ export class RegistryWriter {
         then: undefined,
       }));
     }
+  }
+
+  /** Sets the cordon of one owner on a machine; undefined removes it. */
+  setCordon(machineId: MachineId, owner: CordonOwner, cordon: Cordon | undefined): Promise<void> {
+    const key = this.#registry.keys.machineCordon(machineId, owner);
+    const write: Write = cordon === undefined ? { type: "delete", key } : { type: "put", key, value: cordon };
+    return this.#attempt(() => ({ conditions: [], writes: [write], then: undefined }));
   }
 
   #release(unit: UnitRecord, conditions: Condition[], writes: Write[]): void {

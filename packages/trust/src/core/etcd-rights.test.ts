@@ -15,6 +15,9 @@ it.each([
   ["write", `${FLEET}/states/a.service/own`, "", true],
   ["write", `${FLEET}/states/a.service/own`, `${FLEET}/states/z`, false],
   ["write", `${"x".repeat(FLEET.length)}/states/a.service/own`, "", false],
+  ["write", `${FLEET}/machines/own/cordon/update`, "", true],
+  ["write", `${FLEET}/machines/own/cordon/operator`, "", false],
+  ["write", `${FLEET}/machines/other/cordon/update`, "", false],
   ["write", `/_keelson/trust/seen/${worker.key}`, "", true],
 ] as const)("a worker may %s from %j to %j: %s", (verb, key, end, isAllowed) => {
   expect(whyForbiddenInEtcd(worker, { do: verb, key, end }) === undefined).toBe(isAllowed);

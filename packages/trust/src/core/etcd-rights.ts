@@ -39,8 +39,9 @@ function actionOf({ key: ownKey, machineId }: Identity, need: EtcdNeed): readonl
   }
   if (end !== "") return ["etcd-write"];
   if (key === SEEN_PREFIX + ownKey) return ["trust-report", true];
+  // A worker drains itself for an update, but cannot lift an operator's cordon.
   const [, ofMachine, ofState] =
-    /^(?:machines\/([^/]+)\/object|states\/[^/]+\/([^/]+))$/.exec(key.slice(FLEET.length)) ?? [];
+    /^(?:machines\/([^/]+)\/(?:object|cordon\/update)|states\/[^/]+\/([^/]+))$/.exec(key.slice(FLEET.length)) ?? [];
   const owner = isBelow(FLEET) ? (ofMachine ?? ofState) : undefined;
   return owner === undefined ? ["etcd-write"] : ["unit-state", owner === machineId];
 }

@@ -8,7 +8,7 @@ let created = 0;
 export function job(
   name: string,
   fleet: readonly string[] = [],
-  more: { target?: string; desired?: DesiredState; order?: number } = {},
+  more: { target?: string; desired?: DesiredState; order?: number; isUp?: boolean } = {},
 ): Job {
   const options = parseOptions(`[X-Fleet]\n${fleet.join("\n")}\n`);
   const { requirements } = parseRequirements(options, parseUnitName(name));
