@@ -1,5 +1,5 @@
 import { waitFor } from "@keelson/cluster";
-import { type ProcessHandle, startProcess, upstreamEtcdctl } from "@keelson/testkit";
+import { runProcess, startProcess, upstreamEtcdctl } from "@keelson/testkit";
 import { expect } from "vitest";
 import type { ClosedSite } from "./closed-site.ts";
 import { whyNotFull } from "./kinds.ts";
@@ -20,7 +20,7 @@ export interface LoadOptions {
 }
 
 /**
- * Runs a change while a client writes and Debian's etcdctl watches, each with the files that it has read at its start. No write may be lost, and both must
+ * Runs a change while a client writes and Debian's etcdctl watches or renews a lease, each with the files that it has read at its start. No write may be lost, and both must
  * work afterwards. Prints the longest pause during the change, and that without one. osctl runs in both times, since it
  * shares the CPUs with the machines.
  */
@@ -33,7 +33,9 @@ export async function underLoad(
   const endpoints = voters.map((name) => `${scheme}://${site.hypervisor.addressOf(name)}:2379`);
   const tls = scheme === "https" ? site.filesOf() : undefined;
   const prefix = `load/${site.timeline.events.length}/`;
-  await using watcher = isWatched ? await watch(endpoints, tls, prefix) : undefined;
+  const files = tls === undefined ? [] : ["--cacert", tls.caFile, "--cert", tls.certFile, "--key", tls.keyFile];
+  const flags = ["--endpoints", endpoints.join(), ...files];
+  await using upstream = isWatched ? await startUpstream(flags, prefix, sameFaults !== undefined) : undefined;
   await using writer = new EtcdWriter({ endpoints, prefix, everyMs: EVERY_MS, tls });
   const longestPauseOf = async (work?: () => Promise<unknown>) => {
     writer.takeLongestGapS();
@@ -60,23 +62,38 @@ export async function underLoad(
     `${acknowledged} writes acknowledged, ${unknown} unknown, ${lost.length} lost; ${pauses}`,
   );
   expect(lost).toEqual([]);
-  if (watcher !== undefined)
-    await expect
-      .poll(() => Math.max(...watcher.lines().map(({ text }) => Number(text) || 0)))
-      .toBeGreaterThanOrEqual(acknowledged);
+  await upstream?.worksOn(acknowledged);
 }
 
-async function watch(
-  endpoints: readonly string[],
-  tls: ReturnType<ClosedSite["filesOf"]> | undefined,
+/** A process of Debian's etcdctl that runs during a change. */
+interface Upstream extends AsyncDisposable {
+  /** Waits until it has seen this many writes, or has renewed its lease once more. */
+  worksOn(writes: number): Promise<void>;
+}
+
+/** `etcdctl watch` ends when a member has no leader, with upstream's server too. So a lease is kept alive where leaders are killed. */
+async function startUpstream(
+  flags: readonly string[],
   prefix: string,
-): Promise<ProcessHandle | undefined> {
+  isLease: boolean,
+): Promise<Upstream | undefined> {
   const etcdctl = await upstreamEtcdctl("3.5");
   if (!etcdctl.ok) return void process.stdout.write(`without Debian's etcdctl: ${etcdctl.reason}\n`);
-  const files = tls === undefined ? [] : ["--cacert", tls.caFile, "--cert", tls.certFile, "--key", tls.keyFile];
-  return startProcess(
-    etcdctl.binary("etcdctl"),
-    ["--endpoints", endpoints.join(), ...files, "watch", "--prefix", prefix],
-    { env: etcdctl.env },
-  );
+  const [program, options] = [etcdctl.binary("etcdctl"), { env: etcdctl.env }];
+  const grant = async () =>
+    (await runProcess(program, [...flags, "lease", "grant", "20"], options)).stdout.split(" ")[1] ?? "";
+  const words = isLease ? ["lease", "keep-alive", await grant()] : ["watch", "--prefix", prefix];
+  const child = startProcess(program, [...flags, ...words], options);
+  const progress = () =>
+    isLease
+      ? child.lines().filter(({ text }) => text.includes("keepalived")).length
+      : Math.max(...child.lines().map(({ text }) => Number(text) || 0));
+  return {
+    worksOn: async (writes) => {
+      const wanted = isLease ? progress() + 1 : writes;
+      await expect.poll(() => progress() >= wanted || child.exit !== undefined).toBe(true);
+      if (child.exit !== undefined) throw new Error(`etcdctl has ended: ${child.output("stderr")}`);
+    },
+    [Symbol.asyncDispose]: () => child[Symbol.asyncDispose](),
+  };
 }

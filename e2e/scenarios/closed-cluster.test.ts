@@ -106,10 +106,9 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
   });
 
   it("lets operate run what an admin has brought in, and no new text", async () => {
-    await site.sh(
-      "fleetctl start web@2.service; fleetctl restart web@2.service; fleetctl move web@2.service m3",
-      "runner",
-    );
+    await site.sh("fleetctl start web@2.service; fleetctl restart web@2.service", "runner");
+    // The unit may have started on either.
+    await site.sh("fleetctl move web@2.service m2; fleetctl move web@2.service m3", "runner");
     await runsOn("web@2", "m3");
     await site.sh("fleetctl destroy web@2.service", "runner");
     await site.sh(
