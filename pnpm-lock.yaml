@@ -131,6 +131,9 @@ importers:
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../../packages/testkit
+      '@keelson/update':
+        specifier: workspace:*
+        version: link:../../packages/update
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
@@ -611,6 +614,9 @@ importers:
         specifier: 'catalog:'
         version: 15.1.0
     devDependencies:
+      '@keelson/fleet':
+        specifier: workspace:*
+        version: link:../../packages/fleet
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../../packages/testkit
@@ -1788,6 +1794,9 @@ importers:
       smol-toml:
         specifier: 'catalog:'
         version: 1.9.1
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
     devDependencies:
       '@keelson/etcd':
         specifier: workspace:*

@@ -1,5 +1,8 @@
 // Upstream's kubelet, control plane and kubectl on crid and our etcd. The machine has no memory controller, so limits are tested in e2e.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { eventually } from "@keelson/testkit";
+import type { Workload } from "@keelson/update/drain";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HOME, Kubernetes, NODE_IP, pod, programs } from "./harness/kubernetes.ts";
 import { IMAGE, TestNode, whyNoNode } from "./harness/node.ts";
@@ -8,6 +11,8 @@ import { MANIFESTS } from "./harness/pods.ts";
 const reason = whyNoNode ?? (programs.ok ? undefined : programs.reason);
 if (reason !== undefined) process.stdout.write(`skipped: a kubelet on crid: ${reason}\n`);
 
+const DOCS = join(import.meta.dirname, "../../../docs/operating");
+const DRAIN = join(import.meta.dirname, "harness/drain-program.ts");
 const STATUS = ".status.containerStatuses[0]";
 const READY = `get node node --output=jsonpath='{.status.conditions[?(@.type=="Ready")].message}'`;
 
@@ -157,6 +162,43 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
       /^container_network_receive_bytes_total\{.*interface="eth0".*pod="chatty"/m,
     );
     await cluster.until(`${proxy}/stats/summary`, /"imageFs": \{[^}]*"usedBytes": [1-9]/);
+  });
+
+  const drainer = async <T = Workload[]>(words: string, variables = "") =>
+    JSON.parse(await node.sh(`${variables} ${process.execPath} ${DRAIN} ${HOME}/drain.kubeconfig ${words}`)) as T;
+  const isCordoned = async () => (await cluster.kubectl("get node node")).includes("SchedulingDisabled");
+
+  it("is drained for an update within a budget, with the account of the manual", async () => {
+    await cluster.kubectl("apply --filename=-", await readFile(join(DOCS, "drain-account.yaml"), "utf8"));
+    await cluster.until("get --namespace=kube-system secret keelson-updated --output=yaml", /^ {2}token: /m);
+    const [, commands] =
+      /```sh\nkubectl apply -f drain-account.yaml\n(.*?)```/s.exec(await readFile(join(DOCS, "updates.md"), "utf8")) ??
+      [];
+    expect(await cluster.shell(`set -e; cd ${HOME}; ${commands}`)).toMatchObject({ exitCode: 0 });
+    await cluster.kubectl("create poddisruptionbudget web --selector=app=web --min-available=1");
+    await cluster.until("get poddisruptionbudget web --output=jsonpath={.status.disruptionsAllowed}", /^1$/);
+    const before = await drainer("inspect");
+    expect(before.map(({ name, blocker }) => blocker ?? name.slice(0, 15))).toEqual(Array(2).fill("pod default/web"));
+    expect(await isCordoned()).toBe(false);
+    const blocker = expect.stringMatching(/^The disruption budget web needs 1 healthy pods and has 1/);
+    await expect.poll(() => drainer("evict")).toEqual([{ name: expect.any(String), blocker }]);
+    expect(await isCordoned()).toBe(true);
+    const missing = `missing ${before[0]?.claim}`;
+    expect(await drainer(missing)).toEqual([expect.stringMatching(/^ReplicaSet default\/web-/)]);
+    expect(await drainer("whyNotReady", "BOOT_ID=next")).toBe("node node is not Ready yet");
+    expect(await drainer("whyNotReady")).toBeNull();
+    await drainer("uncordon");
+    await expect.poll(() => drainer(missing)).toEqual([]);
+  });
+
+  it("keeps an administrator's cordon over a drain, and says beforehand that a budget allows nothing", async () => {
+    await cluster.kubectl(`patch poddisruptionbudget web --type=merge --patch='{"spec":{"minAvailable":2}}'`);
+    const blocked = expect.objectContaining({ blocker: expect.stringContaining("budget web needs 2 healthy pods") });
+    await expect.poll(() => drainer("inspect")).toEqual([blocked, blocked]);
+    await cluster.kubectl("cordon node");
+    expect(await drainer("evict")).toEqual([blocked, blocked]);
+    await drainer("uncordon");
+    expect(await isCordoned()).toBe(true);
   });
 
   it("has restarted nothing because of crid, and leaves nothing of deleted pods", async () => {

@@ -6,6 +6,7 @@ import { decodeText } from "@keelson/cli";
 import { defaultJitterMs, parseRebootWindow, type RebootWindow, timeZone } from "@keelson/locksmith";
 import type { LogLevel } from "@keelson/types";
 import { type Policy, parseToml, type TomlValue, UpdateConfigError } from "@keelson/update";
+import { FLEET_DRAINS } from "@keelson/update/drain";
 import { coreosSettings } from "./coreos.ts";
 import { checkValue, isSetting, parseEnvironment, type SettingName, type Settings, valueOf } from "./settings.ts";
 import { type LockTls, tlsOf } from "./tls.ts";
@@ -46,6 +47,12 @@ export interface Config {
     readonly tls: LockTls | undefined;
     readonly ttlMs: number;
     readonly mayLoseQuorum: boolean;
+  };
+  readonly drain: {
+    readonly fleet: (typeof FLEET_DRAINS)[number];
+    readonly kubeconfig: string;
+    readonly node: string;
+    readonly timeoutMs: number;
   };
   readonly health: {
     readonly builtin: readonly (typeof BUILTIN)[number][];
@@ -126,6 +133,7 @@ export function loadConfig(
       rolloutWariness: get("identity.rollout_wariness"),
     },
     lock: lockOf(given, machine),
+    drain: drainOf(given, machine),
     health: {
       builtin: get("health.builtin").map((name) => oneOf(name, "health.builtin", BUILTIN)),
       directories: get("health.check_directories"),
@@ -218,6 +226,16 @@ function lockOf(given: Settings, { machineId, hostname: machine }: MachineFacts)
     tls: tlsOf(file("cafile"), file("certfile"), file("keyfile")),
     ttlMs: 1_000 * valueOf(given, "lock.ttl_secs"),
     mayLoseQuorum: valueOf(given, "lock.may_lose_quorum"),
+  };
+}
+
+function drainOf(given: Settings, machine: MachineFacts): Config["drain"] {
+  return {
+    fleet: oneOf(valueOf(given, "drain.fleet"), "drain.fleet", FLEET_DRAINS),
+    kubeconfig: valueOf(given, "drain.kubeconfig"),
+    // As kubelet names the node.
+    node: valueOf(given, "drain.node") || machine.hostname.toLowerCase(),
+    timeoutMs: 1_000 * valueOf(given, "drain.timeout_secs"),
   };
 }
 

@@ -112,6 +112,23 @@ export const SETTINGS = {
     fallback: "false",
     help: "allow a member of a two-member etcd cluster to reboot",
   },
+  "drain.fleet": {
+    kind: "string",
+    fallback: "budgets",
+    help: "move fleet's units away before a reboot: always, never, or budgets (if one of them has MinAvailable=)",
+  },
+  "drain.kubeconfig": {
+    kind: "string",
+    fallback: "",
+    help: "kubeconfig file with which the machine's node is drained before a reboot",
+  },
+  "drain.node": { kind: "string", fallback: "", help: "name of the node in Kubernetes (default: the host name)" },
+  "drain.timeout_secs": {
+    kind: "number",
+    ...SECONDS,
+    fallback: "600",
+    help: "seconds within which a drain must end; also the longest wait after the boot for what it has evicted",
+  },
   "health.deadline_secs": {
     kind: "number",
     ...SECONDS,

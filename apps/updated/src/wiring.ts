@@ -1,4 +1,5 @@
 import { readFile, rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import type { BootControl } from "@keelson/boot";
 import type { Sysroot } from "@keelson/ostree";
 import {
@@ -17,6 +18,7 @@ import {
   systemdCheck,
   type UpdateDeps,
 } from "@keelson/update";
+import { DrainingLock, drainFile, fleetDrainer, kubernetesDrainer } from "@keelson/update/drain";
 import type { Config } from "./config.ts";
 import { makeLock, type Surroundings } from "./reboot-lock.ts";
 
@@ -76,13 +78,26 @@ export async function makeDeps(config: Config, outside: Surroundings): Promise<U
     puller,
     deployer,
     boot,
-    lock,
+    lock: stack.use(await withDrain(lock, config, outside)),
     board,
     gate: new LocalHealthGate([builtinChecks(config), directoryChecks(config.health.directories)], clock, logger),
     rebooter: new SystemdRebooter(),
     store: new FileStateStore(config.paths.state),
     [Symbol.asyncDispose]: () => stack.disposeAsync(),
   };
+}
+
+async function withDrain(lock: UpdateDeps["lock"], config: Config, { clock, logger }: Surroundings) {
+  const { drain, health, paths } = config;
+  const hasFleetd = health.builtin.includes("fleetd");
+  const drainers = [fleetDrainer({ socketPath: health.fleetSocket, when: drain.fleet, hasFleetd })];
+  if (drain.kubeconfig !== "") {
+    const bootId = (await readFile("/proc/sys/kernel/random/boot_id", "utf8")).trim();
+    drainers.push(kubernetesDrainer({ kubeconfig: drain.kubeconfig, node: drain.node, bootId }));
+  }
+  const names = drainers.map(({ name }) => name);
+  const store = drainFile(join(dirname(paths.state), "drain.json"), names);
+  return new DrainingLock(lock, { drainers, store, timeoutMs: drain.timeoutMs, clock, logger });
 }
 
 function builtinChecks({ health, lock }: Config): () => Promise<readonly Check[]> {

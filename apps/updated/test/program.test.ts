@@ -1,6 +1,8 @@
 import { chmod, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { EtcdClient } from "@keelson/etcd-client";
+import { FleetClient } from "@keelson/fleet/client";
+import { FakeUnitManager, Fleetd, MemoryAgentMemory, MemoryEtcd, MemoryStore } from "@keelson/fleet/testing";
 import { EtcdStore, Semaphore } from "@keelson/locksmith";
 import { startOurs, type TestEtcd } from "@keelson/locksmith/testing/etcds";
 import { SystemClock } from "@keelson/log";
@@ -51,6 +53,7 @@ beforeAll(async () => {
     UPDATED_LOCK_ETCD_ENDPOINTS: etcd.endpoints.join(","),
     UPDATED_HEALTH_BUILTIN: "systemd",
     UPDATED_HEALTH_CHECK_DIRECTORIES: dir.join("checks"),
+    UPDATED_HEALTH_FLEET_SOCKET: dir.join("fleet.sock"),
     UPDATED_KEYS_DIRECTORIES: dir.join("none"),
     UPDATED_KEYS_TRUSTED: publisher.keys.publicKey,
     UPDATED_PATHS_SYSROOT: root,
@@ -122,6 +125,49 @@ it("releases the lock that it took before the strategy was changed from etcd-loc
   (await semaphore.lock(machineFacts().machineId, { version: "2.0.0" })).letGo();
   await using _ = (await boot()).child;
   await eventually(async () => (await holders()).length === 0);
+});
+
+it("waits for a budget of fleet, drains the machine before its reboot, and brings the unit back after it", async () => {
+  const clock = new SystemClock();
+  const manager = new FakeUnitManager(clock);
+  const endpoint = `unix://${dir.join("fleet.sock")}`;
+  const store = new MemoryStore(new MemoryEtcd(clock));
+  const memory = new MemoryAgentMemory("m");
+  const fleetd = await Fleetd.start({
+    store,
+    manager,
+    memory,
+    clock,
+    logger: silentLogger,
+    machine: { id: "m" },
+    listen: [endpoint],
+  });
+  await using _fleetd = { [Symbol.asyncDispose]: () => fleetd.stop({ drain: true }) };
+  const fleet = new FleetClient({ endpoint });
+  const startWith = async (value: string) => {
+    const service = { section: "Service", name: "ExecStart", value: "/bin/web" };
+    await fleet.createUnit("web.service", [service, { section: "X-Fleet", name: "MinAvailable", value }], "launched");
+    await eventually(async () => (await fleet.cordonOf("m")).units[0]?.isUp);
+  };
+  await eventually(() => startWith("1").then(() => true));
+  const client = new AgentClient(dir.join("updated.sock"));
+  const status = async () => await client.status().catch(() => undefined);
+  await publisher.publish("3.0.0");
+  {
+    await using _ = (await boot()).child;
+    await expect.poll(status).toMatchObject({
+      state: "waiting-for-lock",
+      note: "the machine cannot be drained: web.service cannot leave: MinAvailable= of web.service needs 1 active and has 1",
+    });
+    expect((await fleet.cordonOf("m")).by).toEqual({});
+    await startWith("0");
+    await client.command("now");
+    await expect.poll(status).toMatchObject({ state: "rebooting" });
+    expect([manager.loaded(), (await fleet.cordonOf("m")).by]).toEqual([[], { update: "drain" }]);
+  }
+  await using _ = (await boot()).child;
+  await expect.poll(status).toMatchObject({ state: "idle", booted: { version: "3.0.0" } });
+  expect([manager.running(), (await fleet.cordonOf("m")).by]).toEqual([["web.service"], {}]);
 });
 
 describe("the command line", () => {

@@ -148,3 +148,37 @@ export interface StateStore {
   /** Saves the memory durably. @throws StateFileError */
   save(memory: Memory): Promise<void>;
 }
+
+/** A unit or a pod that has to leave the machine before a reboot. */
+export interface Workload {
+  readonly name: string;
+  /** The budget that keeps it on the machine at the moment. */
+  readonly blocker?: string | undefined;
+  /** What {@link Drainer.missing} needs to tell whether it runs again; undefined if it does not run now. */
+  readonly claim?: string | undefined;
+}
+
+/** A scheduler's part before a reboot and after the boot. Every call can be repeated. */
+export interface Drainer {
+  readonly name: string;
+  /** Returns what has to leave, and changes nothing. Undefined when this machine need not be drained. */
+  inspect(signal: AbortSignal): Promise<readonly Workload[] | undefined>;
+  /** Cordons the machine, and evicts what the budgets allow. Returns what is still there. */
+  evict(signal: AbortSignal): Promise<readonly Workload[]>;
+  /** Returns why the machine cannot take work yet. */
+  whyNotReady(signal: AbortSignal): Promise<string | undefined>;
+  /** Removes the cordon of `evict`, and no other. */
+  uncordon(signal: AbortSignal): Promise<void>;
+  /** Returns the names of the claims that do not run again yet. */
+  missing(claims: readonly string[], signal: AbortSignal): Promise<readonly string[]>;
+}
+
+/** Claims of the evicted workloads, by the name of each drainer that may have cordoned the machine. */
+export type DrainRecord = Readonly<Record<string, readonly string[]>>;
+
+/** Durable storage of the drain that is under way. */
+export interface DrainStore {
+  load(): Promise<DrainRecord | undefined>;
+  /** Undefined deletes the record. */
+  save(record: DrainRecord | undefined): Promise<void>;
+}

@@ -94,7 +94,7 @@ export class Kubernetes {
     await start("etcd", `${ROOT}/apps/etcd/src/main.ts --data-dir=etcd --log-level=warn`, process.execPath);
     await start(
       "kube-apiserver",
-      `--etcd-servers=http://127.0.0.1:2379 --advertise-address=${NODE_IP} --service-cluster-ip-range=10.96.0.0/16 --allow-privileged \\
+      `--etcd-servers=http://127.0.0.1:2379 --advertise-address=${NODE_IP} --service-cluster-ip-range=10.96.0.0/16 --allow-privileged --authorization-mode=RBAC \\
       --client-ca-file=crt --tls-cert-file=crt --tls-private-key-file=key --kubelet-certificate-authority=crt --kubelet-client-certificate=crt \\
       --kubelet-client-key=key --kubelet-preferred-address-types=InternalIP --service-account-issuer=https://kubernetes.default.svc \\
       --service-account-key-file=crt --service-account-signing-key-file=key`,

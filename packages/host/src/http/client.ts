@@ -9,7 +9,7 @@ export interface HttpRequest {
   /** Host to connect to, if it differs from that of the URL, such as a link-local address with its interface. */
   readonly host?: string | undefined;
   /** Default GET. */
-  readonly method?: "GET" | "HEAD" | "POST" | "PUT" | "DELETE";
+  readonly method?: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
   /** Whether the server's certificate must be valid. Default true. */
