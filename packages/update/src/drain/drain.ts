@@ -16,6 +16,13 @@ export interface DrainOptions {
   readonly logger: Logger;
 }
 
+/** The wish to reboot. */
+export interface DrainRequest {
+  readonly signal: AbortSignal;
+  /** Whether an operator asked for it. A scheduler that does not answer is then left out: a rollback may be what repairs it. */
+  readonly isForced: boolean;
+}
+
 /** Reports what a step waits for. */
 export type Report = (note: string) => void;
 
@@ -33,18 +40,19 @@ export class Drain {
   }
 
   /** Returns what would keep a drain from beginning. */
-  async blocker(signal: AbortSignal): Promise<string | undefined> {
-    return blockerOf([...(await this.#inspect(signal)).values()].flat());
+  async blocker(request: DrainRequest): Promise<string | undefined> {
+    return blockerOf([...(await this.#inspect(request)).values()].flat());
   }
 
   /** Empties the machine. Returns why it gave up; the caller then has to {@link undo} it. */
-  async run(report: Report, signal: AbortSignal): Promise<string | undefined> {
+  async run(report: Report, request: DrainRequest): Promise<string | undefined> {
     const { store, clock, timeoutMs } = this.#options;
-    const found = await this.#inspect(signal);
+    const { signal } = request;
+    const found = await this.#inspect(request);
     const blocker = blockerOf([...found.values()].flat());
     if (found.size === 0 || blocker !== undefined) return blocker;
     const claims = [...found].map(([{ name }, all]) => [name, [...new Set(all.flatMap(({ claim }) => claim ?? []))]]);
-    await store.save(Object.fromEntries(claims));
+    await store.save({ ...(await store.load()), ...Object.fromEntries(claims) });
     const startMs = clock.monotonicMs();
     for (let movedMs = startMs; ; await this.#pause(signal)) {
       const left: Workload[] = [];
@@ -95,10 +103,13 @@ export class Drain {
     await store.save(undefined);
   }
 
-  async #inspect(signal: AbortSignal): Promise<Map<Drainer, readonly Workload[]>> {
+  async #inspect({ signal, isForced }: DrainRequest): Promise<Map<Drainer, readonly Workload[]>> {
     const found = new Map<Drainer, readonly Workload[]>();
     for (const drainer of this.#options.drainers) {
-      const workloads = await drainer.inspect(signal);
+      const workloads = await drainer.inspect(signal).catch((error: unknown) => {
+        if (!isForced || signal.aborted) throw error;
+        this.#options.logger.warn("going on without a drain, as an operator has asked for the reboot", { error });
+      });
       if (workloads !== undefined) found.set(drainer, workloads);
     }
     return found;

@@ -74,9 +74,9 @@ class World {
     this.state[name] = value;
   }
 
-  acquire(lock: RebootLock, signal = new AbortController().signal): Promise<void> {
+  acquire(lock: RebootLock, signal = new AbortController().signal, ignoreWindow = false): Promise<void> {
     const onWait = ({ note = "" }) => void this.notes.push(note);
-    return lock.acquire({ ignoreWindow: false, version: "2", signal, onWait });
+    return lock.acquire({ ignoreWindow, version: "2", signal, onWait });
   }
 
   /** Lets time pass, and returns how the work has ended by then. */
@@ -144,6 +144,18 @@ it("frees the lock when the scheduler goes away during a drain, and uncordons wh
   expect(world.state).toMatchObject({ isLocked: false, isCordoned: true });
   world.isReachable = true;
   await world.after(5_000);
+  expect(world.state).toEqual(FREE);
+});
+
+it("lets an operator roll back a version under which the scheduler does not answer, and uncordons afterwards", async () => {
+  const world = new World();
+  await world.after(10_000, world.acquire(world.start()));
+  world.isReachable = false;
+  const lock = world.start();
+  expect(await world.after(60_000, lock.release())).toBe("no answer");
+  expect(await world.after(1, world.acquire(lock, undefined, true))).toBe("done");
+  world.isReachable = true;
+  expect(await world.after(1, world.start().release())).toBe("done");
   expect(world.state).toEqual(FREE);
 });
 

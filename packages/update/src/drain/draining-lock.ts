@@ -38,7 +38,7 @@ export class DrainingLock implements RebootLock, Disposable {
 
   async acquire(options: Parameters<RebootLock["acquire"]>[0]): Promise<void> {
     const { clock, logger } = this.#options;
-    const { signal, onWait } = options;
+    const { signal, onWait, ignoreWindow: isForced } = options;
     const report: Report = (note) => onWait({ what: "lock", note });
     const explain = (error: unknown) => {
       signal.throwIfAborted();
@@ -46,12 +46,12 @@ export class DrainingLock implements RebootLock, Disposable {
     };
     this.#hasAsked = true;
     await this.#stopEnding();
-    if (await this.#drain.isOpen()) await this.#undo(report, signal);
+    if (!isForced && (await this.#drain.isOpen())) await this.#undo(report, signal);
     for (;;) {
-      let problem = await this.#drain.blocker(signal).catch(explain);
+      let problem = await this.#drain.blocker({ signal, isForced }).catch(explain);
       if (problem === undefined) {
         await this.#lock.acquire(options);
-        problem = await this.#drain.run(report, signal).catch(explain);
+        problem = await this.#drain.run(report, { signal, isForced }).catch(explain);
         if (problem === undefined) return;
       }
       const wasBegun = await this.#drain.isOpen();
