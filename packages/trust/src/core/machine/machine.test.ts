@@ -41,6 +41,19 @@ it("admits machines by tokens, and gives the authority's key to voters only", ()
   expect(machineOf(cluster, "w1").memory.servers.map(({ host }) => host)).toEqual(["m1", "m2"]);
 });
 
+it("asks each voter of a hint in turn, although the hint is repeated", () => {
+  const cluster = new LittleCluster();
+  cluster.start("m2", { id: "a0000000", secret: "s", authority: authorityOf("ca1").id, servers: [] });
+  const servers = ["gone", "m1"].map((host) => ({ host, port: 1 }));
+  let machine = machineOf(cluster, "m2");
+  const asked = servers.flatMap(() => {
+    const step = stepMachine({ ...machine, work: "pause" }, { type: "hinted", servers }, { nowMs: 0, roll: 0 });
+    machine = step.machine;
+    return step.effects.flatMap((effect) => (effect.do === "ask" ? effect.server : []));
+  });
+  expect(asked).toEqual(servers);
+});
+
 it("renews each day, and after a year without power", () => {
   const cluster = foundedCluster();
   addMachines(cluster, "worker", "w1");

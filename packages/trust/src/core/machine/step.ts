@@ -1,5 +1,5 @@
 import type { Answer } from "../answer.ts";
-import { FIRST_TOKEN } from "../token.ts";
+import { FIRST_TOKEN, formatAddress } from "../token.ts";
 import { lacksKey, learn, removed } from "./memory.ts";
 import type { Effect, Machine, MachineEvent, Memory, Moment, Settings, Step, WorkEvent } from "./model.ts";
 import { newToken, pause, plan } from "./plan.ts";
@@ -41,7 +41,9 @@ export function stepMachine(machine: Machine, event: MachineEvent, moment: Momen
       );
     case "hinted": {
       const work = machine.work === "pause" ? undefined : machine.work;
-      return plan({ ...machine, hints: event.servers, work, failures: 0, asked: 0 }, moment);
+      // osctl repeats its hint, whose first voter may be gone.
+      const isSame = machine.hints?.map(formatAddress).join() === event.servers.map(formatAddress).join();
+      return plan({ ...machine, hints: event.servers, work, failures: 0, asked: isSame ? machine.asked : 0 }, moment);
     }
     case "view": {
       if (event.view.revision < machine.floor) return { machine, effects: [] };
