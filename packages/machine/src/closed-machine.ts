@@ -154,5 +154,5 @@ async function readToken(paths: readonly string[]): Promise<Token | undefined> {
 
 /** Returns what a voter's certificate names. Loopback is for tunnels and forwarded ports. */
 function hostsOf(host: string, name: string): string[] {
-  return [host, name, "127.0.0.1"].filter((one) => /^[\w.:-]+$/.test(one));
+  return [host, name, "127.0.0.1", "localhost"].filter((one) => /^[\w.:-]+$/.test(one));
 }
