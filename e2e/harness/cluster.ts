@@ -69,7 +69,9 @@ export class TestCluster implements AsyncDisposable {
 
   /** Runs fleetctl with the API of `via`, by default the first running machine. */
   async fleetctl(args: readonly string[], via: Machine | undefined = this.running[0]): Promise<string> {
-    return (await runProgram("fleetctl", ["--endpoint", via?.fleetUrl ?? "", ...args])).stdout;
+    // An emulated machine on a busy host may need more than the default of 10 s.
+    const flags = ["--endpoint", via?.fleetUrl ?? "", "--request-timeout", "45"];
+    return (await runProgram("fleetctl", [...flags, ...args])).stdout;
   }
 
   /** Writes a unit file, and returns its path for `fleetctl start`. */
