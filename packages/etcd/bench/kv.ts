@@ -97,12 +97,20 @@ async function compare(size: 1 | 3): Promise<Figure[]> {
       for (const turn of round % 2 === 0 ? turns : turns.toReversed()) await turn();
     }
     const label = size === 1 ? name : `${name}, ${size} members`;
-    figures.push(...toFigures(label, median(mine), other.length > 0 ? median(other) : (upstream as string)));
+    figures.push(...toFigures(label, mine, other.length > 0 ? other : (upstream as string)));
   }
   return figures;
 }
 
-function toFigures(what: string, a: Measured, b: Measured | string): Figure[] {
+/** Returns the range of the ratios of the rounds. A difference is noise if it includes 1. */
+function spread(mine: readonly Measured[], other: readonly Measured[]): string {
+  const ratios = mine.map((one, i) => one.perSecond / (other[i] as Measured).perSecond);
+  return `rounds from ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)} times`;
+}
+
+function toFigures(what: string, mine: readonly Measured[], other: readonly Measured[] | string): Figure[] {
+  const a = median(mine);
+  const b = typeof other === "string" ? other : median(other);
   const isAlone = typeof b === "string";
   const of = (pick: (m: Measured) => number, digits: number) => ({
     value: Number(pick(a).toFixed(digits)),
@@ -110,8 +118,9 @@ function toFigures(what: string, a: Measured, b: Measured | string): Figure[] {
   });
   const mean = `mean ${a.meanMs.toFixed(2)} ms`;
   const note = isAlone ? `${mean}; ${b}` : `${mean} against ${b.meanMs.toFixed(2)}; more is better`;
+  const rounds = typeof other === "string" ? "" : `; ${spread(mine, other)}`;
   return [
-    { part: "etcd", what, unit: "1/s", ...of((m) => m.perSecond, 0), note },
+    { part: "etcd", what, unit: "1/s", ...of((m) => m.perSecond, 0), note: note + rounds },
     {
       part: "etcd",
       what: `${what}: CPU`,
