@@ -13,6 +13,7 @@ const EXCUSES: Readonly<Record<string, string>> = {
   "keelson-configure.service": "runs once, before all others; writes whatever a configuration says, as root",
   "keelson-debug.service": "tests only: a root shell, on VMs whose operator asks for it by fw_cfg",
   "keelson-journal.service": "tests only, under the same condition; namespaces would slow every VM of a test",
+  "kubelet.service": "off until it is enabled; mounts the volumes of pods for the whole machine",
   "rkt-gc.service": "no daemon; frees networks by CNI plugins in the namespaces of PID 1, as root",
   "ssh.service": "its users may become root; without an SSH key in the configuration it does not run",
 };

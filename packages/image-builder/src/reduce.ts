@@ -28,6 +28,8 @@ async function installModules(kernelTree: string, rootfs: string, allowed: reado
   const target = join(rootfs, "usr/lib/modules", version);
   await mkdir(dirname(target), { recursive: true });
   await rename(source, target);
+  // kubeadm checks the options of the kernel.
+  await rename(join(kernelTree, `boot/config-${version}`), join(target, "config"));
   await runTool(["chroot", rootfs, "depmod", version]);
   const builtin = new Set((await readFile(join(target, "modules.builtin"), "utf8")).split("\n").map(moduleName));
   const files = moduleClosure(allowed, parseModulesDep(await readFile(join(target, "modules.dep"), "utf8")), builtin);
