@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { initRepo, loadCommit, OstreeCorruptError, OstreeNotFoundError, type Repo } from "@keelson/ostree";
 import type { Release } from "@keelson/update/release";
 import { type Accounts, accountsOf } from "./accounts.ts";
+import { extensionsOf } from "./extension.ts";
 import { type TrustedKey, trustedKeysOf } from "./keys.ts";
 
 /** What a new version takes over from the published ones. */
@@ -12,9 +13,11 @@ export interface Earlier {
   readonly keys: readonly TrustedKey[];
   /** System users and groups of the newest version. */
   readonly accounts: Accounts | undefined;
+  /** Names of the extensions of the newest version. */
+  readonly extensions: readonly string[];
 }
 
-export const NOTHING_EARLIER: Earlier = { notBefore: 0, keys: [], accounts: undefined };
+export const NOTHING_EARLIER: Earlier = { notBefore: 0, keys: [], accounts: undefined, extensions: [] };
 
 /** Reads published versions, oldest first. Damaged ones are skipped, so that they do not prevent a new version. */
 export async function readEarlier(root: string, releases: readonly Release[]): Promise<Earlier> {
@@ -30,6 +33,7 @@ export async function readEarlier(root: string, releases: readonly Release[]): P
     notBefore,
     keys: (await newest(repo, newestFirst, trustedKeysOf, (keys) => keys.length > 0)) ?? [],
     accounts: await newest(repo, newestFirst, accountsOf, (accounts) => accounts.passwd.size > 0),
+    extensions: (await newest(repo, newestFirst, extensionsOf, () => true)) ?? [],
   };
 }
 

@@ -3,6 +3,7 @@ export { buildRepoPath, openBuildRepo } from "./build-repo.ts";
 export { diffImages, type FileDifference, type ImageDifference } from "./diff.ts";
 export { ensureImage } from "./ensure.ts";
 export { HostToolsError, ImageBuildError, ImageDefinitionError, PackageLockError } from "./errors.ts";
+export { buildExtension } from "./extension.ts";
 export { findProgram, whyNotBuild } from "./host.ts";
 export { imageBusybox } from "./initramfs.ts";
 export { describeChange } from "./lock.ts";

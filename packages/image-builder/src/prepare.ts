@@ -1,6 +1,7 @@
+import { hash } from "node:crypto";
 import { readFile, realpath } from "node:fs/promises";
 import { homedir } from "node:os";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { checkOptions } from "@keelson/boot";
 import { checkVersion } from "@keelson/update";
 import type { BaseLayer } from "./base.ts";
@@ -8,6 +9,7 @@ import { buildBase } from "./base.ts";
 import { hashTree, keyOf } from "./cache-key.ts";
 import type { NewAccounts } from "./create-accounts.ts";
 import { type ImageDefinition, readDefinition } from "./definition.ts";
+import { findExtensions } from "./extension.ts";
 import { readTrustedKeys, type TrustedKey } from "./keys.ts";
 import { buildNode, bundlePrograms, type Programs } from "./programs.ts";
 import { type Progress, silentProgress } from "./progress.ts";
@@ -21,6 +23,8 @@ export interface VariantOptions {
   readonly trust?: readonly string[] | undefined;
   /** Additional kernel arguments for all machines of this version. */
   readonly kernelArguments?: string | undefined;
+  /** Extensions that come with this version: files for systemd-sysext(8). */
+  readonly extensions?: readonly string[] | undefined;
   /** Directory whose files replace those of the root file system, for tests. */
   readonly overlay?: string | undefined;
   /** File that replaces /init of the initramfs, for tests. */
@@ -54,6 +58,7 @@ export interface Parts {
   readonly epoch: number;
   readonly overlay: string | undefined;
   readonly trust: readonly TrustedKey[];
+  readonly extensions: readonly string[];
   readonly newAccounts: NewAccounts;
   /** Hashes of the inputs. */
   readonly inputs: { base: string; definition: string; programs: string; variant: string };
@@ -67,6 +72,7 @@ export async function prepareParts(options: SourceOptions, inherited: readonly T
   // Before the long build, since a commit with another version could not be published.
   if (options.version !== undefined) checkVersion(options.version, "--version");
   const trust = options.trust === undefined ? inherited : await readTrustedKeys(options.trust);
+  const extensions = await findExtensions(options.extensions ?? []);
   const repository = resolve(options.repository);
   const cacheDir = options.cacheDir ?? defaultCacheDir();
   const read = await readDefinition(join(repository, "image"));
@@ -90,6 +96,7 @@ export async function prepareParts(options: SourceOptions, inherited: readonly T
       await readFile(definition.initramfsInit, "utf8"),
       definition.kernelArguments,
       trust,
+      await Promise.all(extensions.map(async (file) => [basename(file), hash("sha256", await readFile(file))])),
     ),
   };
   const { version = source.version, signal } = options;
@@ -97,7 +104,7 @@ export async function prepareParts(options: SourceOptions, inherited: readonly T
   // Builds for tests and experiments assign no ids.
   const isExperiment = overlay !== undefined || definition.settings.suite !== read.settings.suite;
   const newAccounts = isExperiment ? "ignore" : options.frozen === true ? "refuse" : "record";
-  return { ...parts, overlay, trust, newAccounts, inputs, progress, signal };
+  return { ...parts, overlay, trust, extensions, newAccounts, inputs, progress, signal };
 }
 
 function applyVariant(read: ImageDefinition, options: SourceOptions): ImageDefinition {

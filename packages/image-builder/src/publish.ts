@@ -33,6 +33,7 @@ import { buildCommit } from "./build.ts";
 import { imageRef, openBuildRepo } from "./build-repo.ts";
 import { type Earlier, readEarlier } from "./earlier.ts";
 import { ImageBuildError } from "./errors.ts";
+import { checkExtensions, extensionsOf } from "./extension.ts";
 import { checkTrust, trustedKeysOf } from "./keys.ts";
 import type { SourceOptions } from "./prepare.ts";
 import { defaultCacheDir } from "./prepare.ts";
@@ -55,6 +56,8 @@ export interface PublishOptions extends SourceOptions {
   readonly stream?: string | undefined;
   /** An existing commit (`ImageManifest.commit`). Default: a commit is built from the repository. */
   readonly commit?: string | undefined;
+  /** Names of extensions of the version before that this one lacks on purpose. */
+  readonly droppedExtensions?: readonly string[] | undefined;
   /** Number of earlier releases that get a delta to this one. Default 3. */
   readonly deltas?: number | undefined;
   /** How the version is offered, or a change of that. Default: as before, and a new version to all machines at once. */
@@ -183,7 +186,7 @@ async function existingCommit({ cacheDir, commit = "", version }: PublishOptions
 
 /**
  * Checks what a commit must have in common with the version before it.
- * @throws {ImageBuildError} machines could not update from it, or their files would belong to other users
+ * @throws {ImageBuildError} machines could not update from it, would lose an extension, or their files would belong to other users
  */
 async function checkSuccessor(
   options: PublishOptions,
@@ -194,6 +197,7 @@ async function checkSuccessor(
   const { cacheDir, version } = options;
   await using built = await openBuildRepo(cacheDir ?? defaultCacheDir());
   checkTrust(version, await trustedKeysOf(built, commit), earlier.keys, key);
+  checkExtensions(version, await extensionsOf(built, commit), earlier.extensions, options.droppedExtensions ?? []);
   const changed = earlier.accounts === undefined ? [] : changedIds(earlier.accounts, await accountsOf(built, commit));
   if (changed.length === 0) return;
   throw new ImageBuildError(

@@ -27,7 +27,7 @@ export async function versionOf(repo: Repo, commit: string): Promise<string | un
 }
 
 /** Returns the files directly in a directory of a commit, such as `usr/etc`: their checksums by name. A missing directory is empty. */
-async function listFiles(repo: Repo, commit: string, directory: string): Promise<ReadonlyMap<string, string>> {
+export async function listFiles(repo: Repo, commit: string, directory: string): Promise<ReadonlyMap<string, string>> {
   let tree = await loadDirTree(repo, (await loadCommit(repo, commit)).rootTree);
   for (const name of directory.split("/")) {
     const next = tree.dirs.find(([dir]) => dir === name);

@@ -17,6 +17,7 @@ import { basename, dirname, join, relative } from "node:path";
 import { createAccounts } from "./create-accounts.ts";
 import { entriesBelow } from "./entries.ts";
 import { ImageBuildError } from "./errors.ts";
+import { EXTENSIONS_DIRECTORY } from "./extension.ts";
 import { KEYS_DIRECTORY, type TrustedKey } from "./keys.ts";
 import type { Parts } from "./prepare.ts";
 import type { Programs } from "./programs.ts";
@@ -39,6 +40,7 @@ export async function makeRootfs(parts: Parts, target: string): Promise<void> {
   await installPrograms(target, parts.programs);
   await writeReplacing(join(target, "usr/lib/os-release"), osRelease(d.settings.name, parts.version, parts.epoch));
   await writeReplacing(join(target, "usr/share/keelson/packages.json"), `${JSON.stringify(base.lock, null, 2)}\n`);
+  await installExtensions(target, parts.extensions);
   await maskUnits(target, d.masks);
   // Enables units at build time instead of at boot.
   await runTool(["chroot", target, "systemctl", "preset-all", "--preset-mode=full"]);
@@ -59,6 +61,15 @@ export async function makeRootfs(parts: Parts, target: string): Promise<void> {
   await installKeys(target, parts.trust);
   if (parts.overlay !== undefined) await overlayTree(parts.overlay, target);
   await createAccounts(target, d, parts.newAccounts, (text) => progress.detail(text));
+}
+
+async function installExtensions(rootfs: string, files: readonly string[]): Promise<void> {
+  for (const file of files) {
+    const target = join(rootfs, EXTENSIONS_DIRECTORY, basename(file));
+    await mkdir(dirname(target), { recursive: true });
+    await copyFile(file, target, constants.COPYFILE_FICLONE);
+    await chmod(target, 0o644);
+  }
 }
 
 async function installKeys(rootfs: string, keys: readonly TrustedKey[]): Promise<void> {

@@ -5,6 +5,7 @@ import { Command } from "commander";
 import type { Io } from "../io.ts";
 import { buildCommand, manifestCommand } from "./build.ts";
 import { diffCommand } from "./diff.ts";
+import { extensionCommand } from "./extension.ts";
 import { publishCommand } from "./publish.ts";
 import { retireCommand } from "./retire.ts";
 import { runCommand } from "./run.ts";
@@ -18,6 +19,7 @@ export function addImageCommands(program: Command, io: Io): void {
     retireCommand,
     diffCommand,
     manifestCommand,
+    extensionCommand,
     keyCommand,
   ])
     program.addCommand(command(io));

@@ -15,6 +15,7 @@ interface PublishFlags extends SourceFlags {
   rolloutHours?: number;
   barrier?: string;
   deadend?: string;
+  dropExtension?: string[];
   json?: boolean;
 }
 
@@ -36,6 +37,7 @@ export function publishCommand(io: Io): Command {
     .option("--rollout-hours <n>", "duration of a gradual rollout in hours (default: all machines at once)", count)
     .option("--barrier <reason>", "require older machines to update to this version first")
     .option("--deadend <reason>", "offer no further updates to machines with this version")
+    .option("--drop-extension <name...>", "extensions of the version before that this one lacks on purpose")
     .option("--json", "print the result as JSON");
   return addSourceOptions(command).action(async (flags: PublishFlags) => {
     const release = await publishImage({
@@ -46,6 +48,7 @@ export function publishCommand(io: Io): Command {
       stream: flags.stream,
       commit: flags.commit,
       deltas: flags.deltas,
+      droppedExtensions: flags.dropExtension,
       update: (before) => changeOffer(before, flags),
     });
     io.out(flags.json === true ? `${JSON.stringify(release, null, 2)}\n` : describeRelease(release));

@@ -14,6 +14,7 @@ export interface SourceFlags {
   version?: string;
   trust?: string[];
   kernelArguments?: string;
+  extension?: string[];
   overlay?: string;
   initramfsInit?: string;
   verbose?: boolean;
@@ -29,6 +30,7 @@ export function addSourceOptions(command: Command): Command {
     .option("--frozen", "fail if the mirror no longer has the locked packages")
     .option("--trust <file...>", "public keys that the machines trust")
     .option("--kernel-arguments <words>", "additional kernel arguments")
+    .option("--extension <file...>", "extensions that come with this version (see osctl extension)")
     .addOption(new Option("--overlay <dir>", "lay this folder's files over the root file system").hideHelp())
     .addOption(new Option("--initramfs-init <file>", "another first program of the initramfs").hideHelp())
     .option("--verbose", "print details");
@@ -46,6 +48,7 @@ export function sourceOptions(flags: SourceFlags, io: Io): SourceOptions {
     version: flags.version,
     trust: flags.trust,
     kernelArguments: flags.kernelArguments,
+    extensions: flags.extension,
     overlay: flags.overlay,
     initramfsInit: flags.initramfsInit,
     progress: stderrProgress({ verbose: flags.verbose ?? false, write: (text) => io.err(text) }),
