@@ -145,9 +145,10 @@ describe("TarScanner", () => {
     expect(() => scan(tar)).toThrow(expect.objectContaining({ problem }));
   });
 
-  it("ignores data after the end, and accepts an archive without end blocks", () => {
+  it("ignores data after the end, and accepts an archive without end blocks or the last padding", () => {
     expect(scan(concat([makeTar([{ name: "a" }]), new Uint8Array(700).fill(1)]))).toHaveLength(1);
     expect(scan(makeTar([{ name: "a", content: "x" }], { isEnded: false }))).toHaveLength(1);
+    expect(scan(makeTar([{ name: "a", content: "x" }]).subarray(0, 513))).toHaveLength(1);
     expect(scan(new Uint8Array(0))).toEqual([]);
   });
 

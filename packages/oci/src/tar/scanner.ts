@@ -141,9 +141,12 @@ export class TarScanner {
     if (isContent) this.#endContent();
   }
 
-  /** Ends the archive. Accepts one without end blocks, as other implementations do. @throws LayerError it ends within an entry */
+  /**
+   * Ends the archive. As Go's reader, accepts one without end blocks and without the padding of its last file: `umoci insert` writes those.
+   * @throws LayerError it ends within an entry
+   */
   finish(): void {
-    const isOpen = this.#left > 0 || this.#padding > 0 || (this.#filled > 0 && this.#zeroBlocks < 2);
+    const isOpen = this.#left > 0 || (this.#filled > 0 && this.#zeroBlocks < 2);
     const isPending = [this.#pax, this.#longName, this.#longLink, this.#oldSparse].some((part) => part !== undefined);
     if (isOpen || isPending) throw new LayerError("truncated", "the tar ends in the middle of an entry");
   }
