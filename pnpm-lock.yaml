@@ -680,6 +680,9 @@ importers:
       '@keelson/types':
         specifier: workspace:*
         version: link:../packages/types
+      '@keelson/update':
+        specifier: workspace:*
+        version: link:../packages/update
       axe-core:
         specifier: 'catalog:'
         version: 4.14.1

@@ -14,7 +14,7 @@ const isUnit = suite === "unit";
 const testTimeout = isUnit ? 20_000 : suite === "integration" ? 120_000 : 600_000;
 
 /** Scenarios on emulated machines, each of which needs the whole host. The others mostly wait; they run first, two at a time. */
-const EMULATED = ["**/{qemu,pods,closed-vms,etcd-power-cut,update-*}.test.ts"];
+const EMULATED = ["**/{qemu,pods,*-vms,etcd-power-cut,update-*}.test.ts"];
 const EVERYTHING = ["**/*.test.ts"];
 const scenarios: TestProjectConfiguration[] = [
   {

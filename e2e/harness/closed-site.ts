@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { appendFile, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Machine, waitFor } from "@keelson/cluster";
@@ -7,14 +8,14 @@ import type { Hypervisor } from "./hypervisors.ts";
 import { Timeline } from "./timeline.ts";
 import { ROOT } from "./tools.ts";
 
-const PAGE = await readFile(join(ROOT, "docs/operating/security.md"), "utf8");
-/** The page has the addresses of libvirt's network. */
+/** The pages have the addresses of libvirt's network. */
 const PAGE_NETWORK = /192\.168\.122\./g;
 const COMMAND_MS = 1_200_000;
 
-/** Returns the only `sh` block of docs/operating/security.md that contains a text. */
-export function blockWith(text: string): string {
-  const blocks = [...PAGE.matchAll(/^```sh\n([\s\S]*?)^```/gm)].map(([, script = ""]) => script);
+/** Returns the only block of code on a page of docs/operating that contains a text. */
+export function blockWith(text: string, page = "security.md"): string {
+  const all = readFileSync(join(ROOT, "docs/operating", page), "utf8");
+  const blocks = [...all.matchAll(/^```\w+\n([\s\S]*?)^```/gm)].map(([, script = ""]) => script);
   const [script, ...others] = blocks.filter((block) => block.includes(text));
   if (script === undefined || others.length > 0) throw new Error(`not one block of the page contains ${text}`);
   return script;
@@ -25,6 +26,8 @@ export class ClosedSite implements AsyncDisposable {
   readonly timeline = new Timeline();
   readonly hypervisor: Hypervisor;
   readonly work: TempDir;
+  /** Further variables of each shell. */
+  variables: Readonly<Record<string, string>> = {};
   readonly #machines = new Map<string, Machine>();
 
   private constructor(hypervisor: Hypervisor, work: TempDir) {
@@ -51,6 +54,7 @@ export class ClosedSite implements AsyncDisposable {
       KEELSON_HOME: home,
       KEELSON_PROFILE: "prod",
       SUDO_USER: user,
+      ...this.variables,
     };
   }
 
@@ -60,10 +64,14 @@ export class ClosedSite implements AsyncDisposable {
     return { caFile: at("ca.crt"), certFile: at("client.crt"), keyFile: at("client.key") };
   }
 
+  /** Returns a text of a page with the addresses of these machines. */
+  withOwnNetwork(text: string): string {
+    return text.replace(PAGE_NETWORK, this.hypervisor.addressOf("m1").replace(/\d+$/, ""));
+  }
+
   /** Runs commands as a person types them. */
   async try(script: string, user?: string): Promise<RunResult> {
-    const typed = script.replace(PAGE_NETWORK, this.hypervisor.addressOf("m1").replace(/\d+$/, ""));
-    return await runProcess("sh", ["-euc", typed], {
+    return await runProcess("sh", ["-euc", this.withOwnNetwork(script)], {
       cwd: this.work.path,
       env: this.envOf(user),
       timeoutMs: COMMAND_MS,

@@ -11,6 +11,8 @@ export interface Variant {
   /** Script that replaces `init` of the initramfs. */
   readonly initramfsInit?: string;
   readonly kernelArguments?: string;
+  /** Files of `osctl extension build`. */
+  readonly extensions?: readonly string[];
 }
 
 export interface Published {
@@ -77,6 +79,7 @@ export class Releases implements AsyncDisposable {
       version,
       trust: [this.#set.publicKeyFile],
       overlay,
+      extensions: variant.extensions,
       ...(initramfsInit === undefined ? {} : { initramfsInit: init }),
       ...(kernelArguments === undefined ? {} : { kernelArguments }),
     };

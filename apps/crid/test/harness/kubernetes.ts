@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path";
 import type { RunResult } from "@keelson/host/command";
-import { condaPrograms, eventually } from "@keelson/testkit";
+import { eventually, kubernetesPrograms } from "@keelson/testkit";
 import { IMAGE, SOCKET, type TestNode } from "./node.ts";
 
 const ROOT = resolve(import.meta.dirname, "../../../..");
@@ -9,10 +9,7 @@ export const NODE_IP = "10.99.0.1";
 export const HOME = "/var/lib/rkt/kube";
 
 /** Upstream's kubelet, control plane and kubectl. */
-export const programs = await condaPrograms(
-  "kubernetes-1.34",
-  ["server", "node", "client"].map((part) => `kubernetes-${part}=1.34`),
-);
+export const programs = await kubernetesPrograms();
 
 /** One certificate for all: it may do everything, and is valid for all servers. */
 const FILES = `

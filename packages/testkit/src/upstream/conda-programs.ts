@@ -11,7 +11,7 @@ export type CondaPrograms =
   | { readonly ok: false; readonly reason: string };
 
 /** Installs packages of conda-forge that Debian lacks into the cache, under `name`. It needs micromamba, and the network only the first time. */
-export async function condaPrograms(name: string, packages: readonly string[]): Promise<CondaPrograms> {
+async function condaPrograms(name: string, packages: readonly string[]): Promise<CondaPrograms> {
   const root = join(dirname(upstreamCache("trixie")), "conda-forge");
   const prefix = join(root, name);
   const complete = join(prefix, ".keelson-complete");
@@ -28,4 +28,10 @@ export async function condaPrograms(name: string, packages: readonly string[]): 
     }
     return { ok: true, bin: join(prefix, "bin") };
   });
+}
+
+/** Returns upstream's kubelet, kubeadm, control plane and kubectl. */
+export async function kubernetesPrograms(): Promise<CondaPrograms> {
+  const packages = ["server", "node", "client"].map((part) => `kubernetes-${part}=1.34`);
+  return await condaPrograms("kubernetes-1.34", packages);
 }

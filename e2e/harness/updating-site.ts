@@ -1,0 +1,110 @@
+import { appendFile } from "node:fs/promises";
+import { waitFor } from "@keelson/cluster";
+import type { StatusView } from "@keelson/update/client";
+import { ClosedSite } from "./closed-site.ts";
+import { fileEntry, Vms } from "./hypervisors.ts";
+import { kernelArguments } from "./named-cluster.ts";
+import { TestRegistry } from "./registry.ts";
+import { Releases, type Variant } from "./releases.ts";
+import { UpdateServerProcess } from "./update-server.ts";
+
+export const NAMES = ["m1", "m2", "m3"] as const;
+const STATUS = "/run/keelson/update-status.json";
+const AGENT = [
+  "UPDATED_AGENT_TIMING_STEADY_INTERVAL_SECS=15",
+  "UPDATED_AGENT_TIMING_RETRY_MIN_SECS=5",
+  "UPDATED_UPDATES_VERIFY=sample",
+  "UPDATED_HEALTH_DEADLINE_SECS=900",
+];
+
+/** Three VMs of a closed cluster with version 1.0.0, an update server and a registry. */
+export class UpdatingSite implements AsyncDisposable {
+  readonly site: ClosedSite;
+  readonly vms: Vms;
+  readonly registry: TestRegistry;
+  /** Directory of the first version, as from `osctl build`. */
+  readonly image: string;
+  readonly #publish: (version: string) => Promise<unknown>;
+  readonly #parts: AsyncDisposableStack;
+
+  private constructor(
+    parts: AsyncDisposableStack,
+    own: Pick<UpdatingSite, "site" | "vms" | "registry" | "image">,
+    publish: (version: string) => Promise<unknown>,
+  ) {
+    ({ site: this.site, vms: this.vms, registry: this.registry, image: this.image } = own);
+    this.#parts = parts;
+    this.#publish = publish;
+  }
+
+  static async create(given: Variant = {}): Promise<UpdatingSite> {
+    await using parts = new AsyncDisposableStack();
+    // On a busy host the kernel gives up the TSC, and each look at the clock is then a call to QEMU.
+    const variant = { ...given, kernelArguments: `${kernelArguments()} tsc=reliable` };
+    const registry = parts.use(await TestRegistry.start());
+    const releases = parts.use(await Releases.create());
+    const { image } = await releases.publishWithImage("1.0.0", variant);
+    const server = parts.use(await UpdateServerProcess.start(releases.root));
+    const vms = await Vms.create(NAMES, image, { updates: server.port, registry: registry.port });
+    const site = parts.use(await ClosedSite.create(vms));
+    const own = { site, vms, registry, image };
+    return new UpdatingSite(parts.move(), own, (version) => releases.publish(version, variant));
+  }
+
+  /** Name and port of the registry, for machines. */
+  get registryName(): string {
+    return this.vms.lan.serviceOf("registry");
+  }
+
+  /** Runs `osctl cluster create …`, and adds what leads machines to the servers. `files` returns further entries of `storage.files`. */
+  async describe(create: string, files: (name: string) => string = () => ""): Promise<void> {
+    const updates = `http://${this.vms.lan.serviceOf("updates")}`;
+    await this.site.sh(`${create.trim()} --gateway 192.168.122.2 --update-server ${updates}`);
+    const insecure = ["[[registry]]", `location = "${this.registryName}"`, "insecure = true"];
+    const common =
+      fileEntry("/etc/containers/registries.conf", ...insecure) +
+      fileEntry("/etc/systemd/system/updated.service.d/timing.conf", "[Service]", `Environment=${AGENT.join(" ")}`);
+    for (const name of NAMES) await appendFile(this.site.work.join("prod", `${name}.bu`), common + files(name));
+    await this.site.tune(NAMES);
+  }
+
+  async boot(): Promise<void> {
+    await Promise.all(NAMES.map((name) => this.site.boot(name)));
+  }
+
+  async publish(version: string): Promise<void> {
+    await this.#publish(version);
+    this.site.timeline.add("operator", `has published ${version}`);
+  }
+
+  /** Returns the ids of the machines' boots. */
+  async boots(): Promise<string[]> {
+    return await Promise.all(NAMES.map((name) => this.site.on(name, "cat /proc/sys/kernel/random/boot_id")));
+  }
+
+  /** Waits until the status of each machine's update agent is as wanted, and notes each step in the timeline. */
+  async follow(what: string, isWanted: (status: string) => boolean, timeoutMs = this.vms.patienceMs): Promise<void> {
+    const follow = async (name: string) => {
+      let last = "";
+      const look = async () => {
+        const status = summary(await this.site.on(name, `cat ${STATUS}`));
+        if (status !== last) this.site.timeline.add(name, status);
+        last = status;
+        return isWanted(status);
+      };
+      await waitFor(`${name}: ${what}`, look, { timeoutMs, everyMs: 3_000 });
+    };
+    await Promise.all(NAMES.map(follow));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#parts.disposeAsync();
+  }
+}
+
+/** Returns a status as one line, such as `1.0.0 waiting (2.0.0): draining: …`. */
+function summary(json: string): string {
+  const { booted, state, target, note } = JSON.parse(json) as StatusView;
+  const version = `${booted.version}${booted.onTrial ? " on trial," : ""}`;
+  return `${version} ${state}${target === null ? "" : ` (${target.version})`}${note === null ? "" : `: ${note}`}`;
+}
