@@ -444,7 +444,7 @@ describe("without the store", () => {
     expect((await fetch(`${url}/health`)).status).toBe(503);
     expect((await fetch(`${url}/livez`)).status).toBe(200);
     other.up();
-    await eventually(() => fleetd.agent.problem === undefined);
+    await expect.poll(async () => (await fetch(`${url}/health`)).status).toBe(200);
     const options = parseOptions("[Service]\nExecStart=run\n");
     expect((await put({ options, desiredState: "launched" })).status).toBe(201);
     other.down();

@@ -73,8 +73,8 @@ export class ApiServer implements AsyncDisposable {
       response.end(this.#context.metrics.render());
     } else if (path === "/livez") sendJson(response, 200, { health: "true" });
     else if (path === "/health" || path === "/readyz") {
-      const isHealthy = problem === undefined;
-      sendJson(response, isHealthy ? 200 : 503, { health: String(isHealthy), reason: problem ?? "" });
+      const reason = problem ?? (this.#context.registry.revision === 0 ? "the registry has not been read yet" : "");
+      sendJson(response, reason === "" ? 200 : 503, { health: String(reason === ""), reason });
     } else return false;
     return true;
   }
