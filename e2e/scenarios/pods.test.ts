@@ -91,6 +91,9 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
     const sysctls = { "kernel.shm_rmid_forced": "1" };
     // 2 is NODE, so that no CNI configuration is needed.
     const sandbox = await client.sandbox({ linux: { sysctls, securityContext: { namespaceOptions: { network: 2 } } } });
+    // kubelet restarts a pod whose slice lacks a controller.
+    const slice = `/sys/fs/cgroup$(systemctl show --property=ControlGroup --value crio-${sandbox})/..`;
+    expect(await sh(`cat ${slice}/cgroup.controllers`)).toContain("cpuset cpu io memory");
     const resources = { memoryLimitInBytes: 16n << 20n, cpuQuota: 50_000n, unified: { "memory.oom.group": "1" } };
     const script = "until [ -e /dev/shm/go ]; do sleep 1; done; busybox tail /dev/zero; sleep 1000";
     const containerId = await client.run(sandbox, script, { linux: { resources } });

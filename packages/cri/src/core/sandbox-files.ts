@@ -92,6 +92,8 @@ export function sandboxUnit(id: string, directory: string, config: PodSandboxCon
     description: `sandbox of pod ${plainText(`${namespace}/${name}`)}`,
     settings: [
       ["Slice", sliceOf(config.linux?.cgroupParent ?? "")],
+      // systemd disables the controllers that no unit asks for. kubelet restarts a pod whose slice lacks one, such as cpuset.
+      ["Delegate", "yes"],
       ["Type", "forking"],
       ["PIDFile", `${runDirectory(id)}/pid`],
       ["ExecStop", `-${SCRIPTS}/sandbox stop ${directory}`],
