@@ -1,3 +1,4 @@
+import { setFlagsFromString } from "node:v8";
 import {
   addSettingOptions,
   addStandardCommands,
@@ -67,6 +68,8 @@ async function serve(): Promise<void> {
   const logger = createLogger({ component: "crid", level: settings.bool("verbose") ? "debug" : "info" });
   const ended = terminationSignal();
   process.umask(0o022);
+  // kubelet never lets crid rest, so V8 would keep a large space for young objects.
+  setFlagsFromString("--semi-space-growth-factor=1");
   shrinkHeapAtRest();
   const server = await startCriServer({
     socket,
