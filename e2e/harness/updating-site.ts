@@ -1,5 +1,5 @@
 import { appendFile } from "node:fs/promises";
-import { waitFor } from "@keelson/cluster";
+import { type Services, waitFor } from "@keelson/cluster";
 import type { StatusView } from "@keelson/update/client";
 import { ClosedSite } from "./closed-site.ts";
 import { fileEntry, Vms } from "./hypervisors.ts";
@@ -24,6 +24,8 @@ export class UpdatingSite implements AsyncDisposable {
   readonly registry: TestRegistry;
   /** Directory of the first version, as from `osctl build`. */
   readonly image: string;
+  /** The machines that are used. */
+  names: readonly string[] = NAMES;
   readonly #publish: (version: string) => Promise<unknown>;
   readonly #parts: AsyncDisposableStack;
 
@@ -37,7 +39,7 @@ export class UpdatingSite implements AsyncDisposable {
     this.#publish = publish;
   }
 
-  static async create(given: Variant = {}): Promise<UpdatingSite> {
+  static async create(given: Variant = {}, services: Services = {}): Promise<UpdatingSite> {
     await using parts = new AsyncDisposableStack();
     // On a busy host the kernel gives up the TSC, and each look at the clock is then a call to QEMU.
     const variant = { ...given, kernelArguments: `${kernelArguments()} tsc=reliable` };
@@ -45,7 +47,7 @@ export class UpdatingSite implements AsyncDisposable {
     const releases = parts.use(await Releases.create());
     const { image } = await releases.publishWithImage("1.0.0", variant);
     const server = parts.use(await UpdateServerProcess.start(releases.root));
-    const vms = await Vms.create(NAMES, image, { updates: server.port, registry: registry.port });
+    const vms = await Vms.create(NAMES, image, { ...services, updates: server.port, registry: registry.port });
     const site = parts.use(await ClosedSite.create(vms));
     const own = { site, vms, registry, image };
     return new UpdatingSite(parts.move(), own, (version) => releases.publish(version, variant));
@@ -57,19 +59,19 @@ export class UpdatingSite implements AsyncDisposable {
   }
 
   /** Runs `osctl cluster create …`, and adds what leads machines to the servers. `files` returns further entries of `storage.files`. */
-  async describe(create: string, files: (name: string) => string = () => ""): Promise<void> {
+  async describe(create: string, files: (name: string) => string): Promise<void> {
     const updates = `http://${this.vms.lan.serviceOf("updates")}`;
     await this.site.sh(`${create.trim()} --gateway 192.168.122.2 --update-server ${updates}`);
     const insecure = ["[[registry]]", `location = "${this.registryName}"`, "insecure = true"];
     const common =
       fileEntry("/etc/containers/registries.conf", ...insecure) +
       fileEntry("/etc/systemd/system/updated.service.d/timing.conf", "[Service]", `Environment=${AGENT.join(" ")}`);
-    for (const name of NAMES) await appendFile(this.site.work.join("prod", `${name}.bu`), common + files(name));
-    await this.site.tune(NAMES);
+    for (const name of this.names) await appendFile(this.site.work.join("prod", `${name}.bu`), common + files(name));
+    await this.site.tune(this.names);
   }
 
   async boot(): Promise<void> {
-    await Promise.all(NAMES.map((name) => this.site.boot(name)));
+    await Promise.all(this.names.map((name) => this.site.boot(name)));
   }
 
   async publish(version: string): Promise<void> {
@@ -79,7 +81,7 @@ export class UpdatingSite implements AsyncDisposable {
 
   /** Returns the ids of the machines' boots. */
   async boots(): Promise<string[]> {
-    return await Promise.all(NAMES.map((name) => this.site.on(name, "cat /proc/sys/kernel/random/boot_id")));
+    return await Promise.all(this.names.map((name) => this.site.on(name, "cat /proc/sys/kernel/random/boot_id")));
   }
 
   /** Waits until the status of each machine's update agent is as wanted, and notes each step in the timeline. */
@@ -94,7 +96,7 @@ export class UpdatingSite implements AsyncDisposable {
       };
       await waitFor(`${name}: ${what}`, look, { timeoutMs, everyMs: 3_000 });
     };
-    await Promise.all(NAMES.map(follow));
+    await Promise.all(this.names.map(follow));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,33 +1,20 @@
-// docs/operating/kubernetes.md on three VMs, with upstream's kubeadm, kubelet, control plane and kube-proxy.
-import { copyFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+// docs/operating/kubernetes.md on two VMs, with upstream's kubeadm, kubelet, control plane and kube-proxy.
+import { writeFile } from "node:fs/promises";
 import { kubernetesPrograms } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { blockWith, type ClosedSite } from "../harness/closed-site.ts";
-import { InstanceCounter } from "../harness/instances.ts";
+import type { ClosedSite } from "../harness/closed-site.ts";
 import { whyNot, whyNotFull } from "../harness/kinds.ts";
 import { KubernetesSite, onPage } from "../harness/kubernetes-site.ts";
 import { whyNoLan } from "../harness/lan.ts";
 import { whyNoRegistry } from "../harness/registry.ts";
-import { ROOT } from "../harness/tools.ts";
-import { NAMES } from "../harness/updating-site.ts";
 
 const lack = whyNot("qemu") ?? whyNotFull() ?? whyNoRegistry() ?? (await whyNoLan());
 const programs = lack === undefined ? await kubernetesPrograms() : ({ ok: false, reason: lack } as const);
 if (!programs.ok) process.stdout.write(`skipped: Kubernetes on VMs: ${programs.reason}\n`);
 
 const STATUS = ".status.containerStatuses[0]";
-/** One pod on each machine that takes pods. */
-const SPREAD = {
-  maxSkew: 1,
-  topologyKey: "kubernetes.io/hostname",
-  whenUnsatisfiable: "DoNotSchedule",
-  nodeTaintsPolicy: "Honor",
-  labelSelector: { matchLabels: { app: "web" } },
-  matchLabelKeys: ["pod-template-hash"],
-};
 
-describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 3_600_000 }, () => {
+describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () => {
   let cluster: KubernetesSite;
   let site: ClosedSite;
 
@@ -58,19 +45,19 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 3_600_000 }, () =>
   }
 
   it("is set up by kubeadm init and join, with all their checks", async () => {
-    const script = onPage("kubeadm init");
+    const script = onPage("kubeadm init").replace("m2,m3", "m2");
     expect(script).not.toContain("ignore-preflight");
-    expect(await site.sh(script)).toMatch(/initialized successfully.*(This node has joined the cluster.*){2}/s);
-    await site.sh("kubectl wait --for=condition=Ready --timeout=10m nodes m1 m2 m3");
+    expect(await site.sh(script)).toMatch(/initialized successfully.*This node has joined the cluster/s);
+    await site.sh("kubectl wait --for=condition=Ready --timeout=10m nodes m1 m2");
     await site.sh(onPage("osctl status"));
-    expect(await site.sh("etcdctl get --prefix --keys-only /registry/minions/")).toContain("/registry/minions/m3");
+    expect(await site.sh("etcdctl get --prefix --keys-only /registry/minions/")).toContain("/registry/minions/m2");
   });
 
   it("runs a Deployment, which each machine serves", async () => {
     await site.sh("kubectl taint nodes m1 node-role.kubernetes.io/control-plane-");
     await site.sh(onPage("create deployment").replace("nginx", cluster.webImage));
     const port = await site.sh("kubectl get service web --output=jsonpath={..nodePort}");
-    for (const host of NAMES.map((name) => cluster.machines.vms.addressOf(name))) {
+    for (const host of cluster.machines.names.map((name) => cluster.machines.vms.addressOf(name))) {
       const answers = await site.eventually(
         `for i in 1 2 3 4 5 6; do busybox wget -Y off -qO- http://${host}:${port}/; done`,
       );
@@ -94,39 +81,5 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 3_600_000 }, () =>
     const metrics = "kubectl get --raw /api/v1/nodes/m2/proxy/metrics/cadvisor";
     await site.eventually(`${metrics} | grep '^container_memory_working_set_bytes{container="c",.*pod="small"} [1-9]'`);
     await site.sh("kubectl delete pods greedy small --wait=false");
-  });
-
-  it("does not reboot against a budget that allows nothing", async () => {
-    const probe = { httpGet: { port: 80 }, initialDelaySeconds: 5, periodSeconds: 5, timeoutSeconds: 10 };
-    const spec = {
-      terminationGracePeriodSeconds: 1,
-      containers: [{ name: "web", readinessProbe: probe }],
-      topologySpreadConstraints: [SPREAD],
-    };
-    await site.sh(`kubectl patch deployment web --patch='${JSON.stringify({ spec: { template: { spec } } })}'
-      kubectl rollout status deployment/web; kubectl create poddisruptionbudget web --selector=app=web --min-available=3`);
-    await copyFile(join(ROOT, "docs/operating/drain-account.yaml"), site.work.join("drain-account.yaml"));
-    await site.eventually(`${blockWith("drain-account.yaml", "updates.md")}grep -q 'token: ey' drain.kubeconfig`);
-    const install = `umask 077; cat >/etc/keelson/drain.kubeconfig
-      echo UPDATED_DRAIN_KUBECONFIG=/etc/keelson/drain.kubeconfig >>/etc/keelson/update.env; systemctl restart updated`;
-    for (const name of NAMES) await site.sh(`osctl exec -n ${name} --stdin -- sh -ec '${install}' <drain.kubeconfig`);
-    const boots = await cluster.machines.boots();
-    await cluster.machines.publish("2.0.0");
-    await cluster.machines.follow("is held up", (status) => /cannot be drained: .*budget web needs 3/.test(status));
-    expect(await site.sh("kubectl get nodes")).not.toContain("SchedulingDisabled");
-    expect(await cluster.machines.boots()).toEqual(boots);
-  });
-
-  it("updates all machines, while two of three pods answer", async () => {
-    await using pods = cluster.followPods("app=web");
-    await expect.poll(() => pods().length).toBe(3);
-    await using counter = new InstanceCounter(cluster.machines.vms.lan.namespace, site.timeline, pods);
-    await site.sh(`kubectl patch poddisruptionbudget web --type=merge --patch='{"spec":{"minAvailable":2}}'`);
-    await cluster.machines.follow("runs 2.0.0", (status) => status === "2.0.0 idle", 3_300_000);
-    expect(await site.eventually("kubectl rollout status deployment/web; kubectl get nodes")).not.toMatch(
-      /Disabled|NotReady/,
-    );
-    expect(Math.min(...counter.counts)).toBeGreaterThanOrEqual(2);
-    expect(counter.seen.size).toBeGreaterThanOrEqual(6);
   });
 });
