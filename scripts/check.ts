@@ -1,5 +1,6 @@
 // npm run check: types, lint, format, layers, the repository's own rules, unused code and unit tests.
-import { type Step, stepsAtOnce } from "./lib.ts";
+import { join } from "node:path";
+import { ROOT, type Step, stepsAtOnce } from "./lib.ts";
 
 /** Results of the last check of types, so that the next one reads only what has changed. */
 const TYPES_FILE = "node_modules/.tsinfo";
@@ -19,12 +20,20 @@ const STATIC_CHECKS: readonly Step[] = [
 /** Runs every check that executes no code of the product. */
 export const staticChecks = (): Promise<boolean> => stepsAtOnce(STATIC_CHECKS, 2);
 
-/** One vitest for the unit tests of all packages and apps: see vitest.config.ts. */
-export const UNIT_TESTS = ["vitest", "run"] as const;
+/** One vitest for the unit tests of all packages and apps: see vitest.config.ts. Node loads the sources itself, as it does for the programs, which is faster. */
+export const UNIT_TESTS = [
+  "vitest",
+  "run",
+  "--experimental.viteModuleRunner=false",
+  "--experimental.nodeLoader=false",
+] as const;
 
 if (import.meta.main) {
-  // With the cache, the next check transforms only files that have changed.
-  const unitTests = [...UNIT_TESTS, "--fsModuleCache", "--silent=passed-only", "--reporter=minimal"];
+  // With the cache, the next check compiles only files that have changed.
+  process.env["NODE_COMPILE_CACHE"] ??= join(ROOT, "node_modules/.cache/check");
+  // The linter and the type checker are written in Go: they take more memory, and less time.
+  process.env["GOGC"] ??= "400";
+  const unitTests = [...UNIT_TESTS, "--silent=passed-only", "--reporter=minimal"];
   const steps: readonly Step[] = [["unit tests", unitTests], ...STATIC_CHECKS];
   // The first of them takes most of a minute, and a step prints nothing before its end.
   process.stderr.write(`running ${steps.map(([title]) => title).join(", ")}\n`);

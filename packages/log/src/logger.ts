@@ -80,7 +80,10 @@ function wrap(p: Pino, withCaller: boolean): Logger {
 function callerOfLine(): string {
   // The first two frames are this function and the one that writes the line.
   const place = getCallSites(3)[2];
-  const parts = (place?.scriptName ?? "").split("/").filter((part) => part !== "src");
+  const parts = (place?.scriptName ?? "")
+    .replace(/\?.*/, "")
+    .split("/")
+    .filter((part) => part !== "src");
   return `${parts.slice(-2).join("/")}:${place?.lineNumber ?? 0}`;
 }
 
