@@ -89,7 +89,8 @@ export class UpdatingSite implements AsyncDisposable {
     const follow = async (name: string) => {
       let last = "";
       const look = async () => {
-        const status = summary(await this.site.on(name, `cat ${STATUS}`));
+        // A reboot may swallow the answer.
+        const status = summary((await this.site.machine(name).exec(`cat ${STATUS}`, { timeoutMs: 20_000 })).stdout);
         if (status !== last) this.site.timeline.add(name, status);
         last = status;
         return isWanted(status);

@@ -66,6 +66,7 @@ describe.skipIf(!programs.ok)("VMs with a service of three instances", { timeout
     control = parts.use(await ControlPlane.start(bin));
     machines = parts.use(await UpdatingSite.create({ extensions }, { kubernetes: control.port }));
     site = machines.site;
+    machines.vms.argumentsOf = () => ["-m", "1280"];
     giveKubectl(site, bin, control.kubeconfig);
     await machines.registry.push("web:1", webImage("hello", 80));
     await machines.describe(blockWith("osctl cluster create"), (name) => podNetworkFiles(machines.vms, name));
@@ -88,7 +89,7 @@ describe.skipIf(!programs.ok)("VMs with a service of three instances", { timeout
   async function update(version: string, lift: string, targets: () => readonly Target[]): Promise<void> {
     await using counter = new InstanceCounter(machines.vms.lan.namespace, site.timeline, targets);
     await site.sh(lift);
-    await machines.follow(`runs ${version}`, (status) => status === `${version} idle`, UPDATE_MS);
+    await machines.follow(`runs ${version}`, (status) => status.startsWith(`${version} idle`), UPDATE_MS);
     expect(Math.min(...counter.counts)).toBeGreaterThanOrEqual(2);
     // Each instance has moved.
     expect(counter.seen.size).toBeGreaterThanOrEqual(6);

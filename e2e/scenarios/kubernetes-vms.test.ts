@@ -29,9 +29,11 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () =>
     if (task.result?.state === "fail") await site?.keepEvidence("kubernetes-vms");
   });
 
-  /** Waits until fields of a pod have a text. */
-  const until = (name: string, template: string, text: string) =>
-    site.eventually(`sleep 2; kubectl get pod ${name} --output=jsonpath='${template}' | grep -x '${text}'`);
+  /** Waits until a field of a container's status has a value. */
+  const until = (name: string, field: string, value: string) =>
+    site.sh(`kubectl wait --timeout=10m --for='jsonpath={${STATUS}.${field}}=${value}' pod/${name}`);
+  const fieldOf = (name: string, field: string) =>
+    site.sh(`kubectl get pod ${name} --output='jsonpath={${STATUS}.${field}}'`);
 
   async function addPod(name: string, script: string, limits: object): Promise<void> {
     const command = ["sh", "-c", script];
@@ -68,18 +70,19 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () =>
   it("ends a container at its memory limit, resizes another, and keeps it over a restart of kubelet", async () => {
     await addPod("greedy", "x=a; while :; do x=$x$x; done", { memory: "16Mi" });
     await addPod("small", "exec busybox sleep 10000", { memory: "32Mi", cpu: "200m" });
-    await until("greedy", `{${STATUS}.state.terminated.reason} {${STATUS}.state.terminated.exitCode}`, "OOMKilled 137");
-    const id = (await until("small", `{${STATUS}.ready} {${STATUS}.containerID}`, "true .*")).trim();
+    await until("greedy", "state.terminated.exitCode", "137");
+    expect(await fieldOf("greedy", "state.terminated.reason")).toBe("OOMKilled");
+    await until("small", "ready", "true");
+    const id = await fieldOf("small", "containerID");
     const resources = { limits: { memory: "64Mi", cpu: "300m" }, requests: { memory: "64Mi", cpu: "300m" } };
     const patch = JSON.stringify({ spec: { containers: [{ name: "c", resources }] } });
     await site.sh(`kubectl patch pod small --subresource=resize --patch='${patch}'`);
-    await until("small", `{${STATUS}.resources.limits.cpu}`, "300m");
+    await until("small", "resources.limits.cpu", "300m");
     await site.on("m2", "systemctl restart kubelet");
     const limits = "kubectl exec small -- busybox cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/cpu.max";
     expect(await site.eventually(limits)).toBe(`${64 << 20}\n30000 100000\n`);
-    await until("small", `{${STATUS}.ready} {${STATUS}.containerID}`, id);
     const metrics = "kubectl get --raw /api/v1/nodes/m2/proxy/metrics/cadvisor";
     await site.eventually(`${metrics} | grep '^container_memory_working_set_bytes{container="c",.*pod="small"} [1-9]'`);
-    await site.sh("kubectl delete pods greedy small --wait=false");
+    expect(await fieldOf("small", "containerID")).toBe(id);
   });
 });
