@@ -32,8 +32,9 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () =>
   /** Waits until a field of a container's status has a value. */
   const until = (name: string, field: string, value: string) =>
     site.sh(`kubectl wait --timeout=10m --for='jsonpath={${STATUS}.${field}}=${value}' pod/${name}`);
-  const fieldOf = (name: string, field: string) =>
-    site.sh(`kubectl get pod ${name} --output='jsonpath={${STATUS}.${field}}'`);
+  const get = async (object: string, path: string) =>
+    (await site.sh(`kubectl get ${object} --output='jsonpath={${path}}'`)).trim();
+  const fieldOf = (name: string, field: string) => get(`pod/${name}`, `${STATUS}.${field}`);
 
   async function addPod(name: string, script: string, limits: object): Promise<void> {
     const command = ["sh", "-c", script];
@@ -58,7 +59,7 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () =>
   it("runs a Deployment, which each machine serves", async () => {
     await site.sh("kubectl taint nodes m1 node-role.kubernetes.io/control-plane-");
     await site.sh(onPage("create deployment").replace("nginx", cluster.webImage));
-    const port = await site.sh("kubectl get service web --output=jsonpath={..nodePort}");
+    const port = await get("service/web", "..nodePort");
     for (const host of cluster.machines.names.map((name) => cluster.machines.vms.addressOf(name))) {
       const answers = await site.eventually(
         `for i in 1 2 3 4 5 6; do busybox wget -Y off -qO- http://${host}:${port}/; done`,
