@@ -167,6 +167,9 @@ describe.skipIf(whyNoNode !== undefined)("crid", () => {
     await expect(
       client.create(sandbox, "true", { linux: { securityContext: { runAsUsername: "ghost" } } }),
     ).rejects.toThrow("ghost");
+    await expect(
+      client.create(sandbox, "true", { mounts: [{ containerPath: "/data", image: { image: IMAGE } }] }),
+    ).rejects.toMatchObject({ status: Status.UNIMPLEMENTED, message: expect.stringContaining("init container") });
     await node.write("/etc/cni/net.d/00-first.conf", '{"cniVersion":"1.0.0","name":"other","type":"absent"}');
     await expect(client.sandbox()).rejects.toThrow("plugin absent is not in");
     await node.sh("rm /etc/cni/net.d/00-first.conf");

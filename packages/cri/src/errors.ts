@@ -1,8 +1,13 @@
 import { CoreError } from "@keelson/types";
 
-/** A sandbox or a container is described in a way that is invalid or not supported. Nothing has changed. */
+/** A sandbox or a container is described in a way that is invalid. Nothing has changed. */
 export class ConfigError extends CoreError<"ERR_CRI_CONFIG"> {
   readonly code = "ERR_CRI_CONFIG";
+}
+
+/** A container needs a feature that crid lacks. Nothing has changed. */
+export class UnsupportedError extends CoreError<"ERR_CRI_UNSUPPORTED"> {
+  readonly code = "ERR_CRI_UNSUPPORTED";
 }
 
 /** The sandbox, container or image of a call does not exist. */

@@ -1,2 +1,2 @@
-export { ConfigError, NotFoundError, StateError } from "./errors.ts";
+export { ConfigError, NotFoundError, StateError, UnsupportedError } from "./errors.ts";
 export { type CriServerOptions, NETWORK_DIRECTORY, SOCKET, startCriServer } from "./server.ts";

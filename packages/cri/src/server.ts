@@ -11,7 +11,7 @@ import { imageService } from "./api/image-service.ts";
 import { runtimeService } from "./api/runtime-service.ts";
 import { SCRIPTS, sandboxesDirectory } from "./core/layout.ts";
 import { PAUSE_PROGRAM } from "./core/pause-config.ts";
-import { ConfigError, NotFoundError, StateError } from "./errors.ts";
+import { ConfigError, NotFoundError, StateError, UnsupportedError } from "./errors.ts";
 import type { Context } from "./service/context.ts";
 import { Images } from "./service/images.ts";
 import { libc } from "./service/libc.ts";
@@ -37,6 +37,7 @@ export interface CriServerOptions {
 }
 
 const CHECK_MS = 2_000;
+const TRIM_MS = 10_000;
 const KEEP_IMAGES_MS = 3_600_000;
 /** kubelet's limit. */
 const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
@@ -56,6 +57,8 @@ export async function startCriServer(options: CriServerOptions): Promise<AsyncDi
   await pods.load();
   parts.use(repeat(CHECK_MS, () => pods.check(), logger));
   parts.use(repeat(KEEP_IMAGES_MS, () => images.keep(), logger));
+  // glibc keeps what a burst of starts has freed: 12 MB after 50 pods.
+  parts.use(repeat(TRIM_MS, async () => void libc().malloc_trim(0n), logger));
   const streams = parts.use(new StreamServer(logger));
   await streams.listen();
   const stats = new Stats(root);
@@ -102,6 +105,7 @@ async function machineContext(logger: Logger): Promise<Context> {
 function statusOf(error: unknown): Status {
   if (error instanceof NotFoundError) return Status.NOT_FOUND;
   if (error instanceof ConfigError) return Status.INVALID_ARGUMENT;
+  if (error instanceof UnsupportedError) return Status.UNIMPLEMENTED;
   return error instanceof StateError ? Status.FAILED_PRECONDITION : Status.UNKNOWN;
 }
 

@@ -1,7 +1,7 @@
 import { normalize } from "node:path/posix";
 import type { ContainerPlan, OciMount } from "@keelson/pods/sandbox";
 import { type Mount, MountPropagation } from "@keelson/proto/cri";
-import { ConfigError } from "../errors.ts";
+import { ConfigError, UnsupportedError } from "../errors.ts";
 import { RUN } from "./layout.ts";
 import { idRanges } from "./pod-namespaces.ts";
 
@@ -21,7 +21,7 @@ export function bind(source: string, destination: string, options: readonly stri
 /**
  * Returns the mounts of a container, outer ones first. Those of `defaults` are left out where kubelet has its own.
  *
- * @throws ConfigError
+ * @throws ConfigError, UnsupportedError
  */
 export function containerMounts(
   given: readonly Mount[],
@@ -44,9 +44,10 @@ export function containerMounts(
 
 function convert(mount: Mount): OciMount {
   const { containerPath, hostPath, readonly, recursiveReadOnly } = mount;
-  const refuse = (why: string) => new ConfigError(`the mount at ${JSON.stringify(containerPath)} ${why}`);
+  const name = `the mount at ${JSON.stringify(containerPath)}`;
+  const refuse = (why: string) => new ConfigError(`${name} ${why}`);
   if (mount.image !== undefined && mount.image.image !== "")
-    throw refuse("is an image, which crid cannot mount: copy its files with an init container");
+    throw new UnsupportedError(`${name} is an image, which crid cannot mount: copy its files with an init container`);
   if (!hostPath.startsWith("/")) throw refuse("has no absolute path on the node");
   const propagation = PROPAGATIONS[mount.propagation] ?? "rprivate";
   if (recursiveReadOnly && (!readonly || propagation !== "rprivate"))

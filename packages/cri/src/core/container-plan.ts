@@ -1,7 +1,7 @@
 import { parseSignal, processDefaults } from "@keelson/oci";
 import { type ContainerPlan, type OciMount, type PlanImage, POD_FILES } from "@keelson/pods/sandbox";
 import { type ContainerConfig, type PodSandboxConfig, Signal, SignalSchema } from "@keelson/proto/cri";
-import { ConfigError } from "../errors.ts";
+import { ConfigError, UnsupportedError } from "../errors.ts";
 import { bind, containerMounts, destinationOf } from "./container-mounts.ts";
 import { capabilitiesOf, confinementOf, groupsOf, userOf } from "./container-security.ts";
 import { crunId, runDirectory } from "./layout.ts";
@@ -33,13 +33,14 @@ export interface ContainerInput {
 /** The default of Kubernetes. */
 const GRACE_SECONDS = 30;
 
-/** Returns the plan of a container. @throws ConfigError, and what @keelson/oci throws for an unknown user or a missing command */
+/** Returns the plan of a container. @throws ConfigError, UnsupportedError, and what @keelson/oci throws for an unknown user or a missing command */
 export function containerPlan(input: ContainerInput): ContainerPlan {
   const { id, config, sandbox, image, machine } = input;
   const context = config.linux?.securityContext;
   if (context?.privileged === true && sandbox.config.linux?.securityContext?.privileged !== true)
     throw new ConfigError("a privileged container needs a privileged sandbox");
-  if (config.CDIDevices.length > 0) throw new ConfigError("crid has no CDI: let the device plugin name the devices");
+  if (config.CDIDevices.length > 0)
+    throw new UnsupportedError("crid has no CDI: let the device plugin name the devices");
   const pod = podNamespaces(sandbox.config);
   const hostname = hostnameOf(sandbox.config, machine);
   const { args, env, cwd, user, stopSignal } = processOf(input, hostname);

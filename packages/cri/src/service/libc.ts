@@ -6,6 +6,7 @@ const SIGNATURES = {
   setns: { arguments: ["i32", "i32"], return: "i32" },
   socket: { arguments: ["i32", "i32", "i32"], return: "i32" },
   connect: { arguments: ["i32", "buffer", "u32"], return: "i32" },
+  malloc_trim: { arguments: ["u64"], return: "i32" },
   __errno_location: { arguments: [], return: "pointer" },
 } as const;
 
