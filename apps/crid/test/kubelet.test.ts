@@ -116,7 +116,7 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
     await cluster.wait("confined private");
     const facts = await inside(
       "confined",
-      `cat /map/a /secret/b /shared/c; id; stat -c %g /shared; hostname; cat /proc/sys/net/ipv4/ip_local_port_range; touch /tmp/x 2>&1
+      `cat /map/a /secret/b /shared/c; id; stat -c %g /shared; hostname; cat /proc/sys/net/ipv4/ip_local_port_range /proc/sys/kernel/shm_rmid_forced; touch /tmp/x 2>&1
       grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/self/status; grep nameserver /etc/resolv.conf`,
     );
     expect(facts.replaceAll("\t", " ").split("\n")).toEqual([
@@ -125,6 +125,7 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
       "3000",
       "given",
       "20000 30000",
+      "1",
       "touch: /tmp/x: Read-only file system",
       "CapBnd: 0000000000000000",
       "NoNewPrivs: 1",

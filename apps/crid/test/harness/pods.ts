@@ -32,7 +32,10 @@ const confined = pod(
       fsGroup: 3000,
       supplementalGroups: [4000],
       seccompProfile: { type: "RuntimeDefault" },
-      sysctls: [{ name: "net.ipv4.ip_local_port_range", value: "20000 30000" }],
+      sysctls: [
+        { name: "net.ipv4.ip_local_port_range", value: "20000 30000" },
+        { name: "kernel.shm_rmid_forced", value: "1" },
+      ],
     },
     volumes: [
       { name: "map", configMap: { name: "map" } },
