@@ -80,7 +80,9 @@ function networkFiles(id: string, config: PodSandboxConfig, network: NetworkConf
       protocol: PROTOCOLS[protocol as keyof typeof PROTOCOLS],
       ...(hostIp === "" ? {} : { hostIp }),
     }));
-  const networks = [{ ...network, plugins: [...network.plugins], interface: "eth0", args }];
+  // Without ports, this plugin does nothing.
+  const plugins = network.plugins.filter((plugin) => ports.length > 0 || plugin["type"] !== "portmap");
+  const networks = [{ ...network, plugins, interface: "eth0", args }];
   return netFiles(cniChains({ kind: "cni", networks, ports }));
 }
 
