@@ -4,7 +4,7 @@ import { eventually, type Figure, notMeasured, renderFigures, saveFigures, upstr
 import { Kubernetes, pod, programs } from "../test/harness/kubernetes.ts";
 import { IMAGE, REGISTRY, TestNode, whyNoNode } from "../test/harness/node.ts";
 
-const [ROUNDS = 3, AT_REST = 50] = process.argv.slice(2).map(Number);
+const [ROUNDS = 10, AT_REST = 50] = process.argv.slice(2).map(Number);
 const PODS = 10;
 const REST_MS = 30_000;
 
@@ -12,6 +12,11 @@ const REST_MS = 30_000;
 const MEMORY = `for p in /proc/[0-9]*; do
   case $(cat $p/comm):$(cat $p/cgroup) in sleep:*) ;; containerd-shim*|pause:*|*kubepods*) cat $p/smaps_rollup ;; esac
 done 2>/dev/null | awk '/^Pss:/ { sum += $2 } END { print sum + 0 }'`;
+
+/** Ends when a number of pods have been ready. */
+const untilReady = (count: number) => `rm -f /run/pods; mkfifo /run/pods
+  kubectl get pods --watch --no-headers >/run/pods &
+  awk -W interactive '$2 == "1/1" && !seen[$1]++ && ++ready == ${count} { exit }' </run/pods; kill $!`;
 
 interface Runtime {
   readonly unit: string;
@@ -47,7 +52,8 @@ async function addPods({ cluster }: Runtime, prefix: string, count: number): Pro
   await cluster.apply(
     ...Array.from({ length: count }, (_, i) => pod(`${prefix}-${i}`, "exec sleep 10000", { image: IMAGE })),
   );
-  await cluster.wait("--selector=app");
+  // `kubectl wait` would add 0.1 s for each pod.
+  await cluster.shell(untilReady(count));
   return performance.now() - started;
 }
 
@@ -99,9 +105,10 @@ async function measure(directories: readonly string[]): Promise<Figure[]> {
     atMost: atMost(other),
     upstream: { name: "containerd and runc", value: other },
   });
-  const medians = times.map((all) => all.toSorted((a, b) => a - b)[Math.floor(all.length / 2)] ?? 0);
+  // kubelet looks at its pods once a second, so single rounds differ by as much.
+  const means = times.map((all) => all.reduce((sum, ms) => sum + ms) / all.length);
   return [
-    figure(`${PODS} pods, until all are ready`, "ms", medians, (other) => other),
+    figure(`${PODS} pods, until all are ready`, "ms", means, (other) => other),
     figure("memory for each pod (PSS)", "MB", memory, (other) => other / 2),
     figure(
       `the server with ${AT_REST} pods: memory (RSS)`,
