@@ -21,7 +21,8 @@ export interface EtcdMembersOptions {
   readonly endpoints?: readonly string[] | undefined;
 }
 
-const PROBE_MS = 3_000;
+/** As for `etcdctl endpoint health`. It includes the TLS handshake. */
+const PROBE_MS = 5_000;
 
 /**
  * Checks every member of an etcd cluster by a linearizable read. Members that this machine does not reach at their client URLs
