@@ -1,6 +1,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { eventually, freePort, runProcess, startProcess, type TempDir, tempDir } from "@keelson/testkit";
+import { QUIET_KUBELET } from "./kubernetes-site.ts";
 import { must } from "./registry.ts";
 import { ROOT } from "./tools.ts";
 
@@ -62,9 +63,10 @@ export class ControlPlane implements AsyncDisposable {
       containerRuntimeEndpoint: "unix:///run/crio/crio.sock",
       cgroupDriver: "systemd",
     };
-    return `set -e; mkdir -p /etc/extensions /etc/kubernetes /var/lib/kubelet
+    return `set -e; mkdir -p /etc/default /etc/extensions /etc/kubernetes /var/lib/kubelet
       echo '${await kubeconfigOf(this.#directory, server)}' >/etc/kubernetes/kubelet.conf
       echo '${JSON.stringify(config)}' >/var/lib/kubelet/config.yaml
+      echo '${QUIET_KUBELET.join("\n")}' >/etc/default/kubelet
       ln -s /usr/share/keelson/extensions/kubernetes.raw /etc/extensions/
       systemctl restart systemd-sysext; systemctl enable --now --no-block kubelet`;
   }

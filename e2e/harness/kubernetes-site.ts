@@ -40,14 +40,17 @@ timeouts: { controlPlaneComponentHealthCheck: 15m, kubernetesAPICall: 5m }
 patches: { directory: /etc/kubernetes/patches }
 `;
 
-/** Files for emulated CPUs: the control plane may take long to answer, and kubelet measures less often. */
+/** Lines of /etc/default/kubelet for emulated CPUs: it measures and collects garbage less often. */
+export const QUIET_KUBELET = ["KUBELET_EXTRA_ARGS=--housekeeping-interval=60s", "GOGC=400"];
+
+/** Files for emulated CPUs: the control plane may take long to answer. */
 const PATIENCE =
   ["kube-apiserver", "kube-controller-manager", "kube-scheduler"]
     .map((name) => {
       const containers = [{ name, livenessProbe: null, startupProbe: null, env: [{ name: "GOGC", value: "400" }] }];
       return fileEntry(`/etc/kubernetes/patches/${name}.json`, JSON.stringify({ spec: { containers } }));
     })
-    .join("") + fileEntry("/etc/default/kubelet", "KUBELET_EXTRA_ARGS=--housekeeping-interval=60s", "GOGC=400");
+    .join("") + fileEntry("/etc/default/kubelet", ...QUIET_KUBELET);
 
 /** The cluster of docs/operating/kubernetes.md on VMs, with upstream's programs of a directory. */
 export class KubernetesSite implements AsyncDisposable {

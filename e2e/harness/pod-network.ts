@@ -38,7 +38,7 @@ export async function routeToPods(vms: Vms): Promise<void> {
 export function followPods(site: ClosedSite): (() => readonly Target[]) & AsyncDisposable {
   let [targets, isStopped] = [[] as Target[], false];
   const running = (async () => {
-    for (; !isStopped; await delay(1_000)) {
+    for (; !isStopped; await delay(5_000)) {
       const { code, stdout } = await site.try("kubectl get --raw /api/v1/namespaces/default/pods");
       if (code === 0) targets = (JSON.parse(stdout) as { items: Pod[] }).items.flatMap(targetOf);
     }

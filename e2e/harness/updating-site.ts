@@ -95,7 +95,8 @@ export class UpdatingSite implements AsyncDisposable {
         last = status;
         return isWanted(status);
       };
-      await waitFor(`${name}: ${what}`, look, { timeoutMs, everyMs: 3_000 });
+      // Looking more often takes so much of the emulated CPUs that members of etcd count as unhealthy.
+      await waitFor(`${name}: ${what}`, look, { timeoutMs, everyMs: 10_000 });
     };
     await Promise.all(this.names.map(follow));
   }

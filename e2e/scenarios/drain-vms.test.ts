@@ -51,7 +51,7 @@ spec:
       topologySpreadConstraints:
         - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, nodeTaintsPolicy: Honor, labelSelector: { matchLabels: { app: web } } }
       containers:
-        - { name: web, image: "${image}", readinessProbe: { httpGet: { port: 80 }, initialDelaySeconds: 3, periodSeconds: 3, timeoutSeconds: 10 } }
+        - { name: web, image: "${image}", readinessProbe: { httpGet: { port: 80 }, initialDelaySeconds: 3, periodSeconds: 10, timeoutSeconds: 10 } }
 `;
 
 describe.skipIf(!programs.ok)("VMs with a service of three instances", { timeout: 2 * UPDATE_MS }, () => {
