@@ -63,15 +63,16 @@ async function removePods({ cluster, node }: Runtime): Promise<void> {
 }
 
 /** Returns the memory of a runtime in MB, and its share of a core in percent, with the programs that it starts. */
-async function atRest({ node, unit }: Runtime): Promise<{ memory: number; cpu: number }> {
+async function atRest({ node, unit }: Runtime): Promise<{ pss: number; rss: number; cpu: number }> {
   const used = async () =>
     Number(await node.sh(`awk '/^usage_usec/ { print $2 }' /sys/fs/cgroup/system.slice/${unit}.service/cpu.stat`));
   await delay(REST_MS);
   const before = await used();
   await delay(REST_MS);
   const cpu = ((await used()) - before) / REST_MS / 10;
-  const kilobytes = await node.sh(`awk '/^VmRSS/ { print $2 }' /proc/$(systemctl show -P MainPID ${unit})/status`);
-  return { memory: Number(kilobytes) / 1000, cpu };
+  const sums = await node.sh(`cat /proc/$(systemctl show -P MainPID ${unit})/smaps_rollup`);
+  const megabytes = (line: RegExp) => Number(line.exec(sums)?.[1]) / 1000;
+  return { pss: megabytes(/^Pss: +(\d+)/m), rss: megabytes(/^Rss: +(\d+)/m), cpu };
 }
 
 async function measure(directories: readonly string[]): Promise<Figure[]> {
@@ -84,6 +85,8 @@ async function measure(directories: readonly string[]): Promise<Figure[]> {
   // The first round pulls the images.
   for (let round = 0; round <= ROUNDS; round++) {
     for (const [i, runtime] of runtimes.entries()) {
+      // kubelet looks at its pods once a second. The rounds begin at all points of that period.
+      await delay((1_000 * round) / ROUNDS);
       const ms = await addPods(runtime, `round-${round}`, round === 0 ? 1 : PODS);
       if (round > 0) times[i]?.push(ms);
       memory[i] = Number(await runtime.node.sh(MEMORY)) / 1000 / PODS;
@@ -96,32 +99,25 @@ async function measure(directories: readonly string[]): Promise<Figure[]> {
     what: string,
     unit: string,
     [value = 0, other = 0]: readonly number[],
-    atMost: (other: number) => number,
+    atMost?: (other: number) => number,
   ): Figure => ({
     part: "cri",
     what,
     unit,
     value,
-    atMost: atMost(other),
+    ...(atMost === undefined ? {} : { atMost: atMost(other) }),
     upstream: { name: "containerd and runc", value: other },
   });
-  // kubelet looks at its pods once a second, so single rounds differ by as much.
   const means = times.map((all) => all.reduce((sum, ms) => sum + ms) / all.length);
+  const server = `the server with ${AT_REST} pods`;
+  const ofServers = (key: "pss" | "rss" | "cpu") => rest.map((each) => each[key]);
   return [
     figure(`${PODS} pods, until all are ready`, "ms", means, (other) => other),
     figure("memory for each pod (PSS)", "MB", memory, (other) => other / 2),
-    figure(
-      `the server with ${AT_REST} pods: memory (RSS)`,
-      "MB",
-      rest.map((each) => each.memory),
-      () => 100,
-    ),
-    figure(
-      `the server with ${AT_REST} pods: processor at rest`,
-      "%",
-      rest.map((each) => each.cpu),
-      () => 1,
-    ),
+    figure(`${server}: memory (PSS)`, "MB", ofServers("pss"), () => 100),
+    // It counts the pages of Node's program that Linux has mapped ahead: 33 to 71 MB for an empty script.
+    figure(`${server}: memory (RSS)`, "MB", ofServers("rss")),
+    figure(`${server}: processor at rest`, "%", ofServers("cpu"), () => 1),
   ];
 }
 
