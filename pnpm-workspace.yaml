@@ -38,13 +38,13 @@ catalog:
   grpc-js-reflection-client: 1.4.2
   knip: 6.56.0
   node: 26.10.0
-  oxlint: 1.94.0
-  oxlint-tsgolint: 7.0.2007
+  oxlint: 1.99.0
+  oxlint-tsgolint: 7.1.2000
   pino: 10.4.0
   smol-toml: 1.9.1
   turbo: 2.11.11
   typedoc: 0.28.20
-  typescript: 7.0.2
+  typescript: 7.1.2
   vitest: 5.1.1
   ws: 8.23.0
   yaml: 2.9.1

@@ -71,7 +71,10 @@ function add(report: string, totals: Totals): void {
 
 async function runSuite({ title, argv, cwd, reports }: Suite, totals: Totals): Promise<void> {
   // The reports may belong to a run that is under way: its tests print commands, too.
-  if (isDryRun()) return void (await run(argv, { cwd: join(ROOT, cwd) }));
+  if (isDryRun()) {
+    await run(argv, { cwd: join(ROOT, cwd) });
+    return;
+  }
   for (const file of reports) for (const old of [file, failuresFile(file)]) rmSync(join(ROOT, old), { force: true });
   const before = totals.failed.length;
   const result = await run(argv, { cwd: join(ROOT, cwd) });

@@ -20,7 +20,7 @@ export function tlsOf(caFile: string, certFile: string, keyFile: string): LockTl
   }
   const tls = { ...(caFile === "" ? {} : { caFile }), ...(certFile === "" ? {} : { certFile, keyFile }) };
   try {
-    void new TlsClient(tls);
+    new TlsClient(tls);
   } catch (cause) {
     throw new UpdateConfigError("the files of lock.etcd_cafile, _certfile and _keyfile cannot be used", {}, { cause });
   }

@@ -105,7 +105,10 @@ export class BboltBucket {
   }
 
   *#leaves(read: PageSource["read"], { gte, lt }: LeafRange = {}): Generator<Leaf> {
-    if (this.#inline !== undefined) return void (yield new Leaf(0, asBuffer(this.#inline), undefined));
+    if (this.#inline !== undefined) {
+      yield new Leaf(0, asBuffer(this.#inline), undefined);
+      return;
+    }
     const { pages } = this.#db.meta;
     const seen = new Uint8Array(Math.ceil(pages / 8));
     const stack: Step[] = [{ page: this.#root, from: undefined, below: undefined }];

@@ -48,7 +48,7 @@ it("is whole after a kill -9 at any moment of an import, and the next import com
   const store = await openImageStore({ root });
   let events = 0;
   const startMs = performance.now();
-  await store.importLayout(dir.join("layout"), { onProgress: () => void events++ });
+  await store.importLayout(dir.join("layout"), { onProgress: () => events++ });
   const importMs = performance.now() - startMs;
   for (let round = 0; round < 14; round++) {
     // Half of them at an exact event of a whole import, half at a moment of the clock, which also hits what has no event

@@ -134,7 +134,9 @@ describe("strategies", () => {
   it("best-effort asks etcd again in the next window when etcd failed while it held the lock in the last one", async () => {
     const window = parseRebootWindow("00:00", "30s", UTC);
     let outage: "due" | "now" | "over" = "due";
-    const onState = ({ isHolding }: CoordinatorState) => void (isHolding && outage === "due" && (outage = "now"));
+    const onState = ({ isHolding }: CoordinatorState) => {
+      if (isHolding && outage === "due") outage = "now";
+    };
     const semaphore = world.semaphore({ store: flaky(() => outage !== "now") });
     const one = coordinator({ semaphore, window, strategy: "best-effort", onState });
     const waiting = one.acquire(never());

@@ -19,7 +19,10 @@ export class RefusalLog {
   /** @param kind what makes two refusals the same, such as host and reason */
   warn(kind: string, fields: Readonly<Record<string, unknown>>): void {
     if (this.#kinds.size === 0) setTimeout(() => this.#summarize(), INTERVAL_MS).unref();
-    if (this.#kinds.has(kind) || this.#kinds.size >= KINDS_MAX) return void this.#skipped++;
+    if (this.#kinds.has(kind) || this.#kinds.size >= KINDS_MAX) {
+      this.#skipped++;
+      return;
+    }
     this.#kinds.add(kind);
     this.#logger.warn(this.#message, fields);
   }

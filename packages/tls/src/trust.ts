@@ -11,6 +11,7 @@ export function trustOf(pem: string | Uint8Array, name: string): TrustStore {
   try {
     const certificates = certificatesOf(pem);
     // Creates Node's objects, too, which fails for a malformed certificate.
+    // oxlint-disable-next-line typescript/no-meaningless-void-operator
     for (const certificate of certificates) void certificate.x509;
     if (certificates.length > 0) return new TrustStore(certificates);
   } catch (cause) {

@@ -8,7 +8,9 @@ export async function needReboot(path: string, signal: AbortSignal, pollMs: numb
   signal.throwIfAborted();
   mkdirSync(dirname(path), { recursive: true });
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const look = () => void (existsSync(path) && resolve());
+  const look = () => {
+    if (existsSync(path)) resolve();
+  };
   const watcher = tryWatch(dirname(path), (_event, name) => {
     if (name === null || name === basename(path)) look();
   });

@@ -46,7 +46,9 @@ async function runOn(
   const isRaw = machines.length === 1 && flags.nodes !== undefined && flags.nodes !== "all";
   const answers = await askAll(desk, machines, async (line, { name }) => {
     const kept = { stdout: [] as Buffer[], stderr: [] as Buffer[] };
-    const keep: Sink = (stream, bytes) => void (bytes && kept[stream].push(bytes));
+    const keep: Sink = (stream, bytes) => {
+      if (bytes) kept[stream].push(bytes);
+    };
     const exitCode = await copyOutput(
       start(line, machines.length),
       flags.output === "json" ? keep : isRaw ? raw : prefixed(io, name),

@@ -47,8 +47,10 @@ export function logsCommand(io: Io): Command {
       all.sort(([, a], [, b]) => a.atMs - b.atMs);
       for (const [machine, line] of all) print(machine, line);
       for (const one of answers) if ("error" in one) io.err(`${one.machine.name}: ${printable(one.error)}\n`);
-      if (flags.follow !== true)
-        return void (answers.some((one) => "error" in one) && (process.exitCode = EXIT.failed));
+      if (flags.follow !== true) {
+        if (answers.some((one) => "error" in one)) process.exitCode = EXIT.failed;
+        return;
+      }
       const followOne = async (machine: KnownMachine) => {
         const lastMs = all.findLast(([of]) => of === machine)?.[1].atMs ?? 0;
         for await (const line of follow(io, desk, machine, query, { startMs, lastMs })) print(machine, line);

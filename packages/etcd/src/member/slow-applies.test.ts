@@ -18,7 +18,7 @@ function logged(lines: LogFields[]) {
 it("logs slow requests with upstream's text and fields, and without values, passwords and tokens", () => {
   const lines: LogFields[] = [];
   let slow = 0;
-  const events = { onSlowApply: () => void slow++ };
+  const events = { onSlowApply: () => slow++ };
   const slowApplies = new SlowApplies({
     config: { slowApplyMs: 100 },
     clock: new SimClock(),

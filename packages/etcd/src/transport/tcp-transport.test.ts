@@ -227,7 +227,7 @@ it("loses no message when a connection is replaced, because its certificate is n
   };
   const [warnings, received]: [string[], number[]] = [[], []];
   let connections = 0;
-  const logger = { ...silentLogger, info: () => void connections++, warn: (line: string) => void warnings.push(line) };
+  const logger = { ...silentLogger, info: () => connections++, warn: (line: string) => void warnings.push(line) };
   const a = await transportAt(urls[0], 1n, {}, logger, 1n, { ...tls, connect });
   const b = await transportAt(urls[1], 2n, { onMessage: (m) => void received.push(m.index) }, silentLogger, 1n, tls);
   let sent = 0;

@@ -44,6 +44,8 @@ export function startLaterPart(workerData: LaterPartWork): LaterPart {
   return {
     after: workerData.after,
     finish: () => result,
-    [Symbol.asyncDispose]: async () => void (await worker.terminate()),
+    [Symbol.asyncDispose]: async () => {
+      await worker.terminate();
+    },
   };
 }

@@ -56,7 +56,9 @@ export async function openStoreSnapshot(files: StoreFiles, start = startThread):
     return {
       bytes,
       blobs: () => blobsOf(messages, memory, unread, bytes),
-      [Symbol.asyncDispose]: async () => void (await worker.terminate()),
+      [Symbol.asyncDispose]: async () => {
+        await worker.terminate();
+      },
     };
   } catch (error) {
     await worker.terminate();

@@ -115,7 +115,9 @@ it(`converges to a state in which every constraint holds and no unit waits that 
 /** Checks the result against rules of its own. */
 function checkPlacement(v: ClusterView): void {
   const broken: string[] = [];
-  const rule = (holds: boolean, what: string) => void (holds || broken.push(what));
+  const rule = (holds: boolean, what: string) => {
+    if (!holds) broken.push(what);
+  };
   const alive = new Set(v.machines.map((m) => m.id));
   const active = v.jobs.filter((one) => one.desired !== "inactive");
   for (const m of v.machines) {

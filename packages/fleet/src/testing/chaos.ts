@@ -123,11 +123,13 @@ class Chaos {
     if (what < 5 && isUp) {
       const desired = (["inactive", "loaded", "launched"] as const)[this.#rng.below(3)] ?? "inactive";
       this.#note(desired, name);
-      return void (await fleet.setDesired(name, desired));
+      await fleet.setDesired(name, desired);
+      return;
     }
     if (what === 5 && isUp) {
       this.#note("destroy", name);
-      return void (await fleet.destroy(name));
+      await fleet.destroy(name);
+      return;
     }
     if (what === 6 && machine.isUp) {
       this.#noteFault("power cut", machine.id);

@@ -86,9 +86,11 @@ export class LayerBuilder implements TarHandler {
     const path = splitPath(entry.name);
     const name = path.pop();
     if (name === undefined) return this.#root(entry);
-    if (isBookkeeping(path, entry.name)) return void this.#dropped++;
-    const whiteout = whiteoutOf(name, entry.name);
-    if (whiteout.kind === "ignored") return void this.#dropped++;
+    const whiteout = isBookkeeping(path, entry.name) ? undefined : whiteoutOf(name, entry.name);
+    if (whiteout === undefined || whiteout.kind === "ignored") {
+      this.#dropped++;
+      return;
+    }
     const parent = this.#tree.directory(path, entry.name);
     if (whiteout.kind === "none") return this.#add(parent, name, entry);
     if (entry.kind === "directory") throw new LayerError("bad-whiteout", "a whiteout that is a directory", entry.name);

@@ -77,7 +77,9 @@ export function fleetDrainer({ socketPath, when, hasFleetd }: FleetDrainerOption
     },
     // The health gate has waited for fleetd.
     whyNotReady: async () => undefined,
-    uncordon: async (signal) => void (await call(signal, `${CORDON}?by=update`, "DELETE")),
+    uncordon: async (signal) => {
+      await call(signal, `${CORDON}?by=update`, "DELETE");
+    },
     missing: async (claims, signal) => {
       const names: string[] = [];
       for (const name of claims) if (!(await isBack(name, signal))) names.push(name);

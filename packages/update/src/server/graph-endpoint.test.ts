@@ -28,7 +28,12 @@ async function serve(stream: StreamReleases) {
   await mkdir(dir.join("releases"));
   await writeFile(dir.join("releases/s.json"), encodeReleases(stream));
   let parsed = 0;
-  const logger: Logger = { ...silentLogger, info: (message) => void (message === "read release metadata" && parsed++) };
+  const logger: Logger = {
+    ...silentLogger,
+    info: (message) => {
+      if (message === "read release metadata") parsed++;
+    },
+  };
   const server = await UpdateServer.start({ root: dir.path, port: 0, clock: new SimClock(), logger });
   const { port } = new URL(server.url);
   const get = (more = "", headers: Record<string, string> = {}) =>
