@@ -1,14 +1,17 @@
 // npm run check: types, lint, format, layers, the repository's own rules, unused code and unit tests.
-import { join } from "node:path";
-import { ROOT, type Step, stepsAtOnce } from "./lib.ts";
+import { availableParallelism } from "node:os";
+import { type Step, stepsAtOnce } from "./lib.ts";
 
 /** Results of the last check of types, so that the next one reads only what has changed. */
 const TYPES_FILE = "node_modules/.tsinfo";
 
+/** Each checker computes the types of libraries again. That is only faster with cores that the other steps leave idle. */
+const CHECKERS = String(Math.min(Math.ceil(availableParallelism() / 4), 4));
+
 // The two long ones first; the short ones run beside them.
 const STATIC_CHECKS: readonly Step[] = [
-  ["types", ["tsc", "-p", ".", "--incremental", "--tsBuildInfoFile", TYPES_FILE]],
-  ["lint", ["oxlint", "--type-aware"]],
+  ["types", ["tsc", "-p", ".", "--checkers", CHECKERS, "--incremental", "--tsBuildInfoFile", TYPES_FILE]],
+  ["lint", [process.execPath, "scripts/lint.ts"]],
   ["types of the web page", ["tsc", "-p", "packages/console/src/page"]],
   ["format", ["biome", "check", "."]],
   ["unused code", ["knip", "--no-progress", "--cache"]],
@@ -29,10 +32,6 @@ export const UNIT_TESTS = [
 ] as const;
 
 if (import.meta.main) {
-  // With the cache, the next check compiles only files that have changed.
-  process.env["NODE_COMPILE_CACHE"] ??= join(ROOT, "node_modules/.cache/check");
-  // The linter and the type checker are written in Go: they take more memory, and less time.
-  process.env["GOGC"] ??= "400";
   const unitTests = [...UNIT_TESTS, "--silent=passed-only", "--reporter=minimal"];
   const steps: readonly Step[] = [["unit tests", unitTests], ...STATIC_CHECKS];
   // The first of them takes most of a minute, and a step prints nothing before its end.
