@@ -89,9 +89,9 @@ export class PodCollector {
     for (const name of await namesIn(join(this.#context.runDirectory, "crun"))) {
       if (name.startsWith(`rkt-${uuid}-`)) await runCrun(this.#context.runDirectory, "delete", "--force", name);
     }
-    for (const name of await namesIn(join(this.#context.runDirectory, "rootfs"))) {
-      if (name.startsWith(`rkt-${uuid}-`))
-        await rm(join(this.#context.runDirectory, "rootfs", name), { recursive: true, force: true });
+    for (const directory of ["rootfs", "streams"].map((name) => join(this.#context.runDirectory, name))) {
+      for (const name of await namesIn(directory))
+        if (name.startsWith(`rkt-${uuid}-`)) await rm(join(directory, name), { recursive: true, force: true });
     }
     const plan = await this.#context.pods.plan(place).catch(() => undefined);
     if (plan !== undefined && plan.apps.length > 1)
