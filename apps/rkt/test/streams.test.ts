@@ -77,6 +77,21 @@ describe.skipIf(problem !== undefined)("the standard streams of containers", () 
   const log = async (unit: string) =>
     await machine.sh(`journalctl --sync; journalctl -o cat SYSLOG_IDENTIFIER=${unit} -u ${unit}`);
 
+  it("gives each start of a unit a pipe and an unchanged root directory, and leaves nothing of either", async () => {
+    const app = "ls /made 2>/dev/null; touch /made; echo run >/dev/stdout; [ ! -e /control/fail ]";
+    const file = `[Container]\nImage=${IMAGE}\nNetwork=none\nVolume=/run/control:/control\nExec=sh -c "${app}"\n[Service]\nType=oneshot\nRemainAfterExit=no\n`;
+    await machine.sh(`mkdir /run/control; cat >/run/again.container <<'END'\n${file}END
+      rkt generate /run/again.container >/run/systemd/system/again.service; systemctl daemon-reload`);
+    const start = "systemctl start again 2>/dev/null; find /var/lib/rkt/pods/named/again/ -name made | wc -l";
+    expect(await machine.sh(start)).toBe("0");
+    // The files of a failed run stay for the operator.
+    expect(await machine.sh(`touch /run/control/fail; ${start}; rm /run/control/fail`)).toBe("1");
+    expect(await machine.sh(start)).toBe("0");
+    expect(await log("again")).toBe("run\nrun\nrun");
+    const pipes = "ls /run/rkt/streams | grep -c again";
+    expect(await machine.sh(`${pipes}; rkt rm again >/dev/null; ${pipes}; :`)).toBe("1\n0");
+  });
+
   it("lets nginx and Apache httpd log to /dev/stdout and /proc/self/fd/1 in services, also without root", async (context) => {
     const missing = await addWebServers(machine.directory, join(machine.directory, "rkt/layout"));
     if (missing !== undefined) {
