@@ -7,7 +7,7 @@ import { mendUsing } from "./mend-using.ts";
 
 /** Modules of Node that a start rarely needs, and that take a tenth of it. Those that are functions themselves cannot be here, except assert. */
 const LATE_BUILTINS =
-  /^(?:node:)?(?:assert|child_process|dns|http|http2|https|inspector|readline|tls|worker_threads|zlib)$/;
+  /^(?:node:)?(?:assert|child_process|dns|http|http2|https|inspector|readline|tls|util|worker_threads|zlib)$/;
 
 /**
  * Loads Node's modules by `process.getBuiltinModule` instead of by import. An import reads all exports of a module, and reading the

@@ -60,7 +60,8 @@ for (const [name, entry] of Object.entries(bin)) {
     outdir,
     outExtension: { ".js": ".mjs" },
     splitting: bundleSplit,
-    chunkNames: "chunks/[name]-[hash]",
+    // Programs share the folder, and a file can be in one Debian package only.
+    chunkNames: `chunks/${name}-[name]-[hash]`,
     sourcemap: "external",
     legalComments: "eof",
     banner: { js: bannerOf(name) },

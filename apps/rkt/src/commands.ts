@@ -8,7 +8,6 @@ import {
 } from "@keelson/pods";
 import { AUTO_UPDATE } from "./commands/auto-update.ts";
 import { FORMAT, formatOf } from "./commands/format.ts";
-import { generate, generateAll, keepGenerated } from "./commands/generate.ts";
 import { collectImages, fetchImages, listImages, removeImages } from "./commands/images.ts";
 import { catManifest, list, status } from "./commands/inspect.ts";
 import { collect, enter, logs, remove, stop } from "./commands/lifecycle.ts";
@@ -276,6 +275,8 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
     isForAll: true,
     act: async (context, flags) => {
       const output = flags.one("output");
+      // No other command needs Quadlet, and each start of a pod would load it.
+      const { generate, generateAll, keepGenerated } = await import("./commands/generate.ts");
       if (output === undefined && !flags.is("keep")) return await generate(context, flags.words);
       noWords("generate --keep", flags);
       if (output !== undefined) return await generateAll(context, output);

@@ -111,7 +111,8 @@ export function parsePlan(text: string): PodPlan {
 
 /** Checks a plan's schema and the references between its parts. @throws PlanError */
 export function checkPlan(json: unknown): PodPlan {
-  const result = podPlan.safeParse(json);
+  // Most commands read one plan. Compiling the schema would take longer than that.
+  const result = podPlan.safeParse(json, { jitless: true });
   if (!result.success) {
     const [issue] = result.error.issues;
     throw new PlanError(`the plan is not valid: ${issue?.path.join(".") ?? ""}: ${issue?.message ?? "?"}`);
