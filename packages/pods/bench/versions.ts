@@ -2,7 +2,7 @@
 // The packages of the checkout must be installed. With mount(8) before 2.41, this version starts more programs than 7635437b, whose tests
 // had a `mount` of their own there. Compare both on the image: KEELSON_TEST_ROOTFS=$PWD/out/image/rootfs (after `bin/osctl build`).
 import { existsSync } from "node:fs";
-import { copyFile } from "node:fs/promises";
+import { copyFile, link } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { run } from "@keelson/host/command";
 import type * as Harness from "../test/harness/machine.ts";
@@ -27,7 +27,7 @@ const CASES: Readonly<Record<string, { readonly command: string; readonly before
 };
 
 /** Boots a machine with the programs and scripts of a checkout, and prepares the pods of two units. */
-async function boot(root: string): Promise<Harness.PodMachine> {
+async function boot(root: string, first?: Harness.PodMachine): Promise<Harness.PodMachine> {
   // Before version 0.2 the harness was in packages/runtime.
   const path = ["pods", "runtime"]
     .map((name) => join(root, "packages", name, "test/harness/machine.ts"))
@@ -39,7 +39,9 @@ async function boot(root: string): Promise<Harness.PodMachine> {
   const bundle = [process.execPath, join(root, "scripts/bundle.ts"), join(root, "apps/rkt"), join(store, "program")];
   await run(bundle as [string, ...string[]], { timeoutMs: 600_000 });
   await makeBoxLayout(machine.directory, join(store, "layout"));
-  await copyFile(process.execPath, join(store, "node"));
+  // Both use one file: the start of Node depends on the size of its pages in the cache, which differs between copies.
+  if (first === undefined) await copyFile(process.execPath, join(store, "node"));
+  else await link(join(first.directory, "rkt/node"), join(store, "node"));
   const { exitCode, stderr } = await machine.shell(`set -eu
     printf '#!/bin/sh\\nexec /var/lib/rkt/node /var/lib/rkt/program/rkt.mjs "$@"\\n' >/usr/bin/rkt; chmod 755 /usr/bin/rkt
     rkt fetch --name=${IMAGE} /var/lib/rkt/layout
@@ -65,7 +67,7 @@ const quantile = (values: readonly number[], share: number) =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length * share)] ?? 0;
 
 await using ours = await boot(resolve(import.meta.dirname, "../../.."));
-await using other = await boot(resolve(checkout));
+await using other = await boot(resolve(checkout), ours);
 const row = (what: string, cells: readonly string[]) =>
   console.log(what.padEnd(40) + cells.map((cell) => cell.padStart(9)).join(""));
 console.log(
