@@ -29,10 +29,11 @@ export const builtins: Plugin = {
   },
 };
 
-/** Returns code for an object whose properties are read from another one, which is evaluated only then. */
+/** Returns code for an object whose properties are those of another one, which is evaluated only then. */
 function withGetters(target: string, names: readonly string[], other: string): string {
   const list = JSON.stringify(names);
-  return `${list}.reduce((all, name) => Object.defineProperty(all, name, { enumerable: true, get: () => ${other}[name] }), ${target})`;
+  const property = `{ enumerable: true, get: () => ${other}[name], set: (value) => { ${other}[name] = value; } }`;
+  return `${list}.reduce((all, name) => Object.defineProperty(all, name, ${property}), ${target})`;
 }
 
 /** Packages that servers need only when they call others, and that take a tenth of their start. */
