@@ -16,9 +16,15 @@ const LATE_BUILTINS =
 export const builtins: Plugin = {
   name: "builtins",
   setup(bundler) {
-    bundler.onResolve({ filter: /^node:|^[a-z0-9_/]+$/ }, ({ path }) =>
-      isBuiltin(path) ? { path, namespace: "builtin" } : undefined,
+    bundler.onResolve({ filter: /^node:|^[a-z0-9_/]+$/ }, ({ path, kind }) =>
+      isBuiltin(path) ? { path, namespace: kind === "dynamic-import" ? "imported-builtin" : "builtin" } : undefined,
     );
+    // In a split bundle this becomes a file, and one made of CommonJS would have only a default export.
+    bundler.onLoad({ filter: /.*/, namespace: "imported-builtin" }, ({ path }) => {
+      const names = Object.keys(process.getBuiltinModule(path) as object).join(", ");
+      const loaded = `process.getBuiltinModule(${JSON.stringify(path)})`;
+      return { contents: `export default ${loaded}; export const { ${names} } = ${loaded};` };
+    });
     bundler.onLoad({ filter: /.*/, namespace: "builtin" }, ({ path }) => {
       const loaded = `process.getBuiltinModule(${JSON.stringify(path)})`;
       if (!LATE_BUILTINS.test(path)) return { contents: `module.exports = ${loaded};` };
