@@ -54,19 +54,15 @@ it("serves a read-only page with the machines, their units, and the units' logs 
 
   // A power cut, which the other machine cannot tell from a cut network.
   await second.kill();
-  const after = await eventually(
-    async () => {
-      const shown = (await firstOf(`${url}events`)) as { units: object[]; machines: { status: { text: string } }[] };
-      return shown.machines.some(({ status }) => status.text === "lost") ? shown : undefined;
-    },
-    { timeoutMs: 60_000 },
-  );
-  expect(after).toMatchObject({
-    machines: [{ name: "m1" }, { name: "m2", sinceMs: expect.any(Number) }],
-    units: [
-      { name: "say.service", status: { text: "waits for a machine" } },
-      { name: "say.service", machine: "m2", status: { text: "may still run here" } },
-    ],
-    changes: expect.arrayContaining([expect.objectContaining({ text: expect.stringMatching(/^m2 was lost/) })]),
-  });
+  // The engine takes the unit from the machine a moment after that is lost.
+  await expect
+    .poll(() => firstOf(`${url}events`), { timeout: 60_000 })
+    .toMatchObject({
+      machines: [{ name: "m1" }, { name: "m2", status: { text: "lost" }, sinceMs: expect.any(Number) }],
+      units: [
+        { name: "say.service", status: { text: "waits for a machine" } },
+        { name: "say.service", machine: "m2", status: { text: "may still run here" } },
+      ],
+      changes: expect.arrayContaining([expect.objectContaining({ text: expect.stringMatching(/^m2 was lost/) })]),
+    });
 });
