@@ -46,9 +46,12 @@ async function startMachine(etcd: MemoryEtcd, dir: TempDir, name: string, token:
   };
   await once(server, "listening");
   const address = { host: "127.0.0.1", port: (server.address() as { port: number }).port };
-  const disk = new TrustDirectory(dir.join(name), ({ own, key }) => {
-    if (own !== undefined)
-      void readFile(dir.join(name, "machine.pem")).then((pem) => server.setSecureContext({ cert: pem, key }));
+  // The agent has its certificate in memory before it has written the files.
+  const published = Promise.withResolvers<void>();
+  const disk = new TrustDirectory(dir.join(name), async ({ own, key }) => {
+    if (own === undefined) return;
+    server.setSecureContext({ cert: await readFile(dir.join(name, "machine.pem")), key });
+    published.resolve();
   });
   const ports = {
     store,
@@ -65,7 +68,7 @@ async function startMachine(etcd: MemoryEtcd, dir: TempDir, name: string, token:
     await agent[Symbol.asyncDispose]();
     server.close();
   };
-  return { agent, address, received, [Symbol.asyncDispose]: stop };
+  return { agent, address, received, published: published.promise, [Symbol.asyncDispose]: stop };
 }
 
 function addRecord(etcd: MemoryEtcd, token: Token): void {
@@ -111,7 +114,7 @@ it("founds a cluster and lets a machine join over TLS, which sends its token to 
   expect(liar.received).toEqual([]);
 
   await using w1 = await startMachine(etcd, dir, "w1", token);
-  await eventually(() => w1.agent.machine.memory.own);
+  await w1.published;
   const { memory } = w1.agent.machine;
   expect([memory.role, memory.authorityKeys]).toEqual(["worker", []]);
   const certificate = new X509Certificate(await readFile(dir.join("w1", "machine.pem")));
