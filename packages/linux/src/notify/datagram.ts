@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { loadFfi } from "@keelson/log/system";
 import { UnsupportedError } from "../errors.ts";
+import { AF_UNIX, socketAddress } from "../socket-address.ts";
 
 // Node has no datagram sockets of the Unix family, so libc is called. See socket(2), send(2) and unix(7).
 const SIGNATURES = {
@@ -10,14 +11,11 @@ const SIGNATURES = {
   __errno_location: { arguments: [], return: "pointer" },
 } as const;
 
-const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
 const SOCK_CLOEXEC = 0o2000000;
 const MSG_DONTWAIT = 0x40;
 const MSG_NOSIGNAL = 0x4000;
 const EAGAIN = 11;
-/** Length of `sun_path` in `struct sockaddr_un`. */
-const PATH_MAX_BYTES = 108;
 /** Time limit for a receiver whose queue is full. */
 const PATIENCE_MS = 5_000;
 const RETRY_MS = 20;
@@ -57,17 +55,4 @@ export async function sendDatagram(to: string, text: string): Promise<void> {
   } finally {
     libc.close(fd);
   }
-}
-
-/** Encodes a `struct sockaddr_un` without padding. */
-function socketAddress(to: string): Buffer {
-  const isAbstract = to.startsWith("@");
-  if (!isAbstract && !to.startsWith("/")) {
-    throw new UnsupportedError(`${to} is neither an absolute path nor an abstract socket (@NAME)`);
-  }
-  const path = Buffer.from(isAbstract ? `\0${to.slice(1)}` : `${to}\0`);
-  if (path.length > PATH_MAX_BYTES) throw new UnsupportedError(`the socket address ${to} is too long`);
-  const family = Buffer.alloc(2);
-  new Uint16Array(family.buffer, family.byteOffset, 1)[0] = AF_UNIX;
-  return Buffer.concat([family, path]);
 }
