@@ -533,6 +533,9 @@ importers:
       '@keelson/images':
         specifier: workspace:*
         version: link:../../packages/images
+      '@keelson/linux':
+        specifier: workspace:*
+        version: link:../../packages/linux
       '@keelson/pods':
         specifier: workspace:*
         version: link:../../packages/pods

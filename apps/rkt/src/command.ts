@@ -32,6 +32,7 @@ const code = await runProgram(
     nowMs: () => Date.now(),
     signal: interrupted.signal,
     become,
+    onTerminal,
   },
   process.getuid?.() === 0,
 );
@@ -49,6 +50,14 @@ async function become([file, ...args]: readonly [string, ...string[]]): Promise<
   interrupted.signal.throwIfAborted();
   process.execve(path, [file, ...args], process.env);
   throw new CommandError(`${path} could not be executed`);
+}
+
+async function onTerminal(argv: readonly [string, ...string[]]): Promise<number> {
+  const { hasTerminalCalls, runOnTerminal } = await import("./terminal.ts");
+  // crun then serves the terminal, and can lose the last output.
+  if (!hasTerminalCalls()) return await become(argv);
+  interrupted.signal.throwIfAborted();
+  return await runOnTerminal(argv);
 }
 
 function find(program: string): string | undefined {

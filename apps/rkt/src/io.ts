@@ -17,6 +17,8 @@ export interface Io {
   readonly signal: AbortSignal;
   /** Replaces this process by another program. Returns only in tests, with an exit code. @throws the reason of `signal` */
   become(argv: readonly [string, ...string[]]): Promise<number>;
+  /** The same for a script whose container has a terminal. This process stays to serve that, and returns the exit code. */
+  onTerminal(argv: readonly [string, ...string[]]): Promise<number>;
 }
 
 /** The environment of a command. Pods and images are opened on first use. */

@@ -15,6 +15,7 @@ async function rkt(argv: readonly string[], isRoot = true): Promise<{ exitCode: 
     nowMs: () => 0,
     signal: new AbortController().signal,
     become: () => Promise.reject(new Error("nothing is to be run here")),
+    onTerminal: () => Promise.reject(new Error("nothing is to be run here")),
   };
   const exitCode = await runProgram(argv, io, isRoot);
   return { exitCode, out: out.join(""), err: err.join("") };

@@ -40,6 +40,47 @@ describe.skipIf(problem !== undefined)("the standard streams of containers", () 
     expect(await machine.sh(script)).toBe("9000");
   });
 
+  /** Runs a command on a terminal of 77 x 33 characters. `typing` prints the keys, and can wait for output with `shown`. */
+  const onTerminal = (command: string, typing = ":") =>
+    `shown() { until grep -q "$1" /run/screen; do sleep 0.05; done; }; : >/run/screen
+    { ${typing}; shown '^status'; } | script -qfc 'tty >/run/tty; stty rows 33 cols 77; ${command}; echo status $?' /dev/null >/run/screen
+    cat /run/screen`;
+
+  describe.each(["exec app", `run --net=none --interactive ${IMAGE} --`])("rkt %s on a terminal", (start) => {
+    it("shows all output of a program that ends at once, and returns its status", async () => {
+      const once = `rkt ${start} sh -c "seq 9000; ls /none"`;
+      const screen = await machine.sh(onTerminal(`for i in 1 2 3 4; do ${once}; done`));
+      const lines = Array.from({ length: 9000 }, (_, i) => `${i + 1}\r\n`).join("");
+      const end = "ls: /none: No such file or directory\r\n";
+      expect(screen.replaceAll(lines, "lines ")).toBe(`${`lines ${end}`.repeat(4)}status 1`);
+    });
+
+    it("passes keys and sizes on, and restores the terminal", async () => {
+      const typing = `shown '#'; echo 'stty size; echo $((6 * 7)); sleep 1000'; shown '^42'; printf '\\003'; shown '\\^C'
+        stty -F $(cat /run/tty) rows 50 cols 120; echo 'until stty size | grep "^50.120"; do sleep 0.05; done; exit 4'`;
+      const command = `before=$(stty -g); rkt ${start} sh; echo code $?; test $before = $(stty -g)`;
+      expect(await machine.sh(onTerminal(command, typing))).toMatch(/33 77\r\n.*50 120\r\ncode 4\r\nstatus 0$/s);
+    });
+
+    it("runs in the background, as under timeout(1), and passes its signal on", async () => {
+      const program = 'sh -c "trap \\"exit 9\\" TERM; echo up; sleep 1000 & wait"';
+      const command = `timeout --preserve-status 1000 rkt ${start} ${program}`;
+      expect(await machine.sh(onTerminal(command, "shown up; pkill -x timeout"))).toMatch(/^up\r+\nstatus 9$/);
+    });
+
+    it("ends a shell when the user's terminal is gone", async () => {
+      const keys = `{ until grep -q '#' /run/screen; do sleep 0.05; done; pkill -KILL -x script; }`;
+      await machine.sh(
+        `: >/run/screen; ${keys} | script -qfc 'rkt ${start} sh -s forgotten' /dev/null >/run/screen || :`,
+      );
+      await expect.poll(() => machine.sh("ps -e -o args")).not.toMatch(/sh -s forgotten$/m);
+    });
+
+    it("says that a program is missing", async () => {
+      expect(await machine.sh(onTerminal(`rkt ${start} none`))).toMatch(/`none` not found.*\r\nstatus 127$/s);
+    });
+  });
+
   it("keeps the caller's file when a program opens /dev/stdout again", async () => {
     const script =
       "echo before >/run/report; rkt exec app sh -c 'echo out >/dev/stdout; echo err >/dev/stderr' >>/run/report 2>&1; cat /run/report";

@@ -43,7 +43,7 @@ export async function collect(
   return 0;
 }
 
-/** `rkt exec` and `rkt enter`: replaces this process by one in the namespaces and the cgroup of an app. */
+/** `rkt exec` and `rkt enter`: runs a command in the namespaces and the cgroup of an app. */
 export async function enter(
   context: Context,
   words: readonly string[],
@@ -61,18 +61,20 @@ export async function enter(
   const pods = await context.pods();
   const { uuid, app, containerId, cgroup, directory } = await pods.runningApp(text, options.app);
   const user = options.user === undefined ? undefined : await pods.findUser(uuid, app, options.user);
-  return await context.io.become([
+  const { io } = context;
+  const argv: [string, ...string[]] = [
     "env",
     "--default-signal",
     script("rt-enter"),
     cgroup,
     directory,
-    ...(context.io.isTerminal ? ["--tty"] : []),
+    ...(io.isTerminal ? ["--tty"] : []),
     ...(user === undefined ? [] : [`--user=${user.uid}:${user.gid}`]),
     ...(options.directory === undefined ? [] : [`--cwd=${options.directory}`]),
     containerId,
     ...command,
-  ]);
+  ];
+  return await (io.isTerminal ? io.onTerminal(argv) : io.become(argv));
 }
 
 /** `rkt logs UUID`: becomes journalctl. */

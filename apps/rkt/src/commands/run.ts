@@ -68,7 +68,7 @@ export async function run(context: Context, argv: readonly string[]): Promise<nu
   const path = flags.one("uuid-file-save");
   if (path !== undefined) await saveUuid(path, plan.uuid);
   try {
-    if (!flags.is("detach")) return await inForeground(context, plan);
+    if (!flags.is("detach")) return await inForeground(context, plan, isTerminal);
     await pods.runPrepared(plan.uuid, context.io.signal);
   } catch (error) {
     // A pod that was not started, for example because its port is in use, would keep its name.
@@ -109,7 +109,7 @@ export async function runPrepared(context: Context, words: readonly string[], is
  * Replaces this process by the pod. A single app runs in the caller's cgroup as the same process, so that signals, the exit status and the
  * settings of a unit are its own. Several apps run as services, and a shell waits for them.
  */
-async function inForeground(context: Context, plan: PodPlan): Promise<number> {
+async function inForeground(context: Context, plan: PodPlan, isTerminal = false): Promise<number> {
   // The pod stays prepared, or `run` removes it.
   context.io.signal.throwIfAborted();
   const pods = await context.pods();
@@ -142,7 +142,7 @@ async function inForeground(context: Context, plan: PodPlan): Promise<number> {
   // A shell remains only when there is something to clean up at the end.
   const program = service !== undefined && !hasOwnNetwork ? "rt-exec" : "rt-foreground";
   const scope = service === undefined ? await scopeOf(plan.uuid, limits) : [];
-  return await context.io.become([
+  const argv: [string, ...string[]] = [
     "env",
     "--default-signal",
     ...scope,
@@ -154,7 +154,9 @@ async function inForeground(context: Context, plan: PodPlan): Promise<number> {
     script(program),
     directory,
     app.name,
-  ]);
+  ];
+  // In a service, the app's script must be the main process.
+  return await (isTerminal && service === undefined ? context.io.onTerminal(argv) : context.io.become(argv));
 }
 
 /**
