@@ -71,6 +71,38 @@ describe.skipIf(whyNoNode !== undefined)("crid", () => {
     );
   });
 
+  it("logs all output of containers with a terminal that end at once", async () => {
+    const sandbox = await client.sandbox();
+    const lines = Array.from({ length: 9000 }, (_, i) => `stdout F ${i + 1}`);
+    for (let round = 0; round < 5; round++) {
+      const id = await client.run(sandbox, "seq 9000; tty; exit 6", { tty: true });
+      expect(await client.ended(id)).toMatchObject({ exitCode: 6, reason: "Error" });
+      expect((await client.log(id)).map((line) => line.trimEnd())).toEqual([...lines, "stdout F /dev/pts/0"]);
+    }
+    // Only the pause process remains.
+    const processes = `cat /sys/fs/cgroup$(systemctl show -P ControlGroup crio-${sandbox})/cgroup.procs | wc -l`;
+    await expect.poll(() => node.sh(processes)).toBe("1");
+  });
+
+  it("keeps the terminal of a container over its own restart, also while no process has it open", async () => {
+    const sandbox = await client.sandbox();
+    const script = `trap 'exit 1' HUP; echo before; exec </dev/null >/dev/null 2>&1; ${UNTIL_GO}; echo after >/dev/console`;
+    const id = await client.run(sandbox, script, { tty: true });
+    await node.sh("systemctl stop crid");
+    await startCrid();
+    await go(sandbox);
+    expect((await client.ended(id)).exitCode).toBe(0);
+    expect((await client.log(id)).map((line) => line.trimEnd())).toEqual(["stdout F before", "stdout F after"]);
+  });
+
+  it("ends a container whose terminal was lost by a kill during its start", async () => {
+    const id = await client.run(await client.sandbox(), "sleep 1000", { tty: true });
+    // What such a kill leaves: the socket at which crid waited for the terminal.
+    await node.sh(`systemctl stop crid; : >/run/crid/${id}/terminal`);
+    await startCrid();
+    expect((await client.ended(id)).exitCode).toBe(137);
+  });
+
   it("keeps a container alive on a full disk, and logs again afterwards", async () => {
     const sandbox = await client.sandbox({ logDirectory: "/run/small/logs" });
     const id = await client.create(sandbox, "seq 500000; : >/dev/shm/done; while :; do echo later; sleep 0.1; done");

@@ -79,6 +79,14 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
     expect(exitCode).toBe(4);
   });
 
+  it("shows all output of short commands on a terminal, also of one that leaves a process behind", async () => {
+    const lines = Array.from({ length: 9000 }, (_, i) => `${i + 1}\r\n`).join("");
+    for (const command of ["seq 9000", "seq 9000", 'sh -c "trap : HUP; setsid sleep 1000 <&2 & seq 9000"']) {
+      const { stdout } = await onTerminal(`exec -it echo -- ${command}; echo end`, "shown end");
+      expect(stdout.replace(lines, "lines ")).toBe("lines end\r\n");
+    }
+  });
+
   it("attaches to containers: with open input, with input that ends, with a terminal", async () => {
     const talk =
       "{ echo hello; until grep -q got /run/heard; do sleep 0.1; done; } | kubectl attach --stdin echo >/run/heard; cat /run/heard";

@@ -11,7 +11,6 @@ import {
 } from "@keelson/pods/sandbox";
 import { type ContainerInput, imageVolumes } from "./container-plan.ts";
 import { plainText, runDirectory, SCRIPTS, sliceDirectory, sliceOf, unitName } from "./layout.ts";
-import { withTerminal } from "./terminal.ts";
 
 /** Time for `rt-stop` in addition to the container's own. */
 const CLEAN_UP_MS = 60_000;
@@ -22,8 +21,7 @@ export function filesOf(input: ContainerInput, plan: ContainerPlan): PodFile[] {
   const service = assignments({
     RUN: runDirectory(id),
     SANDBOX_GROUP: `${sliceDirectory(sliceOf(sandbox.config.linux?.cgroupParent ?? ""))}/${unitName(sandbox.id)}`,
-    // A terminal has no end of input.
-    INPUT: config.tty || (config.stdin && !config.stdinOnce) ? "open" : config.stdin ? "once" : "none",
+    INPUT: inputOf(config),
     PRIVATE: plan.mountDirectory ?? "",
   });
   const { uid, gid } = plan.process.user;
@@ -36,6 +34,12 @@ export function filesOf(input: ContainerInput, plan: ContainerPlan): PodFile[] {
     file(`apps/${id}/stderr`, ""),
     ...(volumes.length === 0 ? [] : [file(appFile(id, "volumes"), volumes.join(""))]),
   ];
+}
+
+function inputOf({ tty, stdin, stdinOnce }: ContainerInput["config"]): string {
+  if (tty) return "terminal";
+  if (!stdin) return "none";
+  return stdinOnce ? "once" : "open";
 }
 
 /** Returns the service of a container, without its limits. It ends with that of its sandbox. */
@@ -72,6 +76,6 @@ export function unitOf({ id, directory, config, sandbox }: ContainerInput, plan:
       ["SyslogIdentifier", "crid-container"],
       ["CollectMode", "inactive-or-failed"],
     ],
-    argv: [`${SCRIPTS}/container`, directory, ...(config.tty ? withTerminal(command) : command)],
+    argv: [`${SCRIPTS}/container`, directory, ...command],
   };
 }

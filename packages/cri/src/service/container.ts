@@ -2,6 +2,8 @@ import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
 import { replaceFile } from "@keelson/host/files";
+import { ConsoleSocket } from "@keelson/linux/terminal";
+import { isPresent } from "@keelson/pods/sandbox";
 import * as cri from "@keelson/proto/cri";
 import { formatErrorChain, TIMER_MS_MAX } from "@keelson/types";
 import { crunId, runDirectory, unitName } from "../core/layout.ts";
@@ -10,6 +12,7 @@ import { mergeResources, resourceSettings } from "../core/resources.ts";
 import { containerStatus, listedContainer } from "../core/status.ts";
 import { StateError } from "../errors.ts";
 import { ContainerRun } from "./container-run.ts";
+import { handOverTerminal } from "./container-terminal.ts";
 import { type Context, STOP_MS_MAX, sendSignal } from "./context.ts";
 import { killLeftovers } from "./leftovers.ts";
 import type { Sandbox } from "./sandbox.ts";
@@ -95,6 +98,11 @@ export class Container {
     return directory === "" || path === "" ? "" : join(directory, path);
   }
 
+  /** Where crun sends its terminal. The socket exists only during its start. */
+  get #terminalSocket(): string {
+    return join(runDirectory(this.id), "terminal");
+  }
+
   /** Returns what follows the container. @throws StateError when it does not run */
   running(): ContainerRun {
     if (this.#run === undefined || this.#run.isEnding || this.state !== CONTAINER_RUNNING)
@@ -105,6 +113,9 @@ export class Container {
   /** Takes over from an earlier crid. */
   async load(): Promise<void> {
     if (this.state !== CONTAINER_RUNNING) return;
+    // The earlier one was killed before it had passed the terminal on. The container would run without input and output.
+    if (await isPresent(this.#terminalSocket))
+      await this.#context.services.stop([unitName(this.id)], true, STOP_MS_MAX);
     const run = this.#follow();
     await run.check();
     if (run.isEnding) await run.ended;
@@ -141,11 +152,15 @@ export class Container {
       const run = this.#follow();
       run.log.open();
       const { unit } = this.#record;
+      using socket = this.config.tty ? new ConsoleSocket(this.#terminalSocket) : undefined;
       await this.#context.services.start({
         ...unit,
         settings: [...unit.settings, ...resourceSettings(this.config.linux?.resources)],
       });
-      message = await run.created(START_MS_MAX);
+      const created = run.created(START_MS_MAX);
+      const pty = await socket?.receive(created);
+      if (pty !== undefined) await handOverTerminal(this.directory, pty);
+      message = await created;
     } catch (error) {
       message = formatErrorChain(error);
     }

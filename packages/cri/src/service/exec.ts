@@ -1,15 +1,15 @@
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { readFile, readlink, rm, writeFile } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { join } from "node:path";
+import { PassThrough, type Readable, type Writable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
-import { run } from "@keelson/host/command";
 import { readProcessStat } from "@keelson/linux";
+import { ConsoleSocket, type TerminalSize, TerminalStream } from "@keelson/linux/terminal";
 import { type OciConfig, readText, script } from "@keelson/pods/sandbox";
 import { crunId, runDirectory } from "../core/layout.ts";
-import { type TerminalSize, withTerminal } from "../core/terminal.ts";
 import type { Container } from "./container.ts";
 import { ENVIRONMENT, sendSignal } from "./context.ts";
 
@@ -17,11 +17,14 @@ const OWN_GROUP = readProcessStat(process.pid)?.group;
 
 /** A command that runs in a container. */
 export interface Exec {
-  readonly child: ChildProcessWithoutNullStreams;
+  readonly stdin: Writable;
+  readonly stdout: Readable;
+  /** With a terminal, only the messages of crun. */
+  readonly stderr: Readable;
   /** Resolves when the command has ended and its output has been read. */
   readonly exitCode: Promise<number>;
-  /** Waits until crun has started the command. Undefined when it has ended. */
-  pid(): Promise<number | undefined>;
+  /** Changes the size of its terminal, if it has one. */
+  resize(size: TerminalSize): void;
   /** Kills the command with the processes that it has started. */
   kill(): Promise<void>;
 }
@@ -48,8 +51,7 @@ export async function startExec(
   await writeFile(processFile, JSON.stringify({ ...own, args, env, terminal: isTerminal, consoleSize: size }), {
     mode: 0o600,
   });
-  const command: [string, ...string[]] = [
-    script("rt-enter"),
+  const words = [
     container.group.slice("/sys/fs/cgroup".length),
     container.directory,
     ...(isTerminal ? ["--tty"] : []),
@@ -57,8 +59,11 @@ export async function startExec(
     `--pid-file=${pidFile}`,
     crunId(container.id),
   ];
-  const [program, ...words] = isTerminal ? withTerminal(command) : command;
-  const child = spawn(program, words, { env: ENVIRONMENT, cwd: "/" });
+  using socket = isTerminal ? new ConsoleSocket(base) : undefined;
+  const child = spawn(script("rt-enter"), words, {
+    env: { ...ENVIRONMENT, ...(isTerminal ? { RKT_TERMINAL: base } : {}) },
+    cwd: "/",
+  });
   // The command need not read its input.
   child.stdin.on("error", () => {});
   let hasEnded = false;
@@ -82,20 +87,24 @@ export async function startExec(
   const kill = async () => {
     const found = await pid();
     const stat = found === undefined ? undefined : readProcessStat(found);
-    // `rt-enter` or the terminal has given it a group of its own.
+    // `rt-enter` or crun has given it a group of its own.
     if (stat !== undefined) sendSignal(stat.group > 1 && stat.group !== OWN_GROUP ? -stat.group : stat.pid, "SIGKILL");
   };
-  return { child, exitCode: waitForEnd(), pid, kill };
+  const { stdin, stdout, stderr } = child;
+  const exec = { stdin, stdout, stderr, exitCode: waitForEnd(), resize: () => {}, kill };
+  return socket === undefined ? exec : await withTerminal(exec, socket);
 }
 
-/** Changes the size of the terminal that is the input of a process. crun 1.8 would not pass on that of its own. */
-export async function resizeTerminal(pid: number | undefined, { width, height }: TerminalSize): Promise<void> {
-  const path = `/proc/${pid}/fd/0`;
-  if (!/^\/dev\/pts\/\d+$/.test(await readlink(path).catch(() => ""))) return;
-  await run(["stty", `--file=${path}`, "rows", String(height), "columns", String(width)], {
-    env: ENVIRONMENT,
-    check: false,
-  });
+/** Waits for the terminal of a command, and puts it in place of the pipes. They remain if crun fails before it has made one. */
+async function withTerminal(exec: Exec, socket: ConsoleSocket): Promise<Exec> {
+  exec.stdin.end();
+  // Node drops what nobody reads when the process ends.
+  const stderr = exec.stderr.pipe(new PassThrough());
+  const pty = await socket.receive(exec.exitCode);
+  if (pty === undefined) return { ...exec, stderr };
+  const terminal = new TerminalStream(pty, exec.exitCode);
+  const exitCode = once(terminal, "close").then(() => exec.exitCode);
+  return { ...exec, stdin: terminal, stdout: terminal, stderr, exitCode, resize: (size) => terminal.resize(size) };
 }
 
 /** Output of each stream that {@link execSync} keeps. kubelet accepts 16 MiB for the whole answer. */
@@ -108,8 +117,8 @@ export async function execSync(
   signal: AbortSignal,
 ): Promise<{ stdout: Uint8Array; stderr: Uint8Array; exitCode: number }> {
   const exec = await startExec(container, args);
-  exec.child.stdin.end();
-  const [stdout = [], stderr = []] = [exec.child.stdout, exec.child.stderr].map((stream) => {
+  exec.stdin.end();
+  const [stdout = [], stderr = []] = [exec.stdout, exec.stderr].map((stream) => {
     const chunks: Buffer[] = [];
     let room = OUTPUT_BYTES_MAX;
     stream.on("data", (chunk: Buffer) => {

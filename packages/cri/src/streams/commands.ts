@@ -6,7 +6,8 @@ import { pipeline } from "node:stream/promises";
 import { runDirectory } from "../core/layout.ts";
 import { ConfigError } from "../errors.ts";
 import type { Container } from "../service/container.ts";
-import { resizeTerminal, startExec } from "../service/exec.ts";
+import { resizeTerminal } from "../service/container-terminal.ts";
+import { startExec } from "../service/exec.ts";
 import { type Client, commandSession, type Wanted } from "./remote-command.ts";
 import type { Session } from "./server.ts";
 import type { SpdyStream } from "./spdy.ts";
@@ -16,13 +17,13 @@ export function execSession(container: Container, args: readonly string[], wante
   container.running();
   return commandSession("exec", wanted, async (client) => {
     const exec = await startExec(container, args, { isTerminal: wanted.tty, size: client.size });
-    const { stdin, stdout, stderr } = exec.child;
+    const { stdin, stdout, stderr } = exec;
     send(stdout, client.stdout);
     send(stderr, wanted.tty ? client.stdout : client.stderr);
     // A terminal has no end of input.
     client.stdin?.pipe(stdin, { end: !wanted.tty });
     if (client.stdin === undefined && !wanted.tty) stdin.end();
-    client.onResize(async (size) => await resizeTerminal(await exec.pid(), size));
+    client.onResize(async (size) => exec.resize(size));
     const leave = () => (wanted.tty ? void exec.kill().catch(() => {}) : void stdin.end());
     if (client.signal.aborted) leave();
     client.signal.addEventListener("abort", leave);

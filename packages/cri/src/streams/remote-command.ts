@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { finished } from "node:stream/promises";
-import { formatErrorChain } from "@keelson/types";
-import { parseSize, type TerminalSize } from "../core/terminal.ts";
+import type { TerminalSize } from "@keelson/linux/terminal";
+import { formatErrorChain, parseJsonObject } from "@keelson/types";
 import { ConfigError } from "../errors.ts";
 import type { Session } from "./server.ts";
 import type { SpdyStream } from "./spdy.ts";
@@ -124,4 +124,12 @@ async function followSizes(stream: SpdyStream | undefined): Promise<Pick<Client,
       void apply();
     },
   };
+}
+
+/** Parses a message of the stream `resize`, such as `{"Width":80,"Height":24}`. Returns undefined for anything else. */
+function parseSize(line: string): TerminalSize | undefined {
+  const { Width: width, Height: height } = parseJsonObject(line) ?? {};
+  const isSize = (value: unknown): value is number =>
+    Number.isInteger(value) && Number(value) > 0 && Number(value) < 65_536;
+  return isSize(width) && isSize(height) ? { width, height } : undefined;
 }
