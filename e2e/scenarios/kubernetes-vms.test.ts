@@ -14,6 +14,17 @@ if (!programs.ok) process.stdout.write(`skipped: Kubernetes on VMs: ${programs.r
 
 const STATUS = ".status.containerStatuses[0]";
 
+/** A part of kubelet's `/stats/summary`. */
+interface Summary {
+  readonly pods: readonly {
+    readonly podRef: { readonly name: string };
+    readonly containers: readonly {
+      readonly cpu?: { readonly usageCoreNanoSeconds?: number };
+      readonly memory?: { readonly workingSetBytes?: number };
+    }[];
+  }[];
+}
+
 describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () => {
   let cluster: KubernetesSite;
   let site: ClosedSite;
@@ -84,6 +95,12 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () =>
     expect(await site.eventually(limits)).toBe(`${64 << 20}\n30000 100000\n`);
     const metrics = "kubectl get --raw /api/v1/nodes/m2/proxy/metrics/cadvisor";
     await site.eventually(`${metrics} | grep '^container_memory_working_set_bytes{container="c",.*pod="small"} [1-9]'`);
+    const usage = async () => {
+      const { pods } = JSON.parse(await site.sh("kubectl get --raw /api/v1/nodes/m2/proxy/stats/summary")) as Summary;
+      const { cpu, memory } = pods.find(({ podRef }) => podRef.name === "small")?.containers[0] ?? {};
+      return Math.min(cpu?.usageCoreNanoSeconds ?? 0, memory?.workingSetBytes ?? 0);
+    };
+    await expect.poll(usage, { timeout: 120_000, interval: 2_000 }).toBeGreaterThan(0);
     expect(await fieldOf("small", "containerID")).toBe(id);
   });
 });
