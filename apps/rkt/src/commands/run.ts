@@ -107,7 +107,7 @@ export async function runPrepared(context: Context, words: readonly string[], is
 
 /**
  * Replaces this process by the pod. A single app runs in the caller's cgroup as the same process, so that signals, the exit status and the
- * settings of a unit are its own. Several apps run as services, and a shell waits for them.
+ * settings of a unit are its own. Several apps run as services, and a shell waits for them. Beside an app with a terminal, this process stays.
  */
 async function inForeground(context: Context, plan: PodPlan, isTerminal = false): Promise<number> {
   // The pod stays prepared, or `run` removes it.
