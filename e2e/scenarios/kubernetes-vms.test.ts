@@ -100,7 +100,8 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () =>
       const { cpu, memory } = pods.find(({ podRef }) => podRef.name === "small")?.containers[0] ?? {};
       return Math.min(cpu?.usageCoreNanoSeconds ?? 0, memory?.workingSetBytes ?? 0);
     };
-    await expect.poll(usage, { timeout: 120_000, interval: 2_000 }).toBeGreaterThan(0);
+    // kubelet shows a container after its second sample. With QUIET_KUBELET, samples are 1 to 2 minutes apart.
+    await expect.poll(usage, { timeout: 300_000, interval: 5_000 }).toBeGreaterThan(0);
     expect(await fieldOf("small", "containerID")).toBe(id);
   });
 });
