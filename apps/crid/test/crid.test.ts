@@ -71,6 +71,27 @@ describe.skipIf(whyNoNode !== undefined)("crid", () => {
     );
   });
 
+  it("makes a container wait that writes faster than its log, also while it is stopped, and kills it at once", async () => {
+    const sandbox = await client.sandbox();
+    const line = "x".repeat(2000);
+    const id = await client.run(sandbox, `${UNTIL_GO}; yes ${line} >&2 & exec yes ${line}`, { logPath: "" });
+    const directory = `/var/lib/rkt/pods/cri/${sandbox}/apps/${id}`;
+    const mebibytes = async (flags: string) =>
+      (await node.sh(`du -m ${flags} ${directory}/stdout ${directory}/stderr | cut -f1`)).split("\n").map(Number);
+    await node.sh("systemctl stop crid");
+    await go(sandbox);
+    // Both copiers have stopped reading.
+    const group = `/sys/fs/cgroup$(systemctl show -P ControlGroup crio-${sandbox})/cgroup.procs`;
+    await expect.poll(() => node.sh(`ps -o args -p $(paste -sd, ${group}) | grep -cx 'sleep 1' || :`)).toBe("2");
+    expect(Math.min(...(await mebibytes("")))).toBeGreaterThanOrEqual(28);
+    expect(Math.max(...(await mebibytes("")))).toBeLessThanOrEqual(33);
+    await startCrid();
+    await expect.poll(async () => Math.min(...(await mebibytes("--apparent-size")))).toBeGreaterThan(100);
+    expect(Math.max(...(await mebibytes("")))).toBeLessThanOrEqual(33);
+    await client.call(runtime.stopContainer, { containerId: id });
+    expect((await client.status(id)).exitCode).toBe(137);
+  });
+
   it("logs all output of containers with a terminal that end at once", async () => {
     const sandbox = await client.sandbox();
     const lines = Array.from({ length: 9000 }, (_, i) => `stdout F ${i + 1}`);

@@ -141,7 +141,7 @@ function containerCalls({ pods }: RuntimeParts): Handlers {
       return DONE;
     },
     reopenContainerLog({ containerId }) {
-      pods.container(containerId).running().log.open();
+      pods.container(containerId).reopenLog();
       return DONE;
     },
   };

@@ -31,6 +31,19 @@ it("writes no line twice after a kill between the log and the cursor", async () 
   expect(linesOf(directory.join("0.log"))).toBe("1\n2\n3\n");
 });
 
+it("can be rotated while it writes the last lines", async () => {
+  await using directory = await container();
+  const log = follow(directory);
+  const lines = "a line\n".repeat(50_000);
+  appendFileSync(directory.join("stdout"), lines);
+  const closed = log.close();
+  renameSync(directory.join("0.log"), directory.join("old.log"));
+  log.open();
+  await closed;
+  const [old = "", current = ""] = ["old.log", "0.log"].map((name) => linesOf(directory.join(name)));
+  expect([current.length > old.length, old + current === lines]).toEqual([true, true]);
+});
+
 it("goes on in a new file after a rotation, and gives a follower all output from its start", async () => {
   await using directory = await container();
   const log = follow(directory);

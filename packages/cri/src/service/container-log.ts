@@ -22,7 +22,8 @@ const LOG_SIZE = 3;
 
 /**
  * Writes the log of a container from its spools. The file `cursor` has what was read and how long the log was then. After a kill, the lines
- * beyond that length are cut off and written again, so none is missing and none is there twice.
+ * beyond that length are cut off and written again, so none is missing and none is there twice. The script `streams` reads the cursor, too, and
+ * makes a container wait that is too far ahead.
  */
 export class ContainerLog {
   readonly spools: Readonly<Record<(typeof STREAMS)[number], Spool>>;
@@ -33,6 +34,7 @@ export class ContainerLog {
   #file: number | undefined;
   #isScheduled = false;
   #isClosing = false;
+  #isClosed = false;
   #isFailing = false;
 
   /** @param path of the log; empty for a container without one */
@@ -46,7 +48,7 @@ export class ContainerLog {
 
   /** Opens the log, and again after kubelet has renamed it. */
   open(): void {
-    if (this.#path === "" || (this.#isClosing && this.#file !== undefined)) return;
+    if (this.#path === "" || this.#isClosed) return;
     mkdirSync(dirname(this.#path), { recursive: true, mode: 0o755 });
     const file = openSync(this.#path, "a", 0o640);
     const { ino, size } = fstatSync(file);
@@ -73,6 +75,7 @@ export class ContainerLog {
   async close(): Promise<void> {
     this.#isClosing = true;
     while (this.#copy()) await nextTurn();
+    this.#isClosed = true;
     for (const stream of STREAMS) this.spools[stream].close();
     if (this.#file !== undefined) closeSync(this.#file);
     closeSync(this.#cursorFile);

@@ -110,6 +110,13 @@ export class Container {
     return this.#run;
   }
 
+  /** Continues the log in a new file, also while its last lines are written. @throws StateError when it does not run */
+  reopenLog(): void {
+    if (this.#run === undefined || this.state !== CONTAINER_RUNNING)
+      throw new StateError(`the container ${this.id} is not running`);
+    this.#run.log.open();
+  }
+
   /** Takes over from an earlier crid. */
   async load(): Promise<void> {
     if (this.state !== CONTAINER_RUNNING) return;

@@ -6,7 +6,7 @@ const CHUNK_BYTES = 64 * 1024;
 /** Space is freed in steps of this size. */
 const FREE_BYTES = 256 * 1024;
 /** A follower that is further behind misses output. */
-const LAG_BYTES_MAX = 64 * 1024 * 1024;
+const LAG_BYTES_MAX = 16 * 1024 * 1024;
 /** FALLOC_FL_KEEP_SIZE and FALLOC_FL_PUNCH_HOLE. */
 const PUNCH_HOLE = 3;
 
