@@ -45,6 +45,56 @@ it.skipIf(!isRoot)("rt-create creates a network and volumes for several containe
   expect(await shell(work.path, script)).toBe("{}\n/run/rkt/net.d:\nshop.conflist\n\n/var/lib/v:\na\nb\n");
 });
 
+describe.skipIf(!isRoot)("the subnet of a network", () => {
+  /** `chosen NAME N` and `given NAME SUBNET [FIELDS]` create a network and print its subnet, or why it is refused. */
+  const NETWORKS = `create() {
+      json='{"name":"'$1'",'$3'"plugins":[{"bridge":"'$1'","isGateway":'\${4:-true}',"ipam":{"ranges":[[{"subnet":"'$2'"}]]}}]}'
+      if $S/rt-create network $1 "$json" 2>&1; then sed 's/.*"subnet":"//; s/".*//' /run/rkt/net.d/$1.conflist; fi
+    }
+    chosen() { create $1 10.89.$2.0/24 '"chosenSubnet":"10.89.'$2'.0/24",'; }
+    given() { create $1 $2 '' \${3:-}; }
+    link() { ip link add name $1 type bridge; ip address add $2 dev $1; ip link set dev $1 up; }
+    reboot() { rm -r /run/rkt/net.d; }
+    `;
+  const refusal = (text: string) => expect.stringMatching(`^rkt: network b: ${text}.*Subnet=`);
+
+  it.each([
+    ["differs from those of other networks", "chosen a 255; chosen b 255; chosen a 255", [255, 0, 255]],
+    ["stays after a reboot, in any order", "chosen a 7; chosen b 7; reboot; chosen b 7; chosen a 7", [7, 8, 8, 7]],
+    ["is not that of a network that has not started yet", "chosen a 7; reboot; chosen b 7", [7, 8]],
+    ["is that of its running bridge", "link a 10.89.9.1/24; chosen a 7", [9]],
+    [
+      "avoids the routes of the machine",
+      "link lan 10.89.6.1/23; ip route add 10.89.8.0/24 via 10.89.6.2; chosen a 7",
+      [9],
+    ],
+    ["may be inside of a route that is wider than the pool", "link lan 10.0.0.1/8; chosen a 7", [7]],
+    ["avoids those of Subnet=", "given a 10.89.0.0/20 >/dev/null; chosen b 7", [16]],
+  ])("%s", async (_title, script, numbers) => {
+    expect(await networks(script)).toEqual(numbers.map((n) => `10.89.${n}.0/24`));
+  });
+
+  it.each([
+    ["given a 10.1.0.0/16; given b 10.1.2.0/24", refusal("10.1.2.0/24 overlaps 10.1.0.0/16 of the network a")],
+    ["given a fd00:1::/48; given b fd00:1:0:2::/64", refusal("fd00:1:0:2::/64 overlaps fd00:1::/48 of the network a")],
+    ["link lan 192.168.1.5/24; given b 192.168.1.0/24", refusal("192.168.1.0/24 overlaps .* of the interface lan")],
+    ["link lan 10.89.0.5/16; chosen b 7", refusal("no subnet of 10.89.0.0/16 is free")],
+    ["given a fd00:1::/64; given b fd00:2::/64", "fd00:2::/64"],
+    ["link b 10.1.0.1/24; given b 10.1.0.0/24", "10.1.0.0/24"],
+    // As macvlan and Internal= do, it gives the machine no route.
+    ["link lan 192.168.1.5/24; given b 192.168.1.0/24 false", "192.168.1.0/24"],
+  ])("is refused only if the machine would have two routes to it: %s", async (script, last) => {
+    expect((await networks(script)).at(-1)).toEqual(last);
+  });
+
+  async function networks(script: string): Promise<string[]> {
+    await using work = await tempDir("subnets");
+    return (await shell(work.path, NETWORKS + script, "--net", "--pid", "--fork", "--mount-proc"))
+      .trimEnd()
+      .split("\n");
+  }
+});
+
 describe.skipIf(!isRoot)("a new volume", () => {
   const volume = async (script: string) => {
     await using work = await tempDir("volumes");

@@ -28,6 +28,47 @@ describe.skipIf(problem !== undefined)("services of .container files", () => {
       throw new Error(`${stderr}${await machine.sh(`journalctl --sync; journalctl --no-pager -o cat -u ${name}`)}`);
   }
 
+  /** Writes Quadlet files, and generates their services. A `.container` file gets the image, and its program runs until it is killed. */
+  async function install(files: Readonly<Record<string, string>>): Promise<void> {
+    const head = `[Container]\nImage=${IMAGE}\nStopSignal=KILL\nExec=sleep 1000\n`;
+    const writes = Object.entries(files).map(
+      ([name, text]) => `cat >${name} <<'END'\n${name.endsWith(".container") ? head : ""}${text}\nEND\n`,
+    );
+    const script = `set -e; mkdir -p /etc/containers/systemd; cd /etc/containers/systemd\n${writes.join("")}
+      rkt generate --output=/run/systemd/system; rm ${Object.keys(files).join(" ")}; systemctl daemon-reload`;
+    expect(await machine.shell(script)).toMatchObject({ exitCode: 0, stderr: "" });
+  }
+
+  it("wait for the disks of their paths, also behind a link or a variable", async () => {
+    const disks = ["plain", "linked", "variable", "settings", "bound"];
+    await machine.sh(`mkdir -p /run/disk/db; echo old >/run/disk/db/data; echo A=old >/run/disk/env; ln -s /srv/linked /srv/link; ln -s bound /srv/other
+      for name in ${disks.join(" ")}; do
+        mkdir -p /srv/$name/db; printf '[Mount]\\nWhat=/run/disk\\nWhere=/srv/%s\\nOptions=bind\\n' $name >/run/systemd/system/srv-$name.mount
+      done`);
+    await install({
+      "disks.container": `Network=none\nVolume=/srv/plain/db:/a\nMount=type=bind,source=/srv/link/db,target=/b\nEnvironmentFile=/srv/settings/env`,
+      "bound.volume": "[Volume]\nDevice=/srv/other/db",
+      "variable.container":
+        "Network=none\nVolume=bound.volume:/d\nVolume=${DISK}/db:/c\n[Service]\nEnvironment=DISK=/srv/variable",
+    });
+    const read = "rkt exec disks sh -c 'cat /a/data /b/data; echo $A'; rkt exec variable cat /c/data /d/data";
+    expect(
+      await machine.sh(`systemctl start disks variable; ${read}; systemctl stop disks variable bound-volume`),
+    ).toBe("old\nold\nold\nold\nold");
+  });
+
+  it("have subnets of their own in networks whose names lead to the same one", async () => {
+    const server = (name: string) => `Exec=sh -c 'echo ${name} >/index.html; exec httpd -f -h /'`;
+    for (const [i, name] of ["web", "frontend"].entries()) {
+      const container = `Network=${name}.network\nPublishPort=809${i}:80\n${server(name)}`;
+      await install({ [`${name}.network`]: "[Network]", [`${name}.container`]: container });
+      await machine.sh(`systemctl start ${name}`);
+    }
+    const pages = "for port in 8090 8091; do busybox wget -qO- http://127.0.0.1:$port/; done";
+    await expect.poll(() => machine.sh(pages)).toBe("web\nfrontend");
+    await machine.sh("systemctl stop web frontend");
+  });
+
   it("keep the volumes of a user namespace over a restart, with health checks and rkt exec inside", async () => {
     await start(
       "users",

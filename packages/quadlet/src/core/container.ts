@@ -7,6 +7,11 @@ import type { UnitSetting } from "@keelson/pods/internal";
 export interface QuadletContainer {
   /** Arguments for `rkt prepare`. */
   readonly arguments: readonly string[];
+  /**
+   * Further flags of `rt-prepare`, which earlier releases of rkt would refuse. The service passes them in a variable, so that fleet can also run it on
+   * machines with those releases.
+   */
+  readonly recentFlags?: readonly string[];
   /** Name of the app in its pod, derived from the file name. */
   readonly app: string;
   /** Whether the service gets its own network namespace: not with `Network=host`, `none`, or in a pod. */

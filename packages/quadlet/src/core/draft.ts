@@ -3,7 +3,7 @@ import { parseRunArguments, RequestError, type UnitSetting } from "@keelson/pods
 import { UnitValueError } from "@keelson/unit";
 import type { QuadletResolver, QuadletWarning } from "./container.ts";
 import { defaultResource } from "./dependencies.ts";
-import { sampleOf } from "./sample.ts";
+import { resolvePath, sampleOf } from "./sample.ts";
 import { type ContainerSection, type Entry, refuseEntry } from "./section.ts";
 
 /** State that the parts of the parser share: the section that they read, and the arguments and settings that they add. */
@@ -15,6 +15,10 @@ export class Draft {
   /** Flags of the pod and of the app for `rkt prepare`. */
   readonly pod: string[] = [];
   readonly app: string[] = [];
+  /** Flags of the pod that earlier releases of rkt would refuse. */
+  readonly recent: string[] = [];
+  /** Paths of the machine that must be mounted before the start. */
+  readonly paths: string[] = [];
   /** Settings of [Unit] and of [Service]. */
   readonly unit: UnitSetting[] = [];
   readonly service: UnitSetting[] = [];
@@ -60,6 +64,13 @@ export class Draft {
     const path = target.length > 1 ? target.replace(/\/+$/, "") : target;
     const escaped = path.replaceAll(",", "%%2C");
     this.add(entry, { pod: [`--volume=${name},${volume}`], app: [`--mount=volume=${name},target=${escaped}`] });
+  }
+
+  /** Resolves a path of the machine against the directory of the file. The service waits until its file system is mounted. */
+  machinePath(path: string): string {
+    const resolved = resolvePath(this.directory, path);
+    this.paths.push(resolved);
+    return resolved;
   }
 
   /** Reports an accepted entry without its usual effect. Equal messages about a key are reported once. */

@@ -1,6 +1,7 @@
 import { parseReference } from "@keelson/oci";
-import type { UnitSetting } from "@keelson/pods/internal";
+import { type UnitSetting, VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import { atEntry } from "./draft.ts";
+import { requiresMounts } from "./machine-paths.ts";
 import {
   CREATES,
   commandLine,
@@ -10,7 +11,7 @@ import {
   readResource,
   warningOf,
 } from "./resource.ts";
-import { sampleOf } from "./sample.ts";
+import { isAbsolutePath, sampleOf } from "./sample.ts";
 import { type Entry, refuseEntry } from "./section.ts";
 
 /** Keys with another way to the same result. */
@@ -62,7 +63,9 @@ export function convertImage(input: QuadletInput): ResourceFile & { readonly ser
     ...(login === undefined ? [] : [["Environment", commandLine(`REGISTRY_AUTH_FILE=${login.value}`)] as const]),
     ...fetchCommands(section.last("Policy"), [...flags, source]).map((command) => ["ExecStart", command] as const),
   ];
-  return { ...file, service: { resource, settings } };
+  // The path of an archive ends before the name of an image in it.
+  const paths = [VOLUME_DIRECTORY, ...(isArchive ? source.split(":", 1) : []), login?.value ?? ""];
+  return { ...file, service: { resource, unit: [requiresMounts(paths.filter(isAbsolutePath))], settings } };
 }
 
 /** Returns the commands that follow `Policy=`. With `newer`, a stored image is enough when the registry fails. */

@@ -1,7 +1,7 @@
 import { parseBinarySize, parsePath, VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import { atEntry, type Draft } from "./draft.ts";
 import { parseMountKey } from "./mount-key.ts";
-import { isAbsolutePath, resolvePath, sampleOf } from "./sample.ts";
+import { isAbsolutePath, sampleOf } from "./sample.ts";
 import { type Entry, refuseEntry } from "./section.ts";
 import { hasOtherIds } from "./user-namespace.ts";
 
@@ -49,12 +49,12 @@ function addVolume(draft: Draft, entry: Entry, source: string, target: string, o
   const name = source.endsWith(".volume") ? draft.refer(entry, source) : source;
   if (!/^[A-Za-z0-9][A-Za-z0-9_.@%-]{0,127}$/.test(name))
     refuseEntry(entry, `${JSON.stringify(source)} is neither a path that begins with / or . nor the name of a volume`);
-  draft.mount(entry, `kind=host,source=${VOLUME_DIRECTORY}/${name}${suffix}`, path);
+  draft.mount(entry, `kind=host,source=${draft.machinePath(`${VOLUME_DIRECTORY}/${name}`)}${suffix}`, path);
 }
 
 /** Returns an absolute path for `--volume`, where commas separate options. systemd turns `%%` into `%`. */
 function pathOf(draft: Draft, source: string): string {
-  return resolvePath(draft.directory, source).replaceAll(",", "%%2C");
+  return draft.machinePath(source).replaceAll(",", "%%2C");
 }
 
 /** Checks a path in the container and returns it unchanged when it has specifiers. */

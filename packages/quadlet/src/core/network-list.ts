@@ -52,7 +52,7 @@ export function wholeSubnet(subnet: string): string {
 
 /**
  * Returns the subnets of a network: those of its settings, and a free one for each family of addresses that it lacks. As with podman they are in
- * 10.89.0.0/16 and fd00::/8. They follow from the name, so they stay the same when other networks are added.
+ * 10.89.0.0/16 and fd00::/8. They follow from the name. If the machine already uses that of IPv4, `rt-create` replaces it.
  *
  * @throws RequestError when no subnet is free, or the driver needs one
  */
@@ -96,7 +96,7 @@ export function chooseRanges(settings: NetworkSettings, taken: readonly string[]
 export function networkConfiguration(
   settings: NetworkSettings,
   ranges: readonly NetworkRange[],
-): NetworkConfig & { readonly args?: unknown } {
+): NetworkConfig & { readonly args?: unknown; readonly chosenSubnet?: string } {
   const { name, driver, isInternal, nameservers, labels = {} } = settings;
   const { hasRoute, isIsolated, isManaged, ...device } = readOptions(settings);
   const families = [...new Set(ranges.map(({ subnet }) => (subnet.includes(":") ? "::/0" : "0.0.0.0/0")))];
@@ -117,9 +117,12 @@ export function networkConfiguration(
     ...(isIsolated ? [{ type: "firewall", ingressPolicy: "same-bridge" }] : []),
     ...(settings.hasNames ? [{ type: NAMES_PLUGIN, domainName: "dns.podman" }] : []),
   ];
+  const chosen = ranges.slice(settings.ranges.length).find(({ subnet }) => !subnet.includes(":"));
   return {
     cniVersion: "0.4.0",
     name,
+    // For rt-create, which may replace it.
+    ...(chosen === undefined ? {} : { chosenSubnet: chosen.subnet }),
     // As podman stores them.
     ...(Object.keys(labels).length === 0 ? {} : { args: { podman_labels: labels } }),
     plugins: [main, ...(driver === "bridge" ? further : [])],

@@ -1,5 +1,6 @@
-import { isIp, NETWORK_NAME, script } from "@keelson/pods/internal";
+import { isIp, NETWORK_NAME, script, VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import { atEntry } from "./draft.ts";
+import { requiresMounts } from "./machine-paths.ts";
 import { hasInstances, type NetworkRange, type NetworkSettings, networkConfiguration } from "./network-list.ts";
 import {
   CREATES,
@@ -97,6 +98,7 @@ export function networkService(settings: NetworkSettings, ranges: readonly Netwo
   const create = commandLine(script("rt-create"), "network", settings.name, json, ...template);
   return {
     resource: settings.name,
+    unit: [requiresMounts([VOLUME_DIRECTORY])],
     settings: [...CREATES, ["ExecStart", create]],
   };
 }

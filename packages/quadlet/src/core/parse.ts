@@ -1,9 +1,10 @@
-import { RequestError, sanitizeName } from "@keelson/pods/internal";
+import { RequestError, sanitizeName, VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import type { QuadletContainer, QuadletResolver } from "./container.ts";
 import { Draft } from "./draft.ts";
 import { readHealth } from "./health.ts";
 import { readAutoUpdate, readName, readPod } from "./identity.ts";
 import { checkKeys } from "./keys.ts";
+import { hasVariable, requiresMounts } from "./machine-paths.ts";
 import { readMounts } from "./mounts.ts";
 import { readNetworks } from "./networks.ts";
 import { translatePodmanArgs } from "./podman-args.ts";
@@ -122,11 +123,13 @@ function readContainer(draft: Draft, name: string, file: string): Omit<QuadletCo
     ...(command.length === 0 ? [] : ["--", ...command]),
   ];
   draft.check(args, file);
+  const recentFlags = [...draft.recent, ...(draft.paths.some(hasVariable) ? ["--await-mounts"] : [])];
   return {
     arguments: args,
     app,
     hasOwnNetwork: network === "own",
-    unit: draft.unit,
+    ...(recentFlags.length === 0 ? {} : { recentFlags }),
+    unit: [requiresMounts([VOLUME_DIRECTORY, ...draft.paths]), ...draft.unit],
     settings: draft.service,
     warnings: draft.warnings,
     ...(pod === undefined ? {} : { pod }),

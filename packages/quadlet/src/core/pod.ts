@@ -1,6 +1,7 @@
-import { script, UNIT_POD, type UnitSetting } from "@keelson/pods/internal";
+import { script, UNIT_POD, type UnitSetting, VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import type { QuadletResolver } from "./container.ts";
 import { Draft } from "./draft.ts";
+import { requiresMounts } from "./machine-paths.ts";
 import { readNetworks } from "./networks.ts";
 import { type PodmanArgs, translatePodmanArgs } from "./podman-args.ts";
 import { readPorts } from "./ports.ts";
@@ -62,7 +63,7 @@ export function convertPod(
     ...file,
     warnings: [...warnings, ...draft.warnings],
     references: draft.references,
-    service: { resource: name, unit: draft.unit, settings },
+    service: { resource: name, unit: [requiresMounts([VOLUME_DIRECTORY]), ...draft.unit], settings },
   };
 }
 

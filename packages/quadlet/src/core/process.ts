@@ -1,7 +1,7 @@
 import { parseReference, parseSignal } from "@keelson/oci";
 import { quoteWord } from "@keelson/unit";
 import { atEntry, type Draft, flagOf } from "./draft.ts";
-import { resolvePath, sampleOf } from "./sample.ts";
+import { sampleOf } from "./sample.ts";
 import { type Entry, refuseEntry, splitEntry } from "./section.ts";
 
 /** Returns the name of the image. `Image=` may have it, or the `.image` file that does. */
@@ -66,7 +66,7 @@ export function readEnvironment(draft: Draft): void {
     draft.add(entry, { app: [`--environment=${entry.value}`] });
   }
   for (const entry of section.words("EnvironmentFile"))
-    draft.add(entry, { pod: [`--set-env-file=${resolvePath(draft.directory, entry.value)}`] });
+    draft.add(entry, { pod: [`--set-env-file=${draft.machinePath(entry.value)}`] });
   const host = section.last("EnvironmentHost");
   if (host !== undefined && section.flag("EnvironmentHost") === true) draft.add(host, { pod: ["--inherit-env"] });
   const zone = section.last("Timezone");

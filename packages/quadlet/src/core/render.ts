@@ -89,9 +89,11 @@ function serviceSettings(container: QuadletContainer): UnitSetting[] {
 
 function commands(container: QuadletContainer): UnitSetting[] {
   const isReporting = container.settings.some(([key, value]) => key === "Type" && value === "notify");
+  const { recentFlags } = container;
+  const variable = recentFlags === undefined ? [] : ["/usr/bin/env", quoteWord(`RKT_FLAGS=${recentFlags.join(" ")}`)];
   return [
     // systemd replaces variables such as ${TAG} in the arguments, as it does in podman's.
-    ["ExecStartPre", [script("rt-prepare"), "%N", ...container.arguments.map(quoteWord)].join(" ")],
+    ["ExecStartPre", [...variable, script("rt-prepare"), "%N", ...container.arguments.map(quoteWord)].join(" ")],
     ...(container.hasOwnNetwork ? [["ExecStartPre", `${script("rt-net")} add ${UNIT_POD}`] as const] : []),
     ["ExecStart", `${script("rt-exec")} ${UNIT_POD} ${container.app}${isReporting ? "" : " quiet"}`],
     ["ExecStop", `-${script("rt-kill")} ${UNIT_POD} ${container.app}`],

@@ -1,6 +1,6 @@
 import { deviceSettings, parseDevice, parseDeviceRule } from "@keelson/pods/internal";
 import { atEntry, type Draft } from "./draft.ts";
-import { resolvePath, sampleOf } from "./sample.ts";
+import { sampleOf } from "./sample.ts";
 import { refuseEntry } from "./section.ts";
 import { readUserNamespace } from "./user-namespace.ts";
 
@@ -17,7 +17,7 @@ export function readSecurity(draft: Draft): void {
   draft.app.push(`--no-new-privileges=${isStrict}`);
   const seccomp = section.last("SeccompProfile");
   if (seccomp !== undefined) {
-    const filter = seccomp.value === "unconfined" ? "none" : resolvePath(draft.directory, seccomp.value);
+    const filter = seccomp.value === "unconfined" ? "none" : draft.machinePath(seccomp.value);
     draft.add(seccomp, { app: [`--seccomp=${filter}`] });
   }
   const profile = section.last("AppArmor");

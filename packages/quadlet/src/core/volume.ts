@@ -1,4 +1,5 @@
 import { script, type UnitSetting, VOLUME_DIRECTORY } from "@keelson/pods/internal";
+import { hasVariable, requiresMounts } from "./machine-paths.ts";
 import {
   CREATES,
   commandLine,
@@ -30,14 +31,18 @@ export function convertVolume(input: QuadletInput): ResourceFile & { readonly se
     if (entry !== undefined && device === undefined) refuseEntry(entry, "needs Device=");
   const owner = ownerOf(file, section.last("User"), section.last("Group"));
   const isEmpty = owner !== undefined || section.flag("Copy") === false;
-  const create = commandLine(script("rt-create"), "volume", path, ...(isEmpty ? [owner ?? "0:0"] : []));
+  const sources = sourcePaths(device?.value, options?.value);
+  // In a variable, which earlier releases of rt-create ignore.
+  const variable = sources.length === 0 ? [] : ["/usr/bin/env", `RKT_SOURCES=${sources.join("\n")}`];
+  const create = commandLine(...variable, script("rt-create"), "volume", path, ...(isEmpty ? [owner ?? "0:0"] : []));
   const settings: UnitSetting[] = [
     ...CREATES,
     ...(name === undefined ? adoptSettings(file.name, path) : []),
     ["ExecStart", create],
   ];
   if (device !== undefined) settings.push(...mountSettings(path, device.value, type?.value, options?.value));
-  return { ...file, service: { resource, unit: requirements(device?.value), settings } };
+  const unit = [requiresMounts([VOLUME_DIRECTORY, ...sources])];
+  return { ...file, service: { resource, unit, settings } };
 }
 
 /** Until 0.1.0 all instances of a template used one volume. Each that did starts with a copy of it. */
@@ -64,12 +69,23 @@ function mountSettings(path: string, device: string, type?: string, options?: st
   if (isBind && isAbsolutePath(device) && !list.some((option) => /^r?bind$/.test(option))) list.unshift("bind");
   const flags = [...(isBind ? [] : ["-t", type]), ...(list.length === 0 ? [] : ["-o", list.join(",")])];
   return [
+    ...awaitDevice(device),
     ["ExecStart", commandLine("/usr/bin/mount", ...flags, "--", device, path)],
     ["ExecStop", commandLine("/usr/bin/umount", path)],
   ];
 }
 
-function requirements(device: string | undefined): UnitSetting[] {
-  const paths = [VOLUME_DIRECTORY, ...(device !== undefined && /^\/(?!dev\/)/.test(device) ? [device] : [])];
-  return [["RequiresMountsFor", commandLine(...paths)]];
+/** Returns the directories that a mount is made of: that of a bind mount, an image file, or the layers of an overlay. */
+function sourcePaths(device = "", options = ""): string[] {
+  const layers = options
+    .split(",")
+    .flatMap((option) => /^(?:lower|upper|work)dir=(.*)/.exec(option)?.[1]?.split(":") ?? []);
+  return [device, ...layers].filter((path) => isAbsolutePath(path) && !hasVariable(path) && !path.startsWith("/dev/"));
+}
+
+/** Returns the command that waits for a disk, which may appear late, as with iSCSI or USB. If it does not, the mount reports that. */
+function awaitDevice(device: string): UnitSetting[] {
+  const path = device.replace(/^((?:PART)?(?:UUID|LABEL))=/, (_, tag: string) => `/dev/disk/by-${tag.toLowerCase()}/`);
+  if (!path.startsWith("/dev/")) return [];
+  return [["ExecStart", `-${commandLine("/usr/bin/udevadm", "wait", "--initialized=no", "--timeout=90", path)}`]];
 }
