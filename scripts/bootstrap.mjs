@@ -5,10 +5,12 @@
 //   node scripts/bootstrap.mjs install
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { accessSync, existsSync, mkdirSync, constants as modes, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { constants, homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { createInterface } from "node:readline/promises";
 import { fileURLToPath } from "node:url";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -17,7 +19,7 @@ const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 // pnpm runs `prepare` of package.json after each installation, with this variable if it is set. `prepare` is for npm and yarn.
 delete process.env.npm_config_user_agent;
 
-// Debian packages for virtual machines and their image. They are installed only as root on Debian.
+// Debian packages for virtual machines and their image. Packages are installed only as root on Debian.
 const VM_PACKAGES = [
   "mmdebstrap",
   "debian-archive-keyring",
@@ -37,7 +39,6 @@ const DIST_PACKAGES = ["binutils", "binutils-aarch64-linux-gnu", "patchelf", "zs
 // Programs that tests and benches run beside ours.
 const UPSTREAM_PACKAGES = [
   "ostree",
-  "docker-registry",
   "skopeo",
   "umoci",
   "podman",
@@ -55,9 +56,11 @@ const UPSTREAM_PACKAGES = [
 // Programs that people run to start the image elsewhere: 6 MB.
 const PAGE_PACKAGES = ["cloud-image-utils", "virtinst", "xorriso"];
 const ALL_PACKAGES = [...VM_PACKAGES, ...SYSTEMD_PACKAGES, ...LOADER_PACKAGES, ...DIST_PACKAGES, ...UPSTREAM_PACKAGES];
+// Programs that only tests run. The browser opens the web page: 100 MB to download, 300 MB installed.
+const TEST_PACKAGES = ["chromium-headless-shell", "curl", "fish", "lintian", "openssl", "strace", "zsh"];
 const PACKAGES = {
-  // The browser opens the web page: 100 MB to download, 300 MB installed.
-  test: [...ALL_PACKAGES, ...PAGE_PACKAGES, "chromium-headless-shell"],
+  setup: [...ALL_PACKAGES, ...PAGE_PACKAGES, ...TEST_PACKAGES],
+  test: args.length === 0 ? [...VM_PACKAGES, ...LOADER_PACKAGES] : [],
   bench: [...ALL_PACKAGES, "nghttp2-client"],
   dist: DIST_PACKAGES,
   start: args.includes("--vm")
@@ -144,9 +147,22 @@ function ensureWorkspace(pnpmBin) {
   writeFileSync(stamp, want);
 }
 
-/** Installs missing Debian packages as root; otherwise prints the command that installs them. */
-function ensureDebianPackages(names) {
-  if (names.length === 0 || process.platform !== "linux" || !existsSync("/usr/bin/dpkg-query")) return;
+/** Asks a question on the terminal. Without a terminal the answer is yes. */
+async function confirm(question) {
+  if (!process.stdin.isTTY) return true;
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  const closed = once(terminal, "close").then(() => "n");
+  const answer = await Promise.race([terminal.question(`keelson: ${question} [Y/n] `).catch(() => "n"), closed]);
+  terminal.close();
+  return /^(y|$)/i.test(answer.trim());
+}
+
+const isDebian = process.platform === "linux" && existsSync("/usr/bin/dpkg-query");
+
+/** Installs missing Debian packages as root; otherwise prints the command that installs them. Returns whether all are installed. */
+async function ensureDebianPackages(names) {
+  if (names.length === 0) return true;
+  if (!isDebian) return false;
   const query = spawnSync("dpkg-query", ["-W", "-f", "${db:Status-Abbrev}${Package}\n", ...names], {
     encoding: "utf8",
   });
@@ -156,24 +172,43 @@ function ensureDebianPackages(names) {
       .filter((line) => line.startsWith("ii"))
       .map((line) => line.slice(3).trim()),
   );
-  const missing = names.filter((name) => !present.has(name));
-  if (missing.length === 0) return;
-  if (process.getuid() !== 0) {
+  const missing = [...new Set(names)].filter((name) => !present.has(name));
+  if (missing.length === 0) return true;
+  const list = missing.join(" ");
+  if (process.getuid() !== 0 || !(command === "setup" || (await confirm(`install the Debian packages ${list}?`)))) {
     say(
-      `some tests and features are skipped, because Debian packages are missing. To install them: sudo apt-get install ${missing.join(" ")}`,
+      `what needs these Debian packages is skipped. To install them: sudo apt-get install --no-install-recommends ${list}`,
     );
-    return;
+    return false;
   }
-  say(`installing Debian packages: ${missing.join(" ")}`);
+  say(`installing Debian packages: ${list}`);
   const env = { ...process.env, DEBIAN_FRONTEND: "noninteractive" };
-  run("apt-get", ["-q", "update"], { env });
+  run("apt-get", ["-qq", "update"], { env });
   const tryInstall = (packages) =>
-    run("apt-get", ["-q", "-y", "install", "--no-install-recommends", ...packages], { env }) === 0;
-  if (tryInstall(missing)) return;
+    run("apt-get", ["-qq", "install", "--no-install-recommends", ...packages], {
+      env,
+      stdio: ["ignore", "ignore", 2],
+    }) === 0;
+  if (tryInstall(missing)) return true;
   // apt-get installs none if this release of Debian lacks one of them.
   const failed = missing.filter((name) => !tryInstall([name]));
   if (failed.length > 0)
-    say(`tests and features that need these packages are skipped with the reason: ${failed.join(", ")}`);
+    say(`what needs these packages is skipped, since apt cannot install them: ${failed.join(" ")}`);
+  return failed.length === 0;
+}
+
+/** Unpacks the program of Debian's docker-registry. The installed package would serve on port 5000 of all addresses. */
+function ensureRegistry() {
+  if (["/usr/bin", "/usr/local/bin"].some((folder) => existsSync(join(folder, "docker-registry")))) return true;
+  if (!isDebian || process.getuid() !== 0) {
+    say("what needs docker-registry is skipped. To unpack it into /usr/local/bin, on Debian: sudo npm run setup");
+    return false;
+  }
+  say("unpacking docker-registry into /usr/local/bin");
+  const script = `work=$(mktemp -d); trap 'rm -r "$work"' EXIT; chmod 1777 "$work"; cd "$work"
+    apt-get -qq download docker-registry || { apt-get -qq update; apt-get -qq download docker-registry; }
+    dpkg-deb -x docker-registry_*.deb tree; install tree/usr/bin/docker-registry /usr/local/bin`;
+  return run("sh", ["-ec", script]) === 0;
 }
 
 if (Number(process.versions.node.split(".")[0]) < 20)
@@ -183,14 +218,16 @@ const kept = ["container", "machines", "once"].find((flag) => process.env[`npm_c
 if (command === "start" && kept !== undefined)
   fail(`npm has not passed --${kept} on: write -- before the flags, as in npm start -- --${kept}`);
 const script = command === "keelson" ? join(root, "apps/keelson/src/main.ts") : join(root, `scripts/${command}.ts`);
-if (command !== "install" && !existsSync(script)) {
+if (!["install", "setup"].includes(command) && !existsSync(script)) {
   const names = Object.keys(manifest.scripts).filter((name) => manifest.scripts[name].includes("bootstrap.mjs"));
   fail(`there is no command ${command}: try ${names.join(", ")}`);
 }
 const pnpmBin = ensurePnpm();
 ensureWorkspace(pnpmBin);
 if (command === "install") process.exit();
-ensureDebianPackages(PACKAGES[command] ?? []);
+const hasPackages = await ensureDebianPackages(PACKAGES[command] ?? []);
+const hasRegistry = !["setup", "bench"].includes(command) || ensureRegistry();
+if (command === "setup") process.exit(hasPackages && hasRegistry ? 0 : 1);
 
 const nodeBin = dirname(createRequire(join(root, "package.json")).resolve("node/package.json")) + "/bin";
 const env = { ...process.env, PATH: [nodeBin, join(root, "node_modules/.bin"), pnpmBin, process.env.PATH].join(":") };

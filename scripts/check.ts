@@ -1,6 +1,7 @@
 // npm run check: types, lint, format, layers, the repository's own rules, unused code and unit tests.
 import { availableParallelism } from "node:os";
 import { type Step, stepsAtOnce } from "./lib.ts";
+import { UNIT_OPTIONS } from "./test-suites.ts";
 
 /** Results of the last check of types, so that the next one reads only what has changed. */
 const TYPES_FILE = "node_modules/.tsinfo";
@@ -23,16 +24,8 @@ const STATIC_CHECKS: readonly Step[] = [
 /** Runs every check that executes no code of the product. */
 export const staticChecks = (): Promise<boolean> => stepsAtOnce(STATIC_CHECKS, 2);
 
-/** One vitest for the unit tests of all packages and apps: see vitest.config.ts. Node loads the sources itself, as it does for the programs, which is faster. */
-export const UNIT_TESTS = [
-  "vitest",
-  "run",
-  "--experimental.viteModuleRunner=false",
-  "--experimental.nodeLoader=false",
-] as const;
-
 if (import.meta.main) {
-  const unitTests = [...UNIT_TESTS, "--silent=passed-only", "--reporter=minimal"];
+  const unitTests = ["vitest", "run", ...UNIT_OPTIONS, "--silent=passed-only", "--reporter=minimal"];
   const steps: readonly Step[] = [["unit tests", unitTests], ...STATIC_CHECKS];
   // The first of them takes most of a minute, and a step prints nothing before its end.
   process.stderr.write(`running ${steps.map(([title]) => title).join(", ")}\n`);

@@ -2,13 +2,13 @@
 import { randomInt } from "node:crypto";
 import { run } from "./lib.ts";
 
-const SIMULATIONS: Record<string, { cwd: string; test: string }> = {
-  etcd: { cwd: "packages/etcd", test: "whole clusters" },
-  raft: { cwd: "packages/raft", test: "" },
-  locksmith: { cwd: "packages/locksmith", test: "no two machines" },
-  fleet: { cwd: "packages/fleet", test: "fleet-chaos" },
-  update: { cwd: "packages/update", test: "update-crashes" },
-  trust: { cwd: "packages/trust", test: "trust-crashes" },
+const SIMULATIONS: Record<string, { folder: string; test: string }> = {
+  etcd: { folder: "packages/etcd", test: "whole clusters" },
+  raft: { folder: "packages/raft", test: "" },
+  locksmith: { folder: "packages/locksmith", test: "no two machines" },
+  fleet: { folder: "packages/fleet", test: "fleet-chaos" },
+  update: { folder: "packages/update", test: "update-crashes" },
+  trust: { folder: "packages/trust", test: "trust-crashes" },
 };
 
 const name = process.argv[2] ?? "etcd";
@@ -24,19 +24,6 @@ if (simulation === undefined) {
     process.stderr.write(`${name}: seeds from ${env["SIM_FIRST_SEED"]} on\n`);
   }
   const filter = simulation.test === "" ? [] : ["-t", simulation.test];
-  const argv = [
-    "vitest",
-    "run",
-    "--config",
-    "../../vitest.config.ts",
-    "--root",
-    ".",
-    "--dir",
-    "test",
-    "sim/",
-    "--testTimeout",
-    "2147483647",
-    ...filter,
-  ];
-  process.exitCode = (await run(argv, { cwd: simulation.cwd, env })).exitCode;
+  const argv = ["vitest", "run", `${simulation.folder}/test/sim/`, "--testTimeout", "2147483647", ...filter];
+  process.exitCode = (await run(argv, { env })).exitCode;
 }

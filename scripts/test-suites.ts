@@ -1,68 +1,75 @@
 import { existsSync, globSync } from "node:fs";
-import { join, relative, resolve } from "node:path";
+import { availableParallelism } from "node:os";
+import { relative, resolve } from "node:path";
 import { ROOT } from "./lib.ts";
 
-/** One run of a test program. */
+/** The name of a test file chooses its tier: `x.test.ts`, `x.slow.test.ts` or `x.long.test.ts`. */
+export type Tier = "quick" | "slow" | "long";
+
+/** One run of vitest. */
 export interface Suite {
   readonly title: string;
-  readonly argv: readonly string[];
-  /** Working directory, relative to the repository. */
-  readonly cwd: string;
-  /** The JSON reports that the run leaves, relative to the repository. */
-  readonly reports: readonly string[];
+  /** Paths relative to the repository. */
+  readonly files: readonly string[];
+  /** Options of vitest. */
+  readonly options: readonly string[];
 }
 
 /** The arguments name nothing that can be tested. */
 export class UsageError extends Error {}
 
-/** Where the tests of a package are, and which suite of vitest.config.ts they are. */
-const SUITE_OF = { src: "unit", test: "integration", scenarios: "e2e" } as const;
-type Folder = keyof typeof SUITE_OF;
+const CORES = Math.min(Math.max(availableParallelism(), 2), 8);
 
-/** Returns the runs for some packages, folders or files, relative to the repository or absolute. */
-export function suitesOf(paths: readonly string[], options: readonly string[]): readonly Suite[] {
-  if (paths.length === 0) throw new UsageError("name a package, folder or file before the options of vitest");
-  const filters = new Map<string, string[]>();
-  for (const path of paths) {
-    const inside = relative(ROOT, resolve(ROOT, path));
-    const [, owner = "", folder, rest = ""] =
-      /^((?:packages|apps)\/[^/]+|e2e)(?:\/(src|test|scenarios)(\/.*)?)?$/.exec(inside) ?? [];
-    if (owner === "" || !existsSync(join(ROOT, inside))) throw new UsageError(`no tests at ${path}`);
-    const folders = folder === undefined ? (owner === "e2e" ? ["scenarios"] : ["src", "test"]) : [folder];
-    for (const name of folders) {
-      const key = `${owner}/${name}`;
-      filters.set(key, [...(filters.get(key) ?? []), rest.slice(1)]);
-    }
-  }
-  // The whole folder includes the files that are named beside it.
-  return [...filters].map(([key, files]) => suite(key, files.includes("") ? [] : files, options));
+/** Options of vitest for unit tests. Node loads the sources itself, as it does for the programs, which is faster. */
+export const UNIT_OPTIONS = [
+  "--project=unit",
+  `--maxWorkers=${CORES}`,
+  "--experimental.viteModuleRunner=false",
+  "--experimental.nodeLoader=false",
+];
+
+/** Files that boot several VMs. Under emulation these need the whole host. */
+const EMULATED = /[/-]vms\./;
+
+export const isUnitTest = (file: string): boolean => /^[^/]+\/[^/]+\/src\//.test(file);
+
+export const tierOf = (file: string): Tier => (/\.(slow|long)\.test\.ts$/.exec(file)?.[1] as Tier) ?? "quick";
+
+/** Returns all test files of the repository. */
+export function testFiles(): string[] {
+  return globSync(["{packages,apps}/*/{src,test}/**/*.test.ts", "e2e/scenarios/**/*.test.ts"], {
+    cwd: ROOT,
+  }).toSorted();
 }
 
-/** Returns the tests that vitest runs although none of `paths` names them: `restore.test.ts` contains `store.test.ts`. */
-function unnamed(folder: string, paths: readonly string[]): string[] {
-  return globSync("**/*.test.ts", { cwd: join(ROOT, folder) }).filter(
-    (file) =>
-      paths.some((path) => file.includes(path)) && !paths.some((path) => file === path || file.startsWith(`${path}/`)),
-  );
+/** Returns the test files at a path. Those of a folder are the quick and slow ones, unless it has only long ones. */
+export function filesAt(path: string): string[] {
+  const inside = relative(ROOT, resolve(ROOT, path));
+  // A file may be named without its tier.
+  const withoutTier = (file: string) => file.replace(/\.(?:slow|long)(?=\.test\.ts$)/, "");
+  const isNamed = existsSync(resolve(ROOT, path))
+    ? (file: string) => file === inside || file.startsWith(`${inside}/`)
+    : (file: string) => withoutTier(file) === inside;
+  const files = testFiles().filter(isNamed);
+  if (files.length === 0) throw new UsageError(`no tests at ${path}`);
+  const short = files.filter((file) => tierOf(file) !== "long");
+  return short.length > 0 ? short : files;
 }
 
-function suite(key: string, paths: readonly string[], options: readonly string[]): Suite {
-  const cwd = key.slice(0, key.lastIndexOf("/"));
-  const folder = key.slice(cwd.length + 1) as Folder;
-  const args = [
-    ...paths.map((path) => `${folder}/${path}`),
-    ...unnamed(key, paths).map((file) => `--exclude=${file}`),
-    ...options,
-    // vitest would use only the reporters of the command line, and leave no reports.
-    ...(options.some((option) => option.startsWith("--reporter"))
-      ? ["--reporter=json", `--reporter=${join(ROOT, "scripts/failure-reporter.ts")}`]
-      : []),
-  ];
-  const config = relative(join(ROOT, cwd), join(ROOT, "vitest.config.ts"));
-  return {
-    title: `${SUITE_OF[folder]} tests of ${cwd}`,
-    argv: ["vitest", "run", "--config", config, "--root", ".", "--dir", folder, ...args],
-    cwd,
-    reports: [`${cwd}/.test-results/${SUITE_OF[folder]}.json`],
-  };
+/** Returns the runs for some files: unit tests, then tests of programs, then those that need the whole host. */
+export function suitesOf(files: readonly string[], options: readonly string[] = []): Suite[] {
+  const rest = [...new Set(files)].filter((file) => !isUnitTest(file));
+  const isAlone = (file: string) => tierOf(file) === "long" || EMULATED.test(file);
+  return [
+    { title: "unit tests", files: files.filter(isUnitTest), options: UNIT_OPTIONS },
+    // One more than there are cores, because many of these tests wait for leases and elections.
+    {
+      title: "tests of programs",
+      files: rest.filter((file) => !isAlone(file)),
+      options: [`--maxWorkers=${CORES + 1}`],
+    },
+    { title: "tests that need the whole host", files: rest.filter(isAlone), options: ["--maxWorkers=1"] },
+  ]
+    .filter((suite) => suite.files.length > 0)
+    .map((suite) => ({ ...suite, options: [...suite.options, ...options] }));
 }

@@ -1,98 +1,109 @@
-// npm test: all tests. The output ends with each failure and the line `N passed, N failed, N skipped`, summed over all suites.
+// Runs tests. The output ends with each failure and the line `N passed, N failed, N skipped`.
 //
-//   npm test -- unit integration e2e        only these stages (default: all, after the static checks)
-//   npm test -- packages/mvcc               the unit and integration tests of one package or app
-//   npm test -- e2e/scenarios/pods.test.ts -t NAME
-//                                           files or folders; the first option and all after it go to vitest
-import { existsSync, globSync, readFileSync, rmSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
-import { staticChecks, UNIT_TESTS } from "./check.ts";
-import { failuresFile, readFailures } from "./failure-reporter.ts";
-import { isDryRun, killPrograms, ROOT, report, run } from "./lib.ts";
-import { type Suite, suitesOf, UsageError } from "./test-suites.ts";
+//   npm test                        the static checks and the quick tier
+//   npm run test:slow               the slow tier
+//   npm run test:long -- GROUP      a group of the long tier; `next` is the one that CI runs for this commit
+//   npm test -- unit                the unit tests; `integration` is the quick and slow tests in `test/` of all packages
+//   npm test -- packages/mvcc e2e/scenarios/process.test.ts -t NAME
+//                                   files or folders; the first option and all after it go to vitest
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { staticChecks } from "./check.ts";
+import { isDryRun, killPrograms, ROOT, report, run, stepsAtOnce } from "./lib.ts";
+import { GROUPS, MAY_SKIP, nextGroup } from "./test-groups.ts";
+import { type FileResult, failedFile, REPORT_VARIABLE, readReport } from "./test-reporter.ts";
+import { filesAt, isUnitTest, type Suite, suitesOf, type Tier, testFiles, tierOf, UsageError } from "./test-suites.ts";
 
-/** Result of all suites. */
-interface Totals {
-  passed: number;
-  skipped: number;
-  /** A line for each test, file or run that failed, and the first line of its error. */
-  readonly failed: (readonly [what: string, why: string])[];
+/** What the arguments ask for. */
+interface Plan {
+  readonly suites: readonly Suite[];
+  /** The tier, if it runs as a whole. */
+  readonly tier?: Tier;
+  readonly env?: Readonly<Record<string, string>>;
 }
 
-/** The parts of vitest's JSON report that are summed. */
-interface Report {
-  readonly numPassedTests: number;
-  readonly numPendingTests: number;
-  readonly numTodoTests: number;
-}
+/** A failure of these files is a fault, also if it does not repeat. */
+const NEVER_REPEATED = /\/sim\/|durab|power-cut|crash|\/(?:kill|faults|full-disk|lost-disk)\./;
 
-const STAGES: Readonly<Record<string, Suite>> = {
-  // One run of vitest at the root, so one report there; the other stages leave one in each package.
-  unit: { title: "unit tests", argv: UNIT_TESTS, cwd: ".", reports: [".test-results/unit.json"] },
-  integration: {
-    title: "integration tests",
-    // Two at a time, because many tests wait for leases and elections. The two packages that boot VMs run sequentially
-    // (turbo.json of image-builder).
-    argv: ["turbo", "run", "test:integration", "--concurrency=2", "--continue", "--output-logs=new-only"],
-    cwd: ".",
-    reports: globSync("{packages,apps}/*/package.json", { cwd: ROOT })
-      .filter((file) => readFileSync(join(ROOT, file), "utf8").includes('"test:integration"'))
-      .map((file) => join(dirname(file), ".test-results/integration.json")),
-  },
-  e2e: { ...(suitesOf(["e2e"], [])[0] as Suite), title: "e2e tests" },
-};
+/** Duration above which a file of the quick tier is reported. Three files share two cores. */
+const QUICK_FILE_MS = 20_000;
 
-/** Returns `@keelson/x src/y.test.ts` for a file of that package. */
-function nameOf(file: string): string {
-  const path = relative(ROOT, file);
-  const folder = /^(?:packages|apps)\/[^/]+|^e2e/.exec(path)?.[0] ?? "";
-  const { name } = JSON.parse(readFileSync(join(ROOT, folder, "package.json"), "utf8")) as { name: string };
-  return `${name} ${relative(folder, path)}`;
-}
+const RESULTS = join(ROOT, ".test-results");
 
 /** Signal that has ended the run early. */
 let stoppedBy: NodeJS.Signals | undefined;
+let runs = 0;
 
-/** Adds the result of one run of vitest, which has left no report if it crashed. */
-function add(report: string, totals: Totals): void {
-  const path = join(ROOT, report);
-  const failures = existsSync(failuresFile(path)) ? readFailures(failuresFile(path)) : [];
-  for (const { file, test = "the file itself", why } of failures) {
-    totals.failed.push([file === undefined ? dirname(dirname(report)) : `${nameOf(file)}: ${test}`, why]);
-  }
-  if (existsSync(path)) {
-    const { numPassedTests, numPendingTests, numTodoTests } = JSON.parse(readFileSync(path, "utf8")) as Report;
-    totals.passed += numPassedTests;
-    totals.skipped += numPendingTests + numTodoTests;
-  } else if (failures.length === 0 && stoppedBy === undefined) {
-    totals.failed.push([dirname(dirname(report)), "vitest has left no report: see its output above"]);
-  }
-}
+const hasFailed = (result: FileResult): boolean => result.failures.length > 0;
+const nameOf = (result: FileResult): string => (result.file === undefined ? "vitest" : relative(ROOT, result.file));
 
-async function runSuite({ title, argv, cwd, reports }: Suite, totals: Totals): Promise<void> {
-  // The reports may belong to a run that is under way: its tests print commands, too.
-  if (isDryRun()) {
-    await run(argv, { cwd: join(ROOT, cwd) });
-    return;
+function plan(args: readonly string[]): Plan {
+  const ofTier = (tier: Tier) => testFiles().filter((file) => tierOf(file) === tier);
+  if (args.length === 0) return { tier: "quick", suites: suitesOf(ofTier("quick")) };
+  if (args.length === 1 && args[0] === "slow") return { tier: "slow", suites: suitesOf(ofTier("slow")) };
+  if (args[0] === "long") {
+    const name = args[1] === "next" ? nextGroup() : (args[1] ?? "");
+    const group = Object.hasOwn(GROUPS, name) && args.length === 2 ? GROUPS[name] : undefined;
+    if (group === undefined) throw new UsageError(`name one group: ${Object.keys(GROUPS).join(", ")}, or next`);
+    const options = ["--maxWorkers=1", ...(group.only === undefined ? [] : ["-t", group.only])];
+    const suite = { title: `group ${name}`, files: group.files, options };
+    return { tier: "long", suites: [suite], env: { KEELSON_E2E: "full", ...group.env } };
   }
-  for (const file of reports) for (const old of [file, failuresFile(file)]) rmSync(join(ROOT, old), { force: true });
-  const before = totals.failed.length;
-  const result = await run(argv, { cwd: join(ROOT, cwd) });
-  report(title, result);
-  const hasRun = reports.some((file) => existsSync(join(ROOT, file)) || existsSync(join(ROOT, failuresFile(file))));
-  if (hasRun) for (const file of reports) add(file, totals);
-  else totals.failed.push([title, `no test has run, exit code ${result.exitCode}: see the output above`]);
-  if (result.exitCode !== 0 && totals.failed.length === before)
-    totals.failed.push([title, `exit code ${result.exitCode}: see the output above`]);
-}
-
-/** Returns the suites that the arguments name. */
-function chosen(args: readonly string[]): readonly Suite[] {
-  if (args.length === 0) return Object.values(STAGES);
-  if (args.every((arg) => Object.hasOwn(STAGES, arg))) return args.map((arg) => STAGES[arg] as Suite);
   const option = args.findIndex((arg) => arg.startsWith("-"));
   const paths = option === -1 ? args : args.slice(0, option);
-  return suitesOf(paths, args.slice(paths.length));
+  if (paths.length === 0) throw new UsageError("name a package, folder or file before the options of vitest");
+  const files = paths.flatMap((path) => {
+    if (path === "unit") return testFiles().filter(isUnitTest);
+    if (path === "integration") return ["packages", "apps"].flatMap(filesAt).filter((file) => !isUnitTest(file));
+    return filesAt(path);
+  });
+  return { suites: suitesOf(files, args.slice(paths.length)) };
+}
+
+async function runSuite({ title, files, options }: Suite, env: Plan["env"]): Promise<FileResult[]> {
+  // vitest would use only the reporters of the command line.
+  const hasReporter = options.some((option) => option.startsWith("--reporter"));
+  const reporter = hasReporter ? [`--reporter=${join(ROOT, "scripts/test-reporter.ts")}`] : [];
+  const argv = ["vitest", "run", ...files, ...options, ...reporter];
+  if (isDryRun()) {
+    await run(argv);
+    return [];
+  }
+  const path = join(RESULTS, `${process.pid}-${++runs}.jsonl`);
+  mkdirSync(RESULTS, { recursive: true });
+  writeFileSync(path, "");
+  const ended = await run(argv, { env: { ...env, [REPORT_VARIABLE]: path } });
+  report(title, ended);
+  const results = readReport(path);
+  if ((ended.exitCode === 0 && results.length > 0) || results.some(hasFailed)) return results;
+  return [...results, failedFile(undefined, `${title} ended with exit code ${ended.exitCode}: see the output above`)];
+}
+
+/** Runs each failed file once more, alone. Returns the results with those of the second runs, and a line for each file that passed then. */
+async function repeatFailed(first: readonly FileResult[], { suites, env }: Plan) {
+  let results = first;
+  const flaky: string[] = [];
+  for (const file of new Set(first.filter((result) => hasFailed(result) && result.file !== undefined).map(nameOf))) {
+    if (NEVER_REPEATED.test(file) || stoppedBy !== undefined) continue;
+    const { options = [] } = suites.find((suite) => suite.files.includes(file)) ?? {};
+    const second = await runSuite({ title: `${file}, once more`, files: [file], options }, env);
+    const [failure] = first.filter((result) => nameOf(result) === file).flatMap((result) => result.failures);
+    if (!second.some(hasFailed))
+      flaky.push(`FLAKY ${file}: ${failure?.test ?? "the file itself"}\n      ${failure?.why}`);
+    results = [...results.filter((result) => nameOf(result) !== file), ...second];
+  }
+  return { results, flaky };
+}
+
+/** Returns a failure for each file that has skipped tests although a prepared host has all that they need. */
+function unexpectedSkips(results: readonly FileResult[], tier: Tier): FileResult[] {
+  // Slow files leave some tests to their group, and groups some to other groups.
+  const partial = Object.values(GROUPS).flatMap((group) =>
+    tier === "long" && group.only === undefined ? [] : group.files,
+  );
+  return results
+    .filter((result) => result.skipped > 0 && !hasFailed(result) && ![...MAY_SKIP, ...partial].includes(nameOf(result)))
+    .map(({ file, skipped }) => failedFile(file, `skipped ${skipped} tests, which CI must run: the reason is above`));
 }
 
 function stop(signal: NodeJS.Signals): void {
@@ -102,19 +113,44 @@ function stop(signal: NodeJS.Signals): void {
 }
 
 async function main(args: readonly string[]): Promise<boolean> {
-  const suites = chosen(args);
+  const planned = plan(args);
+  const { suites, tier, env } = planned;
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, stop);
-  const totals: Totals = { passed: 0, skipped: 0, failed: [] };
-  if (args.length === 0 && !(await staticChecks())) totals.failed.push(["static checks", "npm run check repeats them"]);
-  for (const suite of suites) {
-    if (stoppedBy !== undefined) break;
-    await runSuite(suite, totals).catch((error: unknown) => totals.failed.push([suite.title, String(error)]));
+  let results: FileResult[] = [];
+  /** Lines for the end, since the output of a whole run is long. */
+  const summary: string[] = [];
+  const failures: string[] = [];
+  const isWhole = tier === "quick" && !isDryRun();
+  // The build waits for downloads and uses one core. The test of VMs waits for it, and reports its errors.
+  const image = isWhole
+    ? stepsAtOnce([["image for VMs", [process.execPath, "e2e/harness/prepare-image.ts"]]], 1)
+    : null;
+  if (isWhole && !(await staticChecks())) failures.push("static checks\n     npm run check repeats them");
+  for (const suite of suites) if (stoppedBy === undefined) results.push(...(await runSuite(suite, env)));
+  await image;
+  if (tier === "slow" || tier === "long") {
+    const repeated = await repeatFailed(results, planned);
+    results = [...repeated.results];
+    summary.push(...repeated.flaky);
   }
-  if (stoppedBy !== undefined) totals.failed.push(["npm test", `stopped by ${stoppedBy}`]);
-  // At the end, since the output of a whole run is long.
-  for (const [what, why] of totals.failed) process.stderr.write(`FAIL ${what}\n${why === "" ? "" : `     ${why}\n`}`);
-  process.stdout.write(`${totals.passed} passed, ${totals.failed.length} failed, ${totals.skipped} skipped\n`);
-  return totals.failed.length === 0 && totals.passed > 0;
+  if (tier === "quick") {
+    for (const result of results.filter(({ tookMs }) => tookMs > QUICK_FILE_MS)) {
+      if (/\/sim\/|^e2e\//.test(nameOf(result))) continue;
+      summary.push(`SLOW ${nameOf(result)} took ${Math.round(result.tookMs / 1000)} s: it may belong in the slow tier`);
+    }
+    summary.push(
+      "The slower tiers have not run. As root on Debian: npm run setup; npm run test:slow; npm run test:long",
+    );
+  }
+  if (tier !== undefined && process.env["CI"] === "true") results.push(...unexpectedSkips(results, tier));
+  for (const result of results)
+    for (const { test = "the file itself", why } of result.failures)
+      failures.push(`${nameOf(result)}: ${test}\n     ${why}`);
+  if (stoppedBy !== undefined) failures.push(`npm test\n     stopped by ${stoppedBy}`);
+  for (const line of [...summary, ...failures.map((failure) => `FAIL ${failure}`)]) process.stderr.write(`${line}\n`);
+  const sum = (key: "passed" | "skipped") => results.reduce((total, result) => total + result[key], 0);
+  process.stdout.write(`${sum("passed")} passed, ${failures.length} failed, ${sum("skipped")} skipped\n`);
+  return failures.length === 0 && sum("passed") > 0;
 }
 
 try {
@@ -122,7 +158,7 @@ try {
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
   process.stderr.write(
-    `${error.message}\nusage: npm test [-- ${Object.keys(STAGES).join(" ")} | PATH... [OPTION...]]\n`,
+    `${error.message}\nusage: npm test [-- unit | integration | PATH... [OPTION...]], npm run test:slow, npm run test:long -- GROUP\n`,
   );
   process.exitCode = 2;
 }

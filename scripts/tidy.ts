@@ -1,7 +1,9 @@
-// Checks file sizes, leftover markers, vague phrases, imports of zod, layer tags and READMEs. Prints each finding, and exits 1 if there is one.
+// Checks file sizes, leftover markers, vague phrases, imports of zod, layer tags, READMEs and tiers of tests. Prints each finding, and exits 1 if there is one.
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./lib.ts";
+import { GROUPS, MAY_SKIP } from "./test-groups.ts";
+import { isUnitTest, testFiles, tierOf } from "./test-suites.ts";
 
 /** Maximum number of lines of a file. */
 const FILE_LINES_MAX = 800;
@@ -40,6 +42,16 @@ for (const manifest of globSync("{packages,apps}/*/package.json", { cwd: ROOT })
   if (!existsSync(turbo) || !/"tags": \["\w+"\]/.test(readFileSync(turbo, "utf8")))
     findings.push(`${folder}: no layer tag in turbo.json`);
   if (!existsSync(join(ROOT, folder, "README.md"))) findings.push(`${folder}: no README.md`);
+}
+
+const tests = testFiles();
+const grouped = Object.values(GROUPS).flatMap((group) => group.files);
+for (const file of [...grouped, ...MAY_SKIP])
+  if (!tests.includes(file)) findings.push(`scripts/test-groups.ts: there is no ${file}`);
+for (const file of tests) {
+  if (tierOf(file) === "long" && !grouped.includes(file))
+    findings.push(`${file}: in no group of scripts/test-groups.ts`);
+  if (tierOf(file) !== "quick" && isUnitTest(file)) findings.push(`${file}: a slow test belongs in test/`);
 }
 
 // Registries and mirrors come from the host's configuration; none may be named in what is committed.

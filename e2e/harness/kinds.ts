@@ -10,17 +10,19 @@ export function whyNot(kind: Kind): string | undefined {
   if (wanted !== undefined && !wanted.split(",").includes(kind)) return `KEELSON_E2E_KINDS=${wanted} excludes it`;
   if (kind === "process") return undefined;
   if (process.platform !== "linux") return "it needs Linux";
-  if (process.getuid?.() !== 0) return "it needs root (the image is built by mmdebstrap as root)";
+  if (process.getuid?.() !== 0) return "mmdebstrap builds the image as root. To run it: sudo npm test";
   const missing = {
     container: ["mmdebstrap", "nsenter", "ip"],
     qemu: ["mmdebstrap", "qemu-system-x86_64"],
   }[kind].filter((name) => findProgram(name) === undefined);
-  return missing.length > 0 ? `the host lacks ${missing.join(", ")}` : undefined;
+  return missing.length > 0
+    ? `the host lacks ${missing.join(", ")}. To install them, on Debian: sudo npm run setup`
+    : undefined;
 }
 
-/** Returns why scenarios of many boots are skipped, or undefined if they are to run: under emulation they take longer than all other tests. */
+/** Returns why a slow file skips its long cases, or undefined in a group of the long tier, which sets the variable. */
 export function whyNotFull(): string | undefined {
-  return process.env["KEELSON_E2E"] === "full" ? undefined : "it takes an hour under emulation: set KEELSON_E2E=full";
+  return process.env["KEELSON_E2E"] === "full" ? undefined : "its group in npm run test:long has it";
 }
 
 /** TTL of fleetd's lease. On a busy host a machine may get no CPU time for seconds, which must not count as its failure. */

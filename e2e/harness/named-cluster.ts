@@ -76,8 +76,8 @@ export class NamedCluster implements AsyncDisposable {
     return cluster;
   }
 
-  async publish(version: string, files: Variant["files"] = {}): Promise<Published> {
-    return await this.#releases.publish(version, { ...this.#variant, files });
+  async publish(version: string, variant: Variant = {}): Promise<Published> {
+    return await this.#releases.publish(version, { ...this.#variant, ...variant });
   }
 
   /** Runs a script on a machine and returns its output. Waits until it succeeds, also over a reboot. */

@@ -1,7 +1,7 @@
 import { waitFor } from "@keelson/cluster";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { TestCluster } from "./cluster.ts";
-import { type Kind, whyNot, whyNotFull } from "./kinds.ts";
+import { type Kind, whyNot } from "./kinds.ts";
 import { markedUnit, quietUnit, readMarks } from "./units.ts";
 
 /** Interval between the marks of a unit. Each mark starts two processes, which is slow under emulation. */
@@ -112,34 +112,26 @@ export function clusterScenarios(kind: Kind): void {
       expect(await homeOf("steady.service")).not.toBe(home.spec.name);
     });
 
-    // The others run the same programs, and take a fifth of the time.
-    const late = kind === "qemu" ? whyNotFull() : undefined;
-    if (reason === undefined && late !== undefined)
-      process.stdout.write(`skipped: partitions and a lost quorum of VMs: ${late}\n`);
-
-    it.skipIf(late !== undefined)(
-      "a partitioned machine runs its unit until the network is restored, and then stops it",
-      async () => {
-        const cut = await homeOf("steady.service");
-        const rest = cluster.machines.filter((m) => m.spec.name !== cut);
-        await cluster.provider.partition([[cut], rest.map((m) => m.spec.name)]);
-        await waitFor(
-          "steady runs on the majority's side",
-          async () =>
-            (await cluster.units(rest[0])).some(
-              (r) => r.unit === "steady.service" && r.machine !== cut && r.active === "active",
-            ),
-          { timeoutMs: 180_000, everyMs: 200 },
-        );
-        await cluster.provider.heal();
-        await cluster.waitForMachines(["m1", "m2", "m3"]);
-        expect(await homeOf("steady.service")).not.toBe(cut);
-        await cluster.fleetctl(["destroy", "steady.service"]);
-      },
-    );
+    it("a partitioned machine runs its unit until the network is restored, and then stops it", async () => {
+      const cut = await homeOf("steady.service");
+      const rest = cluster.machines.filter((m) => m.spec.name !== cut);
+      await cluster.provider.partition([[cut], rest.map((m) => m.spec.name)]);
+      await waitFor(
+        "steady runs on the majority's side",
+        async () =>
+          (await cluster.units(rest[0])).some(
+            (r) => r.unit === "steady.service" && r.machine !== cut && r.active === "active",
+          ),
+        { timeoutMs: 180_000, everyMs: 200 },
+      );
+      await cluster.provider.heal();
+      await cluster.waitForMachines(["m1", "m2", "m3"]);
+      expect(await homeOf("steady.service")).not.toBe(cut);
+      await cluster.fleetctl(["destroy", "steady.service"]);
+    });
 
     // Last, because after an outage the engine waits for a lease time before it moves units of absent machines.
-    it.skipIf(late !== undefined)("etcd without quorum for 30 s stops no unit", async () => {
+    it("etcd without quorum for 30 s stops no unit", async () => {
       const [, second, third] = cluster.machines;
       if (second === undefined || third === undefined) throw new Error("three machines were asked for");
       const lost = [second, third];

@@ -116,7 +116,7 @@ export const PROGRAMS: Readonly<Record<string, Program>> = {
     main: join(APPS, "keelson/src/main.ts"),
     usageExit: 2,
     typo: ["statsu", "status"],
-    json: { none: "status -o json needs a cluster: cluster.test.ts" },
+    json: { none: "status -o json needs a cluster: cluster.slow.test.ts" },
     offline: { args: ["status"], exit: 1, error: /^keelson: no cluster default is running/ },
   },
 };

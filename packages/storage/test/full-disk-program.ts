@@ -2,7 +2,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { openLevelStore, type StoreOpenError, type StoreWriteError } from "@keelson/storage";
 
-// Fills a small file system with a store, frees space, and opens the store again. Prints the results as JSON for full-disk.test.ts.
+// Fills a small file system with a store, frees space, and opens the store again. Prints the results as JSON for full-disk.slow.test.ts.
 const dir = process.argv[2] ?? "";
 const ballast = join(dir, "ballast");
 await writeFile(ballast, Buffer.alloc(1024 * 1024));

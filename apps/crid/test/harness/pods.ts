@@ -1,4 +1,4 @@
-// The pods of kubelet.test.ts. They are created together, since most of a pod's time is spent waiting for kubelet.
+// The pods of kubelet.slow.test.ts. They are created together, since most of a pod's time is spent waiting for kubelet.
 import { HOME, type Manifest, pod } from "./kubernetes.ts";
 import { IMAGE, PRIVATE } from "./node.ts";
 

@@ -15,7 +15,7 @@ import { withoutTies } from "./ties.ts";
 //   no progress on its stream. The test cancels it at once and ignores the response, which we do not send;
 // - `isAsked`.
 // - an Alarm with an action that does not exist: 3.5.16 panics, we list the alarms;
-// - what needs authentication to be enabled (auth.test.ts), and Downgrade (downgrade.test.ts).
+// - what needs authentication to be enabled (auth.test.ts), and Downgrade (downgrade.slow.test.ts).
 
 type Fields = Readonly<Record<string, Plain>>;
 

@@ -3,14 +3,14 @@ import { makeSpecs } from "@keelson/cluster";
 import { createQemuProvider, type QemuMachine } from "@keelson/cluster/qemu";
 import { Prng } from "@keelson/testkit";
 import { expect, it } from "vitest";
-import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { whyNot } from "../harness/kinds.ts";
 import { Timeline } from "../harness/timeline.ts";
 
 /** Number of moments of the first boot at which the power is cut. */
 const CUTS = Number(process.env["KEELSON_POWER_CUTS"] ?? 10);
 const BOOT_MS = 300_000;
 
-const reason = whyNot("qemu") ?? whyNotFull();
+const reason = whyNot("qemu");
 if (reason !== undefined) process.stdout.write(`skipped: power cuts during the first boot: ${reason}\n`);
 
 /** What the configuration of the machine leads to. */

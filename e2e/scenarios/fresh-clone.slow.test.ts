@@ -6,25 +6,29 @@ import { expect, it } from "vitest";
 import { documentedCommands } from "../harness/documented-commands.ts";
 import { ROOT } from "../harness/tools.ts";
 
-/** Commands of README.md and docs/ that are not run here, and why. documented-commands.test.ts checks their usage. */
+/** Commands of README.md and docs/ that are not run here, and why. documented-commands.slow.test.ts checks their usage. */
 const LEFT_OUT: readonly (readonly [command: RegExp, reason: string])[] = [
   [/^npm start$/, "runs during the whole test"],
   [
     /^npm start -- --|cluster up --(container|vm)/,
-    "boots the image: container.test.ts, qemu.test.ts and update-story.test.ts",
+    "boots the image: container.slow.test.ts, qemu.long.test.ts and update-story.long.test.ts",
   ],
   [/cluster up/, "starts the same cluster as npm start"],
-  [/^(\S+=\S+ )*npm (test|run check)/, "runs this test"],
+  [/^(\S+=\S+ )*npm (test|run (check|test:))/, "runs this test"],
+  [/^npm run setup/, "installs packages on the host"],
   [/^(\S+=\S+ )*npm run (-s )?(bench|sim)/, "runs for minutes, or until a seed fails"],
-  [/^npm (run pack|install)/, "packages.test.ts packs and installs the libraries"],
-  [/^npm run docs/, "api-pages.test.ts makes the pages"],
-  [/^npx/, "repository-package.test.ts installs the repository into a project"],
-  [/^npm run dist/, "install.test.ts makes and installs the packages"],
-  [/keelson (-- )?release|osctl|^locksmithctl|^update/, "needs machines that update themselves: update-story.test.ts"],
+  [/^npm (run pack|install)/, "packages.slow.test.ts packs and installs the libraries"],
+  [/^npm run docs/, "api-pages.long.test.ts makes the pages"],
+  [/^npx/, "repository-package.slow.test.ts installs the repository into a project"],
+  [/^npm run dist/, "install.slow.test.ts makes and installs the packages"],
+  [
+    /keelson (-- )?release|osctl|^locksmithctl|^update/,
+    "needs machines that update themselves: update-story.long.test.ts",
+  ],
   [/^fleetctl/, "needs machines from the image: the tests of apps/fleetctl and the e2e scenarios run these commands"],
-  [/^(\S+=\S+ )*etcd/, "needs three servers: three-servers.test.ts runs these pages"],
-  [/^ignition .*(first|m1)\.bu/, "needs the files of a page: machines-page.test.ts runs these commands"],
-  [/^rkt/, "needs systemd and root: operating-containers.test.ts of apps/rkt runs that page"],
+  [/^(\S+=\S+ )*etcd/, "needs three servers: three-servers.slow.test.ts runs these pages"],
+  [/^ignition .*(first|m1)\.bu/, "needs the files of a page: machines-page.slow.test.ts runs these commands"],
+  [/^rkt/, "needs systemd and root: operating-containers.slow.test.ts of apps/rkt runs that page"],
   [/ (-w|--watch|-f)$/, "runs until it is interrupted"],
   [/^fleetd .*--console/, "runs until it is stopped: the tests of apps/fleetd open its page"],
   [/^git /, "changes the repository"],

@@ -3,12 +3,12 @@ import { writeFile } from "node:fs/promises";
 import { kubernetesPrograms } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import type { ClosedSite } from "../harness/closed-site.ts";
-import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { whyNot } from "../harness/kinds.ts";
 import { KubernetesSite, onPage } from "../harness/kubernetes-site.ts";
 import { whyNoLan } from "../harness/lan.ts";
 import { whyNoRegistry } from "../harness/registry.ts";
 
-const lack = whyNot("qemu") ?? whyNotFull() ?? whyNoRegistry() ?? (await whyNoLan());
+const lack = whyNot("qemu") ?? whyNoRegistry() ?? (await whyNoLan());
 const programs = lack === undefined ? await kubernetesPrograms() : ({ ok: false, reason: lack } as const);
 if (!programs.ok) process.stdout.write(`skipped: Kubernetes on VMs: ${programs.reason}\n`);
 

@@ -217,7 +217,7 @@ const STEPS: readonly Step[] = [
 
 /** Commands that other tests cover: their output depends on the program alone, or they run until interrupted. */
 const ELSEWHERE: Readonly<Record<string, RegExp>> = {
-  "programs.test.ts": /^(watch|lock|elect|version|help|completion \w+|lease keep-alive)$/,
+  "programs.slow.test.ts": /^(watch|lock|elect|version|help|completion \w+|lease keep-alive)$/,
   "those of what makes them possible": /^(auth|user|role|snapshot) /,
 };
 

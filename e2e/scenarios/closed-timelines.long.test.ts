@@ -5,9 +5,9 @@ import { certificateOf, killLeader, makeRenewalDue, STATE } from "../harness/clo
 import { underLoad } from "../harness/closed-load.ts";
 import { ClosedSite } from "../harness/closed-site.ts";
 import { Containers } from "../harness/hypervisors.ts";
-import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { whyNot } from "../harness/kinds.ts";
 
-const reason = whyNot("container") ?? whyNotFull();
+const reason = whyNot("container");
 if (reason !== undefined) process.stdout.write(`skipped: changes of a closed cluster under load: ${reason}\n`);
 
 const VOTERS = ["m1", "m2", "m3"];

@@ -43,6 +43,6 @@ async function compare(seed: number): Promise<void> {
     const said = `  upstream: ${JSON.stringify(upstream)}\n  ours:     ${JSON.stringify(ours)}`;
     process.stderr.write(`SEED=${seed} step ${at}: ${request}\n${said}\n`);
   }
-  const reproduce = `SEED=${seed} DIFF_STEPS=${STEPS} pnpm test:integration differential`;
+  const reproduce = `SEED=${seed} DIFF_STEPS=${STEPS} npm test -- packages/etcd/test/differential/differential.slow.test.ts`;
   expect(comparison.differences, `reproduce: ${reproduce}`).toEqual([]);
 }

@@ -8,12 +8,12 @@ import { checkListeners } from "../harness/closed-listeners.ts";
 import { underLoad } from "../harness/closed-load.ts";
 import { ClosedSite } from "../harness/closed-site.ts";
 import { openMachine, Vms } from "../harness/hypervisors.ts";
-import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { whyNot } from "../harness/kinds.ts";
 import { whyNoLan } from "../harness/lan.ts";
 import { kernelArguments } from "../harness/named-cluster.ts";
 import { Releases } from "../harness/releases.ts";
 
-const reason = whyNot("qemu") ?? whyNotFull() ?? (await whyNoLan());
+const reason = whyNot("qemu") ?? (await whyNoLan());
 if (reason !== undefined) process.stdout.write(`skipped: a closed cluster of VMs: ${reason}\n`);
 
 const NAMES = ["m1", "m2", "m3"];

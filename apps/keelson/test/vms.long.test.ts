@@ -5,10 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { ClusterView } from "../src/view.ts";
 import { CliBench, holds } from "./bench.ts";
 
-const isWanted = process.env["KEELSON_E2E"] === "full";
-const reason = isWanted
-  ? (whyNotBuild() ?? whyNotQemu() ?? whyNotServices())
-  : "it takes minutes: set KEELSON_E2E=full";
+const reason = whyNotBuild() ?? whyNotQemu() ?? whyNotServices();
 if (reason !== undefined) process.stdout.write(`skipped: what npm start -- --vm shows: ${reason}\n`);
 
 /** Timeouts of a start and of an update of all machines, under emulation on a busy host. */

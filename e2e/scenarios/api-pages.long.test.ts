@@ -4,10 +4,7 @@ import { expect, it } from "vitest";
 import { succeed } from "../harness/package-project.ts";
 import { ROOT } from "../harness/tools.ts";
 
-const isFull = process.env["KEELSON_E2E"] === "full";
-if (!isFull) process.stdout.write("skipped: the API pages: set KEELSON_E2E=full\n");
-
-it.skipIf(!isFull)("API pages mention only names that are exported", async () => {
+it("API pages mention only names that are exported", async () => {
   // TypeDoc warns of others, and the command fails with a warning.
   await succeed([process.execPath, "scripts/docs.ts"], ROOT);
   const page = await readFile(join(ROOT, "dist/docs/modules/_keelson_etcd-client._keelson_etcd-client.html"), "utf8");

@@ -79,7 +79,10 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
   });
 
   it("runs the containers of a kubelet within their limits, and changes these in place", async (context) => {
-    context.skip(whyNotFull() !== undefined, "it takes a minute under emulation: set KEELSON_E2E=full");
+    context.skip(
+      whyNotFull() !== undefined,
+      "it takes a minute under emulation: its group in npm run test:long has it",
+    );
     const { host, port } = provider.serviceAddress("registry");
     await sh(`set -e; mkdir -p /etc/containers; printf '[[registry]]\\nlocation="${host}:${port}"\\ninsecure=true\\n' >/etc/containers/registries.conf
       systemctl start crid || { journalctl --unit crid >&2; exit 1; }

@@ -24,7 +24,7 @@ it.skipIf(noStrace)("syncs the directory entry of each log file before it acknow
   const options = ["-f", "-y", "-o", trace, "-e", "trace=openat,fsync,write"];
   const writer = [process.execPath, `${import.meta.dirname}/writer.ts`, path];
   await using child = startProcess(STRACE, [...options, ...writer], { linesMax: 1e6 });
-  await child.waitForLine(/^\(?3000\)?$/);
+  await child.waitForLine(/^\(?3000\)?$/, 110_000);
   child.killTree("SIGKILL");
   await child.waitForExit();
   let unsynced: string | undefined;

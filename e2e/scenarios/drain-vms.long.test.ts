@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { blockWith, type ClosedSite } from "../harness/closed-site.ts";
 import { ControlPlane } from "../harness/control-plane.ts";
 import { InstanceCounter, type Target } from "../harness/instances.ts";
-import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { whyNot } from "../harness/kinds.ts";
 import { buildKubernetesExtension, giveKubectl } from "../harness/kubernetes-site.ts";
 import { whyNoLan } from "../harness/lan.ts";
 import { followPods, podNetworkFiles, routeToPods } from "../harness/pod-network.ts";
@@ -14,7 +14,7 @@ import { webImage, whyNoRegistry } from "../harness/registry.ts";
 import { ROOT } from "../harness/tools.ts";
 import { NAMES, UpdatingSite } from "../harness/updating-site.ts";
 
-const lack = whyNot("qemu") ?? whyNotFull() ?? whyNoRegistry() ?? (await whyNoLan());
+const lack = whyNot("qemu") ?? whyNoRegistry() ?? (await whyNoLan());
 const programs = lack === undefined ? await kubernetesPrograms() : ({ ok: false, reason: lack } as const);
 if (!programs.ok) process.stdout.write(`skipped: drains of VMs: ${programs.reason}\n`);
 

@@ -10,7 +10,9 @@ if (problem !== undefined) process.stdout.write(`skipped: installation of the pa
 
 const IS_FULL = process.env["KEELSON_E2E"] === "full";
 if (problem === undefined && !IS_FULL)
-  process.stdout.write("skipped: Debian 12, and all packages but those of etcd: set KEELSON_E2E=full\n");
+  process.stdout.write(
+    "skipped: Debian 12, and all packages but those of etcd: its group in npm run test:long has it\n",
+  );
 const lintianProblem =
   problem ?? (!IS_FULL ? "KEELSON_E2E" : findProgram("lintian") === undefined ? "apt-get install lintian" : undefined);
 if (IS_FULL && lintianProblem !== undefined) process.stdout.write(`skipped: lintian: ${lintianProblem}\n`);

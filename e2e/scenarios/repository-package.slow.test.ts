@@ -32,7 +32,7 @@ it.for([
   ["yarn", "a git URL", gitUrl],
 ] as const)("%s installs the programs of this repository from %s", async ([manager, , specOf], { skip }) => {
   const isLong = specOf === gitUrl && process.env["KEELSON_E2E"] !== "full";
-  skip(isLong, "it installs the workspace once more: set KEELSON_E2E=full");
+  skip(isLong, "it installs the workspace once more: its group in npm run test:long has it");
   await using dir = await tempDir("repository");
   await using project = await tempDir("project");
   await writeFile(project.join("package.json"), JSON.stringify({ name: "project", private: true }));

@@ -93,7 +93,7 @@ describe.skipIf(!upstream.ok)("the JSON gateway and that of Debian's etcd 3.5", 
     const comparison = new Comparison(a, b);
     const done = await comparison.run(FIRST_SEED, STEPS, performance.now() + BUDGET_MS);
     process.stderr.write(`SEED=${FIRST_SEED}: ${done} steps over the gateway\n`);
-    const reproduce = `SEED=${FIRST_SEED} DIFF_STEPS=${STEPS} pnpm test:integration differential/gateway`;
+    const reproduce = `SEED=${FIRST_SEED} DIFF_STEPS=${STEPS} npm test -- packages/etcd/test/differential/gateway.slow.test.ts`;
     expect(comparison.differences, `reproduce: ${reproduce}`).toEqual([]);
     expect(statuses[1]).toEqual(statuses[0]);
   });

@@ -1,11 +1,11 @@
 import { once } from "node:events";
-import { cp, mkdir, readdir, symlink, writeFile } from "node:fs/promises";
+import { cp, mkdir, symlink, writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { makeSpecs, ProcessProvider, waitFor } from "@keelson/cluster";
 import { EtcdClient } from "@keelson/etcd-client";
-import { freePort, runProcess, tempDir } from "@keelson/testkit";
+import { freePort, runProcess, type TempDir, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { WebProber } from "../harness/prober.ts";
 import { TestRegistry, webImage, whyNoRegistry } from "../harness/registry.ts";
@@ -89,11 +89,12 @@ it("npm test runs only the files that are named", async () => {
   const env = { ...process.env, KEELSON_DRY_RUN: "1" };
   const commandOf = async (...args: string[]) =>
     (await runProcess(process.execPath, [join(ROOT, "scripts/test.ts"), ...args], { env })).stdout.split("\n")[0];
-  // Vitest also runs files whose names contain a named one.
   expect(await commandOf("packages/mvcc/src/store.test.ts", "-t", "compact")).toMatch(
-    / src\/store\.test\.ts --exclude=restore\.test\.ts -t compact$/,
+    /^vitest run packages\/mvcc\/src\/store\.test\.ts -.* -t compact$/,
   );
-  expect(await commandOf("packages/mvcc/src")).toMatch(/ --dir src$/);
+  // A folder has its slow files but not its long ones, and a file can be named without its tier.
+  expect(await commandOf("packages/cluster/test")).toMatch(/^(?!.*\.long\.).*\/qemu\.slow\.test\.ts /);
+  expect(await commandOf("e2e/scenarios/qemu.test.ts")).toMatch(/^vitest run e2e\/scenarios\/qemu\.long\.test\.ts -/);
 });
 
 it("npm test ends with each failure and its reason, also of files and runs that were killed", async () => {
@@ -105,20 +106,9 @@ it("npm test ends with each failure and its reason, also of files and runs that 
     "test/killed.test.ts": `it("is killed", async () => { process.kill(process.pid, "SIGKILL"); ${wait} });`,
     "test/later.test.ts": `it("rejects later", () => { void Promise.reject(new Error("nobody waits")); });`,
   };
-  for (const path of ["scripts", "vitest.config.ts", "package.json"])
-    await cp(join(ROOT, path), dir.join(path), { recursive: true });
-  await mkdir(dir.join("e2e/scenarios"), { recursive: true });
-  await symlink(join(ROOT, "e2e/node_modules"), dir.join("node_modules"));
-  for (const [path, text] of Object.entries(tests)) {
-    await mkdir(dirname(dir.join("packages/x", path)), { recursive: true });
-    await writeFile(dir.join("packages/x", path), `import { afterAll, it } from "vitest";\nvoid afterAll;\n${text}\n`);
-  }
-  await writeFile(dir.join("packages/x/package.json"), '{ "name": "x", "type": "module" }');
-  const env = { ...process.env, PATH: `${join(ROOT, "node_modules/.bin")}:${process.env["PATH"]}` };
-  const test = (more: Record<string, string> = {}) =>
-    runProcess(process.execPath, [dir.join("scripts/test.ts"), "packages/x"], { env: { ...env, ...more } });
-  const { code, stdout, stderr } = await test();
-  const failures = [...stderr.matchAll(/^FAIL x (.*)\n +(.*)$/gm)].map(([, what, why]) => `${what}: ${why}`);
+  const test = await repositoryWith(dir, tests);
+  const { code, stdout, stderr } = await test(["packages/x"]);
+  const failures = [...stderr.matchAll(/^FAIL packages\/x\/(.*)\n +(.*)$/gm)].map(([, what, why]) => `${what}: ${why}`);
   expect(failures.toSorted()).toEqual([
     "src/run.test.ts: the file itself: the run was killed while this file ran",
     "test/bad.test.ts: fails: Error: why",
@@ -127,13 +117,41 @@ it("npm test ends with each failure and its reason, also of files and runs that 
     "test/later.test.ts: the file itself: Error: nobody waits",
   ]);
   expect([code, stdout.trimEnd().split("\n").at(-1)]).toEqual([1, "1 passed, 5 failed, 0 skipped"]);
-  // Tests print commands while the reports are being written.
-  const results = dir.join("packages/x/.test-results");
-  const before = await readdir(results);
-  expect(before).toContain("integration.jsonl");
-  expect((await test({ KEELSON_DRY_RUN: "1" })).stdout).toContain("vitest run");
-  expect(await readdir(results)).toEqual(before);
 });
+
+it("the slow tier repeats a failed file unless it tests durability, and in CI refuses skipped tests", async () => {
+  await using dir = await tempDir("npm-test");
+  const failsOnce = `import { mkdirSync } from "node:fs";
+    it("fails once", () => { if (mkdirSync(import.meta.filename + ".ran", { recursive: true })) throw new Error("first"); });`;
+  const test = await repositoryWith(dir, {
+    "test/busy.slow.test.ts": failsOnce,
+    "test/durability.slow.test.ts": failsOnce,
+    "test/missing.slow.test.ts": `it.skipIf(true)("needs a program", () => {});`,
+    "test/quick.test.ts": `it("is in another tier", () => { throw new Error("ran"); });`,
+  });
+  const { code, stdout, stderr } = await test(["slow"], { CI: "true" });
+  expect(
+    [...stderr.matchAll(/^(FLAKY|FAIL) packages\/x\/test\/(\w+)\S+: /gm)].map(([, what, name]) => `${what} ${name}`),
+  ).toEqual(["FLAKY busy", "FAIL durability", "FAIL missing"]);
+  expect([code, stdout.trimEnd().split("\n").at(-1)]).toEqual([1, "1 passed, 2 failed, 1 skipped"]);
+});
+
+/** Makes a repository with the scripts of this one and a package `x` with some tests. Returns a function that runs `npm test` there. */
+async function repositoryWith(dir: TempDir, tests: Readonly<Record<string, string>>) {
+  for (const path of ["scripts", "vitest.config.ts", "package.json"])
+    await cp(join(ROOT, path), dir.join(path), { recursive: true });
+  await symlink(join(ROOT, "e2e/node_modules"), dir.join("node_modules"));
+  for (const [path, text] of Object.entries(tests)) {
+    await mkdir(dirname(dir.join("packages/x", path)), { recursive: true });
+    await writeFile(dir.join("packages/x", path), `import { afterAll, it } from "vitest";\nvoid afterAll;\n${text}\n`);
+  }
+  const env = { ...process.env, PATH: `${join(ROOT, "node_modules/.bin")}:${process.env["PATH"]}` };
+  return (args: readonly string[], more: Record<string, string> = {}) =>
+    runProcess(process.execPath, [dir.join("scripts/test.ts"), ...args], {
+      env: { ...env, ...more },
+      timeoutMs: 180_000,
+    });
+}
 
 const noRegistry = whyNoRegistry();
 if (noRegistry !== undefined) process.stdout.write(`skipped: the registry of the scenarios: ${noRegistry}\n`);

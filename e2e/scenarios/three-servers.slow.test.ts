@@ -14,7 +14,7 @@ const problem =
 if (problem !== undefined) process.stdout.write(`skipped: the pages about three servers: ${problem}\n`);
 const IS_FULL = process.env["KEELSON_E2E"] === "full";
 if (problem === undefined && !IS_FULL)
-  process.stdout.write("skipped: the pages about three servers, on Debian 12: set KEELSON_E2E=full\n");
+  process.stdout.write("skipped: the pages about three servers, on Debian 12: its group in npm run test:long has it\n");
 
 const PACKAGES = ["keelson-node", "keelson-etcd", "keelson-tools", "keelson-fleet", "keelson-rkt"];
 

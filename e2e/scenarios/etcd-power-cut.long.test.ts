@@ -4,10 +4,10 @@ import { createQemuProvider } from "@keelson/cluster/qemu";
 import { CheckedLoad } from "@keelson/etcd-client/testing";
 import { Prng } from "@keelson/testkit";
 import { expect, it } from "vitest";
-import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { whyNot } from "../harness/kinds.ts";
 import { Timeline } from "../harness/timeline.ts";
 
-const reason = whyNot("qemu") ?? whyNotFull();
+const reason = whyNot("qemu");
 if (reason !== undefined) process.stdout.write(`skipped: etcd under power cuts: ${reason}\n`);
 
 it.skipIf(reason !== undefined)(

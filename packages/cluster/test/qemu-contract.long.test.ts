@@ -7,9 +7,7 @@ import { createQemuProvider, whyNotQemu } from "../src/qemu/index.ts";
 import { processesWith } from "./contract/bench.ts";
 import { machineProviderContract } from "./contract.ts";
 
-// Takes minutes under emulation, and the e2e scenarios cover most of it on VMs. Run it after changes to the provider.
-const wanted = process.env["KEELSON_VM_CONTRACT"] === "1" ? undefined : "KEELSON_VM_CONTRACT=1 is not set";
-const problem = wanted ?? whyNotQemu() ?? whyNotBuild();
+const problem = whyNotQemu() ?? whyNotBuild();
 if (problem !== undefined) process.stdout.write(`the contract is not run on VMs: ${problem}\n`);
 
 describe.skipIf(problem !== undefined)("VMs", () => {

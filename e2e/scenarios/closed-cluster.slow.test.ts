@@ -18,7 +18,7 @@ if (reason !== undefined) process.stdout.write(`skipped: a closed cluster: ${rea
 // Steps that wait for time limits, and that no later step needs.
 const isShort = whyNotFull() !== undefined;
 if (reason === undefined && isShort)
-  process.stdout.write("skipped: losses of a closed cluster: set KEELSON_E2E=full\n");
+  process.stdout.write("skipped: losses of a closed cluster: its group in npm run test:long has it\n");
 
 const VOTERS = ["m1", "m2", "m3"];
 const PASSWORD = "correct-horse";

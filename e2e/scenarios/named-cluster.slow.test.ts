@@ -17,12 +17,16 @@ const NEWCOMER = {
   "usr/lib/systemd/system/keelson-boot-report.service.d/newcomer.conf": "[Unit]\nWants=newcomer.service\n",
 };
 
-// One machine in the short form. The long one has three, and updates them twice.
+// One machine in the slow tier. Its group has three, and updates them twice.
 const shortened = whyNotFull();
 const count = shortened === undefined ? 3 : 1;
 if (reason === undefined && shortened !== undefined) {
   process.stdout.write(`skipped: updates of machines that only know names: ${shortened}\n`);
 }
+
+/** Returns a script that succeeds when a machine runs a version that has passed its health checks. */
+const runsGood = (version: string) =>
+  `. /usr/lib/os-release && [ "$IMAGE_VERSION" = ${version} ] && [ ! -e /run/keelson/trial ]`;
 
 describe.skipIf(reason !== undefined)("machines that only know names", () => {
   const timeline = new Timeline();
@@ -77,16 +81,30 @@ describe.skipIf(reason !== undefined)("machines that only know names", () => {
 
   // Six boots, and two builds of the image.
   const timeout = 3_000_000;
+  it.runIf(count === 1)("update, and roll back from a version whose kernel panics", { timeout }, async () => {
+    const [machine] = cluster.machines;
+    if (machine === undefined) throw new Error("no machine");
+    await cluster.publish("2.0.0");
+    await cluster.eventually(machine, "runs 2.0.0", runsGood("2.0.0"), 2 * PATIENCE_MS);
+    timeline.add(machine.name, "runs 2.0.0");
+    // The kernel panics when init exits.
+    await cluster.publish("3.0.0", { initramfsInit: "#!/bin/sh\nexit 1\n" });
+    const report = "grep -o 'rolled back from [^\"]*' /run/keelson/update-status.json";
+    expect(await cluster.eventually(machine, "has rolled back", report, 3 * PATIENCE_MS)).toMatch(
+      /^rolled back from 3\.0\.0 to 2\.0\.0: .*the kernel panicked/,
+    );
+    expect(await cluster.eventually(machine, "runs 2.0.0", `${runsGood("2.0.0")} && cat /home/core/note`)).toBe("kept");
+  });
+
   it.skipIf(count === 1)(
     "update twice, and get the system user that is new in the second version",
     { timeout },
     async () => {
       for (const [version, files] of [["2.0.0"], ["3.0.0", NEWCOMER]] as const) {
-        await cluster.publish(version, files);
+        await cluster.publish(version, { files: files ?? {} });
         timeline.add("harness", `published ${version}`);
-        const isGood = `. /usr/lib/os-release && [ "$IMAGE_VERSION" = ${version} ] && [ ! -e /run/keelson/trial ]`;
         for (const machine of cluster.machines) {
-          await cluster.eventually(machine, `runs ${version}`, isGood, PATIENCE_MS * count);
+          await cluster.eventually(machine, `runs ${version}`, runsGood(version), PATIENCE_MS * count);
         }
       }
       for (const machine of cluster.machines) {

@@ -1,6 +1,6 @@
 import { waitFor } from "@keelson/cluster";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { whyNot } from "../harness/kinds.ts";
 import { WebProber } from "../harness/prober.ts";
 import { TestRegistry, webImage, whyNoRegistry } from "../harness/registry.ts";
 import { Timeline } from "../harness/timeline.ts";
@@ -11,7 +11,7 @@ import { EtcdWriter } from "../harness/writer.ts";
 /** Time for one machine to pull, deploy, reboot and pass the health checks, on an emulated CPU that it shares with two others. */
 const MACHINE_UPDATE_MS = 300_000;
 
-const reason = whyNot("qemu") ?? whyNotFull() ?? whyNoRegistry();
+const reason = whyNot("qemu") ?? whyNoRegistry();
 if (reason !== undefined) process.stdout.write(`skipped: the update of a cluster: ${reason}\n`);
 
 describe.skipIf(reason !== undefined)("three machines update themselves", () => {

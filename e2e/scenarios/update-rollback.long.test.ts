@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { whyNot } from "../harness/kinds.ts";
 import type { Variant } from "../harness/releases.ts";
 import { Timeline } from "../harness/timeline.ts";
 import { ROOT } from "../harness/tools.ts";
@@ -46,7 +46,7 @@ const BAD_RELEASES: readonly BadRelease[] = [
 ];
 
 const firmwares = (process.env["KEELSON_E2E_FIRMWARE"] ?? "bios,uefi").split(",") as ("bios" | "uefi" | "direct")[];
-const reason = whyNot("qemu") ?? whyNotFull();
+const reason = whyNot("qemu");
 if (reason !== undefined) process.stdout.write(`skipped: rollbacks: ${reason}\n`);
 
 // All releases use one cluster, because its start takes minutes under emulation.

@@ -8,7 +8,9 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 const ROOT = resolve(import.meta.dirname, "../../..");
 const IMAGE = "localhost/box:1";
 const machineRoot = resolve(ROOT, process.env["KEELSON_TEST_ROOTFS"] ?? "/");
-const noRegistry = ["usr/bin/docker-registry", "usr/bin/skopeo"].find((path) => !existsSync(join(machineRoot, path)));
+const noRegistry = ["docker-registry", "skopeo"].find(
+  (name) => !["usr/bin", "usr/local/bin"].some((folder) => existsSync(join(machineRoot, folder, name))),
+);
 if (noRegistry !== undefined) process.stderr.write(`skipping the pull from a registry: ${noRegistry} is missing\n`);
 
 // The program as it is in the image, on a machine with real systemd, with an image that umoci made.

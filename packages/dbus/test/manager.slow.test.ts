@@ -7,7 +7,7 @@ import { bootMachine, openManager, problem } from "./machine.ts";
 
 const SLEEPER = "[Service]\nExecStart=/bin/sleep 1000\n";
 
-// What is systemd's own; what all managers share is in contract.test.ts.
+// What is systemd's own; what all managers share is in contract.slow.test.ts.
 describe.skipIf(problem !== undefined)("SystemdUnitManager", () => {
   let machine: SystemdContainer;
   let manager: SystemdUnitManager;

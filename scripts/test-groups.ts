@@ -1,0 +1,58 @@
+import { execFileSync } from "node:child_process";
+import { ROOT } from "./lib.ts";
+
+/** Tests of the long tier that run together, in about 25 minutes or less on two cores. */
+export interface Group {
+  /** Long files, and slow ones that have more cases in a group (`KEELSON_E2E=full`). */
+  readonly files: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** Runs only the tests whose names contain this text. */
+  readonly only?: string;
+}
+
+const e2e = (...names: string[]) => names.map((name) => `e2e/scenarios/${name}.test.ts`);
+
+export const GROUPS: Readonly<Record<string, Group>> = {
+  contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
+  demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
+  "drain-fleet": { files: e2e("drain-vms.long"), only: "fleet:" },
+  "drain-kubernetes": { files: e2e("drain-vms.long"), only: "Kubernetes:" },
+  earlier: { files: e2e("earlier-image.long", "closed-adoption.slow") },
+  etcd: {
+    files: [
+      "apps/etcd/test/faults.slow.test.ts",
+      "packages/etcd/test/interop.slow.test.ts",
+      "packages/etcd/test/scale.slow.test.ts",
+    ],
+    env: { KEELSON_FAULTS: "20", KEELSON_INTEROP: "full", KEELSON_SCALE: "full" },
+  },
+  kubernetes: { files: e2e("kubernetes-vms.long", "pods.slow") },
+  mtls: { files: e2e("closed-cluster.slow", "closed-refusals.slow", "closed-timelines.long") },
+  "mtls-vms": { files: e2e("closed-vms.long") },
+  names: { files: e2e("named-cluster.slow") },
+  "npm-packages": { files: e2e("packages.slow", "repository-package.slow", "api-pages.long") },
+  packages: { files: e2e("install.slow", "installed-containers.slow", "three-servers.slow") },
+  "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
+  "rollback-bios": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "bios" } },
+  "rollback-uefi": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "uefi" } },
+  update: { files: e2e("update-story.long", "machines-page.slow") },
+};
+
+/** The groups that CI runs in rotation. A group is added once it has passed within its time. */
+const ROTATION: readonly string[] = ["npm-packages"];
+
+/** Returns the group that CI runs for this commit, chosen by the number of commits. */
+export function nextGroup(): string {
+  const commits = Number(execFileSync("git", ["rev-list", "--count", "HEAD"], { cwd: ROOT, encoding: "utf8" }));
+  return ROTATION[commits % ROTATION.length] as string;
+}
+
+/** Files that skip tests on a host that `npm run setup` has prepared, too. In CI any other skipped test is a failure. */
+export const MAY_SKIP: readonly string[] = [
+  // CoreOS' locksmithctl is in no package.
+  "apps/locksmithctl/test/upstream.slow.test.ts",
+  // Its test of one machine is not for the three of its group.
+  "e2e/scenarios/named-cluster.slow.test.ts",
+  // Published files of others, which KEELSON_QUADLET_FILES names.
+  "packages/quadlet/test/quadlet.slow.test.ts",
+];
