@@ -14,7 +14,9 @@ import { serveUnitManager } from "../src/socket/serve.ts";
 
 const SLEEPER = {
   name: "sleeper.service",
-  content: "[Service]\nExecStart=/bin/sh -c 'setsid sleep 1000 & sleep 1000'\nExecStop=/bin/echo stopping\n",
+  // Without a timeout, no SIGKILL hides a process that SIGTERM has missed.
+  content:
+    "[Service]\nExecStart=/bin/sh -c 'setsid sleep 1000 & sleep 1000'\nExecStop=/bin/echo stopping\nTimeoutStopSec=infinity\n",
 };
 
 let directory: string;

@@ -29,10 +29,9 @@ export class ProcessTree {
 
   /** Sends a signal to all processes of the unit. */
   kill(signal: number): void {
-    // Search before the groups are killed. A process that loses its parent is still found by its environment in the next call.
-    const escaped = this.#escaped();
     for (const group of this.#groups) signalProcess(-group, signal);
-    for (const pid of escaped) signalProcess(pid, signal);
+    // After the groups: a process that left its group between the search and their signal would get none.
+    for (const pid of this.#escaped()) signalProcess(pid, signal);
   }
 
   /** Reports whether no process is left. */
