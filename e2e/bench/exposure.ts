@@ -12,6 +12,9 @@ const EXCUSES: Readonly<Record<string, string>> = {
   "crid.service": "off until it is enabled; starts privileged containers and enters their namespaces",
   "keelson-configure.service": "runs once, before all others; writes whatever a configuration says, as root",
   "keelson-debug.service": "tests only: a root shell, on VMs whose operator asks for it by fw_cfg",
+  "keelson-first-boot-done.service": "no daemon; removes two files at the first boot",
+  "keelson-first-boot.service": "no daemon; creates a file at the first boot",
+  "keelson-power-button@.service": "reads only the power button, without capabilities; a sandbox would slow each boot",
   "keelson-journal.service": "tests only, under the same condition; namespaces would slow every VM of a test",
   "kubelet.service": "off until it is enabled; mounts the volumes of pods for the whole machine",
   "rkt-gc.service": "no daemon; frees networks by CNI plugins in the namespaces of PID 1, as root",
@@ -23,7 +26,7 @@ export async function unitExposures(rootfs: string): Promise<Figure[]> {
   const figures: Figure[] = [];
   for (const unit of await ownServices()) {
     const what = `exposure of ${unit}`;
-    const argv = ["systemd-analyze", "security", "--offline=true", "--no-pager", unit] as const;
+    const argv = ["systemd-analyze", "security", "--offline=true", "--no-pager", unit.replace("@.", "@0.")] as const;
     const { stdout, stderr } = await run(["chroot", rootfs, ...argv], { check: false, maxOutputBytes: 1 << 20 });
     const value = parseExposure(stdout);
     if (value === undefined) {

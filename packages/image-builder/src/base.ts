@@ -3,11 +3,21 @@ import { join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
 import { keyOf } from "./cache-key.ts";
 import { hasAccountsOf } from "./create-accounts.ts";
-import { type DebianOptions, installDebian, LAYER_VERSION } from "./debian.ts";
+import { type DebianOptions, installDebian, LAYER_VERSION, type PackageSource } from "./debian.ts";
+import { makeArchive } from "./debs.ts";
 import type { ImageDefinition } from "./definition.ts";
 import { ImageBuildError } from "./errors.ts";
-import { compareLock, formatLock, judgeChanges, type PackageLock, parseLock } from "./lock.ts";
-import { resolveMirror } from "./mirror.ts";
+import {
+  compareLock,
+  formatLock,
+  isKernel,
+  judgeChanges,
+  type PackageLock,
+  parseLock,
+  pinPreferences,
+  refuseOlder,
+} from "./lock.ts";
+import { debianSources, hostSources, type MirrorOptions } from "./mirror.ts";
 import { makeDurably } from "./move-durably.ts";
 import type { Progress } from "./progress.ts";
 import { reduceRootfs } from "./reduce.ts";
@@ -23,19 +33,26 @@ export interface BaseLayer {
   readonly kernelVersion: string;
   readonly kernel: string;
   readonly busybox: string;
-  /** systemd-boot for x86-64, to be copied to the ESP. */
+  /** Debian's signed shim and GRUB for x86-64, to be copied to the ESP. */
+  readonly uefiShim: string;
   readonly uefiLoader: string;
   readonly lock: PackageLock;
   readonly fromCache: boolean;
 }
 
-interface BaseOptions {
+/** Options that select the Debian packages of a build. */
+export interface PackageOptions extends MirrorOptions {
+  /** Installs the newest packages, and records them in the lock file. */
+  readonly updateLock?: boolean;
+  /** Installs exactly the locked packages. Otherwise a build that has to download packages takes the newest ones, with their security fixes. */
+  readonly frozen?: boolean;
+  /** Directory with the locked .deb files: `debs` in the directory of published versions. Implies `frozen`. */
+  readonly debs?: string | undefined;
+}
+
+interface BaseOptions extends PackageOptions {
   readonly cacheDir: string;
   readonly progress: Progress;
-  readonly mirror?: string | undefined;
-  readonly snapshot?: string | undefined;
-  readonly updateLock?: boolean;
-  readonly frozen?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -55,25 +72,51 @@ export async function buildBase(
   // A build with another suite is an experiment, so its versions are neither compared nor recorded.
   const isLockedSuite = definition.settings.suite === (lockFile?.suite ?? ownSuite);
   const lock = isLockedSuite && options.updateLock !== true ? lockFile : undefined;
-  const { signal } = options;
+  const frozen = options.frozen === true || options.debs !== undefined;
+  const isPinned = frozen || options.snapshot !== undefined;
+  // The newer packages that an earlier build has installed for this lock.
+  const successorPath = join(cacheDir, `successor-${keyOf(definition.packages, lock ?? null)}.json`);
+  const successor = lock === undefined || isPinned ? undefined : await readLock(successorPath);
   const base = await reducedLayer({
     definition,
     cacheDir,
-    lock,
-    mirror: () => resolveMirror(options),
+    lock: successor ?? lock,
+    source: (directory) => findSource(definition, isPinned ? lock : undefined, directory, options),
     progress,
-    signal,
+    signal: options.signal,
   });
   if (base.fromCache) progress.step("take the Debian packages from the cache");
   if (lock === undefined && isLockedSuite) {
     await replaceFile(lockPath, formatLock(base.lock));
     progress.detail(`wrote ${lockPath}: ${Object.keys(base.lock.packages).length} packages`);
   } else if (lock !== undefined) {
-    const warnings = judgeChanges(compareLock(lock, base.lock), { frozen: options.frozen ?? false });
+    const warnings = judgeChanges(compareLock(lock, base.lock), { frozen });
+    if (warnings.length === 0) return base;
+    await refuseOlder(lock, base.lock);
+    if (!isPinned && !base.fromCache) await replaceFile(successorPath, formatLock(base.lock));
     for (const warning of warnings) progress.warn(warning);
-    if (warnings.length > 0) progress.warn("to record these versions: osctl build --update-lock");
+    progress.warn("to record these versions: osctl build --update-lock");
   }
   return base;
+}
+
+/** Returns the source of the newest packages, or of the `pinned` ones: the kept .deb files if all are there, else the mirrors. */
+async function findSource(
+  { settings }: ImageDefinition,
+  pinned: PackageLock | undefined,
+  directory: string,
+  options: BaseOptions,
+): Promise<PackageSource> {
+  const mirrors = async () => debianSources(options, await hostSources(), settings);
+  if (pinned === undefined) return { sources: await mirrors() };
+  const stores = [options.debs, join(options.cacheDir, "debs")].filter((store) => store !== undefined);
+  const archive = await makeArchive(pinned, stores, directory);
+  if (archive !== undefined) return { sources: [archive], kernel: Object.keys(pinned.packages).find(isKernel) };
+  if (options.debs !== undefined) options.progress.warn(`${options.debs} lacks locked packages: using the mirror`);
+  const kernel = Object.entries(pinned.packages).find(([name]) => isKernel(name))?.[1];
+  // The metapackage has the version of its kernel.
+  const packages = { ...pinned.packages, ...(kernel && { [settings.kernel]: kernel }) };
+  return { sources: await mirrors(), preferences: pinPreferences({ ...pinned, packages }) };
 }
 
 async function readLock(path: string): Promise<PackageLock | undefined> {
@@ -88,23 +131,34 @@ async function readLock(path: string): Promise<PackageLock | undefined> {
 async function reducedLayer(options: DebianOptions): Promise<BaseLayer> {
   const { definition: d, cacheDir, lock, progress } = options;
   const directoryFor = (wanted: PackageLock) =>
-    join(cacheDir, `base-${keyOf(LAYER_VERSION, d.settings, d.packages, d.drop, d.excludes, d.modules, wanted)}`);
-  const cached = lock === undefined ? undefined : await readLayer(directoryFor(lock), true).catch(() => undefined);
-  if (cached !== undefined && (await hasAccountsOf(d, cached.rootfs))) return cached;
+    join(
+      cacheDir,
+      `base-${keyOf(LAYER_VERSION, d.settings, d.packages, d.unpack, d.drop, d.excludes, d.modules, wanted)}`,
+    );
+  const findLayer = async (wanted: PackageLock, fromCache: boolean) => {
+    const found = await readLayer(directoryFor(wanted), fromCache).catch(() => undefined);
+    return found !== undefined && (await hasAccountsOf(d, found.rootfs)) ? found : undefined;
+  };
+  const cached = lock && (await findLayer(lock, true));
+  if (cached !== undefined) return cached;
   const debian = await installDebian(options);
-  const directory = directoryFor(lock ?? parseLock(formatLock(debian.lock), "lock"));
+  // The installed packages can be those of a layer that other builds use at the moment.
+  const same = await findLayer(debian.lock, false);
+  if (same !== undefined) return same;
+  const directory = directoryFor(debian.lock);
   await makeDurably(directory, async (work) => {
     progress.step("remove what a node does not need");
     const at = (name: string) => join(work, name);
     // Hard links are enough, since files are only removed or replaced.
     await runTool(["cp", "-al", join(debian.directory, "rootfs"), at("rootfs")]);
-    await runTool(["cp", "-a", join(debian.directory, "kernel-tree"), at("kernel-tree")]);
+    await runTool(["cp", "-al", join(debian.directory, "kernel-tree"), at("kernel-tree")]);
     const kernelVersion = await reduceRootfs(at("rootfs"), at("kernel-tree"), d);
     await rename(at(`kernel-tree/boot/vmlinuz-${kernelVersion}`), at("vmlinuz"));
     await rm(at("kernel-tree"), { recursive: true });
     const tools = join(debian.directory, "tools-tree");
     await runTool(["cp", await findTool(tools, "*/bin/busybox"), at("busybox")]);
-    await runTool(["cp", await findTool(tools, "*/systemd-bootx64.efi"), at("systemd-bootx64.efi")]);
+    for (const name of ["shimx64.efi", "grubx64.efi"])
+      await runTool(["cp", await findTool(tools, `*/${name}.signed`), at(name)]);
     await writeFile(at("layer.json"), JSON.stringify({ kernelVersion, lock: debian.lock }, null, 2));
     return directory;
   });
@@ -128,7 +182,8 @@ async function readLayer(directory: string, fromCache: boolean): Promise<BaseLay
     rootfs: at("rootfs"),
     kernel: at("vmlinuz"),
     busybox: at("busybox"),
-    uefiLoader: at("systemd-bootx64.efi"),
+    uefiShim: at("shimx64.efi"),
+    uefiLoader: at("grubx64.efi"),
     kernelVersion,
     lock,
     fromCache,

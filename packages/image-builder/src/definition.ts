@@ -16,7 +16,8 @@ const settingsSchema = z.strictObject({
   kernel: word,
   /** Package with a static busybox for the initramfs. */
   initramfsTools: word,
-  /** Package with systemd-boot for the ESP. */
+  /** Packages with the signed shim and the signed GRUB for the ESP. */
+  uefiShim: word,
   uefiLoader: word,
   /** Size of the ESP: boot loaders, and a kernel with its initramfs for each bootable deployment. */
   espMiB: z.int().min(64).max(4096),
@@ -41,8 +42,11 @@ export interface ImageDefinition {
   readonly overlays: readonly Overlay[];
   readonly settings: z.infer<typeof settingsSchema>;
   readonly packages: readonly string[];
+  /** Packages that are unpacked without their dependencies and scripts, each with its directory in the image. */
+  readonly unpack: Readonly<Record<string, string>>;
   readonly drop: readonly string[];
   readonly excludes: readonly string[];
+  /** Names of kernel modules, and directories of them, which end in `/`. */
   readonly modules: readonly string[];
   /** Path of the initramfs' /init. */
   readonly initramfsInit: string;
@@ -88,6 +92,8 @@ export async function readDefinition(directory: string): Promise<ImageDefinition
     }
     return lines;
   };
+  const packages = [...new Set(await list("packages.txt", /^[a-z0-9][a-z0-9+.-]*$/, true))];
+  const unpack = (await list("unpack.txt", /^[a-z0-9][a-z0-9+.-]*( +\/\S*)?$/)).map((line) => line.split(/ +/));
   return {
     directory,
     overlays: [
@@ -96,10 +102,13 @@ export async function readDefinition(directory: string): Promise<ImageDefinition
       { source: join(directory, "../packages/cri/scripts"), target: "/usr/lib/crid" },
     ],
     settings: parseSettings(await text("image.json"), join(directory, "image.json")),
-    packages: [...new Set(await list("packages.txt", /^[a-z0-9][a-z0-9+.-]*$/, true))],
+    packages,
+    unpack: Object.fromEntries(
+      unpack.flatMap(([name = "", to = "/"]) => (packages.includes(name) ? [[name, to]] : [])),
+    ),
     drop: await list("drop.txt", /^[a-z0-9][a-z0-9+.-]*$/),
     excludes: await list("excludes.txt", /^\/[^\s]+$/),
-    modules: await list("modules.txt", /^\w+$/),
+    modules: await list("modules.txt", /^(\w+|([\w-]+\/)+)$/),
     initramfsInit: join(directory, "initramfs/init"),
     initramfsModules: await list("initramfs/modules.txt", /^\w+$/),
     initramfsOptional: await list("initramfs/optional.txt", /^\w+$/),

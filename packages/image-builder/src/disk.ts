@@ -57,6 +57,7 @@ export async function makeDisk(
     entry,
     kernel,
     initramfs,
+    uefiShim: await readFile(base.uefiShim),
     uefiLoader: await readFile(base.uefiLoader),
   });
   await writeDisk({ target: at("disk.img"), workDir: work, sysroot, esp: at("esp.img"), layout, seed, epoch, signal });

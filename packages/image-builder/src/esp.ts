@@ -11,7 +11,7 @@ import {
   grubEntryPath,
   grubenvFromView,
   kernelPaths,
-  loaderConf,
+  uefiGrubConfig,
 } from "@keelson/boot";
 import { runTool } from "./run-tool.ts";
 
@@ -25,10 +25,11 @@ export interface EspOptions {
   readonly entry: BootEntry;
   readonly kernel: Uint8Array;
   readonly initramfs: Uint8Array;
+  readonly uefiShim: Uint8Array;
   readonly uefiLoader: Uint8Array;
 }
 
-/** Returns the files of a new ESP: both boot loaders, and one boot entry, which is marked good. */
+/** Returns the files of a new ESP: GRUB, and one boot entry, which is marked good. Versions that came with systemd-boot need its entry, too. */
 export function espFiles(
   options: Omit<EspOptions, "target" | "workDir" | "sizeMiB" | "volumeId">,
 ): Map<string, Uint8Array> {
@@ -36,8 +37,9 @@ export function espFiles(
   const paths = kernelPaths(entry.bootcsum);
   const text = (content: string) => new TextEncoder().encode(content);
   return new Map([
-    [ESP_PATHS.uefiLoader, options.uefiLoader],
-    [ESP_PATHS.loaderConf, text(loaderConf())],
+    [ESP_PATHS.uefiLoader, options.uefiShim],
+    [ESP_PATHS.uefiGrub, options.uefiLoader],
+    [ESP_PATHS.uefiGrubConfig, text(uefiGrubConfig())],
     [`${ESP_PATHS.entries}/${formatEntryName({ number: entry.number })}`, text(formatEntryFile(entry))],
     [ESP_PATHS.grubConfig, text(grubConfig())],
     [ESP_PATHS.grubenv, encodeGrubenv(grubenvFromView({ default: entry.id }))],

@@ -6,7 +6,9 @@ import { matchesGlob } from "node:path";
  */
 export function isExcluded(path: string, globs: readonly string[]): boolean {
   return globs.some((glob) => {
-    if (glob.endsWith("/**") && !/[*?[{]/.test(glob.slice(0, -3))) return path.startsWith(glob.slice(0, -2));
-    return matchesGlob(path, glob);
+    // Most paths differ before the first wildcard, and matchesGlob is slow.
+    const start = glob.slice(0, glob.search(/[*?[{(]|$/));
+    if (!path.startsWith(start)) return false;
+    return (glob === `${start}**` && start.endsWith("/")) || matchesGlob(path, glob);
   });
 }

@@ -1,5 +1,7 @@
+import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import type { BaseLayer } from "./base.ts";
 import { type CpioEntry, encodeCpio, readCpioFile } from "./cpio.ts";
 import type { ImageDefinition } from "./definition.ts";
@@ -50,9 +52,16 @@ export async function makeInitramfs(base: BaseLayer, definition: ImageDefinition
   ];
   for (const [directory, file = ""] of files) {
     const path = `${directory}/${moduleName(file)}.ko`;
-    entries.push({ path, mode: FILE, data: await readFile(join(modulesDir, file)) });
+    entries.push({ path, mode: FILE, data: await readModule(join(modulesDir, file)) });
   }
   return encodeCpio(entries);
+}
+
+/** Returns a module decompressed. Its signature is at the end of that content. */
+async function readModule(path: string): Promise<Uint8Array> {
+  if (!path.endsWith(".xz")) return await readFile(path);
+  const { stdout } = await promisify(execFile)("xz", ["-dc", path], { encoding: "buffer", maxBuffer: 64 << 20 });
+  return stdout;
 }
 
 /**

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { findProgram } from "./host.ts";
 import {
   compareLock,
   describeChange,
@@ -7,9 +8,9 @@ import {
   judgeChanges,
   type LockedPackage,
   type PackageLock,
-  parseAptShow,
   parseLock,
   pinPreferences,
+  refuseOlder,
 } from "./lock.ts";
 
 const sha = (c: string) => c.repeat(64);
@@ -78,7 +79,18 @@ describe("the lock file", () => {
   });
 });
 
-it("reads versions and hashes from apt-cache show", () => {
-  const text = `Package: a\nVersion: 1\nDescription: x\n more\nSHA256: ${sha("c")}\n\nPackage: b\nVersion: 2\n`;
-  expect([...parseAptShow(text)]).toEqual([["a=1", p("1", "c")]]);
+describe.skipIf(findProgram("dpkg") === undefined)("refuseOlder", () => {
+  const locked = lock({ a: p("1:2-3+deb13u2"), "linux-image-6.12.9-amd64": p("6.12.9-1") });
+
+  it("accepts newer and new packages", async () => {
+    const got = lock({ a: p("1:2-3+deb13u10"), b: p("0"), "linux-image-6.12.10-amd64": p("6.12.10-1") });
+    await expect(refuseOlder(locked, got)).resolves.toBeUndefined();
+  });
+
+  it.each([
+    [{ a: p("1:2-3") }, "a: locked 1:2-3+deb13u2, the mirror has 1:2-3."],
+    [{ "linux-image-6.12.8-amd64": p("6.12.8-1") }, "locked 6.12.9-1, the mirror has 6.12.8-1."],
+  ])("rejects an older package: %j", async (packages, want) => {
+    await expect(refuseOlder(locked, lock(packages))).rejects.toThrow(want);
+  });
 });

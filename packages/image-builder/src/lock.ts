@@ -1,6 +1,7 @@
 import { readJsonObject } from "@keelson/types";
 import * as z from "zod";
 import { PackageLockError } from "./errors.ts";
+import { runTool } from "./run-tool.ts";
 
 /** A package of a build. */
 export interface LockedPackage {
@@ -92,10 +93,33 @@ export function judgeChanges(changes: readonly LockChange[], options: { frozen: 
   if (options.frozen && changes.length > 0) {
     throw new PackageLockError(
       `the mirror no longer has the locked packages (--frozen): ${texts.join("; ")}. ` +
-        "Use a snapshot mirror (--mirror, --snapshot), or accept them: osctl build --update-lock",
+        "Use the packages of a published version (--debs) or a snapshot mirror (--mirror, --snapshot), or accept them: osctl build --update-lock",
     );
   }
   return texts;
+}
+
+/** Reports whether a package is a kernel. Its name contains its version, so it changes with each one. */
+export function isKernel(name: string): boolean {
+  return name.startsWith("linux-image-");
+}
+
+/** @throws {PackageLockError} a package is older than the locked one, and so can lack its security fixes */
+export async function refuseOlder(locked: PackageLock, got: PackageLock): Promise<void> {
+  const kernel = Object.keys(locked.packages).find(isKernel) ?? "";
+  const older: string[] = [];
+  for (const [name, { version: to }] of Object.entries(got.packages)) {
+    const from = locked.packages[isKernel(name) ? kernel : name]?.version;
+    if (from === undefined || from === to) continue;
+    const script = 'if dpkg --compare-versions "$1" lt "$2"; then echo older; fi';
+    if ((await runTool(["sh", "-c", script, "sh", to, from])) === "") continue;
+    older.push(describeChange({ kind: "changed", name, from, to }));
+  }
+  if (older.length === 0) return;
+  throw new PackageLockError(
+    `the mirror has older packages than image/packages.lock.json: ${older.join("; ")}. ` +
+      "Use mirrors that are up to date (--mirror, --security-mirror), or accept them: osctl build --update-lock",
+  );
 }
 
 /** Returns apt preferences that select the locked versions if the mirror still has them. */
@@ -103,16 +127,4 @@ export function pinPreferences(lock: PackageLock): string {
   return Object.entries(lock.packages)
     .map(([name, { version }]) => `Package: ${name}\nPin: version ${version}\nPin-Priority: 1001\n`)
     .join("\n");
-}
-
-/** Parses the output of `apt-cache show`: name → version → SHA-256 of the .deb. */
-export function parseAptShow(text: string): Map<string, LockedPackage> {
-  const packages = new Map<string, LockedPackage>();
-  for (const stanza of text.split(/\n\s*\n/)) {
-    const field = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(stanza)?.[1];
-    const [name, version, sha256] = [field("Package"), field("Version"), field("SHA256")];
-    if (name !== undefined && version !== undefined && sha256 !== undefined)
-      packages.set(`${name}=${version}`, { version, sha256 });
-  }
-  return packages;
 }

@@ -27,21 +27,69 @@ export function chooseMirror(sources: readonly AptSource[]): string | undefined 
   return (known ?? sources.find((s) => /\/debian\/?$/.test(s.uri)))?.uri;
 }
 
+/** Finds Debian's security archive among the host's sources. */
+function chooseSecurityMirror(sources: readonly AptSource[]): string | undefined {
+  return sources.find((s) => s.label === "Debian-Security" || /\/debian-security\/?$/.test(s.uri))?.uri;
+}
+
+/** Options that select Debian's archives. */
+export interface MirrorOptions {
+  /** URL of Debian's archive. Default: that of the host's apt. */
+  readonly mirror?: string | undefined;
+  /** URL of Debian's security archive, or `none`. Default: that of the host's apt, else the mirror's URL with `-security` appended. */
+  readonly securityMirror?: string | undefined;
+  /** Timestamp of a snapshot on both mirrors, such as 20260101T000000Z. */
+  readonly snapshot?: string | undefined;
+}
+
+/** Suites that get their fixes directly, and have no `-updates` and `-security`. */
+const ROLLING = ["sid", "unstable"];
+
+/** Returns the sources of apt for a suite with its updates and its security fixes. @throws {ImageBuildError} for missing or invalid URLs */
+export function debianSources(
+  options: MirrorOptions,
+  host: readonly AptSource[],
+  { suite, components }: { readonly suite: string; readonly components: readonly string[] },
+): string[] {
+  const { snapshot } = options;
+  const mirror = mirrorOf(options, host);
+  // The host's security archive has no snapshots.
+  const ofHost = snapshot === undefined ? chooseSecurityMirror(host) : undefined;
+  const security = options.securityMirror ?? ofHost ?? `${mirror.replace(/\/$/, "")}-security`;
+  const archives: [url: string, suite: string][] = [[mirror, suite]];
+  if (!ROLLING.includes(suite) && security !== "none") {
+    archives.push([mirror, `${suite}-updates`], [checkUrl("--security-mirror", security), `${suite}-security`]);
+  }
+  // The indexes of updates expire after a week.
+  const type = snapshot === undefined ? "deb" : "deb [check-valid-until=no]";
+  return archives.map(([url, name]) => `${type} ${atSnapshot(url, snapshot)} ${name} ${components.join(" ")}`);
+}
+
+/** Returns the sources of the host's apt. */
+export async function hostSources(): Promise<AptSource[]> {
+  return parseTargets(await runTool(["apt-get", "indextargets", "--format", FORMAT, "Created-By: Packages"]));
+}
+
 /** Returns the mirror for a build: the given one, else that of the host. @throws {ImageBuildError} when there is none */
-export async function resolveMirror(options: {
-  mirror?: string | undefined;
-  snapshot?: string | undefined;
-}): Promise<string> {
-  const mirror =
-    options.mirror ??
-    chooseMirror(parseTargets(await runTool(["apt-get", "indextargets", "--format", FORMAT, "Created-By: Packages"])));
+export async function resolveMirror(options: MirrorOptions): Promise<string> {
+  return atSnapshot(mirrorOf(options, await hostSources()), options.snapshot);
+}
+
+function mirrorOf(options: MirrorOptions, host: readonly AptSource[]): string {
+  const mirror = options.mirror ?? chooseMirror(host);
   if (mirror === undefined) {
     throw new ImageBuildError("this host's apt has no Debian mirror: name one with --mirror URL");
   }
-  if (!/^(https?|file|ftp):\/\/?\S+$/.test(mirror)) {
-    throw new ImageBuildError(`--mirror ${JSON.stringify(mirror)} is not a URL such as https://HOST/debian`);
-  }
-  return options.snapshot === undefined ? mirror : `${mirror.replace(/\/$/, "")}/${checkSnapshot(options.snapshot)}/`;
+  return checkUrl("--mirror", mirror);
+}
+
+function checkUrl(flag: string, url: string): string {
+  if (/^(https?|file|ftp):\/\/?\S+$/.test(url)) return url;
+  throw new ImageBuildError(`${flag} ${JSON.stringify(url)} is not a URL such as https://HOST/debian`);
+}
+
+function atSnapshot(url: string, snapshot: string | undefined): string {
+  return snapshot === undefined ? url : `${url.replace(/\/$/, "")}/${checkSnapshot(snapshot)}/`;
 }
 
 function checkSnapshot(snapshot: string): string {

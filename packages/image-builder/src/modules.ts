@@ -32,7 +32,8 @@ export function moduleName(file: string): string {
 }
 
 /**
- * Returns the files of modules and their dependencies, in an order in which insmod can load them. Built-in modules have no file.
+ * Returns the files of modules and their dependencies, in an order in which insmod can load them. Built-in modules have no file. A name that ends
+ * in `/` stands for all modules below that directory of the kernel's source tree.
  * @throws {ImageDefinitionError} for names this kernel does not have.
  */
 export function moduleClosure(
@@ -44,14 +45,15 @@ export function moduleClosure(
   const order = new Set<string>();
   const unknown: string[] = [];
   for (const name of wanted) {
-    const file = fileOf.get(moduleName(name));
-    if (file === undefined) {
-      if (!builtin.has(moduleName(name))) unknown.push(name);
-      continue;
+    const files = name.endsWith("/")
+      ? [...dependencies.keys()].filter((file) => file.startsWith(`kernel/${name}`))
+      : [fileOf.get(moduleName(name))].filter((file) => file !== undefined);
+    if (files.length === 0 && (name.endsWith("/") || !builtin.has(moduleName(name)))) unknown.push(name);
+    for (const file of files) {
+      // modules.dep lists the nearest dependency first, so the last one is loaded first.
+      for (const needed of (dependencies.get(file) ?? []).toReversed()) order.add(needed);
+      order.add(file);
     }
-    // modules.dep lists the nearest dependency first, so the last one is loaded first.
-    for (const needed of (dependencies.get(file) ?? []).toReversed()) order.add(needed);
-    order.add(file);
   }
   if (unknown.length > 0) throw new ImageDefinitionError(`this kernel has no module ${unknown.join(", ")}`);
   return [...order];

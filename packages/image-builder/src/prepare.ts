@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { checkOptions } from "@keelson/boot";
 import { checkVersion } from "@keelson/update";
-import type { BaseLayer } from "./base.ts";
+import type { BaseLayer, PackageOptions } from "./base.ts";
 import { buildBase } from "./base.ts";
 import { hashTree, keyOf } from "./cache-key.ts";
 import type { NewAccounts } from "./create-accounts.ts";
@@ -32,16 +32,11 @@ export interface VariantOptions {
 }
 
 /** Sources of a build. */
-export interface SourceOptions extends VariantOptions {
+export interface SourceOptions extends VariantOptions, PackageOptions {
   /** Path of the repository, which has `image/`, `apps/`, `scripts/bundle.ts` and the workspace's Node. */
   readonly repository: string;
   readonly cacheDir?: string | undefined;
-  readonly mirror?: string | undefined;
   readonly suite?: string | undefined;
-  /** Timestamp of a snapshot on the mirror, such as 20260101T000000Z. */
-  readonly snapshot?: string | undefined;
-  readonly updateLock?: boolean;
-  readonly frozen?: boolean;
   readonly progress?: Progress;
   readonly signal?: AbortSignal | undefined;
 }

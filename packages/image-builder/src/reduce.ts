@@ -13,15 +13,15 @@ import { runTool } from "./run-tool.ts";
  * modified, since they are hard links. Returns the kernel's version.
  */
 export async function reduceRootfs(rootfs: string, kernelTree: string, definition: ImageDefinition): Promise<string> {
-  const kernelVersion = await installModules(kernelTree, rootfs, definition.modules);
   await dropPackages(rootfs, definition.drop);
   await removeExcluded(rootfs, definition.excludes);
   await finishTree(rootfs);
+  await linkAdminPrograms(rootfs);
   await checkLibraries(rootfs);
-  return kernelVersion;
+  return await installModules(kernelTree, rootfs, definition.modules);
 }
 
-/** Copies the allowed modules and their dependencies to the tree, decompressed and stripped. Returns the kernel's version. */
+/** Moves the allowed modules and their dependencies to the tree, unchanged, so that their signatures stay valid. Returns the kernel's version. */
 async function installModules(kernelTree: string, rootfs: string, allowed: readonly string[]): Promise<string> {
   const source = await findModules(kernelTree);
   const version = basename(source);
@@ -38,9 +38,6 @@ async function installModules(kernelTree: string, rootfs: string, allowed: reado
     const path = join(entry.parentPath, entry.name);
     if (entry.isFile() && !keep.has(relative(target, path))) await rm(path);
   }
-  const kept = files.map((file) => join(target, file));
-  await runTool(["xz", "-d", ...kept.filter((file) => file.endsWith(".xz"))]);
-  await runTool(["strip", "-g", ...kept.map((file) => file.replace(/\.xz$/, ""))]);
   await runTool(["find", join(target, "kernel"), "-type", "d", "-empty", "-delete"]);
   await runTool(["chroot", rootfs, "depmod", version]);
   // modprobe reads only the .bin files.
@@ -92,6 +89,14 @@ async function finishTree(rootfs: string): Promise<void> {
   await rm(join(rootfs, "etc/machine-id"), { force: true });
   await writeFile(join(rootfs, "etc/machine-id"), "");
   await symlink("../proc/self/mounts", join(rootfs, "etc/mtab")).catch(() => {});
+}
+
+/** Links the programs of /usr/sbin into /usr/bin. Units written for Fedora CoreOS and Flatcar call them there, such as /usr/bin/sysctl. */
+async function linkAdminPrograms(rootfs: string): Promise<void> {
+  const present = new Set(await readdir(join(rootfs, "usr/bin")));
+  for (const name of await readdir(join(rootfs, "usr/sbin"))) {
+    if (!present.has(name)) await symlink(`../sbin/${name}`, join(rootfs, "usr/bin", name));
+  }
 }
 
 /** Checks that no required library was removed. */

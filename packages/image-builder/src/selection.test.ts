@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { parseList } from "./definition.ts";
 import { missingLibraries, parseReadelf } from "./elf.ts";
 import { isExcluded } from "./glob.ts";
-import { chooseMirror, parseTargets, pickOptions } from "./mirror.ts";
+import { chooseMirror, debianSources, parseTargets, pickOptions } from "./mirror.ts";
 import { moduleClosure, moduleName, parseModulesDep } from "./modules.ts";
 
 describe("modules", () => {
@@ -24,6 +24,11 @@ describe("modules", () => {
   it("may be built into the kernel, but must exist", () => {
     expect(moduleClosure(["ext4"], dependencies, new Set(["ext4"]))).toEqual([]);
     expect(() => moduleClosure(["nope", "a"], dependencies, new Set())).toThrow("this kernel has no module nope");
+  });
+
+  it("can be named by their directory", () => {
+    expect(moduleClosure(["net/"], dependencies, new Set()).map(moduleName)).toEqual(["c_d", "b", "a", "unused"]);
+    expect(() => moduleClosure(["ne/"], dependencies, new Set())).toThrow("this kernel has no module ne/");
   });
 
   it("are found with - and _ in their names", () => {
@@ -76,6 +81,39 @@ describe("the mirror", () => {
       "http://one.invalid/debian",
     );
     expect(chooseMirror([])).toBeUndefined();
+  });
+
+  const host = parseTargets(
+    [
+      line("http://a.invalid/debian/", "x", "Debian", "Debian", "main"),
+      line("http://s.invalid/fixes/", "x-security", "Debian", "Debian-Security", "main"),
+    ].join("\n"),
+  );
+  const trixie = { suite: "trixie", components: ["main"] };
+
+  it("comes with the archives of updates and of security fixes", () => {
+    expect(debianSources({}, host, trixie)).toEqual([
+      "deb http://a.invalid/debian/ trixie main",
+      "deb http://a.invalid/debian/ trixie-updates main",
+      "deb http://s.invalid/fixes/ trixie-security main",
+    ]);
+  });
+
+  it.each([
+    [{ mirror: "http://b.invalid/debian/" }, [], "deb http://b.invalid/debian-security trixie-security main"],
+    [{ securityMirror: "http://c.invalid/s" }, host, "deb http://c.invalid/s trixie-security main"],
+    [{ securityMirror: "none" }, host, "deb http://a.invalid/debian/ trixie main"],
+    [
+      { mirror: "http://b.invalid/debian", snapshot: "20260101T000000Z" },
+      host,
+      "deb [check-valid-until=no] http://b.invalid/debian-security/20260101T000000Z/ trixie-security main",
+    ],
+  ])("for security fixes follows %j", (options, sources, want) => {
+    expect(debianSources(options, sources, trixie).at(-1)).toBe(want);
+  });
+
+  it("for security fixes must be a URL", () => {
+    expect(() => debianSources({ securityMirror: "here" }, host, trixie)).toThrow('--security-mirror "here" is not');
   });
 
   it("inherits only the host's proxies and date checks", () => {

@@ -64,6 +64,20 @@ describe.skipIf(problem !== undefined)("a built image", () => {
     expect(wants).toEqual(expect.arrayContaining(["etcd.service", "fleetd.service", "systemd-networkd.service"]));
   });
 
+  it("has the signed modules of networks and storage, and their programs", () => {
+    const inside = (...argv: string[]) =>
+      spawnSync("chroot", [join(output, "rootfs"), ...argv], { encoding: "utf8" }).stdout;
+    const modules = "8021q bonding cls_bpf geneve ip_set ip_vs ipip iscsi_tcp nfsv4 rbd wireguard xfs xt_TPROXY";
+    const signers = inside("modinfo", "-k", manifest.kernel, "-F", "sig_id", ...modules.split(" "));
+    expect(signers).toBe("PKCS#7\n".repeat(modules.split(" ").length));
+    for (const program of ["ip", "ss", "tc", "bridge", "sysctl", "mkfs.xfs", "mount.nfs", "iscsiadm"])
+      expect(inside(`/usr/bin/${program}`, "-V"), program).toMatch(/\d\.\d+\.\d/);
+  });
+
+  it("has no time zone, so that a configuration can set one", async () => {
+    expect(await readdir(join(output, "rootfs/etc"))).not.toContain("localtime");
+  });
+
   it("has a valid root file system in the root partition", () => {
     // 1 MiB each for the GPT, GRUB and the bootlog, and the ESP.
     const offset = (1 + 1 + 128 + 1) * 1024 * 1024;

@@ -5,15 +5,17 @@ import {
   type BootEntry,
   bootChecksum,
   decideBoot,
+  ESP_PATHS,
   entryOptions,
-  type Firmware,
+  kernelPaths,
+  loaderConf,
   MountedEsp,
   PARTITION_NAMES,
   planTransition,
   readBootState,
   readEsp,
 } from "@keelson/boot";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { type TempDir, tempDir, upstreamPackage } from "@keelson/testkit";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { BaseLayer } from "../src/base.ts";
 import { buildBase } from "../src/base.ts";
@@ -61,8 +63,22 @@ function initramfsThatSays(busybox: Uint8Array, word: string, then: string): Uin
   ]);
 }
 
-/** A disk with a good entry and a bad one on trial, both put there as a machine would. */
-async function makeDisk(dir: TempDir, base: BaseLayer): Promise<{ disk: string; espOffset: number }> {
+/** Returns the files that machines installed with systemd-boot have in the place of shim. */
+async function systemdBootFiles(): Promise<[string, Uint8Array][]> {
+  const found = await upstreamPackage("systemd-boot-efi", "trixie", { hasLibraries: true });
+  if (!found.ok) throw new Error(found.reason);
+  return [
+    [ESP_PATHS.uefiLoader, await readFile(join(found.dir, "usr/lib/systemd/boot/efi/systemd-bootx64.efi"))],
+    [ESP_PATHS.loaderConf, Buffer.from(loaderConf())],
+  ];
+}
+
+/** A disk with a good entry and a bad one on trial, both put there as a machine would. `replace` returns files that differ from those. */
+async function makeDisk(
+  dir: TempDir,
+  base: BaseLayer,
+  replace: (bad: BootEntry) => Promise<[string, Uint8Array][]>,
+): Promise<{ disk: string; espOffset: number }> {
   const kernel = await readFile(base.kernel);
   const busybox = await readFile(base.busybox);
   const entry = (number: number, initramfs: Uint8Array): BootEntry => {
@@ -74,11 +90,12 @@ async function makeDisk(dir: TempDir, base: BaseLayer): Promise<{ disk: string; 
   const goodInitramfs = initramfsThatSays(busybox, "good", "exec sleep 1000");
   const badInitramfs = initramfsThatSays(busybox, "bad", "exit 1");
   const [good, bad] = [entry(1, goodInitramfs), entry(2, badInitramfs)];
-  const uefiLoader = await readFile(base.uefiLoader);
+  const loaders = { uefiShim: await readFile(base.uefiShim), uefiLoader: await readFile(base.uefiLoader) };
   const espTree = dir.join("tree");
   const files = new Map([
-    ...espFiles({ entry: bad, kernel, initramfs: badInitramfs, uefiLoader }),
-    ...espFiles({ entry: good, kernel, initramfs: goodInitramfs, uefiLoader }),
+    ...espFiles({ entry: bad, kernel, initramfs: badInitramfs, ...loaders }),
+    ...espFiles({ entry: good, kernel, initramfs: goodInitramfs, ...loaders }),
+    ...(await replace(bad)),
   ]);
   for (const [path, data] of files) {
     await mkdir(join(espTree, path, ".."), { recursive: true });
@@ -106,7 +123,7 @@ async function makeDisk(dir: TempDir, base: BaseLayer): Promise<{ disk: string; 
     entry: good,
     kernel,
     initramfs: goodInitramfs,
-    uefiLoader,
+    ...loaders,
   });
   for (const name of await readdir(espTree)) {
     expect(spawnSync("mcopy", ["-o", "-s", "-Q", "-i", espImage, join(espTree, name), "::/"]).status).toBe(0);
@@ -162,16 +179,35 @@ describe.skipIf(problem !== undefined)("a system on trial that cannot boot", () 
     base = await buildBase(definition, definition.settings.suite, { cacheDir, progress: silentProgress });
   }, 600_000);
 
-  it.each<["bios" | "uefi"]>([["bios"], ...(hasOvmf ? [["uefi"] as ["uefi"]] : [])])(
-    "on %s is tried three times, then the last good one boots, as decideBoot says",
+  const firmwares = hasOvmf ? (["bios", "uefi"] as const) : (["bios"] as const);
+
+  it.each(firmwares)(
+    "because GRUB on %s cannot load its kernel gives way to the last good one, without a reset",
     async (firmware) => {
       await using dir = await tempDir("loaders");
-      const { disk, espOffset } = await makeDisk(dir, base);
+      const { disk, espOffset } = await makeDisk(dir, base, async ({ bootcsum }) => [
+        [kernelPaths(bootcsum).kernel, new Uint8Array(4096)],
+      ]);
+      expect(await runUntilGood(dir, disk, firmware)).toEqual(["good"]);
+      const { grub } = await readDisk(dir, disk, espOffset);
+      expect(grub).toEqual({ default: "keelson-1", trial: { id: "keelson-2", triesLeft: TRIES - 1, triesDone: 1 } });
+    },
+    BOOTS_MS + 60_000,
+  );
+
+  it.each([
+    ...firmwares.map((firmware) => ["GRUB", firmware] as const),
+    ...(hasOvmf ? [["systemd-boot", "uefi"] as const] : []),
+  ])(
+    "with %s on %s is tried three times, then the last good one boots, as decideBoot says",
+    async (loader, firmware) => {
+      await using dir = await tempDir("loaders");
+      const { disk, espOffset } = await makeDisk(dir, base, loader === "GRUB" ? async () => [] : systemdBootFiles);
       await using before = await tempDir("loaders-before");
       let state = await readDisk(before, disk, espOffset);
       const said: string[] = [];
       do {
-        const { entry, next } = decideBoot(state, firmware satisfies Firmware);
+        const { entry, next } = decideBoot(state, loader === "GRUB" ? "bios" : "uefi");
         said.push(entry.id === "keelson-1" ? "good" : "bad");
         state = next;
       } while (said.at(-1) !== "good" && said.length < 9);

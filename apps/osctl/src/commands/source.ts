@@ -6,6 +6,8 @@ import { stderrProgress } from "../progress.ts";
 /** Flags of the commands that build an image. */
 export interface SourceFlags {
   mirror?: string;
+  securityMirror?: string;
+  debs?: string;
   suite?: string;
   snapshot?: string;
   cache?: string;
@@ -23,11 +25,13 @@ export interface SourceFlags {
 export function addSourceOptions(command: Command): Command {
   return command
     .option("--mirror <url>", "Debian mirror (default: that of this host's apt)")
+    .option("--security-mirror <url>", "Debian's security archive, or none (default: that of this host's apt)")
     .option("--suite <name>", "Debian suite (default: image/image.json)")
-    .option("--snapshot <time>", "snapshot directory of the mirror, such as 20260101T000000Z")
+    .option("--snapshot <time>", "snapshot directory of both mirrors, such as 20260101T000000Z")
     .option("--cache <dir>", "directory of cached layers and commits (default: ~/.cache/keelson/image)")
     .option("--update-lock", "update image/packages.lock.json to the newest packages of the mirror")
-    .option("--frozen", "fail if the mirror no longer has the locked packages")
+    .option("--frozen", "install exactly the locked packages, or fail")
+    .option("--debs <dir>", "take the locked packages from the directory debs of published versions")
     .option("--trust <file...>", "public keys that the machines trust")
     .option("--kernel-arguments <words>", "additional kernel arguments")
     .option("--extension <file...>", "extensions that come with this version (see osctl extension)")
@@ -40,6 +44,8 @@ export function sourceOptions(flags: SourceFlags, io: Io): SourceOptions {
   return {
     repository: io.repository,
     mirror: flags.mirror,
+    securityMirror: flags.securityMirror,
+    debs: flags.debs,
     suite: flags.suite,
     snapshot: flags.snapshot,
     cacheDir: flags.cache,

@@ -1,4 +1,4 @@
-import { TRIES_MAX } from "./layout.ts";
+import { ESP_PATHS, TRIES_MAX } from "./layout.ts";
 
 /**
  * Returns `/grub/grub.cfg`, which implements {@link decideBoot} as a GRUB script. It is the same on every machine and never changes; the
@@ -37,6 +37,11 @@ export function grubConfig(): string {
     "reboot",
     "",
   ].join("\n");
+}
+
+/** Returns the script of Debian's signed GRUB for UEFI, whose path is compiled in. It continues with {@link grubConfig} on the same partition. */
+export function uefiGrubConfig(): string {
+  return `set prefix="($root)${ESP_PATHS.grub}"\nsource "($root)${ESP_PATHS.grubConfig}"\n`;
 }
 
 /** Returns `/loader/loader.conf`: boot without a menu, and do not allow editing the command line. */

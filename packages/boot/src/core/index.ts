@@ -32,7 +32,7 @@ export {
 export { type EntryName, entryId, formatEntryName, isTries, numberOf, parseEntryName } from "./entry-name.ts";
 export { BootEntryError, BootStateError, EspFullError } from "./errors.ts";
 export { GPT_SECTORS, type GptGrowth, growGpt } from "./gpt-grow.ts";
-export { grubConfig, loaderConf } from "./grub-config.ts";
+export { grubConfig, loaderConf, uefiGrubConfig } from "./grub-config.ts";
 export {
   decodeGrubenv,
   encodeGrubenv,

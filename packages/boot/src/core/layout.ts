@@ -16,7 +16,12 @@ export const ESP_PATHS = {
   grubenv: "/grub/grubenv",
   /** Directory that has a subdirectory for each kernel with its initramfs, named by their checksum. */
   kernels: "/keelson",
+  /** The program that UEFI firmware starts: shim, or systemd-boot on machines that were installed with it. */
   uefiLoader: "/EFI/BOOT/BOOTX64.EFI",
+  /** The program that shim starts. */
+  uefiGrub: "/EFI/BOOT/grubx64.efi",
+  /** The script that Debian's signed GRUB reads. */
+  uefiGrubConfig: "/EFI/debian/grub.cfg",
 } as const;
 
 /** Returns the paths of a kernel and its initramfs on the ESP. */

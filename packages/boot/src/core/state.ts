@@ -1,4 +1,4 @@
-/** Boot method: BIOS with GRUB, UEFI with systemd-boot, or a hypervisor that loads the kernel. */
+/** Boot method: `bios` is GRUB, also on UEFI firmware; `uefi` is systemd-boot; `direct` is a hypervisor that loads the kernel. */
 export type Firmware = "bios" | "uefi" | "direct";
 
 /** A boot entry: a deployment with its kernel. */

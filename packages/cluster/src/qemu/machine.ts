@@ -283,6 +283,12 @@ export class QemuMachine extends OsMachine {
     this.#paused = false;
   }
 
+  /** Presses the ACPI power button, as `virsh shutdown` does. */
+  async pressPowerButton(): Promise<void> {
+    this.need("running", "press the power button of");
+    await (await this.#session?.vm?.qmp)?.execute("system_powerdown");
+  }
+
   async exec(command: string, options: { timeoutMs?: number } = {}): Promise<ExecResult> {
     this.need("running", "run a command on");
     const debug = this.#session?.debug;
