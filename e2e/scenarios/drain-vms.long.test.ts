@@ -116,7 +116,7 @@ describe.skipIf(!programs.ok)("VMs with a service of three instances", { timeout
     await site.sh(`fleetctl destroy ${PORTS.map((port) => `web@${port}.container`).join(" ")}`);
   });
 
-  it("Kubernetes: do not reboot against a budget that allows nothing, and stay schedulable", async () => {
+  it("Kubernetes: do not reboot against a budget that allows nothing, and become schedulable again", async () => {
     const server = machines.vms.lan.serviceOf("kubernetes");
     await copyFile(join(ROOT, "docs/operating/drain-account.yaml"), site.work.join("drain-account.yaml"));
     await site.eventually(`${blockWith("drain-account.yaml", "updates.md")}grep -q 'token: ey' drain.kubeconfig`);
@@ -133,7 +133,7 @@ describe.skipIf(!programs.ok)("VMs with a service of three instances", { timeout
     const boots = await machines.boots();
     await machines.publish("3.0.0");
     await machines.follow("is held up", (status) => /cannot be drained: .*budget web needs 3/.test(status));
-    expect(await site.sh("kubectl get nodes")).not.toContain("SchedulingDisabled");
+    await site.eventually("! kubectl get nodes | grep SchedulingDisabled");
     expect(await machines.boots()).toEqual(boots);
   });
 

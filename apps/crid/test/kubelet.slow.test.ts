@@ -190,7 +190,9 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
     expect(before.map(({ name, blocker }) => blocker ?? name.slice(0, 15))).toEqual(Array(2).fill("pod default/web"));
     expect(await isCordoned()).toBe(false);
     const blocker = expect.stringMatching(/^The disruption budget web needs 1 healthy pods and has 1/);
-    await expect.poll(() => drainer("evict")).toEqual([{ name: expect.any(String), blocker }]);
+    await expect.poll(() => drainer("evict")).toEqual([{ name: expect.any(String), uid: expect.any(String), blocker }]);
+    // Later rounds of a drain leave out pods that were not there at its cordon.
+    expect(await drainer("evict uid-of-an-earlier-pod")).toEqual([]);
     expect(await isCordoned()).toBe(true);
     const missing = `missing ${before[0]?.claim}`;
     expect(await drainer(missing)).toEqual([expect.stringMatching(/^ReplicaSet default\/web-/)]);
@@ -200,10 +202,11 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
     await expect.poll(() => drainer(missing)).toEqual([]);
   });
 
-  it("keeps an administrator's cordon over a drain, and says beforehand that a budget allows nothing", async () => {
+  it("keeps an administrator's cordon over a drain, and asks a budget that allows nothing only after the cordon", async () => {
     await cluster.kubectl(`patch poddisruptionbudget web --type=merge --patch='{"spec":{"minAvailable":2}}'`);
     const blocked = expect.objectContaining({ blocker: expect.stringContaining("budget web needs 2 healthy pods") });
-    await expect.poll(() => drainer("inspect")).toEqual([blocked, blocked]);
+    await cluster.until("get poddisruptionbudget web --output=jsonpath={.status.desiredHealthy}", /^2$/);
+    expect((await drainer("inspect")).map(({ blocker }) => blocker)).toEqual([undefined, undefined]);
     await cluster.kubectl("cordon node");
     expect(await drainer("evict")).toEqual([blocked, blocked]);
     await drainer("uncordon");

@@ -23,6 +23,7 @@ export async function checkDeps(config: Config): Promise<void> {
   ]);
   try {
     for (const key of config.trustedKeys) parsePublicKey(key);
+    if (config.health.builtin.includes("kubelet")) new URL(config.health.kubeletUrl);
     if (config.health.builtin.includes("etcd")) parseEndpoint(config.health.etcdEndpoint);
     await using _ = await makeDeps(config, {
       clock: new SystemClock(),

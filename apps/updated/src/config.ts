@@ -17,7 +17,7 @@ export const CONFIG_DIRECTORIES = ["/usr/lib/keelson/update.d", "/etc/keelson/up
 
 const FILE_BYTES_MAX = 256 * 1024;
 const STRATEGIES = ["reboot", "etcd-lock", "best-effort", "off"] as const;
-const BUILTIN = ["systemd", "etcd", "fleetd"] as const;
+const BUILTIN = ["systemd", "etcd", "fleetd", "kubelet"] as const;
 const VERIFY = ["full", "sample"] as const;
 const LEVELS = ["debug", "info", "warn", "error"] as const;
 
@@ -53,12 +53,15 @@ export interface Config {
     readonly kubeconfig: string;
     readonly node: string;
     readonly timeoutMs: number;
+    readonly blockedMs: number;
   };
   readonly health: {
     readonly builtin: readonly (typeof BUILTIN)[number][];
     readonly directories: readonly string[];
     readonly etcdEndpoint: string;
     readonly fleetSocket: string;
+    readonly kubeletUrl: string;
+    readonly runtimeSocket: string;
   };
   readonly keyDirectories: readonly string[];
   readonly trustedKeys: readonly string[];
@@ -139,6 +142,8 @@ export function loadConfig(
       directories: get("health.check_directories"),
       etcdEndpoint: get("health.etcd_endpoint"),
       fleetSocket: get("health.fleet_socket"),
+      kubeletUrl: get("health.kubelet_url"),
+      runtimeSocket: get("health.runtime_socket"),
     },
     keyDirectories: get("keys.directories"),
     trustedKeys: get("keys.trusted"),
@@ -236,6 +241,7 @@ function drainOf(given: Settings, machine: MachineFacts): Config["drain"] {
     // As kubelet names the node.
     node: valueOf(given, "drain.node") || machine.hostname.toLowerCase(),
     timeoutMs: 1_000 * valueOf(given, "drain.timeout_secs"),
+    blockedMs: 1_000 * valueOf(given, "drain.blocked_secs"),
   };
 }
 

@@ -129,6 +129,12 @@ export const SETTINGS = {
     fallback: "600",
     help: "seconds within which a drain must end; also the longest wait after the boot for what it has evicted",
   },
+  "drain.blocked_secs": {
+    kind: "number",
+    ...SECONDS,
+    fallback: "45",
+    help: "seconds for which budgets may refuse all remaining evictions before the drain is undone",
+  },
   "health.deadline_secs": {
     kind: "number",
     ...SECONDS,
@@ -139,9 +145,9 @@ export const SETTINGS = {
     kind: "number",
     ...SECONDS,
     fallback: "60",
-    help: "seconds within which the running version must be healthy before an update",
+    help: "seconds after which a failure of the running version counts as older than the update",
   },
-  "health.builtin": { kind: "list", fallback: "systemd,etcd,fleetd", help: "built-in health checks to run" },
+  "health.builtin": { kind: "list", fallback: "systemd,etcd,fleetd,kubelet", help: "built-in health checks to run" },
   "health.check_directories": {
     kind: "list",
     fallback: "/usr/lib/keelson/checks.d,/etc/keelson/checks.d",
@@ -156,6 +162,16 @@ export const SETTINGS = {
     kind: "string",
     fallback: "/run/fleet.sock",
     help: "socket of fleetd, for its health check",
+  },
+  "health.kubelet_url": {
+    kind: "string",
+    fallback: "http://127.0.0.1:10248/healthz",
+    help: "URL of kubelet's health check",
+  },
+  "health.runtime_socket": {
+    kind: "string",
+    fallback: "/run/crio/crio.sock",
+    help: "socket of kubelet's container runtime, for the check of kubelet",
   },
   "keys.directories": {
     kind: "list",

@@ -12,6 +12,7 @@ import {
   FileStateStore,
   fleetdCheck,
   HttpGraphClient,
+  kubeletCheck,
   LocalHealthGate,
   ostreePorts,
   SystemdRebooter,
@@ -97,7 +98,14 @@ async function withDrain(lock: UpdateDeps["lock"], config: Config, { clock, logg
   }
   const names = drainers.map(({ name }) => name);
   const store = drainFile(join(dirname(paths.state), "drain.json"), names);
-  return new DrainingLock(lock, { drainers, store, timeoutMs: drain.timeoutMs, clock, logger });
+  return new DrainingLock(lock, {
+    drainers,
+    store,
+    timeoutMs: drain.timeoutMs,
+    blockedMs: drain.blockedMs,
+    clock,
+    logger,
+  });
 }
 
 function builtinChecks({ health, lock }: Config): () => Promise<readonly Check[]> {
@@ -106,6 +114,7 @@ function builtinChecks({ health, lock }: Config): () => Promise<readonly Check[]
     systemd: () => systemdCheck(),
     etcd: () => etcdCheck(etcdProbe(health.etcdEndpoint, lock.tls), findings),
     fleetd: () => fleetdCheck(health.fleetSocket, findings),
+    kubelet: () => kubeletCheck({ url: health.kubeletUrl, runtimeSocket: health.runtimeSocket }),
   };
   const checks = health.builtin.map((name) => all[name]());
   return async () => checks;

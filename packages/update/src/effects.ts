@@ -296,7 +296,7 @@ export class Effects {
     try {
       const report = await gate.run({ ...effect, signal: this.#stop });
       this.facts.gate = report;
-      emit({ type: "gate", isGreen: report.isGreen, reason: report.reason });
+      emit({ type: "gate", isGreen: report.isGreen, reason: report.reason, failures: report.failures ?? [] });
     } catch (error) {
       if (this.#stop.aborted) return;
       emit({ type: "gate", isGreen: false, reason: `the checks could not be run: ${formatErrorChain(error)}` });

@@ -70,6 +70,7 @@ export { CHECK_TIMEOUT_MS, directoryChecks } from "./health/directories.ts";
 export { etcdCheck, etcdProbe, type MemberProbe } from "./health/etcd.ts";
 export { fleetdCheck } from "./health/fleetd.ts";
 export { type Check, type CheckSource, LocalHealthGate, type Verdict } from "./health/gate.ts";
+export { type KubeletCheckOptions, kubeletCheck } from "./health/kubelet.ts";
 export { systemdCheck } from "./health/systemd.ts";
 export { AgentMetrics, type MetricsFacts } from "./metrics.ts";
 export type {

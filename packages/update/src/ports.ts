@@ -122,6 +122,8 @@ export interface GateReport {
   readonly isGreen: boolean;
   /** Failed required checks, such as `fleetd: …; systemd: …`; empty when the gate has passed. */
   readonly reason: string;
+  /** Names of what has failed in required checks, also if it is excused: a check, or a part of one, such as `systemd/ssh.service`. */
+  readonly failures?: readonly string[];
   readonly results: readonly CheckResult[];
 }
 
@@ -131,6 +133,8 @@ export interface HealthGate {
   run(options: {
     readonly deadlineMs: number;
     readonly isTrial: boolean;
+    /** Names in {@link GateReport.failures} that do not fail the gate. */
+    readonly excused?: readonly string[];
     readonly signal: AbortSignal;
   }): Promise<GateReport>;
 }
@@ -152,6 +156,8 @@ export interface StateStore {
 /** A unit or a pod that has to leave the machine before a reboot. */
 export interface Workload {
   readonly name: string;
+  /** Tells it from a later one of the same name. */
+  readonly uid?: string;
   /** The budget that keeps it on the machine at the moment. */
   readonly blocker?: string | undefined;
   /** What {@link Drainer.missing} needs to tell whether it runs again; undefined if it does not run now. */
@@ -161,10 +167,10 @@ export interface Workload {
 /** A scheduler's part before a reboot and after the boot. Every call can be repeated. */
 export interface Drainer {
   readonly name: string;
-  /** Returns what has to leave, and changes nothing. Undefined when this machine need not be drained. */
+  /** Returns what has to leave, and changes nothing. Undefined when this machine need not be drained. A blocker keeps the drain from starting. */
   inspect(signal: AbortSignal): Promise<readonly Workload[] | undefined>;
-  /** Cordons the machine, and evicts what the budgets allow. Returns what is still there. */
-  evict(signal: AbortSignal): Promise<readonly Workload[]>;
+  /** Cordons the machine, and evicts what the budgets allow. Returns what is still there. `left` is the previous result in this drain. */
+  evict(signal: AbortSignal, left?: readonly Workload[]): Promise<readonly Workload[]>;
   /** Returns why the machine cannot take work yet. */
   whyNotReady(signal: AbortSignal): Promise<string | undefined>;
   /** Removes the cordon of `evict`, and no other. */

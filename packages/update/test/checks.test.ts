@@ -122,6 +122,29 @@ describe("systemd", () => {
     ["it has recovered in between", answer("degraded"), "passed"],
   ])("%s", async (_title, check, want) => expect(await look(check)).toBe(want));
 
+  it("names the failed units as parts, except those that fail with the operator's servers", async () => {
+    const check = answer("degraded", etcd, [
+      "rkt-auto-update.service",
+      "/usr/lib/systemd/system/rkt-auto-update.service",
+    ]);
+    expect(await check.look(SIGNAL)).toMatchObject({ outcome: "failed", parts: ["etcd.service"] });
+  });
+
+  it.each([
+    [true, "passed"],
+    [false, "failed: failed: systemd-networkd-wait-online.service"],
+  ])("waits for the network again; if that succeeds (%s): %s", async (isOnline, want) => {
+    const id = "systemd-networkd-wait-online.service";
+    let isFailed = true;
+    const check = systemdCheck(async ([verb, ...args]) => {
+      if (verb === "is-system-running") return "degraded\n";
+      if (verb === "start" && args.includes(id)) isFailed = !isOnline;
+      if (verb === "list-units") return isFailed ? `${id} loaded failed failed Wait\n` : "";
+      return `Id=${id}\nFragmentPath=/usr/lib/systemd/system/${id}\n`;
+    });
+    expect(await look(check)).toBe(want);
+  });
+
   const starting = (...jobs: [id: string, path: string][]) =>
     systemdCheck(async ([verb, ...args]) => {
       if (verb === "is-system-running") return "starting\n";

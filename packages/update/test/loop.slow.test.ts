@@ -1,4 +1,4 @@
-import { mkdir, readFile, truncate, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -74,6 +74,38 @@ it("installs a good update: pulls, verifies, merges /etc, boots it on trial, mar
   await machine.stopAgent();
   await machine.powerOn();
   expect(agent()?.boot.isTrial).toBe(false);
+});
+
+it("keeps changes to /etc since the update over an operator's rollback and the next update", async () => {
+  const etc = (name: string) => join(machine.path, "etc", name);
+  await writeFile(etc("password"), "compromised");
+  await writeFile(etc("gone"), "");
+  await publisher.publish("2.0.0");
+  await until("2.0.0 runs", () => isIdleOn("2.0.0"));
+  await writeFile(etc("password"), "new");
+  await writeFile(etc("added"), "added");
+  await rm(etc("gone"));
+  await rm(etc("own.conf"));
+  const contents = async () => {
+    const names = (await readdir(etc(""))).toSorted();
+    return await Promise.all(names.map(async (name) => `${name}: ${await readFile(etc(name), "utf8")}`));
+  };
+  machine.updater?.command("rollback");
+  await until("1.0.0 runs", () => isIdleOn("1.0.0"));
+  expect(await contents()).toEqual(["added: added", "motd: welcome to 1.0.0\n", "password: new"]);
+  await publisher.publish("3.0.0");
+  await until("3.0.0 runs", () => isIdleOn("3.0.0"));
+  expect(await contents()).toEqual(["added: added", "motd: welcome to 3.0.0\n", "password: new"]);
+  expect(machine.boots).toEqual(["1.0.0", "2.0.0", "1.0.0", "3.0.0"]);
+});
+
+it("updates a machine that is unhealthy since its start, and does not blame the new version", async () => {
+  for (const version of ["1.0.0", "2.0.0"]) machine.unwell.set(version, "no answer");
+  await machine.stopAgent();
+  await machine.powerOn();
+  await publisher.publish("2.0.0");
+  await until("2.0.0 runs", () => isIdleOn("2.0.0"));
+  expect(agent()?.memory.denied).toEqual([]);
 });
 
 it("keeps the kernel arguments of the machine's configuration", async () => {
@@ -164,6 +196,12 @@ describe("faulty update servers", () => {
     await publisher.publish("0.9.0", { timestamp: 900 });
     await until("it is given up", () => agent()?.phase.state === "abandoned");
     expect(note()).toMatch(/it is of 1970-01-01T00:15:00\.000Z, older than 1970-01-01T00:16:40\.000Z/);
+  });
+
+  it("refuses another version with the time of the running one", async () => {
+    await publisher.publish("0.9.0", { timestamp: 1_000 });
+    await until("the refusal", () => /not newer than 1970-01-01T00:16:40/.test(note()));
+    expect(machine.boots).toEqual(["1.0.0"]);
   });
 
   it("reports a commit that the server does not have", async () => {

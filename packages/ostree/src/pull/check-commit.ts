@@ -12,7 +12,10 @@ export interface TrustedCommit {
 }
 
 /** Pull options that decide which commits are accepted. */
-export type TrustOptions = Pick<PullOptions, "ref" | "publicKeys" | "revokedKeys" | "allowUnsigned" | "notBefore">;
+export type TrustOptions = Pick<PullOptions, "ref" | "publicKeys" | "revokedKeys" | "allowUnsigned" | "notBefore"> & {
+  /** Time that the commit must not have, in seconds since 1970. */
+  readonly notAt?: number;
+};
 
 /**
  * Checks a commit before anything of its tree is fetched: it must be signed by a trusted key, be made for the requested ref, and
@@ -31,7 +34,7 @@ export function checkCommit(
   const signedBy = checkSignature(checksum, bytes, commitmeta, options, url);
   const commit = decode(checksum, bytes, url);
   checkBinding(checksum, commit, options.ref, url);
-  checkAge(checksum, commit, options.notBefore, url);
+  checkAge(checksum, commit, options, url);
   return { commit, ...(signedBy !== undefined && { signedBy }) };
 }
 
@@ -73,11 +76,12 @@ function checkBinding(checksum: Checksum, commit: Commit, ref: string | undefine
   );
 }
 
-function checkAge(checksum: Checksum, commit: Commit, notBefore: number | undefined, url: string): void {
-  if (notBefore === undefined || commit.timestamp >= notBefore) return;
+function checkAge(checksum: Checksum, commit: Commit, { notBefore = 0, notAt }: TrustOptions, url: string): void {
+  const isOlder = commit.timestamp < notBefore;
+  if (!isOlder && commit.timestamp !== notAt) return;
   const time = (seconds: number) => new Date(seconds * 1000).toISOString();
   throw new OstreeDowngradeError(
-    `refused commit ${checksum} of ${url}: it is of ${time(commit.timestamp)}, older than ${time(notBefore)}; ` +
+    `refused commit ${checksum} of ${url}: it is of ${time(commit.timestamp)}, ${isOlder ? "older" : "not newer"} than ${time(notBefore)}; ` +
       "the server is behind or replays an old release, allow the downgrade if it is wanted",
     { url, commit: checksum, timestamp: commit.timestamp, notBefore },
   );

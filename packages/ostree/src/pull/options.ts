@@ -53,6 +53,8 @@ export interface PullOptions {
    * the server has an intact copy of it.
    */
   readonly notBeforeCommit?: Checksum;
+  /** Whether to also reject another commit with the time of `notBeforeCommit`, since nothing tells which of the two is older. */
+  readonly mustBeNewer?: boolean;
   /** Number of parallel requests. Default 8. */
   readonly parallel?: number;
   /** Rejects with its reason. Fetched objects are kept, so that the next pull continues there. */

@@ -114,7 +114,7 @@ class PullSession implements Disposable {
     const wasComplete = existing !== undefined && !(await repo.isPartial(checksum));
     const bytes = existing ?? (await this.#remote.metadata("commit", checksum));
     const commitmeta = (await this.#remote.commitmeta(checksum)) ?? (await this.#ownCommitmeta(checksum));
-    const trusted = checkCommit(checksum, bytes, commitmeta, await this.#trustOptions(), this.#remote.url);
+    const trusted = checkCommit(checksum, bytes, commitmeta, await this.#trustOptions(checksum), this.#remote.url);
     await repairCommits(repo, this.#remote, [trusted.commit.parent]);
     if (!wasComplete) await this.#ensureSpace(checksum, trusted);
     const deltaFrom = await this.#store(checksum, bytes, commitmeta, wasComplete ? undefined : trusted);
@@ -123,11 +123,13 @@ class PullSession implements Disposable {
   }
 
   /** Converts `notBeforeCommit` to a time. */
-  async #trustOptions(): Promise<TrustOptions> {
-    const { notBefore = 0, notBeforeCommit } = this.#options;
+  async #trustOptions(checksum: Checksum): Promise<TrustOptions> {
+    const { notBefore = 0, notBeforeCommit, mustBeNewer = false } = this.#options;
     const bytes = notBeforeCommit === undefined ? undefined : await readIntact(this.#repo, "commit", notBeforeCommit);
     if (bytes === undefined) return this.#options;
-    return { ...this.#options, notBefore: Math.max(notBefore, decodeCommit(bytes).timestamp) };
+    const { timestamp } = decodeCommit(bytes);
+    const isOther = mustBeNewer && checksum !== notBeforeCommit;
+    return { ...this.#options, notBefore: Math.max(notBefore, timestamp), ...(isOther && { notAt: timestamp }) };
   }
 
   async #ownCommitmeta(checksum: Checksum): Promise<Uint8Array | undefined> {

@@ -20,7 +20,7 @@ export interface OstreePortsOptions {
   readonly keyDirectories: readonly string[];
   /** Additional public keys in base64. */
   readonly trustedKeys?: readonly string[];
-  /** Whether to accept commits that are older than the booted one. */
+  /** Whether to accept commits that are not newer than the booted one. */
   readonly allowDowngrade: boolean;
   /** How much of a deployed tree is read back and compared with its commit. Default `full`. */
   readonly verify?: "full" | "sample";
@@ -46,7 +46,8 @@ export function ostreePorts(options: OstreePortsOptions): { puller: Puller; depl
           url,
           commit: target.commit,
           // The server could forge the order of releases, but not the time in a signed commit.
-          ...(!options.allowDowngrade && booted !== undefined && { notBeforeCommit: booted.checksum }),
+          ...(!options.allowDowngrade &&
+            booted !== undefined && { notBeforeCommit: booted.checksum, mustBeNewer: true }),
           publicKeys: await readKeys(options.keyDirectories, options.trustedKeys),
           keep: [...(await inUse()), target.commit],
           signal,

@@ -6,6 +6,8 @@ import { checkChecksum, checkVersion } from "./release.ts";
 
 const HISTORY_MAX = 50;
 const DENIED_MAX = 200;
+/** Maximum number of failures that an attempt records. */
+export const FAILURES_MAX = 200;
 const REASON_MAX = 2_000;
 
 /**
@@ -30,6 +32,8 @@ export interface Attempt {
   readonly startedAt: number;
   /** Number of reboots requested for this attempt. */
   readonly reboots: number;
+  /** What failed in the health gate before the attempt, and so does not count against the target. */
+  readonly excused?: readonly string[];
   /** Why the attempt failed. */
   readonly reason?: string;
   /** Whether the denial was published. It is published once, since an operator may lift it before the attempt ends. */
@@ -150,6 +154,9 @@ export function parseDenial(value: unknown, where: string): Denial {
 
 function parseAttempt(value: unknown, where: string): Attempt {
   const o = asObject(value, where);
+  const excused = optional(o["excused"], `${where}.excused`, (v, at) =>
+    asArray(v, at, FAILURES_MAX).map((name) => asText(name, at)),
+  );
   return {
     kind: oneOf(o["kind"], `${where}.kind`, ["update", "rollback"]),
     target: parseTarget(o["target"], `${where}.target`),
@@ -160,6 +167,7 @@ function parseAttempt(value: unknown, where: string): Attempt {
     startedAt: asCount(o["startedAt"], `${where}.startedAt`),
     reboots: asCount(o["reboots"], `${where}.reboots`),
     ...reasonOf(o, where),
+    ...(excused === undefined ? {} : { excused }),
     ...(o["isShared"] === true ? { isShared: true } : {}),
   };
 }

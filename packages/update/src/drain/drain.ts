@@ -2,7 +2,7 @@ import { type Clock, type Logger, sleep } from "@keelson/types";
 import type { Drainer, DrainStore, Workload } from "../ports.ts";
 
 export const POLL_MS = 2_000;
-/** Time for which budgets may hold back all that is left. A machine that is not drained takes work again within a minute. */
+/** Default of {@link DrainOptions.blockedMs}. A machine that is not drained takes work again within a minute. */
 const BLOCKED_MS = 45_000;
 const NAMES_MAX = 3;
 
@@ -12,6 +12,8 @@ export interface DrainOptions {
   readonly store: DrainStore;
   /** Limit for the drain, and for the wait for what it has evicted. */
   readonly timeoutMs: number;
+  /** Time for which budgets may hold back all that is left. */
+  readonly blockedMs?: number;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -46,7 +48,7 @@ export class Drain {
 
   /** Empties the machine. Returns why it gave up; the caller then has to {@link undo} it. */
   async run(report: Report, request: DrainRequest): Promise<string | undefined> {
-    const { store, clock, timeoutMs } = this.#options;
+    const { store, clock, timeoutMs, blockedMs = BLOCKED_MS } = this.#options;
     const { signal } = request;
     const found = await this.#inspect(request);
     const blocker = blockerOf([...found.values()].flat());
@@ -54,15 +56,16 @@ export class Drain {
     const claims = [...found].map(([{ name }, all]) => [name, [...new Set(all.flatMap(({ claim }) => claim ?? []))]]);
     await store.save({ ...(await store.load()), ...Object.fromEntries(claims) });
     const startMs = clock.monotonicMs();
+    const leftOf = new Map<Drainer, readonly Workload[]>();
     for (let movedMs = startMs; ; await this.#pause(signal)) {
-      const left: Workload[] = [];
-      for (const drainer of found.keys()) left.push(...(await drainer.evict(signal)));
+      for (const drainer of found.keys()) leftOf.set(drainer, await drainer.evict(signal, leftOf.get(drainer)));
+      const left = [...leftOf.values()].flat();
       if (left.length === 0) return undefined;
       const nowMs = clock.monotonicMs();
       const leaving = left.filter((one) => one.blocker === undefined).map(({ name }) => name);
       if (leaving.length > 0) movedMs = nowMs;
       const note = leaving.length > 0 ? `${listOf(leaving)} not stopped yet` : blockerOf(left);
-      if (nowMs - movedMs >= BLOCKED_MS || nowMs - startMs >= timeoutMs) return note;
+      if (nowMs - movedMs >= blockedMs || nowMs - startMs >= timeoutMs) return note;
       report(`draining: ${note}`);
     }
   }

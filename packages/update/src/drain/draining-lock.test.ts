@@ -24,7 +24,7 @@ class World {
   #life = 0;
 
   /** Ends the agent and starts another. */
-  start(): DrainingLock {
+  start(more: { blockedMs?: number } = {}): DrainingLock {
     const life = ++this.#life;
     const call = async <T>(work: () => T): Promise<T> => {
       if (life !== this.#life) return await new Promise<T>(() => {});
@@ -46,7 +46,7 @@ class World {
     };
     const drainer = this.#drainer((work) => (this.isReachable ? call(work) : Promise.reject(new Error("no answer"))));
     const options = { drainers: [drainer], store, timeoutMs: 600_000, clock: this.clock, logger: silentLogger };
-    return new DrainingLock(lock, options);
+    return new DrainingLock(lock, { ...options, ...more });
   }
 
   #drainer(call: <T>(work: () => T) => Promise<T>): Drainer {
@@ -133,6 +133,14 @@ it("undoes a drain that cannot end within a minute, and names the pod and the bu
   expect(await world.after(50_000, world.acquire(world.start()))).toBe("waits");
   expect(world.log).toEqual(["lock", "cordon", "evict a", "uncordon", "unlock"]);
   expect(world.notes.at(-1)).toBe(`the machine cannot be drained: b cannot leave: ${BUDGET}`);
+});
+
+it("waits for a budget for as long as the operator has set", async () => {
+  const world = Object.assign(new World(), { allowed: 1 });
+  const locked = world.acquire(world.start({ blockedMs: 200_000 }));
+  expect(await world.after(190_000, locked)).toBe("waits");
+  world.allowed = 1;
+  expect(await world.after(5_000, locked)).toBe("done");
 });
 
 it("frees the lock when the scheduler goes away during a drain, and uncordons when it is back", async () => {

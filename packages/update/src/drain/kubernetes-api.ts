@@ -90,13 +90,15 @@ export class KubernetesApi implements Disposable {
     }
   }
 
-  /** Evicts a pod, and no later one of its name. Returns why the server refuses, with the name of the budget. */
+  /** Evicts a pod, and no later one of its name. Returns why the server refuses, with the name of the budget; a dry run only if it always will. */
   async evict({ metadata: { namespace, name, uid } }: Pod, isDryRun: boolean): Promise<string | undefined> {
     const deleteOptions = { preconditions: { uid }, ...(isDryRun ? { dryRun: ["All"] } : {}) };
     const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { namespace, name }, deleteOptions };
     const answer = await this.#send("POST", `namespaces/${namespace}/pods/${name}/eviction`, eviction);
+    // 429 means "not now": an operator that manages its own budget, such as CloudNativePG, lets its pod go only after the cordon.
+    if (answer.status === 429) return isDryRun ? undefined : messageOf(answer.json);
     // 500 is the answer for a pod that has several budgets.
-    if (answer.status === 429 || answer.status === 500) return messageOf(answer.json);
+    if (answer.status === 500) return messageOf(answer.json);
     if (answer.status !== 404 && answer.status !== 409) accepted(answer);
     return undefined;
   }

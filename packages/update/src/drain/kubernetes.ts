@@ -27,6 +27,7 @@ export function kubernetesDrainer({ kubeconfig, node, bootId }: KubernetesDraine
   const leavers = async (api: KubernetesApi) => (await api.pods({ node })).filter(hasToLeave);
   const evict = async (api: KubernetesApi, pod: Pod, isDryRun: boolean): Promise<Workload> => ({
     name: `pod ${pod.metadata.namespace}/${pod.metadata.name}`,
+    uid: pod.metadata.uid,
     blocker: pod.metadata.deletionTimestamp === undefined ? await api.evict(pod, isDryRun) : undefined,
   });
   return {
@@ -44,11 +45,13 @@ export function kubernetesDrainer({ kubeconfig, node, bootId }: KubernetesDraine
       for (const pod of pods) workloads.push({ ...(await evict(api, pod, true)), claim: claimOf(pod, all) });
       return workloads;
     },
-    evict: async (signal) => {
+    evict: async (signal, left) => {
       using api = await KubernetesApi.open(kubeconfig, signal);
       await setCordon(api, node, true);
       const workloads: Workload[] = [];
-      for (const pod of await leavers(api)) workloads.push(await evict(api, pod, false));
+      // Only the pods of the first listing: one that tolerates the cordon would come back after each eviction.
+      const pods = (await leavers(api)).filter((pod) => left?.some(({ uid }) => uid === pod.metadata.uid) ?? true);
+      for (const pod of pods) workloads.push(await evict(api, pod, false));
       return workloads;
     },
     whyNotReady: async (signal) => {

@@ -13,10 +13,13 @@ const passed = async (): Promise<Verdict> => ({ outcome: "passed", detail: "" })
 const failed = (detail: string) => async (): Promise<Verdict> => ({ outcome: "failed", detail });
 const hangs = () => new Promise<Verdict>(() => {});
 
-async function run(checks: Check[], deadlineMs = 10_000, signal = NEVER) {
+async function run(checks: Check[], deadlineMs = 10_000, signal = NEVER, excused: string[] = []) {
   const clock = new SimClock();
   const gate = new LocalHealthGate([async () => checks], clock, silentLogger);
-  const [report] = await Promise.all([gate.run({ deadlineMs, isTrial: true, signal }), clock.runAsync(deadlineMs + 1)]);
+  const [report] = await Promise.all([
+    gate.run({ deadlineMs, isTrial: true, excused, signal }),
+    clock.runAsync(deadlineMs + 1),
+  ]);
   return report;
 }
 
@@ -26,6 +29,19 @@ describe("health gate", () => {
     expect(report).toMatchObject({ isGreen: true, reason: "" });
     // 500 ms and 1 s between the three looks.
     expect(report.results.map((r) => r.tookMs)).toEqual([1_500, 0]);
+  });
+
+  it.each([
+    [[], false],
+    [["etcd", "systemd/a"], false],
+    [["systemd/a", "systemd/b"], false],
+    [["etcd", "systemd/a", "systemd/b"], true],
+    [["etcd", "systemd"], true],
+  ])("reports all failures, and with %j excused passes: %s", async (excused, isGreen) => {
+    const units = async (): Promise<Verdict> => ({ outcome: "failed", detail: "", parts: ["a", "b"] });
+    const checks = [check("etcd", [failed("")]), check("systemd", [units]), check("wanted", [failed("")], false)];
+    const failures = ["etcd", "systemd/a", "systemd/b"];
+    expect(await run(checks, 10_000, NEVER, excused)).toMatchObject({ isGreen, failures });
   });
 
   it("passes without checks", async () => {

@@ -9,6 +9,8 @@ const DETAIL_MAX = 1_000;
 export interface Verdict {
   readonly outcome: "passed" | "failed" | "skipped";
   readonly detail: string;
+  /** What has failed, if the check has parts that fail independently, such as units. */
+  readonly parts?: readonly string[];
 }
 
 /** A health check. */
@@ -25,7 +27,7 @@ export type CheckSource = () => Promise<readonly Check[]>;
 
 /**
  * Runs all checks concurrently. A required check is repeated until it passes, since services need time to start, or until the deadline, when
- * the gate fails. The gate ends at the deadline even if a check ignores its signal.
+ * the gate fails. Excused failures are only reported. The gate ends at the deadline even if a check ignores its signal.
  */
 export class LocalHealthGate implements HealthGate {
   readonly #sources: readonly CheckSource[];
@@ -38,23 +40,28 @@ export class LocalHealthGate implements HealthGate {
     this.#logger = logger;
   }
 
-  async run(options: { deadlineMs: number; isTrial: boolean; signal: AbortSignal }): Promise<GateReport> {
-    const { deadlineMs, signal } = options;
+  async run(options: Parameters<HealthGate["run"]>[0]): Promise<GateReport> {
+    const { deadlineMs, excused = [], signal } = options;
     const late = new AbortController();
     using _deadline = this.#clock.after(deadlineMs, () => late.abort());
     const until = AbortSignal.any([late.signal, signal]);
     const checks = (await Promise.all(this.#sources.map((source) => source()))).flat();
-    const results = await Promise.all(checks.map((check) => this.#run(check, until)));
+    const runs = await Promise.all(checks.map((check) => this.#run(check, excused, until)));
     signal.throwIfAborted();
-    const red = results.filter((r) => r.isRequired && (r.outcome === "failed" || r.outcome === "timed-out"));
+    const results = runs.map(({ result }) => result);
+    const red = runs.filter(({ isRed }) => isRed).map(({ result }) => result);
     for (const { name, outcome, detail } of results) {
       if (outcome !== "passed" && outcome !== "skipped")
         this.#logger.warn("health check failed", { name, outcome, detail });
     }
-    return { isGreen: red.length === 0, reason: red.map((r) => `${r.name}: ${r.detail}`).join("; "), results };
+    const reason = red.map((r) => `${r.name}: ${r.detail}`).join("; ");
+    const failures = runs.flatMap((run) => run.failures);
+    return { isGreen: red.length === 0, reason, results, ...(failures.length === 0 ? {} : { failures }) };
   }
 
-  async #run(check: Check, until: AbortSignal): Promise<CheckResult> {
+  async #run(check: Check, excused: readonly string[], until: AbortSignal) {
+    const isRed = (verdict: Verdict) =>
+      !excused.includes(check.name) && failuresOf(check, verdict).some((name) => !excused.includes(name));
     const startMs = this.#clock.monotonicMs();
     let verdict: Verdict = { outcome: "failed", detail: "no result before the deadline" };
     let hasAnswered = false;
@@ -63,17 +70,18 @@ export class LocalHealthGate implements HealthGate {
       // A run that the deadline interrupted is less informative than the previous one.
       if (looked !== undefined || !hasAnswered) verdict = looked ?? verdict;
       hasAnswered ||= looked !== undefined;
-      if (verdict.outcome !== "failed" || !check.isRequired) break;
+      if (!isRed(verdict)) break;
       await sleep(this.#clock, waitMs, until);
     }
     const isLate = verdict.outcome === "failed" && !hasAnswered;
-    return {
+    const result: CheckResult = {
       name: check.name,
       isRequired: check.isRequired,
       outcome: isLate ? "timed-out" : verdict.outcome,
       tookMs: Math.round(this.#clock.monotonicMs() - startMs),
       detail: verdict.detail.slice(-DETAIL_MAX),
     };
+    return { result, failures: failuresOf(check, verdict), isRed: isRed(verdict) };
   }
 
   /** Runs a check once. Returns undefined at the deadline, even if the check ignores its signal. */
@@ -89,4 +97,9 @@ export class LocalHealthGate implements HealthGate {
       until.removeEventListener("abort", onLate);
     }
   }
+}
+
+function failuresOf({ name, isRequired }: Check, { outcome, parts }: Verdict): string[] {
+  if (!isRequired || outcome !== "failed") return [];
+  return parts === undefined ? [name] : parts.map((part) => `${name}/${part}`);
 }

@@ -4,6 +4,12 @@ import type { Check, Verdict } from "./gate.ts";
 /** Directory of the image's units. Others belong to the operator or to fleet, and their failures are not caused by the version. */
 const IMAGE_UNITS = "/usr/lib/systemd/system/";
 
+/** Units of the image that fail when the network is late. They are started again, so that only a network that stays away counts. */
+const RETRIED = ["systemd-networkd-wait-online.service", "keelson-hostname.service"];
+
+/** Units of the image that fail with the operator's containers, disks and servers. */
+const OF_OPERATOR = /^(rkt-auto-update|iscsid|rpc-statd|(systemd-fsck|systemd-growfs|mdadm-[a-z-]+)@.+)\.service$/;
+
 /** Number of units in one call of systemctl, whose output is limited. */
 const UNITS_PER_CALL = 1_000;
 
@@ -26,12 +32,21 @@ export function systemdCheck(ask: Systemctl = systemctl): Check {
       if (state === "running") return { outcome: "passed", detail: "" };
       const isStarted = state === "starting" ? await hasStarted(ask, signal) : state === "degraded";
       if (!isStarted) return { outcome: "failed", detail: `the system is ${state === "" ? "unknown" : state}` };
-      const failed = await ask(["list-units", "--state=failed", "--plain", "--no-legend", "--full"], signal);
-      const names = failed.split("\n").flatMap((line) => line.trim().split(/\s+/, 1)[0] || []);
+      let names = await failedUnits(ask, signal);
+      const retried = names.filter((name) => RETRIED.includes(name));
+      if (retried.length > 0) {
+        await ask(["start", "--", ...retried], signal);
+        names = await failedUnits(ask, signal);
+      }
       if (names.length === 0) return { outcome: "passed", detail: "" };
       return judgeFailed(await pathsOf(names, ask, signal));
     },
   };
+}
+
+async function failedUnits(ask: Systemctl, signal: AbortSignal): Promise<string[]> {
+  const failed = await ask(["list-units", "--state=failed", "--plain", "--no-legend", "--full"], signal);
+  return failed.split("\n").flatMap((line) => line.trim().split(/\s+/, 1)[0] || []);
 }
 
 /**
@@ -68,8 +83,8 @@ function parseUnits(shown: string): { readonly id: string; readonly path: string
 /** Judges failed units by the output of `systemctl show`. */
 export function judgeFailed(shown: string): Verdict {
   const units = parseUnits(shown);
-  const own = units.filter(({ path }) => path.startsWith(IMAGE_UNITS)).map(({ id }) => id);
-  const others = units.filter(({ path }) => !path.startsWith(IMAGE_UNITS)).map(({ id }) => id);
-  if (own.length > 0) return { outcome: "failed", detail: `failed: ${own.join(", ")}` };
+  const own = units.filter(({ id, path }) => path.startsWith(IMAGE_UNITS) && !OF_OPERATOR.test(id)).map(({ id }) => id);
+  const others = units.map(({ id }) => id).filter((id) => !own.includes(id));
+  if (own.length > 0) return { outcome: "failed", detail: `failed: ${own.join(", ")}`, parts: own };
   return { outcome: "passed", detail: others.length === 0 ? "" : `failed, but not of the image: ${others.join(", ")}` };
 }

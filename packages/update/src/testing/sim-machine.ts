@@ -69,7 +69,7 @@ export class SimMachine {
     this.disk = {
       memory: undefined,
       pulled: new Set([this.booted.commit]),
-      staged: new Set(),
+      staged: new Set([this.booted.commit]),
       default: this.booted,
       trial: undefined,
       rolledBack: undefined,
@@ -258,10 +258,12 @@ export class SimMachine {
         deny: (denial) => reach("deny", () => fleet.deny(denial)),
       },
       gate: {
-        run: ({ deadlineMs }) =>
+        run: ({ deadlineMs, excused = [] }) =>
           call("gate", () => {
-            const isGreen = this.isWell && this.#behaviour() === "good";
-            return { isGreen, reason: isGreen ? "" : `fleetd: not healthy after ${deadlineMs} ms`, results: [] };
+            const failures = [...(this.isWell ? [] : ["etcd"]), ...(this.#behaviour() === "good" ? [] : ["fleetd"])];
+            const red = failures.filter((name) => !excused.includes(name));
+            const reason = red.map((name) => `${name}: not healthy after ${deadlineMs} ms`).join("; ");
+            return { isGreen: red.length === 0, reason, failures, results: [] };
           }),
       },
       rebooter: { reboot: () => call("reboot", () => this.#reboot()) },
@@ -320,8 +322,6 @@ export class SimMachine {
     if (this.isOnTrial && disk.trial !== undefined) {
       disk.trial.triesLeft = 0;
       disk.gateReason = reason;
-    } else if (disk.previous !== undefined) {
-      disk.trial = { target: disk.previous, triesLeft: TRIES, triesDone: 0 };
     }
     this.#note("selects the previous version");
   }

@@ -73,18 +73,17 @@ it("does not reboot after its lock has expired", async () => {
   check();
 });
 
-it("does not update an unhealthy machine, which would blame the version", async () => {
-  const { clock, fleet, publish, machines } = makeFleet(new Prng(4));
+it.each(["good", "gate-red"] as const)("blames a %s version only for failures that are newer than it", async (how) => {
+  const { clock, fleet, publish, machines, versions, check } = makeFleet(new Prng(4));
   await clock.runAsync(MINUTE);
-  const [ill] = machines;
-  if (ill !== undefined) ill.isWell = false;
-  publish(2);
+  for (const machine of machines) machine.isWell = false;
+  machines[0]?.powerCut();
+  publish(2, how);
   await clock.runAsync(60 * MINUTE);
-  expect(fleet.denials).toEqual([]);
-  expect(machines.map((m) => m.booted.version)).toEqual(["1.0.0", "2.0.0", "2.0.0"]);
-  if (ill !== undefined) ill.isWell = true;
-  await clock.runAsync(90 * MINUTE);
-  expect(ill?.booted.version).toBe("2.0.0");
+  expect(fleet.denials.map(({ version }) => version)).toEqual(how === "good" ? [] : ["2.0.0"]);
+  expect(versions()).toBe(how === "good" ? "2.0.0 2.0.0 2.0.0" : "1.0.0 1.0.0 1.0.0");
+  expect(fleet.holds.size).toBe(0);
+  check();
 });
 
 it("ignores false graphs, and updates when the server is correct again", async () => {

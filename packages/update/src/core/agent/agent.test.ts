@@ -243,9 +243,30 @@ describe("during an update", () => {
     expect(script.agent.memory.denied).toEqual([denial]);
   });
 
-  it("releases the lock without an update when the machine is unhealthy", () => {
+  it("releases the lock without an update when the health checks cannot be run", () => {
     const script = held().on({ type: "cleared", verdict: { kind: "clear" } }, RED);
     expect(script.shown).toBe("staged (this machine is unhealthy: fleetd: silent): release-lock wait 300s");
+    expect(script.agent.memory.attempt).toBeUndefined();
+  });
+
+  it("goes on despite older failures, and excuses them on both versions", () => {
+    const failures = ["systemd/ssh.service"];
+    const script = held().on({ type: "cleared", verdict: { kind: "clear" } }, { ...RED, failures });
+    expect(script.shown).toBe("finalizing: finalize");
+    const memory = parseMemory(encodeMemory(script.on({ type: "finalized" }).agent.memory));
+    const gate = expect.objectContaining({ do: "run-gate", excused: failures });
+    expect(start({ booted: deployed(2), isTrial: true, bootId: "boot-2" }, memory).effects).toContainEqual(gate);
+    expect(start({ bootId: "boot-2" }, memory).on({ type: "shared" }).effects).toContainEqual(gate);
+  });
+
+  it.each([
+    ["at its start", () => start()],
+    ["after a rollback", () => start({}, attempt("failed")).on({ type: "shared" })],
+  ])("an agent that is unhealthy %s keeps the lock until it finds a newer release", (_title, begin) => {
+    const script = begin().on(RED);
+    expect(script.shown).toMatch(/unhealthy.*: wait \ds ask-graph$/);
+    expect(script.on({ type: "graph", choice: { kind: "none" } }).effects).toEqual([]);
+    expect(script.on({ type: "tick" }, offer(3)).shown).toBe("pulling: cancel-lock pull");
     expect(script.agent.memory.attempt).toBeUndefined();
   });
 
@@ -421,7 +442,7 @@ describe("after a boot", () => {
       "rolled-back (the denial cannot be shared: etcd): wait 1s",
       "rolled-back (the denial cannot be shared: etcd): share-denial",
       "rolled-back: run-gate",
-      "rolled-back (back, but this machine is unhealthy: fleetd: silent): wait 1s",
+      "rolled-back (back, but this machine is unhealthy: fleetd: silent): wait 1s ask-graph",
       "rolled-back (back, but this machine is unhealthy: fleetd: silent): run-gate",
       "rolled-back: release-lock",
       "idle (rolled back from 2.0.0: health gate: x): wait 1s",
@@ -550,13 +571,14 @@ describe("a version that is allowed again", () => {
 });
 
 describe("commands", () => {
-  it("`now` requests eagerly, and skips the reboot window and the health check", () => {
+  it("`now` requests eagerly, skips the reboot window, and shortens the health check", () => {
     const script = idle().on({ type: "command", command: "now" });
     expect(script.effects).toEqual([{ do: "ask-graph", isEager: true }]);
     script.on(offer(2), { type: "pulled" }, { type: "staged", deployment: "d2" });
     expect(script.effects[0]).toMatchObject({ do: "take-lock", ignoreWindow: true });
     script.on({ type: "locked" }, { type: "cleared", verdict: { kind: "clear" } });
-    expect(script.shown).toBe("finalizing: finalize");
+    expect(script.effects).toMatchObject([{ do: "run-gate", deadlineMs: 15_000 }]);
+    expect(script.on(RED).shown).toBe("finalizing: finalize");
   });
 
   it("`now` on an unhealthy machine releases the lock from before the restart", () => {
@@ -573,14 +595,14 @@ describe("commands", () => {
   it("`rollback` acquires the lock, rolls back, and denies the version on this machine only", () => {
     const script = idle().on({ type: "command", command: "rollback" });
     expect(script.shown).toBe("waiting-for-lock: take-lock wait 300s");
-    expect(script.on({ type: "locked" }).shown).toBe("finalizing: go-back");
+    expect(script.on({ type: "locked" }, GREEN).shown).toBe("finalizing: finalize");
     expect(script.agent.memory.attempt).toMatchObject({
       kind: "rollback",
       target: target(0),
       from: target(1),
       step: "locked",
     });
-    expect(script.on({ type: "went-back" }).shown).toBe("rebooting: reboot wait 600s");
+    expect(script.on({ type: "finalized" }).shown).toBe("rebooting: reboot wait 600s");
     const after = start({ booted: deployed(0), isTrial: true, bootId: "boot-2" }, script.agent.memory);
     after.on(GREEN, { type: "marked-good" }, { type: "released" });
     expect(after.agent.memory.history).toMatchObject([{ what: "reverted", from: target(1), to: target(0) }]);
@@ -597,11 +619,12 @@ describe("commands", () => {
     ],
     ["idle", idle().agent, "now", undefined],
     [
-      "unhealthy",
-      start().on(RED).agent,
+      "before the health gate has ended",
+      start().agent,
       "check",
-      "this machine is unhealthy: fleetd: silent; osctl update now checks for an update anyway",
+      "it is not known yet whether this machine is healthy; osctl update now checks for an update anyway",
     ],
+    ["unhealthy", start().on(RED).agent, "check", undefined],
     ["unhealthy, but with a command", start().on(RED).agent, "now", undefined],
   ])("%s: refused or not", (_title, agent, name, want) => expect(whyNot(agent, name)).toBe(want));
 });

@@ -43,7 +43,7 @@ export type Phase =
   /** The update is deployed, but cannot continue now. */
   | { readonly state: "staged"; readonly candidate: Candidate; readonly note: string }
   | { readonly state: "waiting-for-lock" | "waiting-for-window"; readonly candidate: Candidate; readonly note?: string }
-  /** The lock is held. `clearing` checks for denials, `preflight` runs the health gate, `finishing` makes the update bootable. */
+  /** The lock is held. `clearing` checks for denials, `preflight` records which health checks fail, `finishing` makes the update bootable. */
   | {
       readonly state: "finalizing";
       readonly candidate: Candidate;
@@ -80,7 +80,7 @@ export interface Agent {
   readonly op: number;
   /** Set when the state file is unreadable: the reason. The agent then saves nothing and updates only on command. */
   readonly held?: string;
-  /** Whether the operator ran `now`: the reboot window, the rollout and the preflight check are skipped. */
+  /** Whether the operator ran `now`: the reboot window and the rollout are skipped, and the preflight check is short. */
   readonly isForced: boolean;
   readonly check: CheckFacts;
 }
@@ -128,10 +128,16 @@ export type Effect =
   | { readonly do: "release-lock" }
   /** Checks whether another machine has denied the target. */
   | { readonly do: "clear"; readonly target: Target }
-  | { readonly do: "run-gate"; readonly deadlineMs: number; readonly isTrial: boolean }
+  /** Runs the health gate. The failures in `excused` do not fail it. */
+  | {
+      readonly do: "run-gate";
+      readonly deadlineMs: number;
+      readonly isTrial: boolean;
+      readonly excused?: readonly string[];
+    }
   /** Merges /etc and writes the boot entry, so that the next boot is the target's. */
   | { readonly do: "finalize"; readonly deployment: string; readonly target: Target }
-  /** Selects the previous entry for the next boot, and writes the reason to the boot log. */
+  /** Ends a failed trial: selects the last good entry for the next boot, and writes the reason to the boot log. */
   | { readonly do: "go-back"; readonly reason: string }
   /** Reboots. With `needsLock` only if the lock is still held at that moment. */
   | { readonly do: "reboot"; readonly needsLock: boolean; readonly reason: string }
@@ -162,7 +168,7 @@ export type OpEvent =
   | { readonly type: "locked" }
   | { readonly type: "lock-failed"; readonly reason: string }
   | { readonly type: "cleared"; readonly verdict: Clearance }
-  | { readonly type: "gate"; readonly isGreen: boolean; readonly reason: string }
+  | { readonly type: "gate"; readonly isGreen: boolean; readonly reason: string; readonly failures?: readonly string[] }
   | { readonly type: "finalized" }
   | { readonly type: "finalize-failed"; readonly reason: string; readonly isFinal: boolean }
   | { readonly type: "went-back" }

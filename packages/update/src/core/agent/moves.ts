@@ -129,9 +129,19 @@ export function atStep(agent: Agent, step: AttemptStep, changes: Partial<Attempt
   return withAttempt(agent.memory, { ...attemptOf(agent), ...changes, step, bootId: agent.boot.bootId });
 }
 
+/** Returns the effect that runs the health gate. During an attempt, the failures from before it are excused. */
+export function runGate({ policy }: Agent, { attempt }: Memory, isTrial: boolean): Effect {
+  return { do: "run-gate", deadlineMs: policy.gateDeadlineMs, isTrial, excused: attempt?.excused ?? [] };
+}
+
+/** Returns the effect that looks for a release beside the current work, if the agent may check. */
+export function askGraph(agent: Agent): readonly Effect[] {
+  return mayCheck(agent) ? [{ do: "ask-graph", isEager: false }] : [];
+}
+
 /** Runs the health gate on the new version. The attempt is on disk before, so that a rollback can be explained. */
 export function verify(agent: Agent, memory: Memory): Step {
-  const gate: Effect = { do: "run-gate", deadlineMs: agent.policy.gateDeadlineMs, isTrial: true };
+  const gate = runGate(agent, memory, true);
   return enterPhase(agent, { state: "verifying", step: "gate", failures: 0 }, [{ do: "resume-lock" }, gate], memory);
 }
 
@@ -174,7 +184,7 @@ export function settleRollback(agent: Agent, attempt: Attempt, moment: Moment): 
   const known = memory.denied.find((d) => d.version === denial.version && d.commit === denial.commit) ?? denial;
   const resume: Effect = { do: "resume-lock" };
   if (attempt.isShared === true) {
-    const gate: Effect = { do: "run-gate", deadlineMs: agent.policy.gateDeadlineMs, isTrial: false };
+    const gate = runGate(agent, memory, false);
     return enterPhase(agent, { state: "rolled-back", step: "gate", failures: 0 }, [resume, gate], memory);
   }
   const share: Effect = { do: "share-denial", denial: known };

@@ -1,6 +1,7 @@
-import { addDenial, withAttempt } from "../memory.ts";
+import { addDenial, FAILURES_MAX, withAttempt } from "../memory.ts";
 import type { Agent, Candidate, Clearance, Effect, Moment, OpEvent, Phase, Step } from "./model.ts";
 import {
+  askGraph,
   atStep,
   attemptOf,
   becomeIdle,
@@ -15,6 +16,7 @@ import {
   postpone,
   reboot,
   retryMs,
+  runGate,
   SOON_MS,
   takeLock,
   unchanged,
@@ -24,6 +26,8 @@ import {
 const BACK_TRIES = 3;
 /** An unhealthy machine retries as slowly as after this number of failures. */
 const UNWELL = 4;
+/** Maximum deadline of the preflight check when an operator waits for the reboot. */
+const FORCED_PREFLIGHT_MS = 15_000;
 
 type Handlers = { readonly [T in OpEvent["type"]]?: (event: Extract<OpEvent, { type: T }>) => Step };
 
@@ -74,7 +78,8 @@ function starting(agent: Agent, moment: Moment): Handlers {
     gate: ({ isGreen, reason }) => {
       if (isGreen) return enterPhase(agent, { state: "starting" }, [{ do: "release-lock" }]);
       const note = `this machine is unhealthy: ${reason}`;
-      return enterPhase(agent, { state: "starting", note }, [{ do: "wait", ms: retryMs(policy, UNWELL, moment) }]);
+      const wait: Effect = { do: "wait", ms: retryMs(policy, UNWELL, moment) };
+      return enterPhase(agent, { state: "starting", note }, [wait, ...askGraph(agent)]);
     },
     released: onwards,
     // etcd may be gone for good; the machine must still look for updates.
@@ -101,7 +106,7 @@ function waiting(agent: Agent, phase: PhaseOf<"waiting-for-lock" | "waiting-for-
       unchanged({ ...agent, phase: { state: `waiting-for-${what}`, candidate, ...noteOf(note) } }),
     "lock-failed": ({ reason }) => postpone(agent, candidate, reason, retryMs(agent.policy, 1, moment), "free"),
     locked: () => {
-      if (candidate.kind === "rollback") return begin(agent, candidate, moment);
+      if (candidate.kind === "rollback") return preflight(agent, candidate);
       const clear: Effect = { do: "clear", target: candidate.target };
       return enterPhase(agent, { state: "finalizing", candidate, step: "clearing" }, [clear]);
     },
@@ -118,16 +123,14 @@ function finalizing(agent: Agent, phase: PhaseOf<"finalizing">, moment: Moment):
     fail(agent, candidate, event, moment, [{ do: "release-lock" }]);
   return {
     cleared: ({ verdict }) => cleared(agent, candidate, verdict, moment),
-    gate: ({ isGreen, reason }) => {
-      if (isGreen) return begin(agent, candidate, moment);
-      // A machine that is already unhealthy would also fail the checks after the update, and the new version would be denied for it.
+    gate: ({ isGreen, reason, failures = [] }) => {
+      if (isGreen || failures.length > 0 || agent.isForced) return begin(agent, candidate, failures, moment);
+      // The checks could not be run. They would also fail after the update, and the new version would be denied for it.
       const note = `this machine is unhealthy: ${reason}`;
       return postpone(agent, candidate, note, jittered(agent.policy.steadyMs, moment), "held");
     },
     finalized: arm,
-    "went-back": arm,
     "finalize-failed": failed,
-    "go-back-failed": ({ reason }) => failed({ reason, isFinal: false }),
   };
 }
 
@@ -150,13 +153,18 @@ function cleared(agent: Agent, candidate: Candidate, verdict: Clearance, moment:
     case "clear":
       break;
   }
-  if (agent.isForced) return begin(agent, candidate, moment);
-  const gate: Effect = { do: "run-gate", deadlineMs: policy.preflightDeadlineMs, isTrial: false };
+  return preflight(agent, candidate);
+}
+
+/** Runs the health gate on the running version, to tell its failures from those of the target. */
+function preflight(agent: Agent, candidate: Candidate): Step {
+  const deadlineMs = Math.min(agent.policy.preflightDeadlineMs, agent.isForced ? FORCED_PREFLIGHT_MS : Infinity);
+  const gate: Effect = { do: "run-gate", deadlineMs, isTrial: false };
   return enterPhase(agent, { state: "finalizing", candidate, step: "preflight" }, [gate]);
 }
 
-/** Starts the attempt and records it on disk. */
-function begin(agent: Agent, candidate: Candidate, moment: Moment): Step {
+/** Starts the attempt and records it on disk. An operator's rollback gets the current /etc, as an update does. */
+function begin(agent: Agent, candidate: Candidate, failures: readonly string[], moment: Moment): Step {
   const { kind, target, deployment = "" } = candidate;
   const { version, commit } = agent.boot.booted;
   const earlier = agent.memory.attempt;
@@ -170,11 +178,9 @@ function begin(agent: Agent, candidate: Candidate, moment: Moment): Step {
     bootId: agent.boot.bootId,
     startedAt: isSame ? earlier.startedAt : moment.nowS,
     reboots: isSame ? earlier.reboots : 0,
+    ...(failures.length === 0 ? {} : { excused: failures.slice(0, FAILURES_MAX) }),
   });
-  const effect: Effect =
-    kind === "update"
-      ? { do: "finalize", deployment, target }
-      : { do: "go-back", reason: "rolled back by an operator" };
+  const effect: Effect = { do: "finalize", deployment, target };
   return enterPhase(agent, { state: "finalizing", candidate, step: "finishing" }, [effect], memory);
 }
 
@@ -242,9 +248,10 @@ function good(agent: Agent, phase: PhaseOf<"good">, moment: Moment): Handlers {
 
 function rolledBack(agent: Agent, phase: PhaseOf<"rolled-back">, moment: Moment): Handlers {
   const { policy } = agent;
-  const again = (note: string): Step => {
+  const again = (note: string, more: readonly Effect[] = []): Step => {
     const failures = phase.failures + 1;
-    return enterPhase(agent, { ...phase, failures, note }, [{ do: "wait", ms: retryMs(policy, failures, moment) }]);
+    const wait: Effect = { do: "wait", ms: retryMs(policy, failures, moment) };
+    return enterPhase(agent, { ...phase, failures, note }, [wait, ...more]);
   };
   const onwards = (step: PhaseOf<"rolled-back">["step"]): Step =>
     enterPhase(agent, { state: "rolled-back", step, failures: 0 }, [rollbackEffect(agent, step)]);
@@ -262,7 +269,7 @@ function rolledBack(agent: Agent, phase: PhaseOf<"rolled-back">, moment: Moment)
     "share-failed": ({ reason }) =>
       policy.needsLock ? again(`the denial cannot be shared: ${reason}`) : onwards("gate"),
     gate: ({ isGreen, reason }) =>
-      isGreen ? onwards("releasing") : again(`back, but this machine is unhealthy: ${reason}`),
+      isGreen ? onwards("releasing") : again(`back, but this machine is unhealthy: ${reason}`, askGraph(agent)),
     "release-failed": ({ reason }) => again(`the reboot lock cannot be released: ${reason}`),
     released: () => {
       const { target, reason = "" } = attemptOf(agent);
@@ -276,5 +283,5 @@ function rolledBack(agent: Agent, phase: PhaseOf<"rolled-back">, moment: Moment)
 export function rollbackEffect(agent: Agent, step: PhaseOf<"rolled-back">["step"]): Effect {
   if (step === "sharing") return { do: "share-denial", denial: denialOf(agent) };
   if (step === "releasing") return { do: "release-lock" };
-  return { do: "run-gate", deadlineMs: agent.policy.gateDeadlineMs, isTrial: false };
+  return runGate(agent, agent.memory, false);
 }

@@ -1,7 +1,7 @@
 import type { Target } from "../choose.ts";
 import { type Attempt, EMPTY_MEMORY, hasLeft, type Memory, withAttempt } from "../memory.ts";
 import type { Agent, BootFacts, Effect, Moment, Policy, Step } from "./model.ts";
-import { enterPhase, markedGood, settleRollback, takeLock, verify } from "./moves.ts";
+import { enterPhase, markedGood, runGate, settleRollback, takeLock, verify } from "./moves.ts";
 
 /** Number of reboots into a version that never came up, after which it is abandoned even if the boot loader does not report a failure. */
 const REBOOTS_MAX = 3;
@@ -22,9 +22,9 @@ export function startAgent(policy: Policy, boot: BootFacts, remembered: Remember
   return attempt === undefined ? withoutAttempt(agent, moment) : withOpenAttempt(agent, attempt, moment);
 }
 
-/** Runs the health gate. A healthy machine then releases a lock from before the restart; an unhealthy one keeps it. */
+/** Runs the health gate. A healthy machine then releases a lock from before the restart; an unhealthy one keeps it until there is an update. */
 export function checkSelf(agent: Agent, memory: Memory = agent.memory): Step {
-  const gate: Effect = { do: "run-gate", deadlineMs: agent.policy.gateDeadlineMs, isTrial: false };
+  const gate = runGate(agent, memory, false);
   return enterPhase(agent, { state: "starting" }, [{ do: "resume-lock" }, gate], memory);
 }
 

@@ -2,6 +2,7 @@ import { type Choice, findDenial } from "../choose.ts";
 import { addDenial, type Memory, withAttempt, withoutDenial, withoutLifted } from "../memory.ts";
 import type { Agent, AgentEvent, Candidate, Effect, Moment, OpEvent, Phase, Step } from "./model.ts";
 import {
+  askGraph,
   attemptOf,
   becomeIdle,
   check,
@@ -14,6 +15,7 @@ import {
   pull,
   reboot,
   retryMs,
+  runGate,
   takeLock,
   unchanged,
 } from "./moves.ts";
@@ -37,10 +39,8 @@ export function stepAgent(agent: Agent, event: AgentEvent, moment: Moment): Step
 function tick(agent: Agent, moment: Moment): Step {
   const { phase } = agent;
   switch (phase.state) {
-    case "starting": {
-      const gate: Effect = { do: "run-gate", deadlineMs: agent.policy.gateDeadlineMs, isTrial: false };
-      return enterPhase(agent, phase, [gate]);
-    }
+    case "starting":
+      return enterPhase(agent, phase, [runGate(agent, agent.memory, false)]);
     case "idle":
       return mayCheck(agent) ? check(agent) : unchanged(agent);
     case "abandoned":
@@ -87,14 +87,20 @@ function isFreeWithoutLock({ phase, policy }: Agent): boolean {
 
 /** Looks for the next release although the lock is not released: etcd may be gone for good. */
 function meanwhile(agent: Agent): readonly Effect[] {
-  return isFreeWithoutLock(agent) && mayCheck(agent) ? [ASK] : [];
+  return isFreeWithoutLock(agent) ? askGraph(agent) : [];
+}
+
+/** Reports whether the agent waits for a version that is not on trial to become healthy. A newer release may be its repair. */
+function isUnhealthy({ phase }: Agent): boolean {
+  if (phase.state === "starting") return phase.note !== undefined;
+  return phase.state === "rolled-back" && phase.step === "gate" && phase.failures > 0;
 }
 
 function verifyAgain(agent: Agent, phase: PhaseOf<"verifying">): Step {
   if (phase.step === "marking") return enterPhase(agent, phase, [{ do: "mark-good" }]);
   if (phase.step === "returning")
     return enterPhase(agent, phase, [{ do: "go-back", reason: attemptOf(agent).reason ?? "" }]);
-  return enterPhase(agent, phase, [{ do: "run-gate", deadlineMs: agent.policy.gateDeadlineMs, isTrial: true }]);
+  return enterPhase(agent, phase, [runGate(agent, agent.memory, true)]);
 }
 
 /** Returns why an operator's command is refused now, or undefined. */
@@ -105,8 +111,8 @@ export function whyNot(agent: Agent, name: "check" | "now" | "rollback"): string
   const held = whyHeld(agent);
   if (held !== undefined) return held;
   if (name === "check") {
-    const why = phase.state === "starting" && (phase.note ?? "it is not known yet whether this machine is healthy");
-    return why === false ? undefined : `${why}; osctl update now checks for an update anyway`;
+    if (phase.state !== "starting" || isUnhealthy(agent)) return undefined;
+    return "it is not known yet whether this machine is healthy; osctl update now checks for an update anyway";
   }
   if (boot.previous === undefined) return "there is no older deployment to go back to";
   const denial = findDenial(memory.denied, boot.previous);
@@ -150,7 +156,7 @@ function command(agent: Agent, name: "check" | "now" | "rollback", moment: Momen
   // Leaving `starting` early skips the release of an old lock, so it is released here.
   const cancel: Effect[] = isWaiting || phase.state === "starting" ? [{ do: "cancel-lock" }] : [];
   if (name === "check") {
-    if (isWaiting || phase.state === "staged")
+    if (isWaiting || phase.state === "staged" || phase.state === "starting")
       return { agent, effects: [{ do: "ask-graph", isEager: agent.isForced }] };
     return check(agent);
   }
@@ -191,9 +197,11 @@ function graphAnswer(
     if (choice.kind !== "update") return becomeIdle(agent, moment, noteOfChoice(choice));
     return pull(agent, { kind: "update", target: choice.target, failures: 0 });
   }
-  if (isFreeWithoutLock(agent) && event.type === "graph" && event.choice.kind === "update") {
+  if ((isFreeWithoutLock(agent) || isUnhealthy(agent)) && event.type === "graph" && event.choice.kind === "update") {
     const free: Agent = { ...agent, memory: withAttempt(agent.memory, undefined) };
-    return pull(free, { kind: "update", target: event.choice.target, failures: 0 });
+    const next = pull(free, { kind: "update", target: event.choice.target, failures: 0 });
+    // No later phase would release the lock from before the restart if the pull fails.
+    return isUnhealthy(agent) ? { ...next, effects: [{ do: "cancel-lock" }, ...next.effects] } : next;
   }
   if (isFailed || !isReplaceable(phase) || phase.candidate.kind === "rollback") return unchanged(agent);
   const { choice } = event;
