@@ -1,9 +1,11 @@
 import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { constants, copyFile, link, mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
+import { constants, copyFile, link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { Repo } from "@keelson/ostree";
 import { PackageLockError } from "./errors.ts";
-import type { LockedPackage, PackageLock } from "./lock.ts";
+import { type LockedPackage, type PackageLock, parseLock } from "./lock.ts";
+import { readTexts } from "./read-commit.ts";
 import { runTool } from "./run-tool.ts";
 
 // A store is a directory of .deb files that are named by their SHA-256. Debian's archives remove a version when it has a successor; with a store,
@@ -37,6 +39,25 @@ export async function copyDebs(lock: PackageLock, from: string, to: string): Pro
     else missing.push(name);
   }
   return missing;
+}
+
+/** Returns the packages from which a commit was built, if it names them. */
+export async function lockOf(repo: Repo, commit: string): Promise<PackageLock | undefined> {
+  const [text] = (await readTexts(repo, commit, "usr/share/keelson", (name) => name === "packages.json")).values();
+  return text === undefined ? undefined : parseLock(text, `packages.json of commit ${commit}`);
+}
+
+/** Removes the packages that none of the locks has, and returns their size. */
+export async function pruneDebs(store: string, locks: readonly PackageLock[], isDryRun: boolean): Promise<number> {
+  const keep = new Set(locks.flatMap(({ packages }) => Object.values(packages).map((each) => debPath(store, each))));
+  let bytes = 0;
+  for (const name of existsSync(store) ? await readdir(store) : []) {
+    const path = join(store, name);
+    if (!name.endsWith(".deb") || keep.has(path)) continue;
+    bytes += (await stat(path)).size;
+    if (!isDryRun) await rm(path);
+  }
+  return bytes;
 }
 
 async function linkOrCopy(source: string, target: string): Promise<void> {

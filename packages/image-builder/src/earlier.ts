@@ -7,8 +7,10 @@ import { type TrustedKey, trustedKeysOf } from "./keys.ts";
 
 /** What a new version takes over from the published ones. */
 export interface Earlier {
-  /** Time of the newest version, in seconds since 1970. Machines refuse an update to a commit that is older than theirs. */
+  /** Minimum time of the commit, in seconds since 1970. Machines refuse an update to a commit that is not newer than theirs. */
   readonly notBefore: number;
+  /** Times of the commits of the published versions. */
+  readonly times: readonly number[];
   /** Keys that machines trust with the newest version that has any. */
   readonly keys: readonly TrustedKey[];
   /** System users and groups of the newest version. */
@@ -17,20 +19,21 @@ export interface Earlier {
   readonly extensions: readonly string[];
 }
 
-export const NOTHING_EARLIER: Earlier = { notBefore: 0, keys: [], accounts: undefined, extensions: [] };
+export const NOTHING_EARLIER: Earlier = { notBefore: 0, times: [], keys: [], accounts: undefined, extensions: [] };
 
 /** Reads published versions, oldest first. Damaged ones are skipped, so that they do not prevent a new version. */
 export async function readEarlier(root: string, releases: readonly Release[]): Promise<Earlier> {
   if (releases.length === 0) return NOTHING_EARLIER;
   await using repo = await initRepo(join(root, "repo"), { mode: "archive" });
-  let notBefore = 0;
+  const times: number[] = [];
   for (const { commit } of releases) {
     const found = await unlessDamaged(loadCommit(repo, commit));
-    notBefore = Math.max(notBefore, found?.timestamp ?? 0);
+    if (found !== undefined) times.push(found.timestamp);
   }
   const newestFirst = releases.toReversed().map(({ commit }) => commit);
   return {
-    notBefore,
+    notBefore: Math.max(0, ...times),
+    times,
     keys: (await newest(repo, newestFirst, trustedKeysOf, (keys) => keys.length > 0)) ?? [],
     accounts: await newest(repo, newestFirst, accountsOf, (accounts) => accounts.passwd.size > 0),
     extensions: (await newest(repo, newestFirst, extensionsOf, () => true)) ?? [],
@@ -50,7 +53,8 @@ async function newest<T>(
   return undefined;
 }
 
-async function unlessDamaged<T>(read: Promise<T>): Promise<T | undefined> {
+/** Returns undefined if an object that is read is damaged or missing. */
+export async function unlessDamaged<T>(read: Promise<T>): Promise<T | undefined> {
   return await read.catch((error: unknown) => {
     if (error instanceof OstreeCorruptError || error instanceof OstreeNotFoundError) return undefined;
     throw error;

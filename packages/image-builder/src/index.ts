@@ -1,5 +1,6 @@
 export { type BuildOptions, buildCommit, buildImage, defaultOutput } from "./build.ts";
 export { buildRepoPath, openBuildRepo } from "./build-repo.ts";
+export { lockOf } from "./debs.ts";
 export { diffImages, type FileDifference, type ImageDifference } from "./diff.ts";
 export { ensureImage } from "./ensure.ts";
 export { HostToolsError, ImageBuildError, ImageDefinitionError, PackageLockError } from "./errors.ts";

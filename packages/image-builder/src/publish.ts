@@ -1,5 +1,6 @@
 import { type KeyObject, sign } from "node:crypto";
-import { mkdir, readFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, readdir, readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { replaceFile } from "@keelson/host/files";
 import {
@@ -31,6 +32,7 @@ import {
 import { accountsOf, changedIds } from "./accounts.ts";
 import { buildCommit } from "./build.ts";
 import { imageRef, openBuildRepo } from "./build-repo.ts";
+import { copyDebs, lockOf } from "./debs.ts";
 import { type Earlier, readEarlier } from "./earlier.ts";
 import { ImageBuildError } from "./errors.ts";
 import { checkExtensions, extensionsOf } from "./extension.ts";
@@ -47,7 +49,7 @@ const DELTAS_DEFAULT = 3;
 export type Offer = Omit<ReleaseUpdate, "version">;
 
 export interface PublishOptions extends SourceOptions {
-  /** Directory that an update server serves. `repo/` and `releases/` are created in it. */
+  /** Directory that an update server serves. `repo/`, `releases/` and `debs/` are created in it. */
   readonly root: string;
   readonly version: string;
   /** An ed25519 private key as text: 64 bytes in base64 (OSTree's format), or PEM. */
@@ -93,10 +95,7 @@ export async function publishImage(options: PublishOptions): Promise<PublishedRe
   const before = await readStream(root, stream);
   checkNewVersion(before, { version });
   const position = before.releases.findIndex((release) => release.version === version);
-  // The commit of a known version is built again with its time and keys.
-  const versions = position < 0 ? before.releases : before.releases.slice(position, position + 1);
-  const earlier = await readEarlier(root, versions);
-  const { notBefore } = earlier;
+  const earlier = await findEarlier(root, before, version);
   const commit =
     options.commit === undefined ? (await buildCommit(options, earlier)).commit : await existingCommit(options);
   if (position < 0) await checkSuccessor(options, commit, earlier, key);
@@ -107,11 +106,7 @@ export async function publishImage(options: PublishOptions): Promise<PublishedRe
   await using repo = await initRepo(join(root, "repo"), { mode: "archive" });
   // An operator publishes a version again to change its rollout, or because machines report a damaged object.
   await takeCommit(repo, options, commit, position >= 0);
-  const { timestamp } = await loadCommit(repo, commit);
-  if (timestamp < notBefore) {
-    const time = new Date(timestamp * 1_000).toISOString();
-    progress.warn(`${version} is of ${time}, before an earlier version: machines that run that one refuse it`);
-  }
+  await keepPackages(repo, commit, options);
   await signCommit(repo, commit, privateKey);
   const older = position < 0 ? before.releases : before.releases.slice(0, position);
   const from = deltas > 0 ? older.filter((release) => release.commit !== commit).slice(-deltas) : [];
@@ -126,6 +121,37 @@ export async function publishImage(options: PublishOptions): Promise<PublishedRe
   await announce(root, announced(await readStream(root, stream), options, commit), key);
   const trusts = (await trustedKeysOf(repo, commit)).map(({ name }) => name);
   return { version, commit, stream, deltas: made, trusts, publishMs: Math.round(performance.now() - startedMs) };
+}
+
+/** Returns what a version takes over from the versions of its stream. The first one of a stream follows those of all other streams. */
+async function findEarlier(root: string, own: StreamReleases, version: string): Promise<Earlier> {
+  const others = await releasesOfOthers(root, own.stream);
+  const isSame = (release: Release) => release.version === version;
+  // The commit of a known version is built again with its time and keys.
+  const same = own.releases.find(isSame) ?? (own.releases.length === 0 ? others.find(isSame) : undefined);
+  if (same !== undefined) return { ...(await readEarlier(root, [same])), times: [] };
+  const earlier = await readEarlier(root, own.releases.length > 0 ? own.releases : others);
+  const twin = await readEarlier(root, others.filter(isSame));
+  const notBefore = Math.max(twin.notBefore, earlier.times.length === 0 ? 0 : earlier.notBefore + 1);
+  return { ...earlier, notBefore, times: own.releases.length > 0 ? earlier.times : [] };
+}
+
+/** Returns the releases of all other streams, in the order of their publication. */
+export async function releasesOfOthers(root: string, stream: string): Promise<Release[]> {
+  const names = existsSync(join(root, "releases")) ? await readdir(join(root, "releases")) : [];
+  const streams = names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
+  const all = await Promise.all(streams.filter((name) => name !== stream).map((name) => readStream(root, name)));
+  return all.flatMap(({ releases }) => releases).toSorted((a, b) => a.timestamp - b.timestamp);
+}
+
+/** Keeps the Debian packages of a commit in `debs`, so that the version can be built again when Debian has removed them. */
+async function keepPackages(repo: Repo, commit: string, { cacheDir, root, progress }: PublishOptions): Promise<void> {
+  const lock = await lockOf(repo, commit);
+  if (lock === undefined) return;
+  const from = join(cacheDir ?? defaultCacheDir(), "debs");
+  const missing = await copyDebs(lock, from, join(root, "debs"));
+  if (missing.length > 0)
+    progress?.warn(`${missing.length} Debian packages of this version are not in ${from}, and are not kept`);
 }
 
 /** Writes deltas from earlier releases. Leaves out damaged ones, so that they do not prevent a new version. */
@@ -196,6 +222,7 @@ async function checkSuccessor(
 ): Promise<void> {
   const { cacheDir, version } = options;
   await using built = await openBuildRepo(cacheDir ?? defaultCacheDir());
+  checkOrder(options, (await loadCommit(built, commit)).timestamp, earlier.times);
   checkTrust(version, await trustedKeysOf(built, commit), earlier.keys, key);
   checkExtensions(version, await extensionsOf(built, commit), earlier.extensions, options.droppedExtensions ?? []);
   const changed = earlier.accounts === undefined ? [] : changedIds(earlier.accounts, await accountsOf(built, commit));
@@ -204,6 +231,19 @@ async function checkSuccessor(
     `${version} has other ids than the version before it, so files in /var would belong to other users: ${changed.join("; ")}`,
     { version },
   );
+}
+
+/** Checks the time of a commit, which is the only order of versions that a server cannot forge. @throws {ImageBuildError} */
+function checkOrder({ version, progress }: PublishOptions, timestamp: number, earlier: readonly number[]): void {
+  const time = new Date(timestamp * 1_000).toISOString();
+  if (earlier.includes(timestamp)) {
+    throw new ImageBuildError(
+      `${version} is of ${time}, like an earlier version, so machines cannot tell which is newer: publish it without --commit`,
+      { version },
+    );
+  }
+  if (earlier.some((other) => other > timestamp))
+    progress?.warn(`${version} is of ${time}, before an earlier version: machines that run that one refuse it`);
 }
 
 async function takeCommit(repo: Repo, options: PublishOptions, commit: string, repair: boolean): Promise<void> {

@@ -1,10 +1,13 @@
-import { readdir, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { openRepo, parsePrivateKey, prune, type Repo } from "@keelson/ostree";
 import type { Release } from "@keelson/update/release";
 import { retireReleases } from "@keelson/update/retire";
+import { lockOf, pruneDebs } from "./debs.ts";
+import { unlessDamaged } from "./earlier.ts";
 import { ImageBuildError } from "./errors.ts";
-import { announce, readStream } from "./publish.ts";
+import type { PackageLock } from "./lock.ts";
+import { announce, readStream, releasesOfOthers } from "./publish.ts";
 
 /** Minimum age of commits to remove. A commit that is being published is not in a release file yet, and deltas can take hours. */
 const UNANNOUNCED_MS = 24 * 60 * 60 * 1_000;
@@ -32,7 +35,7 @@ export interface RetiredImages {
 }
 
 /**
- * Retires old releases of a stream (see `retireReleases` for the exceptions), then removes the commits that no stream needs from the repository.
+ * Retires old releases of a stream (see `retireReleases` for the exceptions), then removes the commits and Debian packages that no stream needs.
  * Machines on a retired release still get updates.
  *
  * @throws {ImageBuildError | FormatError | OstreeSignError} before anything is changed
@@ -48,23 +51,21 @@ export async function retireImages(options: RetireOptions): Promise<RetiredImage
   const others = await releasesOfOthers(root, stream);
   if (!isDryRun && retired.length > 0) await announce(root, after, key);
   const releases = [...after.releases, ...others];
-  const bytesFreed = await removeCommits(join(root, "repo"), releases, isDryRun);
+  const bytesFreed = await removeCommits(root, releases, isDryRun);
   return { stream, retired: retired.map(({ version }) => version), left: after.releases.length, bytesFreed };
 }
 
-async function releasesOfOthers(root: string, stream: string): Promise<Release[]> {
-  const names = await readdir(join(root, "releases"));
-  const streams = names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
-  const all = await Promise.all(streams.filter((name) => name !== stream).map((name) => readStream(root, name)));
-  return all.flatMap(({ releases }) => releases);
-}
-
-async function removeCommits(path: string, releases: readonly Release[], isDryRun: boolean): Promise<number> {
-  await using repo = await openRepo(path);
+async function removeCommits(root: string, releases: readonly Release[], isDryRun: boolean): Promise<number> {
+  await using repo = await openRepo(join(root, "repo"));
   const keep = new Set(await youngCommits(repo));
   for (const { commit } of releases) if (await repo.has("commit", commit)) keep.add(commit);
   const { bytesFreed } = await prune(repo, { keep: [...keep], delete: !isDryRun });
-  return bytesFreed;
+  const locks: PackageLock[] = [];
+  for (const commit of keep) {
+    const lock = await unlessDamaged(lockOf(repo, commit));
+    if (lock !== undefined) locks.push(lock);
+  }
+  return bytesFreed + (await pruneDebs(join(root, "debs"), locks, isDryRun));
 }
 
 async function youngCommits(repo: Repo): Promise<string[]> {

@@ -16,7 +16,7 @@ async function versions(directory: string) {
   const commits = new Map<string, string>();
   for (const version of ["1.0.0", "2.0.0"]) {
     await writeFile(`${tree}/usr/version`, version);
-    const options = { cacheDir, tree, ref: "keelson/x86_64/build", version, epoch: 1 };
+    const options = { cacheDir, tree, ref: "keelson/x86_64/build", version, epoch: Number.parseInt(version, 10) };
     commits.set(version, (await commitImage(options)).checksum);
   }
   const warnings: string[] = [];

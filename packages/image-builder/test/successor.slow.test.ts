@@ -1,9 +1,10 @@
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { generateKeys, openRepo } from "@keelson/ostree";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { commitImage } from "../src/build-repo.ts";
+import { lockOf } from "../src/debs.ts";
 import { defaultCacheDir, whyNotBuild } from "../src/index.ts";
 import { trustedKeysOf } from "../src/keys.ts";
 import { publishImage, readStream } from "../src/publish.ts";
@@ -13,7 +14,8 @@ const { privateKey, publicKey } = generateKeys();
 /** Returns a function that publishes a small tree with this public key and these lines of passwd. */
 async function publisher(directory: string, cacheDir = `${directory}/cache`) {
   const [tree, root] = [`${directory}/tree`, `${directory}/served`];
-  const publish = async (version: string, key: string | undefined, passwd = "") => {
+  let epoch = 0;
+  const publish = async (version: string, key: string | undefined, passwd = "", stream = "stable") => {
     await rm(tree, { recursive: true, force: true });
     await mkdir(`${tree}/usr/share/keelson/keys`, { recursive: true });
     await mkdir(`${tree}/usr/etc`);
@@ -22,8 +24,8 @@ async function publisher(directory: string, cacheDir = `${directory}/cache`) {
     await writeFile(`${tree}/usr/version`, version);
     await writeFile(`${tree}/usr/etc/passwd`, passwd);
     if (key !== undefined) await writeFile(`${tree}/usr/share/keelson/keys/release.pub`, `${key}\n`);
-    const { checksum } = await commitImage({ cacheDir, tree, ref: `test/${version}`, version, epoch: 1 });
-    return await publishImage({ repository: directory, cacheDir, root, commit: checksum, version, privateKey });
+    const { checksum } = await commitImage({ cacheDir, tree, ref: `test/${version}`, version, epoch: ++epoch });
+    return await publishImage({ repository: directory, cacheDir, root, commit: checksum, version, privateKey, stream });
   };
   return { publish, root };
 }
@@ -47,19 +49,39 @@ it("refuses a version that gives the id of a system user to another one", async 
   await publish("1.0.1", undefined, "web:x:990:990:::\nnew:x:991:991:::\n");
 });
 
+it("checks the first version of a stream against the other streams", async () => {
+  await using work = await tempDir("successor");
+  const { publish } = await publisher(work.path);
+  await publish("1.0.0", publicKey, "web:x:990:990:::\n");
+  await expect(publish("1.0.1", undefined, "", "testing")).rejects.toThrow("1.0.1 trusts no key");
+  await expect(publish("1.0.1", publicKey, "web:x:989:989:::\n", "testing")).rejects.toThrow("web has the id 989");
+});
+
 const problem = whyNotBuild();
 if (problem !== undefined) process.stdout.write(`skipped: the keys of a version that is built: ${problem}\n`);
 
 it.skipIf(problem !== undefined)(
-  "builds a version without --trust with the keys of the version before",
+  "builds a version of a new stream with the keys of the version before, and keeps its Debian packages",
   async () => {
     await using work = await tempDir("successor");
     const { publish, root } = await publisher(work.path, defaultCacheDir());
     await publish("1.0.0", publicKey);
     const repository = resolve(import.meta.dirname, "../../..");
-    const { commit } = await publishImage({ repository, root, version: "1.0.1", privateKey, deltas: 0 });
+    const { commit } = await publishImage({
+      repository,
+      root,
+      version: "1.0.1",
+      privateKey,
+      deltas: 0,
+      stream: "testing",
+    });
     await using repo = await openRepo(`${root}/repo`);
     expect(await trustedKeysOf(repo, commit)).toEqual([{ name: "release.pub", text: `${publicKey}\n` }]);
+    const packages = Object.values((await lockOf(repo, commit))?.packages ?? {});
+    expect((await readdir(`${root}/debs`)).toSorted()).toEqual(
+      packages.map(({ sha256 }) => `${sha256}.deb`).toSorted(),
+    );
+    expect(packages.length).toBeGreaterThan(100);
   },
   600_000,
 );
