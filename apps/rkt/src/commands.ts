@@ -5,6 +5,7 @@ import {
   parseInsecure,
   parseInteger,
   parsePullPolicy,
+  script,
 } from "@keelson/pods";
 import { AUTO_UPDATE } from "./commands/auto-update.ts";
 import { FORMAT, formatOf } from "./commands/format.ts";
@@ -24,7 +25,12 @@ const UUID_FILE: FlagTable = { "uuid-file": { kind: "value", hint: "FILE", help:
 const APP: FlagTable = { app: { kind: "value", hint: "NAME", help: "name of the app in the pod" } };
 const ENTER: FlagTable = {
   ...APP,
-  user: { kind: "value", short: "u", hint: "USER[:GROUP]", help: "user of the image, or ID (default: root)" },
+  user: {
+    kind: "value",
+    short: "u",
+    hint: "USER[:GROUP]",
+    help: "user of the image, or ID (default: that of the app; enter: root)",
+  },
   workdir: { kind: "value", short: "w", hint: "DIRECTORY", help: "working directory (default: that of the app)" },
   interactive: { kind: "switch", short: "i", help: "no effect: standard input is always connected" },
   tty: { kind: "switch", short: "t", help: "no effect: on a terminal the command always gets one" },
@@ -150,7 +156,7 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
   exec: {
     usage: "exec [flags] UUID COMMAND [args]",
     summary: "run a command in an app",
-    text: "Runs a command beside an app, in its namespaces and cgroup; ends with its exit status.\n\nExamples:\n  rkt exec web cat /etc/hosts\n  rkt exec -it --user=postgres db psql",
+    text: "Runs a command beside an app, in its namespaces and cgroup, with its user, directory and limits; ends\nwith its exit status.\n\nExamples:\n  rkt exec web cat /etc/hosts\n  rkt exec -it --user=postgres db psql",
     flags: ENTER,
     stopAtWords: 1,
     act: async (context, flags) => await enter(context, flags.words, { ...enterOptions(flags), fallback: [] }),
@@ -158,10 +164,11 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
   enter: {
     usage: "enter [flags] UUID [COMMAND [args]]",
     summary: "run a shell in an app",
-    text: "As exec, with /bin/sh where no command is given.\n\nExample:\n  rkt enter web",
+    text: "As exec, but as root, and with /bin/sh where no command is given.\n\nExample:\n  rkt enter web",
     flags: ENTER,
     stopAtWords: 1,
-    act: async (context, flags) => await enter(context, flags.words, { ...enterOptions(flags), fallback: ["/bin/sh"] }),
+    act: async (context, flags) =>
+      await enter(context, flags.words, { user: "0:0", ...enterOptions(flags), fallback: ["/bin/sh"] }),
   },
   stop: {
     usage: "stop UUID…",
@@ -253,6 +260,16 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
     act: async (context, flags) => {
       noWords("image gc", flags);
       return await collectImages(context, parseDuration("--grace-period", flags.one("grace-period") ?? "24h"));
+    },
+  },
+  "network reload": {
+    usage: "network reload",
+    summary: "restore the firewall rules of all pods",
+    text: "Restores the rules for published ports and masquerading after a firewall has flushed them. Pods keep their addresses\nand connections. A reload of nftables.service does this by itself.\n\nExample:\n  rkt network reload",
+    flags: { all: { kind: "switch", short: "a", help: "no effect: it applies to all pods" } },
+    act: async (context, flags) => {
+      noWords("network reload", flags);
+      return await context.io.become(["env", "--default-signal", script("rt-reload")]);
     },
   },
   ...SECRET_COMMANDS,

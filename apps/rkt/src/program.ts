@@ -97,7 +97,7 @@ const PODMAN_COMMANDS: Readonly<Record<string, string>> = {
 };
 
 /** First words of commands that have two. */
-const GROUPS: readonly string[] = ["image", "secret"];
+const GROUPS: readonly string[] = ["image", "network", "secret"];
 
 /** Finds the command by its name or a unique prefix. */
 function findCommand(words: readonly string[]): { name: string; words: readonly string[] } {

@@ -2,9 +2,9 @@
 
 export type { AppPlan } from "./core/app-plan.ts";
 export type { ContainerPlan, Namespaces } from "./core/container.ts";
-export { containerConfig } from "./core/container-config.ts";
+export { containerConfig, type ExecRequest } from "./core/container-config.ts";
 export { type ContainerFileOptions, containerFiles, type PodFile } from "./core/container-files.ts";
-export { containerSettings, limitSettings } from "./core/container-settings.ts";
+export { containerSettings, limitSettings, SHARING_MOUNTS } from "./core/container-settings.ts";
 export type { OciConfig, OciMount } from "./core/oci-config.ts";
 export { type AppContext, type PlanImage, planApp } from "./core/plan-app.ts";
 export { SCRIPTS, script } from "./core/start-files.ts";

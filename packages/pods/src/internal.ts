@@ -1,8 +1,9 @@
 // For packages that write the arguments and services of pods, such as quadlet. It does not load the code that runs pods.
 export { AUTO_UPDATE_LABEL, parsePolicy } from "./core/auto-update.ts";
 export { NAMES_PLUGIN } from "./core/cni.ts";
-export { DEVICES, limitSettings } from "./core/container-settings.ts";
+export { DEVICES, limitSettings, SHARING_MOUNTS } from "./core/container-settings.ts";
 export { deviceSettings, parseDevice, parseDeviceRule } from "./core/devices.ts";
+export { NAME_ANNOTATION } from "./core/names.ts";
 export { NETWORK_NAME, type NetworkConfig, parseNetworkConfig } from "./core/network-config.ts";
 export { parseRunArguments } from "./core/run-arguments.ts";
 export { script } from "./core/start-files.ts";
@@ -18,5 +19,5 @@ export {
   refuse,
   sanitizeName,
 } from "./core/values.ts";
-export { VOLUME_DIRECTORY } from "./core/volumes.ts";
+export { canShare, VOLUME_DIRECTORY } from "./core/volumes.ts";
 export { RequestError } from "./errors.ts";

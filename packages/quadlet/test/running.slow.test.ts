@@ -1,5 +1,7 @@
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { makeBoxLayout, PodMachine, problem } from "@keelson/pods/testing";
+import { convertQuadletFiles, readQuadletFiles } from "@keelson/quadlet";
 import { eventually } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
@@ -39,6 +41,37 @@ describe.skipIf(problem !== undefined)("services of .container files", () => {
     expect(await machine.shell(script)).toMatchObject({ exitCode: 0, stderr: "" });
   }
 
+  it("are accepted by systemd-analyze verify, with each Restart= and Type=", async () => {
+    const policies = "no always on-success on-failure on-abnormal".split(" ").map((value) => `Restart=${value}`);
+    const types = "simple exec notify oneshot forking".split(" ").map((value) => `Type=${value}`);
+    const heads = {
+      container: `[Container]\nImage=${IMAGE}`,
+      pod: "[Pod]",
+      network: "[Network]",
+      volume: "[Volume]",
+      image: `[Image]\nImage=${IMAGE}`,
+    };
+    const variants = [...policies, ...types, "Type=oneshot\nRestart=always"].flatMap((lines, i) =>
+      Object.entries(heads).map(([type, head]) => ({ path: `/v${i}.${type}`, text: `${head}\n[Service]\n${lines}\n` })),
+    );
+    const made = convertQuadletFiles(variants);
+    expect(made.errors.map(({ message }) => message)).toEqual([
+      expect.stringContaining("Type= forking does not fit"),
+      expect.stringContaining("write Restart=on-failure"),
+    ]);
+    const files = await readQuadletFiles([join(import.meta.dirname, "files")], {
+      isRecursive: true,
+      onError: () => {},
+    });
+    await mkdir(join(machine.directory, "rkt/verify"));
+    for (const { name, text } of [...made.services, ...convertQuadletFiles(files).services])
+      await writeFile(join(machine.directory, "rkt/verify", name), text);
+    const { exitCode, stdout, stderr } = await machine.shell(
+      "cd /var/lib/rkt/verify; systemd-analyze verify --man=no ./*.service",
+    );
+    expect({ exitCode, output: stdout + stderr }).toEqual({ exitCode: 0, output: "" });
+  });
+
   it("wait for the disks of their paths, also behind a link or a variable", async () => {
     const disks = ["plain", "linked", "variable", "settings", "bound"];
     await machine.sh(`mkdir -p /run/disk/db; echo old >/run/disk/db/data; echo A=old >/run/disk/env; ln -s /srv/linked /srv/link; ln -s bound /srv/other
@@ -69,10 +102,126 @@ describe.skipIf(problem !== undefined)("services of .container files", () => {
     await machine.sh("systemctl stop web frontend");
   });
 
+  it("run health checks, reloads and rkt exec as their app, also by ContainerName=", async () => {
+    const show = "echo $(pwd) $(id -u) $(id -G) $(ulimit -n) $TOKEN $(grep -E 'CapEff|NoNew' /proc/self/status)";
+    await machine.sh(
+      `mkdir -m 777 /srv/app; cd /srv/app; cat >show <<'END'\n${show}\nEND\nprintf hidden | rkt secret create token -`,
+    );
+    await install({
+      "shop.container": `ContainerName=db\nNetwork=none\nVolume=/srv/app:/app\nWorkingDir=/app\nUser=1000\nGroup=1001\nGroupAdd=7
+Ulimit=nofile=99\nAddCapability=CHOWN\nNoNewPrivileges=true\nSecret=token,type=env,target=TOKEN\nExec=sh -c 'sh show >app; exec sleep 1000'
+HealthStartupCmd=sh show >startup\nHealthStartupInterval=100ms\nHealthCmd=sh show >>health\nHealthInterval=100ms\nReloadCmd=sh -c 'sh show >reload'`,
+    });
+    const wanted = "/app 1000 1001 7 99 hidden CapEff: 0000000000000001 NoNewPrivs: 1";
+    expect(await machine.sh("systemctl start shop; rkt exec db sh show; systemctl reload shop")).toBe(wanted);
+    await expect
+      .poll(() => machine.sh("cd /srv/app; head -qn 1 app startup health reload"))
+      .toBe(Array(4).fill(wanted).join("\n"));
+    expect(
+      await machine.sh(
+        "rkt enter -w / db sh -c 'echo $(id -u) $(pwd)'; rkt stop db >/dev/null; ls /run/rkt | grep ^exec",
+      ),
+    ).toBe("0 /");
+  });
+
+  it("have the names of the pod or the container whose network they join", async () => {
+    await install({
+      "back.network": "[Network]\nSubnet=10.77.0.0/24\nDNS=127.0.0.53",
+      "store.pod": "[Pod]\nPodName=store\nNetwork=back.network\n[Service]\nRestart=always",
+      "app.container": "Pod=store.pod\nAddHost=machine:host-gateway",
+      "queue.container": "Pod=store.pod\nContainerName=redis\nStartWithPod=false",
+      "sql.container": "Network=back.network\nContainerName=postgres\nIP=10.77.0.9\nAddHost=far:10.1.1.1",
+      "side.container": "Network=sql.container",
+    });
+    const lookUp = (unit: string, names: string) =>
+      machine.sh(
+        `rkt exec ${unit} sh -c 'for name in ${names}; do ping -c 1 -w 1 $name 2>&1 | sed -n "s/^PING.*(\\(.*\\)).*/\\1/p; s/.*bad address.*/none/p"; done' | xargs`,
+      );
+    await machine.sh("systemctl start app; systemctl start queue side");
+    expect(await machine.sh("rkt exec app sh -c 'hostname; cat /etc/resolv.conf'")).toBe(
+      "store\nnameserver 127.0.0.53",
+    );
+    await expect
+      .poll(() => lookUp("app", "store redis postgres machine host.containers.internal"))
+      .toBe("10.77.0.2 127.0.0.1 10.77.0.9 10.77.0.1 10.77.0.1");
+    expect(await lookUp("side", "$(hostname) postgres store redis far")).toBe(
+      "127.0.0.1 10.77.0.9 10.77.0.2 none 10.1.1.1",
+    );
+    await machine.sh("systemctl stop queue sql");
+    expect(await lookUp("app", "redis postgres")).toBe("none none");
+    expect(await machine.sh("systemctl stop store-pod; ls /run/rkt/names")).toBe("");
+  });
+
+  it("share the loopback of a pod without a network, and the machine's of a container that has it", async () => {
+    await install({
+      "closed.pod": "[Pod]\nNetwork=none",
+      "left.container": "Pod=closed.pod",
+      "right.container": "Pod=closed.pod",
+      "open.container": "Network=host",
+      "guest.container": "Network=open.container",
+    });
+    const namespaces =
+      "systemctl start left right guest; for unit in left right guest; do rkt exec $unit readlink /proc/self/ns/net; done";
+    const [left, right, guest, own] = (await machine.sh(`${namespaces}; readlink /proc/1/ns/net`)).split("\n");
+    expect([right, guest, left === own]).toEqual([left, own, false]);
+    expect(
+      await machine.shell("rkt exec left grep -c '^127.0.0.1 systemd-closed systemd-right' /etc/hosts"),
+    ).toMatchObject({ stdout: "1\n" });
+    await machine.sh("systemctl stop closed-pod open");
+  });
+
+  it("have the time zone of the machine or another one, without zone files in the image", async () => {
+    await machine.sh("ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime");
+    await install({
+      "local.container": "Network=none\nTimezone=local\nReadOnly=true",
+      "named.container": "Network=none\nTimezone=Asia/Kolkata",
+    });
+    const zones =
+      "systemctl restart local named; for unit in local named; do rkt exec $unit sh -c 'env -i date +%z; readlink /etc/localtime'; done | xargs";
+    expect(await machine.sh(zones)).toBe("+0900 /usr/share/zoneinfo/Asia/Tokyo +0530 /usr/share/zoneinfo/Asia/Kolkata");
+    expect(await machine.sh(`ln -sf /usr/share/zoneinfo/Asia/Dubai /etc/localtime; ${zones}`)).toMatch(/^\+0400 /);
+    await machine.sh("systemctl stop local named");
+  });
+
+  it("receive later mounts with rslave and pass theirs on with rshared, but not those of their layers", async () => {
+    await machine.sh("mount --make-rshared /; mkdir -p /srv/media/nas /srv/media/cloud");
+    await install({
+      "player.container": "Network=none\nVolume=/srv/media:/media:rslave\nVolume=/srv/media:/private",
+      "remote.container":
+        "Mount=type=bind,source=/srv/media,target=/media,bind-propagation=rshared\nAddCapability=SYS_ADMIN",
+    });
+    const before = (await machine.sh("findmnt -rno TARGET")).split("\n");
+    const script = `systemctl start player remote; rkt exec player true; mount -t tmpfs t /srv/media/nas; touch /srv/media/nas/film
+      rkt exec remote sh -c 'mount -t tmpfs t /media/cloud; touch /media/cloud/song'; rkt exec player find /media /private -type f | sort`;
+    expect(await machine.sh(script)).toBe("/media/cloud/song\n/media/nas/film");
+    const added = (await machine.sh("findmnt -rno TARGET")).split("\n").filter((path) => !before.includes(path));
+    expect(added).toEqual(["/srv/media/nas", "/srv/media/cloud"]);
+    await machine.sh("systemctl stop player remote; umount /srv/media/*");
+  });
+
+  it("get their ports and their masquerading back after the firewall was flushed", async () => {
+    await install({ "site.container": "PublishPort=8095:80\nExec=sh -c 'echo site >/index.html; exec httpd -f -h /'" });
+    const page = () => machine.sh("timeout 10 busybox wget -qO- http://127.0.0.1:8095/");
+    const rules = "iptables-save | grep -F $(basename $(readlink /var/lib/rkt/pods/named/site))";
+    await machine.sh("systemctl start site");
+    await expect.poll(page).toBe("site");
+    const untouched = await machine.sh(`${rules} | sort`);
+    expect(await machine.sh(`rkt network reload && ${rules} | sort`)).toBe(untouched);
+    await machine.sh(
+      "for table in nat filter; do iptables -t $table -F; iptables -t $table -X; done; iptables -P FORWARD DROP",
+    );
+    expect(await machine.sh(rules)).toBe("");
+    expect(await machine.shell("rkt network reload")).toMatchObject({ exitCode: 0, stderr: "" });
+    expect(await page()).toBe("site");
+    expect(await machine.sh(rules)).toMatch(/FORWARD -s .*! -d 172.16.28.0\/24 .*MASQUERADE/s);
+    expect(await machine.sh(`systemctl stop site; iptables -P FORWARD ACCEPT; ${rules}; ls /run/rkt/net`)).toBe("");
+  });
+
   it("keep the volumes of a user namespace over a restart, with health checks and rkt exec inside", async () => {
     await start(
       "users",
       `UserNS=auto
+StopSignal=KILL
 Volume=users-data:/data
 Exec=sh -c 'echo started >>/data/log; exec sleep 1000'
 HealthCmd=test -f /data/log
@@ -97,6 +246,7 @@ Notify=healthy`,
     await start(
       "arguments",
       `Environment=SCAN=@every 1h
+StopSignal=KILL
 PodmanArgs=--interactive --tty --cpu-shares=512 --memory=64m --memory-swap=96m
 PodmanArgs="--device-cgroup-rule=c 10:200 rwm" --hostname=front_end
 Exec=sh -c 'echo "$$SCAN $$(hostname)"; exec sleep 1000'`,

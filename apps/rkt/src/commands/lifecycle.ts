@@ -62,6 +62,12 @@ export async function enter(
   const { uuid, app, containerId, cgroup, directory } = await pods.runningApp(text, options.app);
   const user = options.user === undefined ? undefined : await pods.findUser(uuid, app, options.user);
   const { io } = context;
+  const file = await pods.writeExecFile(uuid, app, {
+    args: command,
+    isTerminal: io.isTerminal,
+    user: user && { uid: user.uid, gid: user.gid, additionalGids: [...user.additionalGids] },
+    cwd: options.directory,
+  });
   const argv: [string, ...string[]] = [
     "env",
     "--default-signal",
@@ -69,10 +75,8 @@ export async function enter(
     cgroup,
     directory,
     ...(io.isTerminal ? ["--tty"] : []),
-    ...(user === undefined ? [] : [`--user=${user.uid}:${user.gid}`]),
-    ...(options.directory === undefined ? [] : [`--cwd=${options.directory}`]),
+    `--process=${file}`,
     containerId,
-    ...command,
   ];
   return await (io.isTerminal ? io.onTerminal(argv) : io.become(argv));
 }

@@ -8,7 +8,9 @@ import {
   type PodPlan,
   type PodRequest,
   parseRunArguments,
+  podContainer,
   RUN_FLAGS,
+  SHARING_MOUNTS,
   script,
   surroundingService,
   systemctlManager,
@@ -142,15 +144,17 @@ async function inForeground(context: Context, plan: PodPlan, isTerminal = false)
   // A shell remains only when there is something to clean up at the end.
   const program = service !== undefined && !hasOwnNetwork ? "rt-exec" : "rt-foreground";
   const scope = service === undefined ? await scopeOf(plan.uuid, limits) : [];
+  const isSharing = podContainer(plan, app, directory).propagation === "rshared";
+  const [unshare, ...mounts] = isSharing
+    ? SHARING_MOUNTS
+    : (["unshare", "--mount", "--propagation=slave", "--"] as const);
   const argv: [string, ...string[]] = [
     "env",
     "--default-signal",
     ...scope,
-    "unshare",
-    "--mount",
-    "--propagation=slave",
+    unshare,
     ...(hasOwnNetwork ? ["--net"] : []),
-    "--",
+    ...mounts,
     script(program),
     directory,
     app.name,

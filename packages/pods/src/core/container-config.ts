@@ -65,21 +65,39 @@ export function containerConfig(container: ContainerPlan, isTerminal = false): O
   };
 }
 
-/** Formats config.json. */
-export function formatConfig(config: OciConfig): string {
+/** A further process of a container. Absent values are those of its app. */
+export interface ExecRequest {
+  readonly args: readonly string[];
+  readonly isTerminal?: boolean;
+  readonly user?: ContainerPlan["process"]["user"] | undefined;
+  readonly cwd?: string | undefined;
+}
+
+/**
+ * Returns the file for `crun exec --process`: the directory, user, groups, capabilities and limits of the app. Without it crun has defaults, which
+ * depend on its version. The list of variables is empty, so that crun takes those of the running container, including secrets.
+ */
+export function execFile(container: ContainerPlan, request: ExecRequest): string {
+  const { args, isTerminal, user = container.process.user, cwd = container.process.cwd } = request;
+  const { process } = containerConfig({ ...container, process: { ...container.process, user, cwd } }, isTerminal);
+  return formatConfig({ ...process, args, env: [] });
+}
+
+/** Formats config.json, or its process. */
+export function formatConfig(config: OciConfig | OciConfig["process"]): string {
   const limits = new RegExp(`"(soft|hard)":${UNLIMITED}`, "g");
   return `${JSON.stringify(config).replaceAll(limits, '"$1":18446744073709551615')}\n`;
 }
 
 /**
  * Returns the capability sets of a process. As with podman, a user other than root has those that were added by name. It can get the others only from
- * files that have some.
+ * files that have some. execve(2) drops them from the permitted set, but with `noNewPrivileges` a file grants only what was in it before.
  */
 function capabilitySets(process: ContainerPlan["process"]): OciConfig["process"]["capabilities"] {
   const all = process.capabilities;
   if (process.user.uid === 0) return { bounding: all, effective: all, permitted: all, inheritable: [], ambient: [] };
   const own = process.ownCapabilities ?? [];
-  return { bounding: all, effective: own, permitted: own, inheritable: own, ambient: own };
+  return { bounding: all, effective: own, permitted: all, inheritable: own, ambient: own };
 }
 
 /** Hidden paths in /proc and /sys, which reveal or change the state of the machine. Those of rkt and Docker combined. */

@@ -1,8 +1,8 @@
 import type { ContainerPlan } from "./container.ts";
-import { containerConfig, formatConfig } from "./container-config.ts";
+import { containerConfig, execFile, formatConfig } from "./container-config.ts";
 import { healthFile } from "./health-file.ts";
 import { secretWords } from "./secret.ts";
-import { type APP_VARIABLES, appFile, assignments } from "./start-files.ts";
+import { type APP_FILES, type APP_VARIABLES, appFile, assignments } from "./start-files.ts";
 import { hostId, idmapOption } from "./user-namespace.ts";
 
 /** A file in a pod's directory. */
@@ -25,10 +25,15 @@ export interface ContainerFileOptions {
 export function containerFiles(container: ContainerPlan, options: ContainerFileOptions = {}): PodFile[] {
   const { name, health } = container;
   const file = (path: string, content: string): PodFile => ({ path, content, mode: 0o600 });
+  const check = (key: keyof typeof APP_FILES, args: readonly string[]) =>
+    file(appFile(name, key), execFile(container, { args }));
   return [
     file(appFile(name, "config"), formatConfig(containerConfig(container, options.isTerminal))),
     file(appFile(name, "start"), appVariables(container, options.isFresh === true)),
-    ...(health === undefined ? [] : [file(appFile(name, "health"), healthFile(health))]),
+    ...(health === undefined
+      ? []
+      : [file(appFile(name, "health"), healthFile(health)), check("healthProcess", health.command)]),
+    ...(health?.startup === undefined ? [] : [check("startupProcess", health.startup.command)]),
   ];
 }
 
@@ -48,6 +53,7 @@ function appVariables(container: ContainerPlan, isFresh: boolean): string {
     APP_STOP_SIGNAL: String(container.stop.signal),
     APP_STOP_MS: String(container.stop.timeoutMs),
     ...(container.mountDirectory === undefined ? {} : { RKT_MNT: container.mountDirectory }),
+    ...(container.localtime === undefined ? {} : { APP_LOCALTIME: container.localtime }),
     ...(health === undefined ? {} : { APP_HEALTH: health.isNotifying ? "ready" : "status" }),
     ...(secrets === undefined ? {} : { APP_SECRETS: secretWords(secrets, users) }),
     ...(users === undefined

@@ -12,6 +12,21 @@ export const DEVICES: readonly UnitSetting[] = [
   ["DeviceAllow", "char-pts rw"],
 ];
 
+/**
+ * Runs `rt-exec` for a container whose mounts reach the machine, in place of `PrivateMounts=yes`, which prevents that. Those of its layers and secrets
+ * are in /run, and stay inside.
+ */
+export const SHARING_MOUNTS = [
+  "/usr/bin/unshare",
+  "--mount",
+  "--propagation=unchanged",
+  "--",
+  "/bin/sh",
+  "-c",
+  'mount --make-rslave /run && exec "$@"',
+  "sh",
+] as const;
+
 /** Returns the settings of a container's service: transient ones and unit files. */
 export function containerSettings(container: ContainerPlan): UnitSetting[] {
   const { restart, stop } = container;
@@ -20,7 +35,7 @@ export function containerSettings(container: ContainerPlan): UnitSetting[] {
     ...joinedNamespaces(container.namespaces),
     ["Type", "exec"],
     ...healthSettings(container.health),
-    ["PrivateMounts", "yes"],
+    ["PrivateMounts", container.propagation === "rshared" ? "no" : "yes"],
     ...ownNamespaces(container.namespaces),
     ...(container.protectPaths ? [...DEVICES, ...deviceSettings(container.devices)] : []),
     ["KillMode", "mixed"],

@@ -44,6 +44,8 @@ export interface ContainerPlan extends Omit<AppPlan, "mounts"> {
   readonly propagation?: OciConfig["linux"]["rootfsPropagation"];
   /** Where `rt-exec` mounts its layers, in place of the directory that all containers use. Not with secrets or a user namespace of its own. */
   readonly mountDirectory?: string;
+  /** Target of the link /etc/localtime, which `rt-exec` makes. */
+  readonly localtime?: string;
   /** Name of a loaded profile of AppArmor. */
   readonly apparmorProfile?: string;
 }

@@ -22,6 +22,10 @@ export interface PlanInput {
   readonly volumeDirectory?: string | undefined;
   /** First ID of the range that the users of a pod with `--private-users` have on the machine. */
   readonly firstId?: number | undefined;
+  /** Plan of the pod that `--network-of` names. */
+  readonly owner?: PodPlan | undefined;
+  /** The file of `--timezone`. */
+  readonly timezone?: PodPlan["timezone"];
 }
 
 /**
@@ -32,7 +36,9 @@ export interface PlanInput {
 export function makePlan(request: PodRequest, input: PlanInput): PodPlan {
   const names = nameApps(request.apps, input.images);
   const volumes: VolumePlan[] = request.volumes.map((volume) => ({ ...volume }));
-  const hostname = request.hostname ?? `rkt-${input.uuid}`;
+  const { owner, timezone } = input;
+  // As with podman, the containers of a `.pod` file have its host name.
+  const hostname = request.hostname ?? (owner?.apps.length === 0 ? owner.hostname : `rkt-${input.uuid}`);
   const context = {
     hostname,
     environment: [...input.environment, ...request.environment],
@@ -45,8 +51,6 @@ export function makePlan(request: PodRequest, input: PlanInput): PodPlan {
     const { volumes: ofImage } = image.config.run;
     return { ...planApp(app, image, { name, ...context }), mounts: makeMounts(app, name, ofImage, volumes) };
   });
-  const network = makeNetwork(request, input.networks);
-  const dns = podDns(request.dns, network);
   return checkPlan({
     version: PLAN_VERSION,
     uuid: input.uuid,
@@ -54,9 +58,8 @@ export function makePlan(request: PodRequest, input: PlanInput): PodPlan {
     hostname,
     apps,
     volumes: input.volumeDirectory === undefined ? volumes : keepVolumes(volumes, apps, input.volumeDirectory),
-    network,
-    dns: { mode: dns.mode, resolvConf: resolvConf(dns) },
-    hosts: [...request.hosts],
+    ...networkOf(request, input),
+    ...(timezone === undefined ? {} : { timezone }),
     ...(request.hasHostsOfMachine === true ? { hasHostsOfMachine: true } : {}),
     sysctls: { ...request.sysctls },
     ...(request.sharedNamespaces === undefined ? {} : { sharedNamespaces: [...request.sharedNamespaces] }),
@@ -132,6 +135,24 @@ function uniqueName(wanted: string, volumes: readonly VolumePlan[]): string {
     const name = i === 0 ? base : `${base}-${i}`;
     if (!volumes.some((volume) => volume.name === name)) return name;
   }
+}
+
+/** Returns the network of a pod with its names. One that joins another pod has the gateway, the name servers and the hosts of that one. */
+function networkOf(
+  request: PodRequest,
+  { networks, owner }: PlanInput,
+): Pick<PodPlan, "network" | "networkOf" | "dns" | "hosts"> {
+  const isShared = owner?.network.kind === "cni" && request.net.kind === "cni";
+  const network = isShared ? { ...owner.network, ports: [] } : makeNetwork(request, networks);
+  const own = podDns(request.dns, network);
+  const dns = { mode: own.mode, resolvConf: resolvConf(own) };
+  if (owner === undefined) return { network, dns, hosts: [...request.hosts] };
+  return {
+    network,
+    networkOf: owner.networkOf ?? owner.uuid,
+    dns: resolvConf(request.dns) === "" && request.dns.mode === "host" ? owner.dns : dns,
+    hosts: [...request.hosts, ...owner.hosts],
+  };
 }
 
 function makeNetwork(request: PodRequest, networks: ReadonlyMap<string, NetworkConfig>): NetworkPlan {

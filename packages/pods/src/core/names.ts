@@ -17,6 +17,14 @@ export function podNames(plan: Pick<PodPlan, "uuid" | "name" | "hostname">): str
   return plan.name === undefined ? names : [...names, plan.name];
 }
 
+/** Annotation with the name that podman would give the container of a unit: `ContainerName=`. */
+export const NAME_ANNOTATION = "rkt.container-name";
+
+/** Returns the names of the containers of a pod. */
+export function containerNames({ apps }: Pick<PodPlan, "apps">): string[] {
+  return apps.flatMap(({ annotations }) => annotations[NAME_ANNOTATION] ?? []);
+}
+
 /**
  * Returns the names that /etc/hosts can hold, without duplicates. Names with capitals are also listed in lower case, because musl compares
  * names exactly.

@@ -4,6 +4,7 @@ import type { AppPlan } from "./app-plan.ts";
 import { CAPABILITIES } from "./capabilities.ts";
 import { makeHealth } from "./health.ts";
 import { initPlan, SYSTEMD_STOP_SIGNAL } from "./init-process.ts";
+import { NAME_ANNOTATION } from "./names.ts";
 import { ownUserPlan } from "./own-user.ts";
 import type { AppRequest } from "./request.ts";
 import { withoutSecretVariables } from "./secret.ts";
@@ -46,6 +47,8 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
   const capabilities = app.capabilities.includes("all") ? [...CAPABILITIES] : [...app.capabilities];
   const own = defaults.user.uid === 0 ? [] : capabilities.filter((name) => app.addedCapabilities?.includes(name));
   const health = makeHealth(app.health, image.config.run.healthcheck);
+  // An image must not take the name of another container.
+  const { [NAME_ANNOTATION]: _name, ...labels } = defaults.annotations;
   return {
     name: context.name,
     image: { id: image.id, name: image.name, architecture: image.config.architecture },
@@ -83,7 +86,7 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
     stop: { signal: isStoppedAsSystemd ? SYSTEMD_STOP_SIGNAL : defaults.stopSignal, timeoutMs: app.stopTimeoutMs },
     seccomp: app.seccomp,
     protectPaths: context.protectPaths,
-    annotations: { ...defaults.annotations, ...app.annotations },
+    annotations: { ...labels, ...app.annotations },
     ...(health === undefined ? {} : { health }),
     ...(app.secrets === undefined ? {} : { secrets: [...app.secrets] }),
   };

@@ -3,6 +3,7 @@ import { PlanError } from "../errors.ts";
 import { absolute, appPlan, id32, name, strings } from "./app-plan.ts";
 import { sharedNamespaces } from "./namespaces.ts";
 import { NETWORK_NAME } from "./network-config.ts";
+import { timezonePlan } from "./timezone.ts";
 import { userNamespace } from "./user-namespace.ts";
 
 /**
@@ -22,6 +23,8 @@ const volume = z.discriminatedUnion("kind", [
     isMapped: z.boolean().optional(),
     /** Whether the machine can make the directory read-only together with what is mounted below it. */
     isLockable: z.boolean().optional(),
+    /** Whether later mounts pass from the machine to the container, or both ways. */
+    propagation: z.enum(["rslave", "rshared"]).optional(),
   }),
   z.strictObject({
     kind: z.literal("empty"),
@@ -69,14 +72,19 @@ const network = z.discriminatedUnion("kind", [
   }),
 ]);
 
+const uuid = z.string().regex(/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
+
 const podPlan = z.strictObject({
   version: z.literal(PLAN_VERSION),
-  uuid: z.string().regex(/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/),
+  uuid,
   name: z.string().optional(),
   hostname: z.string().min(1).max(64),
   apps: z.array(appPlan).max(32),
   volumes: z.array(volume),
   network,
+  /** The pod that owns the network, if the unit joins that of another one. */
+  networkOf: uuid.optional(),
+  timezone: timezonePlan.optional(),
   dns: z.strictObject({ mode: z.enum(["host", "none", "list"]), resolvConf: z.string() }),
   hosts: z.array(z.strictObject({ ip: z.string(), name: z.string() })),
   /** Whether `hosts` has the entries of the machine's /etc/hosts. */

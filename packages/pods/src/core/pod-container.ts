@@ -3,17 +3,28 @@ import type { ContainerPlan, Namespaces } from "./container.ts";
 import { containerConfig } from "./container-config.ts";
 import type { OciConfig, OciMount } from "./oci-config.ts";
 import type { PodPlan, VolumePlan } from "./plan.ts";
+import { timezoneOf } from "./timezone.ts";
 import { containerId, netServiceName } from "./unit-names.ts";
 import { hasOtherIds } from "./user-namespace.ts";
 import { VOLUME_DIRECTORY } from "./volumes.ts";
 
 /** Returns the container of an app. `podDirectory` has the pod's volumes, resolv.conf and hosts. */
 export function podContainer(plan: PodPlan, app: AppPlan, podDirectory: string): ContainerPlan {
+  const zone = timezoneOf(
+    plan.timezone,
+    app.mounts.map(({ path }) => path),
+  );
+  const mounts = [...volumeMounts(plan, app, podDirectory), ...fileMounts(plan, app, podDirectory), ...zone.mounts];
+  const propagation = (["rshared", "rslave"] as const).find((mode) =>
+    mounts.some(({ options }) => options.includes(mode)),
+  );
   return {
     ...app,
+    ...zone,
+    ...(propagation === undefined ? {} : { propagation }),
     id: containerId(plan.uuid, app.name),
     hostname: plan.hostname,
-    mounts: [...volumeMounts(plan, app, podDirectory), ...fileMounts(plan, app, podDirectory)],
+    mounts,
     namespaces: podNamespaces(plan),
     users: plan.users,
     sysctls: plan.sysctls,
@@ -70,7 +81,8 @@ function volumeMounts(plan: PodPlan, app: AppPlan, podDirectory: string): OciMou
     const idmap = isMapped && hasOtherIds(plan.users) ? ["idmap"] : [];
     const isLocked = isReadOnly && volume?.kind === "host" && volume.isLockable === true && !hasMountsBelow(app, path);
     const tree = isLocked ? ["rro"] : [];
-    const options = [bind, "rprivate", isReadOnly ? "ro" : "rw", ...tree, "nodev", ...idmap];
+    const propagation = (volume?.kind === "host" ? volume.propagation : undefined) ?? "rprivate";
+    const options = [bind, propagation, isReadOnly ? "ro" : "rw", ...tree, "nodev", ...idmap];
     return { destination: path, type: "bind", source, options };
   });
 }

@@ -1,7 +1,7 @@
 import { type CniChain, cniChains } from "./cni.ts";
 import { type ContainerFileOptions, containerFiles, type PodFile } from "./container-files.ts";
 import { hostsFile } from "./hosts-file.ts";
-import { podNames } from "./names.ts";
+import { containerNames, hostNames, podNames } from "./names.ts";
 import { formatPlan, type PodPlan } from "./plan.ts";
 import { podContainer } from "./pod-container.ts";
 import { appFile, assignments, NETWORK_FILES, POD_FILES, type POD_VARIABLES } from "./start-files.ts";
@@ -81,6 +81,9 @@ function podVariables(plan: PodPlan, podDirectory: string): string {
     POD_SERVICES: apps.map(({ name }) => name).join(" "),
     POD_SLICE: slice,
     POD_NET_SERVICE: net === undefined ? "" : netServiceName(plan.uuid),
+    ...(plan.networkOf === undefined
+      ? {}
+      : { POD_NETWORK_OF: plan.networkOf, POD_NAMES: hostNames(containerNames(plan)).join(" ") }),
   });
 }
 

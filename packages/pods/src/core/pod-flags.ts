@@ -4,22 +4,29 @@ import { parseNetwork } from "./network-config.ts";
 import { parsePort } from "./ports.ts";
 import type { DnsRequest, InsecureOption, NetRequest, PodRequest } from "./request.ts";
 import { parseSysctl } from "./sysctls.ts";
+import { parseTimezone } from "./timezone.ts";
 import { parseUserNamespace } from "./user-namespace.ts";
 import { HOST_GATEWAY, isIp, parseHostname, parseVariable, refuse } from "./values.ts";
-import { parseVolumeFlag } from "./volumes.ts";
+import { parseVolumeFlag, withPropagation } from "./volumes.ts";
 
 export function parsePodFlags(flags: ParsedFlags, insecure: ReadonlySet<InsecureOption>): Omit<PodRequest, "apps"> {
   const [name, hostname] = [flags.one("pod-name"), flags.one("hostname")];
+  const [networkOf, timezone] = [flags.one("network-of"), flags.one("timezone")];
   const users = parseUserNamespace(flags);
   const sharedNamespaces = parseNamespaces(flags);
   return {
     ...(name === undefined ? {} : { name: parsePodName("--pod-name", name) }),
     ...(hostname === undefined ? {} : { hostname: parseHostname("--hostname", hostname) }),
     net: parseNet(flags.all("net")),
+    ...(networkOf === undefined ? {} : { networkOf: parsePodName("--network-of", networkOf) }),
+    ...(timezone === undefined ? {} : { timezone: parseTimezone("--timezone", timezone) }),
     ports: flags.all("port").map((text) => parsePort("--port", text)),
     dns: parseDns(flags),
     ...parseHosts(flags.all("hosts-entry")),
-    volumes: flags.all("volume").map((text) => parseVolumeFlag("--volume", text)),
+    volumes: withPropagation(
+      flags.all("volume").map((text) => parseVolumeFlag("--volume", text)),
+      flags.all("volume-propagation"),
+    ),
     environment: flags.all("set-env").map((text) => parseVariable("--set-env", text)),
     environmentFiles: flags.all("set-env-file"),
     sysctls: Object.fromEntries(flags.all("sysctl").map((text) => parseSysctl("--sysctl", text))),

@@ -71,6 +71,10 @@ export interface PodRequest {
   readonly name?: string;
   readonly apps: readonly AppRequest[];
   readonly net: NetRequest;
+  /** Name of the unit whose network namespace the pod's unit joins. */
+  readonly networkOf?: string;
+  /** `local`, or a name such as `Asia/Tokyo`. */
+  readonly timezone?: string;
   readonly ports: readonly PortRequest[];
   readonly dns: DnsRequest;
   readonly hosts: readonly { readonly ip: string; readonly name: string }[];

@@ -31,6 +31,18 @@ export const POD_FLAGS: FlagTable = {
     repeats: true,
     help: "data,kind=host,source=/srv/data or tmp,kind=empty or run,kind=tmpfs,size=16m",
   },
+  "volume-propagation": {
+    kind: "value",
+    hint: "NAME=MODE",
+    repeats: true,
+    help: "rslave: later mounts of the machine appear in this volume; rshared: and those of the app on the machine",
+  },
+  timezone: { kind: "value", hint: "ZONE|local", help: "time zone, from the files of the machine" },
+  "network-of": {
+    kind: "value",
+    hint: "NAME",
+    help: "the pod whose network namespace the unit joins; used by units made of .container files",
+  },
   "set-env": { kind: "value", hint: "NAME=VALUE", repeats: true, help: "environment variable of every app" },
   "set-env-file": {
     kind: "value",

@@ -14,6 +14,7 @@ export const SCRIPT_NAMES = [
   "rt-net",
   "rt-prepare",
   "rt-quadlet-files",
+  "rt-reload",
   "rt-stop",
   "rt-volumes",
   "rt-wait",
@@ -50,6 +51,9 @@ export const APP_FILES = {
   config: "config.json",
   /** {@link HEALTH_VARIABLES}, and the commands as functions. */
   health: "health",
+  /** The processes of these commands, for crun. */
+  healthProcess: "health.json",
+  startupProcess: "startup.json",
   /** Three lines for each volume to fill: its directory, its mount point and its owner. */
   volumes: "volumes",
   /** Result of the app, which `rt-stop` writes: {@link END_VARIABLES}. */
@@ -67,6 +71,9 @@ export const POD_VARIABLES = [
   "POD_SERVICES",
   "POD_SLICE",
   "POD_NET_SERVICE",
+  // Absent unless the pod shares the network of another one: its uuid, and the names that this pod has there.
+  "POD_NETWORK_OF",
+  "POD_NAMES",
 ] as const;
 
 export const APP_VARIABLES = [
@@ -83,6 +90,7 @@ export const APP_VARIABLES = [
   "APP_SECRETS",
   "APP_IDMAP",
   "APP_ROOT",
+  "APP_LOCALTIME",
 ] as const;
 
 export const HEALTH_VARIABLES = [

@@ -1,5 +1,5 @@
 import type { ContainerPlan } from "./container.ts";
-import { containerSettings } from "./container-settings.ts";
+import { containerSettings, SHARING_MOUNTS } from "./container-settings.ts";
 import type { PodPlan } from "./plan.ts";
 import { podContainer } from "./pod-container.ts";
 import { script } from "./start-files.ts";
@@ -51,6 +51,7 @@ function netUnit(plan: PodPlan, podDirectory: string, slice: string): UnitPlan {
 
 function appUnit(plan: PodPlan, container: ContainerPlan, podDirectory: string, slice: string): UnitPlan {
   const { name, image, namespaces } = container;
+  const command = [script("rt-exec"), podDirectory, name] as const;
   return {
     name: serviceName(plan.uuid, name),
     description: `${name} of pod ${plan.name ?? plan.uuid} (${image.name})`.replaceAll(/[^ -~]/g, "?"),
@@ -66,7 +67,7 @@ function appUnit(plan: PodPlan, container: ContainerPlan, podDirectory: string, 
       ["LogExtraFields", `CONTAINER_NAME=${plan.name ?? name}`],
       ["CollectMode", "inactive-or-failed"],
     ],
-    argv: [script("rt-exec"), podDirectory, name],
+    argv: container.propagation === "rshared" ? [...SHARING_MOUNTS, ...command] : command,
   };
 }
 

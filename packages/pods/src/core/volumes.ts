@@ -22,6 +22,8 @@ export type PodVolumeRequest =
       readonly isFromImage?: boolean;
       /** Whether this machine can make the directory read-only together with what is mounted below it. */
       readonly isLockable?: boolean;
+      /** Whether later mounts pass from the machine into a volume of the kind `host`, or both ways. */
+      readonly propagation?: "rslave" | "rshared";
     })
   | TmpfsRequest;
 
@@ -31,6 +33,30 @@ export function parseVolumeFlag(flag: string, text: string): PodVolumeRequest {
   const volume = parseVolume(flag, text);
   const hasOwner = /,(mode|uid|gid)=/.test(text);
   return volume.kind === "empty" && !hasOwner ? { ...volume, isFromImage: true } : volume;
+}
+
+/** Applies the values of `--volume-propagation`: `NAME=rslave` or `NAME=rshared`. @throws RequestError */
+export function withPropagation(volumes: readonly PodVolumeRequest[], values: readonly string[]): PodVolumeRequest[] {
+  const flag = "--volume-propagation";
+  const modes = new Map<string, "rslave" | "rshared">();
+  for (const text of values) {
+    const [name, mode] = text.split(/=(.*)/s);
+    const volume = volumes.find((each) => each.name === name);
+    if (mode !== "rslave" && mode !== "rshared") refuse(flag, text, "is neither NAME=rslave nor NAME=rshared");
+    if (volume?.kind !== "host") refuse(flag, text, "does not name a --volume with kind=host");
+    if (mode === "rshared" && !canShare(volume.source))
+      refuse(flag, text, "is for a volume in /run, which only receives mounts: use rslave, or a directory in /mnt");
+    modes.set(volume.name, mode);
+  }
+  return volumes.map((volume) => {
+    const propagation = modes.get(volume.name);
+    return propagation === undefined ? volume : { ...volume, propagation };
+  });
+}
+
+/** Reports whether the mounts of a container below a path can reach the machine. Those in /run do not, since its layers are there. */
+export function canShare(source: string): boolean {
+  return !/^(\/var)?\/run(\/|$)/.test(source);
 }
 
 const SIZE = /^(\d{1,15}[kmgKMG]?|\d{1,3}%)$/;

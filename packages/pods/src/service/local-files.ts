@@ -1,4 +1,4 @@
-import { readFile, stat } from "node:fs/promises";
+import { lstat, readFile, readlink, stat } from "node:fs/promises";
 import { hostname, release } from "node:os";
 import { decodeText } from "@keelson/cli";
 import { run } from "@keelson/host/command";
@@ -6,6 +6,7 @@ import { CAPABILITIES, parseBoundingSet } from "../core/capabilities.ts";
 import type { DeviceRequest } from "../core/devices.ts";
 import { parseHostsFile } from "../core/names.ts";
 import type { AppRequest, PodRequest } from "../core/request.ts";
+import { LOCALTIME, type TimezonePlan, ZONE_DIRECTORY } from "../core/timezone.ts";
 import { RequestError } from "../errors.ts";
 import { isPresent, readText } from "./files.ts";
 
@@ -64,6 +65,36 @@ async function withAppFiles(app: AppRequest, onWarning?: (message: string) => vo
     ...(app.hasInit === true ? await findInit(onWarning) : {}),
     ...(app.hasAllCapabilities === true ? { capabilities: await presentCapabilities(app.capabilities) } : {}),
   };
+}
+
+/** Returns the machine's file for a value of `--timezone`. */
+export function zoneFile(zone: string): string {
+  return zone === "local" ? LOCALTIME : `${ZONE_DIRECTORY}/${zone}`;
+}
+
+/**
+ * Finds the time zone of `--timezone`.
+ *
+ * @param onWarning called for a zone that the machine lacks, since the image of a unit may have it; by default it is an error
+ */
+export async function findTimezone(
+  zone: string | undefined,
+  onWarning?: (message: string) => void,
+): Promise<TimezonePlan | undefined> {
+  if (zone === undefined) return undefined;
+  const source = zoneFile(zone);
+  const isFile = (await isPresent(source)) && (await stat(source)).isFile();
+  if (zone === "local") {
+    // Without the file the machine has UTC: localtime(5).
+    if (!isFile) return undefined;
+    const target = (await lstat(source)).isSymbolicLink() ? await readlink(source) : "";
+    return { name: /zoneinfo\/([\w/+-]+)$/.exec(target)?.[1] ?? "Local", source };
+  }
+  if (isFile) return { name: zone, source };
+  const problem = `this machine has no time zone ${zone} (see: timedatectl list-timezones; the package is tzdata)`;
+  if (onWarning === undefined) throw new RequestError(`--timezone: ${problem}`);
+  onWarning(problem);
+  return undefined;
 }
 
 /** The init of the package catatonit. */

@@ -29,12 +29,19 @@ export interface InputContext {
 export async function readMachine(
   context: InputContext,
   request: PodRequest,
-): Promise<Pick<PlanInput, "networks" | "environment">> {
+): Promise<Pick<PlanInput, "networks" | "environment" | "owner">> {
   const wanted = request.net.kind === "cni" ? request.net.networks.map(({ name }) => name) : [];
   const networks = await loadNetworks(context.networkDirectories, wanted);
   const environment = await environmentOf(context, request);
   await checkVolumes(context.pods.root, request);
-  return { networks, environment };
+  return { networks, environment, owner: await findOwner(context.pods, request.networkOf) };
+}
+
+/** Returns the plan of the unit whose network a pod joins. A service that rkt does not run has none. */
+async function findOwner(pods: PodStore, name: string | undefined): Promise<PlanInput["owner"]> {
+  const uuid = name === undefined ? undefined : await pods.named(name);
+  const place = uuid === undefined ? undefined : await pods.find(uuid);
+  return place === undefined ? undefined : await pods.plan(place);
 }
 
 /** Returns the images of a request in the order of its apps. Pulls those that its policy demands. */

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { createFile, makeDirectories, replaceFile, syncPath } from "@keelson/host/files";
 import { parseJsonObject } from "@keelson/types";
 import type { PodFile } from "../core/container-files.ts";
+import { containerNames } from "../core/names.ts";
 import { type PodPlan, parsePlan } from "../core/plan.ts";
 import type { PodDirectory, PodLayout } from "../core/pod-files.ts";
 import { appFile } from "../core/start-files.ts";
@@ -80,7 +81,7 @@ export class PodStore {
   }
 
   /**
-   * Finds a pod by its name, uuid, or a prefix of the uuid.
+   * Finds a pod by its name, uuid, or a prefix of the uuid; that of a unit also by its `ContainerName=`.
    *
    * @throws PodError when no pod or several pods match
    */
@@ -91,16 +92,34 @@ export class PodStore {
       if (place !== undefined) return place;
     }
     const prefix = text.toLowerCase();
-    if (!/^[0-9a-f-]{1,36}$/.test(prefix))
-      throw new PodError(`there is no pod ${JSON.stringify(text.slice(0, 100))} (see: rkt list)`);
-    const found = (await this.list()).filter(({ uuid }) => uuid.startsWith(prefix));
+    const places = await this.list();
+    // Before prefixes, since names such as `db` look like one.
+    const container = await this.#byContainerName(places, text);
+    if (container !== undefined) return container;
+    const found = places.filter(({ uuid }) => prefix !== "" && uuid.startsWith(prefix));
     const [first] = found;
-    if (first === undefined) throw new PodError(`there is no pod ${JSON.stringify(text)} (see: rkt list)`);
+    if (first === undefined)
+      throw new PodError(`there is no pod ${JSON.stringify(text.slice(0, 100))} (see: rkt list)`);
     if (found.length > 1)
       throw new PodError(
         `${JSON.stringify(text)} is the beginning of ${found.length} pods' uuids: ${found.map(({ uuid }) => uuid).join(", ")}`,
       );
     return first;
+  }
+
+  async #byContainerName(places: readonly PodPlace[], text: string): Promise<PodPlace | undefined> {
+    if (UUID.test(text)) return undefined;
+    const found = new Map<string, PodPlace>();
+    for (const [name, uuid] of await this.names()) {
+      const place = places.find((each) => each.uuid === uuid);
+      if (place === undefined || (await this.runRecord(place))?.mode !== "unit") continue;
+      // A damaged pod must not hide the others.
+      const plan = await this.plan(place).catch(() => undefined);
+      if (plan !== undefined && containerNames(plan).includes(text)) found.set(name, place);
+    }
+    if (found.size > 1)
+      throw new PodError(`${text} is the container of several units: choose one of ${[...found.keys()].join(", ")}`);
+    return [...found.values()][0];
   }
 
   async #place(phase: Phase, uuid: string): Promise<PodPlace | undefined> {

@@ -11,7 +11,7 @@ import { parsePodName } from "../core/pod-flags.ts";
 import { type PodRequest } from "../core/request.ts";
 import { NetworkError, PodError, RequestError } from "../errors.ts";
 import { type IdReservation, reserveIds } from "./free-ids.ts";
-import { withLocalFiles } from "./local-files.ts";
+import { findTimezone, withLocalFiles } from "./local-files.ts";
 import { adoptVolumes, fillVolumes, makeNullDevices } from "./new-volumes.ts";
 import { findImages, type InputContext, planImage, readMachine } from "./pod-inputs.ts";
 import type { PodStore } from "./pod-store.ts";
@@ -51,11 +51,17 @@ export async function preparePod(
   const { pods } = context;
   const { unit, onStep } = options;
   if (unit !== undefined) await checkUnitName(pods, unit.name);
+  else if (given.networkOf !== undefined)
+    throw new RequestError("--network-of is for units: give several images to rkt run instead");
   // As podman, containers of units know the names of the machine's /etc/hosts.
   const asked = unit === undefined ? given : { ...given, hasHostsOfMachine: true };
-  const inputs = unit && (await readInputs(asked, context.networkDirectories));
-  const request = await withLocalFiles(asked, unit && ((message) => context.logger?.warn(message)));
-  const machine = await readMachine(context, request);
+  const inputs = unit && (await readInputs(asked, context.networkDirectories, pods.root));
+  const onWarning = unit && ((message: string) => context.logger?.warn(message));
+  const request = await withLocalFiles(asked, onWarning);
+  const machine = {
+    ...(await readMachine(context, request)),
+    timezone: await findTimezone(request.timezone, onWarning),
+  };
   const found = await findImages(context, request, unit !== undefined);
   onStep?.("images");
   const images = found.map((image, i) => planImage(image, request.apps[i]?.image ?? image.id));

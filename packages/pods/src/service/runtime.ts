@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -5,8 +6,10 @@ import { isDeepStrictEqual } from "node:util";
 import { readUserFiles } from "@keelson/images";
 import { type ResolvedUser, resolveUser } from "@keelson/oci";
 import { type Logger, silentLogger } from "@keelson/types";
+import { type ExecRequest, execFile } from "../core/container-config.ts";
 import type { GcAction } from "../core/gc.ts";
 import type { PodPlan } from "../core/plan.ts";
+import { podContainer } from "../core/pod-container.ts";
 import type { PodRequest } from "../core/request.ts";
 import { SCRIPTS } from "../core/start-files.ts";
 import type { RunRecord } from "../core/state.ts";
@@ -241,6 +244,16 @@ export class PodRuntime {
     const { apps } = await this.plan(text);
     const layers = apps.find(({ name }) => name === appName)?.layers ?? [];
     return resolveUser(user, readUserFiles(layers.map(({ path }) => path)));
+  }
+
+  /** Writes the file for `crun exec --process` of a command in an app, and returns its path. `rt-enter` removes it. */
+  async writeExecFile(uuid: string, appName: string, request: ExecRequest): Promise<string> {
+    const plan = await this.plan(uuid);
+    const app = plan.apps.find(({ name }) => name === appName);
+    if (app === undefined) throw new PodError(`pod ${uuid} has no app ${appName}`);
+    const path = join(this.#runDirectory, `exec.${randomUUID()}.json`);
+    await writeFile(path, execFile(podContainer(plan, app, this.pods.path("run", uuid)), request), { mode: 0o600 });
+    return path;
   }
 
   /** Stops a pod, if it is running. */

@@ -7,7 +7,7 @@ import type { PodRequest } from "../core/request.ts";
 import { POD_FILES } from "../core/start-files.ts";
 import { isPresent, namesIn } from "./files.ts";
 import type { RuntimeImage } from "./images.ts";
-import { INIT_PATH } from "./local-files.ts";
+import { INIT_PATH, zoneFile } from "./local-files.ts";
 
 /** Paths of the network configurations in a directory. */
 export async function networkFiles(directory: string): Promise<string[]> {
@@ -28,12 +28,16 @@ export interface UnitInputs {
   readonly checksums: readonly string[];
   /** `COUNT DIRECTORY` for each directory of network configurations, since a new file can replace another one. */
   readonly directories: readonly string[];
-  /** `present PATH` or `absent PATH` for each device that the machine may lack. */
+  /** `present PATH` or `absent PATH` for each device or file that the machine may lack. */
   readonly devices: readonly string[];
 }
 
 /** Records environment files, seccomp profiles and network configurations. Call it before they are used, so that a change meanwhile is found later. */
-export async function readInputs(request: PodRequest, networkDirectories: readonly string[]): Promise<UnitInputs> {
+export async function readInputs(
+  request: PodRequest,
+  networkDirectories: readonly string[],
+  root = "/var/lib/rkt",
+): Promise<UnitInputs> {
   const joined = request.net.kind === "cni" ? request.net.networks.map(({ name }) => name) : [];
   const isOperators = (directory: string) => joined.length > 0 && directory !== GENERATED_NETWORKS;
   const directories = networkDirectories.filter(isOperators);
@@ -46,11 +50,17 @@ export async function readInputs(request: PodRequest, networkDirectories: readon
   const files = [...request.environmentFiles, ...profiles].map((path) => resolve(path));
   const names = request.hasHostsOfMachine === true ? ["/etc/hosts"] : [];
   if (names.length > 0 && request.net.kind === "host") names.push("/proc/sys/kernel/hostname");
+  const optional = [
+    ...(request.timezone === undefined ? [] : [zoneFile(request.timezone)]),
+    ...(request.networkOf === undefined ? [] : [join(root, "pods/named", request.networkOf, "plan.json")]),
+  ];
   const paths = [...files, ...names, ...networks.flat(), ...generated];
+  for (const path of optional) if (await isPresent(path)) paths.push(path);
   const devices = request.apps
     .flatMap((app) => app.devices ?? [])
     .filter(({ isOptional }) => isOptional)
-    .map(({ source }) => source);
+    .map(({ source }) => source)
+    .concat(optional);
   // An init that was missing, too.
   if (request.apps.some((app) => app.hasInit)) devices.push(INIT_PATH);
   return {
@@ -90,7 +100,7 @@ export async function imageInputs(
  * Version of what follows from a plan, such as config.json. rt-prepare has the same number, and prepares pods of other versions again. Increase both when
  * a corrected file must reach the containers of existing units.
  */
-export const LAYOUT_VERSION = 2;
+export const LAYOUT_VERSION = 3;
 
 /** Returns the files of a unit's pod that rt-prepare reads. */
 export function unitFiles(unitArguments: readonly string[], inputs: UnitInputs, images: readonly string[]): PodFile[] {

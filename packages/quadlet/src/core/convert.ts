@@ -5,7 +5,7 @@ import { convertImage } from "./image.ts";
 import { networkService, parseNetworkFile } from "./network.ts";
 import { chooseRanges, wholeSubnet } from "./network-list.ts";
 import { parseContainerFile } from "./parse.ts";
-import { convertPod, networkMode, sharedKeys } from "./pod.ts";
+import { convertPod, hasHostNetwork, sharedKeys } from "./pod.ts";
 import { renderContainer } from "./render.ts";
 import { type QuadletInput, type ResourceFile, type ResourceService, renderResource } from "./resource.ts";
 import { convertVolume } from "./volume.ts";
@@ -96,15 +96,17 @@ function convertContainer(input: QuadletInput, context: FileContext): Converted 
   const options = { resolve: (file: string) => resolve(context, file) };
   const own = parseContainerFile(name, input.text, input.path, options);
   const pod = own.pod === undefined ? undefined : context.files.get(own.pod.file);
-  const mode = pod === undefined ? undefined : networkMode(pod);
+  const joined = own.unit.find(([key]) => key === "JoinsNamespaceOf")?.[1];
+  const owner = pod ?? [...context.files].find(([file]) => context.services.get(file) === joined)?.[1];
+  const isOnHost = owner !== undefined && hasHostNetwork(owner);
   const dropins = [
     ...(pod === undefined ? [] : [sharedKeys(pod)]),
-    ...(mode === undefined ? [] : [{ path: input.path, text: `[Container]\nNetwork=\nNetwork=${mode}\n` }]),
+    ...(isOnHost ? [{ path: input.path, text: "[Container]\nNetwork=\nNetwork=host\n" }] : []),
   ];
   const { text } = mergeDropins(input, dropins);
-  const container = pod === undefined ? own : parseContainerFile(name, text, input.path, options);
+  const container = dropins.length === 0 ? own : parseContainerFile(name, text, input.path, options);
   return {
-    unit: container.unit,
+    unit: pod === undefined && isOnHost ? own.unit.filter(([key]) => key !== "JoinsNamespaceOf") : container.unit,
     others: container.others,
     references: container.references,
     warnings: own.warnings,

@@ -46,6 +46,23 @@ export class Draft {
     for (const flag of [...pod, ...app]) this.#origins.set(flagName(flag), entry);
   }
 
+  /** Adds a flag of the pod that earlier releases of rkt do not have. Its value has no blanks. */
+  addRecent(entry: Entry, flag: string): void {
+    atEntry(entry, () => checkArguments([flag, "image"]));
+    this.recent.push(flag);
+  }
+
+  /** Records the service whose network namespace the container joins, so that it gets the names of that network. */
+  joinNetwork(service: string): void {
+    const instance = this.#hasInstance ? "%i" : "%p";
+    this.recent.push(`--network-of=${service.replace(/\.service$/, "").replace(/@$/, `@${instance}`)}`);
+  }
+
+  /** Whether {@link joinNetwork} was called. */
+  get isJoining(): boolean {
+    return this.recent.some((flag) => flagName(flag) === "network-of");
+  }
+
   /** Checks the combination of all arguments. An error has the line of the last entry from which its flag follows. */
   check(argv: readonly string[], file: string): void {
     try {
@@ -59,8 +76,9 @@ export class Draft {
   }
 
   /** Adds a volume and its mount. `volume` is the part after the name, such as `kind=host,source=/srv`. */
-  mount(entry: Entry, volume: string, target: string): void {
+  mount(entry: Entry, volume: string, target: string, propagation?: "rslave" | "rshared"): void {
     const name = `v${this.#volumes++}`;
+    if (propagation !== undefined) this.recent.push(`--volume-propagation=${name}=${propagation}`);
     const path = target.length > 1 ? target.replace(/\/+$/, "") : target;
     const escaped = path.replaceAll(",", "%%2C");
     this.add(entry, { pod: [`--volume=${name},${volume}`], app: [`--mount=volume=${name},target=${escaped}`] });

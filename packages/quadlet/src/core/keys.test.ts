@@ -168,7 +168,9 @@ describe("data of a .container file", () => {
   });
 
   it("has the name by which other containers find this one", () => {
-    expect(argumentsOf("Network=shop\nContainerName=front")).toBe("--net=shop:ALIAS=front");
+    expect(argumentsOf("Network=shop\nContainerName=front")).toBe(
+      "--net=shop:ALIAS=front --annotation=rkt.container-name=front",
+    );
     const template = parseContainerFile("web@", "[Container]\nImage=a\nNetwork=shop\n");
     expect(template.arguments).toContain("--net=shop:ALIAS=systemd-web_%i");
   });

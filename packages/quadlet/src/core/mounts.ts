@@ -1,4 +1,4 @@
-import { parseBinarySize, parsePath, VOLUME_DIRECTORY } from "@keelson/pods/internal";
+import { canShare, parseBinarySize, parsePath, VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import { atEntry, type Draft } from "./draft.ts";
 import { parseMountKey } from "./mount-key.ts";
 import { isAbsolutePath, sampleOf } from "./sample.ts";
@@ -44,12 +44,33 @@ function addVolume(draft: Draft, entry: Entry, source: string, target: string, o
   const suffix = `${isReadOnly ? ",readOnly=true" : ""}${options.includes("bind") ? ",recursive=false" : ""}`;
   const idmap = isMapped ? ",idmap=true" : "";
   if (source === "") return draft.mount(entry, `kind=empty${isReadOnly ? ",readOnly=true" : ""}`, path);
+  const propagation = propagationOf(draft, entry, source, options);
   if (isAbsolutePath(source) || source.startsWith("."))
-    return draft.mount(entry, `kind=host,source=${pathOf(draft, source)}${suffix}${idmap}`, path);
+    return draft.mount(entry, `kind=host,source=${pathOf(draft, source)}${suffix}${idmap}`, path, propagation);
   const name = source.endsWith(".volume") ? draft.refer(entry, source) : source;
   if (!/^[A-Za-z0-9][A-Za-z0-9_.@%-]{0,127}$/.test(name))
     refuseEntry(entry, `${JSON.stringify(source)} is neither a path that begins with / or . nor the name of a volume`);
-  draft.mount(entry, `kind=host,source=${draft.machinePath(`${VOLUME_DIRECTORY}/${name}`)}${suffix}`, path);
+  draft.mount(
+    entry,
+    `kind=host,source=${draft.machinePath(`${VOLUME_DIRECTORY}/${name}`)}${suffix}`,
+    path,
+    propagation,
+  );
+}
+
+/** Returns whether later mounts pass into a volume, or both ways. Both apply to the mounts below it, too. */
+function propagationOf(
+  draft: Draft,
+  entry: Entry,
+  source: string,
+  options: readonly string[],
+): "rslave" | "rshared" | undefined {
+  const option = options.findLast((each) => PROPAGATION.test(each));
+  if (option === undefined) return undefined;
+  if (option.endsWith("slave")) return "rslave";
+  if (canShare(source.replace(/^%t/, "/run"))) return "rshared";
+  draft.warn(entry, `:${option} only receives mounts in /run: for both directions use a directory such as /mnt`);
+  return "rslave";
 }
 
 /** Returns an absolute path for `--volume`, where commas separate options. systemd turns `%%` into `%`. */
@@ -72,8 +93,6 @@ function checkVolumeOptions(draft: Draft, entry: Entry, options: readonly string
     if (option === "z" || option === "Z") draft.warn(entry, `:${option} has no effect: this OS has no SELinux labels`);
     else if (option === "U")
       draft.warn(entry, ":U has no effect on a directory of the machine: give it to the container's user with chown");
-    else if (PROPAGATION.test(option))
-      draft.warn(entry, `:${option} has no effect: the container sees the mounts that exist when it starts`);
     else if (option === "idmap")
       draft.warn(entry, ":idmap has no effect: users of the container have their own IDs on the machine");
     else if (option === "nocopy")
@@ -88,7 +107,7 @@ function checkVolumeOptions(draft: Draft, entry: Entry, options: readonly string
         entry,
         `has :${option}, which rkt cannot enforce here; mount the source with ${option} and leave it out`,
       );
-    else if (option !== "ro" && option !== "bind" && !DEFAULT_OPTIONS.includes(option))
+    else if (option !== "ro" && option !== "bind" && !PROPAGATION.test(option) && !DEFAULT_OPTIONS.includes(option))
       refuseEntry(entry, `has the option ${JSON.stringify(option)}; known are ro, rw, z, Z, U, bind and rbind`);
   }
 }

@@ -24,12 +24,13 @@ export function readNetworks(draft: Draft, containerName: string, pod: string | 
   const entries = section.all("Network");
   const [first] = entries;
   const mode = first?.value.split(":")[0] ?? "";
+  if (pod !== undefined) draft.joinNetwork(pod);
   if (pod !== undefined && mode !== "host" && mode !== "none") {
     for (const entry of entries) draft.warn(entry, "has no effect: the container uses the network of its pod");
     draft.unit.push(["JoinsNamespaceOf", pod], ["BindsTo", pod], ["After", pod]);
     return "joined";
   }
-  // A pod without a network of its own has none to share.
+  // A pod in the network of the machine has no namespace to share.
   if (pod !== undefined) draft.unit.push(["BindsTo", pod], ["After", pod]);
   if (first !== undefined && (mode === "host" || mode === "none")) {
     if (entries.length > 1) refuseEntry(first, `joins ${mode} with other networks`);
@@ -42,6 +43,7 @@ export function readNetworks(draft: Draft, containerName: string, pod: string | 
   if (other !== undefined) {
     if (entries.length > 1) refuseEntry(other, "joins the network of a container with other networks");
     const service = containerService(draft, other);
+    draft.joinNetwork(service);
     // Not BindsTo=, which stops this container when the other one fails. systemd would not start it again with the other one.
     draft.unit.push(["JoinsNamespaceOf", service], ["Requires", service], ["After", service]);
     return "joined";

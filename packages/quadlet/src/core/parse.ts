@@ -1,4 +1,4 @@
-import { RequestError, sanitizeName, VOLUME_DIRECTORY } from "@keelson/pods/internal";
+import { NAME_ANNOTATION, RequestError, sanitizeName, VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import type { QuadletContainer, QuadletResolver } from "./container.ts";
 import { Draft } from "./draft.ts";
 import { readHealth } from "./health.ts";
@@ -10,7 +10,7 @@ import { readNetworks } from "./networks.ts";
 import { translatePodmanArgs } from "./podman-args.ts";
 import { readPorts } from "./ports.ts";
 import { readCommand, readEnvironment, readImage, readLabels, readReload, readUser } from "./process.ts";
-import { ContainerSection, entryOf, readOptions, type UnitOptionNode } from "./section.ts";
+import { ContainerSection, entryOf, readOptions, refuseEntry, type UnitOptionNode } from "./section.ts";
 import { readDevices, readSecurity } from "./security.ts";
 import { readSettings } from "./settings.ts";
 
@@ -61,11 +61,17 @@ export function parseContainerFile(
   return { ...readContainer(draft, name, file), others: othersOf(options) };
 }
 
-/** Reports a `Restart=` of Docker, which systemd ignores. */
+/** Reports a `Restart=` of Docker, which systemd ignores, and refuses what systemd would refuse. */
 function checkRestart(draft: Draft, options: readonly UnitOptionNode[], file: string): void {
-  const option = options.findLast(({ section, name }) => section === "Service" && name === "Restart");
-  if (option === undefined) return;
-  const entry = entryOf(option, file);
+  const [type, entry] = ["Type", "Restart"].map((key) => {
+    const option = options.findLast(({ section, name }) => section === "Service" && name === key);
+    return option && entryOf(option, file);
+  });
+  if (type !== undefined && /^(forking|dbus)$/.test(type.value))
+    refuseEntry(type, `${type.value} does not fit a container: leave it out, or write Notify= in [Container]`);
+  if (entry === undefined) return;
+  if (type?.value === "oneshot" && /^(always|on-success)$/.test(entry.value))
+    refuseEntry(entry, `${entry.value} is refused by systemd with Type=oneshot: write Restart=on-failure`);
   if (!/^(no|always|on-(success|failure|abnormal|watchdog|abort))?$/.test(entry.value))
     draft.warn(entry, `${entry.value} has no effect, because systemd does not know it; write Restart=always`);
 }
@@ -119,6 +125,9 @@ function readContainer(draft: Draft, name: string, file: string): Omit<QuadletCo
     ...draft.pod,
     image,
     `--name=${app}`,
+    ...(section.last("ContainerName") === undefined && !draft.isJoining
+      ? []
+      : [`--annotation=${NAME_ANNOTATION}=${containerName}`]),
     ...draft.app,
     ...(command.length === 0 ? [] : ["--", ...command]),
   ];

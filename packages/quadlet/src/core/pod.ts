@@ -1,6 +1,6 @@
 import { script, UNIT_POD, type UnitSetting, VOLUME_DIRECTORY } from "@keelson/pods/internal";
 import type { QuadletResolver } from "./container.ts";
-import { Draft } from "./draft.ts";
+import { Draft, flagOf } from "./draft.ts";
 import { requiresMounts } from "./machine-paths.ts";
 import { readNetworks } from "./networks.ts";
 import { type PodmanArgs, translatePodmanArgs } from "./podman-args.ts";
@@ -14,6 +14,7 @@ import {
   readResource,
   warningOf,
 } from "./resource.ts";
+import { sampleOf } from "./sample.ts";
 import { ContainerSection, entryOf, readOptions, refuseEntry } from "./section.ts";
 
 /** Keys that apply to each container of the pod. */
@@ -47,10 +48,12 @@ export function convertPod(
   readPorts(draft, kind === "own");
   const hostName = section.last("HostName");
   if (hostName !== undefined) draft.add(hostName, { pod: [`--hostname=${hostName.value}`] });
+  // As with podman. Its containers take it from the pod.
+  else if (kind !== "host" && isHostname(name)) draft.pod.push(flagOf("hostname", name));
   const own = kind === "own";
   const settings: UnitSetting[] = [
     ...CREATES,
-    ...(own ? [["PrivateNetwork", "yes"] as const] : []),
+    ...(kind === "host" ? [] : [["PrivateNetwork", "yes"] as const]),
     ["ExecStart", commandLine(script("rt-prepare"), "%N", "--no-apps", ...draft.pod)],
     ...(own
       ? ([
@@ -67,21 +70,23 @@ export function convertPod(
   };
 }
 
+function isHostname(name: string): boolean {
+  return /^(?!.{65})\w([\w-]{0,61}\w)?(\.\w([\w-]{0,61}\w)?)*$/.test(sampleOf(name));
+}
+
 /** Returns the settings of [Pod], with those that `PodmanArgs=` stands for. */
-function podEntries(input: QuadletInput): PodmanArgs {
+function podEntries(input: QuadletInput, type = "Pod"): PodmanArgs {
   const entries = readOptions(input.text, input.path)
-    .filter(({ section }) => section === "Pod")
+    .filter(({ section }) => section === type)
     .map((option) => entryOf(option, input.path));
   const args = translatePodmanArgs(new ContainerSection(entries).words("PodmanArgs"));
   return { entries: [...entries.filter(({ key }) => key !== "PodmanArgs"), ...args.entries], ignored: args.ignored };
 }
 
-/**
- * Returns `host` or `none` for a pod that has no network of its own. Its containers then use this mode instead of joining the pod.
- */
-export function networkMode(input: QuadletInput): "host" | "none" | undefined {
-  const mode = podEntries(input).entries.findLast(({ key }) => key === "Network")?.value;
-  return mode === "host" || mode === "none" ? mode : undefined;
+/** Reports whether a pod or a container has the network of the machine. Containers then use that instead of joining it. */
+export function hasHostNetwork(input: QuadletInput): boolean {
+  const type = input.path.endsWith(".pod") ? "Pod" : "Container";
+  return podEntries(input, type).entries.findLast(({ key }) => key === "Network")?.value === "host";
 }
 
 /**

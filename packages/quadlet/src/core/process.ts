@@ -71,10 +71,9 @@ export function readEnvironment(draft: Draft): void {
   if (host !== undefined && section.flag("EnvironmentHost") === true) draft.add(host, { pod: ["--inherit-env"] });
   const zone = section.last("Timezone");
   if (zone === undefined) return;
-  if (zone.value === "local")
-    return draft.warn(zone, "local has no effect: the container keeps the time zone of its image");
-  draft.warn(zone, "sets the variable TZ; the image needs the time zone's file, as in the package tzdata");
-  draft.add(zone, { app: [`--environment=TZ=${zone.value}`] });
+  draft.addRecent(zone, flagOf("timezone", zone.value));
+  // Many images set this variable, which overrides the file.
+  if (zone.value !== "local") draft.add(zone, { app: [`--environment=TZ=${zone.value}`] });
 }
 
 /** Reads `Label=` and `Annotation=`, lists of `NAME=VALUE`. */

@@ -121,7 +121,6 @@ describe("a .container file", () => {
       "web.container:3: Volume= :z has no effect: this OS has no SELinux labels",
       "web.container:5: LogDriver= has no effect: the output goes to the journal",
       "web.container:6: PodmanArgs= --rm has no effect",
-      "web.container:6: PodmanArgs= --tz local has no effect: the container keeps the time zone of its image",
     ]);
   });
 

@@ -1,7 +1,8 @@
-import { DEVICES, script, UNIT_POD, type UnitSetting } from "@keelson/pods/internal";
+import { DEVICES, SHARING_MOUNTS, script, UNIT_POD, type UnitSetting } from "@keelson/pods/internal";
 import { quoteWord } from "@keelson/unit";
 import type { QuadletContainer, QuadletWarning } from "./container.ts";
 import { parseContainerFile, type QuadletOptions } from "./parse.ts";
+import { commandLine } from "./resource.ts";
 import { placeOf } from "./section.ts";
 
 /** Time limit of a start, which may have to pull the image. */
@@ -71,7 +72,7 @@ function serviceSettings(container: QuadletContainer): UnitSetting[] {
   const isJoined = container.unit.some(([key]) => key === "JoinsNamespaceOf");
   return [
     ["Type", "exec"],
-    ["PrivateMounts", "yes"],
+    ["PrivateMounts", isSharing(container) ? "no" : "yes"],
     ...(container.hasOwnNetwork || isJoined ? [["PrivateNetwork", "yes"] as const] : []),
     ...DEVICES,
     ["KillMode", "mixed"],
@@ -87,15 +88,24 @@ function serviceSettings(container: QuadletContainer): UnitSetting[] {
   ];
 }
 
+/** Reports whether mounts of the container reach the machine. */
+function isSharing({ recentFlags = [] }: QuadletContainer): boolean {
+  return recentFlags.some((flag) => /^--volume-propagation=.*=rshared$/.test(flag));
+}
+
 function commands(container: QuadletContainer): UnitSetting[] {
   const isReporting = container.settings.some(([key, value]) => key === "Type" && value === "notify");
+  const unshare = isSharing(container) ? [commandLine(...SHARING_MOUNTS)] : [];
   const { recentFlags } = container;
   const variable = recentFlags === undefined ? [] : ["/usr/bin/env", quoteWord(`RKT_FLAGS=${recentFlags.join(" ")}`)];
   return [
     // systemd replaces variables such as ${TAG} in the arguments, as it does in podman's.
     ["ExecStartPre", [...variable, script("rt-prepare"), "%N", ...container.arguments.map(quoteWord)].join(" ")],
     ...(container.hasOwnNetwork ? [["ExecStartPre", `${script("rt-net")} add ${UNIT_POD}`] as const] : []),
-    ["ExecStart", `${script("rt-exec")} ${UNIT_POD} ${container.app}${isReporting ? "" : " quiet"}`],
+    [
+      "ExecStart",
+      [...unshare, script("rt-exec"), UNIT_POD, container.app, ...(isReporting ? [] : ["quiet"])].join(" "),
+    ],
     ["ExecStop", `-${script("rt-kill")} ${UNIT_POD} ${container.app}`],
     ["ExecStopPost", `-${script("rt-stop")} ${UNIT_POD} ${container.app}`],
   ];

@@ -75,7 +75,7 @@ export function commandLine(...words: readonly string[]): string {
 
 /** Generates the service of a resource. The file's own settings override the generated ones, except the commands. */
 export function renderResource(file: ResourceFile, type: string, service: ResourceService): string {
-  const { others } = file;
+  const others = file.others.flatMap(forOneshot);
   const line = ([key, value]: UnitSetting) => `${key}=${value}\n`;
   const section = (wanted: string) =>
     others.filter((option) => option.section === wanted).map(({ raw }) => (raw.endsWith("\n") ? raw : `${raw}\n`));
@@ -94,6 +94,17 @@ export function renderResource(file: ResourceFile, type: string, service: Resour
     ...service.settings.filter(isCommand).map(line),
     ...rest.flatMap((each) => [`\n[${each}]\n`, ...section(each)]),
   ].join("");
+}
+
+/**
+ * Adapts a line of the file to the service, which has `Type=oneshot`, while podman's pod has a process. systemd refuses to restart such a service after
+ * its success; here only a failure ends it.
+ */
+function forOneshot(line: QuadletLine): QuadletLine[] {
+  if (line.section !== "Service") return [line];
+  if (line.name === "Type") return [];
+  const policy = line.name === "Restart" ? /=\s*(always|on-success)\s*$/.exec(line.raw)?.[1] : undefined;
+  return policy === undefined ? [line] : [{ ...line, raw: `Restart=${policy === "always" ? "on-failure" : "no"}\n` }];
 }
 
 /** Settings of a service that creates something and then counts as started. */
