@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { CONTAINER_RUNNING, CriClient, images, runtime } from "@keelson/cri/testing";
 import { Status } from "@keelson/grpc";
-import { NamespaceMode, PodSandboxState } from "@keelson/proto/cri";
+import { MountPropagation, NamespaceMode, PodSandboxState } from "@keelson/proto/cri";
 import { eventually, Prng } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { IMAGE, PRIVATE, SOCKET, TestNode, whyNoNode } from "./harness/node.ts";
@@ -157,6 +157,82 @@ describe.skipIf(whyNoNode !== undefined)("crid", () => {
     ]);
   });
 
+  it("gives a container copies of devices from anywhere on the node", async () => {
+    await node.sh("mkdir -p /var/lib/kubelet/d; cd /var/lib/kubelet; mknod -m 660 d/zero c 1 5; ln -s d/zero link");
+    const devices = [
+      { hostPath: "/var/lib/kubelet/link", containerPath: "/disk", permissions: "rw" },
+      { hostPath: "/var/lib/kubelet/d", containerPath: "/dev/all" },
+    ];
+    const script = "for each in /disk /dev/all/zero; do head -c 5 $each | wc -c; stat -c %a $each; chown 7 $each; done";
+    const id = await client.run(await client.sandbox(), script, { devices });
+    expect((await client.ended(id)).exitCode).toBe(0);
+    expect(await client.log(id)).toEqual(["5", "660", "5", "660"].map((line) => `stdout F ${line}`));
+    expect(await node.sh("stat -c %u /var/lib/kubelet/d/zero")).toBe("0");
+  });
+
+  it("mounts images and their subpaths read-only, and none of them on the node", async () => {
+    const sandbox = await client.sandbox({ linux: { securityContext: { privileged: true } } });
+    const image = (containerPath: string, imageSubPath = "") => ({
+      containerPath,
+      image: { image: IMAGE },
+      imageSubPath,
+    });
+    const mounts = [image("/whole"), image("/pages", "www"), image("/page", "www/index.html")];
+    const script =
+      "cat /whole/www/index.html /pages/index.html /page; touch /whole/a /pages/a 2>&1 | grep -c Read-only; exec sleep 1000";
+    const shared = { containerPath: "/mnt", hostPath: "/mnt", propagation: MountPropagation.PROPAGATION_BIDIRECTIONAL };
+    for (const more of [[], [shared], [shared]]) {
+      const id = await client.run(sandbox, script, { mounts: [...mounts, ...more] });
+      await expect.poll(() => client.log(id)).toEqual([...Array(3).fill("stdout F hello from a pod"), "stdout F 2"]);
+    }
+    expect(await node.sh("grep -c /run/crid/images/ /proc/1/mountinfo || :")).toBe("0");
+    await expect(client.run(sandbox, "true", { mounts: [image("/a", "absent")] })).rejects.toThrow("has no absent");
+    await client.call(runtime.stopPodSandbox, { podSandboxId: sandbox });
+  });
+
+  it("has the files that a container writes where cAdvisor counts them", async () => {
+    const sandbox = await client.sandbox();
+    const id = await client.run(sandbox, "head -c 3000000 /dev/urandom >/big");
+    await client.ended(id);
+    expect(await node.sh(`find /var/lib/rkt/pods/cri/${sandbox}/apps/${id}/diff -size +1M -printf %f`)).toBe("big");
+    const written = async () =>
+      (await client.call(runtime.containerStats, { containerId: id })).stats?.writableLayer?.usedBytes?.value;
+    await expect.poll(written).toBeGreaterThan(3_000_000n);
+  });
+
+  it("lets a program of another user have the capabilities of its file, also without privilege escalation", async () => {
+    // cap_net_bind_service=ep, set with setxattr(2) of amd64 or arm64.
+    const call = process.arch === "x64" ? 188 : 5;
+    await node.sh(`mkdir /var/lib/rkt/capable; cd /var/lib/rkt/capable; cp /usr/bin/busybox grep
+      perl -e 'syscall(${call}, my $p = "grep", my $n = "security.capability", my $v = pack("V5", 0x2000001, 1 << 10), 20, 0) == 0 or die'`);
+    const capabilities = { dropCapabilities: ["ALL"], addCapabilities: ["NET_BIND_SERVICE"] };
+    const id = await client.run(await client.sandbox(), "", {
+      command: ["/capable/grep", "CapEff", "/proc/self/status"],
+      mounts: [{ containerPath: "/capable", hostPath: "/var/lib/rkt/capable" }],
+      linux: { securityContext: { runAsUser: { value: 101n }, noNewPrivs: true, capabilities } },
+    });
+    await client.ended(id);
+    expect(await client.log(id)).toEqual(["stdout F CapEff:\t0000000000000400"]);
+    const plain = await client.run(
+      await client.sandbox(),
+      "grep -E 'Cap(Eff|Prm)' /proc/self/status | grep -c '0000000000000000'",
+      {
+        linux: { securityContext: { runAsUser: { value: 101n }, noNewPrivs: true, capabilities } },
+      },
+    );
+    await client.ended(plain);
+    expect(await client.log(plain)).toEqual(["stdout F 2"]);
+  });
+
+  it("names the timeout of a network plugin, for which a sandbox waits nearly as long as kubelet", async () => {
+    const sandbox = await client.sandbox();
+    expect(await node.sh(`systemctl show -P Environment crio-${sandbox}`)).toBe("RKT_ADD_SECONDS=220");
+    const script = `cp -a /var/lib/rkt/pods/cri/${sandbox} /run/slow; sed -i s/${sandbox}/slow/ /run/slow/start; cd /run/slow/net; echo yes >free
+      mv 0-pods/00-bridge 0-pods/00-slow; mkdir -p /opt/cni/bin; printf '#!/bin/sh\\n[ $CNI_COMMAND = DEL ] || exec sleep 100' >/opt/cni/bin/slow
+      chmod 755 /opt/cni/bin/slow; RKT_ADD_SECONDS=0.2 unshare --net /usr/lib/rkt/rt-net add /run/slow 2>&1 || :`;
+    expect(await node.sh(script)).toContain("ADD of 00-slow failed: the plugin slow did not answer within 0.2 s");
+  });
+
   it("ends what a container among the processes of the node leaves behind", async () => {
     const linux = { securityContext: { namespaceOptions: { pid: NamespaceMode.NODE } } };
     const id = await client.run(await client.sandbox({ linux }), "sleep 997 & exit 2", { linux });
@@ -221,8 +297,11 @@ describe.skipIf(whyNoNode !== undefined)("crid", () => {
       client.create(sandbox, "true", { linux: { securityContext: { runAsUsername: "ghost" } } }),
     ).rejects.toThrow("ghost");
     await expect(
-      client.create(sandbox, "true", { mounts: [{ containerPath: "/data", image: { image: IMAGE } }] }),
-    ).rejects.toMatchObject({ status: Status.UNIMPLEMENTED, message: expect.stringContaining("init container") });
+      client.create(sandbox, "true", { mounts: [{ containerPath: "/data", image: { image: "absent:1" } }] }),
+    ).rejects.toMatchObject({ status: Status.NOT_FOUND, message: expect.stringContaining("pull it first") });
+    await expect(client.create(sandbox, "true", { devices: [{ hostPath: "/etc/passwd" }] })).rejects.toThrow(
+      "not a device",
+    );
     await node.write("/etc/cni/net.d/00-first.conf", '{"cniVersion":"1.0.0","name":"other","type":"absent"}');
     await expect(client.sandbox()).rejects.toThrow("plugin absent is not in");
     await node.sh("rm /etc/cni/net.d/00-first.conf");
@@ -248,7 +327,8 @@ describe.skipIf(whyNoNode !== undefined)("crid", () => {
     const id = await client.run(await client.sandbox(), "sleep 1000");
     // What a power cut leaves: the files on the disk, and nothing in /run.
     await node.sh(`systemctl stop crid; cp -a /var/lib/rkt/pods/cri /var/lib/rkt/disk; cp -a /var/lib/cni/networks /var/lib/rkt/addresses
-      systemctl kill --signal=KILL 'crio-*' || :; systemctl stop 'crio-*' || :; rm -rf /run/crid /run/rkt/net /var/lib/rkt/pods/cri /var/lib/cni/networks
+      systemctl kill --signal=KILL 'crio-*' || :; systemctl stop 'crio-*' || :; umount -q /run/crid/layers /run/crid/images || :
+      rm -rf /run/crid /run/rkt/net /var/lib/rkt/pods/cri /var/lib/cni/networks
       mv /var/lib/rkt/disk /var/lib/rkt/pods/cri; mv /var/lib/rkt/addresses /var/lib/cni/networks`);
     expect(await node.sh(ADDRESSES)).not.toBe("");
     await startCrid();

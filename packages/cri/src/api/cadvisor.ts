@@ -1,4 +1,4 @@
-import { mkdir, symlink } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { HttpHandler } from "@keelson/grpc";
 import { PodSandboxState } from "@keelson/proto/cri";
@@ -35,8 +35,8 @@ function nameOf(name: string, attempt: number, { config }: Sandbox): string {
 /** cAdvisor looks for the files that a container has written in `diff` below `root`. */
 async function ofContainer(container: Container): Promise<object> {
   const { status, directory, sandbox, pid = 0 } = container;
-  await mkdir(join(directory, "rootfs/upper"), { recursive: true }).catch(() => {});
-  await symlink("rootfs/upper", join(directory, "diff")).catch(() => {});
+  // Containers of earlier releases have none.
+  await mkdir(join(directory, "diff")).catch(() => {});
   return {
     name: nameOf(status.metadata?.name ?? "", status.metadata?.attempt ?? 0, sandbox),
     pid,

@@ -1,7 +1,7 @@
 import { normalize } from "node:path/posix";
 import type { ContainerPlan, OciMount } from "@keelson/pods/sandbox";
 import { type Mount, MountPropagation } from "@keelson/proto/cri";
-import { ConfigError, UnsupportedError } from "../errors.ts";
+import { ConfigError } from "../errors.ts";
 import { RUN } from "./layout.ts";
 import { idRanges } from "./pod-namespaces.ts";
 
@@ -21,7 +21,7 @@ export function bind(source: string, destination: string, options: readonly stri
 /**
  * Returns the mounts of a container, outer ones first. Those of `defaults` are left out where kubelet has its own.
  *
- * @throws ConfigError, UnsupportedError
+ * @throws ConfigError
  */
 export function containerMounts(
   given: readonly Mount[],
@@ -42,12 +42,23 @@ export function containerMounts(
   return { mounts, propagation: propagation ?? "private" };
 }
 
-function convert(mount: Mount): OciMount {
+/** Returns the name of the image that a mount shows, if it does. */
+export function imageOf({ image }: Mount): string | undefined {
+  return image?.image || undefined;
+}
+
+/** `index` is its position in the configuration. */
+function convert(mount: Mount, index: number): OciMount {
   const { containerPath, hostPath, readonly, recursiveReadOnly } = mount;
   const name = `the mount at ${JSON.stringify(containerPath)}`;
   const refuse = (why: string) => new ConfigError(`${name} ${why}`);
-  if (mount.image !== undefined && mount.image.image !== "")
-    throw new UnsupportedError(`${name} is an image, which crid cannot mount: copy its files with an init container`);
+  if (imageOf(mount) !== undefined) {
+    if (hostPath !== "") throw refuse("names both an image and a path on the node");
+    if (/^\/|\n|(^|\/)\.\.(\/|$)/.test(mount.imageSubPath))
+      throw refuse("has a subPath that is not inside of its image");
+    // The script `images` mounts it there.
+    return bind(`${RUN}/images/${index}/volume`, containerPath, ["rprivate", "ro", "nosuid", "nodev"]);
+  }
   if (!hostPath.startsWith("/")) throw refuse("has no absolute path on the node");
   const propagation = PROPAGATIONS[mount.propagation] ?? "rprivate";
   if (recursiveReadOnly && (!readonly || propagation !== "rprivate"))

@@ -112,6 +112,15 @@ describe("the plan of a container", () => {
   it("keeps the names of users out of the settings of its service", () => {
     const input = inputOf({ metadata: { name: "a\n%h $X" } }, { metadata: { name: "b", namespace: "c" } });
     expect(unitOf(input, containerPlan(input)).description).toBe("a__h__X of pod c/b");
-    expect(() => planOf({ devices: [{ hostPath: "/dev/a rwm\nUser=b" }] })).toThrow("is not a device");
   });
+
+  it("allows its devices by their numbers", () => {
+    const disk = { source: "/pod/apps/c/dev/0", target: "/dev/xvda", access: "rw", isBlock: true, number: 0x11_03_2cn };
+    const input = { ...inputOf(), devices: [disk] };
+    expect(unitOf(input, containerPlan(input)).settings).toContainEqual(["DeviceAllow", "/dev/block/259:300 rw"]);
+  });
+
+  it.each(["/etc", "a/../..", "a\nb"])("refuses the subPath %j of an image", (imageSubPath) =>
+    expect(() => planOf({ mounts: [{ containerPath: "/a", image: { image: "b" }, imageSubPath }] })).toThrow("subPath"),
+  );
 });

@@ -26,8 +26,21 @@ export interface ContainerInput {
   readonly targetPid?: number | undefined;
   /** Content of its seccomp profile. */
   readonly seccompText?: string | undefined;
-  /** Paths of the node's devices, for a privileged container. */
-  readonly nodeDevices?: readonly string[];
+  readonly devices?: readonly DeviceNode[];
+  /** The images that it mounts, by the names in its configuration. */
+  readonly volumeImages?: ReadonlyMap<string, PlanImage>;
+}
+
+/** A device of a container. */
+export interface DeviceNode {
+  /** Its file on the node. */
+  readonly source: string;
+  readonly target: string;
+  /** `r`, `w` and `m` for reading, writing and mknod. */
+  readonly access: string;
+  readonly isBlock: boolean;
+  /** Its major and minor number as a `dev_t`. */
+  readonly number: bigint;
 }
 
 /** The default of Kubernetes. */
@@ -66,7 +79,7 @@ export function containerPlan(input: ContainerInput): ContainerPlan {
     readOnlyRootfs: context?.readonlyRootfs === true,
     readOnlyTmpfs: false,
     ...containerMounts(config.mounts, defaultMounts(input, pod.hasIpc)),
-    devices: devicesOf(input),
+    devices: (input.devices ?? []).map(({ source, target, access }) => ({ source, target, access, isOptional: false })),
     namespaces: {
       ...containerNamespaces(pod, context?.namespaceOptions, pids),
       cgroup: context?.privileged === true ? "host" : "own",
@@ -123,13 +136,4 @@ export function imageVolumes({ directory, config, image }: ContainerInput): { so
     .map(destinationOf)
     .filter((path) => !mounted.has(path) && !path.includes("\n"))
     .map((path, i) => ({ source: `${directory}/data/${i}`, path }));
-}
-
-function devicesOf({ config, nodeDevices = [] }: ContainerInput): NonNullable<ContainerPlan["devices"]> {
-  const given = config.devices.map(({ hostPath, containerPath, permissions }) => {
-    if (!/^\/dev\/\S+$/.test(hostPath) || !/^[rwm]{0,3}$/.test(permissions))
-      throw new ConfigError(`${JSON.stringify(hostPath)} is not a device in /dev with permissions such as rwm`);
-    return { source: hostPath, target: containerPath || hostPath, access: permissions || "rwm", isOptional: false };
-  });
-  return [...nodeDevices.map((path) => ({ source: path, target: path, access: "rwm", isOptional: false })), ...given];
 }

@@ -4,12 +4,13 @@ import {
   type ContainerPlan,
   containerFiles,
   DEVICES,
-  deviceSettings,
   type PodFile,
   script,
   type UnitPlan,
+  type UnitSetting,
 } from "@keelson/pods/sandbox";
-import { type ContainerInput, imageVolumes } from "./container-plan.ts";
+import { imageOf } from "./container-mounts.ts";
+import { type ContainerInput, type DeviceNode, imageVolumes } from "./container-plan.ts";
 import { plainText, runDirectory, SCRIPTS, sliceDirectory, sliceOf, unitName } from "./layout.ts";
 
 /** Time for `rt-stop` in addition to the container's own. */
@@ -26,6 +27,7 @@ export function filesOf(input: ContainerInput, plan: ContainerPlan): PodFile[] {
   });
   const { uid, gid } = plan.process.user;
   const volumes = imageVolumes(input).map(({ source, path }) => `${source}\n${path}\n${uid}:${gid}\n`);
+  const images = imageLines(input);
   const file = (path: string, content: string): PodFile => ({ path, content, mode: 0o600 });
   return [
     ...containerFiles(plan, { isTerminal: config.tty }),
@@ -33,7 +35,24 @@ export function filesOf(input: ContainerInput, plan: ContainerPlan): PodFile[] {
     file(`apps/${id}/stdout`, ""),
     file(`apps/${id}/stderr`, ""),
     ...(volumes.length === 0 ? [] : [file(appFile(id, "volumes"), volumes.join(""))]),
+    ...(images === "" ? [] : [file(`apps/${id}/mounted-images`, images)]),
   ];
+}
+
+/** Returns what the script `images` reads. Each mount of an image has a line with its number and its layers, topmost first, and one with its subpath. */
+function imageLines({ config, volumeImages }: ContainerInput): string {
+  const lines = config.mounts.map((mount, i) => {
+    const layers = volumeImages?.get(imageOf(mount) ?? "")?.layers.map(({ path }) => path);
+    return layers === undefined ? "" : `${i} ${layers.toReversed().join(" ")}\n${mount.imageSubPath}\n`;
+  });
+  return lines.join("");
+}
+
+/** Returns the setting that allows a device by its numbers, since systemd takes no path outside of /dev. Source of the encoding: makedev(3). */
+function allowDevice({ isBlock, number, access }: DeviceNode): UnitSetting {
+  const major = ((number >> 8n) & 0xfffn) | ((number >> 32n) & 0xffff_f000n);
+  const minor = (number & 0xffn) | ((number >> 12n) & 0xffff_ff00n);
+  return ["DeviceAllow", `/dev/${isBlock ? "block" : "char"}/${major}:${minor} ${access}`];
 }
 
 function inputOf({ tty, stdin, stdinOnce }: ContainerInput["config"]): string {
@@ -43,7 +62,10 @@ function inputOf({ tty, stdin, stdinOnce }: ContainerInput["config"]): string {
 }
 
 /** Returns the service of a container, without its limits. It ends with that of its sandbox. */
-export function unitOf({ id, directory, config, sandbox }: ContainerInput, plan: ContainerPlan): UnitPlan {
+export function unitOf(
+  { id, directory, config, sandbox, devices = [] }: ContainerInput,
+  plan: ContainerPlan,
+): UnitPlan {
   const { name = "", namespace = "" } = sandbox.config.metadata ?? {};
   // systemd's PrivateMounts= would keep the mounts of the container from the node.
   const propagation = plan.propagation === "rshared" ? "unchanged" : "slave";
@@ -52,6 +74,7 @@ export function unitOf({ id, directory, config, sandbox }: ContainerInput, plan:
     "--mount",
     `--propagation=${propagation}`,
     "--",
+    ...(config.mounts.some((mount) => imageOf(mount) !== undefined) ? [`${SCRIPTS}/images`, directory] : []),
     script("rt-exec"),
     sandbox.directory,
     id,
@@ -66,7 +89,7 @@ export function unitOf({ id, directory, config, sandbox }: ContainerInput, plan:
       ["BindsTo", unitName(sandbox.id)],
       ["After", unitName(sandbox.id)],
       ["Type", "exec"],
-      ...(plan.protectPaths ? [...DEVICES, ...deviceSettings(plan.devices)] : []),
+      ...(plan.protectPaths ? [...DEVICES, ...devices.map(allowDevice)] : []),
       ["TasksMax", "infinity"],
       ["ExecStop", `-${script("rt-kill")} ${sandbox.directory} ${id}`],
       ["ExecStopPost", `-${script("rt-stop")} ${sandbox.directory} ${id}`],

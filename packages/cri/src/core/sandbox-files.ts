@@ -101,7 +101,9 @@ export function sandboxUnit(id: string, directory: string, config: PodSandboxCon
       ["ExecStop", `-${SCRIPTS}/sandbox stop ${directory}`],
       ["ExecStopPost", `-${SCRIPTS}/sandbox clean ${directory}`],
       ["OOMPolicy", "continue"],
-      ["TimeoutStartSec", "2min"],
+      // kubelet waits 240 s for a sandbox. Plugins need long in a burst of pods, and the message of their timeout must reach it.
+      ["Environment", "RKT_ADD_SECONDS=220"],
+      ["TimeoutStartSec", "235s"],
       ["SyslogIdentifier", "crid-sandbox"],
       ["CollectMode", "inactive-or-failed"],
     ],

@@ -1,9 +1,10 @@
-import { link, mkdir, readdir, readFile, rm } from "node:fs/promises";
+import { chmod, link, mkdir, readFile, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
 import { readUserFiles, type StoredImage } from "@keelson/images";
 import { isNotFound, isPresent, type PlanImage } from "@keelson/pods/sandbox";
 import type { ContainerConfig } from "@keelson/proto/cri";
+import { imageOf } from "../core/container-mounts.ts";
 import { type ContainerInput, containerPlan } from "../core/container-plan.ts";
 import { seccompFile } from "../core/container-security.ts";
 import { filesOf, unitOf } from "../core/container-unit.ts";
@@ -12,6 +13,7 @@ import { type ContainerRecord, formatContainer, RECORD_FILE } from "../core/reco
 import { resourceSettings } from "../core/resources.ts";
 import { ConfigError, NotFoundError } from "../errors.ts";
 import { type Context, writeFiles } from "./context.ts";
+import { makeDevices } from "./devices.ts";
 import type { Sandbox } from "./sandbox.ts";
 
 /** A container to create. */
@@ -20,6 +22,8 @@ export interface ContainerRequest {
   readonly config: ContainerConfig;
   readonly sandbox: Sandbox;
   readonly image: StoredImage;
+  /** The images that it mounts, by the names in its configuration. */
+  readonly volumeImages: ReadonlyMap<string, StoredImage>;
   readonly targetPid: number | undefined;
 }
 
@@ -39,13 +43,18 @@ export async function createContainer({ machine }: Context, request: ContainerRe
       sandbox: { id: sandbox.id, directory: sandbox.directory, config: sandbox.config, pid: sandbox.pid() },
       image: await ownImage(image, join(directory, "layers")),
       seccompText: await readProfile(seccompFile(context)),
-      nodeDevices: context?.privileged === true ? await devicesIn("/dev") : [],
+      devices: await makeDevices(config, join(directory, "dev")),
+      volumeImages: await ownVolumeImages(request.volumeImages, join(directory, "images")),
     };
     const plan = containerPlan(input);
     // As with containerd, a missing path becomes a directory.
-    for (const { hostPath } of config.mounts)
+    for (const { hostPath } of config.mounts.filter((mount) => imageOf(mount) === undefined))
       if (!(await isPresent(hostPath))) await mkdir(hostPath, { recursive: true, mode: 0o755 });
     await writeFiles(sandbox.directory, filesOf(input, plan));
+    // cAdvisor counts what the container writes in `diff`, and follows no link.
+    for (const name of ["diff", "rootfs"]) await mkdir(join(directory, name), { mode: 0o755 });
+    await chmod(join(directory, "diff"), 0o755);
+    await symlink("../diff", join(directory, "rootfs/upper"));
     const { repoTags, repoDigests } = imageStatus(image);
     const record: ContainerRecord = {
       version: 1,
@@ -97,22 +106,18 @@ async function ownImage(image: StoredImage, directory: string): Promise<PlanImag
   return { id: image.id, name: image.names[0] ?? image.id, config: image.config, layers, files };
 }
 
+async function ownVolumeImages(
+  images: ReadonlyMap<string, StoredImage>,
+  directory: string,
+): Promise<Map<string, PlanImage>> {
+  const own = new Map<string, PlanImage>();
+  for (const [name, image] of images) own.set(name, await ownImage(image, join(directory, String(own.size))));
+  return own;
+}
+
 async function readProfile(path: string | undefined): Promise<string | undefined> {
   if (path === undefined) return undefined;
   return await readFile(path, "utf8").catch((cause: unknown) => {
     throw new ConfigError(`the seccomp profile ${path} cannot be read`, { path }, { cause });
   });
-}
-
-/** What crun creates in each container, and the directories of other file systems. */
-const OWN_DEVICES = /^\/dev\/(null|zero|full|u?random|tty|console|ptmx|pts|shm|mqueue|hugepages|fd|\..*)$/;
-
-async function devicesIn(directory: string): Promise<string[]> {
-  const found = (await readdir(directory, { withFileTypes: true })).map(async (entry) => {
-    const path = join(directory, entry.name);
-    if (OWN_DEVICES.test(path)) return [];
-    if (entry.isDirectory()) return await devicesIn(path);
-    return entry.isBlockDevice() || entry.isCharacterDevice() ? [path] : [];
-  });
-  return (await Promise.all(found)).flat();
 }

@@ -3,6 +3,7 @@ import { StateError } from "../errors.ts";
 
 const SIGNATURES = {
   fallocate: { arguments: ["i32", "i32", "i64", "i64"], return: "i32" },
+  mknod: { arguments: ["buffer", "u32", "u64"], return: "i32" },
   setns: { arguments: ["i32", "i32"], return: "i32" },
   socket: { arguments: ["i32", "i32", "i32"], return: "i32" },
   connect: { arguments: ["i32", "buffer", "u32"], return: "i32" },

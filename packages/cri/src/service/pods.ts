@@ -2,8 +2,10 @@ import { randomBytes } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDirectories, replaceFile, syncTree } from "@keelson/host/files";
+import type { StoredImage } from "@keelson/images";
 import { namesIn, readText } from "@keelson/pods/sandbox";
 import { type ContainerConfig, NamespaceMode, type PodSandboxConfig } from "@keelson/proto/cri";
+import { imageOf } from "../core/container-mounts.ts";
 import { RUN } from "../core/layout.ts";
 import { podNamespaces } from "../core/pod-namespaces.ts";
 import { formatSandbox, parseContainer, parseSandbox, RECORD_FILE } from "../core/records.ts";
@@ -174,19 +176,34 @@ export class Pods {
   async createContainer(sandbox: Sandbox, config: ContainerConfig | undefined): Promise<Container> {
     const metadata = config?.metadata;
     if (config === undefined || metadata === undefined) throw new ConfigError("the container has no metadata");
-    const image = await this.#options.images.find(config.image?.image ?? "");
-    if (image === undefined)
-      throw new NotFoundError(`the image ${JSON.stringify(config.image?.image)} was not found: pull it first`);
+    const image = await this.#image(config.image?.image ?? "");
+    const volumeImages = new Map<string, StoredImage>();
+    for (const name of config.mounts.flatMap((mount) => imageOf(mount) ?? []))
+      volumeImages.set(name, await this.#image(name));
     return await sandbox.inTurn(async () => {
       const isSame = ({ config: { metadata: other } }: Container) =>
         other?.name === metadata.name && other.attempt === metadata.attempt;
       if (this.containersOf(sandbox).some(isSame))
         throw new StateError(`the container ${metadata.name} exists already with attempt ${metadata.attempt}`);
-      const request = { id: newId(), config, sandbox, image, targetPid: this.#targetPid(sandbox, config) };
+      const request = {
+        id: newId(),
+        config,
+        sandbox,
+        image,
+        volumeImages,
+        targetPid: this.#targetPid(sandbox, config),
+      };
       const container = new Container(this.#context, sandbox, await createContainer(this.#context, request));
       this.containers.set(container.id, container);
       return container;
     });
+  }
+
+  /** @throws NotFoundError */
+  async #image(name: string): Promise<StoredImage> {
+    const image = await this.#options.images.find(name);
+    if (image === undefined) throw new NotFoundError(`the image ${JSON.stringify(name)} was not found: pull it first`);
+    return image;
   }
 
   async startContainer(container: Container): Promise<void> {

@@ -77,7 +77,7 @@ export class Stats {
 
   async #count(): Promise<void> {
     for (const container of this.#waiting) {
-      const directory = join(container.directory, "rootfs/upper");
+      const directory = join(container.directory, "rootfs/upper/");
       const [bytes, inodes] = [await du(directory, "--block-size=1"), await du(directory, "--inodes")];
       this.#disks.set(container, { atMs: Date.now(), bytes, inodes });
       this.#waiting.delete(container);

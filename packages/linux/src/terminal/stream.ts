@@ -5,8 +5,6 @@ import { ReadStream } from "node:tty";
 import { setNonBlocking, setSize, type TerminalSize } from "./calls.ts";
 import type { Pty } from "./console-socket.ts";
 
-/** Input waits this long for the program to start and to set its modes. Earlier, its echo would stand before the first output. */
-const START_MS = 200;
 const PAUSE_MS_MAX = 100;
 /** Linux holds less of a terminal's output. More comes from a process that the program has left behind. */
 const LAST_BYTES_MAX = 256 * 1024;
@@ -16,7 +14,6 @@ export class TerminalStream extends Duplex {
   readonly #pty: Pty;
   /** For reading only, because its writes would block. It closes the master. */
   readonly #reader: ReadStream;
-  readonly #started = delay(START_MS, undefined, { ref: false });
   #hasEnded = false;
 
   /** Takes over the file descriptors. When `ended` settles, the stream yields the rest of the output and closes. */
@@ -55,7 +52,6 @@ export class TerminalStream extends Duplex {
   }
 
   async #type(keys: Buffer): Promise<void> {
-    await this.#started;
     for (let at = 0, pauseMs = 1; at < keys.length && this.#isOpen; ) {
       try {
         at += writeSync(this.#pty.master, keys, at);

@@ -19,7 +19,8 @@ export interface ServiceManager {
   setProperties(name: string, settings: readonly UnitSetting[]): Promise<void>;
 }
 
-const START_MS_MAX = 150_000;
+/** Above the `TimeoutStartSec=` of all services, the longest of which is that of a sandbox of crid. */
+const START_MS_MAX = 300_000;
 
 /** Returns the systemd of this machine. `prefix` is put before every command, to reach that of another machine in tests. */
 export function systemctlManager(prefix: readonly string[] = []): ServiceManager {
