@@ -1127,6 +1127,9 @@ importers:
       '@keelson/bbolt':
         specifier: workspace:*
         version: link:../bbolt
+      '@keelson/etcd-v2':
+        specifier: workspace:*
+        version: link:../etcd-v2
       '@keelson/mvcc':
         specifier: workspace:*
         version: link:../mvcc

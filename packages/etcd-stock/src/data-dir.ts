@@ -1,10 +1,14 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import type { V2Tree } from "@keelson/etcd-v2/store";
 import type { Entry } from "@keelson/raft";
 import type { MemberId } from "@keelson/types";
 import { UpstreamDatabase } from "./database.ts";
 import { UpstreamDataError } from "./errors.ts";
 import { lockHolder } from "./lock-holder.ts";
+import type { UpstreamMember } from "./schema.ts";
+import { readSnapFile } from "./snap-file.ts";
+import { changesV2Store, V2Replay } from "./v2-replay.ts";
 import { readWal } from "./wal.ts";
 
 /** Contents of a data directory of upstream etcd. */
@@ -16,6 +20,12 @@ export interface UpstreamDataDir {
   readonly entries: readonly Entry[];
   /** Number of these entries that are not known to be committed. A majority may not have them. */
   readonly uncommitted: number;
+  /** The members as the cluster listed them, which `db.members()` does not up to etcd 3.5. */
+  readonly members: readonly UpstreamMember[];
+  /** The keys of the v2 API. */
+  readonly v2Keys: V2Tree;
+  /** Whether users and roles of the v2 API protect these keys. */
+  readonly hasV2Auth: boolean;
 }
 
 /** Reports whether `dir` looks like a data directory of upstream etcd. */
@@ -51,18 +61,27 @@ export async function openUpstreamDataDir(dir: string, walDir = join(dir, "membe
       db[Symbol.dispose]();
       db = new UpstreamDatabase(received);
     }
-    const wal = await readWal(walDir, db.applied.index);
-    const first = wal.entries[0]?.index ?? db.applied.index + 1;
-    if (first !== db.applied.index + 1) {
-      throw new UpstreamDataError(
-        `the log in ${walDir} has no entry ${db.applied.index + 1}, which follows the database`,
-        {
-          first,
-        },
-      );
+    const { index: applied } = db.applied;
+    // Since 3.6 the database has the true members, and there are no v2 keys.
+    const hasV2Store = /^(?:3\.[0-5]\.|$)/.test(db.clusterVersion);
+    const start = hasV2Store
+      ? await readSnapFile(snap, snapshotIndex)
+      : { logIndex: applied, tree: { index: 0, entries: [] } };
+    const v2 = new V2Replay(start.tree, hasV2Store ? 1 : Number.POSITIVE_INFINITY);
+    if (!hasV2Store) for (const member of db.members()) v2.addMember(member);
+    const after = Math.min(start.logIndex, applied);
+    const wal = await readWal(walDir, after, (entry) => entry.index > applied || changesV2Store(entry));
+    const first = wal.entries[0]?.index ?? after + 1;
+    if (first !== after + 1) {
+      const before =
+        after === applied ? "the database" : `the newest .snap file in ${snap}: copy the whole data directory`;
+      throw new UpstreamDataError(`the log in ${walDir} has no entry ${after + 1}, which follows ${before}`, { first });
     }
-    const uncommitted = wal.entries.filter((entry) => entry.index > wal.hardState.commit).length;
-    return { db, memberId: wal.memberId, entries: wal.entries, uncommitted };
+    for (const entry of wal.entries) if (entry.index > start.logIndex) v2.apply(entry);
+    const entries = wal.entries.filter((entry) => entry.index > applied);
+    const uncommitted = entries.filter((entry) => entry.index > wal.hardState.commit).length;
+    const { memberId } = wal;
+    return { db, memberId, entries, uncommitted, members: v2.members(), v2Keys: v2.keys(), hasV2Auth: v2.hasAuth };
   } catch (error) {
     db[Symbol.dispose]();
     throw error;

@@ -13,6 +13,8 @@ import {
   type UpstreamAuth,
   type UpstreamLease,
   type UpstreamMember,
+  u64,
+  V2_BUCKET,
 } from "./schema.ts";
 import { databaseBytes } from "./trailer.ts";
 
@@ -102,6 +104,11 @@ export class UpstreamDatabase implements Disposable {
     return written === "" && this.applied.term > 0 ? "3.5.0" : written;
   }
 
+  /** Version on which the members had agreed, such as `3.5.0`; empty before that. */
+  get clusterVersion(): string {
+    return new TextDecoder().decode(this.#all("cluster").get("clusterVersion"));
+  }
+
   *leases(): Generator<UpstreamLease> {
     for (const { value } of this.#entries("lease")) yield decodeLease(value);
   }
@@ -112,6 +119,16 @@ export class UpstreamDatabase implements Disposable {
 
   members(): UpstreamMember[] {
     return [...this.#entries("members")].map(({ key, value }) => decodeMember(key, value));
+  }
+
+  /**
+   * Returns the records of the v2 store in a snapshot of Keelson. An upstream cluster that was restored from one keeps the bucket and never
+   * changes it, so its snapshots have none.
+   */
+  v2Records(): (readonly [key: Uint8Array, value: Uint8Array])[] {
+    const values = [...(this.#buckets.get(V2_BUCKET)?.entries() ?? [])].map(({ value }) => value);
+    if (Buffer.compare(values.pop() ?? new Uint8Array(0), u64(this.applied.index)) !== 0) return [];
+    return values.flatMap((key, i) => (i % 2 === 0 ? [[key, values[i + 1] as Uint8Array] as const] : []));
   }
 
   auth(): UpstreamAuth {

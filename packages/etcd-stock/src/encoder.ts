@@ -14,6 +14,7 @@ import {
   type UpstreamLease,
   type UpstreamMember,
   u64,
+  V2_BUCKET,
 } from "./schema.ts";
 
 /** Contents of a database except keys and leases. */
@@ -44,6 +45,8 @@ export class UpstreamEncoder {
   readonly #keys: BucketWriter;
   readonly #leases: BucketWriter;
   readonly #isCounting: boolean;
+  #v2: BucketWriter | undefined;
+  #v2Entries = 0;
 
   /** @param emit receives the pages after the head, see `BboltWriter` */
   constructor(emit?: (page: Buffer) => void) {
@@ -69,8 +72,15 @@ export class UpstreamEncoder {
     this.#leases.put(u64(lease.id), encodeLease(lease));
   }
 
+  /** Adds a stored record of Keelson's v2 store. Its key becomes a value, since it can be longer than a key of bbolt. */
+  v2Record(key: Uint8Array, value: Uint8Array): void {
+    this.#v2 ??= this.#writer.bucket(V2_BUCKET);
+    for (const part of [key, value]) this.#v2.put(u64(this.#v2Entries++), part);
+  }
+
   finish(summary: UpstreamSummary): BboltLayout {
     const { applied, compaction, auth } = summary;
+    this.#v2?.put(bytes("consistent_index"), u64(applied.index));
     const compacted = encodeCompactRevision(compaction.revision);
     this.#bucket("meta", [
       ["consistent_index", u64(applied.index)],

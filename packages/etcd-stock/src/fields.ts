@@ -3,6 +3,7 @@ import { UpstreamDataError } from "./errors.ts";
 
 /** Fields of a small protobuf message by number. The last value of a repeated field is returned. */
 export interface Fields {
+  has(field: number): boolean;
   number(field: number): bigint;
   bytes(field: number): Uint8Array | undefined;
 }
@@ -18,7 +19,11 @@ export function readFields(message: Uint8Array, what: string): Fields {
     if ((tag & 7) === 0) numbers.set(reader.field, reader.uint64());
     else strings.set(reader.field, reader.view());
   }
-  return { number: (field) => numbers.get(field) ?? 0n, bytes: (field) => strings.get(field) };
+  return {
+    has: (field) => numbers.has(field) || strings.has(field),
+    number: (field) => numbers.get(field) ?? 0n,
+    bytes: (field) => strings.get(field),
+  };
 }
 
 const out = new WireWriter();

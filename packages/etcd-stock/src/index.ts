@@ -12,4 +12,5 @@ export { lockHolder } from "./lock-holder.ts";
 export type { UpstreamAlarm, UpstreamAuth, UpstreamLease, UpstreamMember } from "./schema.ts";
 export { type SnapshotStatus, snapshotStatus } from "./status.ts";
 export { hasTrailer, TRAILER_BYTES, verifyTrailer } from "./trailer.ts";
-export { isV2Request, readWal, type WalContent } from "./wal.ts";
+export { isV2Request } from "./v2-replay.ts";
+export { readWal, type WalContent } from "./wal.ts";

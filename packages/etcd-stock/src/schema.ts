@@ -14,6 +14,10 @@ import { readFields, writeNumbers } from "./fields.ts";
  *   cluster          clusterVersion → "3.5.0"; downgrade → JSON
  *   members          id in hex → JSON; members_removed: id in hex → "removed"
  *   auth             authEnabled: one byte; authRevision: u64 BE; authUsers, authRoles: name → authpb.User, authpb.Role
+ *
+ * Snapshots of Keelson with v2 keys have one more bucket, which upstream ignores:
+ *
+ *   keelson_v2       n: u64 BE → the key (n even) and the value (n odd) of a record of the v2 store; consistent_index: as in meta
  */
 
 /** Names of all buckets of upstream's database, sorted. */
@@ -29,6 +33,9 @@ export const BUCKETS = [
   "members_removed",
   "meta",
 ] as const;
+
+/** Bucket with the records of the v2 store. */
+export const V2_BUCKET = "keelson_v2";
 
 /** One of {@link BUCKETS}. */
 export type BucketName = (typeof BUCKETS)[number];

@@ -13,6 +13,7 @@ const CRC = 4n;
 const SNAPSHOT = 5n;
 const FRAME_BYTES = 8;
 const SECTOR_BYTES = 512;
+const NO_DATA = new Uint8Array(0);
 
 /** Contents of a write-ahead log. */
 export interface WalContent {
@@ -30,12 +31,17 @@ export interface WalContent {
  * the log, which a crash leaves. Any other damage is an error with the file and the offset.
  *
  * @param after entries up to this index are skipped
+ * @param isNeeded selects the entries whose data is kept
  * @throws UpstreamDataError
  */
-export async function readWal(dir: string, after: number): Promise<WalContent> {
+export async function readWal(
+  dir: string,
+  after: number,
+  isNeeded: (entry: Entry) => boolean = () => true,
+): Promise<WalContent> {
   const names = (await readdir(dir)).filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(name)).toSorted();
   if (names.length === 0) throw new UpstreamDataError(`${dir} holds no write-ahead log (*.wal)`, { dir });
-  const reader = new WalReader(after);
+  const reader = new WalReader(after, isNeeded);
   for (const [i, name] of names.entries()) {
     const before = names[i - 1];
     if (before !== undefined && sequence(name) !== sequence(before) + 1) {
@@ -55,6 +61,7 @@ function sequence(name: string): number {
 /** Collects the records of consecutive log files. */
 class WalReader {
   readonly #after: number;
+  readonly #isNeeded: (entry: Entry) => boolean;
   #crc = 0;
   #isFirst = true;
   #ids: { memberId: MemberId; clusterId: ClusterId } | undefined;
@@ -62,7 +69,8 @@ class WalReader {
   #entries: Entry[] = [];
   readonly #snapshots: number[] = [];
 
-  constructor(after: number) {
+  constructor(after: number, isNeeded: (entry: Entry) => boolean) {
+    this.#isNeeded = isNeeded;
     this.#after = after;
   }
 
@@ -138,7 +146,7 @@ class WalReader {
       });
     }
     // A copy, so that the file's buffer can be freed.
-    this.#entries.push({ ...entry, data: Uint8Array.from(entry.data) });
+    this.#entries.push({ ...entry, data: this.#isNeeded(entry) ? Uint8Array.from(entry.data) : NO_DATA });
   }
 }
 
@@ -150,16 +158,4 @@ function hasZeroSector(data: Uint8Array, fileAt: number): boolean {
     at = end;
   }
   return false;
-}
-
-const V2_METHODS = new Set(["GET", "QGET", "POST", "PUT", "DELETE", "SYNC"]);
-
-/** Reports whether an entry is a request of the v2 store. Members of etcd 3.5 use such requests to publish their addresses. */
-export function isV2Request(data: Uint8Array): boolean {
-  try {
-    const method = readFields(data, "a request").bytes(2);
-    return method !== undefined && V2_METHODS.has(Buffer.from(method).toString("latin1"));
-  } catch {
-    return false;
-  }
 }

@@ -23,8 +23,11 @@ export function addClusterFlags(command: Command): Command {
     );
 }
 
+/** A new cluster whose members are in the syntax of the flag. */
+export type FlagCluster = NewCluster & { readonly initialCluster: string };
+
 /** Returns the cluster that the flags describe, with the defaults of `etcd`. */
-export function clusterOf(flags: ClusterFlags): NewCluster {
+export function clusterOf(flags: ClusterFlags): FlagCluster {
   const name = flags.name ?? DEFAULT_NAME;
   return {
     name,

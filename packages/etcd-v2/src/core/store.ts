@@ -7,6 +7,7 @@ import { V2Node } from "./node.ts";
 import { childPath, namesOf } from "./paths.ts";
 import { encodeEvent, encodeNode, eventKey, nodeKey, type V2Records } from "./records.ts";
 import { V2Stats } from "./stats.ts";
+import type { V2Entry } from "./tree.ts";
 
 /** Index of a new store, as in upstream, whose members write records about themselves first. Clients treat 0 as unset. */
 export const FIRST_INDEX = 3;
@@ -73,6 +74,15 @@ export class V2Store {
   get(path: string, recursive: boolean, nowMs: number): V2Event {
     if (recursive) this.stats.recursiveGets++;
     return this.stats.count("gets", () => ({ action: "get", node: this.#find(path).tree(nowMs, recursive) }));
+  }
+
+  /** Iterates over all nodes below a directory, hidden ones included. */
+  *entries(directory = this.#root): Generator<V2Entry> {
+    for (const node of directory.children?.values() ?? []) {
+      const { path, createdIndex, modifiedIndex, expiresMs } = node;
+      yield { path, value: node.isDir ? undefined : node.value, createdIndex, modifiedIndex, expiresMs };
+      yield* this.entries(node);
+    }
   }
 
   /** Creates a file or directory, or replaces a file. */

@@ -51,15 +51,21 @@ async function requireEmpty(store: KvStore): Promise<void> {
  * Writes the first state of a new cluster, durably.
  *
  * @param at position before the first log entry; records that the store already holds as generation 1 are the state there
+ * @param learners names of the members that do not vote
  * @throws ConfigError
  */
-export async function writeGenesis(store: KvStore, config: ServerConfig, at: LogPosition = GENESIS): Promise<void> {
+export async function writeGenesis(
+  store: KvStore,
+  config: ServerConfig,
+  at: LogPosition = GENESIS,
+  learners: readonly string[] = [],
+): Promise<void> {
   const members: MemberInfo[] = [...config.initialCluster].map(([name, peerUrls]) => ({
     id: memberIdOf(peerUrls, config.initialClusterToken),
     name,
     peerUrls: [...peerUrls],
     clientUrls: [], // published by the member itself once it runs
-    isLearner: false,
+    isLearner: learners.includes(name),
   }));
   const own = config.initialCluster.get(config.name);
   if (own === undefined) {
@@ -71,7 +77,9 @@ export async function writeGenesis(store: KvStore, config: ServerConfig, at: Log
   if (new Set(ids).size !== ids.length) {
     throw new ConfigError("two members of the initial cluster have the same peer URLs", {});
   }
-  const confState: ConfState = { ...EMPTY_CONF_STATE, voters: ids.toSorted((a, b) => (a < b ? -1 : 1)) };
+  const idsOf = (isLearner: boolean) =>
+    members.flatMap((m) => (m.isLearner === isLearner ? [m.id] : [])).toSorted((a, b) => (a < b ? -1 : 1));
+  const confState: ConfState = { ...EMPTY_CONF_STATE, voters: idsOf(false), learners: idsOf(true) };
   const identity: Identity = {
     format: FORMAT,
     clusterId: clusterIdOf(ids),

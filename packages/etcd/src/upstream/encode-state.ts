@@ -11,7 +11,7 @@ import { AuthRecords } from "./auth-records.ts";
 
 /**
  * Encodes the records of a generation of the applied state, in order, as a database of upstream etcd. Keys and leases are encoded as they
- * come, the few other records at the end. Records that upstream does not keep there (the v2 keys) are left out.
+ * come, the few other records at the end.
  */
 export class StateEncoder {
   readonly #out: UpstreamEncoder;
@@ -92,6 +92,7 @@ export class StateEncoder {
     else if (kind === KIND.removedMember) this.#removed.push(idOfKey(key));
     else if (kind === KIND.clusterVersion) this.#clusterVersion = new TextDecoder().decode(value);
     else if (kind === KIND.lease) this.#out.lease(decodeLease(idOfKey(key), value));
+    else if (kind === KIND.v2) this.#out.v2Record(key, value);
     else if (kind === KIND.alarm) this.#alarms.push({ memberId: idOfKey(key), alarm: key[9] ?? 0 });
     else this.#auth.read(key, value);
   }

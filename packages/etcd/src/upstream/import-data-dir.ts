@@ -20,7 +20,10 @@ import { type Imported, type ImportSource, importState, type OnProgress } from "
 /** The new cluster, as configured by the flags of `etcd` with the same names. */
 export type NewCluster = Required<
   Pick<EtcdOptions, "name" | "initialCluster" | "initialClusterToken" | "advertisePeerUrls">
->;
+> & {
+  /** Names of the members that are learners. */
+  readonly learners?: readonly string[];
+};
 
 /** Options for the existing content of the data directory. */
 export interface ImportOptions {
@@ -56,7 +59,7 @@ export async function importDataDir(
     made = await makeDirectories(member);
     for (const left of content?.parts ?? []) await removePart(left);
     await mkdir(part, { mode: 0o700 });
-    const imported = await fill(part, config, source, onProgress);
+    const imported = await fill(part, config, cluster.learners, source, onProgress);
     if (upstream !== undefined) await writeFile(join(part, MIGRATED), `${await lastWrite(upstream)}\n`);
     onProgress("verifying", 0, 1);
     await source.verified;
@@ -93,13 +96,14 @@ async function install(part: string, member: string, upstream: UpstreamFiles | u
 async function fill(
   part: string,
   config: ServerConfig,
+  learners: NewCluster["learners"],
   source: ImportSource,
   onProgress: OnProgress,
 ): Promise<Imported> {
   const { store, revision, compactRevision, keys } = await importState(part, source, onProgress);
   await using _store = store;
   // Members restored from different snapshots by mistake thus get different positions, and Raft makes them equal.
-  await writeGenesis(store, config, { index: revision, term: 1 });
+  await writeGenesis(store, config, { index: revision, term: 1 }, learners);
   const disk = restoredDiskId(randomBytes(7).toString("hex"));
   await store.write([{ type: "put", key: META.disk, value: text(disk) }], { sync: true });
   return { revision, compactRevision, keys };

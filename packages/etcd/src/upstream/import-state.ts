@@ -1,5 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { isV2Request, type UpstreamDatabase } from "@keelson/etcd-stock";
+import { treeRecords, type V2Tree } from "@keelson/etcd-v2/store";
 import { decodeUpstreamKey } from "@keelson/mvcc";
 import { InternalRaftRequestSchema } from "@keelson/proto";
 import { EMPTY_CONF_STATE, type Entry, encodeConfState } from "@keelson/raft";
@@ -29,6 +30,8 @@ export interface ImportSource {
   readonly db: UpstreamDatabase;
   /** Entries of the source's log that its database does not have. */
   readonly entries: readonly Entry[];
+  /** The v2 keys of an upstream data directory. Default: those in the database, if it is a snapshot of this etcd. */
+  readonly v2Keys?: V2Tree | undefined;
   /**
    * Number by which to increase the revision. All earlier revisions are compacted. A client that has seen revisions after the snapshot thus never sees
    * the same number with another content.
@@ -66,7 +69,7 @@ export async function importState(path: string, source: ImportSource, onProgress
   // Verifies the written records, as the member does at its start.
   const store = await openLevelStore(path, { verifyTables: false, writeBufferBytes: WRITE_BUFFER_BYTES });
   try {
-    await store.write([...meta, ...recordsOf(db)].map(toOp), { sync: false });
+    await store.write([...meta, ...recordsOf(db), ...v2Records(source)].map(toOp), { sync: false });
     if (entries.length === 0) return { store, revision, compactRevision, keys };
     const { mvcc } = await replayAll(store, entries, onProgress);
     return { store, revision: mvcc.revision, compactRevision: mvcc.compactRevision, keys: mvcc.keys };
@@ -86,6 +89,12 @@ function recordsOf(db: UpstreamDatabase): Pair[] {
     [kindKey(KIND.applied), encodePosition(START)],
     [kindKey(KIND.confState), encodeConfState(EMPTY_CONF_STATE)],
   ];
+}
+
+function v2Records({ db, v2Keys }: ImportSource): Pair[] {
+  if (v2Keys === undefined) return db.v2Records();
+  // The index grows by one, so that a watch that has missed the last change fails, and its client reads the keys again.
+  return v2Keys.entries.length === 0 ? [] : treeRecords({ ...v2Keys, index: v2Keys.index + 1 });
 }
 
 function toOp([key, value]: Pair): WriteOp {
