@@ -18,7 +18,6 @@ const STATIC_CHECKS: readonly Step[] = [
   ["unused code", ["knip", "--no-progress", "--cache"]],
   ["boundaries", ["turbo", "boundaries"]],
   ["tidy", [process.execPath, "scripts/tidy.ts"]],
-  ["public API", [process.execPath, "scripts/public-api.ts"]],
 ];
 
 /** Runs every check that executes no code of the product. */

@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { ROOT, run } from "./lib.ts";
+import { LIBRARIES } from "./libraries.ts";
 import { type Library, readLibrary } from "./pack/library.ts";
-import { LIBRARIES } from "./public-api.ts";
 
 const DESTINATION = join(ROOT, "dist/docs");
 /** In a package of its own, because it needs the JavaScript API of the compiler, which TypeScript 7 does not have. */

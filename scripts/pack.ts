@@ -5,12 +5,12 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import type { Metafile } from "esbuild";
 import { ROOT, run } from "./lib.ts";
+import { LIBRARIES } from "./libraries.ts";
 import { bundleLibrary, DEPENDENCIES, OLDEST_NODE } from "./pack/bundle-library.ts";
 import { compileDeclarations, Declarations } from "./pack/declarations.ts";
 import { type Library, readLibrary, readManifest } from "./pack/library.ts";
 import { licensesOf } from "./pack/licenses.ts";
 import { packageFile, readmeOf } from "./pack/readme.ts";
-import { LIBRARIES } from "./public-api.ts";
 
 const DESTINATION = join(ROOT, "dist/npm");
 

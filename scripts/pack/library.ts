@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ROOT } from "../lib.ts";
-import { isForAll } from "../public-api.ts";
+import { isForAll } from "../libraries.ts";
 
 /** The fields of a package.json of the workspace that a packed library keeps or needs. */
 export interface Manifest {

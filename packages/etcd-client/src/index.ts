@@ -12,7 +12,7 @@ export {
 export { AuthClient } from "./auth.ts";
 export { EtcdClient } from "./client.ts";
 export { ClusterClient } from "./cluster.ts";
-export type { SrvRecord } from "./dns.ts";
+export { lookupSrv, type SearchConfig, type SrvRecord, type SrvSource } from "./dns.ts";
 export { type ParsedEndpoint, parseEndpoint } from "./endpoint.ts";
 export { codeOfText, type EtcdErrorCode } from "./error-codes.ts";
 export { CompactedError, EtcdError, type EtcdErrorOptions, LeaseLostError, NotOwnerError } from "./errors.ts";

@@ -1,2 +1,2 @@
-export { ProxyRightsError } from "./own-rights.ts";
+export { commonNameOf, ProxyRightsError } from "./own-rights.ts";
 export { EtcdProxy, type EtcdProxyOptions } from "./proxy.ts";

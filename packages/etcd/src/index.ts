@@ -21,6 +21,7 @@ export { clusterIdOf, memberIdOf } from "./start/ids.ts";
 export { MemoryStore } from "./start/memory-store.ts";
 export { type EndpointTls, endpointTls } from "./transport/member-tls.ts";
 export type { PeerAddress, PeerHandler, PeerTransport } from "./transport/port.ts";
+export { checkDataDir } from "./upstream/check-data-dir.ts";
 export { isDataDir, openDataDir } from "./upstream/data-dir.ts";
 export { type ImportOptions, importDataDir, type NewCluster } from "./upstream/import-data-dir.ts";
 export type { Imported, ImportSource, OnProgress } from "./upstream/import-state.ts";

@@ -36,6 +36,11 @@ export interface EtcdServerOptions {
   readonly jwt?: JwtTokens | undefined;
   /** Requests the members of the existing cluster. Required to join one with an empty store. */
   readonly remote?: () => Promise<RemoteCluster>;
+  /**
+   * Called when the identity is read from the store, before the member contacts any other.
+   * @deprecated the transport receives the identity when it is started
+   */
+  readonly onIdentity?: (ids: { clusterId: ClusterId; memberId: MemberId }) => void;
   readonly events?: Omit<MemberEvents, "onChanges" | "onV2Changes" | "onStateReplaced">;
 }
 
@@ -93,6 +98,7 @@ export class EtcdServer {
     const remote = this.#options.remote ?? (() => Promise.reject(new ConfigError("no cluster to join was given")));
     await replaceUnused(store, config, remote, this.#options.logger);
     const loaded = await loadMember(store, config, remote);
+    this.#options.onIdentity?.(loaded.identity);
     const hub = new WatchHub({ source: loaded.state.mvcc });
     const peerRecords = await loadPeerRecords(store, random);
     const member = new Member({ ...this.#options, store, peerRecords }, loaded, {

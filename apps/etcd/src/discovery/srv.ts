@@ -18,7 +18,7 @@ export interface Resolver {
 export const SYSTEM_RESOLVER: Resolver = {
   srv: async (name) => {
     // Loaded only here: most members do not use discovery.
-    const { lookupSrv } = await import("@keelson/etcd-client/internal");
+    const { lookupSrv } = await import("@keelson/etcd-client/dns");
     return await lookupSrv(name);
   },
   address: async (host) => (await lookupHost(host)).address,

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { join } from "node:path";
-import { type ConnectionOptions, TLSSocket } from "node:tls";
+import { type ConnectionOptions, checkServerIdentity, TLSSocket } from "node:tls";
 import type { TlsServerFactory } from "@keelson/grpc";
 import { parseHostUrl } from "@keelson/host/host-url";
 import {
@@ -26,6 +26,11 @@ export interface EndpointTls {
   readonly serve: TlsServerFactory;
   /** Opens a connection to another member, with the current content of the files, and verifies that member. */
   readonly connect: (options: ConnectionOptions) => TLSSocket;
+  /**
+   * Returns options for `tls.connect`, with which OpenSSL verifies the member.
+   * @deprecated use `connect`, which verifies as upstream does, and closes the connection when the certificate is revoked
+   */
+  readonly call: () => ConnectionOptions;
   /** The self-signed certificate of `auto`, PEM. */
   readonly generatedCertificate: string | undefined;
 }
@@ -85,7 +90,22 @@ function createTls(options: EndpointTlsOptions): EndpointTls | undefined {
         organizations: settings.allowedOrganizations,
         skipVerify: isAuto,
       }),
+    call: () => connectionOptions(shown, isAuto),
     generatedCertificate: isAuto ? read(settings.certFile).toString() : undefined,
+  };
+}
+
+function connectionOptions(files: TlsFiles, skipVerify: boolean): ConnectionOptions {
+  const { context, revoked } = files.current();
+  const { serverName } = files.settings;
+  return {
+    secureContext: context,
+    rejectUnauthorized: !skipVerify,
+    ...(serverName === undefined ? {} : { servername: serverName }),
+    checkServerIdentity: (host, certificate) =>
+      revoked.has(BigInt(`0x${certificate.serialNumber}`))
+        ? new Error(`transport: certificate serial ${certificate.serialNumber.toLowerCase()} revoked`)
+        : checkServerIdentity(host, certificate),
   };
 }
 
