@@ -92,6 +92,28 @@ describe.skipIf(reason !== undefined)("an application of containers", () => {
     home = await waitForHome(via, lost);
   }
 
+  it("a unit stays with its data in a drain, does not start without it, and moves after a copy", async () => {
+    const service = "[Service]\nStateDirectory=notes\nExecStart=/bin/sleep infinity\n";
+    const runs = async () =>
+      (await cluster.waitForUnits("notes runs", (rows) => rows[0]?.active === "active"))[0]?.machine ?? "";
+    await cluster.fleetctl(["start", await cluster.unitFile("notes.service", service)]);
+    const first = cluster.machine(await runs());
+    const other = cluster.machines.find((machine) => machine !== first) as Machine;
+    await cluster.fleetctl(["drain", first.spec.machineId]);
+    expect(await cluster.why("notes.service")).toContain(
+      `volume /var/lib/notes is on Machine(${first.spec.machineId})`,
+    );
+    await sh(first, "rmdir /var/lib/notes");
+    await cluster.fleetctl(["uncordon", first.spec.machineId]);
+    await expect.poll(() => cluster.why("notes.service")).toContain("volume /var/lib/notes is gone");
+    const move = () => cluster.fleetctl(["move", "notes.service", other.spec.machineId]);
+    await expect(move()).rejects.toThrow("lacks volumes of unit notes.service: /var/lib/notes");
+    await sh(other, "mkdir /var/lib/notes");
+    await move();
+    expect(await runs()).toBe(other.spec.name);
+    await cluster.fleetctl(["destroy", "notes.service"]);
+  });
+
   it("starts each container when those that it needs are healthy, and they find each other by name", async () => {
     await cluster.fleetctl(["start", "--no-block", join(SHOP, "web.container"), join(SHOP, "backup.container")]);
     home = await waitForHome();

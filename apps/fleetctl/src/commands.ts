@@ -153,9 +153,9 @@ function addLifecycle(add: Add): void {
     add(
       "move [unit-and-machine...]",
       "move a unit to another machine",
-      "Stops a unit, and starts it on a machine, which is given by name, id or prefix. Units that must be on its machine follow.\n\nExample:\n  fleetctl move web@1.service m2",
-      (c, a, f) => move(c, a, blocking(f)),
-    ),
+      "Stops a unit, and starts it on a machine, which is given by name, id or prefix. Units that must be on its machine follow.\n\nA unit with local volumes moves only if that machine has them: stop the unit and copy them first. With --forget-data it starts with empty ones.\n\nExample:\n  fleetctl move web@1.service m2",
+      (c, a, f) => move(c, a, blocking(f), f["forgetData"] === true),
+    ).option("--forget-data", "create empty volumes where the machine lacks those of the unit"),
   );
 }
 

@@ -144,7 +144,7 @@ async function poll(context: Context, name: string, check: Check, what: string, 
       const machine = namedLegend(refusal.machineID, await client.machines().catch(() => []));
       throw new CommandError(`Error waiting for units: ${machine} refuses unit ${name}: ${refusal.problem}`);
     }
-    const reason = await reasonFor(client, unit);
+    const reason = state === undefined ? await reasonFor(client, unit) : "";
     if (reason !== shown && io.isWatched) io.err(`Waiting for ${name}: ${reason}`);
     shown = reason;
     if (io.nowMs() >= deadlineMs) {
@@ -190,8 +190,8 @@ function isFinal({ systemdLoadState }: UnitStateEntity): boolean {
   return systemdLoadState !== "loaded";
 }
 
-/** Returns why a unit is not scheduled; empty when it is, or when the engine gives no reason, as upstream's does not. */
+/** Returns why a unit has no machine, or waits for its own; empty when the engine gives no reason, as upstream's does not. */
 async function reasonFor(client: FleetClient, unit: UnitEntity | undefined): Promise<string> {
-  if (unit === undefined || unit.machineID !== undefined) return "";
+  if (unit === undefined) return "";
   return (await client.why(unit.name).catch(() => undefined))?.reason ?? "";
 }

@@ -1,3 +1,5 @@
+import { lstat } from "node:fs/promises";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { abortable } from "@keelson/host/abortable";
 import { type Logger, silentLogger } from "@keelson/types";
@@ -46,6 +48,7 @@ const RETRY_MS_MAX = 2000;
 export class SystemdUnitManager implements UnitManager {
   readonly #address: string;
   readonly #journalctl: readonly [string, ...string[]];
+  readonly #root: string;
   readonly #log: Logger;
   readonly #files: UnitFiles;
   readonly #ownership: Ownership;
@@ -65,8 +68,23 @@ export class SystemdUnitManager implements UnitManager {
     this.#journalctl = options.journalctl ?? ["journalctl"];
     this.#log = options.logger ?? silentLogger;
     const { unitsDirectory = "/run/fleet/units", root = "/" } = options;
+    this.#root = root;
     this.#files = new UnitFiles(unitsDirectory, root);
     this.#ownership = new Ownership(unitsDirectory, root);
+  }
+
+  async hasPath(path: string): Promise<boolean | undefined> {
+    // A user's systemd has other directories, and specifiers are not expanded here.
+    if (!this.#address.endsWith("/system_bus_socket") || !/^\/[^%]*$/.test(path)) return undefined;
+    try {
+      await lstat(join(this.#root, path));
+      return true;
+    } catch (error) {
+      // The sandbox of this process may hide the directory.
+      return (error as NodeJS.ErrnoException).code === "ENOENT" && !/^\/(?:home|root|var\/home)\//.test(path)
+        ? false
+        : undefined;
+    }
   }
 
   async load(units: readonly UnitFile[]): Promise<void> {

@@ -83,6 +83,8 @@ export interface UnitManager extends AsyncDisposable {
    * processes. If a name or file is invalid, throws and changes nothing.
    */
   load(units: readonly UnitFile[]): Promise<void>;
+  /** Reports whether a path exists on the machine of the units. Absent, or undefined, if the manager cannot find that out. */
+  hasPath?(path: string): Promise<boolean | undefined>;
   /** Unloads units: deletes their files and resets their failed states. Does not stop running units; stop them first. */
   unload(names: readonly UnitName[]): Promise<void>;
   /**

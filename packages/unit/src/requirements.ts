@@ -4,6 +4,7 @@ import { globMatches, matchGlob } from "./glob.ts";
 import type { UnitNameInfo } from "./name.ts";
 import type { UnitOption } from "./options.ts";
 import { splitBlanks } from "./text.ts";
+import { serviceVolumes } from "./volumes.ts";
 
 /** Section with fleet's settings. */
 export const FLEET_SECTION = "X-Fleet";
@@ -24,6 +25,12 @@ export interface Requirements {
   readonly global: boolean;
   /** Instances of the template that a drain leaves active: a number, or a share of those that are started. */
   readonly minAvailable?: { readonly count: number } | { readonly percent: number };
+  /** Directories of its machine in which the unit keeps data, and which pin it there. Absent without any, and in a global unit. */
+  readonly volumes?: readonly string[];
+  /** Directories on which the unit mounts other storage. They pin no unit. */
+  readonly mountPoints?: readonly string[];
+  /** False with `Pin=false`: the unit's data is shared or may be lost, so it has no `volumes`. */
+  readonly isPinned?: false;
 }
 
 /** Result of {@link parseRequirements}. */
@@ -42,6 +49,7 @@ const KNOWN = new Set([
   "Replaces",
   "Global",
   "MinAvailable",
+  "Pin",
   "X-ConditionMachineID",
   "X-ConditionMachineBootID",
   "X-ConditionMachineOf",
@@ -74,6 +82,8 @@ export function parseRequirements(options: readonly UnitOption[], unit?: UnitNam
   }
   const global = isTruthy(values.get("Global")?.at(-1));
   const minAvailable = parseMinAvailable(values.get("MinAvailable")?.at(-1) ?? "", global, warnings);
+  const isPinned = parsePin(values.get("Pin")?.at(-1) ?? "", warnings);
+  const { volumes, mountPoints } = serviceVolumes(options, unit);
   return {
     requirements: {
       ...(machineId !== undefined && machineId !== "" ? { machineId } : {}),
@@ -83,6 +93,9 @@ export function parseRequirements(options: readonly UnitOption[], unit?: UnitNam
       replaces,
       global,
       ...(minAvailable === undefined ? {} : { minAvailable }),
+      ...(volumes.length > 0 && isPinned && !global ? { volumes } : {}),
+      ...(mountPoints.length > 0 ? { mountPoints } : {}),
+      ...(isPinned ? {} : { isPinned }),
     },
     warnings,
   };
@@ -175,6 +188,12 @@ function parseMinAvailable(text: string, isGlobal: boolean, warnings: string[]):
   else if (value <= 100) return { percent: value };
   else warnings.push(`MinAvailable=${text} has no effect: expected a number such as 2, or a share such as 50%`);
   return undefined;
+}
+
+function parsePin(text: string, warnings: string[]): boolean {
+  if (["false", "no", "0", "off", "f"].includes(text.toLowerCase())) return false;
+  if (text !== "" && !isTruthy(text)) warnings.push(`Pin=${text} has no effect: expected true or false`);
+  return true;
 }
 
 function isTruthy(value: string | undefined): boolean {

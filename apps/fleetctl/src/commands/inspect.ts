@@ -148,7 +148,7 @@ async function failuresOf({ client }: Context, { name, machines }: WhyEntity): P
 }
 
 function explainWhy(
-  { name, desiredState, currentState, machines, machineID, isSlow }: WhyEntity,
+  { name, desiredState, currentState, machines, machineID, reason, isSlow }: WhyEntity,
   failures: ReadonlyMap<string, string>,
   known: readonly MachineEntity[],
 ): string {
@@ -156,6 +156,8 @@ function explainWhy(
   if (desiredState === "inactive")
     return `${name} is not scheduled: its desired state is inactive (fleetctl start ${name})\n`;
   const here = machines.filter((machine) => machine.isHere).map(({ id }) => legend(id));
+  // Only a unit that waits for the machine with its volumes has both.
+  if (machineID !== undefined && reason !== undefined) return `${name} waits: ${reason}\n`;
   const lines = [
     machineID !== undefined || here.length > 0
       ? `${name} is ${currentState ?? "scheduled"} on ${here.length > 0 ? here.join(", ") : legend(machineID ?? "")}`

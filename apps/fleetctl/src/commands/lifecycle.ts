@@ -156,14 +156,19 @@ export async function restart(context: Context, args: readonly string[], blockin
 }
 
 /** `fleetctl move UNIT MACHINE`: waits until the unit is in its desired state there. */
-export async function move(context: Context, args: readonly string[], blocking: Blocking): Promise<number> {
+export async function move(
+  context: Context,
+  args: readonly string[],
+  blocking: Blocking,
+  forgetData: boolean,
+): Promise<number> {
   const { client, io } = context;
   const [unit, wanted] = args;
   if (unit === undefined || wanted === undefined || args.length > 2)
     throw new CommandError("One unit and one machine must be provided");
   const name = unitName(unit);
   const machine = findMachine(await client.machines(), wanted);
-  await moveUnit(client, name, machine.id, io.signal);
+  await moveUnit(client, name, machine.id, io.signal, { forgetData });
   const state = (await client.unit(name))?.desiredState === "loaded" ? "loaded" : "launched";
   await waitForState(context, [name], state, "move", blocking);
   if (state === "launched") await waitForActive(context, [name], blocking);

@@ -78,7 +78,14 @@ async function waitForEmpty(
   while (!io.signal.aborted) {
     const { units } = await client.cordonOf(id);
     const left = before.filter(({ name }) => !units.some((unit) => unit.name === name));
-    for (const { name } of left) io.out(`Unit ${name} has left\n`);
+    for (const { name } of left) {
+      const isPinned = first.some((unit) => unit.name === name && unit.isPinned === true);
+      io.out(
+        isPinned
+          ? `Unit ${name} has stopped until uncordon: its volumes are on this machine\n`
+          : `Unit ${name} has left\n`,
+      );
+    }
     before = units;
     const [next] = units;
     if (next === undefined) return undefined;

@@ -95,6 +95,7 @@ export class Agent {
       manager,
       memory,
       launchProof,
+      createdVolumes: (name) => registry.view.createdVolumes(name, options.machine.id),
       clock,
       random,
       logger,

@@ -15,6 +15,8 @@ export interface OperationsOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** Returns the volumes that must exist before a unit starts. Default: none. */
+  readonly createdVolumes?: (name: UnitName) => readonly string[];
 }
 
 /** Carries out the operations that `stepUnit` requests. */
@@ -67,6 +69,7 @@ export class Operations {
         await this.#loader.load({ name, content: operation.raw });
         break;
       case "start": {
+        await this.#requireVolumes(name);
         const result = await manager.start(name, { signal });
         if (result !== "done") logger.warn("start job did not succeed", { unit: name, result });
         return { type: "started", result, problem: await explainResult(manager, { name, raw: operation.raw }, result) };
@@ -76,6 +79,17 @@ export class Operations {
         break;
     }
     return { type: "done" };
+  }
+
+  /** Refuses a start that would create an empty volume in place of one that is lost. */
+  async #requireVolumes(name: UnitName): Promise<void> {
+    const { manager, createdVolumes } = this.#options;
+    for (const path of createdVolumes?.(name) ?? []) {
+      if ((await manager.hasPath?.(path)) !== false) continue;
+      throw new Error(
+        `volume ${path} is gone from this machine: restore it, or start with an empty one by fleetctl move --forget-data`,
+      );
+    }
   }
 
   async #runningDependents(name: UnitName): Promise<UnitName[]> {

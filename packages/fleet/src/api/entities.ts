@@ -38,6 +38,18 @@ export interface MachineEntity {
   readonly cordon?: Cordons;
 }
 
+/** Response of `GET /units/<n>/volumes`. */
+export interface VolumesEntity {
+  /** The machine that has the volumes; undefined if the unit can run anywhere. */
+  readonly machineID?: string;
+  /** Local volumes of the unit, and of those that are tied to it by `MachineOf=`. */
+  readonly volumes: readonly string[];
+  /** Other units on that machine that use one of them. */
+  readonly sharers: readonly string[];
+  /** The volumes that the machine in `?machineID=` is not known to have. */
+  readonly missing: readonly string[];
+}
+
 /** Response of `GET /machines/<id>/cordon`. */
 export interface CordonEntity {
   readonly machineID: string;
@@ -62,6 +74,8 @@ export interface WhyEntity {
     /** State of the unit on this machine; undefined unless `isHere`. */
     readonly currentState?: DesiredState;
     readonly refusal?: string;
+    /** Whether only the place of volumes excludes the machine. */
+    readonly lacksVolumes?: true;
     /** Why the machine's unit manager refuses to load or start the unit. */
     readonly problem?: string;
   }[];

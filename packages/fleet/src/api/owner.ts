@@ -74,7 +74,7 @@ function ownerOf({ registry, machineId }: ApiContext, { query }: ApiRequest, nam
  * Forwards a request to the fleetd of another machine, and its response back. A forwarded request is not forwarded
  * again.
  */
-async function forward({ registry, tls }: ApiContext, request: ApiRequest, machineId: MachineId): Promise<void> {
+export async function forward({ registry, tls }: ApiContext, request: ApiRequest, machineId: MachineId): Promise<void> {
   const machine = registry.view.machine(machineId);
   if (machine === undefined) throw new ApiError(404, `machine ${machineId} is not in the cluster`);
   const { apiUrl } = machine.record;

@@ -9,6 +9,7 @@ import { unitJournal, unitStatus } from "./owner.ts";
 import { placeUnit } from "./place.ts";
 import { getState, listStates } from "./states.ts";
 import { deleteUnit, getUnit, listUnits, putUnit, whyUnit } from "./units.ts";
+import { unitVolumes } from "./volumes.ts";
 
 type Handler = (context: ApiContext, request: ApiRequest, name: string) => void | Promise<void>;
 
@@ -48,6 +49,7 @@ export const ROUTES: readonly Route[] = [
     refusal: only("GET, PUT and DELETE"),
   },
   { path: "/units/:name/place", methods: { PUT: ["unit-run", placeUnit] }, refusal: only("PUT") },
+  { path: "/units/:name/volumes", methods: { GET: ["status", unitVolumes] }, refusal: only("GET") },
   { path: "/units/:name/why", methods: { GET: ["status", whyUnit] }, refusal: only("GET") },
   { path: "/units/:name/status", methods: { GET: ["status", unitStatus] }, refusal: only("GET") },
   { path: "/units/:name/journal", methods: { GET: ["logs", unitJournal] }, refusal: only("GET") },

@@ -5,7 +5,14 @@ import { linesOf } from "@keelson/host/lines";
 import { TlsClient, type TlsClientOptions } from "@keelson/tls";
 import { isJsonObject, parseJsonObject, parseRetryAfter } from "@keelson/types";
 import type { UnitOption, UnitStatus } from "@keelson/unit";
-import type { CordonEntity, MachineEntity, UnitEntity, UnitStateEntity, WhyEntity } from "../api/entities.ts";
+import type {
+  CordonEntity,
+  MachineEntity,
+  UnitEntity,
+  UnitStateEntity,
+  VolumesEntity,
+  WhyEntity,
+} from "../api/entities.ts";
 import type { DesiredState } from "../core/model.ts";
 import { ApiError, ConfigError } from "../errors.ts";
 import type { CordonOwner } from "../registry/machine-table.ts";
@@ -94,9 +101,21 @@ export class FleetClient {
     await this.#json("PUT", unitPath(name), { name, desiredState });
   }
 
-  /** Schedules an inactive unit on a machine of the caller's choice. */
-  async placeUnit(name: string, machineID: string, desiredState: DesiredState): Promise<void> {
-    await this.#json("PUT", `${unitPath(name)}/place`, { machineID, desiredState });
+  /** Schedules an inactive unit on a machine of the caller's choice. `data` is required if its volumes are on another one. */
+  async placeUnit(
+    name: string,
+    machineID: string,
+    desiredState: DesiredState,
+    data?: "copied" | "forget",
+  ): Promise<void> {
+    await this.#json("PUT", `${unitPath(name)}/place`, { machineID, desiredState, data });
+  }
+
+  /** Returns the volumes that pin a unit, and which of them a machine lacks. Undefined without the unit, and from a fleetd without pins. */
+  async volumes(name: string, machineID?: string): Promise<VolumesEntity | undefined> {
+    return (await this.#optional("GET", `${unitPath(name)}/volumes${onMachine(machineID)}`)) as
+      | VolumesEntity
+      | undefined;
   }
 
   /** Destroys a unit. Returns false when it does not exist. */

@@ -12,26 +12,56 @@ export function hashOfUnit({ options, hiddenHash }: Pick<UnitEntity, "options" |
   return hiddenHash ?? hashOptions(options);
 }
 
+/** Options of {@link moveUnit}. */
+export interface MoveOptions {
+  /** Whether the unit may start with empty volumes, also on its own machine. Otherwise its volumes must exist on the new one. */
+  readonly forgetData?: boolean;
+}
+
 /** Stops a unit and schedules it on another machine, so that it never runs twice. If that fails or is aborted, the engine chooses a machine. @throws ApiError */
 export async function moveUnit(
   client: FleetClient,
   name: string,
   machineID: string,
   signal: AbortSignal,
+  { forgetData = false }: MoveOptions = {},
 ): Promise<void> {
   const why = await client.why(name);
   if (why === undefined) throw new ApiError(404, `unit ${name} does not exist`);
-  const { desiredState, machineID: home } = why;
+  const pinned = await client.volumes(name);
+  // A pinned unit may be waiting for its machine.
+  const home = why.machineID ?? pinned?.machineID;
   if (home === undefined) throw new ApiError(409, `unit ${name} is on no single machine (see: fleetctl why ${name})`);
-  if (home === machineID) return;
-  const refusal = why.machines.find(({ id }) => id === machineID)?.refusal;
-  if (refusal !== undefined) throw new ApiError(409, `unit ${name} may not run there: ${refusal}`);
+  const isPinned = pinned?.machineID !== undefined;
+  if (home === machineID && !(isPinned && forgetData)) return;
+  const { refusal, lacksVolumes } = why.machines.find(({ id }) => id === machineID) ?? {};
+  if (refusal !== undefined && lacksVolumes !== true)
+    throw new ApiError(409, `unit ${name} may not run there: ${refusal}`);
+  if (isPinned && pinned.sharers.length > 0)
+    throw new ApiError(
+      409,
+      `${pinned.sharers.join(", ")} use the volumes of unit ${name}: unload them first, and they will follow`,
+    );
+  if (isPinned && !forgetData) await requireVolumes(client, name, machineID);
+  const desiredState = why.desiredState === "inactive" ? "loaded" : why.desiredState;
   await interrupt(client, name, { during: "inactive", after: desiredState }, async () => {
     const isGone = async () =>
       (await client.unit(name))?.machineID === undefined && (await client.states({ unitName: name })).length === 0;
     await until(isGone, signal);
-    await client.placeUnit(name, machineID, desiredState);
+    await client.placeUnit(name, machineID, desiredState, isPinned ? (forgetData ? "forget" : "copied") : undefined);
   });
+}
+
+/** @throws ApiError unless a machine has all volumes of a unit */
+async function requireVolumes(client: FleetClient, name: string, machineID: string): Promise<void> {
+  const remedy = "Stop the unit and copy them there, or move with --forget-data, which creates what is missing";
+  const there = await client.volumes(name, machineID).catch((cause: unknown) => {
+    if (!(cause instanceof ApiError) || cause.status !== 502) throw cause;
+  });
+  if (there === undefined)
+    throw new ApiError(409, `that machine cannot be asked for the volumes of unit ${name}. ${remedy}`);
+  if (there.missing.length > 0)
+    throw new ApiError(409, `that machine lacks volumes of unit ${name}: ${there.missing.join(", ")}. ${remedy}`);
 }
 
 /** Stops a unit on its machine and starts it again. @throws ApiError */

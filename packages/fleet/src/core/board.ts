@@ -2,7 +2,8 @@ import { assert, type MachineId, type UnitName } from "@keelson/types";
 import { metadataMatches } from "@keelson/unit";
 import type { Group } from "./group.ts";
 import { firstOf } from "./links.ts";
-import { compareText, type Job, type Machine } from "./model.ts";
+import { type ClusterView, compareText, type Job } from "./model.ts";
+import { describeHome, Homes } from "./pins.ts";
 import type { Relations } from "./relations.ts";
 import { Slot } from "./slot.ts";
 import type { Steps } from "./steps.ts";
@@ -12,11 +13,13 @@ export class Board {
   /** Machines with their units, by machine id and in the order of the ids. */
   readonly slots: ReadonlyMap<MachineId, Slot>;
   readonly relations: Relations;
+  readonly homes: Homes;
   readonly #placed = new Map<UnitName, Slot>();
 
-  constructor(relations: Relations, machines: readonly Machine[]) {
+  constructor(relations: Relations, view: ClusterView) {
+    this.homes = new Homes(view, relations);
     this.relations = relations;
-    const sorted = machines.toSorted((a, b) => compareText(a.id, b.id));
+    const sorted = view.machines.toSorted((a, b) => compareText(a.id, b.id));
     this.slots = new Map(sorted.map((machine) => [machine.id, new Slot(machine, relations)]));
   }
 
@@ -55,6 +58,17 @@ export class Board {
    * undefined when it can.
    */
   refusal(job: Job, slot: Slot): string | undefined {
+    return this.ruleRefusal(job, slot) ?? this.homeRefusal(job, slot);
+  }
+
+  /** Returns why the unit's volumes, or those of a unit that it is tied to, exclude the machine. */
+  homeRefusal(job: Job, { machine }: Slot): string | undefined {
+    const home = this.homes.of(job);
+    return home === undefined || home.machineId === machine.id ? undefined : describeHome(home);
+  }
+
+  /** Returns the {@link refusal} that holds wherever the volumes are. */
+  ruleRefusal(job: Job, slot: Slot): string | undefined {
     const own = this.machineRefusal(job, slot);
     if (own !== undefined) return own;
     if (slot.machine.cordon !== undefined && !job.requirements.global) return "machine is cordoned";
@@ -92,6 +106,7 @@ export class Board {
     return (
       slot.machine.cordon !== undefined ||
       this.machineRefusal(job, slot) !== undefined ||
+      this.homeRefusal(job, slot) !== undefined ||
       slot.conflicts.hasOneAgainst(job.name) ||
       slot.conflicts.hasTargetOf(job.name) ||
       slot.replaces.hasOneAgainst(job.name)

@@ -1,6 +1,7 @@
 import type { MachineId, UnitName } from "@keelson/types";
 import type { Board } from "./board.ts";
 import { byAge, type Cause, type ClusterView, type Job } from "./model.ts";
+import { Homes } from "./pins.ts";
 import { Relations } from "./relations.ts";
 import { finish } from "./steps.ts";
 
@@ -87,6 +88,8 @@ export interface Leaver {
   readonly hasBudget: boolean;
   /** The budget that keeps it there at the moment. */
   readonly blocker?: string;
+  /** Whether volumes pin it to the machine, so that it stays down until the drain ends. */
+  readonly isPinned?: true;
 }
 
 /** Returns the units that are scheduled to a machine, and whether each could be the next to leave. */
@@ -94,6 +97,7 @@ export function leaversOf(view: ClusterView, machineId: MachineId): Leaver[] {
   const relations = finish(Relations.of(view.jobs));
   const jobs = [...relations.singles.values()];
   const budgets = new Budgets(jobs, (job) => job.isUp === true);
+  const homes = new Homes(view, relations);
   const here = jobs.filter(({ target }) => target === machineId);
   return groupsOf(here, relations).flatMap((group) => {
     const blocker = budgets.blocker(group);
@@ -102,6 +106,7 @@ export function leaversOf(view: ClusterView, machineId: MachineId): Leaver[] {
       isUp: job.isUp === true,
       hasBudget: budgets.hasOne(job),
       ...(blocker === undefined ? {} : { blocker }),
+      ...(homes.of(job) === undefined ? {} : { isPinned: true as const }),
     }));
   });
 }

@@ -21,7 +21,8 @@ export function* keepOrEvict(view: ClusterView, board: Board): Steps<Evictions> 
   const stay: Staying = new Map();
   for (const job of view.jobs.filter((one) => one.target !== undefined).toSorted(byAge)) {
     const slot = board.slots.get(job.target ?? "");
-    const cause = ownCause(job, slot, view.isSettled ?? true);
+    // A unit whose volumes are on an absent machine waits for it, and runs on there if the machine is only cut off.
+    const cause = ownCause(job, slot, (view.isSettled ?? true) && board.homes.of(job)?.machineId !== job.target);
     if (cause !== undefined) evictions.set(job.name, cause);
     else if (slot !== undefined) stay.set(job.name, { job, slot });
   }
@@ -37,10 +38,10 @@ export function* keepOrEvict(view: ClusterView, board: Board): Steps<Evictions> 
 }
 
 /** Returns the cause that follows from the unit and its machine alone. */
-function ownCause(job: Job, slot: Slot | undefined, isSettled: boolean): Cause | undefined {
+function ownCause(job: Job, slot: Slot | undefined, mayLeave: boolean): Cause | undefined {
   if (job.desired === "inactive") return { cause: "unwanted", reason: "target state inactive" };
   if (job.requirements.global) return { cause: "unwanted", reason: "unit is global" };
-  if (slot !== undefined || !isSettled) return undefined;
+  if (slot !== undefined || !mayLeave) return undefined;
   return { cause: "machine-gone", reason: `target Machine(${job.target}) went away` };
 }
 
@@ -66,7 +67,10 @@ function* dropEnemies(stay: Staying, board: Board, evictions: Evictions): Steps<
   for (const { job, slot } of stay.values()) {
     yield job.name;
     const enemy = board.conflictOn(job.name, slot);
-    const reason = board.machineRefusal(job, slot) ?? (enemy && `found conflict with locally-scheduled Unit(${enemy})`);
+    const reason =
+      board.machineRefusal(job, slot) ??
+      board.homeRefusal(job, slot) ??
+      (enemy && `found conflict with locally-scheduled Unit(${enemy})`);
     if (reason === undefined) board.place(job.name, slot);
     else evictions.set(job.name, unable(slot, reason));
   }

@@ -30,10 +30,21 @@ export interface Machine {
   readonly cordon?: Cordon;
 }
 
+/** The machine that has the local volumes of a unit. It outlives the unit. */
+export interface Pin {
+  readonly machineId: MachineId;
+  /** As in `Requirements.volumes`. */
+  readonly volumes: readonly string[];
+  /** The volumes with which the unit has been active. It does not start when one of these is missing. */
+  readonly created: readonly string[];
+}
+
 /** State of the whole cluster at one revision: the scheduler's only input. */
 export interface ClusterView {
   readonly jobs: readonly Job[];
   readonly machines: readonly Machine[];
+  /** By unit. Default: none. */
+  readonly pins?: ReadonlyMap<UnitName, Pin>;
   /**
    * False while an absent machine may still be alive, because the store was unreachable a moment ago. Units then stay
    * scheduled to absent machines. Default true.
@@ -66,8 +77,10 @@ export interface Decision extends Cause {
 export interface Plan {
   /** At most one decision for each unit, sorted by unit. */
   readonly decisions: readonly Decision[];
-  /** Reasons of the units that should run and are not scheduled, by unit. */
+  /** Reasons of the units that should run and are not scheduled, or whose volumes are on an absent machine, by unit. */
   readonly waiting: ReadonlyMap<UnitName, string>;
+  /** The pins that change, by unit; null deletes one. Absent if none does. */
+  readonly pins?: ReadonlyMap<UnitName, Pin | null>;
 }
 
 /** Compares units by age, the older first, then by name. */

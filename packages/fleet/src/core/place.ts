@@ -125,7 +125,10 @@ export class Placer {
       if (this.#isStepDone(refusedAt === -1 ? jobs.length : refusedAt + 1)) yield jobs[0]?.name;
     }
     if (best === undefined) return false;
-    for (const job of jobs) this.#board.place(job.name, best);
+    for (const job of jobs) {
+      this.#board.place(job.name, best);
+      this.#board.homes.place(job, best.machine.id);
+    }
     for (const job of jobs) this.#evictReplaced(job.name, best);
     return true;
   }

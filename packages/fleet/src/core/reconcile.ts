@@ -8,8 +8,10 @@ import {
   type Decision,
   type Job,
   type Machine,
+  type Pin,
   type Plan,
 } from "./model.ts";
+import { describeHome } from "./pins.ts";
 import { Placer } from "./place.ts";
 import { Relations } from "./relations.ts";
 import { finish, type Steps } from "./steps.ts";
@@ -28,7 +30,7 @@ export function reconcile(view: ClusterView): Plan {
 
 /** Calculates {@link reconcile} in steps, so that a long plan does not block the process. */
 export function* reconcileSteps(view: ClusterView): Steps<Plan> {
-  const board = new Board(yield* Relations.of(view.jobs), view.machines);
+  const board = new Board(yield* Relations.of(view.jobs), view);
   const evictions = yield* keepOrEvict(view, board);
   const held = new Set<UnitName>();
   for (const job of view.jobs) {
@@ -40,9 +42,16 @@ export function* reconcileSteps(view: ClusterView): Steps<Plan> {
 
   const decisions: Decision[] = [];
   const waiting = new Map<UnitName, string>();
+  const pins = new Map<UnitName, Pin | null>();
   for (const job of view.jobs.toSorted((a, b) => compareText(a.name, b.name))) {
-    if (held.has(job.name)) continue;
     const to = board.slotOf(job.name)?.machine.id;
+    const lastMachine = to ?? job.target;
+    const pin = lastMachine === undefined ? undefined : board.homes.nextPin(job, lastMachine);
+    if (pin !== undefined) pins.set(job.name, pin);
+    if (held.has(job.name)) {
+      if (view.isSettled !== false) waiting.set(job.name, waitingReason(job, board));
+      continue;
+    }
     const cause = evictions.get(job.name) ?? placer.driven.get(job.name);
     const decision = decisionOf(job, to, cause);
     if (decision !== undefined) decisions.push(decision);
@@ -50,7 +59,7 @@ export function* reconcileSteps(view: ClusterView): Steps<Plan> {
     waiting.set(job.name, waitingReason(job, board));
     yield job.name;
   }
-  return { decisions, waiting };
+  return { decisions, waiting, ...(pins.size === 0 ? {} : { pins }) };
 }
 
 function decisionOf(job: Job, to: MachineId | undefined, cause: Cause | undefined): Decision | undefined {
@@ -66,6 +75,12 @@ function decisionOf(job: Job, to: MachineId | undefined, cause: Cause | undefine
 /** Returns why each machine refuses a unit. */
 function waitingReason(job: Job, board: Board): string {
   if (board.slots.size === 0) return "zero agents available";
+  const home = board.homes.of(job);
+  if (home !== undefined) {
+    const slot = board.slots.get(home.machineId);
+    const refusal = slot === undefined ? "machine is away" : (board.refusal(job, slot) ?? "about to be tried again");
+    return `${describeHome(home)}: ${refusal}. To run the unit elsewhere, see fleetctl move --help`;
+  }
   const refusals: string[] = [];
   for (const slot of board.slots.values()) {
     if (refusals.length === REASON_MACHINES_MAX) break;
@@ -80,6 +95,8 @@ export interface MachineAnswer {
   readonly machineId: MachineId;
   readonly isHere: boolean;
   readonly refusal?: string;
+  /** Whether only the place of volumes excludes the machine. */
+  readonly lacksVolumes?: true;
 }
 
 /**
@@ -90,13 +107,15 @@ export function explain(view: ClusterView, unit: UnitName): readonly MachineAnsw
   const relations = finish(Relations.of(view.jobs));
   const job = relations.singles.get(unit) ?? relations.globals.find((one) => one.name === unit);
   if (job === undefined) return undefined;
-  const board = new Board(relations, view.machines);
+  const board = new Board(relations, view);
   finish(keepOrEvict(view, board));
   return [...board.slots.values()].map((slot) => {
     const machineId = slot.machine.id;
     if (slot.has(unit)) return { machineId, isHere: true };
-    const refusal = board.refusal(job, slot);
-    return { machineId, isHere: false, ...(refusal === undefined ? {} : { refusal }) };
+    const refusal = board.ruleRefusal(job, slot);
+    if (refusal !== undefined) return { machineId, isHere: false, refusal };
+    const away = board.homeRefusal(job, slot);
+    return { machineId, isHere: false, ...(away === undefined ? {} : { refusal: away, lacksVolumes: true as const }) };
   });
 }
 
@@ -127,7 +146,7 @@ export function globalsOn(view: ClusterView, machineId: MachineId): ReadonlySet<
   const machine = view.machines.find(({ id }) => id === machineId);
   const jobs = view.jobs.filter((job) => job.requirements.global || job.target === machineId);
   if (machine === undefined || !jobs.some((job) => job.requirements.global)) return new Set();
-  const board = new Board(finish(Relations.of(jobs)), [machine]);
+  const board = new Board(finish(Relations.of(jobs)), { jobs: [], machines: [machine] });
   const slot = board.slots.get(machineId);
   // Only the engine, which knows all units, can decide which of these have to leave.
   if (slot !== undefined) for (const name of board.relations.singles.keys()) board.place(name, slot);

@@ -1,8 +1,8 @@
 import type { Condition, Write } from "@keelson/coordination";
 import type { Revision, UnitName } from "@keelson/types";
-import type { Decision, Machine, Plan } from "../core/model.ts";
+import type { Decision, Machine, Pin, Plan } from "../core/model.ts";
 import type { Keys } from "../registry/keys.ts";
-import type { UnitRecord } from "../registry/records.ts";
+import { formatPin, type UnitRecord } from "../registry/records.ts";
 
 /**
  * The last write of the leader's election key. All writes of the leader are conditional on it, so requests of a
@@ -22,6 +22,10 @@ export interface Change {
   readonly decision?: Decision;
   /** The new reason why the unit waits; null deletes it, undefined keeps it. */
   readonly why?: string | null;
+  /** The new pin, likewise. */
+  readonly pin?: Pin | null;
+  /** Revision of the pin that the plan is based on; undefined if the unit has none and gets none. */
+  readonly pinRevision?: Revision;
 }
 
 /** The changes of a plan. */
@@ -32,10 +36,15 @@ export interface Changes {
 }
 
 /**
- * Returns the writes of a plan: targets, and the reasons of waiting units. `units` are those that the plan is based
+ * Returns the writes of a plan: targets, pins, and the reasons of waiting units. `units` and `pinRevisions` are those that the plan is based
  * on.
  */
-export function changesOf(plan: Plan, units: Iterable<UnitRecord>, machines: readonly Machine[]): Changes {
+export function changesOf(
+  plan: Plan,
+  units: Iterable<UnitRecord>,
+  machines: readonly Machine[],
+  pinRevisions: ReadonlyMap<UnitName, Revision> = new Map(),
+): Changes {
   const decisions = new Map(plan.decisions.map((decision) => [decision.unit, decision]));
   const alive = new Set(machines.map((machine) => machine.id));
   const departures: Change[] = [];
@@ -44,7 +53,9 @@ export function changesOf(plan: Plan, units: Iterable<UnitRecord>, machines: rea
     const decision = decisions.get(unit.name);
     const why = plan.waiting.get(unit.name);
     const isSame = unit.why === why;
-    if (decision === undefined && isSame) continue;
+    const pin = plan.pins?.get(unit.name);
+    if (decision === undefined && isSame && pin === undefined) continue;
+    const pinRevision = pinRevisions.get(unit.name) ?? (pin === undefined ? undefined : 0);
     const isDeparture = decision?.from !== undefined && alive.has(decision.from);
     (isDeparture ? departures : arrivals).push({
       unit: unit.name,
@@ -52,6 +63,8 @@ export function changesOf(plan: Plan, units: Iterable<UnitRecord>, machines: rea
       targetRevision: unit.targetRevision,
       ...(decision === undefined ? {} : { decision }),
       ...(isSame ? {} : { why: why ?? null }),
+      ...(pin === undefined ? {} : { pin }),
+      ...(pinRevision === undefined ? {} : { pinRevision }),
     });
   }
   return { departures, arrivals };
@@ -68,12 +81,18 @@ export function transactionOf(
 ): { readonly conditions: Condition[]; readonly writes: Write[] } {
   const conditions: Condition[] = [mandate];
   const writes: Write[] = [];
-  for (const { unit, createRevision, targetRevision, decision, why } of changes) {
+  for (const { unit, createRevision, targetRevision, decision, why, pin, pinRevision } of changes) {
     conditions.push({ key: keys.jobObject(unit), createRevision });
     if (decision !== undefined) {
       const key = keys.target(unit);
       conditions.push({ key, modRevision: targetRevision });
       writes.push(decision.to === undefined ? { type: "delete", key } : { type: "put", key, value: decision.to });
+    }
+    if (pinRevision !== undefined) {
+      const key = keys.pin(unit);
+      conditions.push({ key, modRevision: pinRevision });
+      if (pin !== undefined)
+        writes.push(pin === null ? { type: "delete", key } : { type: "put", key, value: formatPin(pin) });
     }
     const key = keys.why(unit);
     if (why === null) writes.push({ type: "delete", key });

@@ -1,7 +1,7 @@
 import { LeaseGoneError, type Session, StoreUnavailableError } from "@keelson/coordination";
 import { SystemRandom } from "@keelson/log/system";
 import { Backoff, type Clock, type Logger, type MachineId, type Random, sleep } from "@keelson/types";
-import type { CauseKind, Plan } from "../core/model.ts";
+import type { CauseKind, Job, Plan } from "../core/model.ts";
 import { Metrics } from "../metrics.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { FleetStore } from "../store.ts";
@@ -44,8 +44,8 @@ export class Engine {
   #leaderSinceMs = 0;
   #waitingUnits = 0;
   #isPlanning = false;
-  /** Whether a drained machine had units at the last plan. They may wait until other units are up. */
-  #isDraining = false;
+  /** Whether the next plan depends on which units are up: a drain may wait for them, and pins record their first start. */
+  #awaitsStates = false;
   /** Time until which absent machines count as alive: they may have lost the store for a while, as this engine did. */
   #settledAtMs = 0;
 
@@ -139,7 +139,7 @@ export class Engine {
   async #lead(mandate: Mandate, end: AbortSignal): Promise<void> {
     const { registry, clock } = this.#options;
     const changed = new Signal();
-    using _ = registry.subscribe((topics) => (topics.has("schedule") || this.#isDraining) && changed.raise());
+    using _ = registry.subscribe((topics) => (topics.has("schedule") || this.#awaitsStates) && changed.raise());
     const unsettledMs = this.#settledAtMs - clock.monotonicMs();
     using _later = clock.after(Math.max(0, unsettledMs), () => changed.raise());
     changed.raise();
@@ -159,16 +159,29 @@ export class Engine {
     const startMs = clock.monotonicMs();
     const view = { ...registry.view.cluster(), isSettled: startMs >= this.#settledAtMs };
     const drained = new Set(view.machines.filter(({ cordon }) => cordon === "drain").map(({ id }) => id));
-    this.#isDraining = drained.size > 0 && view.jobs.some(({ target = "" }) => drained.has(target));
+    const isUncreated = ({ name, desired, requirements }: Job) => {
+      const pin = desired === "launched" ? view.pins?.get(name) : undefined;
+      return (
+        pin !== undefined &&
+        requirements.volumes?.some((path) => pin.volumes.includes(path) && !pin.created.includes(path)) === true
+      );
+    };
+    this.#awaitsStates = view.jobs.some(
+      (job) => job.target !== undefined && (drained.has(job.target) || isUncreated(job)),
+    );
     // The registry may change while a long plan is calculated. The writes are conditional on the units as the plan
     // saw them.
     const units = [...registry.view.eachUnit()];
+    const pinRevisions = registry.view.pinRevisions();
     const plan = await this.#planner.plan(view, end);
     if (plan === undefined) return true;
     metrics.count("fleet_engine_reconcile_count_total");
     this.#waitingUnits = plan.waiting.size;
     this.#countReasons(plan);
-    const { isDone, lastRevision } = await this.#writer.write(mandate, changesOf(plan, units, view.machines));
+    const { isDone, lastRevision } = await this.#writer.write(
+      mandate,
+      changesOf(plan, units, view.machines, pinRevisions),
+    );
     await this.#writer.collectGarbage(mandate);
     // The next round must see the writes of this one, or it would decide on them again.
     if (!isDone || (lastRevision > 0 && !(await registry.waitFor(lastRevision, 1_000)))) await registry.sync();

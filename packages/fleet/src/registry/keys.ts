@@ -32,6 +32,10 @@ export class Keys {
     return `${this.job(name)}why`;
   }
 
+  pin(name: UnitName): string {
+    return `${this.prefix}pins/${name}`;
+  }
+
   unit(hash: string): string {
     return `${this.prefix}unit/${hash}`;
   }

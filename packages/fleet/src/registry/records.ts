@@ -1,6 +1,6 @@
 import { isJsonObject, type MachineId, parseJsonObject, type Revision, type UnitName } from "@keelson/types";
 import type { Requirements, UnitOption } from "@keelson/unit";
-import type { DesiredState } from "../core/model.ts";
+import type { DesiredState, Pin } from "../core/model.ts";
 
 /** A unit with the contents of its keys. */
 export interface UnitRecord {
@@ -152,6 +152,16 @@ export function parseState(text: string): StateRecord | undefined {
     isLaunched: json["launched"] === true,
     ...(typeof json["problem"] === "string" ? { problem: json["problem"] } : {}),
   };
+}
+
+export function formatPin({ machineId, volumes, created }: Pin): string {
+  return JSON.stringify({ MachineID: machineId, Volumes: volumes, Created: created });
+}
+
+export function parsePin(text: string): Pin | undefined {
+  const { MachineID: machineId, Volumes, Created } = parseJsonObject(text) ?? {};
+  const list = (value: unknown) => (Array.isArray(value) ? value.map(textOf) : []);
+  return typeof machineId === "string" ? { machineId, volumes: list(Volumes), created: list(Created) } : undefined;
 }
 
 export function parseDesired(text: string): DesiredState | undefined {

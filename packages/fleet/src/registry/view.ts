@@ -1,13 +1,14 @@
 import type { Entry } from "@keelson/coordination";
 import type { MachineId, Revision, UnitName } from "@keelson/types";
 import { isUnitName, parseRequirements, parseUnitName } from "@keelson/unit";
-import type { ClusterView, Job, Machine } from "../core/model.ts";
+import type { ClusterView, Job, Machine, Pin } from "../core/model.ts";
 import type { Keys } from "./keys.ts";
 import { type Cordons, type MachineEntry, MachineTable } from "./machine-table.ts";
 import {
   type MachineRecord,
   parseDesired,
   parseJobObject,
+  parsePin,
   parseState,
   type StateRecord,
   type UnitRecord,
@@ -36,6 +37,8 @@ export class RegistryView {
   readonly #states = new StateTable();
   readonly #machines = new MachineTable();
   readonly #places = new UnitPlaces();
+  readonly #pins = new Map<UnitName, Pin>();
+  readonly #pinRevisions = new Map<UnitName, Revision>();
   readonly #unitNames = new SortedKeys();
 
   constructor(keys: Keys) {
@@ -144,6 +147,18 @@ export class RegistryView {
     return this.#machines.metadata(id, announced);
   }
 
+  /** Returns the mod revisions of the pins, by unit. */
+  pinRevisions(): ReadonlyMap<UnitName, Revision> {
+    return new Map(this.#pinRevisions);
+  }
+
+  /** Returns the volumes of a unit with which it, or another unit, has been active on a machine. */
+  createdVolumes(name: UnitName, machine: MachineId): string[] {
+    const isCreated = (path: string) =>
+      this.#pins.values().some((pin) => pin.machineId === machine && pin.created.includes(path));
+    return this.#units.get(name)?.requirements.volumes?.filter(isCreated) ?? [];
+  }
+
   /** Returns who has cordoned a machine. */
   cordonsOf(id: MachineId): Cordons {
     return this.#machines.cordons(id);
@@ -156,7 +171,7 @@ export class RegistryView {
   cluster(self?: MachineRecord): ClusterView {
     const records = this.machines().map((machine) => machine.record);
     const all = self === undefined ? records : [...records.filter((machine) => machine.id !== self.id), self];
-    return this.#clusterOf(this.#units.values(), all);
+    return { ...this.#clusterOf(this.#units.values(), all), pins: new Map(this.#pins) };
   }
 
   /** Returns the part of {@link cluster} for one machine, whose key may be missing at the moment. */
@@ -183,7 +198,7 @@ export class RegistryView {
 
   clear(): void {
     for (const part of [this.#parts, this.#units, this.#unitNames, this.#files]) part.clear();
-    for (const part of [this.#states, this.#machines, this.#places]) part.clear();
+    for (const part of [this.#states, this.#machines, this.#places, this.#pins, this.#pinRevisions]) part.clear();
   }
 
   /** Applies the new value of a key, or its deletion. Returns what it affects; undefined for unknown keys. */
@@ -192,6 +207,7 @@ export class RegistryView {
     if (name === undefined || name === "") return undefined;
     if (kind === "job" && leaf !== undefined) return this.#applyJob(name, leaf, entry);
     if (kind === "unit" && leaf === undefined) return this.#applyBlob(name, entry);
+    if (kind === "pins" && leaf === undefined) return this.#applyPin(name, entry);
     if (kind === "states" && leaf !== undefined) {
       const state = entry === undefined ? undefined : parseState(entry.value);
       // A worker can write only keys with its own id, and must not report for another machine by their value.
@@ -219,6 +235,15 @@ export class RegistryView {
     }
     this.#assemble(name);
     return field === "why" ? "states" : "schedule";
+  }
+
+  #applyPin(name: UnitName, entry: Entry | undefined): Topic {
+    const pin = entry === undefined ? undefined : parsePin(entry.value);
+    if (pin === undefined) this.#pins.delete(name);
+    else this.#pins.set(name, pin);
+    if (entry === undefined) this.#pinRevisions.delete(name);
+    else this.#pinRevisions.set(name, entry.modRevision);
+    return "schedule";
   }
 
   #applyBlob(hash: string, entry: Entry | undefined): Topic {

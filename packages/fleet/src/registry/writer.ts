@@ -1,10 +1,10 @@
 import type { Condition, Write } from "@keelson/coordination";
 import type { MachineId, UnitName } from "@keelson/types";
 import { formatOptions, hashOptions, type UnitOption } from "@keelson/unit";
-import type { Cordon, DesiredState } from "../core/model.ts";
+import type { Cordon, DesiredState, Pin } from "../core/model.ts";
 import { ContentionError } from "../errors.ts";
 import type { CordonOwner } from "./machine-table.ts";
-import { formatJobObject, formatUnitBlob, type UnitRecord } from "./records.ts";
+import { formatJobObject, formatPin, formatUnitBlob, type UnitRecord } from "./records.ts";
 import type { Registry } from "./registry.ts";
 
 const TRIES_MAX = 8;
@@ -57,8 +57,17 @@ export class RegistryWriter {
     });
   }
 
-  /** Schedules an inactive unit on a machine. Returns false when there is no such unit, or it is wanted or scheduled already. */
-  place(name: UnitName, machineId: MachineId, desired: DesiredState): Promise<boolean> {
+  /**
+   * Schedules an inactive unit on a machine. Returns false when there is no such unit, or it is wanted or scheduled already.
+   *
+   * @param pins of the volumes that move with it
+   */
+  place(
+    name: UnitName,
+    machineId: MachineId,
+    desired: DesiredState,
+    pins: ReadonlyMap<UnitName, Pin> = new Map(),
+  ): Promise<boolean> {
     const { keys, view } = this.#registry;
     return this.#attempt<boolean>(() => {
       const unit = view.unit(name);
@@ -70,6 +79,7 @@ export class RegistryWriter {
         ],
         writes: [
           { type: "put", key: keys.target(name), value: machineId },
+          ...[...pins].map(([owner, pin]): Write => ({ type: "put", key: keys.pin(owner), value: formatPin(pin) })),
           { type: "put", key: keys.targetState(name), value: desired },
         ],
         then: true,

@@ -28,8 +28,13 @@ export function show(plan: Plan): string[] {
 /** Returns the view after the plan has been carried out. */
 export function apply(view: ClusterView, plan: Plan): ClusterView {
   const changes = new Map(plan.decisions.map((decision) => [decision.unit, decision]));
+  const pins = new Map(view.pins);
+  for (const [unit, pin] of plan.pins ?? [])
+    if (pin === null) pins.delete(unit);
+    else pins.set(unit, pin);
   return {
     ...view,
+    ...(pins.size === 0 && view.pins === undefined ? {} : { pins }),
     jobs: view.jobs.map((one) => {
       const change = changes.get(one.name);
       if (change === undefined) return one;
