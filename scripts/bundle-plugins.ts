@@ -1,7 +1,7 @@
 // Plugins of esbuild for the bundles of programs (bundle.ts) and libraries (pack.ts).
 import { readFile } from "node:fs/promises";
 import { isBuiltin } from "node:module";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { mendUsing } from "./mend-using.ts";
 
@@ -52,12 +52,14 @@ export const latePackages: Plugin = {
     bundler.onResolve({ filter: LATE }, async ({ path, pluginData, resolveDir, kind }) => {
       if (pluginData === "now") return undefined;
       const found = await bundler.resolve(path, { kind, resolveDir, pluginData: "now" });
-      return found.errors.length > 0 ? found : { path: found.path, namespace: "late" };
+      // The path of a module is in the bundle, which must be the same in every clone.
+      return found.errors.length > 0 ? found : { path, namespace: "late", pluginData: found.path };
     });
-    bundler.onLoad({ filter: /.*/, namespace: "late" }, async ({ path }) => {
+    bundler.onLoad({ filter: /.*/, namespace: "late" }, async ({ pluginData }) => {
+      const path = pluginData as string;
       const source = await readFile(path, "utf8");
       const names = Array.from(source.matchAll(/\bexports(?:\.|, ")(\w+)/g), ([, name = ""]) => name);
-      const loaded = `require(${JSON.stringify(path)})`;
+      const loaded = `require(${JSON.stringify(`./${basename(path)}`)})`;
       return {
         contents: `module.exports = ${withGetters("{}", [...new Set(names)], loaded)};`,
         resolveDir: dirname(path),
@@ -89,7 +91,8 @@ export const threads = (options: BuildOptions): Plugin => ({
       const name = THREAD.exec(source)?.[1];
       if (name === undefined) return undefined;
       const entryPoints = [join(dirname(path), `${name}.ts`)];
-      const { outputFiles } = await build({ ...options, entryPoints, write: false, plugins: [builtins] });
+      const where = { entryPoints, absWorkingDir: dirname(path) };
+      const { outputFiles } = await build({ ...options, ...where, write: false, plugins: [builtins] });
       const program = Buffer.from(mendUsing(outputFiles[0]?.text ?? "")).toString("base64");
       return { contents: source.replace(THREAD, `new URL("data:text/javascript;base64,${program}")`), loader: "ts" };
     });

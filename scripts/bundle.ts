@@ -8,7 +8,7 @@ import { mendedUsing } from "./mend-using.ts";
  * Bundles the programs of one app for the image: `node scripts/bundle.ts apps/etcd` writes `dist/<name>.mjs` (and
  * `.mjs.map`, which is not in the image) for each entry of its package.json's `bin`. Native add-ons are copied to
  * `dist/prebuilds/<platform>-<arch>/`, where their loader looks for them. With `"bundleSplit": true` in package.json, modules that are
- * imported dynamically become files in `dist/chunks`, so that tools start faster. A second argument names another output folder.
+ * imported dynamically become files in `dist/chunks`, so that tools start faster. A second argument names another output folder, which gets no maps.
  */
 const appDir = resolve(process.argv[2] ?? ".");
 const { bin, bundleSplit = false } = JSON.parse(await readFile(join(appDir, "package.json"), "utf8")) as {
@@ -62,7 +62,8 @@ for (const [name, entry] of Object.entries(bin)) {
     splitting: bundleSplit,
     // Programs share the folder, and a file can be in one Debian package only.
     chunkNames: `chunks/${name}-[name]-[hash]`,
-    sourcemap: "external",
+    // The names of chunks would depend on the paths in the maps, and so on the output folder.
+    sourcemap: process.argv[3] === undefined && "external",
     legalComments: "eof",
     banner: { js: bannerOf(name) },
     // dbus-next's optional X11 address lookup.

@@ -26,7 +26,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     ],
     env: { KEELSON_FAULTS: "20", KEELSON_INTEROP: "full", KEELSON_SCALE: "full" },
   },
-  kernel: { files: e2e("kernel-features.long") },
+  image: { files: e2e("kernel-features.long", "rebuild.long") },
   kubernetes: { files: e2e("kubernetes-vms.long", "pods.slow") },
   mtls: { files: e2e("closed-cluster.slow", "closed-refusals.slow", "closed-timelines.long") },
   "mtls-vms": { files: e2e("closed-vms.long") },

@@ -36,6 +36,7 @@ export async function createAccounts(
     if (missing.length > 0) await writeReplacing(path, `${[text.trimEnd(), ...missing].join("\n")}\n`);
   }
   await runTool(["chroot", rootfs, "systemd-sysusers"]);
+  for (const kind of ACCOUNT_FILES) await normalize(join(rootfs, "etc", kind));
   const accounts = await readAccounts(rootfs);
   // Nobody can log in, but su(1) needs an entry for each user.
   const shadow = [...accounts.passwd.keys()].map((name) => `${name}:!*:::::::\n`);
@@ -78,6 +79,13 @@ async function recordNew(
     await replaceFile(path, `${[text.trimEnd(), ...fresh.map(withoutPassword)].join("\n")}\n`);
     report(`wrote the ids of ${names} to ${path}: commit it, since machines keep them`);
   }
+}
+
+/** Sorts accounts by id and gives all the same password field, so that it does not matter whether a cached layer had them already. */
+async function normalize(path: string): Promise<void> {
+  const lines = (await readFile(path, "utf8")).trimEnd().split("\n");
+  const sorted = lines.map((line) => line.split(":").with(1, "x")).toSorted((a, b) => Number(a[2]) - Number(b[2]));
+  await writeReplacing(path, sorted.map((fields) => `${fields.join(":")}\n`).join(""));
 }
 
 /** Replaces the `x`, which refers to /etc/shadow, by `*`: no password is valid. */

@@ -138,6 +138,12 @@ describe.skipIf(problem !== undefined)("a built image", () => {
     expect(await readFile(join(output, "manifest.json"), "utf8")).not.toMatch(/https?:/);
   });
 
+  it("does not contain the path of the clone", () => {
+    const programs = join(output, "rootfs/usr/lib/keelson");
+    const found = spawnSync("grep", ["-rlF", "--include=*.mjs", `${REPOSITORY}/node_modules/`, programs]);
+    expect([found.status, String(found.stdout)]).toEqual([1, ""]);
+  });
+
   it("is reused for the same inputs, and stays unchanged while in use", async () => {
     await using pin = await pinImage(output);
     steps.length = 0;
