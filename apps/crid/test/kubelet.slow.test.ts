@@ -5,7 +5,7 @@ import { eventually } from "@keelson/testkit";
 import type { Workload } from "@keelson/update/drain";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HOME, Kubernetes, NODE_IP, pod, programs } from "./harness/kubernetes.ts";
-import { IMAGE, TestNode, whyNoNode } from "./harness/node.ts";
+import { IMAGE, SOCKET, TestNode, whyNoNode } from "./harness/node.ts";
 import { MANIFESTS } from "./harness/pods.ts";
 
 const reason = whyNoNode ?? (programs.ok ? undefined : programs.reason);
@@ -211,6 +211,10 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
     expect(await drainer("evict")).toEqual([blocked, blocked]);
     await drainer("uncordon");
     expect(await isCordoned()).toBe(true);
+  });
+
+  it("passes the health check of an update", async () => {
+    await expect.poll(() => drainer(`health ${SOCKET}`)).toEqual({ outcome: "passed", detail: "" });
   });
 
   it("has restarted nothing because of crid, and leaves nothing of deleted pods", async () => {

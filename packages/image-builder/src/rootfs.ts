@@ -145,9 +145,8 @@ export async function installPrograms(
       0o755,
     );
   }
-  const isShipped = (path: string) => !path.endsWith(".map");
   for (const folder of folders) {
-    await cp(folder, join(lib, basename(folder)), { recursive: true, filter: isShipped });
+    await cp(folder, join(lib, basename(folder)), { recursive: true });
   }
 }
 
