@@ -31,7 +31,7 @@ describe.skipIf(!tree.ok)("a machine", { timeout: TIMEOUT_MS }, () => {
   async function sh(script: string): Promise<string> {
     const setup = "set -e; export PATH=$PATH:/run/tools/sbin LD_LIBRARY_PATH=/run/tools/lib/x86_64-linux-gnu";
     const { exitCode, stdout, stderr } = await vm.exec(`${setup}\n${script}`, { timeoutMs: TIMEOUT_MS });
-    expect(exitCode, stdout + stderr).toBe(0);
+    if (exitCode !== 0) throw new Error(`the script ended with ${exitCode}: ${stdout}${stderr}`);
     return stdout.trim();
   }
 

@@ -71,7 +71,7 @@ describe.skipIf(problem !== undefined)("a built image", () => {
     const signers = inside("modinfo", "-k", manifest.kernel, "-F", "sig_id", ...modules.split(" "));
     expect(signers).toBe("PKCS#7\n".repeat(modules.split(" ").length));
     for (const program of ["ip", "ss", "tc", "bridge", "sysctl", "mkfs.xfs", "mount.nfs", "iscsiadm"])
-      expect(inside(`/usr/bin/${program}`, "-V"), program).toMatch(/\d\.\d+\.\d/);
+      expect(`${program}: ${inside(`/usr/bin/${program}`, "-V")}`).toMatch(/\d\.\d+\.\d/);
   });
 
   it("has no time zone, so that a configuration can set one", async () => {
