@@ -231,6 +231,7 @@ Notify=healthy`,
     const ids = async () => await machine.sh("rkt exec users cat /proc/self/uid_map");
     const before = await ids();
     expect(before).toMatch(/^ +0 +\d{6,10} +65536$/);
+    expect(await machine.sh("rkt exec users ip -o -4 address | cut -d' ' -f2")).toBe("lo\neth0");
     await machine.sh("systemctl restart users");
     // The health check finds the file of the first start, also before the app has written to it again.
     await expect.poll(async () => await machine.sh("rkt exec users cat /data/log")).toBe("started\nstarted");
