@@ -163,7 +163,10 @@ function makeNetwork(request: PodRequest, networks: ReadonlyMap<string, NetworkC
       const config = networks.get(name);
       if (config === undefined) {
         const known = ["host", "none", ...networks.keys()].toSorted().join(", ");
-        throw new RequestError(`--net: there is no network ${name}; there are: ${known}`, { network: name });
+        throw new RequestError(
+          `--net: there is no network ${name}; there are: ${known}. A file ${name}.network with NetworkName=${name} in [Network] defines it`,
+          { network: name },
+        );
       }
       return {
         name,

@@ -58,6 +58,7 @@ export interface QuadletPodReference {
 
 /**
  * Returns the name of what another Quadlet file defines: the network of `shop.network`, the volume of `data.volume`, the image of `web.image`,
- * the service of `shop.pod`, and that of the container with the name `vpn` for `container:vpn`. Returns undefined for podman's default name.
+ * the service of `shop.pod`, and that of the container with the name `vpn` for `container:vpn`. For `network:NAME` and `volume:NAME` it
+ * returns the file that defines this name. Returns undefined for podman's default name.
  */
 export type QuadletResolver = (file: string) => string | undefined;

@@ -65,6 +65,9 @@ export function convertFile(input: QuadletInput, context: FileContext): Converte
 
 function resolve({ services, resources, containers }: FileContext, name: string): string | undefined {
   if (name.startsWith("container:")) return containers.get(name.slice("container:".length));
+  const [, type, resource] = /^(network|volume):(.*)/s.exec(name) ?? [];
+  if (type !== undefined)
+    return [...resources].find(([file, own]) => file.endsWith(`.${type}`) && own === resource)?.[0];
   return name.endsWith(".pod") || name.endsWith(".container") ? services.get(name) : resources.get(name);
 }
 
@@ -109,7 +112,10 @@ function convertContainer(input: QuadletInput, context: FileContext): Converted 
     unit: pod === undefined && isOnHost ? own.unit.filter(([key]) => key !== "JoinsNamespaceOf") : container.unit,
     others: container.others,
     references: container.references,
-    warnings: own.warnings,
+    // Options of volumes may have an effect with the user namespace of the pod.
+    warnings: own.warnings.filter(
+      ({ key, text }) => !/^(Volume|Mount)$/.test(key) || container.warnings.some((each) => each.text === text),
+    ),
     ...(own.pod === undefined ? {} : { pod: own.pod }),
     render: (unit, others) => renderContainer(name, { ...container, unit, others }),
   };

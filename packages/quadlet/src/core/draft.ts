@@ -109,6 +109,17 @@ export class Draft {
     return this.resolve(file) ?? refuseEntry(entry, `needs the file ${file}, which is not in the same set of files`);
   }
 
+  /**
+   * Returns the name of a network or volume that a file has given directly or by its Quadlet file. In both cases the service needs that of the file, if
+   * there is one: podman keeps networks and the devices of volumes over a reboot, while here those services restore them.
+   */
+  resourceName(entry: Entry, type: "network" | "volume", name: string): string {
+    if (name.endsWith(`.${type}`)) return this.refer(entry, name);
+    const file = this.resolve(`${type}:${name}`);
+    if (file?.endsWith(`.${type}`) === true) this.refer(entry, file);
+    return name;
+  }
+
   /** Returns the name that another Quadlet file gives to its network or volume, by default `systemd-NAME`. */
   refer(entry: Entry, file: string): string {
     if (!this.references.includes(file)) this.references.push(file);

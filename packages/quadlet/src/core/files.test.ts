@@ -28,6 +28,43 @@ function convert(files: Readonly<Record<string, string>>) {
 
 const WEB = "[Container]\nImage=registry.example/web:1\n";
 
+describe("a set of files", () => {
+  it("starts a network and a volume before a container that names them without their files", () => {
+    const { settings } = convert({
+      "back.network": "[Network]\nNetworkName=shop",
+      "data.volume": "[Volume]\nDevice=/srv/data",
+      "web.container": `${WEB}Network=shop\nNetwork=other\nVolume=systemd-data:/data\nVolume=shop:/shop`,
+    });
+    expect(settings("web.service", "Requires")).toEqual([
+      "Requires=back-network.service",
+      "Requires=data-volume.service",
+    ]);
+  });
+
+  it("waits for the disk of a volume, and for the file systems of an overlay and an archive", () => {
+    const { settings } = convert({
+      "disk.volume": "[Volume]\nDevice=LABEL=data\nType=xfs",
+      "both.volume": "[Volume]\nDevice=overlay\nType=overlay\nOptions=lowerdir=/a:/b c,upperdir=/d",
+      "web.image": "[Image]\nImage=oci-archive:/mnt/web.tar\nImageTag=localhost/web",
+    });
+    expect(settings("disk-volume.service", "ExecStart")[1]).toMatch(/udevadm wait .* \/dev\/disk\/by-label\/data$/);
+    expect(["both-volume.service", "web-image.service"].flatMap((name) => settings(name, "RequiresMountsFor"))).toEqual(
+      ['RequiresMountsFor=/var/lib/rkt/volumes /a "/b c" /d', "RequiresMountsFor=/var/lib/rkt/volumes /mnt/web.tar"],
+    );
+  });
+
+  it("has warnings for unset variables and a Restart= of Docker, and none for idmap in a pod with UserNS=", () => {
+    const { warnings } = convert({
+      "shop.pod": "[Pod]\nUserNS=auto\n[Service]\nRestart=unless-stopped",
+      "web.container": `${WEB}Pod=shop.pod\nVolume=\${DATA}/web:/a:idmap\nExec=\${SET} $\${OWN}\n[Service]\nEnvironment=SET=1`,
+    });
+    expect(warnings.map(({ message }) => message)).toEqual([
+      expect.stringContaining("shop.pod:4: Restart= unless-stopped has no effect"),
+      expect.stringContaining("web.container:4: Volume= ${DATA} will be empty"),
+    ]);
+  });
+});
+
 describe("drop-ins", () => {
   it("are searched from the most specific directory to that of the type", () => {
     expect(dropinDirectories("a-b-c.container")).toEqual([

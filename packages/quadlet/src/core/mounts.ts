@@ -47,7 +47,7 @@ function addVolume(draft: Draft, entry: Entry, source: string, target: string, o
   const propagation = propagationOf(draft, entry, source, options);
   if (isAbsolutePath(source) || source.startsWith("."))
     return draft.mount(entry, `kind=host,source=${pathOf(draft, source)}${suffix}${idmap}`, path, propagation);
-  const name = source.endsWith(".volume") ? draft.refer(entry, source) : source;
+  const name = draft.resourceName(entry, "volume", source);
   if (!/^[A-Za-z0-9][A-Za-z0-9_.@%-]{0,127}$/.test(name))
     refuseEntry(entry, `${JSON.stringify(source)} is neither a path that begins with / or . nor the name of a volume`);
   draft.mount(

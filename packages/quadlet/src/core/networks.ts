@@ -90,7 +90,7 @@ function parseNetworks(draft: Draft, entry: Entry, names: readonly string[]): Ne
   const options = readOptions(draft, entry, text);
   const isUser = !DEFAULT_MODES.includes(name);
   return name.split(",").map((each) => ({
-    name: each.endsWith(".network") ? draft.refer(entry, each) : isUser ? each : "default",
+    name: isUser ? draft.resourceName(entry, "network", each) : "default",
     ...options,
     // podman's default network has no names.
     aliases: isUser && each !== "default" ? [...new Set([...names, ...options.aliases])] : options.aliases,

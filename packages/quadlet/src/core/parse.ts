@@ -10,8 +10,9 @@ import { readNetworks } from "./networks.ts";
 import { translatePodmanArgs } from "./podman-args.ts";
 import { readPorts } from "./ports.ts";
 import { readCommand, readEnvironment, readImage, readLabels, readReload, readUser } from "./process.ts";
-import { ContainerSection, entryOf, readOptions, refuseEntry, type UnitOptionNode } from "./section.ts";
+import { ContainerSection, entryOf, readOptions, type UnitOptionNode } from "./section.ts";
 import { readDevices, readSecurity } from "./security.ts";
+import { checkType, restartWarnings, serviceEntries, variableWarnings } from "./service-section.ts";
 import { readSettings } from "./settings.ts";
 
 /** Options of {@link parseContainerFile}. */
@@ -57,23 +58,11 @@ export function parseContainerFile(
   }
   const directory = file.startsWith("/") ? file.slice(0, Math.max(1, file.lastIndexOf("/"))) : DIRECTORY;
   const draft = startDraft(options, file, directory, resolve, name);
-  checkRestart(draft, options, file);
+  const service = serviceEntries(options, file);
+  checkType(service);
+  for (const [entry, text] of [...restartWarnings(service), ...variableWarnings(draft.section.entries, service)])
+    draft.warn(entry, text);
   return { ...readContainer(draft, name, file), others: othersOf(options) };
-}
-
-/** Reports a `Restart=` of Docker, which systemd ignores, and refuses what systemd would refuse. */
-function checkRestart(draft: Draft, options: readonly UnitOptionNode[], file: string): void {
-  const [type, entry] = ["Type", "Restart"].map((key) => {
-    const option = options.findLast(({ section, name }) => section === "Service" && name === key);
-    return option && entryOf(option, file);
-  });
-  if (type !== undefined && /^(forking|dbus)$/.test(type.value))
-    refuseEntry(type, `${type.value} does not fit a container: leave it out, or write Notify= in [Container]`);
-  if (entry === undefined) return;
-  if (type?.value === "oneshot" && /^(always|on-success)$/.test(entry.value))
-    refuseEntry(entry, `${entry.value} is refused by systemd with Type=oneshot: write Restart=on-failure`);
-  if (!/^(no|always|on-(success|failure|abnormal|watchdog|abort))?$/.test(entry.value))
-    draft.warn(entry, `${entry.value} has no effect, because systemd does not know it; write Restart=always`);
 }
 
 function startDraft(

@@ -4,6 +4,7 @@ import type { QuadletLine, QuadletWarning } from "./container.ts";
 import { defaultResource } from "./dependencies.ts";
 import { withoutPodmanArgs } from "./resource-args.ts";
 import { ContainerSection, type Entry, entryOf, readOptions, refuseEntry } from "./section.ts";
+import { restartWarnings, serviceEntries } from "./service-section.ts";
 
 /** A file of a directory of Quadlet files. */
 export interface QuadletInput {
@@ -45,7 +46,7 @@ export function readResource(input: QuadletInput, type: string, keys: readonly s
   const options = readOptions(input.text, input.path);
   const own = options.filter(({ section }) => section === type).map((option) => entryOf(option, input.path));
   const entries = withoutPodmanArgs(type, own);
-  const warnings: QuadletWarning[] = [];
+  const warnings = restartWarnings(serviceEntries(options, input.path)).map(([entry, text]) => warningOf(entry, text));
   for (const entry of entries) {
     const text = Object.hasOwn(IGNORED, entry.key) ? IGNORED[entry.key] : undefined;
     if (text !== undefined && !keys.includes(entry.key)) warnings.push(warningOf(entry, text));
