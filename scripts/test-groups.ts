@@ -28,6 +28,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   image: { files: e2e("kernel-features.long", "rebuild.long") },
   kubernetes: { files: e2e("kubernetes-vms.long", "pods.slow") },
+  "kubernetes-services": { files: e2e("kubernetes-services.long") },
   mtls: { files: e2e("closed-cluster.slow", "closed-refusals.slow", "closed-timelines.long") },
   "mtls-vms": { files: e2e("closed-vms.long") },
   names: { files: e2e("named-cluster.slow") },

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ClusterNetwork, type Machine, type Services } from "@keelson/cluster";
+import { ClusterNetwork, type Machine, openServices, type Services } from "@keelson/cluster";
 import { ContainerMachine } from "@keelson/cluster/container";
 import { probeAcceleration } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
@@ -64,7 +64,8 @@ export class Containers implements Hypervisor {
   readonly patienceMs = 120_000;
   readonly #parts: AsyncDisposableStack;
   readonly #network: ClusterNetwork;
-  readonly #rootfs: string;
+  /** The root file system of the current version. */
+  readonly rootfs: string;
   readonly #links = new Map<string, string>();
   /** The root file system of new machines, if it is not the current one. */
   earlierRootfs: string | undefined;
@@ -72,13 +73,15 @@ export class Containers implements Hypervisor {
   private constructor(parts: AsyncDisposableStack, network: ClusterNetwork, rootfs: string) {
     this.#parts = parts;
     this.#network = network;
-    this.#rootfs = rootfs;
+    this.rootfs = rootfs;
   }
 
-  static async create(names: readonly string[]): Promise<Containers> {
+  /** Machines reach `services` of the host's loopback at their `serviceAddress`. */
+  static async create(names: readonly string[], services?: Services): Promise<Containers> {
     await using parts = new AsyncDisposableStack();
     const image = parts.use(await ensureImage({ repository: ROOT }));
     const network = parts.use(await ClusterNetwork.create(names, "veth"));
+    if (services !== undefined) parts.use(await openServices(network, services));
     return new Containers(parts.move(), network, join(image.directory, "rootfs"));
   }
 
@@ -97,7 +100,7 @@ export class Containers implements Hypervisor {
     const network = this.#planOf(name);
     const [upper, rootfs] = [join(directory, "disk/upper"), join(directory, "rootfs")];
     await mkdir(upper, { recursive: true });
-    await symlink(this.earlierRootfs ?? this.#rootfs, rootfs);
+    await symlink(this.earlierRootfs ?? this.rootfs, rootfs);
     this.#links.set(name, rootfs);
     await writeFile(join(directory, "config"), config);
     await run(
@@ -122,7 +125,7 @@ export class Containers implements Hypervisor {
   async update(name: string): Promise<void> {
     const link = this.#links.get(name) ?? "";
     await rm(link);
-    await symlink(this.#rootfs, link);
+    await symlink(this.rootfs, link);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

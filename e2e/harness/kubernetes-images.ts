@@ -3,7 +3,7 @@ import { tempDir } from "@keelson/testkit";
 import { must, type TestRegistry } from "./registry.ts";
 
 /** Makes `oci:layout:$name` with the program `$name`, on the libraries and the iptables of the OS. */
-const SCRIPT = `rootfs=$1 bin=$2; shift 2
+const SCRIPT = `rootfs=$1 bins=$2; shift 2
 mkdir -p base/usr/lib base/usr/sbin base/usr/lib64 base/tmp
 cp -a $rootfs/usr/lib/x86_64-linux-gnu base/usr/lib/
 cp -a $rootfs/usr/lib64/. base/usr/lib64/
@@ -14,17 +14,18 @@ for name in iptables ip6tables; do for part in '' -save -restore; do ln -s xtabl
 umoci init --layout layout; umoci new --image layout:base; umoci insert --image layout:base base /
 umoci config --image layout:base --config.env PATH=/usr/local/bin:/usr/sbin
 for name; do
-  if [ -e $bin/$name ]; then umoci insert --image layout:base --tag $name $bin/$name /usr/local/bin/$name; else umoci tag --image layout:base $name; fi
+  umoci config --image layout:base --tag $name --config.entrypoint $name
+  if program=$(PATH=$bins command -v $name); then umoci insert --image layout:$name $program /usr/local/bin/$name; fi
 done`;
 
-/** Pushes the images that kubeadm names, such as `kube-proxy:v1.34.3`. They are made of upstream's programs in `bin`, since tests reach no public registry. */
+/** Pushes the images that kubeadm names, such as `kube-proxy:v1.34.3`. They are made of upstream's programs in `bins`, since tests reach no public registry. */
 export async function pushKubernetesImages(
   registry: TestRegistry,
   images: readonly string[],
-  { bin, rootfs }: { readonly bin: string; readonly rootfs: string },
+  { bins, rootfs }: { readonly bins: readonly string[]; readonly rootfs: string },
 ): Promise<void> {
   await using work = await tempDir("kubernetes-images");
   const nameOf = (image: string) => image.replace(/:.*/, "");
-  await must("sh", ["-euc", SCRIPT, "sh", rootfs, bin, ...images.map(nameOf)], work.path);
+  await must("sh", ["-euc", SCRIPT, "sh", rootfs, bins.join(":"), ...images.map(nameOf)], work.path);
   for (const image of images) await registry.copy(`oci:${join(work.path, "layout")}:${nameOf(image)}`, image);
 }

@@ -95,7 +95,7 @@ export class KubernetesSite implements AsyncDisposable {
     await site.sh(onPage("local: kubernetes.bu"));
     const listed = await site.sh(`kubeadm config images list --kubernetes-version ${version} --image-repository x`);
     const images = listed.match(/(?<=^x\/)(?:kube-|pause).*/gm) ?? [];
-    await pushKubernetesImages(registry, images, { bin: this.#bin, rootfs: join(image, "rootfs") });
+    await pushKubernetesImages(registry, images, { bins: [this.#bin], rootfs: join(image, "rootfs") });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

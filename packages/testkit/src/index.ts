@@ -68,7 +68,7 @@ export {
 export { memoryDir, type TempDir, tempDir } from "./temp-dir.ts";
 export { type IssueOptions, replaceCertificate, TestAuthority, type TestCertificate } from "./test-authority.ts";
 export { renderEvent, Trace, type TraceEvent } from "./trace.ts";
-export { type CondaPrograms, kubernetesPrograms } from "./upstream/conda-programs.ts";
+export { type CondaPrograms, corednsProgram, kubernetesPrograms } from "./upstream/conda-programs.ts";
 export { type DebianTree, debianTree } from "./upstream/debian-tree.ts";
 export { commandOf, upstreamEtcdctlCommands } from "./upstream/etcdctl-commands.ts";
 export {

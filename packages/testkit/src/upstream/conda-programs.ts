@@ -35,3 +35,8 @@ export async function kubernetesPrograms(): Promise<CondaPrograms> {
   const packages = ["server", "node", "client"].map((part) => `kubernetes-${part}=1.34`);
   return await condaPrograms("kubernetes-1.34", packages);
 }
+
+/** Returns upstream's CoreDNS. */
+export async function corednsProgram(): Promise<CondaPrograms> {
+  return await condaPrograms("coredns", ["coredns"]);
+}
