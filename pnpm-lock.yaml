@@ -374,6 +374,15 @@ importers:
         specifier: 'catalog:'
         version: 15.1.0
     devDependencies:
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../../packages/host
+      '@keelson/image-builder':
+        specifier: workspace:*
+        version: link:../../packages/image-builder
+      '@keelson/linux':
+        specifier: workspace:*
+        version: link:../../packages/linux
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../../packages/testkit
@@ -1279,6 +1288,9 @@ importers:
       '@keelson/ostree':
         specifier: workspace:*
         version: link:../ostree
+      '@keelson/quadlet':
+        specifier: workspace:*
+        version: link:../quadlet
       '@keelson/types':
         specifier: workspace:*
         version: link:../types
@@ -1295,9 +1307,6 @@ importers:
       '@keelson/linux':
         specifier: workspace:*
         version: link:../linux
-      '@keelson/quadlet':
-        specifier: workspace:*
-        version: link:../quadlet
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../testkit

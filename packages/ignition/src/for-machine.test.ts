@@ -1,51 +1,175 @@
-import { gzipSync } from "node:zlib";
 import { expect, it } from "vitest";
 import { readConfig } from "./core/config.ts";
+import { decodeDataUrl } from "./core/data-url.ts";
 import { Report } from "./core/report.ts";
 import { configForMachine } from "./for-machine.ts";
 
-it("warns of units that are written as files, too", () => {
-  const unit = "[Service]\\nExecStart=/usr/bin/docker compose up\\n".repeat(20);
-  const { config } = readConfig(
-    `variant: fcos\nversion: 1.5.0\nstorage:\n  files: [{ path: /etc/systemd/system/a.service, contents: { inline: "${unit}" } }]`,
-    { gzip: gzipSync },
-  );
+const unit = (name: string, contents: string, more = {}) => ({ name, contents, enabled: true, ...more });
+const file = (path: string, inline: string) => ({ path, contents: { inline } });
+
+function adapt(units: readonly object[], files: readonly object[] = [], filesystems: readonly object[] = []) {
+  const butane = { variant: "fcos", version: "1.5.0", systemd: { units }, storage: { files, filesystems } };
+  const { config, findings } = readConfig(JSON.stringify(butane));
+  if (config === undefined) throw new Error(JSON.stringify(findings));
   const report = new Report();
-  if (config !== undefined) configForMachine(config, report);
-  expect(report.findings).toMatchObject([
-    { level: "warning", message: expect.stringContaining("no Docker"), place: { at: { line: 4 } } },
-  ]);
+  const { storage } = configForMachine(config, report);
+  return {
+    texts: storage.files.map(({ contents }) => new TextDecoder().decode(decodeDataUrl(contents.source ?? ""))).join(""),
+    findings: report.findings
+      .filter(({ message }) => !message.includes("is not there:"))
+      .map(({ level, message }) => `${level}: ${message}`),
+  };
+}
+const service = (lines: string, more = {}) => unit("a.service", `[Service]\n${lines}\n`, more);
+const QUADLET = "/etc/containers/systemd";
+const zincati = (text: string) => [file("/etc/zincati/config.d/a.toml", text)];
+
+it.each<[string, object[], object[], RegExp[]]>([
+  ["a program of the image", [service("ExecStart=/usr/bin/sysctl --system\nExecStartPost=ip link")], [], []],
+  ["a missing program", [service("ExecStart=/usr/bin/wget x")], [], [/^error: the image has no wget: use curl/]],
+  ["one whose failure is ignored", [service("ExecStart=-/usr/bin/jq")], [], [/^warning: the image has no jq/]],
+  ["one in a unit that is off", [service("ExecStart=/usr/bin/jq", { enabled: false })], [], [/^warning: .* jq/]],
+  ["one that the file brings", [service("ExecStart=jq")], [file("/usr/local/bin/jq", "")], []],
+  [
+    "one that an extension may bring",
+    [service("ExecStart=/usr/bin/k3s")],
+    [file("/etc/extensions/k3s.raw", "")],
+    [/^warning: .* k3s/],
+  ],
+  [
+    "podman in sh -c",
+    [service("ExecStart=/bin/sh -c 'true && podman ps'")],
+    [],
+    [/^warning: the image has no podman: write/],
+  ],
+  [
+    "a script",
+    [],
+    [file("/opt/a", "#!/bin/bash\n# git is needed\nx=$(jq . a)\nsudo rpm-ostree install y\necho git\n")],
+    [/ jq:/, /no package manager/],
+  ],
+  [
+    "podman beside a script",
+    [service("ExecStartPre=-/bin/podman kill a\nExecStart=/opt/a")],
+    [],
+    [/^warning: .* no podman/],
+  ],
+  ["settings that nothing reads", [], [file("/etc/chrony.conf", "")], [/^warning: there is no chrony: set NTP=/]],
+  ["an interpreter", [], [file("/opt/a", "#!/usr/bin/env python3\n")], [/^warning: the image has no python3/]],
+  [
+    "kernel modules",
+    [],
+    [file("/etc/modules-load.d/a.conf", "# x\nbr-netfilter\nnvidia\n")],
+    [/^warning: .* module nvidia/],
+  ],
+  [
+    "a missing unit",
+    [unit("a.service", "[Unit]\nRequires=afterburn.service\n")],
+    [],
+    [/^error: Requires=afterburn.*\/etc\/environment/],
+  ],
+  [
+    "units of the image, of Quadlet, of templates and of generators",
+    [
+      unit(
+        "a@.service",
+        "[Unit]\nRequires=network-online.target db.service a@%i.service var-x.mount systemd-fsck@x.service\n",
+      ),
+    ],
+    [file(`${QUADLET}/db.container`, "[Container]\nImage=a.b/c\n")],
+    [],
+  ],
+  [
+    "a unit that does not exist",
+    [{ name: "cockpit.socket", enabled: true }],
+    [],
+    [/^warning: there is no cockpit.socket/],
+  ],
+  [
+    "a Quadlet file that rkt refuses",
+    [],
+    [file(`${QUADLET}/db.container`, "[Container]\nImage=a.b/c\nNetwork=x.network\n")],
+    [/^error: .*db.container:3/],
+  ],
+  [
+    "an image in an unknown variable",
+    [service("EnvironmentFile=/etc/x\nExecStart=docker run ${IMAGE}")],
+    [],
+    [/^error: .*a.container:\d/],
+  ],
+  [
+    "a number of Zincati in quotes",
+    [],
+    zincati('[[updates.periodic.window]]\nlength_minutes = "60"\n'),
+    [/^error: .*length_minutes = "60" is not a positive/],
+  ],
+  [
+    "an unknown setting of Zincati",
+    [],
+    zincati("[identity]\nwariness = 1\n"),
+    [/^error: identity.wariness is no setting/],
+  ],
+  [
+    "a setting without a translation",
+    [],
+    [file("/etc/NetworkManager/system-connections/a", "[connection]\nzone=dmz\n")],
+    [/^warning: connection.zone/],
+  ],
+])("is checked against the image: %s", (_title, units, files, want) => {
+  expect(adapt(units, files).findings).toEqual(want.map((pattern) => expect.stringMatching(pattern)));
 });
 
-it.each(["/etc/systemd/system/a.service", "/etc/zincati/config.d/a.toml"])(
-  "names the line of %s if it is not compressed",
-  (path) => {
-    const { config } = readConfig(
-      JSON.stringify({
-        ignition: { version: "3.4.0" },
-        storage: { files: [{ path, contents: { source: "data:,x", compression: "gzip" } }] },
-      }),
-    );
-    const report = new Report();
-    if (config !== undefined) configForMachine(config, report);
-    expect(report.findings).toMatchObject([
-      { level: "error", place: { path: "storage.files.0.contents.compression" } },
-    ]);
-  },
-);
+it("refuses a file system that the image cannot create", () => {
+  const formats = ["xfs", "btrfs"].map((format) => ({ device: `/dev/${format}`, format }));
+  expect(adapt([], [], formats).findings).toEqual([expect.stringMatching(/^error: the image has no btrfs/)]);
+});
 
-it("refuses kernel arguments that belong to the boot, and those that boot loaders change", () => {
+it.each([
+  [
+    "Type=oneshot\nRemainAfterExit=yes\nExecStart=docker run job",
+    [],
+    /\[Service\]\nType=oneshot\nRemainAfterExit=yes\n$/,
+  ],
+  ["Type=oneshot\nRemainAfterExit=yes\nExecStart=docker run -itd web", [], /^\[Container\]\nImage=\S+\n$/],
+  [
+    'Environment=I=nginx:1 "F=-p 80:80"\nExecStart=docker run $F ${I}',
+    [],
+    /Image=docker.io\/library\/nginx:1\nPodmanArgs=-p 80:80\n/,
+  ],
+  [
+    "Environment=I=a\nEnvironmentFile=/etc/a\nExecStart=docker run ${I}",
+    ["[Service]\nEnvironment=I=b\n"],
+    /Image=docker.io\/library\/b\n/,
+  ],
+])("translates %j", (lines, dropins, want) => {
+  const { texts, findings } = adapt([
+    service(lines, { dropins: dropins.map((contents) => ({ name: "a.conf", contents })) }),
+  ]);
+  expect([texts, findings]).toEqual([expect.stringMatching(want), []]);
+});
+
+it("keeps a second card from getting the default route", () => {
+  const text =
+    "[connection]\ninterface-name=b\n[ipv4]\nmethod=auto\nnever-default=true\ngateway=10.0.0.1\n[ipv6]\nroute-metric=5\n";
+  const { texts } = adapt([], [file("/etc/NetworkManager/system-connections/b", text)]);
+  expect(texts).toMatch(/IPv6AcceptRA=yes\n\n\[DHCPv4\]\nUseGateway=no\n\n\[IPv6AcceptRA\]\nRouteMetric=5\n$/);
+});
+
+it.each([
+  ["key", "key"],
+  ["key\n", "key%0A"],
+  ["key\n  ", "key%0A"],
+])("a block that ends the file with %j", (end, want) => {
   const { config } = readConfig(
-    "variant: fcos\nversion: 1.5.0\nkernel_arguments:\n  should_exist: [nosmt, 'a=\"b c\"']\n  should_not_exist: [root=/dev/sda]",
+    `variant: fcos\nversion: 1.5.0\nstorage:\n  files:\n    - path: /a\n      contents:\n        inline: |\n          ${end}`,
   );
-  const report = new Report();
-  if (config !== undefined) configForMachine(config, report);
-  expect(report.findings).toMatchObject([
-    { level: "error", message: expect.stringContaining("without spaces, quotes"), place: { at: { line: 4 } } },
-    {
-      level: "error",
-      message: expect.stringContaining("root=/dev/sda belongs to the boot"),
-      place: { at: { line: 5 } },
-    },
+  expect(config?.storage.files[0]?.contents.source).toBe(`data:,${want}`);
+});
+
+it("refuses a placeholder as host, at its column after an embedded file", () => {
+  const files = ["data:,embedded", "http://{{HOST}}/x"].map((source, i) => ({ path: `/${i}`, contents: { source } }));
+  const text = JSON.stringify({ ignition: { version: "3.4.0" }, storage: { files } });
+  expect(readConfig(text).findings).toMatchObject([
+    { message: "unable to parse url", place: { at: { column: text.indexOf('"http') + 1 } } },
   ]);
 });

@@ -2,27 +2,45 @@ import { gunzipSync } from "node:zlib";
 import type { ApplyOptions } from "./apply/apply.ts";
 import { fetchConfig } from "./apply/fetch.ts";
 import { adaptFiles, textOf } from "./core/adapt/adapt.ts";
+import { checkAgainstImage } from "./core/image/check.ts";
+import type { EmbeddedFiles, ImageContents } from "./core/image/contents.ts";
 import { checkLimits } from "./core/limits.ts";
 import { mergeConfigs } from "./core/merge-configs.ts";
 import { type Finding, Report } from "./core/report.ts";
-import { CONFIG, type Config, type ConfigUnit, UNIT } from "./core/schema.ts";
+import { CONFIG, type Config, type ConfigFile, type ConfigUnit, UNIT } from "./core/schema.ts";
 import { complete, ORIGIN } from "./core/shape.ts";
+import { imageContents } from "./image-contents.ts";
 import { systemConfigs } from "./system-configs.ts";
 
+/** Size above which an embedded file is neither a script nor a setting. */
+const TEXT_BYTES_MAX = 1024 * 1024;
 const UNIT_FILE = /^\/etc\/systemd\/system\/([^/]+\.(?:service|mount|timer|socket))$/;
 
 /**
  * Returns a configuration as a Keelson machine carries it out: files for programs that it does not have are translated. The report has what was
  * translated as warnings, and what Keelson does not have as errors.
+ *
+ * @param image default: this machine's if it runs Keelson OS, else that of this version
  */
-export function configForMachine(config: Config, report: Report): Config {
+export function configForMachine(config: Config, report: Report, image: ImageContents = imageContents()): Config {
   const adapted = adaptFiles(config, gunzipSync, report);
   checkLimits(adapted, report);
   // The machine starts without such a unit, so that it is no error.
   const units = new Report();
   checkLimits(complete(CONFIG, { systemd: { units: unitsInFiles(adapted, report) } }), units);
   for (const { place, message } of units.findings) report.warn(place, message);
+  checkAgainstImage(adapted, embeddedFiles(adapted), image, report);
   return adapted;
+}
+
+function embeddedFiles({ storage }: Config): EmbeddedFiles {
+  const gunzip = (content: Uint8Array) => gunzipSync(content, { maxOutputLength: TEXT_BYTES_MAX });
+  const read = (file: ConfigFile) =>
+    (file.contents.source ?? "").length > TEXT_BYTES_MAX ? undefined : textOf(file, gunzip, new Report());
+  return new Map<string, { node: object; text: string | undefined }>([
+    ...storage.links.map((node) => [node.path, { node, text: undefined }] as const),
+    ...storage.files.map((node) => [node.path, { node, text: read(node) }] as const),
+  ]);
 }
 
 /** Returns the units that a configuration writes as files. */

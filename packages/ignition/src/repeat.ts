@@ -1,6 +1,6 @@
 import { HttpError } from "@keelson/host/http";
 import { SystemClock, SystemRandom } from "@keelson/log";
-import { Backoff } from "@keelson/types";
+import { Backoff, formatErrorChain } from "@keelson/types";
 
 const RETRY_MIN_MS = 200;
 const RETRY_MAX_MS = 5_000;
@@ -35,7 +35,7 @@ export async function repeatRequest<T>(
       const isUnreachable =
         error instanceof HttpError && (error.problem === "unreachable" || error.problem === "timeout");
       if (!isUnreachable && !(error instanceof PassingFault)) throw error;
-      log(`retrying ${what}: ${error.message}`);
+      log(`retrying ${what}: ${formatErrorChain(error)}`);
       await backoff.wait(signal);
     }
   }

@@ -7,6 +7,8 @@ import { decodeDataUrl } from "../core/data-url.ts";
 import type { Config, Resource } from "../core/schema.ts";
 import { PassingFault, type RepeatOptions, repeatRequest } from "../repeat.ts";
 
+/** Maximum size of a configuration, a certificate or a key, which are held in memory. */
+const READ_BYTES_MAX = 128 * 2 ** 20;
 const ANSWER_MS = 10_000;
 const CONFIG_TYPE = "application/vnd.coreos.ignition+json;version=3.6.0, */*;q=0.1";
 
@@ -45,18 +47,27 @@ export class Contents implements Disposable {
     this.#client[Symbol.dispose]();
   }
 
-  /** Returns the whole content. */
-  async read(resource: Resource, isConfig = false): Promise<Buffer> {
-    return Buffer.concat(await Array.fromAsync(this.open(resource, isConfig)));
+  /** Returns the whole content. @throws ContentError above {@link READ_BYTES_MAX} */
+  async read(resource: Resource): Promise<Buffer> {
+    const pieces: Uint8Array[] = [];
+    let bytes = 0;
+    for await (const piece of this.open(resource)) {
+      if ((bytes += piece.length) > READ_BYTES_MAX)
+        throw new ContentError(
+          `${nameOf(resource.source ?? "")} has more than ${READ_BYTES_MAX / 2 ** 20} MiB: give large files a source of their own`,
+        );
+      pieces.push(piece);
+    }
+    return Buffer.concat(pieces);
   }
 
   /** Reads content in pieces, decompressed. Its end throws if the hash is another one. */
-  async *open(resource: Resource, isConfig = false): AsyncGenerator<Uint8Array> {
+  async *open(resource: Resource): AsyncGenerator<Uint8Array> {
     const { source = "", compression, verification } = resource;
     const [, algorithm = "", wanted = ""] = /^([^-]*)-(.*)$/.exec(verification.hash ?? "") ?? [];
     const hash = algorithm === "" ? undefined : createHash(algorithm);
     const sent =
-      source === "" ? [] : source.startsWith("data:") ? [decodeDataUrl(source)] : await this.#fetch(resource, isConfig);
+      source === "" ? [] : source.startsWith("data:") ? [decodeDataUrl(source)] : await this.#fetch(resource);
     const pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array> =
       compression === "gzip" ? (Readable.from(sent).compose(createGunzip()) as AsyncIterable<Uint8Array>) : sent;
     for await (const piece of pieces) {
@@ -68,14 +79,14 @@ export class Contents implements Disposable {
       throw new ContentError(`${nameOf(source)} has the hash ${algorithm}-${found}, not ${verification.hash}`);
   }
 
-  async #fetch({ source = "", httpHeaders }: Resource, isConfig: boolean): Promise<AsyncIterable<Uint8Array>> {
+  async #fetch({ source = "", httpHeaders }: Resource): Promise<AsyncIterable<Uint8Array>> {
     const url = URL.parse(source);
     if (url === null || !["http:", "https:"].includes(url.protocol))
       throw new ContentError(`${nameOf(source)} is not supported: use https://, http:// or data:`);
     const signals = [this.#options.signal, this.#totalMs === 0 ? undefined : AbortSignal.timeout(this.#totalMs)];
     const signal = AbortSignal.any(signals.filter((one) => one !== undefined));
     const own = Object.fromEntries(httpHeaders.map(({ name, value = "" }) => [name, value]));
-    const common = { "user-agent": "Ignition/3.6", ...(isConfig ? { accept: CONFIG_TYPE } : {}) };
+    const common = { "user-agent": "Ignition/3.6", accept: CONFIG_TYPE };
     const send = (target: URL) =>
       // Headers may hold a secret, so only the address of the configuration gets them.
       this.#client.send({ url: target, headers: { ...common, ...(target === url ? own : {}) }, signal });

@@ -36,7 +36,7 @@ async function follow(
     using contents = await openContents({ ...config, ignition }, options);
     const name = nameOf(resource.source ?? "");
     options.log(`reading the configuration from ${name}`);
-    const result = readConfig((await contents.read(resource, true)).toString());
+    const result = readConfig((await contents.read(resource)).toString());
     if (result.config !== undefined) return result.config;
     throw new ContentError(result.findings.map((finding) => formatFinding(finding, name)).join("\n"));
   };

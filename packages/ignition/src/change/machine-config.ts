@@ -9,6 +9,7 @@ import { type Finding, formatFinding } from "../core/report.ts";
 import type { Config } from "../core/schema.ts";
 import { FilesDirectory } from "../files-directory.ts";
 import { wholeConfig } from "../for-machine.ts";
+import { readPlatformConfig } from "../platform-config.ts";
 
 export interface MachineConfig {
   /** Undefined if there are errors. */
@@ -18,7 +19,7 @@ export interface MachineConfig {
 }
 
 /**
- * Reads a configuration as a machine carries it out: with those of the system, with everything that it refers to, and translated for Keelson.
+ * Reads a configuration as a machine carries it out: with those of the system and the platform, with everything that it refers to, and translated for Keelson.
  *
  * @param source a file, `-` for the standard input, or a URL
  */
@@ -40,7 +41,7 @@ export async function readMachineConfig(
   });
   const format = (findings: readonly Finding[]) => findings.map((finding) => formatFinding(finding, name));
   if (read.config === undefined) return { config: undefined, findings: format(read.findings) };
-  const { config, findings } = await wholeConfig(read.config, options);
+  const { config, findings } = await wholeConfig(read.config, options, [await readPlatformConfig()]);
   const hasErrors = findings.some(({ level }) => level === "error");
   return { config: hasErrors ? undefined : config, findings: format([...read.findings, ...findings]) };
 }

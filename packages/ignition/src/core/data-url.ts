@@ -52,6 +52,11 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) =>
   UNESCAPED.has(byte) ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase().padStart(2, "0")}`,
 );
 
+const escape = (content: Uint8Array): string =>
+  Buffer.from(content)
+    .toString("latin1")
+    .replace(/[^\w.!~*'()-]/g, (char) => ESCAPES[char.charCodeAt(0)] ?? "");
+
 const toBase64 = (content: Uint8Array): string =>
   Buffer.from(content.buffer, content.byteOffset, content.byteLength).toString("base64");
 
@@ -66,11 +71,9 @@ export function encodeDataUrl(
   content: Uint8Array,
   gzip: ((content: Uint8Array) => Uint8Array) | undefined,
 ): EmbeddedContent {
-  const escaped: string[] = [];
-  for (const byte of content) escaped.push(ESCAPES[byte] ?? "");
-  const plain = `,${escaped.join("")}`;
   const base64 = `;base64,${toBase64(content)}`;
-  const shorter = base64.length < plain.length ? base64 : plain;
+  const escapedLength = content.reduce((sum, byte) => sum + (UNESCAPED.has(byte) ? 1 : 3), 1);
+  const shorter = base64.length < escapedLength ? base64 : `,${escape(content)}`;
   if (gzip !== undefined) {
     const compressed = `;base64,${toBase64(gzip(content))}`;
     // The word for the compression takes space, too.

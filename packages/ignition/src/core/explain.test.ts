@@ -70,13 +70,6 @@ it.each([
   ]);
 });
 
-it("warns of file systems that need another image", () => {
-  const report = new Report();
-  checkLimits(read("storage: { filesystems: [{ device: /dev/sdb, format: btrfs }] }"), report);
-  const message: unknown = expect.stringMatching(/use ext4, or an image of your own/);
-  expect(report.findings).toMatchObject([{ level: "warning", message }]);
-});
-
 it("names the line of boot_device", () => {
   const report = new Report();
   const { config } = readConfig("variant: fcos\nversion: 1.5.0\nboot_device:\n  luks: { tpm2: true }\n");

@@ -1,5 +1,6 @@
 import { argumentProblem } from "@keelson/boot/core";
 import { Context } from "./check/context.ts";
+import { PACKAGES } from "./image/programs.ts";
 import { answerForMount, answerForPath } from "./read-only.ts";
 import type { Report } from "./report.ts";
 import type { Config } from "./schema.ts";
@@ -11,8 +12,6 @@ interface Missing {
   readonly answer: string;
 }
 
-const PACKAGES =
-  "there is no package manager: run the software in a container, or put the program into /usr/local/bin (a file with source: https://…)";
 const SELINUX = "there is no SELinux: remove the command";
 
 /** Programs that units call. The word must begin a command, so that a path or an argument that contains it does not count. */
@@ -72,11 +71,6 @@ export function checkLimits(config: Config, report: Report): void {
         "device",
         "the disk with the system cannot be changed; partitions and file systems of other disks can",
       );
-  }
-  for (const filesystem of storage.filesystems) {
-    const { device, format = "" } = filesystem;
-    const answer = `the image has no ${format}: use ext4, or an image of your own with its programs and its kernel module`;
-    context.warn(filesystem, "format", /^(?:xfs|btrfs)$/.test(format) && !ROOT.test(device) ? answer : undefined);
   }
   for (const raid of storage.raid)
     context.check(raid, "level", raid.level === "linear" ? "the kernel has no linear arrays: use raid0" : undefined);

@@ -8,6 +8,7 @@ import {
   LineCounter,
   type Node,
   parseAllDocuments,
+  type Scalar,
 } from "yaml";
 import type { Place, Position, Report } from "./report.ts";
 import type { ListNode, MapEntry, MapNode, Tree } from "./tree.ts";
@@ -24,7 +25,8 @@ export function parseTree(text: string, report: Report): Tree | undefined {
   const isJson = /^\s*[{[]/.test(text);
   const lineCounter = new LineCounter();
   // Without a schema every value stays text: its type depends on the field.
-  const documents = parseAllDocuments(text, {
+  const long = new Map<number, string>();
+  const documents = parseAllDocuments(isJson ? withoutLongStrings(text, long) : text, {
     schema: "failsafe",
     lineCounter,
     prettyErrors: false,
@@ -47,17 +49,44 @@ export function parseTree(text: string, report: Report): Tree | undefined {
   if (ignored !== undefined) {
     report.warn({ path: "", at: at(ignored.range[0]) }, "only the first document of the file is used");
   }
-  return new TreeBuilder(first, at, report).build();
+  return new TreeBuilder(
+    first,
+    at,
+    (node) => long.get(node.range?.[0] ?? -1) ?? scalarText(node, text),
+    report,
+  ).build();
+}
+
+/**
+ * Returns JSON with empty strings and blanks in place of embedded files, and adds these to `long` by their offsets. The YAML parser reads a
+ * quoted string character by character, which takes forty times its size.
+ */
+function withoutLongStrings(json: string, long: Map<number, string>): string {
+  return json.replace(/(?<=[{,]\s*"source"\s*:\s*)"(data:[^"\\\n]*)"/g, (quoted, content: string, offset: number) => {
+    long.set(offset, content);
+    return '""'.padEnd(quoted.length);
+  });
+}
+
+/** Returns the text of a scalar. As in upstream's Butane, a block at the end of a file without a final newline gets none. */
+function scalarText(node: Scalar, source: string): string {
+  const isCut =
+    node.type?.startsWith("BLOCK") === true &&
+    node.range?.[1] === source.length &&
+    !/\n[ \t]*$/.test(source.slice(-1000));
+  return isCut ? String(node.value).replace(/\n$/, "") : String(node.value);
 }
 
 class TreeBuilder {
   readonly #document: Document;
   readonly #at: (offset: number) => Position;
+  readonly #textOf: (node: Scalar) => string;
   readonly #report: Report;
   readonly #targets = new Map<Alias, Node | null>();
   #values = 0;
 
-  constructor(document: Document, at: (offset: number) => Position, report: Report) {
+  constructor(document: Document, at: (offset: number) => Position, textOf: (node: Scalar) => string, report: Report) {
+    this.#textOf = textOf;
     this.#document = document;
     this.#at = at;
     this.#report = report;
@@ -85,7 +114,7 @@ class TreeBuilder {
       return { is: "list", place: own, items } satisfies ListNode;
     }
     const isPlain = isScalar(node) && node.type === "PLAIN";
-    return { is: "text", place: own, text: isScalar(node) ? String(node.value) : "", isQuoted: !isPlain };
+    return { is: "text", place: own, text: isScalar(node) ? this.#textOf(node) : "", isQuoted: !isPlain };
   }
 
   /** Finding the anchor walks through the whole document, so each alias does it once. */

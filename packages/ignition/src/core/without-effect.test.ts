@@ -26,13 +26,6 @@ it("warns of a unit that mounts where nothing can be mounted, once", () => {
   expect(other.findings).toHaveLength(1);
 });
 
-it("warns of a service that needs podman", () => {
-  const report = new Report();
-  const unit = "[Service]\\nExecStartPre=-/bin/podman kill a\\nExecStart=/usr/bin/podman play kube a.yaml";
-  checkLimits(read(`systemd: { units: [{ name: a.service, contents: "${unit}" }] }`), report);
-  expect(report.findings).toMatchObject([{ level: "warning", message: expect.stringContaining("no podman") }]);
-});
-
 it("warns of users that nobody can log in as", () => {
   const report = new Report();
   const text = `passwd: { users: [{ name: a, password_hash: x }, { name: b, password_hash: x, ssh_authorized_keys: [ssh-ed25519 A] }] }

@@ -2,12 +2,22 @@ import type { Context } from "./check/context.ts";
 import { answerForMount, directoryOf } from "./read-only.ts";
 import type { Config, ConfigUnit } from "./schema.ts";
 
-const PODMAN = /^\s*Exec\w+=.*(?:^|[\s=/;|&'"(@!+-])(?:podman|podman-compose|docker-compose)\s/m;
 const TERMINAL = /^(?:serial-|console-|container-)?getty(?:@.*)?\.service$/;
 /** Units and containers of users other than root, which only a session of theirs would start. */
 const USER_UNITS =
   /^\/etc\/(?:containers\/systemd\/users|systemd\/user)\/|\/\.config\/(?:containers\/systemd|systemd\/user)\/|^\/var\/lib\/systemd\/linger\//;
 const SSH_SETTINGS = /^\/etc\/ssh\/sshd_config|\/authorized_keys$/;
+/** Settings of programs that other systems have, and what to use instead. */
+const UNREAD: readonly (readonly [path: RegExp, answer: string])[] = [
+  [
+    /^\/etc\/systemd\/zram-generator\.conf/,
+    "there is no zram-generator, so the machine has no swap: add a file system with format: swap",
+  ],
+  [/^\/etc\/chrony(?:\.conf|\.d\/|\/)/, "there is no chrony: set NTP= in /etc/systemd/timesyncd.conf.d/NAME.conf"],
+  [/^\/etc\/docker\//, "there is no Docker: mirrors of registries belong in /etc/containers/registries.conf"],
+  [/^\/etc\/firewalld\//, "there is no firewalld: write /etc/nftables.conf, and enable nftables.service"],
+  [/^\/etc\/wireguard\/.*\.conf$/, "there is no wg-quick: write /etc/systemd/network/NAME.netdev with Kind=wireguard"],
+];
 /** Id of the user `core` on Flatcar. */
 const FLATCAR_CORE = 500;
 const CORE_FILES = /^\/(?:var\/)?home\/core(?:\/|$)/;
@@ -20,14 +30,9 @@ export function checkWithoutEffect(config: Config, context: Context): void {
     const directory = directoryOf(unit.contents);
     const answer = mounted.has(directory) ? undefined : answerForMount(directory);
     context.warn(unit, "contents", answer && `${answer}, and name the unit after it`);
-    if (PODMAN.test(unit.contents ?? ""))
-      context.warn(
-        unit,
-        "contents",
-        "there is no podman: write the container as a file /etc/containers/systemd/NAME.container, or start it with rkt run",
-      );
     if (unit.mask !== true && unit.enabled !== false) context.warn(unit, "name", answerForName(unit));
   }
+  for (const file of storage.files) context.warn(file, "path", UNREAD.find(([path]) => path.test(file.path))?.[1]);
   const isSshSet = storage.files.some(({ path }) => SSH_SETTINGS.test(path));
   for (const user of passwd.users) {
     const hasOnlyPassword = (user.passwordHash ?? "") !== "" && user.sshAuthorizedKeys.length === 0;

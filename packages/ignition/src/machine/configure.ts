@@ -5,17 +5,20 @@ import { run } from "@keelson/host/command";
 import { syncPath } from "@keelson/host/files";
 import { applyFiles } from "../apply/apply.ts";
 import { saveApplied } from "../change/applied.ts";
-import { presetUnits, runCommand } from "../change/run-command.ts";
+import { presetUnits } from "../change/run-command.ts";
 import { formatConfig, readConfig } from "../core/config.ts";
-import { type Finding, formatFinding } from "../core/report.ts";
+import { mergeConfigs } from "../core/merge-configs.ts";
+import { type Finding, formatFinding, Report } from "../core/report.ts";
 import { CONFIG, type Config } from "../core/schema.ts";
 import { complete } from "../core/shape.ts";
 import { applyDisks } from "../disks/apply.ts";
 import { mountFilesystems } from "../disks/mount.ts";
-import { wholeConfig } from "../for-machine.ts";
+import { configForMachine, wholeConfig } from "../for-machine.ts";
 import { startWithArguments } from "../kernel-arguments/first-start.ts";
+import { savePlatformConfig } from "../platform-config.ts";
 import { findConfig } from "../sources/find.ts";
 import { type FoundConfig, formatFound } from "../sources/found.ts";
+import { EarlyNetwork } from "./early-network.ts";
 
 /** `image/initramfs/init` makes this mark on a new machine, and starts the configuration while it exists. */
 const MARK = "/var/lib/keelson/new";
@@ -38,19 +41,24 @@ export async function configureMachine(options: ConfigureOptions): Promise<strin
   const { log } = options;
   // Virtual machines have all their disks at the start.
   const { exitCode } = await run(["systemd-detect-virt", "--quiet"], { check: false });
+  const network = new EarlyNetwork();
+  const openNetwork = () => network.open();
   const found = await findConfig({ ...options, root: "/", openNetwork, ...(exitCode === 0 ? { anyDiskMs: 0 } : {}) });
   // Proxmox and libvirt may give a machine only its name and its network.
   const isWhole = found?.text !== undefined || found?.url !== undefined;
   if (found !== undefined) {
     log(`configuration from ${found.from}`);
-    const config = await finalConfig(found, log);
+    const { config, platform } = await finalConfig(found, network, log);
     await startWithArguments(config.kernelArguments, MARK, log);
     const how = { root: "/", journal: JOURNAL, log };
     await applyDisks(config, how);
     await using _mounted = await mountFilesystems(config, how);
-    await applyFiles(config, how);
+    await applyFiles(EarlyNetwork.replacingResolvConf(config), how);
+    // Without a configuration, the platform's files are the operator's to change by hand.
+    await savePlatformConfig(isWhole ? platform : complete(CONFIG));
     if (isWhole) await saveApplied("/", config);
     await prepareSystemd(config, log);
+    await network.handOver();
   }
   // Without a configuration the next boot looks again, unless somebody has written settings.
   if (isWhole || (existsSync("/etc/keelson") && readdirSync("/etc/keelson").length > 0)) {
@@ -61,8 +69,12 @@ export async function configureMachine(options: ConfigureOptions): Promise<strin
   return isWhole ? found?.from : undefined;
 }
 
-/** Returns what the machine applies: the defaults of the system, what the source says of the machine, and the configuration with what it fetches. */
-async function finalConfig(found: FoundConfig, log: (message: string) => void): Promise<Config> {
+/** Returns what the machine applies: the defaults of the system, what the platform says of the machine, and the configuration with what it fetches. */
+async function finalConfig(
+  found: FoundConfig,
+  network: EarlyNetwork,
+  log: (message: string) => void,
+): Promise<{ config: Config; platform: Config }> {
   const { from, text = "", url, ...implied } = found;
   const parse = (config: string): Config => {
     if (config.trim() === "") return complete(CONFIG);
@@ -72,22 +84,19 @@ async function finalConfig(found: FoundConfig, log: (message: string) => void): 
   };
   // Parsed by itself, so that messages have its own lines.
   const config = parse(url === undefined ? text : formatFound({ from, url }));
-  // Everything that a configuration names may be on a server, also what others embed.
+  const platform = parse(formatFound({ from, ...implied }));
   const { merge, replace } = config.ignition.config;
-  if (merge.length > 0 || (replace.source ?? "") !== "" || /"source":"http/.test(formatConfig(config)))
-    await openNetwork();
-  const whole = await wholeConfig(config, { log }, [parse(formatFound({ from, ...implied }))]);
+  if (merge.length > 0 || (replace.source ?? "") !== "")
+    await network.open(platform, configForMachine(mergeConfigs([platform, config]), new Report()));
+  const whole = await wholeConfig(config, { log }, [platform]);
   judge(whole.findings, from, log);
-  return whole.config;
+  if (/"source":"http/.test(formatConfig(whole.config))) await network.open(platform, whole.config);
+  return { config: whole.config, platform };
 }
 
 /** Runs systemctl without a time limit: a slow or busy machine must not stop at its first boot. */
 async function systemctl(...args: readonly string[]): Promise<void> {
   await run(["systemctl", ...args], { timeoutMs: Infinity });
-}
-
-async function openNetwork(): Promise<void> {
-  await systemctl("start", "systemd-networkd.service", "systemd-resolved.service");
 }
 
 /** Logs warnings, and throws all errors together. */
@@ -100,7 +109,7 @@ function judge(findings: readonly Finding[], from: string, log: (message: string
 }
 
 /** Tells systemd what the configuration has changed, as if it had been there when systemd started. */
-async function prepareSystemd({ systemd, storage }: Config, log: (message: string) => void): Promise<void> {
+async function prepareSystemd({ systemd }: Config, log: (message: string) => void): Promise<void> {
   if (existsSync("/etc/hostname"))
     writeFileSync("/proc/sys/kernel/hostname", readFileSync("/etc/hostname", "utf8").trim());
   for (const [file, name] of Object.entries(GENERATORS)) {
@@ -113,6 +122,4 @@ async function prepareSystemd({ systemd, storage }: Config, log: (message: strin
   await systemctl("daemon-reload");
   await presetUnits(systemd.units, "/", { log });
   if (systemd.units.length > 0) await systemctl("daemon-reload");
-  if (storage.files.some(({ path }) => path.startsWith("/etc/systemd/network/")))
-    await runCommand(["systemctl", "try-restart", "systemd-networkd.service"], { log });
 }

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { holdProcess } from "@keelson/log";
 import { CLOUDS, type Cloud } from "../core/clouds.ts";
+import { systemFiles } from "../system-configs.ts";
 import { readCloud } from "./cloud.ts";
 import { labelled, readDisk } from "./disks.ts";
 import { type FoundConfig, SourceError } from "./found.ts";
@@ -32,14 +33,14 @@ const NAMED_DISK_MS = 30_000;
 const ANY_DISK_MS = 10_000;
 
 /**
- * Finds the configuration of this machine: on the kernel command line, from the hypervisor, on a disk, or from the cloud that the firmware names. The
+ * Finds the configuration of this machine: on the kernel command line, in the image, from the hypervisor, on a disk, or from the cloud that the firmware names. The
  * first source that has one counts.
  */
 export async function findConfig(options: FindOptions): Promise<FoundConfig | undefined> {
   const { root, log } = options;
   using _hold = holdProcess();
   using search = new Search(options);
-  const given = (await fromCommandLine(root, search)) ?? fromHypervisor(root);
+  const given = (await fromCommandLine(root, search)) ?? fromSystem(root, log) ?? fromHypervisor(root);
   if (given !== undefined) return given;
   const cloud = cloudOf(options);
   const hasDisk = () => LABELS.some((label) => existsSync(labelled(root, label)));
@@ -92,6 +93,13 @@ async function fromCommandLine(root: string, search: Search): Promise<FoundConfi
   const from = `${path} on the disk ${label}`;
   if (found === undefined) throw new SourceError(`the kernel command line names ${from}, which is not there`);
   return given(found, from);
+}
+
+/** Reads the `user.ign` of an image. Files for a platform need upstream's `ignition.platform.id=`, which machines do not have. */
+function fromSystem(root: string, log: (message: string) => void): FoundConfig | undefined {
+  for (const path of systemFiles("base.platform.d/*/*.ign", root)) log(`ignoring ${path}: move it to base.d`);
+  const [path] = systemFiles("user.ign", root);
+  return path === undefined ? undefined : given(readFileSync(path), path);
 }
 
 /** Reads the configuration that QEMU and libvirt pass on. It is read in one piece, because each read of the kernel starts from the beginning. */

@@ -5,7 +5,7 @@ import { type Config, type ConfigFile, type ConfigUnit, FILE, RESOURCE } from ".
 import { complete, ORIGIN, type Origin } from "../shape.ts";
 import { replaceAbsentUnits } from "./absent-units.ts";
 import { containerFile } from "./docker-run.ts";
-import { networkFiles } from "./network-manager.ts";
+import { ignoredSettings, networkFiles } from "./network-manager.ts";
 import { NetworkError } from "./networkd.ts";
 import { updatedSettings, ZincatiError } from "./zincati.ts";
 
@@ -66,11 +66,11 @@ export function adaptFiles(config: Config, gunzip: (content: Uint8Array) => Uint
     try {
       const translated = networkFiles(new Map([...connections].map(([name, { text }]) => [name, text])));
       files.push(...translated.map(({ name, text }) => fileWith(`/etc/systemd/network/${name}`, text, first.file)));
-      for (const { file } of connections.values())
-        report.warn(
-          placeOf(file, "path"),
-          "NetworkManager is not there: the connection becomes files in /etc/systemd/network",
-        );
+      for (const { file, text } of connections.values()) {
+        const place = placeOf(file, "path");
+        report.warn(place, "NetworkManager is not there: the connection becomes files in /etc/systemd/network");
+        for (const key of ignoredSettings(text)) report.warn(place, `${key} has no translation, and is ignored`);
+      }
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       report.error(placeOf(first.file, "path"), error.message);
@@ -93,7 +93,11 @@ function adaptUnits(
   const others = units.flatMap((unit): readonly ConfigUnit[] => {
     const text =
       unit.name.endsWith(".service") && unit.mask !== true
-        ? containerFile(unit.contents ?? "", unit.enabled === true)
+        ? containerFile(
+            unit.contents ?? "",
+            unit.enabled === true,
+            unit.dropins.map(({ contents = "" }) => contents),
+          )
         : undefined;
     if (text === undefined) return [unit];
     const path = `/etc/containers/systemd/${unit.name.replace(/service$/, "container")}`;

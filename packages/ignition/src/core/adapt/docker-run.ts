@@ -1,4 +1,13 @@
-import { type ExecCommand, parseExec, parseUnit, UnitSyntaxError, UnitValueError, unfoldValue } from "@keelson/unit";
+import {
+  type ExecCommand,
+  expandVariables,
+  parseEnvironment,
+  parseExec,
+  parseUnit,
+  UnitSyntaxError,
+  UnitValueError,
+  unfoldValue,
+} from "@keelson/unit";
 
 /** Flags of `docker run` without a value. */
 const SWITCHES =
@@ -22,25 +31,37 @@ interface Container {
   readonly flags: readonly string[];
   readonly command: readonly string[];
   readonly restart: string;
+  readonly isDetached: boolean;
 }
 
 /**
  * Translates a service that runs `docker run` or `podman run` to a `.container` file, which rkt runs. Returns undefined for other services, and for
  * those that do more with Docker than to run a container.
+ *
+ * @param dropins texts of the service's drop-ins, which may change its variables
  */
-export function containerFile(text: string, isEnabled: boolean): string | undefined {
+export function containerFile(text: string, isEnabled: boolean, dropins: readonly string[] = []): string | undefined {
   try {
-    return translate(text, isEnabled);
+    return translate(text, isEnabled, dropins);
   } catch (error) {
     if (error instanceof UnitSyntaxError || error instanceof UnitValueError) return undefined;
     throw error;
   }
 }
 
-function translate(text: string, isEnabled: boolean): string | undefined {
-  const options = parseUnit(text).nodes.flatMap((node) =>
+const optionsOf = (text: string) =>
+  parseUnit(text).nodes.flatMap((node) =>
     node.type === "option" ? [{ section: node.section, name: node.name, value: unfoldValue(node.value) }] : [],
   );
+
+function translate(text: string, isEnabled: boolean, dropins: readonly string[]): string | undefined {
+  const options = optionsOf(text);
+  const variables = new Map(
+    [text, ...dropins]
+      .flatMap(optionsOf)
+      .flatMap(({ name, value }) => (name === "Environment" ? parseEnvironment(value) : [])),
+  );
+  const hasFile = options.some(({ name }) => name === "EnvironmentFile");
   const containers: Container[] = [];
   const kept: Record<string, string[]> = { Unit: [], Service: [], Install: [] };
   for (const { section, name, value } of options) {
@@ -49,7 +70,7 @@ function translate(text: string, isEnabled: boolean): string | undefined {
     if (isDocker.includes(true)) {
       if (isDocker.includes(false)) return undefined;
       for (const command of commands) {
-        const container = readRun(command);
+        const container = readRun(command, variables, hasFile);
         if (container !== undefined) containers.push(container);
         else if (!HOUSEKEEPING.test(command.args[0] ?? "")) return undefined;
       }
@@ -61,8 +82,14 @@ function translate(text: string, isEnabled: boolean): string | undefined {
   }
   const [container] = containers;
   if (container === undefined || containers.length > 1) return undefined;
-  const service = kept["Service"] ?? [];
-  if (container.restart !== "" && !service.some((line) => line.startsWith("Restart=")))
+  const isOneshot = options.findLast(({ name }) => name === "Type")?.value === "oneshot";
+  // With -d the service ended when the container had started; now it lasts as long as the container.
+  const service = (kept["Service"] ?? []).filter(
+    (line) => !container.isDetached || !line.startsWith("RemainAfterExit="),
+  );
+  const isJob = isOneshot && !container.isDetached;
+  if (isJob) service.unshift("Type=oneshot");
+  if (container.restart !== "" && !isJob && !service.some((line) => line.startsWith("Restart=")))
     service.push(`Restart=${container.restart}`);
   return [
     ...section("Unit", kept["Unit"]),
@@ -80,9 +107,20 @@ function translate(text: string, isEnabled: boolean): string | undefined {
 const section = (name: string, lines: readonly string[] = []): readonly string[] =>
   lines.length === 0 ? [] : [`[${name}]`, ...lines, ""];
 
-/** Returns the container that a command runs; undefined if it does something else. */
-function readRun({ args }: ExecCommand): Container | undefined {
+/**
+ * Returns the container that a command runs; undefined if it does something else. rkt reads image and flags before the service starts, so
+ * the variables of `Environment=` are replaced. With `hasFile` that is done only in the image, since `EnvironmentFile=` may override them.
+ */
+function readRun(run: ExecCommand, variables: ReadonlyMap<string, string>, hasFile: boolean): Container | undefined {
+  const resolve = (word: string) => {
+    const names = [...word.matchAll(/\$\{?(\w+)/g)].map(([, name = ""]) => name);
+    return !run.literal && !word.includes("$$") && names.every((name) => variables.has(name))
+      ? expandVariables([word], variables)
+      : [word];
+  };
+  const args = hasFile ? run.args : run.args.flatMap(resolve);
   if (args[0] !== "run") return undefined;
+  let isDetached = false;
   const flags: string[] = [];
   let [name, restart] = ["", ""];
   let i = 1;
@@ -92,13 +130,15 @@ function readRun({ args }: ExecCommand): Container | undefined {
     const isSwitch = SWITCHES.test(word);
     const isJoined = /^-[a-zA-Z]./.test(word) && !isSwitch;
     const value = isSwitch || given !== undefined || isJoined ? given : args[++i];
+    isDetached ||= /^(?:-[itP]*d[itP]*|--detach(?:=true)?)$/.test(word);
     if (flag === "--name") name = value ?? "";
     else if (flag === "--restart") restart = RESTARTS[(value ?? "").replace(/:.*/, "")] ?? "";
     else if (!NEEDLESS.test(word))
       flags.push(value === undefined || given !== undefined ? quote(word) : `${word} ${quote(value)}`);
   }
-  const [image, ...command] = args.slice(args[i] === "--" ? i + 1 : i);
-  return image === undefined ? undefined : { image: fullName(image), name, flags, command, restart };
+  const [named, ...command] = args.slice(args[i] === "--" ? i + 1 : i);
+  const [image] = named === undefined ? [] : resolve(named);
+  return image === undefined ? undefined : { image: fullName(image), name, flags, command, restart, isDetached };
 }
 
 /** Returns the name with its registry, which Docker leaves out for its own. */

@@ -22,7 +22,17 @@ const BOND_OPTIONS: Readonly<Record<string, readonly [name: string, unit: string
   xmit_hash_policy: ["TransmitHashPolicy", ""],
   fail_over_mac: ["FailOverMACPolicy", ""],
 };
+const BRIDGE_OPTIONS: Readonly<Record<string, string>> = {
+  priority: "Priority",
+  "forward-delay": "ForwardDelaySec",
+  "hello-time": "HelloTimeSec",
+  "max-age": "MaxAgeSec",
+  "ageing-time": "AgeingTimeSec",
+};
 const BOND_MODES = ["balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"];
+
+const isOff = (value = ""): boolean => /^(?:false|off|no|0)$/.test(value);
+const isOn = (value = ""): boolean => /^(?:true|on|yes|1)$/.test(value);
 
 /** A connection with the settings of NetworkManager, by `section.key`. */
 export interface Connection {
@@ -64,25 +74,32 @@ function deviceOf({ type, device, values }: Connection): string | undefined {
         lines.push(`${name}=${key === "mode" ? (BOND_MODES[Number(value)] ?? value) : value}${unit}`);
     }
   }
-  if (type === "bridge")
-    lines.push("", "[Bridge]", `STP=${/^(?:false|off|no|0)$/.test(values.get("bridge.stp") ?? "") ? "no" : "yes"}`);
+  if (type === "bridge") lines.push("", "[Bridge]", `STP=${isOff(values.get("bridge.stp")) ? "no" : "yes"}`);
+  for (const [key, name] of Object.entries(BRIDGE_OPTIONS))
+    if (values.has(`bridge.${key}`)) lines.push(`${name}=${values.get(`bridge.${key}`)}`);
   return `${lines.join("\n")}\n`;
 }
 
 function networkOf({ id, device, values }: Connection, all: readonly Connection[]): string {
   const mtu = values.get("ethernet.mtu");
+  const link = [
+    ...(mtu === undefined ? [] : [`MTUBytes=${mtu}`]),
+    ...(isOff(values.get("connection.autoconnect")) ? ["ActivationPolicy=manual"] : []),
+  ];
   const lines = [
     "[Match]",
     ...matchOf(device, values),
     "",
-    ...(mtu === undefined ? [] : ["[Link]", `MTUBytes=${mtu}`, ""]),
+    ...(link.length === 0 ? [] : ["[Link]", ...link, ""]),
     "[Network]",
   ];
   const controller = values.get("connection.controller") ?? values.get("connection.master") ?? "";
   if (controller !== "") {
     const owner = all.find((one) => [one.id, one.device, one.values.get("connection.uuid")].includes(controller));
     if (owner === undefined) throw new NetworkError(`${id}: the connection ${controller} is not in this configuration`);
-    return `${[...lines, `${owner.type === "bridge" ? "Bridge" : "Bond"}=${owner.device}`].join("\n")}\n`;
+    lines.push(`${owner.type === "bridge" ? "Bridge" : "Bond"}=${owner.device}`);
+    if (owner.values.get("bond.primary") === device) lines.push("PrimarySlave=yes");
+    return `${lines.join("\n")}\n`;
   }
   const vlans = all.filter((one) => one.type === "vlan" && [device, id].includes(one.values.get("vlan.parent") ?? ""));
   lines.push(...vlans.map((vlan) => `VLAN=${vlan.device}`), ...addressing(values));
@@ -110,6 +127,8 @@ function addressing(values: KeyFile): readonly string[] {
   const routes: string[] = [];
   for (const family of ["ipv4", "ipv6"] as const) {
     const get = (key: string) => values.get(`${family}.${key}`);
+    // -1 is the default of the device.
+    const ownMetric = /^\d+$/.exec(get("route-metric") ?? "")?.[0] ?? "";
     const gateways = new Set(get("gateway") === undefined ? [] : [get("gateway") ?? ""]);
     for (const [key, value] of values) {
       const [, kind] = new RegExp(`^${family}\\.(address|route)(?:\\d+|es|s)?$`).exec(key) ?? [];
@@ -118,7 +137,7 @@ function addressing(values: KeyFile): readonly string[] {
         if (address !== "") lines.push(`Address=${address}`);
         if (gateway !== undefined && gateway !== "") gateways.add(gateway);
       } else if (kind === "route" && value !== "") {
-        const [destination = "", hop = "", metric = ""] = value.split(",");
+        const [destination = "", hop = "", metric = ownMetric] = value.split(",");
         routes.push("", "[Route]", `Destination=${destination}`);
         if (hop !== "") routes.push(`Gateway=${hop}`);
         if (metric !== "") routes.push(`Metric=${metric}`);
@@ -127,15 +146,34 @@ function addressing(values: KeyFile): readonly string[] {
         if (options === "onlink=true") routes.push("GatewayOnLink=yes");
       }
     }
-    lines.push(
-      ...[...gateways].map((gateway) => `Gateway=${gateway}`),
-      ...listOf(get("dns")).map((server) => `DNS=${server}`),
-    );
+    for (const gateway of isOn(get("never-default")) ? [] : gateways) {
+      if (ownMetric === "") lines.push(`Gateway=${gateway}`);
+      else routes.push("", "[Route]", `Gateway=${gateway}`, `Metric=${ownMetric}`);
+    }
+    lines.push(...listOf(get("dns")).map((server) => `DNS=${server}`));
+    if (isAuto[family]) routes.push(...automatic(family, get, ownMetric));
     const domains = listOf(get("dns-search"));
     if (domains.length > 0) lines.push(`Domains=${domains.map((one) => one.replace(/^~?$/, "~.")).join(" ")}`);
   }
-  const hostname = values.get("ipv4.dhcp-hostname");
-  const ignoresDns = values.get("ipv4.ignore-auto-dns") === "true";
-  const dhcp = [...(hostname === undefined ? [] : [`Hostname=${hostname}`]), ...(ignoresDns ? ["UseDNS=no"] : [])];
-  return [...lines, ...routes, ...(dhcp.length === 0 ? [] : ["", "[DHCPv4]", ...dhcp])];
+  return [...lines, ...routes];
+}
+
+/** Returns the sections that say what to take from DHCP and from router advertisements. */
+function automatic(family: "ipv4" | "ipv6", get: (key: string) => string | undefined, metric: string): string[] {
+  const when = (condition: boolean, line: string) => (condition ? [line] : []);
+  const ignoresRoutes = isOn(get("ignore-auto-routes"));
+  const dns = when(isOn(get("ignore-auto-dns")), "UseDNS=no");
+  const client = [
+    ...when(get("dhcp-hostname") !== undefined, `Hostname=${get("dhcp-hostname")}`),
+    ...when(isOff(get("dhcp-send-hostname")), "SendHostname=no"),
+    ...dns,
+  ];
+  const routing = [
+    ...when(ignoresRoutes || isOn(get("never-default")), "UseGateway=no"),
+    ...when(ignoresRoutes, family === "ipv4" ? "UseRoutes=no" : "UseRoutePrefix=no"),
+    ...when(metric !== "", `RouteMetric=${metric}`),
+  ];
+  const sections =
+    family === "ipv4" ? { DHCPv4: [...client, ...routing] } : { DHCPv6: client, IPv6AcceptRA: [...dns, ...routing] };
+  return Object.entries(sections).flatMap(([name, lines]) => (lines.length === 0 ? [] : ["", `[${name}]`, ...lines]));
 }

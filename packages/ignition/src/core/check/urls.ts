@@ -12,7 +12,7 @@ export function parseAddress(text: string): Address | undefined {
   if (scheme === "" && /^[^/?#]*:/.test(text)) return undefined;
   const isOpaque = scheme !== "" && !rest.startsWith("/");
   const [, host = "", path = ""] = /^(?:\/\/([^/?#]*))?([^?#]*)/.exec(rest) ?? [];
-  if (!isOpaque && (/%(?![\da-fA-F]{2})/.test(path) || / |:(?!\d*$)(?!.*\])/.test(host.replace(/^.*@/, ""))))
+  if (!isOpaque && (/%(?![\da-fA-F]{2})/.test(path) || /[ {}|\\^`]|:(?!\d*$)(?!.*\])/.test(host.replace(/^.*@/, ""))))
     return undefined;
   const query = /\?([^#]*)/.exec(rest)?.[1] ?? "";
   return { scheme: scheme.toLowerCase(), query: new URLSearchParams(query) };

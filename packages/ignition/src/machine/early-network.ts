@@ -1,0 +1,79 @@
+import { mkdir, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
+import { run } from "@keelson/host/command";
+import { textOf } from "../core/adapt/adapt.ts";
+import { Report } from "../core/report.ts";
+import type { Config } from "../core/schema.ts";
+
+const NETWORK_FILE = /^\/etc\/systemd\/network\/([^/]+\.(?:network|netdev))$/;
+const RUNTIME = "/run/systemd/network";
+const RESOLV_CONF = "/etc/resolv.conf";
+const SERVICES = ["systemd-networkd.service", "systemd-resolved.service"];
+const WAIT_ONLINE = [
+  "/usr/lib/systemd/systemd-networkd-wait-online",
+  "--any",
+  "--operational-state=routable",
+  "--timeout=20",
+] as const;
+const READABLE_BY_ALL = 0o004;
+
+/** The network of a first boot, for downloads before the configuration is written and before `sysinit.target`. */
+export class EarlyNetwork {
+  /** Texts of the files in {@link RUNTIME}, by name. Undefined until the network is started. */
+  #files: ReadonlyMap<string, string> | undefined;
+
+  /**
+   * Starts the network as the platform describes it, or with DHCP. If that gives no address, it uses the files for networkd that `config`
+   * embeds. These do not come first, since a machine may be configured in another network than the one that it is meant for.
+   */
+  async open(platform?: Config, config?: Config): Promise<void> {
+    if (this.#files === undefined) await this.#start(networkFiles(platform));
+    const own = networkFiles(config);
+    if ([...own].every(([name, text]) => this.#files?.get(name) === text)) return;
+    const { exitCode } = await run(WAIT_ONLINE, { check: false, timeoutMs: Infinity });
+    if (exitCode !== 0) await this.#start(own);
+  }
+
+  async #start(files: ReadonlyMap<string, string>): Promise<void> {
+    await this.#removeFiles();
+    await mkdir(RUNTIME, { recursive: true });
+    for (const [name, text] of files) await writeFile(join(RUNTIME, name), text, { mode: 0o644 });
+    this.#files = files;
+    await run(["systemd-tmpfiles", "--create", `--prefix=${RESOLV_CONF}`], { timeoutMs: Infinity });
+    await run(["systemctl", "restart", ...SERVICES], { timeoutMs: Infinity });
+  }
+
+  /** Returns the configuration with permission to replace the link to the name servers, which a new machine would not have yet. */
+  static replacingResolvConf(config: Config): Config {
+    const { files, links } = config.storage;
+    const own = <T extends { readonly path: string }>(node: T): T =>
+      node.path === RESOLV_CONF ? { ...node, overwrite: true } : node;
+    const replaced = files.map((file) => (file.contents.source === undefined ? file : own(file)));
+    return { ...config, storage: { ...config.storage, files: replaced, links: links.map(own) } };
+  }
+
+  /** Has the services read the settings that the configuration has written. */
+  async handOver(): Promise<void> {
+    if (this.#files === undefined) return;
+    await this.#removeFiles();
+    await run(["systemctl", "try-restart", ...SERVICES], { timeoutMs: Infinity, check: false });
+  }
+
+  async #removeFiles(): Promise<void> {
+    for (const name of this.#files?.keys() ?? []) await rm(join(RUNTIME, name), { force: true });
+  }
+}
+
+/** Returns the texts of the files for networkd that a configuration embeds, by name. */
+function networkFiles(config: Config | undefined): Map<string, string> {
+  const files = new Map<string, string>();
+  for (const file of config?.storage.files ?? []) {
+    const name = NETWORK_FILE.exec(file.path)?.[1];
+    // Others hold keys.
+    const isPublic = ((file.mode ?? 0o644) & READABLE_BY_ALL) !== 0;
+    const text = name !== undefined && isPublic ? textOf(file, gunzipSync, new Report()) : undefined;
+    if (name !== undefined && text !== undefined) files.set(name, text);
+  }
+  return files;
+}
