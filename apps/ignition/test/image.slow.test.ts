@@ -38,6 +38,7 @@ storage:
 ${connection("ens19", `type=ethernet\nautoconnect=false\n[ipv4]\n${AUTOMATIC}\n[ipv6]\n${AUTOMATIC}`)}\
 ${connection("br0", "type=bridge\nautoconnect=false\n[bridge]\npriority=4096\nforward-delay=4\nhello-time=1\nmax-age=6\nageing-time=9\n[ipv4]\nmethod=manual\naddress1=198.51.100.2/24,198.51.100.1\nroute-metric=900")}\
 ${file("/etc/zincati/config.d/window.toml", '[identity]\nrollout_wariness = 0.5\n[agent.timing]\nsteady_interval_secs = 60\n[updates]\nstrategy = "periodic"\n[updates.periodic]\ntime_zone = "Asia/Kolkata"\n[[updates.periodic.window]]\ndays = ["Sat", "sunday"]\nstart_time = "2:30"\nlength_minutes = 60')}\
+${file("/etc/vconsole.conf", "KEYMAP=de")}\
 ${file("/etc/resolv.conf", "nameserver 192.0.2.1")}`;
 const MORE = {
   ignition: { version: "3.4.0" },
@@ -92,8 +93,8 @@ describe.skipIf(problem !== undefined)("the image", () => {
         .poll(() => sh("journalctl -o cat -u keelson-configure"), { timeout: 200_000, interval: 1_000 })
         .toContain("machine is configured");
       await sh("systemctl is-system-running --wait");
-      expect(await sh("cat /etc/tool /etc/resolv.conf; ls /run/systemd/network")).toBe(
-        "downloadednameserver 192.0.2.1\n",
+      expect(await sh("cat /etc/tool /etc/vconsole.conf /etc/resolv.conf; ls /run/systemd/network")).toBe(
+        "downloadedKEYMAP=de\nnameserver 192.0.2.1\n",
       );
       // The programs that read the translations accept them.
       expect(await sh("journalctl -o cat -u systemd-networkd")).not.toMatch(
@@ -148,6 +149,8 @@ async function startNewMachine(
     "cidata/network-config": cidata.network,
     "cidata/user-data": cidata.userData,
     "layer/var/lib/keelson/new": "",
+    // A deployment has the defaults of /etc there.
+    "layer/usr/etc/vconsole.conf": "",
     // No cloud is asked.
     "layer/usr/lib/keelson/metadata.json": "{}",
     "layer/usr/lib/systemd/system/.keep": "",

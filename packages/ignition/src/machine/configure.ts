@@ -18,6 +18,7 @@ import { startWithArguments } from "../kernel-arguments/first-start.ts";
 import { savePlatformConfig } from "../platform-config.ts";
 import { findConfig } from "../sources/find.ts";
 import { type FoundConfig, formatFound } from "../sources/found.ts";
+import { replacingDefaults } from "./defaults.ts";
 import { EarlyNetwork } from "./early-network.ts";
 
 /** `image/initramfs/init` makes this mark on a new machine, and starts the configuration while it exists. */
@@ -53,7 +54,7 @@ export async function configureMachine(options: ConfigureOptions): Promise<strin
     const how = { root: "/", journal: JOURNAL, log };
     await applyDisks(config, how);
     await using _mounted = await mountFilesystems(config, how);
-    await applyFiles(EarlyNetwork.replacingResolvConf(config), how);
+    await applyFiles(replacingDefaults(config), how);
     // Without a configuration, the platform's files are the operator's to change by hand.
     await savePlatformConfig(isWhole ? platform : complete(CONFIG));
     if (isWhole) await saveApplied("/", config);

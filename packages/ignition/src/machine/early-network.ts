@@ -8,7 +8,6 @@ import type { Config } from "../core/schema.ts";
 
 const NETWORK_FILE = /^\/etc\/systemd\/network\/([^/]+\.(?:network|netdev))$/;
 const RUNTIME = "/run/systemd/network";
-const RESOLV_CONF = "/etc/resolv.conf";
 const SERVICES = ["systemd-networkd.service", "systemd-resolved.service"];
 const WAIT_ONLINE = [
   "/usr/lib/systemd/systemd-networkd-wait-online",
@@ -40,17 +39,8 @@ export class EarlyNetwork {
     await mkdir(RUNTIME, { recursive: true });
     for (const [name, text] of files) await writeFile(join(RUNTIME, name), text, { mode: 0o644 });
     this.#files = files;
-    await run(["systemd-tmpfiles", "--create", `--prefix=${RESOLV_CONF}`], { timeoutMs: Infinity });
+    await run(["systemd-tmpfiles", "--create", "--prefix=/etc/resolv.conf"], { timeoutMs: Infinity });
     await run(["systemctl", "restart", ...SERVICES], { timeoutMs: Infinity });
-  }
-
-  /** Returns the configuration with permission to replace the link to the name servers, which a new machine would not have yet. */
-  static replacingResolvConf(config: Config): Config {
-    const { files, links } = config.storage;
-    const own = <T extends { readonly path: string }>(node: T): T =>
-      node.path === RESOLV_CONF ? { ...node, overwrite: true } : node;
-    const replaced = files.map((file) => (file.contents.source === undefined ? file : own(file)));
-    return { ...config, storage: { ...config.storage, files: replaced, links: links.map(own) } };
   }
 
   /** Has the services read the settings that the configuration has written. */
