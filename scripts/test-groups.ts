@@ -17,7 +17,8 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
   "drain-fleet": { files: e2e("drain-vms.long"), only: "fleet:" },
   "drain-kubernetes": { files: e2e("drain-vms.long"), only: "Kubernetes:" },
-  earlier: { files: e2e("earlier-image.long", "closed-adoption.slow") },
+  // The last release without certificates for machines.
+  earlier: { files: e2e("earlier-image.long", "closed-adoption.slow"), env: { KEELSON_EARLIER: "7635437b" } },
   etcd: {
     files: [
       "apps/etcd/test/faults.slow.test.ts",

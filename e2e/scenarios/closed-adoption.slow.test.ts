@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { statusOf } from "../harness/closed-clients.ts";
 import { underLoad } from "../harness/closed-load.ts";
 import { blockWith, ClosedSite } from "../harness/closed-site.ts";
+import { EARLIER, earlierClone } from "../harness/earlier.ts";
 import { Containers, openMachine } from "../harness/hypervisors.ts";
 import { whyNot } from "../harness/kinds.ts";
 
@@ -10,8 +11,6 @@ const reason = whyNot("container");
 if (reason !== undefined) process.stdout.write(`skipped: an open cluster is closed: ${reason}\n`);
 
 const NAMES = ["m1", "m2", "m3"];
-/** A clone of an earlier version with a built image. The cluster begins with that version. */
-const EARLIER = process.env["KEELSON_EARLIER"];
 
 it.skipIf(reason !== undefined)(
   "an open cluster is closed while it serves, and opens again without a confirmation",
@@ -29,7 +28,7 @@ it.skipIf(reason !== undefined)(
       await statusOf({ host, port: 49153, path: "/fleet/v1/units" }, "plain"),
     ];
     const threeMachines = open('test "$(fleetctl list-machines --no-legend | wc -l)" = 3');
-    if (EARLIER !== undefined) containers.earlierRootfs = join(EARLIER, "out/image/rootfs");
+    if (EARLIER !== undefined) containers.earlierRootfs = join(await earlierClone(EARLIER), "out/image/rootfs");
     await Promise.all(NAMES.map((name) => site.boot(name, openMachine(name, NAMES, containers))));
     await site.eventually(threeMachines);
     await site.sh(

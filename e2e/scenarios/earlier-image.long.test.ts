@@ -4,6 +4,7 @@ import { probeAcceleration } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
+import { EARLIER, earlierClone } from "../harness/earlier.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { Lan, whyNoLan } from "../harness/lan.ts";
 import { prepareLanMachine } from "../harness/lan-machine.ts";
@@ -12,11 +13,8 @@ import { Timeline } from "../harness/timeline.ts";
 import { ROOT } from "../harness/tools.ts";
 import { UpdateServerProcess } from "../harness/update-server.ts";
 
-const earlier = process.env["KEELSON_EARLIER"];
 const reason =
-  whyNot("qemu") ??
-  (earlier === undefined ? "set KEELSON_EARLIER to a checkout of an earlier version with its packages" : undefined) ??
-  (await whyNoLan());
+  whyNot("qemu") ?? (EARLIER === undefined ? "npm run test:long -- earlier runs it" : undefined) ?? (await whyNoLan());
 if (reason !== undefined) process.stdout.write(`skipped: the update of a machine of an earlier version: ${reason}\n`);
 
 /** The settings that docs/operating/machines.md described in version 0.1. */
@@ -38,6 +36,7 @@ it.skipIf(reason !== undefined)(
   { timeout: 3_600_000 },
   async () => {
     const timeline = new Timeline();
+    const earlier = await earlierClone(EARLIER ?? "");
     await using work = await tempDir("earlier");
     const osctl = async (checkout: string, ...args: readonly string[]) => {
       const argv = [join(checkout, "bin/osctl"), ...args] as const;
@@ -47,9 +46,9 @@ it.skipIf(reason !== undefined)(
     const common = ["--trust", work.join("release.key.pub"), "--kernel-arguments", kernelArguments()];
     const publish = ["publish", "--repo", work.join("served"), "--key", work.join("release.key"), "--json"];
     const image = work.join("image");
-    const built = await osctl(earlier ?? "", "build", "--version", "1.0.0", "--output", image, "--json", ...common);
+    const built = await osctl(earlier, "build", "--version", "1.0.0", "--output", image, "--json", ...common);
     const { commit } = JSON.parse(built) as { readonly commit: string };
-    await osctl(earlier ?? "", ...publish, "--version", "1.0.0", "--commit", commit, ...common);
+    await osctl(earlier, ...publish, "--version", "1.0.0", "--commit", commit, ...common);
     timeline.add("harness", "published the earlier version");
 
     await using server = await UpdateServerProcess.start(work.join("served"));
