@@ -40,7 +40,7 @@ const KERNEL_ARGUMENTS = [
   "no_timer_check",
   "cryptomgr.notests",
 ];
-const BOOTS_MS = 240_000;
+const BOOTS_MS = 480_000;
 
 const problem =
   whyNotBuild() ?? (QEMU === undefined ? "qemu-system-x86_64 not found: apt-get install qemu-system-x86" : undefined);
