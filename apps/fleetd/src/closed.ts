@@ -9,11 +9,15 @@ import type { Config } from "./config.ts";
 const PORT = 49153;
 const ADOPT_PATH = "/desk/v1/adopt";
 
+/** Reports whether the machine has a token for a cluster with mTLS, or has joined one. */
+export function hasAdminApi({ trust }: Config): boolean {
+  return trust !== undefined && (existsSync(trust.joinFile) || existsSync(join(trust.directory, "state.json")));
+}
+
 /** Opens the machine's part of a closed cluster, if it has a token or has joined one. Loaded only then. @throws ConfigError */
 export async function openClosed(config: Config, logger: Logger): Promise<ClosedMachine | undefined> {
   const { trust, machine, etcd } = config;
-  if (trust === undefined || !(existsSync(trust.joinFile) || existsSync(join(trust.directory, "state.json"))))
-    return undefined;
+  if (trust === undefined || !hasAdminApi(config)) return undefined;
   const { ClosedMachine } = await import("@keelson/machine");
   const { servers: endpoints, requestTimeoutMs, credentials } = etcd;
   return await ClosedMachine.open({
@@ -33,7 +37,10 @@ export async function openClosed(config: Config, logger: Logger): Promise<Closed
 }
 
 /** Returns the settings as they follow from the machine's place in a closed cluster. */
-export function inClosedCluster(config: Config, { memory }: Pick<ClosedMachine, "memory">): Config {
+export function inClosedCluster(
+  config: Config,
+  { memory, standby }: Pick<ClosedMachine, "memory" | "standby">,
+): Config {
   const { machine, listen } = config;
   const isOnNetwork = listen.some((url) => /^https?:/.test(url));
   const host = machine.publicIp.includes(":") ? `[${machine.publicIp}]` : machine.publicIp;
@@ -42,6 +49,7 @@ export function inClosedCluster(config: Config, { memory }: Pick<ClosedMachine, 
     memory.door?.phase === "adopting" || host === "" ? {} : { apiUrl: `https://${host}:${portOf(config)}` };
   return {
     ...config,
+    ...(standby === undefined ? {} : { standby }),
     listen: isOnNetwork ? listen : [...listen, `https://${host.startsWith("[") ? "[::]" : "0.0.0.0"}:${PORT}`],
     machine: { ...machine, name: memory.name, ...apiUrl },
     hasEngine: config.hasEngine && (memory.role === undefined ? memory.door !== undefined : memory.role === "voter"),

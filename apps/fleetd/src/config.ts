@@ -48,6 +48,8 @@ export interface Config {
   readonly environmentFile?: string;
   readonly tokenLimit: number;
   readonly hasEngine: boolean;
+  /** Set if these are only the valid ones of the settings, with which fleetd serves nothing but its API. */
+  readonly standby?: string;
   /** A line for each setting that has no effect, or whose value may have been cut by a comment. */
   readonly warnings: readonly string[];
 }
@@ -60,7 +62,52 @@ export function loadConfig(
 ): Config {
   const warnings: string[] = [];
   const file = parseConfFile(readConfig(givenPath), givenPath ?? DEFAULT_CONFIG, (warning) => warnings.push(warning));
-  const settings = new Settings<SettingName>(SETTINGS, [flags, parseEnvironment(env), file]);
+  return configOf([flags, parseEnvironment(env), file], env, warnings);
+}
+
+/**
+ * Returns the settings without those that are invalid, so that the admin API can be served. Undefined if even the defaults do not work.
+ * @param ignored further settings to leave out
+ */
+export function loadValidConfig(
+  flags: SettingTexts,
+  env: Readonly<Record<string, string | undefined>>,
+  givenPath: string | undefined,
+  ignored: readonly SettingName[],
+): Config | undefined {
+  const lines = unlessInvalid(() => readConfig(givenPath ?? (env["FLEET_CONFIG"] || undefined)))?.split("\n") ?? [];
+  const given = new Map([
+    ...lines.flatMap((line) => [...(unlessInvalid(() => parseConfFile(line, "")) ?? [])]),
+    ...Object.entries(env).flatMap(([name, text]) => [
+      ...(unlessInvalid(() => parseEnvironment({ [name]: text })) ?? []),
+    ]),
+    ...flags,
+  ]);
+  // Other settings are valid only with these two.
+  const first = (["machine_id", "trust_directory"] as const).filter((name) => given.has(name));
+  let valid: SettingTexts = new Map();
+  for (const name of new Set([...first, ...given.keys()])) {
+    const more = new Map([...valid, [name, given.get(name) ?? ""]]);
+    if (!ignored.some((one) => one === name) && unlessInvalid(() => configOf([more], env, []))) valid = more;
+  }
+  return unlessInvalid(() => configOf([valid], env, []));
+}
+
+function unlessInvalid<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (isUsageError(error)) return undefined;
+    throw error;
+  }
+}
+
+function configOf(
+  sources: readonly SettingTexts[],
+  env: Readonly<Record<string, string | undefined>>,
+  warnings: readonly string[],
+): Config {
+  const settings = new Settings<SettingName>(SETTINGS, sources);
   const advertised = settings.string("advertise_url");
   const page = settings.string("console");
   const environmentFile = settings.string("environment_file");

@@ -11,7 +11,7 @@ export class LiveSettings {
   readonly #fleetd: Pick<Fleetd, "reconfigure">;
   readonly #read: () => Config;
   readonly #logger: Logger;
-  readonly #closed: Pick<ClosedMachine, "memory" | "moveTo" | "onChange"> | undefined;
+  readonly #closed: Pick<ClosedMachine, "memory" | "standby" | "moveTo" | "onChange"> | undefined;
   #current: Config;
   /** What engine and agent run with. */
   #applied = "";
@@ -21,7 +21,7 @@ export class LiveSettings {
     current: Config,
     read: () => Config,
     logger: Logger,
-    closed?: Pick<ClosedMachine, "memory" | "moveTo" | "onChange">,
+    closed?: Pick<ClosedMachine, "memory" | "standby" | "moveTo" | "onChange">,
   ) {
     this.#closed = closed;
     this.#fleetd = fleetd;
@@ -73,8 +73,8 @@ export class LiveSettings {
   }
 
   #changes(): Reconfiguration {
-    const { machine, ttlMs, hasEngine } =
+    const { machine, ttlMs, hasEngine, standby } =
       this.#closed === undefined ? this.#current : inClosedCluster(this.#current, this.#closed);
-    return { machine, ttlMs, hasEngine };
+    return { machine, ttlMs, hasEngine, standby };
   }
 }

@@ -1,6 +1,7 @@
-import { addSettingOptions, addStandardCommands, runCommander, settingsOfFlags } from "@keelson/cli";
+import { addSettingOptions, addStandardCommands, runCommander, type SettingTexts, settingsOfFlags } from "@keelson/cli";
+import { formatErrorChain } from "@keelson/types";
 import { Command } from "commander";
-import { loadConfig } from "./config.ts";
+import { type Config, isUsageError, loadConfig, loadValidConfig } from "./config.ts";
 import { SETTINGS } from "./settings.ts";
 
 const EXAMPLES = `
@@ -28,10 +29,7 @@ export async function runProgram(argv: readonly string[], env: Record<string, st
     .enablePositionalOptions()
     .allowExcessArguments(false)
     .action(async (flags: { readonly config?: string }) => {
-      const load = () => loadConfig(settingsOfFlags(program, SETTINGS), env, flags.config);
-      const config = load();
-      const { runFleetd } = await import("./commands/run.ts");
-      exitCode = await runFleetd(config, env, load);
+      exitCode = await runWithSettings(settingsOfFlags(program, SETTINGS), env, flags.config);
     });
   addSettingOptions(program, SETTINGS);
   program
@@ -48,4 +46,32 @@ export async function runProgram(argv: readonly string[], env: Record<string, st
     });
   addStandardCommands(program);
   return (await runCommander(program, argv)) || exitCode;
+}
+
+/** Runs fleetd. In a cluster with mTLS its API is the only way into the machine, so wrong settings leave it in standby instead of ending it. */
+async function runWithSettings(
+  flags: SettingTexts,
+  env: Record<string, string | undefined>,
+  path: string | undefined,
+): Promise<number> {
+  const load = () => loadConfig(flags, env, path);
+  const run = async (config: Config) => await (await import("./commands/run.ts")).runFleetd(config, env, load);
+  try {
+    return await run(load());
+  } catch (error) {
+    if (!isUsageError(error)) throw error;
+    const { hasAdminApi } = await import("./closed.ts");
+    const standby = `fleetd runs no units until its settings are corrected: ${formatErrorChain(error)}`;
+    // Whether an address is usable shows only when it is opened.
+    for (const ignored of [["console"], ["console", "listen"]] as const) {
+      const config = loadValidConfig(flags, env, path, ignored);
+      if (config === undefined || !hasAdminApi(config)) break;
+      try {
+        return await run({ ...config, standby });
+      } catch (again) {
+        if (!isUsageError(again)) throw again;
+      }
+    }
+    throw error;
+  }
 }

@@ -1,4 +1,16 @@
-import type { Action, Address, Authorities, Change, Door, DoorOrder, KeyId, PlainClient, Role } from "@keelson/trust";
+import type {
+  Action,
+  Address,
+  Authorities,
+  Change,
+  Door,
+  DoorOrder,
+  KeyId,
+  PlainClient,
+  Removal,
+  RemovalTarget,
+  Role,
+} from "@keelson/trust";
 import type * as Facts from "./facts.ts";
 
 export type * from "./facts.ts";
@@ -18,6 +30,16 @@ export interface KnownMachine {
   readonly address?: Address | undefined;
 }
 
+/** A token as the cluster has recorded it. Earlier versions omit the optional fields. */
+export interface KnownToken {
+  readonly role: Role;
+  readonly name?: string | undefined;
+  readonly endMs: number;
+  readonly id?: string;
+  readonly by?: string;
+  readonly uses?: number;
+}
+
 /** Who belongs to a cluster. */
 export interface ClusterInfo {
   readonly nowMs: number;
@@ -26,7 +48,11 @@ export interface ClusterInfo {
   readonly machines: readonly KnownMachine[];
   readonly users: readonly { readonly name: string; readonly role: Role; readonly key: KeyId; readonly by: string }[];
   /** Tokens that can still be used. */
-  readonly tokens: readonly { readonly role: Role; readonly name?: string | undefined; readonly endMs: number }[];
+  readonly tokens: readonly KnownToken[];
+  /** Names of the machines whose keys were revoked. Earlier versions omit it. */
+  readonly removed?: readonly string[];
+  /** Set while nobody has saved the recovery file of the present CA. */
+  readonly lacksRecoveryFile?: boolean;
   /** The replacement of the authority, with the machines and users for which it waits. */
   readonly change?: (Change & { readonly waitsFor: readonly string[] }) | undefined;
   readonly door?: Door | undefined;
@@ -60,15 +86,29 @@ export interface Calls {
     Nothing,
   ];
   hint: [{ readonly servers: string }, Nothing];
+  /** A machine asks at its former address whether another one has its key. `startId` tells two machines from one with two addresses. */
+  claim: [{ readonly startId: string; readonly host: string }, { readonly isTaken: boolean }];
+  /** An admin, whose certificate may have expired, says where the servers are: `NAME=ADDRESS`. The machine returns its own address. */
+  relocate: [{ readonly servers: readonly string[] }, { readonly address: Address }];
+  /** Adds a host name or address at which operators reach a server to its certificate. */
+  alias: [{ readonly host: string }, Nothing];
   adopt: [{ readonly authority: KeyId; readonly isFirst: boolean }, Facts.Adoption];
   cluster: [Nothing, ClusterInfo];
   token: [TokenRequest, Nothing];
+  revoke: [RemovalTarget & { readonly dryRun: boolean }, Removal];
+  /** Returns those of the keys that a machine still accepts, and why its refusal of the others is not durable. */
+  accepted: [
+    { readonly keys: readonly KeyId[] },
+    { readonly keys: readonly KeyId[]; readonly problem?: string | undefined },
+  ];
+  /** What earlier versions of osctl call instead of `revoke`. */
   remove: [{ readonly name: string; readonly kind: "machine" | "user"; readonly isStolen: boolean }, Nothing];
   rotate: [
     { readonly do: "begin" | "begin-stolen" | "abort" | "advance"; readonly without?: readonly string[] },
     Nothing,
   ];
   recovery: [{ readonly passphrase: string }, { readonly file: string }];
+  "recovery-saved": [{ readonly authority: KeyId }, Nothing];
   door: [DoorOrder, Nothing];
   status: [Nothing, Facts.Status];
   services: [Nothing, readonly Facts.Service[]];
@@ -100,12 +140,18 @@ export const ACTIONS: Readonly<Record<keyof Calls | keyof Streams, Action | "any
   hello: "anyone",
   found: "anyone",
   hint: "anyone",
+  claim: "anyone",
+  relocate: "anyone",
+  alias: "trust",
   adopt: "trust",
   cluster: "status",
   token: "trust",
+  revoke: "trust",
+  accepted: "status",
   remove: "trust",
   rotate: "trust",
   recovery: "trust",
+  "recovery-saved": "trust",
   door: "trust",
   status: "status",
   services: "status",

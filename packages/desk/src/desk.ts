@@ -1,24 +1,30 @@
 import { X509Certificate } from "node:crypto";
+import { isIP } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Address, type Chain, foreign, identityOf, isSignedBy, keyIdOf } from "@keelson/trust";
 import { formatErrorChain } from "@keelson/types";
 import type { ClusterInfo, KnownMachine } from "./calls.ts";
 import { DeskError } from "./errors.ts";
-import { Line } from "./line.ts";
+import { isUnknownCall, Line } from "./line.ts";
 import { renew } from "./login.ts";
+import { askMember, type MemberAnswer } from "./member.ts";
 import { type Environment, ETCD_PORT, httpsUrl, TOOLS, variablesOf } from "./places.ts";
 import { Profile } from "./profile.ts";
+import { afterAnswer, isSameAddress, reachedEndpoint, routeTo, serverAddresses } from "./routes.ts";
 
 const DAY_MS = 86_400_000;
 /** Age up to which a profile is used without asking the cluster, by tools that may be started in a loop. */
 const FRESH_MS = 60_000;
 const CLUSTER_MS = 12_000;
+/** Head start of the recorded addresses, through which all machines can be reached, over other endpoints. */
+const HEAD_START_MS = 1_000;
 const byName = new Intl.Collator("en", { numeric: true });
 
 /** A closed cluster, as a user reaches it. A machine is known by its key, a voter also by a certificate of the authority. */
 export class Desk {
   readonly profile: Profile;
   readonly #signal: AbortSignal;
-  /** The voter that answered last. */
+  /** The voter that answered last, with or without a quorum. */
   #server: Address | undefined;
   /** Why no voter has answered with a majority. The machines are those of an earlier answer then. */
   problem: string | undefined;
@@ -50,7 +56,7 @@ export class Desk {
 
   /** Returns who belongs to the cluster, from the first voter that answers, and notes it in the profile. Renews the user's certificate if that is due. @throws DeskError */
   async cluster(): Promise<ClusterInfo> {
-    const { server, info } = await this.#first().catch(async (error: unknown) => {
+    const { server, shown, info } = await this.#first().catch(async (error: unknown) => {
       if (!(error instanceof DeskError) || error.status !== 401 || this.profile.isMachine) throw error;
       await renew(this.profile, this.#signal);
       return await this.#first();
@@ -63,24 +69,30 @@ export class Desk {
       revoked,
       machines,
       checkedMs,
-      ...(servers.length > 0 ? { servers } : {}),
+      ...afterAnswer(this.profile.known, servers, server, keyIdOf(shown.publicKey)),
     });
     [this.#server, this.problem] = [server, undefined];
     if (!this.profile.isMachine && this.#isDue(info)) await renew(this.profile, this.#signal, [server]).catch(() => {});
+    if (reachedEndpoint(this.profile.known)?.isGiven === true) await this.#addAlias(server.host, shown);
     return info;
   }
 
   /** Returns a line to a voter, for the calls that concern the cluster. @param except a machine that must not be the one */
   voter(except?: string): Line {
-    const avoided = this.machines.find(({ name }) => name === except)?.address;
-    const servers = [...(this.#server ? [this.#server] : []), ...this.profile.known.servers];
-    const server = servers.find(({ host }) => host !== avoided?.host) ?? servers[0];
+    const avoided = this.machines.find(({ name }) => name === except);
+    const servers = [...(this.#server ? [this.#server] : []), ...this.#servers()];
+    const server = servers.find((one) => !isSameAddress(one, avoided && routeTo(this.#routes, avoided))) ?? servers[0];
     if (server === undefined) throw this.#notStarted();
     return this.#line(server, (chain) => this.#judgeVoter(server, chain));
   }
 
   /** Returns a line to a machine, which has to prove its key. @throws DeskError */
-  to({ name, key, address }: KnownMachine, signal = this.#signal): Line {
+  to(machine: KnownMachine, signal = this.#signal): Line {
+    return this.at(machine, routeTo(this.#routes, machine), signal);
+  }
+
+  /** Returns a line to a machine at a certain address. @throws DeskError */
+  at({ name, key }: KnownMachine, address: Address | undefined, signal = this.#signal): Line {
     if (address === undefined) throw new DeskError(`${name} has not reported its address yet`, 503);
     const judge = ([own]: Chain) => {
       if (keyIdOf(own.x509.publicKey) !== key) throw foreign(address, `is not ${name}`);
@@ -88,12 +100,18 @@ export class Desk {
     return this.#line(address, judge, signal);
   }
 
+  /** Asks the etcd member of a server itself, since it may work while fleetd does not. Returns undefined if it does not answer. */
+  async member(machine: KnownMachine): Promise<MemberAnswer | undefined> {
+    const host = routeTo(this.#routes, machine)?.host;
+    return host === undefined ? undefined : await askMember(this.profile, host, machine.key, this.#signal);
+  }
+
   /** Returns the variables with which fleetctl, etcdctl and locksmithctl reach the cluster. @param isSingle only the voter that answered last */
   variables({ isSingle = false } = {}): Record<string, string> {
-    const { files, known } = this.profile;
-    const server = this.#server ?? known.servers[0];
+    const { files } = this.profile;
+    const server = this.#server ?? this.#servers()[0];
     if (server === undefined) throw this.#notStarted();
-    const members = (isSingle ? [server] : known.servers).map(({ host }) => httpsUrl(host, ETCD_PORT));
+    const members = (isSingle ? [server] : this.#servers()).map(({ host }) => httpsUrl(host, ETCD_PORT));
     return {
       ...variablesOf(TOOLS.fleetctl, [httpsUrl(server.host, server.port)], files),
       ...variablesOf(TOOLS.etcdctl, members, files),
@@ -101,19 +119,54 @@ export class Desk {
     };
   }
 
-  async #first(): Promise<{ server: Address; info: ClusterInfo }> {
-    const { servers, name } = this.profile.known;
+  get #routes() {
+    return { ...this.profile.known, ...(this.#server && { reached: this.#server }) };
+  }
+
+  /** Returns the addresses of the servers, of the kind that has answered last. */
+  #servers(): readonly Address[] {
+    const routes = this.#routes;
+    const reached = reachedEndpoint(routes);
+    if (reached === undefined) return routes.servers;
+    return [reached, ...(routes.endpoints ?? []).filter((one) => one !== reached && one.key !== undefined)];
+  }
+
+  /** Has a server put the host of an endpoint into its certificate, since fleetctl and etcdctl verify it. Only an admin may. */
+  async #addAlias(host: string, shown: X509Certificate): Promise<void> {
+    if ((isIP(host) === 0 ? shown.checkHost(host, { subject: "never" }) : shown.checkIP(host)) !== undefined) return;
+    if (identityOf(new X509Certificate(this.profile.certificate))?.role !== "admin") return;
+    await this.voter()
+      .call("alias", { host }, CLUSTER_MS)
+      .catch((error: unknown) => {
+        // osctl itself needs no alias, and must work on a server that cannot save one.
+        if (!isUnknownCall(error))
+          process.emitWarning(`${host} is not in the server's certificate: ${formatErrorChain(error)}`);
+      });
+  }
+
+  async #first(): Promise<{ server: Address; shown: X509Certificate; info: ClusterInfo }> {
+    const { known } = this.profile;
+    const { name } = known;
+    const servers = serverAddresses(known);
+    const usual = reachedEndpoint(known);
     if (servers.length === 0) throw this.#notStarted();
     const done = new AbortController();
     const signal = AbortSignal.any([this.#signal, done.signal]);
     const ask = async (server: Address) => {
-      const line = this.#line(server, (chain) => this.#judgeVoter(server, chain), signal);
+      const isUsual = known.servers.includes(server) || (usual?.isGiven === true && isSameAddress(server, usual));
+      if (!isUsual) await sleep(HEAD_START_MS, undefined, { signal });
+      const shown = Promise.withResolvers<X509Certificate>();
+      const judge = (chain: Chain) => {
+        this.#judgeVoter(server, chain);
+        shown.resolve(chain[0].x509);
+      };
+      const line = this.#line(server, judge, signal);
       const info = await line.call("cluster", {}, CLUSTER_MS).catch((error: unknown) => {
         // It is up, which is all that fleetctl needs for states.
         if (error instanceof DeskError) this.#server = server;
         throw error;
       });
-      return { server, info };
+      return { server, shown: await shown.promise, info };
     };
     try {
       return await Promise.any(servers.map(ask));

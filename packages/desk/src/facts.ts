@@ -22,6 +22,10 @@ export interface Status {
   readonly door: Door["phase"];
   /** Number of fleet's units on it. */
   readonly units: number;
+  /** Set if it gets no further units; with `drain` its units leave. */
+  readonly cordon?: "cordon" | "drain" | undefined;
+  /** Why fleetd serves only its API, such as an error in its settings. It is the `problem`, too. */
+  readonly standby?: string | undefined;
   /** Why it is not a complete part of the cluster. */
   readonly problem: string | undefined;
 }

@@ -95,3 +95,8 @@ export function isPassing(error: unknown): boolean {
   if (error instanceof DeskError) return error.status === 503 || error.status === 429;
   return error instanceof TrustError && error.code === "ERR_NO_ANSWER";
 }
+
+/** Reports whether a machine runs an earlier version, which lacks a call. */
+export function isUnknownCall(error: unknown): boolean {
+  return error instanceof DeskError && error.status === 404 && error.message.includes("has no call");
+}

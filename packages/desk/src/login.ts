@@ -20,13 +20,18 @@ import { greet } from "./greet.ts";
 import { isPassing } from "./line.ts";
 import type { Environment } from "./places.ts";
 import { Profile } from "./profile.ts";
+import { serverAddresses, withGiven } from "./routes.ts";
 
 const CONNECT_MS = 5_000;
 
 type Granted = Extract<Answer, { kind: "certificate" }>;
 
 /** Gets a new certificate for the profile's key, which is the proof: the old certificate may have expired. @throws DeskError */
-export async function renew(profile: Profile, signal: AbortSignal, servers = profile.known.servers): Promise<void> {
+export async function renew(
+  profile: Profile,
+  signal: AbortSignal,
+  servers: readonly Address[] = serverAddresses(profile.known),
+): Promise<void> {
   const { authorities: trusted, revoked, machines } = profile.known;
   const voters = machines.filter(({ role }) => role === "voter").map(({ key }) => key);
   const memory = { name: "", key: profile.key, revoked, own: { certificate: profile.certificate } };
@@ -40,7 +45,8 @@ export async function logInByToken(env: Environment, token: Token, signal: Abort
   const answer = await ask(token.servers, { trusted: [], token, memory: { name: "", key, revoked: [] } }, signal);
   const { authorities, revoked, servers, issued } = answer;
   const name = nameOf(authorities.trusted[0]?.certificate ?? "");
-  const known = { name, authorities: authorities.trusted, revoked, machines: [], servers };
+  const endpoints = withGiven({}, token.servers);
+  const known = { name, authorities: authorities.trusted, revoked, machines: [], servers, endpoints };
   const profile = new Profile(
     await freeDirectory(env, name, keyIdOf(key), token.authority),
     { key, certificate: issued.certificate },
@@ -63,13 +69,14 @@ export async function logInByRecovery(
   const [key, name, id] = [newPrivateKey(), nameOf(authority.certificate), keyIdOf(authority.key)];
   const own = { key, certificate: signAdmin(authority, key, options.user) };
   const earlier = (await Profile.open({ ...env, KEELSON_PROFILE: name }).catch(() => undefined))?.known;
-  const servers = options.servers.length > 0 ? options.servers : (earlier?.servers ?? []);
+  const servers = options.servers.length > 0 ? options.servers : earlier === undefined ? [] : serverAddresses(earlier);
   if (servers.length === 0) throw new DeskError("name the address of a voter with --server");
   const authorities = [{ id, certificate: authority.certificate }];
   const answers = await Promise.all(servers.map((server) => greet(own, server, signal).catch(() => undefined)));
   const machines = answers.flatMap((one) => {
-    const who = one !== undefined && isSignedBy(one.chain, authorities) ? identityOf(one.chain[0].x509) : undefined;
-    return who?.role === "voter" ? [{ ...who, address: one?.server }] : [];
+    if (one === undefined || !isSignedBy(one.chain, authorities)) return [];
+    const who = identityOf(one.chain[0].x509);
+    return who?.role === "voter" ? [{ ...who, address: one.server }] : [];
   });
   if (machines.length === 0) {
     throw new DeskError(
@@ -82,6 +89,10 @@ export async function logInByRecovery(
     revoked: [],
     machines,
     servers,
+    endpoints: withGiven(
+      {},
+      machines.map(({ key, address }) => ({ ...address, key })),
+    ),
     ...(earlier?.site === undefined ? {} : { site: earlier.site }),
   };
   const profile = new Profile(await freeDirectory(env, name, keyIdOf(key), id), own, known);
@@ -90,7 +101,12 @@ export async function logInByRecovery(
     servers,
     { trusted: authorities, token: undefined, memory: { name: "", key, revoked: [], own } },
     signal,
-  ).catch((error: unknown) => (isPassing(error) ? undefined : Promise.reject(error)));
+  ).catch((cause: unknown) => {
+    if (isPassing(cause)) return undefined;
+    if (!(cause instanceof DeskError && cause.message.includes("is unknown to the cluster"))) throw cause;
+    const remedy = "use the newer file; an admin writes it with osctl trust recovery";
+    throw new DeskError(`the CA of this file was rotated: ${remedy}`, cause.status);
+  });
   await profile.create();
   if (answer !== undefined)
     await profile.update({ authorities: answer.authorities.trusted }, answer.issued.certificate);

@@ -8,6 +8,14 @@ import type { KnownMachine } from "./calls.ts";
 import { DeskError } from "./errors.ts";
 import { type ClientFiles, clusterNames, type Environment, homeOf, INDEX, MACHINE_VARIABLES } from "./places.ts";
 
+/** An address at which a server has answered, other than the one that the cluster has recorded: a forwarded port, a tunnel, a DNS name. */
+export interface Endpoint extends Address {
+  /** The key of the server there, once it has answered. */
+  readonly key?: KeyId | undefined;
+  /** Whether the user has named it. Otherwise it is kept only until a recorded address answers. */
+  readonly isGiven: boolean;
+}
+
 /** What a user knows of a cluster, as of the last time that it answered. */
 export interface Knowledge {
   readonly name: string;
@@ -16,6 +24,9 @@ export interface Knowledge {
   readonly machines: readonly KnownMachine[];
   /** Addresses of the voters. */
   readonly servers: readonly Address[];
+  readonly endpoints?: readonly Endpoint[];
+  /** The address that answered last. */
+  readonly reached?: Address;
   /** When the cluster last answered. */
   readonly checkedMs?: number;
   /** Directory with the files of the machines. */

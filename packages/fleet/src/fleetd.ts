@@ -39,13 +39,15 @@ export interface FleetdOptions {
   readonly keyPrefix?: string;
   /** Whether this machine may become the leader. Default true. */
   readonly hasEngine?: boolean;
+  /** Why this machine must not take part. With it only the API is served: neither agent nor engine runs, and units stay as they are. */
+  readonly standby?: string | undefined;
   /** Maximum number of items in a page of the API. Default 100. */
   readonly tokenLimit?: number;
   readonly launchProof?: "memory" | "invocation";
 }
 
 /** Options that {@link Fleetd.reconfigure} can change. */
-export type Reconfiguration = Pick<FleetdOptions, "machine" | "ttlMs" | "hasEngine">;
+export type Reconfiguration = Pick<FleetdOptions, "machine" | "ttlMs" | "hasEngine" | "standby">;
 
 /** The options with their defaults. */
 type Settings = FleetdOptions & { readonly random: Random };
@@ -56,6 +58,7 @@ interface Daemons {
   readonly engine: Engine;
   readonly stop: AbortController;
   readonly runs: Promise<unknown>;
+  readonly standby: string | undefined;
 }
 
 /** fleetd on one machine: registry, engine, agent and API on one store and one unit manager. */
@@ -112,7 +115,9 @@ export class Fleetd {
       tls: options.apiTls ?? (options.tls && apiTls(options.tls, options.tlsPolicy ?? {}, logger)),
       access: options.access,
       tokenLimit: options.tokenLimit ?? 100,
-      problem: () => (late.fleetd === undefined ? "starting" : late.fleetd.agent.problem),
+      problem: () =>
+        late.fleetd === undefined ? "starting" : (late.fleetd.#daemons.standby ?? late.fleetd.agent.problem),
+      standby: () => late.fleetd && late.fleetd.#daemons.standby,
     });
     const urls = await listenAll(api, options.listen);
     late.fleetd = new Fleetd(options, registry, api, metrics, urls);
@@ -137,6 +142,7 @@ export class Fleetd {
     this.#restarting = restarted;
     const session = await restarted;
     if (session === undefined) return;
+    if (changes.standby !== undefined) return await session.close({ revoke: false });
     // Revoke the old lease only when all keys are attached to the new one: other machines would otherwise take this
     // one for dead.
     const { clock } = this.#options;
@@ -185,11 +191,12 @@ export class Fleetd {
       metrics: this.#metrics,
     });
     const stop = new AbortController();
-    const parts = [agent.run(stop.signal)];
-    if (options.hasEngine ?? true) parts.push(engine.run(stop.signal));
+    const { standby, hasEngine = true } = options;
+    const parts = standby === undefined ? [agent.run(stop.signal)] : [];
+    if (hasEngine && standby === undefined) parts.push(engine.run(stop.signal));
     const runs = Promise.all(parts);
     runs.catch(this.#fail);
-    return { agent, engine, stop, runs };
+    return { agent, engine, stop, runs, standby };
   }
 }
 

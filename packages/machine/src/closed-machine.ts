@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { join } from "node:path";
 import { EtcdStore } from "@keelson/coordination";
 import { EtcdClient, type EtcdClientOptions } from "@keelson/etcd-client";
@@ -5,6 +6,7 @@ import type { ApiAccess } from "@keelson/fleet";
 import { makeDirectories } from "@keelson/host/files";
 import { SystemClock, SystemRandom } from "@keelson/log/system";
 import {
+  type Address,
   CertificateSigner,
   FILES,
   HttpsAsker,
@@ -15,17 +17,21 @@ import {
   type Token,
   TrustAgent,
   TrustDirectory,
+  TrustError,
 } from "@keelson/trust";
 import type { Logger } from "@keelson/types";
+import { Addresses, isTaken } from "./addresses.ts";
 import { ClosedAccess } from "./api/access.ts";
 import type { Parts } from "./api/call.ts";
 import { MachineTls } from "./api-tls.ts";
-import { Keeper } from "./keeper.ts";
+import { cloneProblem, Keeper } from "./keeper.ts";
 import { Layout } from "./layout.ts";
 import { releaseAfterReboot } from "./reboot-lock.ts";
 import { Services, textOf } from "./services.ts";
 import { setClock } from "./system.ts";
 import { machineTls, OWN_MEMBER } from "./variables.ts";
+
+const PROBED_MS = 7_000;
 
 /** Options of {@link ClosedMachine.open}. */
 export interface ClosedMachineOptions {
@@ -65,10 +71,10 @@ export class ClosedMachine implements AsyncDisposable {
     this.access = new ClosedAccess(this.#parts);
     this.restart = restart.promise;
     const wasRemoved = this.memory.isRemoved;
-    events.addEventListener("publish", () => this.tls.use(this.memory));
+    events.addEventListener("publish", () => this.tls.use(agent.enforced));
     events.addEventListener("disconnected", () => void agent.dispatch({ type: "away" }).then(() => agent.reread()));
     this.onChange(() =>
-      this.memory.isRemoved && !wasRemoved ? restart.resolve("the machine was removed") : keeper.wake(),
+      this.memory.isRemoved && !wasRemoved ? restart.resolve("the machine was removed") : keeper.wakeIfChanged(),
     );
     keeper.wake();
     void releaseAfterReboot(this.#parts, this.#stop.signal);
@@ -88,34 +94,51 @@ export class ClosedMachine implements AsyncDisposable {
     });
     await makeDirectories(layout.member, 0o750);
     const ports = { store: new EtcdStore(etcd), signer: new CertificateSigner(), clock: new SystemClock(), logger };
+    const late: { agent?: TrustAgent } = {};
     const deps = {
       ...ports,
       disk,
       setClock,
       asker: new HttpsAsker(),
       random: new SystemRandom(),
+      probe: (address: Address, memory: Memory, signal: AbortSignal) =>
+        isTaken(address, memory, late.agent?.machine.settings.address.host ?? host, signal),
+      onRecords: () => emit("publish"),
       onStep: () => emit("step"),
     };
     // An adopted machine serves clients without TLS before it has a certificate.
     const saved = await disk.load();
     if (saved?.door !== undefined) await publishFiles(layout.trust, saved, 0o600);
-    const token = await readToken([options.joinFile, layout.ownToken]);
+    const { token, problem: tokenProblem } = await readToken(
+      [options.joinFile, layout.ownToken],
+      saved?.own !== undefined,
+    );
+    const addresses = await Addresses.open(layout);
     const agent = await TrustAgent.start(deps, name, {
       token,
       machineId,
-      hosts: hostsOf(host, name),
+      hosts: addresses.hostsOf(host, name),
       address: { host, port },
     });
+    late.agent = agent;
+    // A clone must not register in fleet before it knows that it is one.
+    if (saved?.own !== undefined && saved.own.hosts[0] !== host) await untilProbed(agent, events);
     const services = await Services.open(layout, agent.machine.memory.id);
     const keeper = new Keeper({ agent, etcd, services, openEndpoints: options.etcd.endpoints, logger });
     if (agent.machine.memory.door?.phase === "adopting") etcd.cluster.setEndpoints(options.etcd.endpoints);
     const door = new PlainDoor(join(layout.trust, FILES.door), logger);
-    return new ClosedMachine({ ...ports, agent, etcd, layout, services, keeper, door, machineId }, events);
+    const parts = { ...ports, agent, etcd, layout, services, keeper, addresses, tokenProblem, door, machineId };
+    return new ClosedMachine(parts, events);
   }
 
   /** What the machine knows of itself. It has private keys. */
   get memory(): Memory {
     return this.#parts.agent.machine.memory;
+  }
+
+  /** Why fleet's agent and engine must not run here. */
+  get standby(): string | undefined {
+    return cloneProblem(this.#parts.agent.machine);
   }
 
   /** The files with which a client proves to be this machine. */
@@ -130,10 +153,8 @@ export class ClosedMachine implements AsyncDisposable {
 
   /** Takes another address: the machine gets a certificate for it, and its member tells the others. */
   moveTo(host: string): void {
-    const { agent } = this.#parts;
-    const { address } = agent.machine.settings;
-    if (host === address.host) return;
-    void agent.dispatch({ type: "moved", hosts: hostsOf(host, this.memory.name), address: { ...address, host } });
+    const { agent, addresses } = this.#parts;
+    if (host !== agent.machine.settings.address.host) void addresses.moveTo(agent, host);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -144,15 +165,27 @@ export class ClosedMachine implements AsyncDisposable {
   }
 }
 
-async function readToken(paths: readonly string[]): Promise<Token | undefined> {
-  for (const path of paths.filter((one) => one !== "")) {
-    const text = await textOf(path);
-    if (text !== undefined) return parseToken(text.replace(/^\s*#.*$/gm, ""));
+/** Waits for the result of the probe with which a machine starts at another address, but not for a disk that takes no writes. */
+async function untilProbed(agent: TrustAgent, events: EventTarget): Promise<void> {
+  const signal = AbortSignal.timeout(PROBED_MS);
+  try {
+    while (agent.machine.op === 0 || agent.machine.work === "probe") await once(events, "step", { signal });
+  } catch (error) {
+    if (!signal.aborted) throw error;
   }
-  return undefined;
 }
 
-/** Returns what a voter's certificate names. Loopback is for tunnels and forwarded ports. */
-function hostsOf(host: string, name: string): string[] {
-  return [host, name, "127.0.0.1", "localhost"].filter((one) => /^[\w.:-]+$/.test(one));
+/** Reads the machine's token. A machine that has joined needs none, so a damaged one is only reported. @throws TrustError */
+async function readToken(paths: readonly string[], hasJoined: boolean): Promise<{ token?: Token; problem?: string }> {
+  for (const path of paths.filter((one) => one !== "")) {
+    const text = await textOf(path);
+    if (text === undefined) continue;
+    try {
+      return { token: parseToken(text.replace(/^\s*#.*$/gm, "")) };
+    } catch (error) {
+      if (!hasJoined || !(error instanceof TrustError)) throw error;
+      return { problem: `${path}: ${error.message}` };
+    }
+  }
+  return {};
 }

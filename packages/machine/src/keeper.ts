@@ -1,5 +1,5 @@
 import type { EtcdClient } from "@keelson/etcd-client";
-import { liveKeys, type TrustAgent, type TrustView } from "@keelson/trust";
+import { liveKeys, type Machine, type TrustAgent, type TrustView } from "@keelson/trust";
 import { formatErrorChain, type Logger } from "@keelson/types";
 import { type MemberStep, planMember, type Voter } from "./core/member.ts";
 import { peerUrl } from "./layout.ts";
@@ -25,6 +25,7 @@ export class Keeper implements AsyncDisposable {
   #turn: Promise<unknown> = Promise.resolve();
   #isQueued = false;
   #isStopped = false;
+  #seen: Machine | undefined;
   #timer: NodeJS.Timeout | undefined;
   /** Why the machine is not what it should be yet. */
   problem: string | undefined = "starting";
@@ -49,6 +50,15 @@ export class Keeper implements AsyncDisposable {
     });
   }
 
+  /** Wakes unless only the records of other machines have changed: each pass is a request to etcd, and a large cluster has many changes. */
+  wakeIfChanged(): void {
+    const [before, now] = [this.#seen, this.#options.agent.machine];
+    this.#seen = now;
+    const isSame =
+      before?.memory === now.memory && before.settings === now.settings && before.original === now.original;
+    if (!isSame || now.view === undefined || this.problem !== undefined) this.wake();
+  }
+
   /** Runs work on the member while the keeper does nothing. */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#turn.then(work);
@@ -70,6 +80,12 @@ export class Keeper implements AsyncDisposable {
       await services.runNoMember();
       return "it was removed from the cluster";
     }
+    const clone = cloneProblem(agent.machine);
+    if (clone !== undefined) {
+      await services.runNoMember();
+      return clone;
+    }
+    if (agent.machine.work === "probe") return "it checks whether its former address is free";
     if (memory.own === undefined) return problem ?? "it has not joined a cluster yet";
     if (host === "") return "it has no address";
     const isVoter = memory.role === "voter";
@@ -116,10 +132,15 @@ export class Keeper implements AsyncDisposable {
     if (step.do === "save") return await services.setStart(step.start);
     if (step.do === "add") await etcd.cluster.memberAdd([url], { isLearner: true });
     else if (step.do === "remove") await etcd.cluster.memberRemove(step.id);
-    else if (step.do === "promote") await etcd.cluster.memberPromote(step.id);
-    else await etcd.cluster.memberUpdate(step.id, [url]);
+    else if (step.do === "update") await etcd.cluster.memberUpdate(step.id, [step.url]);
+    else await etcd.cluster.memberPromote(step.id);
     logger.info("changed the members of etcd", { step: step.do, url });
   }
+}
+
+/** Returns the problem of a machine that has found its own key at another address. */
+export function cloneProblem({ original }: Machine): string | undefined {
+  return original && `it is a clone of the machine at ${original.host}; if that one is gone for good, reboot this one`;
 }
 
 /** Returns the voters of the records. */

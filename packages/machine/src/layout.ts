@@ -28,6 +28,11 @@ export class Layout {
     return join(this.trust, "join.env");
   }
 
+  /** Further hosts for a server's certificate, one a line. */
+  get aliases(): string {
+    return join(this.trust, "aliases");
+  }
+
   get services(): string {
     return join(this.trust, "services.json");
   }

@@ -16,6 +16,10 @@ interface Saved {
   /** The settings with which etcd and updated were restarted last. */
   readonly etcd?: string;
   readonly updated?: string;
+  /** Whether the member has had another address. */
+  readonly hasMoved?: boolean;
+  /** `NAME=URL,…` of the members, as an admin has named them when they had lost each other. */
+  readonly peers?: string;
 }
 
 /** Writes the settings of etcd and updated, and restarts them. A restart is noted after it, so a crash only repeats it. */
@@ -52,7 +56,12 @@ export class Services {
   /** Makes etcd run as the machine's member. @param isAlone whether it removes all other members at this start */
   async runMember(memory: Memory, host: string, isAlone = false): Promise<void> {
     if (this.start === undefined) return;
-    const variables = memberVariables(this.#layout, memory, host, this.start);
+    const { etcd: last = "", peers } = this.#saved;
+    const hasMoved = this.#saved.hasMoved === true || (this.start.hasVote && last !== "" && last !== host);
+    const variables = memberVariables(this.#layout, memory, host, this.start, {
+      peers,
+      hasMoved: hasMoved && !isAlone,
+    });
     await write(
       this.#layout.memberVariables,
       formatVariables({ ...variables, ...(isAlone ? { ETCD_FORCE_NEW_CLUSTER: "true" } : {}) }),
@@ -62,7 +71,13 @@ export class Services {
     // Other changes wait for the next restart: they reach all members at the same moment.
     if (this.#saved.etcd === host && !isAlone) return;
     await systemctl("restart", "etcd");
-    await this.#save({ etcd: host });
+    await this.#save({ etcd: host, hasMoved });
+  }
+
+  /** Notes where the other members are. The next {@link runMember} restarts etcd if that is new. */
+  async setPeers(named: readonly string[]): Promise<void> {
+    const peers = named.toSorted().join(",");
+    if (peers !== this.#saved.peers) await this.#save({ peers, etcd: "moved" });
   }
 
   /** Stops etcd for good, on a worker and on a machine that was removed. */

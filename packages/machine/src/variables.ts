@@ -12,6 +12,7 @@ export function memberVariables(
   { name, id, door }: Memory,
   host: string,
   start: MemberStart,
+  { peers, hasMoved }: { readonly peers: string | undefined; readonly hasMoved: boolean },
 ): Record<string, string> {
   const closed = { ETCD_TRUST_DIRECTORY: layout.member, ETCD_LOCAL_SOCKET: ETCD_SOCKET };
   // While clients need no certificate, the member listens only where it did before.
@@ -22,8 +23,10 @@ export function memberVariables(
     ETCD_LISTEN_CLIENT_URLS: httpsUrl("0.0.0.0", ETCD_PORT),
     ETCD_ADVERTISE_CLIENT_URLS: httpsUrl(host, ETCD_PORT),
     ETCD_LISTEN_PEER_URLS: httpsUrl("0.0.0.0", PEER_PORT),
-    ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrl(host),
-    ETCD_INITIAL_CLUSTER: start.kind === "joined" ? start.initialCluster : `${name}=${peerUrl(host)}`,
+    // A member with data ignores these URLs, but refuses to start if they are exactly those of another member, whose address this machine may have now.
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: [host, ...(hasMoved ? ["localhost"] : [])].map(peerUrl).join(","),
+    // It tries these URLs when those of its data do not answer.
+    ETCD_INITIAL_CLUSTER: peers ?? (start.kind === "joined" ? start.initialCluster : `${name}=${peerUrl(host)}`),
     ETCD_INITIAL_CLUSTER_STATE: start.kind === "first" ? "new" : "existing",
     ETCD_INITIAL_CLUSTER_TOKEN: id,
   };

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { connect, type IncomingHttpHeaders } from "node:http2";
+import { EtcdStore } from "@keelson/coordination";
 import { Etcd } from "@keelson/etcd";
 import { EtcdClient } from "@keelson/etcd-client";
 import * as pb from "@keelson/proto";
@@ -159,4 +160,11 @@ it("lets a worker write about itself, and nothing else", async () => {
   const lease = await admin.lease.grant(60);
   await admin.put(`${FLEET}/machines/other/object`, "{}", { lease: lease.id });
   await expect(worker.lease.revoke(lease.id)).rejects.toThrow("permission denied");
+  // With a key of this worker on it, the other machine could no longer renew its lease.
+  const own = `${FLEET}/states/web.service/own`;
+  await expect(worker.put(own, "{}", { lease: lease.id })).rejects.toThrow("permission denied");
+  const store = new EtcdStore(worker);
+  const attach = (id: bigint) => store.commit([], [{ type: "put", key: own, value: "{}", lease: id }]);
+  await expect(attach(lease.id)).rejects.toMatchObject({ cause: { message: expect.stringMatching(/denied/) } });
+  expect(await attach((await store.grant(60)).id)).toMatchObject({ isCommitted: true });
 });

@@ -1,21 +1,25 @@
-import type { CoordinationStore } from "@keelson/coordination";
+import { type CoordinationStore, type Entry, type Snapshot, StoreCompactedError } from "@keelson/coordination";
 import { type Clock, formatErrorChain, type Logger, type Random, sleep } from "@keelson/types";
-import { isSpent, newMemory } from "./core/machine/memory.ts";
+import { isSpent, learn, newMemory } from "./core/machine/memory.ts";
 import type { Effect, Machine, MachineEvent, Memory, Moment, Settings, WorkEvent } from "./core/machine/model.ts";
 import { startMachine, stepMachine } from "./core/machine/step.ts";
-import { TRUST_PREFIX, viewOf } from "./core/view.ts";
+import type { Address } from "./core/token.ts";
+import { TRUST_PREFIX, type TrustView, viewOf } from "./core/view.ts";
 import type { Asker, SetClock, Signer, TrustDisk } from "./ports.ts";
 
 const MILLION = 1_000_000;
 const DISK_RETRY_MS = 5_000;
 /** Records are read again after this time, which also shows that etcd still accepts the certificate. */
 const POLL_MS = 15 * 60_000;
+const FIRST_RETRY_MS = 1_000;
 const STORE_RETRY_MS = 10_000;
+/** Time for the watch to reach a revision that the machine knows of, before the records are read again. */
+const CATCH_UP_MS = 5_000;
 /** Failed reads after which a voter is asked, and again after twice as many. */
 const AWAY_FAILURES = 6;
 
 /** The part of etcd's client that an agent needs. */
-export type TrustStore = Pick<CoordinationStore, "read" | "commit" | "changed">;
+export type TrustStore = Pick<CoordinationStore, "read" | "commit" | "watch">;
 
 /** Ports of a {@link TrustAgent}. */
 export interface TrustDeps {
@@ -27,6 +31,10 @@ export interface TrustDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** Reports whether another machine answers with this machine's key at an address. Default: none does. */
+  readonly probe?: (address: Address, memory: Memory, signal: AbortSignal) => Promise<boolean>;
+  /** Called when {@link TrustAgent.enforced} may have changed, before anything is saved. */
+  readonly onRecords?: () => void;
   /** Called after each event. */
   readonly onStep?: () => void;
 }
@@ -40,6 +48,11 @@ export class TrustAgent implements AsyncDisposable {
   #turn: Promise<void> = Promise.resolve();
   #alarm: Disposable | undefined;
   #poll = new AbortController();
+  /** The latest records, until the state machine has handled them. */
+  #pending: TrustView | undefined;
+  #isWatching = false;
+  #catchUp: Disposable | undefined;
+  #diskProblem: string | undefined;
 
   private constructor(deps: TrustDeps, machine: Machine) {
     this.#deps = deps;
@@ -64,6 +77,18 @@ export class TrustAgent implements AsyncDisposable {
     return this.#machine;
   }
 
+  /** The memory with the latest records. A revocation does not wait for the disk, which may be full. */
+  get enforced(): Memory {
+    const { memory, floor } = this.#machine;
+    const view = this.#pending;
+    return view === undefined || view.revision < floor ? memory : learn(memory, view, this.#deps.clock.wallMs());
+  }
+
+  /** Why the memory or the files for other programs cannot be written. */
+  get diskProblem(): string | undefined {
+    return this.#diskProblem;
+  }
+
   /** Handles an event after those before it. Resolves when the disk has its result. */
   dispatch(event: MachineEvent): Promise<void> {
     this.#turn = this.#turn.then(() => this.#handle(event));
@@ -79,6 +104,7 @@ export class TrustAgent implements AsyncDisposable {
     this.#stop.abort();
     this.#joined.resolve();
     this.#alarm?.[Symbol.dispose]();
+    this.#catchUp?.[Symbol.dispose]();
     await this.#turn;
   }
 
@@ -90,8 +116,7 @@ export class TrustAgent implements AsyncDisposable {
     const { memory, problem } = machine;
     if (memory !== before) await this.#persist("save", () => disk.save(memory));
     if (problem !== undefined && problem !== this.#machine.problem) logger.warn("no certificate", { problem });
-    // An answer has the revision of all of etcd, which the records do not reach by themselves while other keys are written.
-    if (machine.floor > this.#machine.floor) this.reread();
+    if (machine.floor > this.#machine.floor) this.#reach(machine.floor);
     this.#machine = machine;
     for (const effect of effects) {
       if (this.#stop.signal.aborted) return;
@@ -101,16 +126,31 @@ export class TrustAgent implements AsyncDisposable {
         await setClock(effect.nowMs).catch((error: unknown) => logger.error("cannot set the clock", { error }));
       } else this.#begin(effect);
     }
+    // With a new certificate, etcd may accept this machine again.
+    if (memory.own !== before.own && !this.#isWatching) this.reread();
     if (memory.own !== undefined) this.#joined.resolve();
     this.#deps.onStep?.();
+  }
+
+  /** Makes sure that the records reach a revision. Servers of earlier versions answer with that of all of etcd, which a watch does not report. */
+  #reach(revision: number): void {
+    if (!this.#isWatching) return this.reread();
+    this.#catchUp?.[Symbol.dispose]();
+    this.#catchUp = this.#deps.clock.after(CATCH_UP_MS, () => {
+      if (((this.#pending ?? this.#machine.view)?.revision ?? 0) < revision) this.reread();
+    });
   }
 
   /** Repeats what needs the disk until it succeeds: nothing may go on without it. */
   async #persist(what: string, work: () => Promise<void>): Promise<void> {
     while (!this.#stop.signal.aborted) {
       try {
-        return await work();
+        await work();
+        this.#diskProblem = undefined;
+        return;
       } catch (error) {
+        this.#diskProblem = `cannot ${what} keys and certificates: ${formatErrorChain(error)}`;
+        this.#deps.onRecords?.();
         this.#deps.logger.error(`cannot ${what} keys and certificates`, { error });
         await sleep(this.#deps.clock, DISK_RETRY_MS, this.#stop.signal);
       }
@@ -135,6 +175,10 @@ export class TrustAgent implements AsyncDisposable {
     const { memory, settings } = this.#machine;
     const { signal } = this.#stop;
     switch (effect.do) {
+      case "probe": {
+        const { address } = effect;
+        return { type: "probed", address, isTaken: (await this.#deps.probe?.(address, memory, signal)) === true };
+      }
       case "ask": {
         const { server, trusted, token } = effect;
         return {
@@ -170,21 +214,56 @@ export class TrustAgent implements AsyncDisposable {
       try {
         this.#poll = new AbortController();
         const snapshot = await store.read([{ prefix: TRUST_PREFIX }], signal);
-        await this.dispatch({ type: "view", view: viewOf(snapshot) });
+        this.#take(viewOf(snapshot));
         [failures, next] = [0, AWAY_FAILURES];
         using _timer = clock.after(POLL_MS, () => this.reread());
-        await store.changed(TRUST_PREFIX, snapshot.revision, AbortSignal.any([signal, this.#poll.signal]));
+        await this.#watch(snapshot, AbortSignal.any([signal, this.#poll.signal]));
       } catch (error) {
         if (signal.aborted) return;
+        if (error instanceof StoreCompactedError) continue;
         if (++failures === next) {
           next *= 2;
           logger.warn("etcd does not answer; asking other machines for a certificate", { error });
-          await this.dispatch({ type: "away" });
+          void this.dispatch({ type: "away" });
         }
         this.#poll = new AbortController();
-        await sleep(clock, STORE_RETRY_MS, AbortSignal.any([signal, this.#poll.signal]));
+        await sleep(
+          clock,
+          failures === 1 ? FIRST_RETRY_MS : STORE_RETRY_MS,
+          AbortSignal.any([signal, this.#poll.signal]),
+        );
       }
     }
+  }
+
+  /** Applies the changes after a snapshot until the signal aborts, so that a change costs each machine one record and not all. */
+  async #watch(snapshot: Snapshot, signal: AbortSignal): Promise<void> {
+    const entries = new Map<string, Entry>(snapshot.entries.map((entry) => [entry.key, entry]));
+    this.#isWatching = true;
+    try {
+      for await (const { revision, events } of this.#deps.store.watch(TRUST_PREFIX, snapshot.revision, signal)) {
+        for (const event of events) {
+          if (event.type === "put") entries.set(event.entry.key, event.entry);
+          else entries.delete(event.key);
+        }
+        // In the order of a read.
+        this.#take(viewOf({ revision, entries: [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1)) }));
+      }
+    } finally {
+      this.#isWatching = false;
+    }
+  }
+
+  /** Enforces records at once, and queues them for the state machine, which skips all but the latest. */
+  #take(view: TrustView): void {
+    this.#pending = view;
+    this.#deps.onRecords?.();
+    this.#turn = this.#turn.then(async () => {
+      const latest = this.#pending;
+      if (latest === undefined) return;
+      await this.#handle({ type: "view", view: latest });
+      if (this.#pending === latest) this.#pending = undefined;
+    });
   }
 
   #moment(): Moment {

@@ -12,6 +12,7 @@ import { answerRequest, type IssuerDeps } from "./issuer.ts";
 
 /** Maximum size of a request. */
 export const REQUEST_BYTES_MAX = 4_096;
+const HOUR_MS = 3_600_000;
 const STATUS = { certificate: 200, refused: 403, unavailable: 503 } as const;
 
 /** A request as the HTTP server has received it. */
@@ -52,6 +53,15 @@ export async function handleCertificate(
 
 function refuse(status: number, message: string): { status: number; body: string } {
   return { status, body: JSON.stringify({ error: { code: status, message } }) };
+}
+
+/**
+ * Returns who a certificate of a trusted CA belongs to, also after it has expired, unless its key is revoked. For calls that must work without a quorum,
+ * when nobody can renew a certificate.
+ */
+export function identityAtIssue(certificate: X509Certificate, memory: Memory): Caller | undefined {
+  if (memory.revoked.includes(keyIdOf(certificate.publicKey))) return undefined;
+  return introductionOf(certificate, memory, certificate.validFromDate.getTime() + HOUR_MS);
 }
 
 /** Returns what a valid certificate of a trusted authority says about the caller. */

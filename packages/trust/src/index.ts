@@ -8,15 +8,23 @@ export { type Chain, foreign, isSignedBy, post } from "./connection.ts";
 export type { Answer } from "./core/answer.ts";
 export type { Authorities, Authority } from "./core/authority.ts";
 export { advanceWithout, finishChange, waitsFor } from "./core/change.ts";
-export { abortReplacement, addToken, remove, replaceAuthority } from "./core/commands.ts";
+export {
+  abortReplacement,
+  addToken,
+  noteRecoveryFile,
+  type Order,
+  replaceAuthority,
+  whileNotRevoked,
+} from "./core/commands.ts";
 export { type DoorOrder, moveDoor, phaseOf, TRIAL_MS } from "./core/door.ts";
 export { TrustError, type TrustErrorCode } from "./core/errors.ts";
 export type { Identity } from "./core/etcd-rights.ts";
 export { checkName, isKeyId, type KeyId, shortId } from "./core/ids.ts";
 export { newMemory } from "./core/machine/memory.ts";
 export type { Machine, Memory } from "./core/machine/model.ts";
-export { liveKeys, machinesNamed, revokedKeys } from "./core/members.ts";
+export { liveKeys, machinesNamed, revokedKeys, usableTokens } from "./core/members.ts";
 export type { Change, Door } from "./core/records.ts";
+export { planRemoval, type Removal, type RemovalTarget } from "./core/removal.ts";
 export { type Action, type Caller, isMachineRole, isRole, ROLES, type Role, whyForbidden } from "./core/roles.ts";
 export {
   type Address,
@@ -32,7 +40,7 @@ export { TRUST_PREFIX, type TrustView, viewOf } from "./core/view.ts";
 export { filesOf, publishFiles, TRUST_DIRECTORY, TrustDirectory } from "./directory.ts";
 export { FILES } from "./files.ts";
 export { firstProof, found, proofOfFirst } from "./founding.ts";
-export { type CertificateCall, handleCertificate, REQUEST_BYTES_MAX } from "./handler.ts";
+export { type CertificateCall, handleCertificate, identityAtIssue, REQUEST_BYTES_MAX } from "./handler.ts";
 export { identityOf } from "./identity.ts";
 export { type PlainClient, PlainDoor } from "./plain-door.ts";
 export type { Question } from "./ports.ts";

@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { readFile, stat } from "node:fs/promises";
+import { mkdir, readFile, stat } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { TLSSocket } from "node:tls";
@@ -9,12 +9,13 @@ import { readAll } from "@keelson/host/read-all";
 import { SystemClock, SystemRandom } from "@keelson/log/system";
 import { eventually, type TempDir, tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { TrustAgent } from "../src/agent.ts";
 import { HttpsAsker } from "../src/asker.ts";
 import { hashOf, keyIdOf, newPrivateKey, newSecret } from "../src/certificates/keys.ts";
 import { authorityCertificate, bareCertificate } from "../src/certificates/statements.ts";
 import { addToken } from "../src/core/commands.ts";
+import { planRemoval } from "../src/core/removal.ts";
 import type { Token } from "../src/core/token.ts";
 import { TRUST_PREFIX, viewOf } from "../src/core/view.ts";
 import { TrustDirectory } from "../src/directory.ts";
@@ -68,7 +69,7 @@ async function startMachine(etcd: MemoryEtcd, dir: TempDir, name: string, token:
     await agent[Symbol.asyncDispose]();
     server.close();
   };
-  return { agent, address, received, published: published.promise, [Symbol.asyncDispose]: stop };
+  return { agent, store, address, received, published: published.promise, [Symbol.asyncDispose]: stop };
 }
 
 function addRecord(etcd: MemoryEtcd, token: Token): void {
@@ -139,4 +140,45 @@ it("founds a cluster and lets a machine join over TLS, which sends its token to 
   expect(JSON.stringify(etcd.read([{ prefix: "" }]).entries, (_, v) => (typeof v === "bigint" ? 0 : v))).not.toMatch(
     /PRIVATE/,
   );
+});
+
+/** Starts the first machine of a cluster, whose operator is ann. */
+async function startFirst(etcd: MemoryEtcd, dir: TempDir) {
+  const key = newPrivateKey();
+  const m1 = await startMachine(etcd, dir, "m1", { ...newSecret(), id: "first", authority: keyIdOf(key), servers: [] });
+  const authority = { certificate: authorityCertificate("prod", key, Date.now()), key, name: "ann" };
+  await found(m1.agent, new X509Certificate(bareCertificate("ann", newPrivateKey())), JSON.stringify(authority));
+  await eventually(() => m1.agent.machine.view?.seen.size === 1);
+  return m1;
+}
+
+it("applies changes of the records without reading all of them again", async () => {
+  await using dir = await tempDir();
+  const etcd = new MemoryEtcd(clock);
+  await using m1 = await startFirst(etcd, dir);
+  const read = vi.spyOn(m1.store, "read");
+  for (let count = 1; count <= 5; count++) {
+    addRecord(etcd, { ...newSecret(), authority: "", servers: [] });
+    await eventually(() => m1.agent.machine.view?.tokens.size === count);
+  }
+  etcd.commit([], [{ type: "deletePrefix", prefix: `${TRUST_PREFIX}tokens/` }]);
+  await eventually(() => m1.agent.machine.view?.tokens.size === 0);
+  expect(m1.agent.machine.view).toEqual(viewOf(etcd.read([{ prefix: TRUST_PREFIX }])));
+  expect(read).not.toHaveBeenCalled();
+});
+
+it("enforces each revocation while the disk refuses writes, and reports the disk", async () => {
+  await using dir = await tempDir();
+  const etcd = new MemoryEtcd(clock);
+  await using m1 = await startFirst(etcd, dir);
+  const bob = { version: 1, name: "bob", role: "read", sinceMs: 0, by: "ann" };
+  etcd.commit([], [{ type: "put", key: `${TRUST_PREFIX}keys/${hashOf("bob")}`, value: JSON.stringify(bob) }]);
+  await mkdir(dir.join("m1/state.json.new/blocked"), { recursive: true });
+  for (const [i, name] of ["bob", "ann"].entries()) {
+    const view = viewOf(etcd.read([{ prefix: TRUST_PREFIX }]));
+    const { transaction } = planRemoval(view, { type: "user", name }, { by: "root", nowMs: Date.now() });
+    etcd.commit(transaction?.conditions ?? [], transaction?.writes ?? []);
+    await eventually(() => m1.agent.enforced.revoked.length === i + 1 && m1.agent.diskProblem !== undefined);
+  }
+  expect([m1.agent.machine.memory.revoked, m1.agent.diskProblem]).toEqual([[], expect.stringMatching(/^cannot save/)]);
 });

@@ -5,7 +5,7 @@ import { connect, createServer } from "node:tls";
 import { runProcess, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import type { KeyPair } from "../src/certificates/issue.ts";
-import { newPrivateKey } from "../src/certificates/keys.ts";
+import { keyIdOf, newPrivateKey } from "../src/certificates/keys.ts";
 import { decodeRecovery, encodeRecovery } from "../src/certificates/recovery.ts";
 import {
   authorityCertificate,
@@ -14,6 +14,7 @@ import {
   type MemberOptions,
   memberCertificate,
 } from "../src/certificates/statements.ts";
+import { chainOf } from "../src/core/authority.ts";
 
 const DAY_MS = 86_400_000;
 const nowMs = Date.now();
@@ -64,11 +65,17 @@ it("dates certificates from an hour ago to seven days ahead", async () => {
   expect(await verify(ca.certificate, certificate, ...at(7.1 * DAY_MS))).toBe("certificate has expired");
 });
 
-it("links a new authority to the one before it", async () => {
-  const [old, next] = [authority(), authority()];
-  const chain = member(next).certificate + linkCertificate(old, next.certificate);
-  expect(await verify(old.certificate, chain)).toBe("OK");
-  expect(await verify(next.certificate, chain)).toBe("OK");
+it("sends a chain that verifies with the CA file from before each of two rotations", async () => {
+  const make = () => ((pair) => ({ ...pair, id: keyIdOf(pair.key) }))(authority());
+  const [first, second, third] = [make(), make(), make()];
+  const link = (from: typeof first, to: typeof first) => ({
+    from,
+    to: to.id,
+    certificate: linkCertificate(from, to.certificate),
+  });
+  const links = [link(first, second), link(second, third)];
+  const chain = member(third).certificate + chainOf({ trusted: [third], issuing: third.id, links });
+  for (const { certificate } of [first, second, third]) expect(await verify(certificate, chain)).toBe("OK");
 });
 
 it("refuses a machine's certificate as an authority", async () => {

@@ -34,6 +34,7 @@ export async function runFleetd(
   });
   const logger = given.name === "" ? root : root.child({ machine: given.name });
   for (const warning of given.warnings) logger.warn(warning);
+  if (given.standby !== undefined) logger.error("serving only the API", { reason: given.standby });
   const systemd = ServiceNotifier.take(env);
   setProcessName("fleetd");
   // The clock's timers do not keep the process alive.
@@ -55,7 +56,7 @@ export async function runFleetd(
   if (closed?.memory.isRemoved === true) await removeUnits(manager, logger);
   const restart = Promise.withResolvers<string>();
   void closed?.restart.then(restart.resolve);
-  const { machine, listen, hasEngine } = closed === undefined ? config : inClosedCluster(config, closed);
+  const { machine, listen, hasEngine, standby } = closed === undefined ? config : inClosedCluster(config, closed);
   const sockets = passedSockets(env);
   const fleetd = await Fleetd.start({
     store: new EtcdStore(client),
@@ -71,6 +72,7 @@ export async function runFleetd(
     ttlMs: config.ttlMs,
     keyPrefix: config.etcd.keyPrefix,
     hasEngine,
+    standby,
     tokenLimit: config.tokenLimit,
   });
   const settings = new LiveSettings(fleetd, config, reload, logger, closed);
@@ -90,7 +92,7 @@ export async function runFleetd(
   const problem = await systemd.ready(`fleetd on ${fleetd.urls.join(", ")}`);
   if (problem !== undefined) logger.warn("failed to notify systemd for readiness", { error: problem });
   process.on("SIGUSR1", () => void process.stdout.write(`${JSON.stringify(dump(fleetd))}\n`));
-  settings.followCluster({ machine, ttlMs: config.ttlMs, hasEngine });
+  settings.followCluster({ machine, ttlMs: config.ttlMs, hasEngine, standby });
   process.on("SIGHUP", () => void handleReload(settings, systemd));
   setInterval(() => void settings.followAddress(), ADDRESS_MS).unref();
   const how = await Promise.race([ended, restart.promise, fleetd.failed.catch((error: unknown) => ({ error }))]);

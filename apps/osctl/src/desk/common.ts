@@ -135,8 +135,10 @@ export async function until(io: Io, attempt: () => Promise<string | undefined>):
 }
 
 /** Repeats a call that changes nothing when it is repeated, until it gets an answer. */
-export async function patiently(io: Io, call: () => Promise<unknown>): Promise<void> {
-  await until(io, () => call().then(() => undefined));
+export async function patiently<T>(io: Io, call: () => Promise<T>): Promise<T> {
+  const answer = Promise.withResolvers<T>();
+  await until(io, async () => void answer.resolve(await call()));
+  return await answer.promise;
 }
 
 /** Waits until a machine is a complete part of the cluster. */

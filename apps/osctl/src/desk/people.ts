@@ -3,19 +3,22 @@ import { readFile } from "node:fs/promises";
 import { userInfo } from "node:os";
 import { basename } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { decodeText, FlagError } from "@keelson/cli";
-import { type Desk, logInByRecovery, logInByToken, type TokenRequest } from "@keelson/desk";
+import { decodeText, FlagError, formatAge } from "@keelson/cli";
+import { Desk, isPassing, logInByRecovery, logInByToken, type Profile, type TokenRequest } from "@keelson/desk";
 import {
   checkName,
   decodeRecovery,
   formatToken,
   hashOf,
   identityOf,
+  isMachineRole,
+  keyIdOf,
   newSecret,
   parseAddresses,
   parseToken,
   type Role,
 } from "@keelson/trust";
+import { formatErrorChain } from "@keelson/types";
 import { type Command, Option } from "commander";
 import type { Io } from "../io.ts";
 import { askSecret } from "../terminal.ts";
@@ -29,6 +32,7 @@ import {
   printTable,
   wholeNumber,
 } from "./common.ts";
+import { type RemovalFlags, revoke, withRemovalFlags } from "./removal.ts";
 
 const HOUR_MS = 3_600_000;
 export const TOKEN_MS = 24 * HOUR_MS;
@@ -38,7 +42,10 @@ export async function makeToken(io: Io, desk: Desk, request: Omit<TokenRequest, 
   const { id, secret } = newSecret();
   await patiently(io, () => desk.voter().call("token", { ...request, id, hash: hashOf(secret) }));
   const { authorities } = await desk.cluster();
-  return formatToken({ id, secret, authority: authorities.issuing, servers: desk.profile.known.servers });
+  const { servers, endpoints = [] } = desk.profile.known;
+  // A colleague probably reaches the cluster as this computer does.
+  const given = isMachineRole(request.role) ? [] : endpoints.filter(({ isGiven }) => isGiven);
+  return formatToken({ id, secret, authority: authorities.issuing, servers: [...given, ...servers] });
 }
 
 /** Returns the name under which this computer's user acts, by default. */
@@ -77,7 +84,27 @@ export function peopleCommands(io: Io): Command[] {
       io.out(variables.map(([name, value]) => `export ${name}='${value.replaceAll("'", "'\\''")}'\n`).join(""));
     },
   );
-  return [token, userCommand(io), loginCommand(io), env];
+  return [tokenCommands(io).reduce((all, one) => all.addCommand(one), token), userCommand(io), loginCommand(io), env];
+}
+
+function tokenCommands(io: Io): Command[] {
+  const list = command("list", "list the tokens of machines and people that can still be used")
+    .addOption(outputOption())
+    .action(async ({ output }: { output: string }) => {
+      const { tokens, nowMs } = await (await openDesk(io)).cluster();
+      if (output === "json") return printJson(io, tokens);
+      const rows = tokens.map(({ id = "-", name = "*", role, uses = "-", endMs, by = "-" }) =>
+        [id, name, role, uses, formatAge(endMs - nowMs), by].map(String),
+      );
+      printTable(io, [["ID", "FOR", "ROLE", "USES", "EXPIRES IN", "CREATED BY"], ...rows]);
+    });
+  const remove = withRemovalFlags(command("revoke <id>", "revoke a token, by its id or its whole line")).action(
+    async (text: string, flags: RemovalFlags) => {
+      const id = /keelson\d+\./.test(text) ? parseToken(text).id : text;
+      if (await revoke(io, await openDesk(io), { type: "token", id }, flags)) io.out(`The token ${id} admits nobody\n`);
+    },
+  );
+  return [list, remove];
 }
 
 function userCommand(io: Io): Command {
@@ -93,22 +120,25 @@ function userCommand(io: Io): Command {
         io.err(`Give this line to ${name} as a file, for: osctl login FILE\n`);
       },
     );
-  const remove = command("remove <name>", "revoke all keys of a person; open connections end").action(
-    async (name: string) => {
-      const desk = await openDesk(io);
-      await patiently(io, () => desk.voter().call("remove", { name, kind: "user", isStolen: false }));
-      io.out(`${name} is removed\n`);
-    },
-  );
+  const remove = withRemovalFlags(
+    command("remove <name>", "revoke the keys and unused tokens of a person; open connections end"),
+  )
+    .option("--key <id>", "only this key, as osctl user list shows it")
+    .action(async (name: string, flags: RemovalFlags & { readonly key?: string }) => {
+      if (await revoke(io, await openDesk(io), { type: "user", name, key: flags.key }, flags))
+        io.out(`${flags.key === undefined ? name : `The key ${flags.key} of ${name}`} is removed\n`);
+    });
   const list = command("list", "list the people and their keys")
     .addOption(outputOption())
     .action(async ({ output }: { output: string }) => {
-      const { users } = await (await openDesk(io)).cluster();
+      const desk = await openDesk(io);
+      const { users } = await desk.cluster();
+      const noteOn = (key: string) => (key === keyIdOf(desk.profile.key) ? "this computer" : "");
       if (output === "json") printJson(io, users);
       else
         printTable(io, [
-          ["USER", "ROLE", "KEY", "ADMITTED BY"],
-          ...users.map(({ name, role, key, by }) => [name, role, key.slice(0, 8), by]),
+          ["USER", "ROLE", "KEY", "ADMITTED BY", "NOTE"],
+          ...users.map(({ name, role, key, by }) => [name, role, key.slice(0, 8), by, noteOn(key)]),
         ]);
     });
   return command("user", "admit, list and remove people").addCommand(add).addCommand(remove).addCommand(list);
@@ -142,10 +172,20 @@ function loginCommand(io: Io): Command {
           ? await recover(io, flags)
           : await logInByToken(process.env, parseToken(await readText(file)), io.signal);
       const who = identityOf(new X509Certificate(profile.certificate));
+      await noteOtherKeys(io, profile, who?.name);
       io.out(
         `You are ${who?.name}, with the role ${who?.role}. For fleetctl, etcdctl and locksmithctl:\n  export KEELSON_PROFILE=${basename(profile.directory)}\n`,
       );
     });
+}
+
+/** Tells a user who has just logged in of other keys with the same name, one of which may be lost. */
+async function noteOtherKeys(io: Io, profile: Profile, name: string | undefined): Promise<void> {
+  const info = await new Desk(profile, io.signal).cluster().catch((error: unknown) => {
+    if (!isPassing(error)) io.err(`osctl: ${formatErrorChain(error)}\n`);
+  });
+  for (const { key } of info?.users.filter((one) => one.name === name && one.key !== keyIdOf(profile.key)) ?? [])
+    io.err(`${name} has another key. If it is lost: osctl user remove ${name} --key=${key.slice(0, 8)}\n`);
 }
 
 async function recover(io: Io, { recovery = "", server = "", passphraseFile, user }: LoginFlags) {

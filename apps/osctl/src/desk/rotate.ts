@@ -1,6 +1,8 @@
+import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import type { Desk } from "@keelson/desk";
+import { type Desk, isUnknownCall } from "@keelson/desk";
 import { replaceFile } from "@keelson/host/files";
+import { keyIdOf } from "@keelson/trust";
 import type { Io } from "../io.ts";
 import { passphraseFor, Site, shown } from "../site/site.ts";
 import { patiently, say, until } from "./common.ts";
@@ -19,15 +21,23 @@ export interface RotationFlags {
 }
 
 /** Follows the replacement of the authority, if there is one, until it has ended or only waits for other people. Then writes a new recovery file. */
-export async function followRotation(
-  io: Io,
-  desk: Desk,
-  { without = "", passphraseFile }: RotationFlags,
-): Promise<void> {
+export async function followRotation(io: Io, desk: Desk, flags: RotationFlags): Promise<void> {
+  try {
+    await follow(io, desk, flags);
+  } catch (error) {
+    io.err(
+      "The cluster goes on with the rotation, after which your recovery file no longer works. When osctl trust status says so, run: osctl trust recovery\n",
+    );
+    throw error;
+  }
+}
+
+async function follow(io: Io, desk: Desk, { without = "", passphraseFile }: RotationFlags): Promise<void> {
   let isReplaced = false;
   let people: readonly string[] = [];
   await until(io, async () => {
-    const { change, machines } = await desk.cluster();
+    const { change, machines, lacksRecoveryFile = false } = await desk.cluster();
+    isReplaced ||= lacksRecoveryFile;
     if (change === undefined) return undefined;
     isReplaced = true;
     const isMachine = (name: string) => machines.some((one) => one.name === name);
@@ -68,6 +78,11 @@ export async function writeRecovery(
     await (site !== undefined && given === undefined
       ? site.writeSecret(path, file)
       : replaceFile(path, file, { mode: 0o600 }));
+    const authority = keyIdOf(new X509Certificate(file).publicKey);
+    await desk
+      .voter()
+      .call("recovery-saved", { authority })
+      .catch((error: unknown) => (isUnknownCall(error) ? undefined : Promise.reject(error)));
   });
   io.out(`${shown(path)} is the recovery file of the present authority; replace your copies.${advice}\n`);
 }

@@ -5,8 +5,9 @@ import { phaseOf, shortId } from "@keelson/trust";
 import type { Command } from "commander";
 import type { Io } from "../io.ts";
 import { adoptCommand } from "./adopt.ts";
-import { askAll, command, openDesk, outputOption, printJson, printTable, until } from "./common.ts";
+import { askAll, command, openDesk, outputOption, patiently, printJson, printTable } from "./common.ts";
 import { doorCommands, plainRows } from "./door.ts";
+import { isApproved, type RemovalFlags, revoke, withRemovalFlags } from "./removal.ts";
 import { followRotation, PHASES, type RotationFlags, writeRecovery } from "./rotate.ts";
 
 const YEAR_MS = 365 * 86_400_000;
@@ -18,26 +19,15 @@ export function trustCommand(io: Io): Command {
     command("status", "show the authority, who belongs to the cluster, and who still connects without a certificate")
       .addOption(outputOption())
       .action(({ output }: { output: string }) => showStatus(io, output === "json")),
-    command("rotate", "replace the authority while the cluster serves, or continue with that")
+    withRemovalFlags(command("rotate", "replace the authority while the cluster serves, or continue with that"))
       .option("--without <names>", "do not wait for these machines and users; they catch up when they return")
-      .option("--stolen", "somebody else has the authority's key: machines that are away need new tokens")
+      .option(
+        "--stolen",
+        "somebody else has the authority's key: all tokens are revoked, and machines that are away need new ones",
+      )
       .option("--abort", "go back to the old authority")
       .option(...PASSPHRASE)
-      .action(async (flags: RotationFlags & { readonly stolen?: boolean; readonly abort?: boolean }) => {
-        const desk = await openDesk(io);
-        const { authorities: before } = await desk.cluster();
-        if (flags.abort === true) await desk.voter().call("rotate", { do: "abort" });
-        await until(io, async () => {
-          const { change, authorities } = await desk.cluster();
-          const isBegun =
-            authorities.issuing !== before.issuing ||
-            (change !== undefined && (change.isStolen || flags.stolen !== true));
-          if (!isBegun && flags.abort !== true)
-            await desk.voter().call("rotate", { do: flags.stolen === true ? "begin-stolen" : "begin" });
-          return undefined;
-        });
-        await followRotation(io, desk, flags);
-      }),
+      .action((flags: RotateFlags) => rotate(io, flags)),
     command("recovery [file]", "write the recovery file again")
       .option(...PASSPHRASE)
       .action(
@@ -51,6 +41,33 @@ export function trustCommand(io: Io): Command {
     (all, one) => all.addCommand(one),
     command("trust", "look at and replace the authority, and close a cluster that is open"),
   );
+}
+
+interface RotateFlags extends RotationFlags, RemovalFlags {
+  readonly stolen?: boolean;
+  readonly abort?: boolean;
+}
+
+async function rotate(io: Io, flags: RotateFlags): Promise<void> {
+  const desk = await openDesk(io);
+  const { authorities: before, change: running } = await desk.cluster();
+  const isContinued = running !== undefined && (running.isStolen || flags.stolen !== true);
+  if (flags.abort === true) {
+    if (!(await isApproved(io, ["go back to the old CA"], flags))) return;
+    await desk.voter().call("rotate", { do: "abort" });
+  } else if (isContinued) {
+    if (flags.dryRun === true) return io.out("This would continue the rotation that is under way.\n");
+  } else if (flags.stolen === true) {
+    if (!(await revoke(io, desk, { type: "ca" }, flags))) return;
+  } else {
+    if (!(await isApproved(io, ["rotate the CA; copies of the recovery file have to be replaced"], flags))) return;
+    await patiently(io, async () => {
+      const { change, authorities } = await desk.cluster();
+      if (change === undefined && authorities.issuing === before.issuing)
+        await desk.voter().call("rotate", { do: "begin" });
+    });
+  }
+  await followRotation(io, desk, flags);
 }
 
 async function showStatus(io: Io, isJson: boolean): Promise<void> {
@@ -67,10 +84,10 @@ async function showStatus(io: Io, isJson: boolean): Promise<void> {
     ["NAME", "ROLE", "KEY", "NOTE"],
     ...desk.machines.map(({ name, role, key, address }) => [name, role, shortId(key), address?.host ?? ""]),
     ...info.users.map(({ name, role, key, by }) => [name, role, shortId(key), `admitted by ${by}`]),
-    ...info.tokens.map(({ name = "*", role, endMs }) => [
+    ...info.tokens.map(({ id = "-", name = "*", role, endMs }) => [
       name,
       role,
-      "-",
+      id,
       `a token for ${formatAge(endMs - info.nowMs)}`,
     ]),
   ]);
@@ -80,7 +97,7 @@ async function showStatus(io: Io, isJson: boolean): Promise<void> {
   printTable(io, rows);
 }
 
-function summaryOf({ authorities, change, door, nowMs }: ClusterInfo): string[] {
+function summaryOf({ authorities, change, door, nowMs, lacksRecoveryFile }: ClusterInfo): string[] {
   const { validToDate } = new X509Certificate(
     authorities.trusted.find(({ id }) => id === authorities.issuing)?.certificate ?? "",
   );
@@ -95,6 +112,7 @@ function summaryOf({ authorities, change, door, nowMs }: ClusterInfo): string[] 
   return [
     `Ports 2379, 2380 and 49153: ${state}`,
     `Authority: ${shortId(authorities.issuing)}, until ${validToDate.toISOString().slice(0, 10)}${soon}`,
+    ...(lacksRecoveryFile === true ? ["Warning: no recovery file has this CA. Write one: osctl trust recovery"] : []),
     ...(change === undefined
       ? []
       : [`Replacement by ${change.by}: ${PHASES[change.phase]}; waits for ${change.waitsFor.join(", ") || "nobody"}`]),

@@ -1,16 +1,18 @@
 import { FlagError } from "@keelson/cli";
 import { type Desk, Profile } from "@keelson/desk";
 import { type Command, Option } from "commander";
-import { chosen, command, openDesk, patiently, say, untilReady, wholeNumber } from "../desk/common.ts";
+import { command, openDesk, patiently, wholeNumber } from "../desk/common.ts";
 import { makeToken, TOKEN_MS } from "../desk/people.ts";
+import { isApproved, type RemovalFlags, revoke, withRemovalFlags } from "../desk/removal.ts";
 import { followRotation } from "../desk/rotate.ts";
 import type { Io } from "../io.ts";
 import type { SiteMachine } from "./butane.ts";
 import { type CreateFlags, createCluster, parseAddress, withNewClusterFlags } from "./create.ts";
+import { recoverCluster } from "./recover.ts";
 import { Site, shown } from "./site.ts";
 import { startCluster } from "./start.ts";
 
-interface Flags {
+interface Flags extends RemovalFlags {
   readonly site?: string;
   readonly address?: string;
   readonly worker?: boolean;
@@ -39,7 +41,7 @@ export function clusterCommand(io: Io): Command {
       .action((directory: string, flags: CreateFlags) => createCluster(directory, flags, io)),
     command(
       "start [addresses...]",
-      "start the cluster when its machines have booted; with DHCP, name their addresses unless their names resolve",
+      "start the cluster when its machines have booted; with DHCP, name their addresses unless their names resolve, also when they have changed",
     )
       .option("--snapshot <file>", "begin with the data of etcdctl snapshot save")
       .addOption(siteOption())
@@ -49,16 +51,26 @@ export function clusterCommand(io: Io): Command {
       .option("--address <address>", "its IPv4 address (default: DHCP)", parseAddress)
       .addOption(siteOption())
       .action((name: string, flags: Flags) => add(io, name, flags)),
-    command("replace <name>", "remove a machine, and write the files of a new one with its name")
+    withRemovalFlags(command("replace <name>", "remove a machine, and write the files of a new one with its name"))
       .addOption(stolenOption())
       .addOption(siteOption())
       .action((name: string, flags: Flags) => replace(io, name, flags)),
-    command("remove <name>", "remove a machine: its member of etcd, its reboot lock and its key; its units move")
+    withRemovalFlags(
+      command(
+        "remove <name>",
+        "remove a machine: its member of etcd, its reboot lock, its key and its tokens; its units move",
+      ),
+    )
       .addOption(stolenOption())
       .action(async (name: string, flags: Flags) => {
         const desk = await openDesk(io);
-        await remove(io, desk, name, flags);
-        await (await Site.open(desk.profile).catch(() => undefined))?.drop(name);
+        const site = await Site.open(desk.profile).catch(() => undefined);
+        const isOnlyInSite =
+          site?.machines.some((one) => one.name === name) === true && !(await isRecorded(io, desk, name));
+        const isDone = isOnlyInSite
+          ? await isApproved(io, [`delete the boot file and the token of ${name}, which has never joined`], flags)
+          : await remove(io, desk, name, flags);
+        if (isDone) await site?.drop(name);
       }),
     command("render", "write the files with which machines boot again, after a change of their Butane files")
       .addOption(siteOption())
@@ -70,9 +82,9 @@ export function clusterCommand(io: Io): Command {
           io.out(`${shown(site.configOf(name))}\n`);
         }
       }),
-    command("recover <name>", "go on with the data of one voter, when the majority is lost for good").action(
-      (name: string) => recover(io, name),
-    ),
+    withRemovalFlags(
+      command("recover <name>", "go on with the data of one voter, when the quorum is lost for good"),
+    ).action((name: string, flags: Flags) => recoverCluster(io, name, flags)),
   ];
   return commands.reduce(
     (all, one) => all.addCommand(one),
@@ -100,8 +112,17 @@ async function replace(io: Io, name: string, flags: Flags): Promise<void> {
     site.machines.find((one) => one.name === name) ??
     (known && ({ name, role: known.role === "voter" ? "voter" : "worker" } as const));
   if (machine === undefined) throw new Error(`there is no machine ${name}; osctl cluster add ${name} makes one`);
-  if (known !== undefined || flags.stolen === true) await remove(io, desk, name, flags);
-  await prepare(io, desk, site, machine);
+  const isRemoved = (await isRecorded(io, desk, name)) || flags.stolen === true;
+  const isDone = isRemoved
+    ? await remove(io, desk, name, flags)
+    : await isApproved(io, [`write another token for ${name}, which has never joined`], flags);
+  if (isDone) await prepare(io, desk, site, machine);
+}
+
+/** Reports whether the cluster has, or had, a machine of a name, or has a token for one. */
+async function isRecorded(io: Io, desk: Desk, name: string): Promise<boolean> {
+  const { machines, tokens, removed = [] } = await patiently(io, () => desk.cluster());
+  return [...machines, ...tokens].some((one) => one.name === name) || removed.includes(name);
 }
 
 async function prepare(io: Io, desk: Desk, site: Site, machine: SiteMachine): Promise<void> {
@@ -112,29 +133,15 @@ async function prepare(io: Io, desk: Desk, site: Site, machine: SiteMachine): Pr
   );
 }
 
-async function remove(io: Io, desk: Desk, name: string, { stolen: isStolen = false }: Flags): Promise<void> {
-  await patiently(io, () => desk.voter(name).call("remove", { name, kind: "machine", isStolen }));
+/** Returns false if the removal was only shown. */
+async function remove(io: Io, desk: Desk, name: string, flags: Flags): Promise<boolean> {
+  const isStolen = flags.stolen === true;
+  if (!(await revoke(io, desk, { type: "machine", name, isStolen }, flags))) return false;
   io.out(`${name} is removed\n`);
-  // Also of the voter that was asked last.
-  await patiently(io, () => desk.cluster());
-  if (!isStolen) return;
+  if (!isStolen) return true;
   await followRotation(io, desk, {});
   const units = (await (await import("../desk/fleet.ts")).fleetOf(desk).units()).map((unit) => unit.name);
   io.out(`The thief can read the texts of all units${units.length === 0 ? "" : `: ${units.join(", ")}`}. From a voter he has all keys of etcd, too, and may have added his own:
 change the passwords in them, and look through osctl trust status and fleetctl list-unit-files.\n`);
-}
-
-async function recover(io: Io, name: string): Promise<void> {
-  const desk = await openDesk(io);
-  for (const machine of chosen(desk, { nodes: name }).slice(0, 1)) {
-    await desk.to(machine).call("stand-alone", {});
-    say(io, `${machine.name} is the only member of etcd`);
-    await untilReady(io, desk, machine.name);
-    const lost = desk.machines
-      .filter((one) => one.role === "voter" && one.name !== machine.name)
-      .map((one) => one.name);
-    io.out(
-      `The cluster runs again. Do not start the old disks of ${lost.join(", ")}; for each of them: osctl cluster replace NAME\n`,
-    );
-  }
+  return true;
 }

@@ -70,8 +70,8 @@ export async function createCluster(directory: string, flags: CreateFlags, io: I
   );
   io.out(`The cluster ${profile.known.name} has a Butane file for each machine in ${shown(site.directory)}. Next:
   1. Boot a machine with each of these files:
-${files.join("")}  2. ${start}
-  3. export KEELSON_PROFILE=${profile.known.name}
+${files.join("")}  2. export KEELSON_PROFILE=${profile.known.name}
+  3. ${start}
 ${advice}\n`);
 }
 

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import { access, readFile, rm } from "node:fs/promises";
-import { Desk, greet, Profile, signAdmin } from "@keelson/desk";
+import { Desk, type Greeted, greet, isPassing, Profile, signAdmin } from "@keelson/desk";
 import {
   type Address,
   firstProof,
@@ -11,36 +11,84 @@ import {
   isSignedBy,
   parseAddresses,
 } from "@keelson/trust";
-import { patiently, say, until, untilReady } from "../desk/common.ts";
+import { formatErrorChain } from "@keelson/types";
+import { say, until, untilReady } from "../desk/common.ts";
 import { copyOutput, prefixed } from "../desk/exec.ts";
 import { TOKEN_MS } from "../desk/people.ts";
 import type { Io } from "../io.ts";
 import { hostOf, type SiteMachine } from "./butane.ts";
 import { authorityKeyFile } from "./create.ts";
+import { relocate } from "./relocate.ts";
 import { Site } from "./site.ts";
 
-/** `osctl cluster start`: gives the first machine the authority, and lets the others join. Each step is skipped if it has been done. */
+/** `osctl cluster start`: gives the first machine the authority, lets the others join, and tells machines of changed addresses. Each step is skipped if it has been done. */
 export async function startCluster(
   given: readonly string[],
   flags: { readonly site?: string; readonly snapshot?: string },
   io: Io,
 ): Promise<void> {
   const profile = await Profile.open(process.env);
-  const site = await Site.open(profile, flags.site);
+  // New addresses can be named on any admin's computer.
+  const needsSite = given.length === 0 || (flags.site ?? profile.known.site ?? flags.snapshot) !== undefined;
+  const site = needsSite ? await Site.open(profile, flags.site) : undefined;
+  const planned = site?.machines ?? [];
   const desk = new Desk(profile, io.signal);
   if (flags.snapshot !== undefined) await access(flags.snapshot);
   const places = parseAddresses(
-    (given.length > 0 ? given : site.machines.map(({ name, address }) => hostOf(address ?? name))).join(","),
+    (given.length > 0 ? given : planned.map(({ name, address }) => hostOf(address ?? name))).join(","),
   );
-  const [first = { name: "" }] = site.machines;
-  const secret = (await site.tokenOf(first.name))?.secret ?? "";
+  const [first = { name: "" }] = planned;
+  const secret = (await site?.tokenOf(first.name))?.secret ?? "";
   await foundCluster(io, desk, places, ({ key, proof }) => proof === firstProof(secret, key));
   // The records of a snapshot have machines that are gone, so names do not tell who has joined.
   if (flags.snapshot !== undefined) await restore(io, desk, first.name, flags.snapshot);
-  for (const machine of site.machines) await admit(io, desk, site, machine, places);
-  io.out(
-    `The cluster ${profile.known.name} runs, with ${site.machines.map(({ name }) => name).join(", ")}. osctl status shows them.\n`,
+  const pending = new Set(planned);
+  await until(io, async () => {
+    const { answers, tried, silent } = await search(io, desk, places);
+    const unanswered = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
+    const late = await relocate(io, desk, answers).catch((error: unknown) =>
+      isPassing(error) ? formatErrorChain(error) : Promise.reject(error),
+    );
+    if (late !== undefined) return late + unanswered;
+    const { machines } = await desk.cluster();
+    // A machine that does not answer holds up no other one.
+    for (const machine of pending) {
+      const isThere = (one: Greeted) => machines.some(({ name, key }) => name === machine.name && key === one.key);
+      const waiting = answers.find(({ name }) => name === machine.name);
+      if (!answers.some(isThere)) {
+        if (waiting === undefined || site === undefined) continue;
+        await admit(io, desk, site, machine, waiting);
+      }
+      await untilReady(io, desk, machine.name);
+      say(io, `${machine.name} is a ${machine.role}`);
+      pending.delete(machine);
+    }
+    if (pending.size === 0) return undefined;
+    return `${[...pending].map(({ name }) => name).join(", ")} not found at ${tried.join(", ")}${unanswered}`;
+  });
+  const names = (site ?? desk).machines.map(({ name }) => name).join(", ");
+  io.out(`The cluster ${profile.known.name} runs, with ${names}. osctl status shows them.\n`);
+}
+
+/** Greets the machines at the given addresses, and those that are not among them at their recorded ones. */
+async function search(io: Io, desk: Desk, places: readonly Address[]) {
+  const greetings = new Map<string, Greeted | undefined>();
+  const greetAll = (all: readonly Address[]) =>
+    Promise.all(
+      all
+        .filter((place) => !greetings.has(formatAddress(place)))
+        .map(async (place) => {
+          greetings.set(formatAddress(place), undefined);
+          greetings.set(formatAddress(place), await greet(desk.profile, place, io.signal).catch(() => undefined));
+        }),
+    );
+  const answers = () => [...greetings.values()].filter((one) => one !== undefined);
+  await greetAll(places);
+  await greetAll(
+    desk.machines.flatMap(({ key, address }) => (answers().some((one) => one.key === key) ? [] : (address ?? []))),
   );
+  const tried = [...greetings.keys()];
+  return { answers: answers(), tried, silent: tried.filter((place) => greetings.get(place) === undefined) };
 }
 
 /** Sends the authority with its key to the machine that proves to be the first one, unless that has been done. */
@@ -95,43 +143,22 @@ async function restore(io: Io, desk: Desk, name: string, snapshot: string): Prom
   say(io, `${name} has the data of ${snapshot}`);
 }
 
-async function admit(
-  io: Io,
-  desk: Desk,
-  site: Site,
-  { name, role }: SiteMachine,
-  places: readonly Address[],
-): Promise<void> {
+/** Has the cluster accept the token of a machine that waits, and waits until the machine has joined. */
+async function admit(io: Io, desk: Desk, site: Site, { name, role }: SiteMachine, waiting: Greeted): Promise<void> {
   const token = await site.tokenOf(name);
-  const isWaiting = async () => {
-    const answers = await Promise.all(
-      places.map((place) => greet(desk.profile, place, io.signal).catch(() => undefined)),
-    );
-    return answers.find((one) => one?.name === name);
-  };
+  const remedy = `osctl cluster replace ${name} makes another one`;
+  if (token === undefined) throw new Error(`the token of ${name} is not in ${site.directory}: ${remedy}`);
   await until(io, async () => {
-    const known = (await desk.cluster()).machines.find((one) => one.name === name);
+    const { machines, authorities } = await desk.cluster();
+    if (machines.some(({ key }) => key === waiting.key)) return undefined;
+    // The rotation of a compromised CA has revoked this token, and it must not become valid again.
     if (
-      known !== undefined &&
-      (await desk
-        .to(known)
-        .call("hello", {})
-        .then(Boolean, () => false))
+      ![...authorities.trusted, ...authorities.links.map(({ from }) => from)].some(({ id }) => id === token.authority)
     )
-      return undefined;
-    const waiting = await isWaiting();
-    if (waiting === undefined)
-      return `${name} does not answer${known === undefined ? "" : ", or has not reported its address yet"}`;
-    if (token === undefined)
-      throw new Error(
-        `the token of ${name} is not in ${site.directory}: osctl cluster replace ${name} makes another one`,
-      );
-    await patiently(io, () =>
-      desk.voter().call("token", { id: token.id, hash: hashOf(token.secret), role, name, forMs: TOKEN_MS }),
-    );
+      throw new Error(`the token of ${name} is of an earlier CA: ${remedy}`);
+    await desk.voter().call("token", { id: token.id, hash: hashOf(token.secret), role, name, forMs: TOKEN_MS });
     await waiting.line.call("hint", { servers: desk.profile.known.servers.map(formatAddress).join(",") });
-    return `${name} asks for its certificate${waiting.problem === undefined ? "" : ` (before: ${waiting.problem})`}`;
+    const { problem } = await waiting.line.call("hello", {});
+    return `${name} asks for its certificate${problem === undefined ? "" : ` (before: ${problem})`}`;
   });
-  await untilReady(io, desk, name);
-  say(io, `${name} is a ${role}`);
 }

@@ -14,6 +14,12 @@ type Rules<S extends DescService> = {
   readonly [name in keyof S["method"]]: Rule<MessageShape<(S["method"][name] & DescMethod)["input"]>>;
 };
 
+interface Operation {
+  readonly verb: "read" | "write";
+  readonly range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
+  readonly lease?: LeaseId;
+}
+
 const NO_END = new Uint8Array();
 export const STATUS: readonly Need[] = [{ do: "status" }];
 export const READ_ALL: readonly Need[] = [{ do: "read", ...ALL_KEYS }];
@@ -24,17 +30,28 @@ const LEASE: Need = { do: "lease" };
 const status = () => STATUS;
 const writeAll = () => WRITE_ALL;
 
-function keys(verb: "read" | "write", range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array }): Need[] {
+function keys(verb: Operation["verb"], range: Operation["range"]): Need[] {
   return [{ do: verb, key: latin1(range.key), end: latin1(range.rangeEnd ?? NO_END) }];
 }
 
-function txn({ compare, success, failure }: pb.TxnRequest): Need[] {
-  const ofOp = ({ request }: pb.RequestOp): Need[] => {
+/** Returns the operations of a transaction, with those of nested ones, and its comparisons as reads. */
+function operationsOf({ compare, success, failure }: pb.TxnRequest): Operation[] {
+  const ofOp = ({ request }: pb.RequestOp): Operation[] => {
     if (request.case === undefined) return [];
-    if (request.case === "requestTxn") return txn(request.value);
-    return keys(request.case === "requestRange" ? "read" : "write", request.value);
+    if (request.case === "requestTxn") return operationsOf(request.value);
+    if (request.case === "requestPut") return [{ verb: "write", range: request.value, lease: request.value.lease }];
+    return [{ verb: request.case === "requestRange" ? "read" : "write", range: request.value }];
   };
-  return [...compare.flatMap((one) => keys("read", one)), ...[...success, ...failure].flatMap(ofOp)];
+  return [...compare.map((range) => ({ verb: "read", range }) as const), ...[...success, ...failure].flatMap(ofOp)];
+}
+
+/** A key that is attached to a lease decides who may renew it, so a put with a lease needs the rights to that lease. */
+function needsOf(operations: readonly Operation[], keysOf: KeysOfLease): Need[] {
+  const leases = new Set(operations.map(({ lease = 0n }) => lease).filter((id) => id !== 0n));
+  return [
+    ...operations.flatMap(({ verb, range }) => keys(verb, range)),
+    ...[...leases].flatMap((ID) => ownLease({ ID }, keysOf)),
+  ];
 }
 
 /** A client that ends a lease deletes its keys, and one that renews it keeps them. */
@@ -55,9 +72,9 @@ export const RULES: ReadonlyMap<string, Rule> = new Map([
   ...rules(pb.KV, {
     range: (request) => keys("read", request),
     rangeStream: (request) => keys("read", request),
-    put: (request) => keys("write", request),
+    put: (range, keysOf) => needsOf([{ verb: "write", range, lease: range.lease }], keysOf),
     deleteRange: (request) => keys("write", request),
-    txn,
+    txn: (request, keysOf) => needsOf(operationsOf(request), keysOf),
     compact: writeAll,
   }),
   ...rules(pb.Watch, {

@@ -25,6 +25,8 @@ export interface ApiContext {
   readonly tokenLimit: number;
   /** Returns why this machine is not in the cluster; undefined when it is. */
   readonly problem: () => string | undefined;
+  /** Returns why the agent does not run. The API serves the cluster all the same. */
+  readonly standby?: () => string | undefined;
 }
 
 /** Decides who may make which call, and serves calls that are not fleet's on the same sockets. */

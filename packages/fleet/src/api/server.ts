@@ -80,8 +80,8 @@ export class ApiServer implements AsyncDisposable {
   }
 
   #checkAvailable(response: ServerResponse): void {
-    const { problem, registry } = this.#context;
-    const isRegistered = problem() === undefined;
+    const { problem, standby, registry } = this.#context;
+    const isRegistered = problem() === undefined || standby?.() !== undefined;
     this.#wasRegistered ||= isRegistered;
     if (!this.#wasRegistered || registry.revision === 0) throw new ApiError(503, NO_STORE);
     if (!isRegistered) response.setHeader("Warning", '110 fleetd "etcd cannot be reached; this may be out of date"');
@@ -91,6 +91,11 @@ export class ApiServer implements AsyncDisposable {
     // The rest of a refused body is not read, so the connection closes after the response.
     if (!request.complete && !response.headersSent) response.setHeader("Connection", "close");
     if (error instanceof ApiError) return sendError(response, error.status, error.message);
+    // etcd refuses what the role of this machine does not allow, whoever has asked for it.
+    const denied = /permission denied: (.*)/.exec(
+      error instanceof StoreUnavailableError ? formatErrorChain(error) : "",
+    );
+    if (denied !== null) return sendError(response, 403, denied[1] ?? "");
     if (error instanceof StoreUnavailableError || error instanceof ContentionError) {
       this.#context.logger.warn("request failed", { path: request.url, error });
       if (!response.headersSent) response.setHeader("Retry-After", "1");

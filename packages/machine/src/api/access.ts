@@ -30,7 +30,23 @@ const KNOWN_BYTES_MAX = 1 << 20;
 /** Maximum number of running calls of one role. Most start a program. */
 const RUNNING_MAX = 32;
 /** Fields that the log of changes has. The others may be secret. */
-const LOGGED = ["name", "role", "kind", "isStolen", "do", "unit", "force", "command", "version", "path", "mode"];
+const LOGGED = [
+  "name",
+  "role",
+  "kind",
+  "type",
+  "id",
+  "dryRun",
+  "host",
+  "isStolen",
+  "do",
+  "unit",
+  "force",
+  "command",
+  "version",
+  "path",
+  "mode",
+];
 
 type Request = Omit<ApiRequest, "rights">;
 
@@ -84,7 +100,7 @@ export class ClosedAccess implements ApiAccess {
   }
 
   #rightsOf(raw: IncomingMessage, who: Identity | undefined): (action: Action) => string | undefined {
-    if (who !== undefined) return (action) => whyForbidden(who, action);
+    if (who !== undefined) return (action) => whyForbidden(who, action, this.#parts.agent.machine.memory.name);
     const { remoteAddress: from = "" } = raw.socket;
     const reason = "the certificate is not of this cluster, has expired, or was revoked";
     this.#refusals.warn(from, { from, reason });

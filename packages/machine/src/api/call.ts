@@ -5,6 +5,7 @@ import type { EtcdClient } from "@keelson/etcd-client";
 import { type ApiContext, ApiError } from "@keelson/fleet";
 import type { CertificateSigner, Identity, PlainDoor, TrustAgent } from "@keelson/trust";
 import type { Clock, JsonObject, Logger } from "@keelson/types";
+import type { Addresses } from "../addresses.ts";
 import type { Keeper } from "../keeper.ts";
 import type { Layout } from "../layout.ts";
 import type { Services } from "../services.ts";
@@ -17,6 +18,9 @@ export interface Parts {
   readonly signer: CertificateSigner;
   readonly services: Services;
   readonly keeper: Keeper;
+  readonly addresses: Addresses;
+  /** Why the machine's token is ignored. */
+  readonly tokenProblem: string | undefined;
   readonly door: PlainDoor;
   readonly layout: Layout;
   readonly machineId: string;
@@ -28,7 +32,7 @@ export interface Parts {
 
 /** A call that the caller may make. */
 export interface Call extends Parts {
-  readonly fleet: Pick<ApiContext, "registry" | "problem">;
+  readonly fleet: Pick<ApiContext, "registry" | "problem" | "standby">;
   /** Undefined in the calls for anyone. */
   readonly who: Identity | undefined;
   /** The client's certificate, verified or not. */

@@ -5,7 +5,7 @@ import * as trust from "@keelson/trust";
 import { memberOf } from "../core/member.ts";
 import { votersOf } from "../keeper.ts";
 import { rebootLock } from "../reboot-lock.ts";
-import type { Call, Handlers } from "./call.ts";
+import type { Call, Fields, Handlers } from "./call.ts";
 
 const DAY_MS = 86_400_000;
 const YEAR_DAYS = 366;
@@ -13,7 +13,9 @@ const ATTEMPTS_MAX = 10;
 const USES_MAX = 1_000;
 
 /** The calls that read and change who belongs to the cluster. */
-export const CLUSTER: Handlers<"cluster" | "token" | "remove" | "rotate" | "recovery" | "door"> = {
+export const CLUSTER: Handlers<
+  "cluster" | "token" | "revoke" | "accepted" | "remove" | "rotate" | "recovery" | "recovery-saved" | "door"
+> = {
   async cluster(call) {
     const { semaphore } = await rebootLock(call);
     const [view, { holders }] = await Promise.all([read(call), semaphore.status(call.signal)]);
@@ -30,6 +32,9 @@ export const CLUSTER: Handlers<"cluster" | "token" | "remove" | "rotate" | "reco
     const uses = fields.has("uses") ? fields.number("uses", 1, USES_MAX) : 1;
     const members = await etcd.cluster.memberList();
     await change(call, (view, order) => {
+      if (view.tokens.get(id)?.revokedBy !== undefined) {
+        throw new ApiError(409, `the token ${id} was revoked; for a machine, osctl cluster replace makes another one`);
+      }
       // A repeated command must not make a used token valid again.
       if (view.tokens.get(id)?.uses === 0) return undefined;
       // The old key would be revoked while its member still counts for the majority.
@@ -44,6 +49,7 @@ export const CLUSTER: Handlers<"cluster" | "token" | "remove" | "rotate" | "reco
         uses,
         endMs: order.nowMs + forMs,
         by: order.by,
+        ...(order.key === undefined ? {} : { byKey: order.key }),
         ...name,
         ...days,
       } as const;
@@ -52,16 +58,22 @@ export const CLUSTER: Handlers<"cluster" | "token" | "remove" | "rotate" | "reco
     return {};
   },
 
+  async revoke(call) {
+    const { fields } = call;
+    const type = fields.oneOf("type", ["user", "machine", "token", "ca"]);
+    const target = targetOf(fields, type);
+    if (!fields.isSet("dryRun")) return await revoke(call, target);
+    const { transaction: _, ...removal } = trust.planRemoval(await read(call), target, orderOf(call));
+    return removal;
+  },
+
+  accepted({ agent, fields }) {
+    const { revoked } = agent.enforced;
+    return { keys: fields.texts("keys").filter((key) => !revoked.includes(key)), problem: agent.diskProblem };
+  },
+
   async remove(call) {
-    const [name, kind] = [call.fields.text("name"), call.fields.oneOf("kind", ["machine", "user"])];
-    const isStolen = call.fields.isSet("isStolen");
-    const view = await read(call);
-    const removal = (now: trust.TrustView, order: Order) => trust.remove(now, name, kind, { ...order, isStolen });
-    const isGone = (now: trust.TrustView) =>
-      trust.liveKeys(now, name).length === 0 && [...now.keys.values()].some((one) => one.name === name);
-    if (!isGone(view)) removal(view, orderOf(call));
-    if (kind === "machine") await removeFromEtcd(call, view, name);
-    await change(call, (now, order) => (isGone(now) ? undefined : removal(now, order)));
+    await revoke(call, targetOf(call.fields, call.fields.oneOf("kind", ["machine", "user"])));
     return {};
   },
 
@@ -84,6 +96,11 @@ export const CLUSTER: Handlers<"cluster" | "token" | "remove" | "rotate" | "reco
     return { file: trust.encodeRecovery({ ...authority, ...key }, call.fields.text("passphrase")) };
   },
 
+  async "recovery-saved"(call) {
+    await change(call, (view) => trust.noteRecoveryFile(view, call.fields.text("authority")));
+    return {};
+  },
+
   async door(call) {
     const { fields } = call;
     const step = fields.oneOf("do", ["adopted", "close", "confirm", "reopen"]);
@@ -96,13 +113,37 @@ export const CLUSTER: Handlers<"cluster" | "token" | "remove" | "rotate" | "reco
   },
 };
 
-interface Order {
-  readonly by: string;
-  readonly nowMs: number;
+function orderOf({ who, clock }: Call): trust.Order {
+  return { by: who?.name ?? "", key: who?.key, nowMs: clock.wallMs() };
 }
 
-function orderOf({ who, clock }: Call): Order {
-  return { by: who?.name ?? "", nowMs: clock.wallMs() };
+function targetOf(fields: Fields, type: trust.RemovalTarget["type"]): trust.RemovalTarget {
+  if (type === "ca") return { type };
+  if (type === "token") return { type, id: fields.text("id") };
+  const name = fields.text("name");
+  if (type === "machine") return { type, name, isStolen: fields.isSet("isStolen") };
+  return { type, name, key: fields.has("key") ? fields.text("key") : undefined };
+}
+
+/** Carries out a removal until nothing of it is left, and returns what it has revoked. */
+async function revoke(call: Call, target: trust.RemovalTarget): Promise<trust.Removal> {
+  const view = await read(call);
+  // Refusals come before the first change.
+  trust.planRemoval(view, target, orderOf(call));
+  if (target.type === "machine") await removeFromEtcd(call, view, target.name);
+  const done: trust.Removal[] = [];
+  for (let isLeft = true; isLeft; ) {
+    let planned: trust.Removal = { keys: [], tokens: [], rotatesCa: false };
+    await change(call, (now, order) => {
+      const { transaction, ...removal } = trust.planRemoval(now, target, order);
+      planned = removal;
+      isLeft = !removal.rotatesCa && (transaction?.writes.length ?? 0) < removal.keys.length + removal.tokens.length;
+      return transaction;
+    });
+    done.push(planned);
+  }
+  // The first plan lists all records, also those of later transactions.
+  return done[0] as trust.Removal;
 }
 
 async function read({ store, signal }: Call): Promise<trust.TrustView> {
@@ -112,12 +153,16 @@ async function read({ store, signal }: Call): Promise<trust.TrustView> {
 /** Commits what follows from the records, and decides again if they have changed meanwhile. */
 async function change(
   call: Call,
-  decide: (view: trust.TrustView, order: Order) => Transaction | undefined,
+  decide: (view: trust.TrustView, order: trust.Order) => Transaction | undefined,
 ): Promise<void> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const transaction = decide(await read(call), orderOf(call));
-    if (transaction === undefined || (await call.store.commit(transaction.conditions, transaction.writes)).isCommitted)
-      return;
+    const view = await read(call);
+    const order = orderOf(call);
+    // This machine may not have heard of the caller's removal yet.
+    const caller = trust.whileNotRevoked(view, order);
+    const transaction = decide(view, order);
+    if (transaction === undefined) return;
+    if ((await call.store.commit([...caller, ...transaction.conditions], transaction.writes)).isCommitted) return;
   }
   throw new ApiError(503, "the records keep changing; try again");
 }
@@ -136,10 +181,11 @@ async function removeFromEtcd(call: Call, view: trust.TrustView, name: string): 
 
 function infoOf(view: trust.TrustView, nowMs: number): Omit<ClusterInfo, "lockHolders"> {
   if (view.authorities === undefined) throw new ApiError(503, "the cluster is starting");
-  const { trusted, issuing, links, change: replacement } = view.authorities;
+  const { trusted, issuing, links, change: replacement, recovery = issuing } = view.authorities;
   const { machines = [], users = [] } = Object.groupBy(trust.liveKeys(view), ([, { role }]) =>
     trust.isMachineRole(role) ? "machines" : "users",
   );
+  const removed = [...view.keys.values()].filter((one) => one.revokedMs !== undefined && trust.isMachineRole(one.role));
   return {
     nowMs,
     authorities: { trusted, issuing, links },
@@ -152,9 +198,11 @@ function infoOf(view: trust.TrustView, nowMs: number): Omit<ClusterInfo, "lockHo
       address: view.seen.get(key)?.address,
     })),
     users: users.map(([key, { name, role, by }]) => ({ name, role, key, by })),
-    tokens: [...view.tokens.values()]
-      .filter(({ uses, endMs }) => uses > 0 && endMs > nowMs)
-      .map(({ role, name, endMs }) => ({ role, name, endMs })),
+    tokens: trust
+      .usableTokens(view, nowMs)
+      .map(([id, { role, name, endMs, by, uses }]) => ({ id, role, name, endMs, by, uses })),
+    removed: [...new Set(removed.map(({ name }) => name))],
+    ...(recovery === issuing ? {} : { lacksRecoveryFile: true }),
     change: replacement && { ...replacement, waitsFor: trust.waitsFor(view, nowMs) },
     door: view.door,
   };

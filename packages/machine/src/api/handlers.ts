@@ -5,12 +5,14 @@ import { COMMANDS } from "./commands.ts";
 import { CONTROL } from "./control.ts";
 import { INSPECT } from "./inspect.ts";
 import { JOINING } from "./joining.ts";
+import { MOVING } from "./moving.ts";
 import { NETWORK } from "./network.ts";
 import { RECOVER } from "./recover.ts";
 
 /** The handler of each call of the desk. */
 export const HANDLERS: Handlers<keyof Calls | keyof Streams> = {
   ...JOINING,
+  ...MOVING,
   ...CLUSTER,
   ...INSPECT,
   ...NETWORK,

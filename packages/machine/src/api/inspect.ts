@@ -6,6 +6,7 @@ import { setTimeout } from "node:timers/promises";
 import type { Process, Status } from "@keelson/desk/calls";
 import { EtcdClient } from "@keelson/etcd-client";
 import { phaseOf } from "@keelson/trust";
+import { START_ID } from "../addresses.ts";
 import { parseMounts, parseServices, parseStat, SERVICE_PROPERTIES, unitOfCgroup } from "../core/proc.ts";
 import { bootId, systemctl } from "../system.ts";
 import { OWN_MEMBER } from "../variables.ts";
@@ -19,20 +20,22 @@ const MEMBER_MS = 3_000;
 /** The calls that look at a machine. */
 export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
   async status(call) {
-    const { agent, keeper, fleet, machineId, layout } = call;
+    const { agent, addresses, tokenProblem, keeper, fleet, machineId, layout } = call;
     const { role, own, door } = agent.machine.memory;
     const etcd = role === "voter" ? await memberState(call) : undefined;
     const ofMember =
       etcd === undefined || etcd === "leader" || etcd === "follower"
         ? undefined
         : `its etcd member has the state ${etcd}`;
+    const cordons = Object.values(fleet.registry.view.cordonsOf(machineId));
+    const standby = fleet.standby?.();
     return {
       role,
       nowMs: Date.now(),
       isSynchronized: existsSync("/run/systemd/timesync/synchronized"),
       uptimeMs: 1_000 * uptime(),
       bootId: bootId(),
-      startId: `${process.pid} ${performance.timeOrigin}`,
+      startId: START_ID,
       version: /^IMAGE_VERSION="?([^"\n]*)/m.exec(readProc("/usr/lib/os-release"))?.[1] ?? "",
       load: loadavg()[0] ?? 0,
       memory: { usedBytes: totalmem() - freemem(), totalBytes: totalmem() },
@@ -40,10 +43,16 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
       etcd,
       door: phaseOf(door, Date.now()),
       units: fleet.registry.view.allStates().filter(({ state }) => state.machineId === machineId).length,
+      cordon: cordons.includes("drain") ? "drain" : cordons[0],
+      standby,
       problem:
+        standby ??
+        agent.diskProblem ??
         keeper.problem ??
         ofMember ??
         fleet.problem() ??
+        addresses.problem ??
+        tokenProblem ??
         (existsSync(layout.rebooting) ? "it holds the reboot lock" : undefined),
     };
   },

@@ -50,6 +50,15 @@ it("begins again after the loss of its learner, but not after that of its vote",
 
 it("announces another URL when its peers can call it", () => {
   const members = [member(2, { peerUrls: ["http://10.0.0.2:2380"] })];
-  expect(plan(members, { start: voting })).toEqual({ do: "update", id: 2n });
+  expect(plan(members, { start: voting })).toEqual({ do: "update", id: 2n, url: urlOf(2) });
   expect(plan(members, { start: voting, mayMove: false })).toBeUndefined();
+});
+
+it("frees its old URL while another member still has the new one", () => {
+  const parked = "https://10.0.0.2:02380";
+  const step = (own: string, other: string) =>
+    plan([member(2, { peerUrls: [own] }), member(3, { peerUrls: [other] })], { start: voting });
+  expect(step(urlOf(3), urlOf(2))).toEqual({ do: "update", id: 2n, url: parked });
+  expect(step(parked, urlOf(2))).toBeUndefined();
+  expect(step(parked, urlOf(3))).toEqual({ do: "update", id: 2n, url: urlOf(2) });
 });

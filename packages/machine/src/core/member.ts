@@ -26,7 +26,8 @@ export interface Voter {
 /** What a voter does next for its member. */
 export type MemberStep =
   | { readonly do: "add" }
-  | { readonly do: "remove" | "promote" | "update"; readonly id: MemberId }
+  | { readonly do: "remove" | "promote"; readonly id: MemberId }
+  | { readonly do: "update"; readonly id: MemberId; readonly url: string }
   /** Notes another state on the disk. Without one, the machine begins again. */
   | { readonly do: "save"; readonly start: MemberStart | undefined }
   | { readonly do: "wait"; readonly reason: string };
@@ -59,7 +60,11 @@ export function planMember(facts: MemberFacts): MemberStep | undefined {
       reason: `its etcd member was removed; osctl cluster replace ${self.name} makes a new machine`,
     };
   }
-  if (facts.mayMove && own.peerUrls.join() !== self.url) return { do: "update", id: own.id };
+  // etcd refuses a peer URL that another member still has, so members that have swapped addresses would wait for each other. A leading zero in the port
+  // makes another URL for the same socket.
+  const isTaken = members.some((one) => one !== own && one.peerUrls.includes(self.url));
+  const url = isTaken ? self.url.replace(/:(\d+)$/, ":0$1") : self.url;
+  if (facts.mayMove && own.peerUrls.join() !== url) return { do: "update", id: own.id, url };
   if (own.name === "") return { do: "wait", reason: "its etcd member is starting" };
   if (own.isLearner) return { do: "promote", id: own.id };
   return start.hasVote ? undefined : { do: "save", start: { ...start, hasVote: true } };

@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
 import type { CertificateRequest } from "./admit.ts";
-import { remove } from "./commands.ts";
 import { liveKeys } from "./members.ts";
 import type { Role } from "./roles.ts";
 import { foundedCluster, idOf, type LittleCluster } from "./testing/little-cluster.ts";
@@ -77,10 +76,7 @@ it("notes the certificates of users, who may have several keys", () => {
   const cluster = withToken("read", "bob", 2);
   for (const key of ["desk", "laptop"]) expect(ask(cluster, key, { use: "t", isMachine: false })).toBe("bob read");
   expect(cluster.view.seen.get(idOf("desk"))).toMatchObject({ issuer: idOf("ca1"), holds: [] });
-  const order = { by: "ann", nowMs: cluster.clock.wallMs(), isStolen: false };
-  expect(() => remove(cluster.view, "bob", "machine", order)).toThrow("there is no machine bob in the cluster");
-  const { conditions, writes } = remove(cluster.view, "bob", "user", order);
-  cluster.etcd.commit(conditions, writes);
+  cluster.remove({ type: "user", name: "bob" });
   for (const key of ["desk", "laptop"]) expect(ask(cluster, key)).toBe("bob was removed from the cluster");
 });
 
@@ -89,4 +85,17 @@ it("admits an admin whom the authority's key has introduced, and nobody else", (
   const introduced = (role: Role) => ({ isMachine: false, introduced: { name: "eve", role } });
   expect(ask(cluster, "k", introduced("voter"))).toContain("this key is unknown");
   expect(ask(cluster, "k", introduced("admin"))).toBe("eve admin");
+});
+
+it("gives a name one role, by whatever way its keys come", () => {
+  const cluster = withToken("read", "bob");
+  expect(() => cluster.token("u", "admin", "bob")).toThrow("bob has the role read, and a name has one role");
+  expect(ask(cluster, "desk", { use: "t", isMachine: false })).toBe("bob read");
+  expect(ask(cluster, "k", { isMachine: false, introduced: { name: "bob", role: "admin" } })).toMatch(/one role/);
+  cluster.token("w", "worker");
+  expect(ask(cluster, "k", { use: "w", name: "bob" })).toMatch(/one role/);
+  expect(() => cluster.token("u", "admin", "m1")).toThrow("osctl cluster remove m1");
+  cluster.remove({ type: "user", name: "bob" });
+  cluster.token("u", "admin", "bob");
+  expect(ask(cluster, "k", { use: "u", isMachine: false })).toBe("bob admin");
 });

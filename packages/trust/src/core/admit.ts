@@ -1,7 +1,7 @@
 import type { Transaction } from "@keelson/coordination";
 import type { RefusalCode } from "./answer.ts";
 import { isName, type KeyId } from "./ids.ts";
-import { admission, liveKeys, machinesNamed } from "./members.ts";
+import { admission, liveKeys, machinesNamed, whyOtherRole } from "./members.ts";
 import type { KeyRecord, TokenRecord } from "./records.ts";
 import { type Caller, isMachineRole } from "./roles.ts";
 import { AUTHORITIES_KEY, KEYS_PREFIX, put, SEEN_PREFIX, TOKENS_PREFIX, type TrustView, unchanged } from "./view.ts";
@@ -38,6 +38,8 @@ export function admit(view: TrustView, request: CertificateRequest, nowMs: numbe
   if (known !== undefined) return renew(view, request.key, known, nowMs);
   const { introduced } = request;
   if (introduced?.role === "admin") {
+    const conflict = whyOtherRole(view, introduced.name, introduced.role);
+    if (conflict !== undefined) return { refused: "name", message: conflict };
     const record = { version: 1, ...introduced, sinceMs: nowMs, by: "the authority" } as const;
     return withReport(view, request.key, record, admission(view, request.key, record), nowMs);
   }
@@ -69,6 +71,8 @@ function join(view: TrustView, request: CertificateRequest, nowMs: number): Admi
   if (found.name !== undefined && found.name !== wanted) {
     return { refused: "name", message: `the token is for ${found.name}, not for ${wanted}` };
   }
+  const conflict = whyOtherRole(view, wanted, found.role);
+  if (conflict !== undefined) return { refused: "name", message: conflict };
   // Only a token for this very name replaces a machine.
   if (found.name === undefined && isMachineRole(found.role) && machinesNamed(view, wanted).length > 0) {
     const remedy = `for a machine that has lost its disk, use osctl cluster replace ${wanted}`;
@@ -100,7 +104,8 @@ function join(view: TrustView, request: CertificateRequest, nowMs: number): Admi
   return isMachineRole(record.role) ? { record, transaction } : withReport(view, key, record, transaction, nowMs);
 }
 
-function problemOf({ endMs, uses }: TokenRecord, nowMs: number): string | undefined {
+function problemOf({ endMs, uses, revokedBy }: TokenRecord, nowMs: number): string | undefined {
+  if (revokedBy !== undefined) return "the token was revoked";
   if (uses <= 0) return "the token has been used";
   return endMs <= nowMs ? "the token has expired" : undefined;
 }

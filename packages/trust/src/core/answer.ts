@@ -23,7 +23,7 @@ export type Answer =
       readonly servers: readonly Address[];
       /** The cluster's time. */
       readonly nowMs: number;
-      /** Revision of the records from which the answer was made. */
+      /** Revision of the last change of the records from which the answer was made. */
       readonly revision: Revision;
     }
   | { readonly kind: "refused"; readonly code: RefusalCode; readonly message: string }
@@ -56,6 +56,7 @@ export function grant({ view, authorityKeys }: Issuer, caller: Caller, issued: I
     revoked: revokedKeys(view),
     servers: serversOf(view),
     nowMs,
-    revision: view.revision,
+    // Not that of the whole store, which a watch of the records never reaches.
+    revision: view.modRevisions.values().reduce((a, b) => Math.max(a, b), 0),
   };
 }

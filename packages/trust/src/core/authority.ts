@@ -58,10 +58,11 @@ export function linksTo(links: readonly Link[], id: KeyId): Link[] {
 
 /**
  * Returns the certificates that a server of the cluster sends after its own. With them, a machine that knows one of the authorities, or only the hash of its
- * key, can verify the server.
+ * key, can verify the server. The cross-signed certificates come first: OpenSSL takes the first issuer that fits, and stops at a self-signed one.
  */
 export function chainOf({ trusted, issuing, links }: Authorities): string {
   const own = trusted.filter(({ id }) => id === issuing);
-  const all = [...own, ...linksTo(links, issuing).flatMap((link) => [link, link.from])];
+  const crossSigned = linksTo(links, issuing).toReversed();
+  const all = [...crossSigned, ...own, ...crossSigned.map(({ from }) => from)];
   return all.map(({ certificate }) => certificate).join("");
 }

@@ -2,7 +2,7 @@ import type { Transaction } from "@keelson/coordination";
 import { expect, it } from "vitest";
 import { chainOf } from "./authority.ts";
 import { finishChange, waitsFor } from "./change.ts";
-import { abortReplacement, remove, replaceAuthority } from "./commands.ts";
+import { abortReplacement, noteRecoveryFile, replaceAuthority } from "./commands.ts";
 import { addMachines, DAY_MS, foundedCluster, idOf, type LittleCluster } from "./testing/little-cluster.ts";
 import { KEYS_PREFIX } from "./view.ts";
 
@@ -39,7 +39,7 @@ it("replaces the authority when all machines have reported, and then drops the o
   expect([phaseOf(cluster), trusted(cluster)]).toEqual(["steady", "ca2"]);
   expect(cluster.machines.get("m1")?.memory.authorityKeys.map(({ id }) => id)).toEqual([idOf("ca2")]);
   // A client that knows only the old authority can still verify servers.
-  expect(chainOf(cluster.view.authorities ?? { trusted: [], issuing: "", links: [] })).toBe("CA ca2linkCA ca1");
+  expect(chainOf(cluster.view.authorities ?? { trusted: [], issuing: "", links: [] })).toBe("linkCA ca2CA ca1");
 });
 
 it("drops the old authority earlier if the operator says so", () => {
@@ -82,7 +82,7 @@ it("begins again when the only voter with the new key is gone", () => {
   cluster.pass(1, "m2", "w1");
   expect([phaseOf(cluster), trusted(cluster)]).toEqual(["spreading", "ca1,ca3"]);
   expect(waitsFor(cluster.view, cluster.clock.wallMs())).toEqual(["m1"]);
-  commit(cluster, remove(cluster.view, "m1", "machine", order(cluster)));
+  cluster.remove({ type: "machine", name: "m1", isStolen: false });
   cluster.settle();
   expect([phaseOf(cluster), issuers(cluster)]).toEqual(["renewing", "m2 ca3,w1 ca3"]);
 });
@@ -90,7 +90,7 @@ it("begins again when the only voter with the new key is gone", () => {
 it("replaces a stolen authority without a link and without the tokens", () => {
   const cluster = threeMachines();
   cluster.token("c0000000", "worker");
-  commit(cluster, remove(cluster.view, "m2", "machine", order(cluster, true)));
+  cluster.remove({ type: "machine", name: "m2", isStolen: true });
   expect([phaseOf(cluster), cluster.view.tokens.size]).toEqual(["making", 0]);
   cluster.pass(1, "m1", "w1");
   expect([phaseOf(cluster), trusted(cluster), cluster.view.authorities?.links]).toEqual(["steady", "ca2", []]);
@@ -110,4 +110,14 @@ it("goes back to the old authority on request, in any phase", () => {
   commit(cluster, abortReplacement(cluster.view, order(cluster)));
   cluster.pass(8, "m1", "m2", "w1");
   expect([phaseOf(cluster), trusted(cluster), issuers(cluster)]).toEqual(["steady", "ca1", "m1 ca1,m2 ca1,w1 ca1"]);
+});
+
+it("remembers which CA the recovery file has", () => {
+  const cluster = threeMachines();
+  commit(cluster, replaceAuthority(cluster.view, order(cluster)));
+  cluster.pass(8, "m1", "m2", "w1");
+  expect(cluster.view.authorities).toMatchObject({ issuing: idOf("ca2"), recovery: idOf("ca1") });
+  expect(noteRecoveryFile(cluster.view, idOf("ca1"))).toBeUndefined();
+  commit(cluster, noteRecoveryFile(cluster.view, idOf("ca2")) as Transaction);
+  expect(cluster.view.authorities?.recovery).toBe(idOf("ca2"));
 });

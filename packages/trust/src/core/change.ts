@@ -5,7 +5,7 @@ import type { KeyId } from "./ids.ts";
 import { liveKeys } from "./members.ts";
 import type { AuthoritiesRecord, Change, KeyRecord } from "./records.ts";
 import { isMachineRole } from "./roles.ts";
-import { AUTHORITIES_KEY, put, type TrustView, unchanged } from "./view.ts";
+import { AUTHORITIES_KEY, put, TOKENS_PREFIX, type TrustView, unchanged } from "./view.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -15,14 +15,22 @@ const PRESENT_MS = 2 * DAY_MS;
 const PATIENCE_MS = HOUR_MS;
 const USUAL_DAYS = 7;
 
-/** Begins to replace the authority: any voter makes the next one. A change in progress ends, and what it has made is dropped at the end. */
+/**
+ * Begins to replace the authority: any voter makes the next one. A change in progress ends, and what it has made is dropped at the end. With a compromised
+ * key, any token may be the attacker's, so all are deleted.
+ */
 export function beginChange(
   view: TrustView,
   { by, nowMs, isStolen }: { readonly by: string; readonly nowMs: number; readonly isStolen: boolean },
 ): Transaction {
   const { authorities } = view;
   if (authorities === undefined) throw new TrustError("ERR_REFUSED", "the cluster has no authority yet");
-  return write(view, { ...authorities, change: { phase: "making", sinceMs: nowMs, by, isStolen } });
+  const { conditions, writes } = write(view, {
+    recovery: authorities.issuing,
+    ...authorities,
+    change: { phase: "making", sinceMs: nowMs, by, isStolen },
+  });
+  return { conditions, writes: isStolen ? [...writes, { type: "deletePrefix", prefix: TOKENS_PREFIX }] : writes };
 }
 
 /** Announces the authority that a voter has made, while the old one goes on signing. Undefined if none is wanted. */

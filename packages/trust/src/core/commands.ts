@@ -1,10 +1,9 @@
-import type { Transaction, Write } from "@keelson/coordination";
+import type { Condition, Transaction, Write } from "@keelson/coordination";
 import { beginChange } from "./change.ts";
 import { TrustError } from "./errors.ts";
-import { checkName } from "./ids.ts";
-import { liveKeys, revocation } from "./members.ts";
+import { checkName, type KeyId } from "./ids.ts";
+import { whyOtherRole } from "./members.ts";
 import type { TokenRecord } from "./records.ts";
-import { isMachineRole } from "./roles.ts";
 import { AUTHORITIES_KEY, KEYS_PREFIX, put, TOKENS_PREFIX, type TrustView, unchanged } from "./view.ts";
 
 /** How long an expired token stays, so that its late use can be explained. */
@@ -14,45 +13,28 @@ const TOKENS_REMOVED_MAX = 100;
 /** Who gives a command, and when. */
 export interface Order {
   readonly by: string;
+  /** The key with which the command is sent. */
+  readonly key?: KeyId | undefined;
   readonly nowMs: number;
+}
+
+/** Returns the conditions with which a command fails if the key that sends it is revoked meanwhile. @throws TrustError if it is revoked already */
+export function whileNotRevoked(view: TrustView, { by, key }: Order): Condition[] {
+  if (key === undefined) return [];
+  if (view.keys.get(key)?.revokedMs !== undefined)
+    throw new TrustError("ERR_REFUSED", `${by} was removed from the cluster`);
+  return [unchanged(view, KEYS_PREFIX + key)];
 }
 
 /** Adds a token and removes long expired ones. @throws TrustError */
 export function addToken(view: TrustView, id: string, record: TokenRecord, { nowMs }: Order): Transaction {
-  if (record.name !== undefined) checkName(record.name);
+  if (record.name !== undefined) {
+    const conflict = whyOtherRole(view, checkName(record.name), record.role, nowMs);
+    if (conflict !== undefined) throw new TrustError("ERR_REFUSED", conflict);
+  }
   const old = [...view.tokens].filter(([, { endMs }]) => endMs + TOKEN_KEPT_MS < nowMs).slice(0, TOKENS_REMOVED_MAX);
   const removals = old.map(([expired]): Write => ({ type: "delete", key: TOKENS_PREFIX + expired }));
   return { conditions: [unchanged(view, TOKENS_PREFIX + id)], writes: [put(TOKENS_PREFIX + id, record), ...removals] };
-}
-
-/**
- * Revokes all keys of a machine or a user. If a voter's were stolen, the thief has the authority's key, and may have made tokens: so the authority is
- * replaced, and all tokens end. @throws TrustError
- */
-export function remove(
-  view: TrustView,
-  name: string,
-  kind: "machine" | "user",
-  order: Order & { readonly isStolen: boolean },
-): Transaction {
-  const found = liveKeys(view, name).filter(([, { role }]) => isMachineRole(role) === (kind === "machine"));
-  if (found.length === 0) throw new TrustError("ERR_REFUSED", `there is no ${kind} ${name} in the cluster`);
-  const isVoter = found.some(([, { role }]) => role === "voter");
-  const others = liveKeys(view).filter(([, record]) => record.role === "voter" && record.name !== name);
-  if (isVoter && others.length === 0) {
-    throw new TrustError(
-      "ERR_REFUSED",
-      `${name} is the only machine that can issue certificates; add another voter first`,
-    );
-  }
-  const conditions = found.map(([id]) => unchanged(view, KEYS_PREFIX + id));
-  const writes = found.map(([id, record]) => revocation(id, record, order.by, order.nowMs));
-  if (!isVoter || !order.isStolen) return { conditions, writes };
-  const change = beginChange(view, order);
-  return {
-    conditions: [...conditions, ...change.conditions],
-    writes: [...writes, ...change.writes, { type: "deletePrefix", prefix: TOKENS_PREFIX }],
-  };
 }
 
 /** Begins to replace the authority. @throws TrustError if that is under way */
@@ -65,6 +47,16 @@ export function replaceAuthority(view: TrustView, order: Order & { readonly isSt
     );
   }
   return beginChange(view, order);
+}
+
+/** Notes that an operator has saved the recovery file of a CA. Returns undefined if that changes nothing. */
+export function noteRecoveryFile(view: TrustView, authority: KeyId): Transaction | undefined {
+  const { authorities } = view;
+  if (authorities?.issuing !== authority || authorities.recovery === authority) return undefined;
+  return {
+    conditions: [unchanged(view, AUTHORITIES_KEY)],
+    writes: [put(AUTHORITIES_KEY, { ...authorities, recovery: authority })],
+  };
 }
 
 /** Goes back to the authority before the present replacement. @throws TrustError */

@@ -3,6 +3,7 @@ import { whyForbiddenInEtcd } from "./etcd-rights.ts";
 import { idOf } from "./testing/little-cluster.ts";
 
 const worker = { name: "w1", role: "worker", key: idOf("w1"), machineId: "own" } as const;
+const reader = { name: "bob", role: "read", key: idOf("bob") } as const;
 const FLEET = "/_coreos.com/fleet";
 
 it.each([
@@ -21,4 +22,10 @@ it.each([
   ["write", `/_keelson/trust/seen/${worker.key}`, "", true],
 ] as const)("a worker may %s from %j to %j: %s", (verb, key, end, isAllowed) => {
   expect(whyForbiddenInEtcd(worker, { do: verb, key, end }) === undefined).toBe(isAllowed);
+});
+
+it("lets every role see the reboot lock, but not take it", () => {
+  const range = { key: "coreos.com/updateengine/rebootlock/semaphore", end: "" };
+  expect(whyForbiddenInEtcd(reader, { do: "read", ...range })).toBeUndefined();
+  expect(whyForbiddenInEtcd(reader, { do: "write", ...range })).toContain("may not take the reboot lock");
 });

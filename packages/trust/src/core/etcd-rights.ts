@@ -32,7 +32,7 @@ function actionOf({ key: ownKey, machineId }: Identity, need: EtcdNeed): readonl
   const { key, end } = need;
   // A prefix ends with "/", so "0" in its place is the end of its range. The end "\0" stands for no end.
   const isBelow = (prefix: string) => key.startsWith(prefix) && end !== "\0" && end <= `${prefix.slice(0, -1)}0`;
-  if (isBelow(UPDATES)) return ["lock"];
+  if (isBelow(UPDATES)) return [need.do === "read" ? "status" : "lock"];
   if (need.do === "read") {
     if (key === HEALTH && end === "") return ["status"];
     return [isBelow(FLEET) || isBelow(TRUST_PREFIX) ? "unit-texts" : "etcd-read"];

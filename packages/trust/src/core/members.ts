@@ -1,7 +1,7 @@
 import type { Condition, Transaction, Write } from "@keelson/coordination";
 import type { KeyId } from "./ids.ts";
-import type { KeyRecord } from "./records.ts";
-import { isMachineRole } from "./roles.ts";
+import type { KeyRecord, TokenRecord } from "./records.ts";
+import { isMachineRole, type Role } from "./roles.ts";
 import type { Address } from "./token.ts";
 import { KEYS_PREFIX, put, type TrustView, unchanged } from "./view.ts";
 
@@ -14,6 +14,25 @@ export function liveKeys({ keys }: TrustView, name?: string): [KeyId, KeyRecord]
 
 export function revokedKeys({ keys }: TrustView): KeyId[] {
   return [...keys].flatMap(([id, { revokedMs }]) => (revokedMs === undefined ? [] : [id])).sort();
+}
+
+/** Returns the tokens that can still admit a key. */
+export function usableTokens({ tokens }: TrustView, nowMs: number): [string, TokenRecord][] {
+  return [...tokens].filter(([, { uses, endMs }]) => uses > 0 && endMs > nowMs);
+}
+
+/**
+ * Returns why a name cannot have a role: it has another one. Only a machine changes its role, when it is replaced.
+ * @param nowMs if given, unused tokens for the name count, too
+ */
+export function whyOtherRole(view: TrustView, name: string, role: Role, nowMs?: number): string | undefined {
+  const holders = [...liveKeys(view), ...(nowMs === undefined ? [] : usableTokens(view, nowMs))];
+  const other = holders.find(
+    ([, one]) => one.name === name && one.role !== role && !(isMachineRole(one.role) && isMachineRole(role)),
+  )?.[1].role;
+  if (other === undefined) return undefined;
+  const command = `osctl ${isMachineRole(other) ? "cluster" : "user"} remove ${name}`;
+  return `${name} has the role ${other}, and a name has one role; choose another name, or first run ${command}`;
 }
 
 /** Returns the machines that issue certificates. */
@@ -41,5 +60,5 @@ export function admission(view: TrustView, id: KeyId, record: KeyRecord): Transa
 }
 
 export function revocation(id: KeyId, record: KeyRecord, by: string, nowMs: number): Write {
-  return put(KEYS_PREFIX + id, { ...record, revokedMs: nowMs, revokedBy: by });
+  return put(KEYS_PREFIX + id, { revokedMs: nowMs, revokedBy: by, ...record });
 }

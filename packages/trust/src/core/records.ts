@@ -21,6 +21,8 @@ export interface KeyRecord extends VersionedRecord {
   readonly by: string;
   readonly revokedMs?: number;
   readonly revokedBy?: string;
+  /** Set when a machine's disk was reported as compromised, so that a repeated report does not rotate the CA again. */
+  readonly isStolen?: boolean;
   /** Validity of its certificates if it is not the usual one, for programs that cannot renew. */
   readonly days?: number;
   /** A machine's id in fleet. It belongs to one machine at a time, since a worker may write the states of this id. */
@@ -38,6 +40,10 @@ export interface TokenRecord extends VersionedRecord {
   /** Name that the caller must have. Without it any free name is accepted. */
   readonly name?: string;
   readonly by: string;
+  /** The key that created it. The token is revoked with this key. */
+  readonly byKey?: KeyId;
+  /** Who revoked it. It has no uses then, so earlier versions refuse it, too. */
+  readonly revokedBy?: string;
   /** See {@link KeyRecord.days}. */
   readonly days?: number;
 }
@@ -60,6 +66,8 @@ export interface Change {
 /** The authorities of the cluster. */
 export interface AuthoritiesRecord extends VersionedRecord, Authorities {
   readonly change?: Change;
+  /** The CA whose recovery file was saved last. Undefined before the first rotation. */
+  readonly recovery?: KeyId;
 }
 
 /** What is known of the latest certificate of a key. Machines report it themselves; for users the issuing voter does. */
@@ -96,6 +104,7 @@ export function parseKey(text: string): KeyRecord | undefined {
     by: isText,
     revokedMs: optional(isTime),
     revokedBy: optional(isText),
+    isStolen: optional((value) => typeof value === "boolean"),
     days: optional(isTime),
     machineId: optional(isMachineId),
   });
@@ -117,6 +126,8 @@ export function parseTokenRecord(text: string): TokenRecord | undefined {
     uses: Number.isSafeInteger,
     name: optional(isName),
     by: isText,
+    byKey: optional(isKeyId),
+    revokedBy: optional(isText),
     days: optional(isTime),
   });
 }
@@ -125,6 +136,7 @@ export function parseAuthorities(text: string): AuthoritiesRecord | undefined {
   return checked<AuthoritiesRecord>(text, {
     trusted: listOf(isAuthority),
     issuing: isKeyId,
+    recovery: optional(isKeyId),
     links: listOf(shape<Link>({ from: isAuthority, to: isKeyId, certificate: isText })),
     change: optional(
       shape<Change>({

@@ -12,7 +12,7 @@ type Row = readonly [what: string, read: Grant, operate: Grant, admin: Grant, wo
  */
 const TABLE = {
   //                                                                    read   operate  admin  worker  voter
-  /** Machines, units without their texts, states, health, metrics, versions. */
+  /** Machines, units without their texts, states, health, metrics, versions, the reboot lock. */
   status: ["see the state of the cluster", "yes", "yes", "yes", "yes", "yes"],
   logs: ["read logs", "yes", "yes", "yes", "own", "yes"],
   "unit-texts": ["read the texts of units", "no", "no", "yes", "yes", "yes"],

@@ -128,6 +128,7 @@ export class SimMachine {
   /** Ports for one life of fleetd. After its end no call returns. */
   #deps(life: number): TrustDeps {
     const cluster = this.#cluster;
+    const { store } = this;
     const call = async <T>(work: () => T | Promise<T>): Promise<T> => {
       if (life === this.#life && this.#rng.chance(this.faults.crash)) this.crash();
       if (life !== this.#life) return await NEVER;
@@ -143,7 +144,9 @@ export class SimMachine {
       store: cluster.breakStore({
         read: (ranges, signal) => call(() => this.store.read(ranges, signal)),
         commit: (conditions, writes, signal) => call(() => this.store.commit(conditions, writes, signal)),
-        changed: (prefix, revision, signal) => call(() => this.store.changed(prefix, revision, signal)),
+        async *watch(prefix, revision, signal) {
+          for await (const batch of store.watch(prefix, revision, signal)) yield await call(() => batch);
+        },
       }),
       asker: { ask: (question) => call(() => cluster.deliver(this, question)) },
       setClock: (nowMs) =>

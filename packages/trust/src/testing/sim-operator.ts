@@ -1,8 +1,9 @@
 import type { Transaction } from "@keelson/coordination";
 import type { Authority, AuthorityKey } from "../core/authority.ts";
-import { addToken, type Order, remove, replaceAuthority } from "../core/commands.ts";
+import { addToken, type Order, replaceAuthority } from "../core/commands.ts";
 import { TrustError } from "../core/errors.ts";
 import { liveKeys } from "../core/members.ts";
+import { planRemoval } from "../core/removal.ts";
 import type { Role } from "../core/roles.ts";
 import { FIRST_TOKEN, type Token } from "../core/token.ts";
 import type { SimCluster } from "./sim-cluster.ts";
@@ -80,7 +81,8 @@ export class SimOperator {
   }
 
   remove(name: string, isStolen: boolean): void {
-    this.#commit("remove", (order) => remove(this.#cluster.view, name, "machine", { ...order, isStolen }));
+    const target = { type: "machine", name, isStolen } as const;
+    this.#commit("remove", (order) => planRemoval(this.#cluster.view, target, order).transaction);
   }
 
   replaceAuthority(): void {
@@ -100,10 +102,10 @@ export class SimOperator {
     return { by: "ann", nowMs: voter?.wallMs ?? 0 };
   }
 
-  #commit(what: string, make: (order: Order) => Transaction): boolean {
+  #commit(what: string, make: (order: Order) => Transaction | undefined): boolean {
     if (!this.#cluster.hasMajority) return false;
     try {
-      const { conditions, writes } = make(this.#order());
+      const { conditions = [], writes = [] } = make(this.#order()) ?? {};
       this.#cluster.note(what);
       return this.#cluster.etcd.commit(conditions, writes).isCommitted;
     } catch (error) {

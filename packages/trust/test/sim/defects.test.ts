@@ -34,6 +34,13 @@ it("notices that revoked keys are accepted, if machines do not read of revocatio
       const { revision, entries } = await store.read(ranges, signal);
       return { revision, entries: entries.map(blind) };
     },
+    async *watch(prefix, after, signal) {
+      for await (const { revision, events } of store.watch(prefix, after, signal))
+        yield {
+          revision,
+          events: events.map((one) => (one.type === "put" ? { ...one, entry: blind(one.entry) } : one)),
+        };
+    },
   }));
   expect(symptom).toMatch(/revoked key/);
 });

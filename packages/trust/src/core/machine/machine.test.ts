@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { remove } from "../commands.ts";
 import { liveKeys } from "../members.ts";
 import { addMachines, authorityOf, DAY_MS, foundedCluster, idOf, LittleCluster } from "../testing/little-cluster.ts";
 import { isSpent } from "./memory.ts";
@@ -73,7 +72,32 @@ it("reports a new address at once, and gets a certificate for it", () => {
   addMachines(cluster, "worker", "w1");
   cluster.log.length = 0;
   cluster.send("w1", { type: "moved", hosts: ["10.0.0.9"], address: { host: "10.0.0.9", port: 1 } });
-  expect(cluster.log).toEqual(["w1 commit", "w1 ask", "w1 publish"]);
+  expect(cluster.log).toEqual(["w1 probe", "w1 commit", "w1 ask", "w1 publish"]);
+});
+
+it("leaves the address of a key to the machine that answers there", () => {
+  const cluster = foundedCluster();
+  addMachines(cluster, "voter", "m2");
+  cluster.machines.set("clone", machineOf(cluster, "m2"));
+  cluster.start("clone");
+  const { revision } = cluster.etcd;
+  cluster.settle();
+  expect(machineOf(cluster, "clone").original?.host).toBe("m2");
+  // Also while the original is off.
+  const original = machineOf(cluster, "m2");
+  cluster.machines.delete("m2");
+  cluster.settle();
+  expect(cluster.etcd.revision).toBe(revision);
+  // After its next start the clone is a machine that has moved, and the original is the one that comes second.
+  cluster.start("clone");
+  cluster.settle();
+  cluster.machines.set("m2", original);
+  cluster.start("m2");
+  cluster.settle();
+  expect([cluster.view.seen.get(idOf("m2"))?.address?.host, machineOf(cluster, "m2").original?.host]).toEqual([
+    "clone",
+    "clone",
+  ]);
 });
 
 it("sets a clock that is two days ahead to the cluster's time, and does not ask again at once", () => {
@@ -91,9 +115,7 @@ it("sets a clock that is two days ahead to the cluster's time, and does not ask 
 it("ends the membership of a removed machine, also if it was away, until it has a new token", () => {
   const cluster = foundedCluster();
   addMachines(cluster, "voter", "m2");
-  const order = { by: "ann", nowMs: cluster.clock.wallMs(), isStolen: false };
-  const { conditions, writes } = remove(cluster.view, "m2", "machine", order);
-  cluster.etcd.commit(conditions, writes);
+  cluster.remove({ type: "machine", name: "m2", isStolen: false });
   cluster.settle("m1");
   expect(machineOf(cluster, "m1").memory.revoked).toEqual([idOf("m2")]);
   expect(certificateOf(cluster, "m2")).toBeDefined();
@@ -109,7 +131,7 @@ it("ends the membership of a removed machine, also if it was away, until it has 
   const { settings } = machineOf(cluster, "m2");
   expect(isSpent(memory, settings)).toBe(false);
   expect(isSpent(memory, { ...settings, token: cluster.token("c0000000", "worker") })).toBe(true);
-  expect(() => remove(cluster.view, "m1", "machine", order)).toThrow(
+  expect(() => cluster.remove({ type: "machine", name: "m1", isStolen: false })).toThrow(
     "m1 is the only machine that can issue certificates",
   );
 });

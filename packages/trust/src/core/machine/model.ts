@@ -62,7 +62,7 @@ export interface Machine {
   /** Whether etcd does not answer, perhaps because of this machine's certificate or clock, and no voter has been asked since. */
   readonly isAway: boolean;
   /** What is under way. */
-  readonly work: "ask" | "sign" | "make" | "commit" | "pause" | undefined;
+  readonly work: "probe" | "ask" | "sign" | "make" | "commit" | "pause" | undefined;
   /** Number of the present work. Its result has it, so that late results are recognized. */
   readonly op: number;
   readonly failures: number;
@@ -70,12 +70,18 @@ export interface Machine {
   readonly asked: number;
   /** Where somebody has said that the voters are. They have to prove it like all others. */
   readonly hints?: readonly Address[];
+  /** The former address of this key, after a probe has found no machine with the key there. */
+  readonly vacated?: string | undefined;
+  /** Where another machine answers with this key. This one is a clone then, and does nothing until it starts again. */
+  readonly original?: Address;
   /** Why the last request failed, for the operator. */
   readonly problem?: string;
 }
 
-/** Actions. Each of the first five ends with one event that has its `op`. */
+/** Actions. Each of the first six ends with one event that has its `op`. */
 export type Effect =
+  /** Finds out whether another machine answers with this machine's key at an address. */
+  | { readonly do: "probe"; readonly op: number; readonly address: Address }
   /** Requests a certificate. The server must prove to be of one of the authorities, before the token is sent. */
   | {
       readonly do: "ask";
@@ -116,6 +122,8 @@ export type MachineEvent =
   | { readonly type: "restored"; readonly founder: { readonly id: KeyId; readonly name: string } }
   /** Somebody says where the voters are, and that it is worth asking now. */
   | { readonly type: "hinted"; readonly servers: readonly Address[] }
+  /** An admin says where the servers are, after they have changed their addresses. */
+  | { readonly type: "relocated"; readonly servers: readonly Address[] }
   /** The records in etcd have changed. */
   | { readonly type: "view"; readonly view: TrustView }
   /** etcd has not answered for a while. */
@@ -124,6 +132,7 @@ export type MachineEvent =
 
 /** Results of effects. */
 export type WorkEvent =
+  | { readonly type: "probed"; readonly address: Address; readonly isTaken: boolean }
   | { readonly type: "answered"; readonly answer: Answer }
   | { readonly type: "signed"; readonly issued: Issued }
   | { readonly type: "made"; readonly made: MadeAuthority }

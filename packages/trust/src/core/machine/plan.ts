@@ -1,5 +1,5 @@
 import type { Authority, AuthorityKey } from "../authority.ts";
-import { FIRST_TOKEN, type Token } from "../token.ts";
+import { type Address, FIRST_TOKEN, type Token } from "../token.ts";
 import { lacksKey } from "./memory.ts";
 import type { Effect, Machine, Memory, Moment, Step } from "./model.ts";
 import { storeWork } from "./store-work.ts";
@@ -29,10 +29,12 @@ export function pause(machine: Machine, moment: Moment, effects: readonly Effect
 }
 
 type Signer = Authority & AuthorityKey;
-type Work = Extract<Effect, { readonly do: "ask" | "sign" | "make" | "commit" }>;
+type Work = Extract<Effect, { readonly do: "probe" | "ask" | "sign" | "make" | "commit" }>;
 
 function workOf(machine: Machine, { nowMs }: Moment): Work | undefined {
-  const { memory, view } = machine;
+  const { memory, view, original } = machine;
+  const former = original ?? formerAddress(machine);
+  if (former !== undefined) return { do: "probe", op: machine.op + 1, address: former };
   const isDue = needsCertificate(machine, nowMs);
   const signer = signerOf(memory);
   if (isDue && signer !== undefined) return { do: "sign", op: machine.op + 1, authority: signer };
@@ -41,6 +43,14 @@ function workOf(machine: Machine, { nowMs }: Moment): Work | undefined {
   const change = changeOf(machine, signer, nowMs);
   // After a failure the other kind of work comes first: neither etcd nor a voter that refuses may stop everything.
   return machine.failures % 2 === 0 ? (change ?? request) : (request ?? change);
+}
+
+/** Returns the other address that this key had last, until it is probed. A key keeps its address while it answers there, so a clone cannot take it. */
+function formerAddress({ memory, settings: { address }, view, vacated }: Machine): Address | undefined {
+  const recorded = view?.seen.get(memory.id)?.address;
+  const host = recorded?.host ?? memory.own?.hosts[0];
+  if (host === undefined || address.host === "" || host === address.host || host === vacated) return undefined;
+  return recorded ?? { ...address, host };
 }
 
 /** Returns what has to change in etcd. */

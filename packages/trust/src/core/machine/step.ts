@@ -13,6 +13,9 @@ const CLOCK_TOLERANCE_MS = 1_800_000;
 /** A conflict with another writer is over as soon as the changed records have arrived. */
 const CONFLICT_MS = 1_000;
 
+/** Maximum interval at which a clone reports to the original. */
+const CLONE_MS = 10_000;
+
 const PUBLISH: Effect = { do: "publish" };
 
 export function startMachine(memory: Memory, settings: Settings): Machine {
@@ -45,15 +48,23 @@ export function stepMachine(machine: Machine, event: MachineEvent, moment: Momen
       const isSame = machine.hints?.map(formatAddress).join() === event.servers.map(formatAddress).join();
       return plan({ ...machine, hints: event.servers, work, failures: 0, asked: isSame ? machine.asked : 0 }, moment);
     }
+    case "relocated": {
+      const work = machine.work === "pause" ? undefined : machine.work;
+      const { servers } = event;
+      return plan({ ...machine, memory: { ...machine.memory, servers }, hints: [], work, failures: 0 }, moment);
+    }
     case "view": {
       if (event.view.revision < machine.floor) return { machine, effects: [] };
       const memory = learn(machine.memory, event.view, moment.nowMs);
-      const next: Machine = { ...machine, memory, view: event.view, isAway: false };
+      const isReported = event.view.seen.get(memory.id)?.address?.host === machine.settings.address.host;
+      const vacated = isReported ? undefined : machine.vacated;
+      const next: Machine = { ...machine, memory, view: event.view, isAway: false, vacated };
       return plan(next, moment, memory === machine.memory ? [] : [PUBLISH]);
     }
     case "away":
       // After a restore from a snapshot, revisions may be lower than before.
       return plan({ ...machine, view: undefined, floor: 0, isAway: true }, moment);
+    case "probed":
     case "answered":
     case "signed":
     case "made":
@@ -98,6 +109,11 @@ function found(machine: Machine, event: Extract<MachineEvent, { type: "founded" 
 
 function finish(machine: Machine, event: WorkEvent, moment: Moment): Step {
   switch (event.type) {
+    case "probed":
+      // A clone does not take over while the original reboots: its disk is out of date.
+      if (event.isTaken || machine.original !== undefined)
+        return pause({ ...machine, original: event.address }, moment, [], CLONE_MS);
+      return plan({ ...machine, vacated: event.address.host }, moment);
     case "answered":
       return takeAnswer({ ...machine, isAway: false }, event.answer, moment);
     case "signed": {

@@ -7,6 +7,7 @@ import { addToken } from "../commands.ts";
 import { newMemory } from "../machine/memory.ts";
 import type { Effect, Machine, MachineEvent, WorkEvent } from "../machine/model.ts";
 import { startMachine, stepMachine } from "../machine/step.ts";
+import { planRemoval, type Removal, type RemovalTarget } from "../removal.ts";
 import type { Role } from "../roles.ts";
 import { type Token, TRUST_PORT } from "../token.ts";
 import { TRUST_PREFIX, type TrustView, viewOf } from "../view.ts";
@@ -85,6 +86,15 @@ export class LittleCluster {
     return { id, secret: id, authority: this.view.authorities?.issuing ?? "", servers };
   }
 
+  /** Carries out a removal by ann, and returns what it has revoked. */
+  remove(target: RemovalTarget): Removal {
+    const plan = () => planRemoval(this.view, target, { by: "ann", key: idOf("ann"), nowMs: this.clock.wallMs() });
+    const first = plan();
+    for (let next = first.transaction; next !== undefined; next = target.type === "ca" ? undefined : plan().transaction)
+      this.etcd.commit(next.conditions, next.writes);
+    return first;
+  }
+
   /** Handles a request at a voter. */
   ask(server: string, request: CertificateRequest): Answer {
     const nowMs = this.clock.wallMs();
@@ -104,6 +114,10 @@ export class LittleCluster {
   #execute(name: string, effect: Effect): WorkEvent | undefined {
     if (effect.do !== "wait") this.log.push(`${name} ${effect.do}`);
     switch (effect.do) {
+      case "probe": {
+        const { address } = effect;
+        return { type: "probed", address, isTaken: address.host !== name && this.machines.has(address.host) };
+      }
       case "ask": {
         const { token, server } = effect;
         if (!this.machines.has(server.host)) return { type: "failed", reason: "no answer" };

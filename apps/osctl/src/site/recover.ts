@@ -1,0 +1,84 @@
+import { FlagError } from "@keelson/cli";
+import { chosen, openDesk, printTable, say, untilReady } from "../desk/common.ts";
+import { isApproved, type RemovalFlags } from "../desk/removal.ts";
+import type { Io } from "../io.ts";
+
+/** What a server's etcd member has answered. */
+export interface Survey {
+  readonly name: string;
+  /** Undefined if it does not answer. */
+  readonly revision: number | undefined;
+  readonly hasQuorum: boolean;
+}
+
+/** `osctl cluster recover`: makes one server the only member of etcd, unless that would destroy a quorum. */
+export async function recoverCluster(io: Io, given: string, flags: RemovalFlags): Promise<void> {
+  const desk = await openDesk(io);
+  const [machine, ...more] = chosen(desk, { nodes: given });
+  if (machine?.role !== "voter" || more.length > 0) throw new FlagError("name one machine with a member of etcd");
+  const servers = desk.machines.filter(({ role }) => role === "voter");
+  const survey = () =>
+    Promise.all(
+      servers.map(async (one) => ({
+        name: one.name,
+        revision: undefined,
+        hasQuorum: false,
+        ...(await desk.member(one)),
+      })),
+    );
+  const members = await survey();
+  const lost = servers.filter((one) => one !== machine).map(({ name }) => name);
+  printTable(io, [
+    ["MACHINE", "REVISION", "QUORUM"],
+    ...members.map((one) => [one.name, String(one.revision ?? "no answer"), one.hasQuorum ? "yes" : "no"]),
+  ]);
+  checkNoQuorum(members, machine.name);
+  // With a quorum of its own it was recovered before, or it refuses: nothing is lost either way.
+  if (members.some(({ hasQuorum }) => hasQuorum)) {
+    if (flags.dryRun === true) return io.out(`${machine.name} has a quorum, so this would change nothing.\n`);
+  } else {
+    // A member may be out of this computer's reach, and a fleetd may still know its quorum.
+    if (desk.problem === undefined) throw new Error(`etcd has a quorum; ${REPLACE}`);
+    const doubts = doubtsAbout(members, machine.name);
+    const steps = [`remove the etcd members ${lost.join(", ")} for good, with all writes that ${machine.name} lacks`];
+    for (const doubt of doubts) io.err(`osctl: ${doubt}\n`);
+    const isAsked = flags.yes === true || flags.dryRun === true || (process.stdin.isTTY && process.stdout.isTTY);
+    if (doubts.length > 0 && !isAsked) throw new Error("nothing was changed; --yes recovers all the same");
+    if (!(await isApproved(io, steps, flags))) return;
+    // The question may have been open for long.
+    if (process.stdin.isTTY && flags.yes !== true) checkNoQuorum(await survey(), machine.name);
+  }
+  await desk.to(machine).call("stand-alone", {});
+  say(io, `${machine.name} is the only member of etcd`);
+  await untilReady(io, desk, machine.name);
+  io.out(
+    `The cluster runs again. Do not start the old disks of ${lost.join(", ")}, whose keys are still valid; for each of them: osctl cluster replace NAME\n`,
+  );
+}
+
+const REPLACE = "osctl cluster replace makes a lost machine again";
+
+/** @throws Error if a member other than the chosen one has a quorum */
+export function checkNoQuorum(members: readonly Survey[], chosen: string): void {
+  const names = members.filter(({ name, hasQuorum }) => hasQuorum && name !== chosen).map(({ name }) => name);
+  if (names.length === 0) return;
+  throw new Error(
+    `etcd has a quorum on ${names.join(", ")}, which this would destroy; repair the network, or ${REPLACE}`,
+  );
+}
+
+/** Returns the signs that a recovery from a member would lose data without need. */
+export function doubtsAbout(members: readonly Survey[], chosen: string): string[] {
+  const own = members.find(({ name }) => name === chosen)?.revision;
+  const answering = members.filter(({ revision }) => revision !== undefined);
+  const newer = answering.filter(({ revision = 0 }) => revision > (own ?? -1)).map(({ name }) => name);
+  const lacks = own === undefined ? `the member of ${chosen} does not answer` : `${chosen} lacks writes`;
+  return [
+    ...(newer.length === 0 ? [] : [`${lacks}; recover from the highest revision, among ${newer.join(", ")}`]),
+    ...(2 * answering.length > members.length
+      ? [
+          "enough members for a quorum answer; repair their network, or name new addresses: osctl cluster start ADDRESSES",
+        ]
+      : []),
+  ];
+}

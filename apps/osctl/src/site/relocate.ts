@@ -1,0 +1,66 @@
+import { type Desk, DeskError, type Greeted, isPassing, isSameAddress, isUnknownCall, withGiven } from "@keelson/desk";
+import { type Address, formatAddress, identityOf, isSignedBy } from "@keelson/trust";
+import type { Io } from "../io.ts";
+import { printable } from "../terminal.ts";
+
+/** A machine of the cluster that has proved its key at some address. */
+interface Found {
+  readonly name: string;
+  readonly key: string;
+  readonly isServer: boolean;
+  readonly greeted: Greeted;
+  /** Its own address, at which other machines reach it. */
+  readonly address: Address;
+}
+
+/**
+ * Finds the machines of the cluster by their keys among those that have answered, and tells each where the servers are. Returns what
+ * the cluster has not recorded yet. It needs neither a quorum nor an unexpired certificate, and changes nothing on machines that are connected.
+ */
+export async function relocate(io: Io, desk: Desk, answers: readonly Greeted[]): Promise<string | undefined> {
+  const { profile } = desk;
+  const found = (await Promise.all(answers.map((one) => identify(io, desk, one)))).filter((one) => one !== undefined);
+  if (found.length === 0) return undefined;
+  const machines = profile.known.machines.map((one) => ({
+    ...one,
+    address: found.find(({ key }) => key === one.key)?.address ?? one.address,
+  }));
+  const servers = new Map([
+    ...machines.flatMap(({ name, role, address }) => (role === "voter" && address ? [[name, address] as const] : [])),
+    ...found.flatMap(({ name, isServer, address }) => (isServer ? [[name, address] as const] : [])),
+  ]);
+  const detours = found.filter(({ isServer, greeted, address }) => isServer && !isSameAddress(greeted.server, address));
+  const endpoints = withGiven(
+    profile.known,
+    detours.map(({ key, greeted }) => ({ ...greeted.server, key })),
+  );
+  await profile.update({ machines, servers: [...servers.values()], endpoints });
+  const request = { servers: [...servers].map(([name, address]) => `${name}=${formatAddress(address)}`) };
+  const tellAll = () => Promise.all(found.map(({ greeted }) => greeted.line.call("relocate", request)));
+  await tellAll();
+  const { machines: recorded } = await desk.cluster();
+  const late = found.filter(({ key, address }) =>
+    recorded.some((one) => one.key === key && !isSameAddress(one.address, address)),
+  );
+  if (late.length > 0) return `${late.map(({ name }) => name).join(", ")}: the address is not recorded yet`;
+  // A worker may have read the old addresses from etcd meanwhile.
+  await tellAll();
+  return undefined;
+}
+
+async function identify(io: Io, { profile }: Desk, greeted: Greeted): Promise<Found | undefined> {
+  const { machines, authorities, revoked } = profile.known;
+  const { key, chain, line, server } = greeted;
+  const who =
+    machines.find((one) => one.key === key) ?? (isSignedBy(chain, authorities) ? identityOf(chain[0].x509) : undefined);
+  if (who === undefined || revoked.includes(key)) return undefined;
+  try {
+    const { address } = await line.call("relocate", { servers: [] });
+    return address.host === "" ? undefined : { name: who.name, key, isServer: who.role === "voter", greeted, address };
+  } catch (error) {
+    if (isPassing(error) || isUnknownCall(error)) return undefined;
+    if (!(error instanceof DeskError)) throw error;
+    io.err(`osctl: ${formatAddress(server)}: ${printable(error.message)}\n`);
+    return undefined;
+  }
+}
