@@ -1471,6 +1471,9 @@ importers:
       '@keelson/host':
         specifier: workspace:*
         version: link:../host
+      '@keelson/ignition':
+        specifier: workspace:*
+        version: link:../ignition
       '@keelson/locksmith':
         specifier: workspace:*
         version: link:../locksmith

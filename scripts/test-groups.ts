@@ -31,6 +31,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   kubernetes: { files: e2e("kubernetes-vms.long", "pods.slow") },
   "kubernetes-services": { files: e2e("kubernetes-services.long") },
   mtls: { files: e2e("closed-cluster.slow", "closed-refusals.slow", "closed-timelines.long") },
+  "mtls-slips": { files: e2e("closed-slips.long") },
   "mtls-vms": { files: e2e("closed-vms.long") },
   names: { files: e2e("named-cluster.slow") },
   "npm-packages": { files: e2e("packages.slow", "repository-package.slow", "api-pages.long") },

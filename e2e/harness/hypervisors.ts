@@ -89,11 +89,16 @@ export class Containers implements Hypervisor {
     return this.#planOf(name).hostAddress;
   }
 
+  /** Returns the address of a machine on eth0, which the host does not reach. */
+  privateAddressOf(name: string): string {
+    return this.#planOf(name).peerAddress;
+  }
+
   /** Changes the addresses of a machine's card: `add` or `del`. */
-  async changeAddress(name: string, verb: "add" | "del", address: string): Promise<void> {
+  async changeAddress(name: string, verb: "add" | "del", address: string, card = "eth1"): Promise<void> {
     const { netns } = this.#planOf(name);
-    await run(["ip", "netns", "exec", netns, "sysctl", "-qw", "net.ipv4.conf.eth1.promote_secondaries=1"]);
-    await run(["ip", "-n", netns, "address", verb, `${address}/24`, "dev", "eth1"]);
+    await run(["ip", "netns", "exec", netns, "sysctl", "-qw", `net.ipv4.conf.${card}.promote_secondaries=1`]);
+    await run(["ip", "-n", netns, "address", verb, `${address}/24`, "dev", card]);
   }
 
   async prepare(name: string, directory: string, config: string): Promise<Machine> {

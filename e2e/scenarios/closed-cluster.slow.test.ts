@@ -172,9 +172,22 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
     expect(await site.machine("m2").bootId()).not.toBe(bootId);
   });
 
+  it("undoes settings with which fleetd runs no units", async () => {
+    const wrong = fileEntry(
+      "/etc/systemd/system/fleetd.service.d/x.conf",
+      "[Service]",
+      "Environment=FLEET_METADATA=a:b",
+    );
+    await writeFile(site.work.join("wrong.bu"), (await readFile(site.work.join("prod/m2.bu"), "utf8")) + wrong);
+    expect(await refusal("osctl apply -n m2 wrong.bu")).toMatch(/m2 has undone the change.*a:b/);
+    await site.eventually("osctl status");
+  });
+
   it("admits a colleague once, and ends her streams when she is removed", async () => {
     await site.sh(blockWith("user add ann"));
     expect(await site.sh(blockWith("login ann.token"), "ann")).toContain("with the role read");
+    expect(await site.sh("locksmithctl status", "ann")).toContain("Available: 1");
+    await site.sh("osctl user add ann --role read > spare.token");
     expect(await refusal("osctl login ann.token", "mallory")).toMatch(/token/);
     await using follower = startProcess("osctl", ["logs", "-n", "m3", "-f", "web@1.service"], {
       env: site.envOf("ann"),
@@ -183,6 +196,7 @@ describe.skipIf(reason !== undefined)("a closed cluster", () => {
     await site.sh(blockWith("user remove ann"));
     expect(await follower.waitForExit()).toMatchObject({ code: 1 });
     expect(await refusal("osctl status", "ann")).toMatch(/removed|revoked/);
+    expect(await refusal("osctl login spare.token", "mallory")).toContain("the token was revoked");
   });
 
   it("has no secret in a snapshot, a support bundle or a log", async () => {

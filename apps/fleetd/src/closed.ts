@@ -27,6 +27,7 @@ export async function openClosed(config: Config, logger: Logger): Promise<Closed
     machineId: machine.id,
     host: machine.publicIp,
     port: portOf(config),
+    fleetSocket: URL.parse(config.listen.find((url) => url.startsWith("unix:")) ?? "")?.pathname ?? "",
     etcd: { endpoints, requestTimeoutMs, ...(credentials === undefined ? {} : { credentials }) },
     logger,
   }).catch((cause: unknown) => {

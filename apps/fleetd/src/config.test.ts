@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { tempDir } from "@keelson/testkit";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { loadConfig } from "./config.ts";
+import { loadConfig, loadValidConfig } from "./config.ts";
 import { parseConfFile, parseMetadata } from "./settings.ts";
 
 const NONE = { config: "/dev/null" };
@@ -148,4 +148,24 @@ it("rejects any invalid text with a ConfigError", () => {
       expect(only(() => parseMetadata([text]))).toBe(true);
     }),
   );
+});
+
+it("keeps the valid ones of wrong settings, for the admin API", () => {
+  const env = {
+    FLEET_JOIN_FILE: "/join.env",
+    FLEET_METADATA: "disk:ssd",
+    FLEET_TYPO: "1",
+    FLEET_AGENT_TTL: "soon",
+    FLEET_PUBLIC_IP: "10.0.0.7",
+    FLEET_LISTEN: "https://0.0.0.0:7",
+    FLEET_TRUST_DIRECTORY: "/trust",
+    FLEET_MACHINE_ID: "m1",
+  };
+  expect(loadValidConfig(new Map(), env, "/nowhere", [])).toMatchObject({
+    trust: { directory: "/trust", joinFile: "/join.env" },
+    machine: { publicIp: "10.0.0.7", metadata: {} },
+    listen: ["https://0.0.0.0:7"],
+    ttlMs: 4_000,
+  });
+  expect(loadValidConfig(new Map(), env, undefined, ["listen"])?.listen).toEqual(["unix:///var/run/fleet.sock"]);
 });

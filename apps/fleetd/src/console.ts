@@ -97,6 +97,7 @@ class FleetSource implements ConsoleSource {
             state: "running",
             // Members and machines have only their address in common.
             etcd: addresses.get(record.publicIp)?.length === 1 ? roles?.get(record.publicIp) : undefined,
+            cordon: Object.values(view.cordonsOf(record.id)).toSorted().at(-1),
             facts: factsOf(record),
             logs: [],
           }),

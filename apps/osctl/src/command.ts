@@ -14,6 +14,8 @@ const GROWN = "/var/lib/keelson/grown";
 // update-server, which runs as another user, must be able to read what is published.
 process.umask(0o022);
 process.stdout.on("error", () => process.exit());
+// A change goes on when it has restarted fleetd or the network, and so has lost its reader.
+process.stderr.on("error", () => {});
 
 const interrupt = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM"] as const) {

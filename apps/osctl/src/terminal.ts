@@ -2,9 +2,14 @@ import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
 import type { Io } from "./io.ts";
 
+/** Reports whether an operator can be asked. */
+export function hasTerminal(): boolean {
+  return process.stdin.isTTY && process.stdout.isTTY;
+}
+
 /** Asks on a terminal. Without one, nobody could answer. */
 export async function isConfirmed(io: Io, question: string): Promise<boolean> {
-  if (!process.stdin.isTTY || !process.stdout.isTTY) return true;
+  if (!hasTerminal()) return true;
   using terminal = createInterface({ input: process.stdin, output: process.stdout });
   const answer = await terminal.question(`\n${question} Only 'yes' is accepted: `, { signal: io.signal });
   if (answer.trim() !== "yes") io.out("Cancelled.\n");

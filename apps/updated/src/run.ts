@@ -1,7 +1,10 @@
+import { writeFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { ServiceNotifier } from "@keelson/linux/notify";
 import { setProcessName } from "@keelson/linux/process-name";
 import { createLogger, holdProcess, SystemClock, SystemRandom, terminationSignal } from "@keelson/log";
 import { AgentApi, AgentMetrics, StatusFile, UpdateConfigError, Updater, VERSION } from "@keelson/update";
+import { DRAIN_SETTINGS } from "@keelson/update/drain";
 import type { Config } from "./config.ts";
 import { setTrialDeadline } from "./trial-deadline.ts";
 import { makeDeps, TRIAL_MARK } from "./wiring.ts";
@@ -45,6 +48,9 @@ export async function runUpdated(config: Config, env: Record<string, string | un
   };
   await using api = new AgentApi(updater, facts, metrics, logger);
   await api.listen(config.paths.socket);
+  // osctl reboot and osctl shutdown drain by the same settings.
+  const settingsFile = join(dirname(config.paths.socket), basename(DRAIN_SETTINGS));
+  await writeFile(settingsFile, JSON.stringify(config.drain));
   using statusFile = new StatusFile(config.paths.status, logger);
   updater.onStep(() => statusFile.write(api.status()));
   statusFile.write(api.status());

@@ -121,6 +121,13 @@ export interface Calls {
   "update-status": [Nothing, unknown];
   "update-history": [Nothing, unknown];
   update: [{ readonly command: string; readonly version?: string }, { readonly refused?: string }];
+  /** `extend` restarts the timeout while the change is being made. `confirm` has no effect before it has settled. Without `id`: the latest trial. */
+  trial: [
+    { readonly do: "extend" | "confirm" | "undo"; readonly id?: string | undefined },
+    {
+      readonly phase: "none" | "replaced" | "applying" | "interrupted" | "applied" | "confirmed" | "undoing" | "undone";
+    },
+  ];
   "stand-alone": [Nothing, Nothing];
 }
 
@@ -131,7 +138,15 @@ export interface Streams {
   exec: [{ readonly argv: readonly string[] }, Output];
   read: [{ readonly path: string }, Output];
   list: [{ readonly path: string }, Output];
-  apply: [{ readonly mode: "change" | "dry-run" | "check"; readonly hasFile: boolean }, Output];
+  apply: [
+    {
+      readonly mode: "change" | "dry-run" | "check";
+      readonly hasFile: boolean;
+      readonly trialId?: string;
+      readonly trialMs?: number;
+    },
+    Output,
+  ];
   restore: [Nothing, Output];
 }
 
@@ -164,6 +179,7 @@ export const ACTIONS: Readonly<Record<keyof Calls | keyof Streams, Action | "any
   "update-status": "status",
   "update-history": "status",
   update: "machine-run",
+  trial: "machine-write",
   "stand-alone": "trust",
   logs: "logs",
   reboot: "machine-run",

@@ -1,16 +1,17 @@
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Address, type Chain, foreign, identityOf, isSignedBy, keyIdOf } from "@keelson/trust";
+import { type Address, type Chain, foreign, identityOf, isSignedBy, keyIdOf, TrustError } from "@keelson/trust";
 import { formatErrorChain } from "@keelson/types";
 import type { ClusterInfo, KnownMachine } from "./calls.ts";
 import { DeskError } from "./errors.ts";
+import { greet } from "./greet.ts";
 import { isUnknownCall, Line } from "./line.ts";
 import { renew } from "./login.ts";
 import { askMember, type MemberAnswer } from "./member.ts";
 import { type Environment, ETCD_PORT, httpsUrl, TOOLS, variablesOf } from "./places.ts";
-import { Profile } from "./profile.ts";
-import { afterAnswer, isSameAddress, reachedEndpoint, routeTo, serverAddresses } from "./routes.ts";
+import { type Endpoint, Profile } from "./profile.ts";
+import { afterAnswer, isSameAddress, reachedEndpoint, routeTo, serverAddresses, serverEndpoints } from "./routes.ts";
 
 const DAY_MS = 86_400_000;
 /** Age up to which a profile is used without asking the cluster, by tools that may be started in a loop. */
@@ -28,6 +29,8 @@ export class Desk {
   #server: Address | undefined;
   /** Why no voter has answered with a majority. The machines are those of an earlier answer then. */
   problem: string | undefined;
+  /** The latest answer of {@link Desk.cluster}. */
+  info: ClusterInfo | undefined;
 
   constructor(profile: Profile, signal: AbortSignal) {
     this.profile = profile;
@@ -62,18 +65,16 @@ export class Desk {
       return await this.#first();
     });
     const { authorities, revoked, machines } = info;
-    const servers = machines.flatMap(({ role, address }) => (role === "voter" && address ? [address] : []));
     const checkedMs = Date.now();
     await this.profile.update({
       authorities: authorities.trusted,
       revoked,
-      machines,
       checkedMs,
-      ...afterAnswer(this.profile.known, servers, server, keyIdOf(shown.publicKey)),
+      ...afterAnswer(this.profile.known, machines, server, keyIdOf(shown.publicKey)),
     });
-    [this.#server, this.problem] = [server, undefined];
+    [this.#server, this.problem, this.info] = [server, undefined, info];
     if (!this.profile.isMachine && this.#isDue(info)) await renew(this.profile, this.#signal, [server]).catch(() => {});
-    if (reachedEndpoint(this.profile.known)?.isGiven === true) await this.#addAlias(server.host, shown);
+    if (reachedEndpoint(this.profile.known)?.isGiven === true) await this.#addAlias(server, shown);
     return info;
   }
 
@@ -98,6 +99,25 @@ export class Desk {
       if (keyIdOf(own.x509.publicKey) !== key) throw foreign(address, `is not ${name}`);
     };
     return this.#line(address, judge, signal);
+  }
+
+  /** Has all servers that answer at given endpoints put those into their certificates. */
+  async addAliases(): Promise<void> {
+    const given = serverEndpoints(this.profile.known).filter(({ isGiven }) => isGiven);
+    const add = async (endpoint: Endpoint) => {
+      const greeted = await greet(this.profile, endpoint, this.#signal).catch((error: unknown) => {
+        if (!(error instanceof TrustError)) throw error;
+      });
+      if (greeted !== undefined && greeted.key === endpoint.key) await this.#addAlias(endpoint, greeted.chain[0].x509);
+    };
+    await Promise.all(given.map(add));
+  }
+
+  /** Notes an address at which a server has answered, until the cluster has recorded it. */
+  async remember({ key, address }: KnownMachine): Promise<void> {
+    const { known } = this.profile;
+    if (address === undefined || serverAddresses(known).some((one) => isSameAddress(one, address))) return;
+    await this.profile.update({ endpoints: [...(known.endpoints ?? []), { ...address, key, isGiven: false }] });
   }
 
   /** Asks the etcd member of a server itself, since it may work while fleetd does not. Returns undefined if it does not answer. */
@@ -128,14 +148,15 @@ export class Desk {
     const routes = this.#routes;
     const reached = reachedEndpoint(routes);
     if (reached === undefined) return routes.servers;
-    return [reached, ...(routes.endpoints ?? []).filter((one) => one !== reached && one.key !== undefined)];
+    return [reached, ...serverEndpoints(routes).filter((one) => one !== reached && one.key !== undefined)];
   }
 
   /** Has a server put the host of an endpoint into its certificate, since fleetctl and etcdctl verify it. Only an admin may. */
-  async #addAlias(host: string, shown: X509Certificate): Promise<void> {
+  async #addAlias(server: Address, shown: X509Certificate): Promise<void> {
+    const { host } = server;
     if ((isIP(host) === 0 ? shown.checkHost(host, { subject: "never" }) : shown.checkIP(host)) !== undefined) return;
     if (identityOf(new X509Certificate(this.profile.certificate))?.role !== "admin") return;
-    await this.voter()
+    await this.#line(server, (chain) => this.#judgeVoter(server, chain))
       .call("alias", { host }, CLUSTER_MS)
       .catch((error: unknown) => {
         // osctl itself needs no alias, and must work on a server that cannot save one.

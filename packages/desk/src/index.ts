@@ -6,4 +6,4 @@ export { isPassing, isUnknownCall, Line } from "./line.ts";
 export { logInByRecovery, logInByToken, signAdmin } from "./login.ts";
 export type { Environment } from "./places.ts";
 export { Profile } from "./profile.ts";
-export { isSameAddress, withGiven } from "./routes.ts";
+export { isSameAddress, serverEndpoints, withGiven } from "./routes.ts";

@@ -8,9 +8,9 @@ import type { KnownMachine } from "./calls.ts";
 import { DeskError } from "./errors.ts";
 import { type ClientFiles, clusterNames, type Environment, homeOf, INDEX, MACHINE_VARIABLES } from "./places.ts";
 
-/** An address at which a server has answered, other than the one that the cluster has recorded: a forwarded port, a tunnel, a DNS name. */
+/** An address at which a machine has answered, other than the one that the cluster has recorded: a forwarded port, a tunnel, a DNS name. */
 export interface Endpoint extends Address {
-  /** The key of the server there, once it has answered. */
+  /** The key of the machine there, once it has answered. */
   readonly key?: KeyId | undefined;
   /** Whether the user has named it. Otherwise it is kept only until a recorded address answers. */
   readonly isGiven: boolean;

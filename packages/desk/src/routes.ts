@@ -2,16 +2,22 @@ import { type Address, formatAddress, type KeyId } from "@keelson/trust";
 import type { KnownMachine } from "./calls.ts";
 import type { Endpoint, Knowledge } from "./profile.ts";
 
-type Routes = Pick<Knowledge, "servers" | "endpoints" | "reached">;
+type Routes = Pick<Knowledge, "machines" | "servers" | "endpoints" | "reached">;
 
 /** Reports whether two addresses are the same. */
 export function isSameAddress(a: Address | undefined, b: Address | undefined): boolean {
   return a !== undefined && b !== undefined && formatAddress(a) === formatAddress(b);
 }
 
+/** Returns the endpoints that are not known to be those of workers. */
+export function serverEndpoints({ machines, endpoints = [] }: Routes): Endpoint[] {
+  return endpoints.filter(({ key }) => !machines.some((one) => one.key === key && one.role !== "voter"));
+}
+
 /** Returns all addresses at which a server may answer, the recorded ones first. */
-export function serverAddresses({ servers, endpoints = [] }: Routes): Address[] {
-  const others = endpoints.filter((one) => !servers.some((server) => isSameAddress(server, one)));
+export function serverAddresses(routes: Routes): Address[] {
+  const { servers } = routes;
+  const others = serverEndpoints(routes).filter((one) => !servers.some((server) => isSameAddress(server, one)));
   return [...servers, ...others.map(({ host, port }) => ({ host, port }))];
 }
 
@@ -29,14 +35,15 @@ export function routeTo(routes: Routes, { key, address }: KnownMachine): Address
 
 /**
  * Returns the routes after a server has answered. Its address is kept even if the cluster has recorded another one, which this computer may not reach.
- * @param servers the recorded addresses
+ * @param machines as the cluster has recorded them
  */
-export function afterAnswer(before: Routes, servers: readonly Address[], reached: Address, key: KeyId): Routes {
-  const isRecorded = (address: Address) => servers.some((server) => isSameAddress(server, address));
+export function afterAnswer(before: Routes, machines: readonly KnownMachine[], reached: Address, key: KeyId): Routes {
+  const servers = machines.flatMap(({ role, address }) => (role === "voter" && address ? [address] : []));
+  const isRecorded = (address: Address) => machines.some((one) => isSameAddress(one.address, address));
   const given = (before.endpoints ?? []).filter((one) => one.isGiven && !isRecorded(one));
   const others = given.filter((one) => !isSameAddress(one, reached));
   const own = isRecorded(reached) ? [] : [{ ...reached, key, isGiven: others.length < given.length }];
-  return { servers: servers.length > 0 ? servers : before.servers, endpoints: [...own, ...others], reached };
+  return { machines, servers: servers.length > 0 ? servers : before.servers, endpoints: [...own, ...others], reached };
 }
 
 /** Returns the endpoints with further ones that the user has named. */

@@ -43,6 +43,8 @@ export interface ClosedMachineOptions {
   /** The address at which other machines reach this one; empty while it has none. */
   readonly host: string;
   readonly port: number;
+  /** Path of the Unix socket of fleet's API. */
+  readonly fleetSocket: string;
   /** etcd as fleetd's settings have it. The endpoints count only while an open cluster is adopted. */
   readonly etcd: Pick<EtcdClientOptions, "requestTimeoutMs" | "credentials"> & {
     readonly endpoints: readonly string[];
@@ -82,7 +84,7 @@ export class ClosedMachine implements AsyncDisposable {
 
   /** @throws TrustError if the token or the machine's files cannot be used */
   static async open(options: ClosedMachineOptions): Promise<ClosedMachine> {
-    const { name, machineId, host, port, logger } = options;
+    const { name, machineId, host, port, fleetSocket, logger } = options;
     const layout = new Layout(options.trustDirectory);
     const events = new EventTarget();
     const emit = (type: string) => void events.dispatchEvent(new Event(type));
@@ -127,7 +129,19 @@ export class ClosedMachine implements AsyncDisposable {
     const keeper = new Keeper({ agent, etcd, services, openEndpoints: options.etcd.endpoints, logger });
     if (agent.machine.memory.door?.phase === "adopting") etcd.cluster.setEndpoints(options.etcd.endpoints);
     const door = new PlainDoor(join(layout.trust, FILES.door), logger);
-    const parts = { ...ports, agent, etcd, layout, services, keeper, addresses, tokenProblem, door, machineId };
+    const parts = {
+      ...ports,
+      agent,
+      etcd,
+      layout,
+      services,
+      keeper,
+      addresses,
+      tokenProblem,
+      door,
+      machineId,
+      fleetSocket,
+    };
     return new ClosedMachine(parts, events);
   }
 

@@ -47,6 +47,11 @@ export class Layout {
     return join(this.trust, "rebooting");
   }
 
+  /** Exists from the drain for `osctl reboot` or `osctl shutdown` until the machine takes work again. */
+  get drain(): string {
+    return join(this.trust, "drain.json");
+  }
+
   /** etcd.service reads it, and in a closed cluster does not start without it. */
   get memberVariables(): string {
     return join(this.member, "etcd.env");

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { setTimeout } from "node:timers/promises";
 import { EtcdClient } from "@keelson/etcd-client";
@@ -22,14 +23,21 @@ export async function rebootLock({
   return { semaphore: new locksmith.Semaphore({ store }), quorum };
 }
 
-/** Releases the lock that `osctl reboot` took before this boot, once the machine is part of the cluster again. Never rejects. */
+/**
+ * Ends the drain of `osctl reboot` or `osctl shutdown`, also one that a crash has interrupted, and then releases the lock that was taken before this boot. Waits
+ * until the machine is part of the cluster again. Never rejects.
+ */
 export async function releaseAfterReboot(parts: Parts, signal: AbortSignal): Promise<void> {
   const { layout, keeper, machineId, logger } = parts;
   const before = await textOf(layout.rebooting).catch(() => undefined);
-  while (before !== undefined && before !== bootId() && !signal.aborted) {
+  const isLocked = before !== undefined && before !== bootId();
+  const isDrained = existsSync(layout.drain);
+  while ((isLocked || isDrained) && !signal.aborted) {
     try {
       await setTimeout(POLL_MS, undefined, { signal });
       if (keeper.problem !== undefined) continue;
+      if (isDrained) await (await import("./drain.ts")).endDrain(parts, signal);
+      if (!isLocked) return;
       const { semaphore, quorum } = await rebootLock(parts);
       const { members, self } = await quorum.look(signal);
       if (members.some(({ id, isHealthy }) => id === self && !isHealthy)) continue;

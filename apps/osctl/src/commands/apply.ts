@@ -1,9 +1,10 @@
-import { FlagError } from "@keelson/cli";
-import type { MachineChange } from "@keelson/ignition";
+import { FlagError, parseDuration } from "@keelson/cli";
+import type { MachineChange, TrialOptions } from "@keelson/ignition";
 import { Command, Option } from "commander";
 import type { Io } from "../io.ts";
 import { isConfirmed } from "../terminal.ts";
 import { isAtDesk } from "./place.ts";
+import { askToKeep, decideTrial, TRIAL_MS, type TrialFlags, trialFor } from "./trial.ts";
 
 /** Exit codes besides 0. `--check` differs: 1 is drift, so a failure is 2, as with diff(1) and kubectl diff. */
 const EXIT = { failed: 1, drift: 1, notChecked: 2 } as const;
@@ -11,12 +12,14 @@ const EXIT = { failed: 1, drift: 1, notChecked: 2 } as const;
 /** Time limits for servers that send a configuration or its files: for a check, and for a change. */
 const READ_MS = { check: 60_000, change: 600_000 } as const;
 
-export interface ApplyFlags {
+const [TRIAL_MIN_MS, TRIAL_MAX_MS] = [10_000, 86_400_000];
+
+export interface ApplyFlags extends TrialFlags {
   readonly nodes?: string;
   readonly local?: boolean;
-  readonly dryRun?: boolean;
-  readonly check?: boolean;
-  readonly yes?: boolean;
+  readonly confirm?: boolean;
+  readonly undo?: boolean;
+  readonly supervise?: boolean;
 }
 
 const EXAMPLES = `
@@ -25,7 +28,9 @@ Examples:
   osctl apply --dry-run machine.bu    only show what would change
   osctl apply site/m2.bu              at the desk: change the machine m2 of the cluster
   osctl apply --check                 report drift: differences between this machine and what was applied last
+  osctl apply --try=5m machine.bu     on the machine: undo the change unless osctl apply --confirm follows
 
+A change of a cluster's machine is undone unless osctl still reaches the machine afterwards.
 Without a terminal it does not ask. Exit codes: 0 success, 1 failure, 2 invalid command line. With --check: 0 no drift, 1 drift, 2 failure.`;
 
 /** Creates `osctl apply`. */
@@ -43,13 +48,31 @@ export function applyCommand(io: Io): Command {
       "-n, --nodes <names>",
       "the machines of a closed cluster to change (default: the one that the file is named after)",
     )
+    .option(
+      "--try <duration>",
+      `undo the change unless it is confirmed within this time (default: ${TRIAL_MS / 60_000}m)`,
+      trialMs,
+    )
+    .option("--no-try", "keep the change even if the machine can no longer be reached")
+    .addOption(new Option("--confirm", "keep the change that is on trial").conflicts(["undo", "dryRun", "check"]))
+    .addOption(new Option("--undo", "undo the change that is on trial now").conflicts(["dryRun", "check"]))
     .addOption(new Option("--local").hideHelp())
+    .addOption(new Option("--trial-id <id>").hideHelp())
+    .addOption(new Option("--supervise").hideHelp())
     .addHelpText("after", EXAMPLES)
     .action(async (file: string | undefined, flags: ApplyFlags) => {
+      if (flags.supervise === true) return await supervise(io);
+      const isRemote = flags.local !== true && (flags.nodes !== undefined || isAtDesk());
+      if (flags.confirm === true || flags.undo === true) {
+        if (file !== undefined) throw new FlagError("--confirm and --undo take no file; name the machine with -n");
+        const order = flags.confirm === true ? "confirm" : "undo";
+        return await (isRemote
+          ? (await import("../desk/apply.ts")).decideTrials(order, flags, io)
+          : decideTrial(order, io));
+      }
       if (file === undefined && flags.check !== true)
         throw new FlagError("name a configuration: osctl apply machine.bu");
       try {
-        const isRemote = flags.local !== true && (flags.nodes !== undefined || isAtDesk());
         const code = await (isRemote ? (await import("../desk/apply.ts")).applyTo : apply)(file, flags, io);
         if (code !== 0) process.exitCode = code;
       } catch (error) {
@@ -58,6 +81,19 @@ export function applyCommand(io: Io): Command {
         process.exitCode = EXIT.notChecked;
       }
     });
+}
+
+function trialMs(text: string): number {
+  const ms = parseDuration(text) ?? 0;
+  if (ms >= TRIAL_MIN_MS && ms <= TRIAL_MAX_MS) return Math.round(ms);
+  throw new FlagError(`--try ${JSON.stringify(text)} is not a duration from 10s to 24h`);
+}
+
+async function supervise(io: Io): Promise<void> {
+  const { superviseTrial } = await import("@keelson/ignition");
+  await superviseTrial("/", (message) => io.err(`${message}\n`), io.signal).catch((error: unknown) => {
+    if (!io.signal.aborted) throw error;
+  });
 }
 
 async function apply(file: string | undefined, flags: ApplyFlags, io: Io): Promise<number> {
@@ -71,14 +107,18 @@ async function apply(file: string | undefined, flags: ApplyFlags, io: Io): Promi
   for (const finding of read?.findings ?? []) io.err(`${finding}\n`);
   if (read !== undefined && read.config === undefined) return flags.check === true ? EXIT.notChecked : EXIT.failed;
   using change = await prepareChange(read?.config, { ...options, isOffline: file === undefined });
+  const trial = await trialFor(change.plan, flags);
   if (!hasChanges(change.plan)) {
+    // A repeated run takes over the trial of an interrupted one.
+    if (trial?.isOpen === true) await change.apply(io.signal, trial);
     io.out("No changes. This machine is as its configuration says.\n");
     return 0;
   }
   io.out(formatPlan(change.plan));
   if (flags.check === true) return EXIT.drift;
   if (flags.dryRun === true || !(flags.yes === true || (await isConfirmed(io, "Apply these changes?")))) return 0;
-  return await carryOut(change, io);
+  const code = await carryOut(change, trial, io);
+  return trial === undefined || flags.trialId !== undefined || (await askToKeep(trial, io)) ? code : EXIT.failed;
 }
 
 function timeLimit(ms: number): Disposable & { readonly signal: AbortSignal } {
@@ -88,8 +128,8 @@ function timeLimit(ms: number): Disposable & { readonly signal: AbortSignal } {
   return { signal: controller.signal, [Symbol.dispose]: () => clearTimeout(timer) };
 }
 
-async function carryOut(change: MachineChange, io: Io): Promise<number> {
-  const problems = await change.apply(io.signal);
+async function carryOut(change: MachineChange, trial: TrialOptions | undefined, io: Io): Promise<number> {
+  const problems = await change.apply(io.signal, trial);
   for (const problem of problems) io.err(`osctl: ${problem}\n`);
   const { countsOf } = await import("@keelson/ignition");
   io.out(`Apply complete: ${countsOf(change.plan)}.\n`);

@@ -1,12 +1,17 @@
 import { parse } from "node:path";
 import { FlagError } from "@keelson/cli";
-import { isPassing, type KnownMachine } from "@keelson/desk";
+import { type Desk, isPassing, isUnknownCall, type KnownMachine, type Streams } from "@keelson/desk";
 import type { ApplyFlags } from "../commands/apply.ts";
+import { decide, newTrialId, TRIAL_MS } from "../commands/trial.ts";
 import type { Io } from "../io.ts";
 import { translate } from "../site/translate.ts";
-import { isConfirmed } from "../terminal.ts";
-import { chosen, openDesk, until } from "./common.ts";
+import { hasTerminal, isConfirmed } from "../terminal.ts";
+import { chosen, openDesk, patiently } from "./common.ts";
 import { copyOutput, prefixed } from "./exec.ts";
+import { checkIdentity, identityIn } from "./identity.ts";
+import { applyOnTrial } from "./trial.ts";
+
+type Request = Omit<Streams["apply"][0], "hasFile">;
 
 /** `osctl apply` for machines of a closed cluster, one at a time. Local files are embedded here. Returns the highest exit code. */
 export async function applyTo(file: string | undefined, flags: ApplyFlags, io: Io): Promise<number> {
@@ -15,38 +20,66 @@ export async function applyTo(file: string | undefined, flags: ApplyFlags, io: I
   if (flags.nodes === undefined && file !== undefined && !desk.machines.some(({ name }) => name === nodes)) {
     throw new FlagError(`the cluster has no machine that ${file} is named after: add -n NAME`);
   }
-  const input = file === undefined ? [] : [Buffer.from(await translate(file, io))];
-  const run = (machine: KnownMachine, mode: "change" | "dry-run" | "check") =>
+  const machines = chosen(desk, { nodes });
+  const json = file === undefined ? undefined : await translate(file, io);
+  const identity = identityIn(json ?? "{}");
+  checkIdentity(file ?? "", identity, machines, desk.machines);
+  const input = json === undefined ? [] : [Buffer.from(json)];
+  const run = (machine: KnownMachine, request: Request, signal = io.signal) =>
     copyOutput(
-      desk.to(machine).stream("apply", { mode, hasFile: file !== undefined }, input),
+      desk.to(machine, signal).stream("apply", { ...request, hasFile: file !== undefined }, input),
       prefixed(io, machine.name),
     );
   const change = async (machine: KnownMachine): Promise<number> => {
-    if (flags.yes !== true && process.stdin.isTTY && process.stdout.isTTY) {
-      const planned = await run(machine, "dry-run");
+    if (flags.yes !== true && hasTerminal()) {
+      const planned = await run(machine, { mode: "dry-run" });
       if (planned !== 0 || !(await isConfirmed(io, `Apply these changes to ${machine.name}?`))) return planned;
     }
-    let code = 0;
+    if (flags.try !== false && (await hasTrials(io, desk, machine))) {
+      return await applyOnTrial(io, desk, {
+        machine,
+        hosts: identity.hosts,
+        timeoutMs: flags.try ?? TRIAL_MS,
+        apply: (now, trial, signal) => run(now, { mode: "change", ...trial }, signal),
+      });
+    }
     // A change may restart fleetd or the network. Applied again, it is completed.
-    await until(io, async () => {
+    return await patiently(io, async () => {
       const now = desk.machines.find(({ key }) => key === machine.key) ?? machine;
-      code = await run(now, "change").catch(async (error: unknown) => {
+      return await run(now, { mode: "change" }).catch(async (error: unknown) => {
         if (isPassing(error)) await desk.cluster();
         throw error;
       });
-      return undefined;
     });
-    return code;
   };
   let highest = 0;
-  for (const machine of chosen(desk, { nodes })) {
-    const code = await (flags.check === true
-      ? run(machine, "check")
-      : flags.dryRun === true
-        ? run(machine, "dry-run")
-        : change(machine));
+  for (const machine of machines) {
+    const look = flags.check === true ? "check" : flags.dryRun === true ? "dry-run" : undefined;
+    const code = await (look === undefined ? change(machine) : run(machine, { mode: look }));
     highest = Math.max(highest, code);
     if (code !== 0 && flags.check !== true) break;
   }
   return highest;
+}
+
+/** `osctl apply --confirm` and `--undo` for machines of a cluster. */
+export async function decideTrials(order: "confirm" | "undo", flags: ApplyFlags, io: Io): Promise<void> {
+  if (flags.nodes === undefined) throw new FlagError("name the machine: -n m1");
+  const desk = await openDesk(io);
+  for (const machine of chosen(desk, flags)) {
+    const send = async () => (await patiently(io, () => desk.to(machine).call("trial", { do: order }))).phase;
+    io.out(`${machine.name}  ${await decide(order, send, io.signal)}\n`);
+  }
+}
+
+/** Waits until a machine answers, and reports whether its version can undo a change. */
+async function hasTrials(io: Io, desk: Desk, machine: KnownMachine): Promise<boolean> {
+  try {
+    await patiently(io, () => desk.to(machine).call("trial", { do: "extend", id: newTrialId() }));
+    return true;
+  } catch (error) {
+    if (!isUnknownCall(error)) throw error;
+    io.err(`osctl: ${machine.name} runs an earlier version, which cannot undo a change that cuts you off\n`);
+    return false;
+  }
 }

@@ -137,7 +137,10 @@ export async function until(io: Io, attempt: () => Promise<string | undefined>):
 /** Repeats a call that changes nothing when it is repeated, until it gets an answer. */
 export async function patiently<T>(io: Io, call: () => Promise<T>): Promise<T> {
   const answer = Promise.withResolvers<T>();
-  await until(io, async () => void answer.resolve(await call()));
+  await until(io, async () => {
+    answer.resolve(await call());
+    return undefined;
+  });
   return await answer.promise;
 }
 

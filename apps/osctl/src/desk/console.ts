@@ -110,20 +110,19 @@ class DeskSource implements ConsoleSource {
   /** A machine stays on the page until it is removed from the cluster. */
   #stateOf({ machine: { name, role, address }, ...answer }: Answer<TimedStatus>): MachineState {
     const facts = [role, ...(address === undefined ? [] : [address.host])];
+    const isWorker = role !== "voter";
     if ("error" in answer)
-      return { name, state: "lost", sinceMs: this.#lost.getOrInsert(name, Date.now()), facts, logs: [] };
+      return { name, isWorker, state: "lost", sinceMs: this.#lost.getOrInsert(name, Date.now()), facts, logs: [] };
     this.#lost.delete(name);
     const { value: status } = answer;
-    const more = [
-      status.version,
-      `load ${status.load.toFixed(2)}`,
-      `memory ${memoryOf(status)}`,
-      problemOf(status) ?? "",
-    ].filter(Boolean);
+    const more = [status.version, `load ${status.load.toFixed(2)}`, `memory ${memoryOf(status)}`].filter(Boolean);
     return {
       name,
       state: "running",
+      isWorker,
       etcd: status.etcd,
+      cordon: status.cordon,
+      problem: problemOf(status),
       facts: [...facts, ...more],
       logs: LOGS.filter((log) => log !== "etcd" || role === "voter"),
     };

@@ -5,6 +5,10 @@ import type { Command } from "commander";
 import type { Io } from "../io.ts";
 import { type Answer, chosen, type DeskFlags, machineCommand, openDesk, printAnswers, say, until } from "./common.ts";
 
+const SKIPPED = Symbol("skipped");
+/** A shutdown answers after its drain. */
+const SHUTDOWN_MS = 3_600_000;
+
 interface Flags extends DeskFlags {
   readonly force?: boolean;
 }
@@ -15,13 +19,16 @@ export function controlCommands(io: Io): Command[] {
     flags: Flags,
     done: string,
     work: (desk: Desk, machine: KnownMachine, force: boolean) => Promise<void>,
-    isWanted: (machine: KnownMachine) => boolean = () => true,
+    isSkipped: (error: unknown) => boolean = () => false,
   ) => {
     const desk = await openDesk(io);
     const answers: Answer<{ seconds: number }>[] = [];
-    for (const machine of chosen(desk, flags).filter(isWanted)) {
+    for (const machine of chosen(desk, flags)) {
       const startMs = performance.now();
-      const error = await work(desk, machine, flags.force === true).catch(formatErrorChain);
+      const error = await work(desk, machine, flags.force === true).catch((cause: unknown) =>
+        isSkipped(cause) ? SKIPPED : formatErrorChain(cause),
+      );
+      if (error === SKIPPED) continue;
       answers.push(
         error === undefined
           ? { machine, value: { seconds: Math.round(performance.now() - startMs) / 1_000 } }
@@ -33,6 +40,7 @@ export function controlCommands(io: Io): Command[] {
       head: ["RESULT"],
       rows: ({ seconds }) => [[`${done} ${seconds.toFixed(1)} s`]],
     });
+    return answers.length;
   };
   const named = (flags: Flags) => {
     if (flags.nodes === undefined) throw new FlagError("name the machines: -n m1, or -n all");
@@ -43,26 +51,31 @@ export function controlCommands(io: Io): Command[] {
     machineCommand("restart <service>", "restart a service, on one machine at a time")
       .option(...force)
       .action(async (unit: string, flags: Flags) => {
-        const runsIt = ({ role }: KnownMachine) =>
-          role === "voter" || flags.nodes !== undefined || !/^etcd(?:\.service)?$/.test(unit);
-        await inTurn(
+        const isAbsent = (error: unknown) =>
+          (flags.nodes ?? "all") === "all" && error instanceof DeskError && error.message.endsWith("does not run here");
+        const count = await inTurn(
           flags,
           `${unit} restarted in`,
-          (desk, machine, force) => restart(io, desk, machine, { unit, force }),
-          runsIt,
+          async (desk, machine, force) => {
+            // A worker that is off must not keep etcd from restarting.
+            if (machine.role !== "voter" && /^etcd(?:\.service)?$/.test(unit))
+              throw new DeskError("etcd.service does not run here");
+            await restart(io, desk, machine, { unit, force });
+          },
+          isAbsent,
         );
+        if (count === 0) throw new Error(`${unit} runs on no machine; osctl services lists what does`);
       }),
-    machineCommand("reboot", "take the reboot lock and reboot, one machine at a time", "")
-      .option("--force", "without the lock, and also if etcd loses its majority by it")
-      .action(
-        async (flags: Flags) =>
-          await inTurn(named(flags), "back after", (desk, machine, force) => reboot(io, desk, machine, force)),
-      ),
-    machineCommand("shutdown", "switch machines off", "")
-      .option(...force)
+    machineCommand("reboot", "take the reboot lock, drain and reboot, one machine at a time", "")
+      .option("--force", "without the lock and the drain, and also if etcd loses its majority by it")
+      .action(async (flags: Flags) => {
+        await inTurn(named(flags), "back after", (desk, machine, force) => reboot(io, desk, machine, force));
+      }),
+    machineCommand("shutdown", "drain machines and switch them off", "")
+      .option("--force", "without the drain, and also if etcd loses its majority by it")
       .action(async (flags: Flags) => {
         await inTurn(named(flags), "off after", async (desk, machine, force) => {
-          await desk.to(machine).call("shutdown", { force });
+          await desk.to(machine).call("shutdown", { force }, SHUTDOWN_MS);
           // The next machine must see that this member is gone.
           const isUp = () =>
             desk
@@ -96,10 +109,11 @@ export async function restart(
 async function reboot(io: Io, desk: Desk, machine: KnownMachine, force: boolean): Promise<void> {
   const line = desk.to(machine);
   let before: string | undefined;
+  let shown = "";
   try {
     for await (const item of line.stream("reboot", { force })) {
-      if ("waiting" in item) say(io, `waiting: ${machine.name}: ${item.waiting}`);
-      else before = item.bootId;
+      if ("bootId" in item) before = item.bootId;
+      else if (item.waiting !== shown) say(io, `waiting: ${machine.name}: ${(shown = item.waiting)}`);
     }
   } catch (error) {
     // The machine may go down before the end of its answer.

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { EXIT } from "@keelson/cli";
-import { type Desk, isPassing, type KnownMachine, type LogLine, type LogQuery } from "@keelson/desk";
+import { type Desk, DeskError, isPassing, type KnownMachine, type LogLine, type LogQuery } from "@keelson/desk";
 import { formatErrorChain } from "@keelson/types";
 import type { Command } from "commander";
 import type { Io } from "../io.ts";
@@ -40,15 +40,22 @@ export function logsCommand(io: Io): Command {
           `${flags.output === "json" ? JSON.stringify({ machine: name, ...line }) : `${name} ${formatLine(line)}`}\n`,
         );
       const startMs = Date.now();
-      const answers = await askAll(desk, machines, (line) => Array.fromAsync(line.stream("logs", query)));
+      const answers = await askAll(desk, machines, (line) =>
+        Array.fromAsync(line.stream("logs", query)).catch((error: unknown) =>
+          isUnknownUnit(error) ? undefined : Promise.reject(error),
+        ),
+      );
+      const isUnknown =
+        answers.some((one) => "value" in one) && answers.every((one) => "error" in one || one.value === undefined);
+      if (isUnknown) io.err(`osctl: no unit ${unit} on ${flags.nodes ?? "any machine"}; osctl services lists them\n`);
       const all = answers.flatMap((one) =>
-        "value" in one ? one.value.map((line) => [one.machine, line] as const) : [],
+        "value" in one ? (one.value ?? []).map((line) => [one.machine, line] as const) : [],
       );
       all.sort(([, a], [, b]) => a.atMs - b.atMs);
       for (const [machine, line] of all) print(machine, line);
       for (const one of answers) if ("error" in one) io.err(`${one.machine.name}: ${printable(one.error)}\n`);
       if (flags.follow !== true) {
-        if (answers.some((one) => "error" in one)) process.exitCode = EXIT.failed;
+        if (isUnknown || answers.some((one) => "error" in one)) process.exitCode = EXIT.failed;
         return;
       }
       const followOne = async (machine: KnownMachine) => {
@@ -57,6 +64,10 @@ export function logsCommand(io: Io): Command {
       };
       await Promise.all(machines.map(followOne));
     });
+}
+
+function isUnknownUnit(error: unknown): boolean {
+  return error instanceof DeskError && error.status === 404;
 }
 
 /** Formats a line with its time in this computer's zone. */
@@ -86,8 +97,9 @@ async function* follow(
       }
     } catch (error) {
       if (io.signal.aborted) return;
-      if (!isPassing(error)) throw error;
-      if (!isReported) io.err(`${machine.name}: ${formatErrorChain(error)}; trying again\n`);
+      // The unit may come to this machine later.
+      if (!isPassing(error) && !isUnknownUnit(error)) throw error;
+      if (!isReported && isPassing(error)) io.err(`${machine.name}: ${formatErrorChain(error)}; trying again\n`);
       isReported = true;
     }
     await sleep(RECONNECT_MS, undefined, { signal: io.signal }).catch(() => {});

@@ -1,13 +1,16 @@
 import { EXIT, formatAge, formatBytes } from "@keelson/cli";
-import type { Line, Status } from "@keelson/desk";
+import type { Desk, Line, Status } from "@keelson/desk";
+import { isMachineRole } from "@keelson/trust";
 import type { Command } from "commander";
 import type { Io } from "../io.ts";
-import { askAll, chosen, type DeskFlags, machineCommand, openDesk, printAnswers } from "./common.ts";
+import { Site } from "../site/site.ts";
+import { type Answer, askAll, chosen, type DeskFlags, machineCommand, openDesk, printAnswers } from "./common.ts";
 
 const LOOK_MS = 20_000;
 /** Difference to this computer's clock from which `status` names a machine. */
 const CLOCK_MS = 60_000;
 const TOP_PROCESSES = 10;
+const CORDONS = { cordon: "cordoned", drain: "drained" } as const;
 
 /** The status of a machine, and how far its clock is ahead of this computer's. */
 export type TimedStatus = Status & { readonly offsetMs: number };
@@ -30,6 +33,26 @@ export function memoryOf({ memory }: Status): string {
   return `${formatBytes(memory.usedBytes)} of ${formatBytes(memory.totalBytes)}`;
 }
 
+/** Returns the machines that osctl cluster start has not admitted. Those with a token, which join by themselves, are only mentioned. */
+async function notJoined(io: Io, desk: Desk): Promise<Answer<never>[]> {
+  // Earlier versions do not say which machines were removed.
+  if (desk.info?.removed === undefined) return [];
+  const { machines, tokens, removed } = desk.info;
+  const isAbsent = (name: string) => !machines.some((one) => one.name === name);
+  const invited = new Set(
+    tokens.flatMap(({ name, role }) => (name !== undefined && isMachineRole(role) && isAbsent(name) ? name : [])),
+  );
+  for (const name of invited) io.err(`${name}: has not joined yet; its token is valid\n`);
+  // Only the operator who has created the cluster has its directory.
+  const site = await Site.open(desk.profile).catch(() => undefined);
+  return (site?.machines ?? [])
+    .filter(({ name }) => isAbsent(name) && !invited.has(name) && !removed.includes(name))
+    .map(({ name, role }) => ({
+      machine: { name, role, key: "" },
+      error: `has not joined; boot it and run osctl cluster start, or osctl cluster remove ${name}`,
+    }));
+}
+
 /** Creates the commands that print a table of what machines answer. */
 export function lookCommands(io: Io): Command[] {
   const look = <T>(
@@ -37,10 +60,12 @@ export function lookCommands(io: Io): Command[] {
     summary: string,
     ask: (line: Line) => Promise<T>,
     table: Parameters<typeof printAnswers<T>>[3],
+    absent: (desk: Desk) => Promise<Answer<T>[]> = async () => [],
   ) =>
     machineCommand(name, summary).action(async (flags: DeskFlags) => {
       const desk = await openDesk(io);
-      printAnswers(io, flags, await askAll(desk, chosen(desk, flags), ask), table);
+      const answers = await askAll(desk, chosen(desk, flags), ask);
+      printAnswers(io, flags, [...answers, ...((flags.nodes ?? "all") === "all" ? await absent(desk) : [])], table);
     });
   const checked = async (line: Line) => {
     const status = await statusOf(line);
@@ -52,24 +77,30 @@ export function lookCommands(io: Io): Command[] {
     return { ...status, processes: processes.toSorted((a, b) => b.cpu - a.cpu || b.memoryBytes - a.memoryBytes) };
   };
   return [
-    look("status", "show the machines of the cluster; the exit code is 1 if one has a problem", checked, {
-      head: ["ADDRESS", "UP", "VERSION", "ROLE", "ETCD", "UNITS", "CERT", "PROBLEM"],
-      rows: (one, { address, role }) => {
-        const certificate = formatAge(Math.max(0, (one.certificateUntilMs ?? 0) - one.nowMs));
-        return [
-          [
-            address?.host ?? "",
-            formatAge(one.uptimeMs),
-            one.version,
-            role,
-            one.etcd ?? "-",
-            String(one.units),
-            certificate,
-            problemOf(one) ?? "-",
-          ],
-        ];
+    look(
+      "status",
+      "show the machines of the cluster; the exit code is 1 if one has a problem",
+      checked,
+      {
+        head: ["ADDRESS", "UP", "VERSION", "ROLE", "ETCD", "UNITS", "CERT", "PROBLEM"],
+        rows: (one, { address, role }) => {
+          const certificate = formatAge(Math.max(0, (one.certificateUntilMs ?? 0) - one.nowMs));
+          return [
+            [
+              address?.host ?? "",
+              formatAge(one.uptimeMs),
+              one.version,
+              role,
+              one.etcd ?? "-",
+              `${one.units}${one.cordon === undefined ? "" : `,${CORDONS[one.cordon]}`}`,
+              certificate,
+              problemOf(one) ?? "-",
+            ],
+          ];
+        },
       },
-    }),
+      (desk) => notJoined(io, desk),
+    ),
     look("services", "list the services that run or have failed", (line) => line.call("services", {}, LOOK_MS), {
       head: ["SERVICE", "STATE", "SINCE", "MEMORY", "RESTARTS"],
       rows: (all) =>

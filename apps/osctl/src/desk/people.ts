@@ -4,7 +4,15 @@ import { userInfo } from "node:os";
 import { basename } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { decodeText, FlagError, formatAge } from "@keelson/cli";
-import { Desk, isPassing, logInByRecovery, logInByToken, type Profile, type TokenRequest } from "@keelson/desk";
+import {
+  Desk,
+  isPassing,
+  logInByRecovery,
+  logInByToken,
+  type Profile,
+  serverEndpoints,
+  type TokenRequest,
+} from "@keelson/desk";
 import {
   checkName,
   decodeRecovery,
@@ -42,9 +50,9 @@ export async function makeToken(io: Io, desk: Desk, request: Omit<TokenRequest, 
   const { id, secret } = newSecret();
   await patiently(io, () => desk.voter().call("token", { ...request, id, hash: hashOf(secret) }));
   const { authorities } = await desk.cluster();
-  const { servers, endpoints = [] } = desk.profile.known;
+  const { servers } = desk.profile.known;
   // A colleague probably reaches the cluster as this computer does.
-  const given = isMachineRole(request.role) ? [] : endpoints.filter(({ isGiven }) => isGiven);
+  const given = isMachineRole(request.role) ? [] : serverEndpoints(desk.profile.known).filter(({ isGiven }) => isGiven);
   return formatToken({ id, secret, authority: authorities.issuing, servers: [...given, ...servers] });
 }
 
@@ -172,18 +180,20 @@ function loginCommand(io: Io): Command {
           ? await recover(io, flags)
           : await logInByToken(process.env, parseToken(await readText(file)), io.signal);
       const who = identityOf(new X509Certificate(profile.certificate));
-      await noteOtherKeys(io, profile, who?.name);
+      await completeLogin(io, profile, who?.name);
       io.out(
         `You are ${who?.name}, with the role ${who?.role}. For fleetctl, etcdctl and locksmithctl:\n  export KEELSON_PROFILE=${basename(profile.directory)}\n`,
       );
     });
 }
 
-/** Tells a user who has just logged in of other keys with the same name, one of which may be lost. */
-async function noteOtherKeys(io: Io, profile: Profile, name: string | undefined): Promise<void> {
-  const info = await new Desk(profile, io.signal).cluster().catch((error: unknown) => {
+/** Makes the given addresses usable for all tools, and tells the user of other keys with the same name, one of which may be lost. */
+async function completeLogin(io: Io, profile: Profile, name: string | undefined): Promise<void> {
+  const desk = new Desk(profile, io.signal);
+  const info = await desk.cluster().catch((error: unknown) => {
     if (!isPassing(error)) io.err(`osctl: ${formatErrorChain(error)}\n`);
   });
+  if (info !== undefined) await desk.addAliases();
   for (const { key } of info?.users.filter((one) => one.name === name && one.key !== keyIdOf(profile.key)) ?? [])
     io.err(`${name} has another key. If it is lost: osctl user remove ${name} --key=${key.slice(0, 8)}\n`);
 }

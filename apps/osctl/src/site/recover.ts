@@ -2,6 +2,7 @@ import { FlagError } from "@keelson/cli";
 import { chosen, openDesk, printTable, say, untilReady } from "../desk/common.ts";
 import { isApproved, type RemovalFlags } from "../desk/removal.ts";
 import type { Io } from "../io.ts";
+import { hasTerminal } from "../terminal.ts";
 
 /** What a server's etcd member has answered. */
 export interface Survey {
@@ -42,11 +43,11 @@ export async function recoverCluster(io: Io, given: string, flags: RemovalFlags)
     const doubts = doubtsAbout(members, machine.name);
     const steps = [`remove the etcd members ${lost.join(", ")} for good, with all writes that ${machine.name} lacks`];
     for (const doubt of doubts) io.err(`osctl: ${doubt}\n`);
-    const isAsked = flags.yes === true || flags.dryRun === true || (process.stdin.isTTY && process.stdout.isTTY);
+    const isAsked = flags.yes === true || flags.dryRun === true || hasTerminal();
     if (doubts.length > 0 && !isAsked) throw new Error("nothing was changed; --yes recovers all the same");
     if (!(await isApproved(io, steps, flags))) return;
     // The question may have been open for long.
-    if (process.stdin.isTTY && flags.yes !== true) checkNoQuorum(await survey(), machine.name);
+    if (hasTerminal() && flags.yes !== true) checkNoQuorum(await survey(), machine.name);
   }
   await desk.to(machine).call("stand-alone", {});
   say(io, `${machine.name} is the only member of etcd`);

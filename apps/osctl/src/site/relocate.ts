@@ -29,7 +29,7 @@ export async function relocate(io: Io, desk: Desk, answers: readonly Greeted[]):
     ...machines.flatMap(({ name, role, address }) => (role === "voter" && address ? [[name, address] as const] : [])),
     ...found.flatMap(({ name, isServer, address }) => (isServer ? [[name, address] as const] : [])),
   ]);
-  const detours = found.filter(({ isServer, greeted, address }) => isServer && !isSameAddress(greeted.server, address));
+  const detours = found.filter(({ greeted, address }) => !isSameAddress(greeted.server, address));
   const endpoints = withGiven(
     profile.known,
     detours.map(({ key, greeted }) => ({ ...greeted.server, key })),

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import { access, readFile, rm } from "node:fs/promises";
-import { Desk, type Greeted, greet, isPassing, Profile, signAdmin } from "@keelson/desk";
+import { Desk, type Greeted, greet, isPassing, Profile, signAdmin, withGiven } from "@keelson/desk";
 import {
   type Address,
   firstProof,
@@ -66,11 +66,12 @@ export async function startCluster(
     if (pending.size === 0) return undefined;
     return `${[...pending].map(({ name }) => name).join(", ")} not found at ${tried.join(", ")}${unanswered}`;
   });
+  await desk.addAliases();
   const names = (site ?? desk).machines.map(({ name }) => name).join(", ");
   io.out(`The cluster ${profile.known.name} runs, with ${names}. osctl status shows them.\n`);
 }
 
-/** Greets the machines at the given addresses, and those that are not among them at their recorded ones. */
+/** Greets the machines at the given addresses, and those that are not among them at those that they had before. */
 async function search(io: Io, desk: Desk, places: readonly Address[]) {
   const greetings = new Map<string, Greeted | undefined>();
   const greetAll = (all: readonly Address[]) =>
@@ -84,9 +85,12 @@ async function search(io: Io, desk: Desk, places: readonly Address[]) {
     );
   const answers = () => [...greetings.values()].filter((one) => one !== undefined);
   await greetAll(places);
-  await greetAll(
-    desk.machines.flatMap(({ key, address }) => (answers().some((one) => one.key === key) ? [] : (address ?? []))),
-  );
+  const missing = desk.machines.filter(({ key }) => !answers().some((one) => one.key === key));
+  const { endpoints = [] } = desk.profile.known;
+  const given = endpoints
+    .filter((one) => missing.some(({ key }) => key === one.key))
+    .map(({ host, port }) => ({ host, port }));
+  await greetAll([...given, ...missing.flatMap(({ address }) => address ?? [])]);
   const tried = [...greetings.keys()];
   return { answers: answers(), tried, silent: tried.filter((place) => greetings.get(place) === undefined) };
 }
@@ -161,4 +165,6 @@ async function admit(io: Io, desk: Desk, site: Site, { name, role }: SiteMachine
     const { problem } = await waiting.line.call("hello", {});
     return `${name} asks for its certificate${problem === undefined ? "" : ` (before: ${problem})`}`;
   });
+  // This computer may not reach the address that the machine reports.
+  await desk.profile.update({ endpoints: withGiven(desk.profile.known, [{ ...waiting.server, key: waiting.key }]) });
 }

@@ -111,3 +111,18 @@ it("keeps a lost machine, and counts the units that wait", () => {
   expect(labels.slice(2)).toEqual([{ text: "1 unit waits", tone: "busy" }]);
   expect(shown[1]).toMatchObject({ status: { text: "lost", tone: "bad" }, sinceMs: 5 });
 });
+
+it("links only the machines with an etcd member, and lists many machines with their problems first", () => {
+  const workers = Array.from({ length: 10 }, (_, i) => machine(`w${i}`, { etcd: undefined }));
+  const special = [
+    machine("cordoned", { etcd: undefined, cordon: "cordon" }),
+    machine("full", { etcd: undefined, problem: "the disk is full" }),
+    machine("gone", { etcd: undefined, state: "lost", isWorker: true }),
+  ];
+  const units = [unit("a.service", { machine: "w7", active: "failed" })];
+  const page = pageOf(state({ machines: [...state().machines, ...workers, ...special], units }), false);
+  expect(page.links.map(({ from, to }) => from + to)).toEqual(["m1m2", "m1m3", "m2m3"]);
+  expect(page.table?.slice(0, 5)).toEqual(["full", "gone", "w7", "cordoned", "m1"]);
+  expect(page.machines.slice(-3).map(({ status }) => status.text)).toEqual(["cordoned", "degraded", "lost"]);
+  expect(pageOf(state(), false).table).toBeUndefined();
+});

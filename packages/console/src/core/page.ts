@@ -14,6 +14,9 @@ export interface Page {
   readonly name: string;
   readonly labels: readonly Label[];
   readonly machines: readonly PageMachine[];
+  /** Set if there are too many machines for cards: their names in the order of a table, those with problems first. */
+  readonly table?: readonly string[];
+  /** Between the machines with an etcd member. */
   readonly links: readonly PageLink[];
   /** Units in all places: first those that are down, then the others, both by name. */
   readonly units: readonly PageUnit[];
@@ -52,17 +55,28 @@ const byName = new Intl.Collator("en", { numeric: true });
 
 /** Maximum number of machines whose links are drawn. The lines of more would cover each other. */
 const LINKED_MACHINES_MAX = 6;
+/** Maximum number of machines that are shown as cards. */
+const CARDS_MAX = 12;
 
 /** Turns the state of a cluster into the content of the page. */
 export function pageOf(state: ClusterState, canAct: boolean): Page {
   const units = pageUnits(state);
+  const machines = state.machines.map((machine) => pageMachine(state, machine, canAct));
   return {
     name: state.name,
     labels: [quorumLabel(state), lockLabel(state), ...waitingLabels(units), ...failureLabels(units)],
-    machines: state.machines.map((machine) => pageMachine(state, machine, canAct)),
-    links: state.machines.length > LINKED_MACHINES_MAX ? [] : linksOf(state),
+    machines,
+    ...(machines.length > CARDS_MAX ? { table: problemsFirst(machines, units) } : {}),
+    links: linksOf(state),
     units,
   };
+}
+
+function problemsFirst(machines: readonly PageMachine[], units: readonly PageUnit[]): string[] {
+  const failing = new Set(units.filter(isBad).map(({ machine }) => machine));
+  const rank = ({ name, status: { tone } }: PageMachine) =>
+    tone === "bad" ? 0 : failing.has(name) ? 1 : tone === "good" ? 3 : 2;
+  return machines.toSorted((a, b) => rank(a) - rank(b)).map(({ name }) => name);
 }
 
 function failureLabels(units: readonly PageUnit[]): Label[] {
@@ -102,21 +116,33 @@ function pageMachine({ sides }: ClusterState, machine: MachineState, canAct: boo
     status: machineStatus(machine, isApart),
     ...(sinceMs === undefined ? {} : { sinceMs }),
     isLeader: machine.etcd === "leader",
-    facts: [...(machine.etcd === undefined || !isRunning ? [] : [`etcd: ${machine.etcd}`]), ...machine.facts],
+    facts: [
+      ...(machine.etcd === undefined || !isRunning ? [] : [`etcd: ${machine.etcd}`]),
+      ...machine.facts,
+      ...(machine.problem === undefined ? [] : [machine.problem]),
+    ],
     actions: canAct ? actions : [],
     logs: machine.logs,
   };
 }
 
-function machineStatus({ state, etcd }: MachineState, isApart: boolean): Label {
+function machineStatus({ state, etcd, cordon, problem }: MachineState, isApart: boolean): Label {
   if (state === "lost") return { text: "lost", tone: "bad" };
   if (state === "stopped") return { text: "no power", tone: "off" };
   if (state === "paused") return { text: "frozen", tone: "busy" };
   if (isApart) return { text: "cut off", tone: "bad" };
-  return etcd === "down" ? { text: "starting", tone: "busy" } : { text: "running", tone: "good" };
+  if (etcd === "down") return { text: "starting", tone: "busy" };
+  if (cordon !== undefined)
+    return { text: cordon === "drain" ? "drained" : "cordoned", tone: problem === undefined ? "busy" : "bad" };
+  return problem === undefined ? { text: "running", tone: "good" } : { text: "degraded", tone: "bad" };
 }
 
-function linksOf({ machines, sides }: ClusterState): PageLink[] {
+function linksOf({ machines: all, sides }: ClusterState): PageLink[] {
+  const hasRoles = all.some(({ etcd }) => etcd !== undefined);
+  const machines = all.filter(
+    ({ isWorker, state, etcd }) => !(isWorker ?? (hasRoles && state === "running" && etcd === undefined)),
+  );
+  if (machines.length > LINKED_MACHINES_MAX) return [];
   return machines.flatMap((a, i) =>
     machines.slice(i + 1).map((b): PageLink => {
       const isUp = a.state === "running" && b.state === "running";

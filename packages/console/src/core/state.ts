@@ -21,6 +21,12 @@ export interface MachineState {
   readonly sinceMs?: number | undefined;
   /** Role of its etcd member, such as `leader`, or why the member does not answer. Undefined when it has none. */
   readonly etcd?: string | undefined;
+  /** Whether it has no etcd member. Default: it runs, and has no `etcd` while another machine has. */
+  readonly isWorker?: boolean | undefined;
+  /** Set if it gets no further units; with `drain` its units leave. */
+  readonly cordon?: "cordon" | "drain" | undefined;
+  /** Why it is not a complete part of the cluster. */
+  readonly problem?: string | undefined;
   /** Details to show, such as its metadata and the version of its OS. */
   readonly facts: readonly string[];
   /** Names of its logs that can be read. */

@@ -32,7 +32,9 @@ function draw(page) {
     },
   );
   drawMap(shown);
-  drawMachines(byId("machines"), machines, units);
+  const listed = shown.table?.flatMap((one) => machines.find((machine) => machine.name === one) ?? []);
+  byId("machines").classList.toggle("table", listed !== undefined);
+  drawMachines(byId("machines"), listed ?? machines, units);
   offerMachines(machines.filter(({ status }) => status.tone === "good").map((machine) => machine.name));
   const waiting = units.filter(({ machine }) => machine === undefined);
   byId("waiting-section").hidden = waiting.length === 0;

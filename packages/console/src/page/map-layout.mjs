@@ -8,11 +8,14 @@
  * @property {ReadonlyMap<string, Point>} machines top left corners, by name
  * @property {ReadonlyMap<string, Point>} units by key
  * @property {boolean} isRing whether there is room for links between the machines
+ * @property {boolean} isWide whether there is room for a note in each box
  * @property {boolean} isNamed whether there is room for the names of units
  */
 
 const RING_BOX_WIDTH = 180;
 const ROW_BOX_WIDTH = 112;
+/** More machines get narrow boxes. */
+const WIDE_BOXES_MAX = 6;
 const RING_RADIUS_MAX = 240;
 const GAP = 16;
 /** Space for the thick border of the leader. */
@@ -27,24 +30,32 @@ const NAME_HEIGHT = 20;
 const DOT_SIZE = 11;
 
 /**
- * Places the machines as boxes, and each unit in the box of its machine. All sizes are CSS pixels. Machines without links stand in rows.
+ * Places the machines as boxes, and each unit in the box of its machine. All sizes are CSS pixels. Machines without links stand in rows, below the others.
  * @param {Page} page
  * @param {number} width
  * @returns {Layout}
  */
 export function layOut({ machines, units, links }, width) {
-  const fitsRing = width >= (machines.length > 3 ? 3 * RING_BOX_WIDTH : 2 * ROW_BOX_WIDTH);
-  const isRing = (links.length > 0 || machines.length === 1) && fitsRing;
+  const linked = machines.filter(
+    ({ name }) => machines.length === 1 || links.some(({ from, to }) => name === from || name === to),
+  );
+  const fitsRing = width >= (linked.length > 3 ? 3 * RING_BOX_WIDTH : 2 * ROW_BOX_WIDTH);
+  const isRing = linked.length > 0 && fitsRing;
+  const isWide = isRing && machines.length <= WIDE_BOXES_MAX;
   const groups = Map.groupBy(units, ({ machine }) => machine);
   const most = Math.max(0, ...[...groups].map(([machine, { length }]) => (machine === undefined ? 0 : length)));
-  const isNamed = isRing && most <= NAMED_UNITS_MAX;
-  const boxWidth = isRing ? Math.min(RING_BOX_WIDTH, Math.floor((width - GAP) / 2)) : ROW_BOX_WIDTH;
+  const isNamed = isWide && most <= NAMED_UNITS_MAX;
+  const boxWidth = isWide ? Math.min(RING_BOX_WIDTH, Math.floor((width - GAP) / 2)) : ROW_BOX_WIDTH;
   const perRow = isNamed ? 1 : Math.floor((boxWidth - 2 * PADDING) / DOT_SIZE);
   // With room for more units, the boxes keep their size while some move.
   const rows = Math.max(isNamed ? 3 : 1, Math.ceil(most / perRow));
   const box = { width: boxWidth, height: HEADER_HEIGHT + rows * (isNamed ? NAME_HEIGHT : DOT_SIZE) + PADDING / 2 };
-  const places = isRing ? ring(machines.length, box, width) : grid(machines.length, box, width);
-  const corners = new Map(machines.map(({ name }, i) => [name, places[i] ?? { x: 0, y: 0 }]));
+  const above = isRing ? ring(linked.length, box, width) : [];
+  const top = Math.max(0, ...above.map(({ y }) => y + box.height + GAP));
+  const below = grid(machines.length - above.length, box, width).map(({ x, y }) => ({ x, y: y + top }));
+  const places = [...above, ...below];
+  const ordered = isRing ? new Set([...linked, ...machines]) : machines;
+  const corners = new Map([...ordered].map(({ name }, i) => [name, places[i] ?? { x: 0, y: 0 }]));
   const bottom = Math.max(0, ...places.map(({ y }) => y + box.height));
   /** @type {(unit: PageUnit, index: number) => Point} */
   const placeOf = ({ machine }, index) => {
@@ -62,6 +73,7 @@ export function layOut({ machines, units, links }, width) {
     machines: corners,
     units: new Map([...groups.values()].flatMap((group) => group.map((unit, i) => [unit.key, placeOf(unit, i)]))),
     isRing,
+    isWide,
     isNamed,
   };
 }

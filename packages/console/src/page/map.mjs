@@ -51,7 +51,7 @@ function drawLinks(links, { machines, box }) {
  * @param {Page["machines"]} machines
  * @param {Layout} layout
  */
-function drawBoxes(machines, { machines: places, box, isRing }) {
+function drawBoxes(machines, { machines: places, box, isWide }) {
   const create = () => {
     const group = svg("g");
     const [label, note] = [svg("text"), svg("text")];
@@ -72,9 +72,9 @@ function drawBoxes(machines, { machines: places, box, isRing }) {
       const [rect, label, note] = group.children;
       if (rect === undefined || label === undefined || note === undefined) return;
       setAttributes(rect, { ...box, rx: 9 });
-      setText(label, shorten(name, isRing ? box.width / 2 : box.width));
+      setText(label, shorten(name, isWide ? box.width / 2 : box.width));
       setAttributes(note, { x: box.width - 12, y: 18 });
-      setText(note, !isRing ? "" : status.tone !== "good" ? status.text : isLeader ? "leader" : "");
+      setText(note, !isWide ? "" : status.tone !== "good" ? status.text : isLeader ? "leader" : "");
     },
   );
 }

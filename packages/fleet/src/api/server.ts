@@ -91,7 +91,7 @@ export class ApiServer implements AsyncDisposable {
     // The rest of a refused body is not read, so the connection closes after the response.
     if (!request.complete && !response.headersSent) response.setHeader("Connection", "close");
     if (error instanceof ApiError) return sendError(response, error.status, error.message);
-    // etcd refuses what the role of this machine does not allow, whoever has asked for it.
+    // etcd refuses what the role of this machine does not allow, even if the client's role allows it.
     const denied = /permission denied: (.*)/.exec(
       error instanceof StoreUnavailableError ? formatErrorChain(error) : "",
     );

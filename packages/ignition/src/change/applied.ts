@@ -14,7 +14,7 @@ import { formatFinding } from "../core/report.ts";
 import type { Config } from "../core/schema.ts";
 import { LATEST_MINOR } from "../core/source.ts";
 
-const RECORD = "/var/lib/ignition/applied.json";
+export const RECORD = "/var/lib/ignition/applied.json";
 const LOCK = "/var/lib/ignition/lock";
 
 /** An {@link Applied} with its configurations as Ignition's JSON. */
@@ -99,12 +99,9 @@ export async function writeRecord(root: Root, { config, nodes, unfinished }: App
  * @throws Error somebody else changes it, or has done so since the record was read
  */
 export async function lockRecord(root: Root, known: Applied | undefined): Promise<Disposable> {
-  const fd = openSync(await makeFolder(root, LOCK), "a", 0o600);
-  const lock = { [Symbol.dispose]: () => closeSync(fd) };
+  const lock = await tryLock(root);
+  if (lock === undefined) throw new Error("this machine is being changed by another run: wait for its end");
   try {
-    const ffi = loadFfi();
-    if (ffi !== undefined && !fileLocker(ffi)(fd, "exclusive"))
-      throw new Error("this machine is being changed by another run: wait for its end");
     if (JSON.stringify(await readApplied(root.path)) !== JSON.stringify(known))
       throw new Error("another run has changed this machine since the plan was made: run it again");
     return lock;
@@ -112,6 +109,15 @@ export async function lockRecord(root: Root, known: Applied | undefined): Promis
     lock[Symbol.dispose]();
     throw error;
   }
+}
+
+/** Takes the lock for changes of a machine. Returns undefined if another run has it. */
+export async function tryLock(root: Root): Promise<Disposable | undefined> {
+  const fd = openSync(await makeFolder(root, LOCK), "a", 0o600);
+  const ffi = loadFfi();
+  if (ffi === undefined || fileLocker(ffi)(fd, "exclusive")) return { [Symbol.dispose]: () => closeSync(fd) };
+  closeSync(fd);
+  return undefined;
 }
 
 /** Makes the folder of the record, which only root can enter, and returns the path of a file in it. */

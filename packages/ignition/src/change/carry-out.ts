@@ -10,18 +10,20 @@ import { isEarly } from "../core/change/commands.ts";
 import { REPLACED } from "../core/change/format.ts";
 import type { NodeChange } from "../core/change/node-changes.ts";
 import type { ChangePlan } from "../core/change/plan.ts";
-import type { Applied, Command, NodeState } from "../core/change/state.ts";
+import type { Applied, Command, NodeState, UnitState } from "../core/change/state.ts";
 import { CONFIG, type Config } from "../core/schema.ts";
 import { complete } from "../core/shape.ts";
-import { MachineArguments } from "../kernel-arguments/machine-arguments.ts";
 import { lockRecord, recordOf, writeRecord } from "./applied.ts";
-import { runCommand } from "./run-command.ts";
+import { runCommand, writeArguments } from "./run-command.ts";
+import { type TrialOptions, withTrial } from "./undo.ts";
 
 export interface CarryOutOptions {
   readonly root: Root;
   readonly next: Config;
   readonly applied: Applied | undefined;
   readonly plan: ChangePlan;
+  readonly units: readonly UnitState[];
+  readonly trial: TrialOptions | undefined;
   readonly users: Users;
   readonly contents: ContentSource;
   readonly log: (message: string) => void;
@@ -35,8 +37,14 @@ export interface CarryOutOptions {
  * @returns messages of the commands that failed
  */
 export async function carryOut(options: CarryOutOptions): Promise<readonly string[]> {
-  const { root, next, applied, plan, users, signal } = options;
+  const { root, applied, trial } = options;
   using _lock = await lockRecord(root, applied);
+  const { kernelArguments } = applied?.config ?? complete(CONFIG);
+  return await withTrial({ ...options, kernelArguments }, trial, () => change(options));
+}
+
+async function change(options: CarryOutOptions): Promise<readonly string[]> {
+  const { root, next, applied, plan, users, signal } = options;
   // Disks stay as they are, so the record keeps what is known of them.
   const last = applied?.config ?? {
     ...complete(CONFIG),
@@ -58,9 +66,9 @@ export async function carryOut(options: CarryOutOptions): Promise<readonly strin
   const keys = new Set(next.passwd.users.map(({ name }) => users.keys(name)?.path));
   if (plan.accounts.length > 0 || plan.nodes.some(({ path }) => keys.has(path))) await users.write(next.passwd);
   const writer = new Nodes(root, options.contents, new Journal(undefined, "{}"), users);
-  for (const change of plan.nodes) {
+  for (const node of plan.nodes) {
     signal?.throwIfAborted();
-    await make(change, root, writer);
+    await make(node, root, writer);
   }
   const refused = plan.kernelArguments === undefined ? undefined : await writeArguments(next);
   await commands.run((command) => !isEarly(command));
@@ -72,17 +80,6 @@ export async function carryOut(options: CarryOutOptions): Promise<readonly strin
   const left = { nodes: {}, commands: failed, ...(refused === undefined ? {} : { config: next }) };
   await writeRecord(root, { ...(await recordOf(root, done)), ...(isComplete ? {} : { unfinished: left }) });
   return refused === undefined ? problems : [...problems, refused];
-}
-
-/** Returns why the kernel arguments cannot be changed now. */
-async function writeArguments({ kernelArguments }: Config): Promise<string | undefined> {
-  try {
-    await using machine = await MachineArguments.open();
-    await machine?.write(kernelArguments);
-    return undefined;
-  } catch (error) {
-    return `kernel arguments: ${error instanceof Error ? error.message : String(error)}`;
-  }
 }
 
 const stateOf = ({ is, mode, uid, gid, sha256, target }: NodeState): NodeState => ({

@@ -17,6 +17,7 @@ import { carryOut } from "./carry-out.ts";
 import { readFound } from "./read-state.ts";
 import { StagedContents } from "./staged.ts";
 import { ownService, readUnits, systemUnits } from "./systemd.ts";
+import type { TrialOptions } from "./undo.ts";
 import { WantedNodes } from "./wanted.ts";
 
 const SYSTEM_UNITS = "/usr/lib/systemd/system";
@@ -37,9 +38,10 @@ export interface MachineChange extends Disposable {
   /**
    * Makes the change, and records it. An interrupted run leaves a note, so that the next one completes it.
    *
+   * @param trial with it the change is undone unless it is confirmed in time
    * @returns messages of the commands that failed; the next run repeats them
    */
-  apply(signal?: AbortSignal): Promise<readonly string[]>;
+  apply(signal?: AbortSignal, trial?: TrialOptions): Promise<readonly string[]>;
 }
 
 /**
@@ -75,7 +77,19 @@ export async function prepareChange(config: Config | undefined, options: ChangeO
     const plan = path === "/" ? planned : { ...planned, commands: [] };
     return {
       plan,
-      apply: async (stop) => await carryOut({ root, next, applied, plan, users, contents: staged, log, signal: stop }),
+      apply: async (stop, trial) =>
+        await carryOut({
+          root,
+          next,
+          applied,
+          plan,
+          users,
+          units: system.units,
+          contents: staged,
+          log,
+          signal: stop,
+          trial,
+        }),
       [Symbol.dispose]() {
         staged[Symbol.dispose]();
         contents[Symbol.dispose]();

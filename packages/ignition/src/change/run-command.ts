@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { run } from "@keelson/host/command";
 import { formatCommand } from "../core/change/format.ts";
 import type { Command } from "../core/change/state.ts";
-import type { ConfigUnit } from "../core/schema.ts";
+import type { Config, ConfigUnit } from "../core/schema.ts";
+import { MachineArguments } from "../kernel-arguments/machine-arguments.ts";
 
 export interface RunCommandOptions {
   readonly log: (message: string) => void;
@@ -40,5 +41,18 @@ export async function presetUnits(
     // One by one: systemctl changes none of its units if one does not exist.
     const problem = await runCommand(["systemctl", `--root=${root}`, "preset", "--", name], options);
     if (problem !== undefined) options.log(problem);
+  }
+}
+
+/** Writes the kernel arguments of a configuration. Returns why they cannot be changed now. */
+export async function writeArguments({
+  kernelArguments,
+}: Pick<Config, "kernelArguments">): Promise<string | undefined> {
+  try {
+    await using machine = await MachineArguments.open();
+    await machine?.write(kernelArguments);
+    return undefined;
+  } catch (error) {
+    return `kernel arguments: ${error instanceof Error ? error.message : String(error)}`;
   }
 }

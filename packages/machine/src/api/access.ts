@@ -36,7 +36,6 @@ const LOGGED = [
   "kind",
   "type",
   "id",
-  "dryRun",
   "host",
   "isStolen",
   "do",
@@ -120,8 +119,11 @@ export class ClosedAccess implements ApiAccess {
     }
     const { fields, input } = await readRequest(raw, who === undefined ? REQUEST_BYTES_MAX : KNOWN_BYTES_MAX);
     using _ = this.#enter(who?.role ?? "");
-    if (who !== undefined && !["anyone", "status", "logs"].includes(action))
-      this.#logChange(raw, who, { call: name, ...loggedOf(fields) });
+    const isLook =
+      ["anyone", "status", "logs"].includes(action) ||
+      (name === "revoke" && fields.isSet("dryRun")) ||
+      (name === "trial" && fields.all["do"] === "extend");
+    if (who !== undefined && !isLook) this.#logChange(raw, who, { call: name, ...loggedOf(fields) });
     // Loaded at the first call: an idle machine does without them.
     const { HANDLERS } = await import("./handlers.ts");
     const call: Call = { ...this.#parts, fleet, who, certificate: client.certificate, fields, input, signal };

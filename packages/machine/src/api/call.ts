@@ -24,6 +24,8 @@ export interface Parts {
   readonly door: PlainDoor;
   readonly layout: Layout;
   readonly machineId: string;
+  /** Path of the Unix socket of fleet's API. */
+  readonly fleetSocket: string;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Makes fleetd start again. */

@@ -1,17 +1,20 @@
 import { randomBytes } from "node:crypto";
 import type { LogLine, Output } from "@keelson/desk/calls";
 import { ApiError } from "@keelson/fleet";
+import { run } from "@keelson/host/command";
 import { linesOf } from "@keelson/host/lines";
+import { Trial } from "@keelson/ignition/trial";
 import { parseJsonObject } from "@keelson/types";
 import { asRoot, systemctl } from "../system.ts";
 import type { Call, Handlers } from "./call.ts";
 import { outputOf } from "./output.ts";
 
 const LINES_MAX = 100_000;
-const YEARS_MS = 100 * 366 * 86_400_000;
+const DAY_MS = 86_400_000;
+const YEARS_MS = 100 * 366 * DAY_MS;
 
 /** The calls that run a program, and answer with its output. */
-export const COMMANDS: Handlers<"logs" | "exec" | "read" | "list" | "apply"> = {
+export const COMMANDS: Handlers<"logs" | "exec" | "read" | "list" | "apply" | "trial"> = {
   logs({ fields, signal }) {
     const unit = fields.has("unit") ? fields.text("unit", /^[\w:.@*\\-]+$/) : undefined;
     const sinceS = fields.has("ageMs") ? (Date.now() - fields.number("ageMs", 0, YEARS_MS)) / 1_000 : undefined;
@@ -27,7 +30,8 @@ export const COMMANDS: Handlers<"logs" | "exec" | "read" | "list" | "apply"> = {
       fields.has("grep") ? [`--grep=${fields.text("grep")}`] : [],
       fields.isSet("follow") ? ["--follow"] : [],
     ];
-    return logLines(outputOf(["journalctl", ...argv.flat()], { signal }));
+    const lines = logLines(outputOf(["journalctl", ...argv.flat()], { signal }));
+    return unit === undefined || unit === "kernel" ? lines : ofKnownUnit(lines, unit);
   },
 
   exec(call) {
@@ -43,9 +47,19 @@ export const COMMANDS: Handlers<"logs" | "exec" | "read" | "list" | "apply"> = {
     const flag = { change: "--yes", "dry-run": "--dry-run", check: "--check" }[
       fields.oneOf("mode", ["change", "dry-run", "check"])
     ];
+    const trial = fields.has("trialId")
+      ? [`--try=${fields.number("trialMs", 1, DAY_MS)}ms`, `--trial-id=${fields.text("trialId", /^\w+$/)}`]
+      : [];
     // It goes on without its caller, since it may restart the network or fleetd.
-    const argv = ["osctl", "apply", "--local", flag, ...(fields.isSet("hasFile") ? ["-"] : [])];
+    const argv = ["osctl", "apply", "--local", flag, ...trial, ...(fields.isSet("hasFile") ? ["-"] : [])];
     return encoded(outputOf(asRoot(`osctl apply by ${who?.name}`, argv), { input, signal }));
+  },
+
+  async trial({ fields }) {
+    const trial = new Trial();
+    const id = fields.has("id") ? fields.text("id") : (trial.run?.id ?? "none");
+    await trial.order(fields.oneOf("do", ["extend", "confirm", "undo"]), id);
+    return { phase: trial.phaseOf(id) };
   },
 };
 
@@ -65,6 +79,24 @@ export async function* encoded(output: ReturnType<typeof outputOf>): AsyncGenera
     if ("exitCode" in part) yield part;
     else yield part.isError ? { stderr: part.bytes.toString("base64") } : { stdout: part.bytes.toString("base64") };
   }
+}
+
+/** Passes lines on. @throws ApiError 404 if there are none because the machine has never had the unit */
+async function* ofKnownUnit(lines: AsyncIterable<LogLine>, unit: string): AsyncGenerator<LogLine> {
+  let isEmpty = true;
+  try {
+    for await (const line of lines) {
+      isEmpty = false;
+      yield line;
+    }
+  } catch (error) {
+    // journalctl fails for a pattern that matches no unit.
+    if (!isEmpty || !(error instanceof ApiError && error.message.includes("filter for units"))) throw error;
+  }
+  if (!isEmpty || /^(?!not-found$)./m.test(await systemctl("show", "--property=LoadState", "--value", "--", unit)))
+    return;
+  const { stdout } = await run(["journalctl", "--quiet", "--lines=1", `--unit=${unit}`], { check: false });
+  if (stdout === "") throw new ApiError(404, `there is no unit ${unit}`);
 }
 
 async function* logLines(output: ReturnType<typeof outputOf>): AsyncGenerator<LogLine> {

@@ -3,6 +3,7 @@ import { Readable } from "node:stream";
 import { ApiError } from "@keelson/fleet";
 import { replaceFile } from "@keelson/host/files";
 import { AgentClient } from "@keelson/update/client";
+import { drainAnd } from "../drain.ts";
 import { rebootLock } from "../reboot-lock.ts";
 import { bootId, systemctl } from "../system.ts";
 import type { Call, Handlers } from "./call.ts";
@@ -28,13 +29,13 @@ export const CONTROL: Handlers<"restart" | "shutdown" | "reboot" | "update" | "u
 
   async shutdown(call) {
     await checkMajority(call);
-    setTimeout(
-      () =>
-        void systemctl("--no-block", "poweroff").catch((error: unknown) =>
-          call.logger.error("cannot shut down", { error }),
-        ),
-      ANSWER_MS,
-    );
+    const powerOff = async () => {
+      // The drain may have taken minutes.
+      await checkMajority(call);
+      const logFailure = (error: unknown) => call.logger.error("cannot shut down", { error });
+      setTimeout(() => void systemctl("--no-block", "poweroff").catch(logFailure), ANSWER_MS);
+    };
+    await (call.fields.isSet("force") ? powerOff() : drainAnd(powerOff, call, () => {}));
     return {};
   },
 
@@ -66,7 +67,7 @@ async function checkMajority(call: Call): Promise<void> {
   if (!verdict.ok) throw new ApiError(409, `${verdict.reason}; --force does it all the same`);
 }
 
-/** Takes the reboot lock and reboots. The next boot releases it. */
+/** Takes the reboot lock, drains the machine and reboots. The next boot ends the drain and releases the lock. */
 async function reboot(call: Call, report: (item: { waiting: string } | { bootId: string }) => void): Promise<void> {
   const { machineId, layout, agent, who } = call;
   const { semaphore, quorum } = await rebootLock(call);
@@ -79,10 +80,13 @@ async function reboot(call: Call, report: (item: { waiting: string } | { bootId:
     onWait: (waiting: string) => report({ waiting }),
   };
   const hold = call.fields.isSet("force") ? undefined : await semaphore.lock(machineId, options);
-  try {
+  const goDown = async () => {
     if (hold !== undefined) await replaceFile(layout.rebooting, bootId());
     report({ bootId: bootId() });
     await systemctl("--no-block", "reboot");
+  };
+  try {
+    await (hold === undefined ? goDown() : drainAnd(goDown, call, options.onWait));
     hold?.letGo();
   } catch (error) {
     await hold?.release();
