@@ -13,9 +13,9 @@ const PORTS: Readonly<Record<number, readonly [path: string, answers: string]>> 
 /** Ports of systemd, which take no commands: the clients of DHCP and DHCPv6. */
 const UDP_PORTS = [68, 546];
 
-/** Sockets of systemd that are meant for all users. D-Bus and the manager check the user of each call. */
+/** Sockets that all users can connect to. D-Bus, the manager and iscsid check the user of each call. */
 const OPEN_SOCKETS =
-  /^\/run\/(?:dbus\/system_bus_socket|systemd\/(?:journal\/stdout|(?:userdb|netif|resolve)\/[\w.]+|io\.systemd\.\w+))$|^@\w+\/bus\/systemd/;
+  /^\/run\/(?:dbus\/system_bus_socket|systemd\/(?:journal\/stdout|(?:userdb|netif|resolve)\/[\w.]+|io\.systemd\.\w+))$|^@\w+\/bus\/systemd|^@ISCSIADM_ABSTRACT_NAMESPACE$/;
 
 /** Connects to each socket of the arguments, and prints those that let it in. */
 const CONNECT = `for (const path of process.argv.slice(1)) { const socket = net.connect(path.replace(/^@/, "\\0"), () => (console.log(path), socket.destroy())).on("error", () => {}); }`;
