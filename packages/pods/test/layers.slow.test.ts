@@ -56,6 +56,13 @@ describe.skipIf(problem !== undefined)("the layers of images", () => {
     expect(await machine.sh("findmnt --noheadings -t erofs")).toBe("");
   }, 180_000);
 
+  // It shows most with KEELSON_TEST_ROOTFS: the mount(8) of the image would pass at most 88 to the kernel.
+  it("may be more than a hundred", async () => {
+    const script = `cd /var/lib/rkt; mkdir many; for i in $(seq 101); do cp $(ls layers/* | tail -n 1) many/$i; done
+      unshare --mount sh -euc '. /usr/lib/rkt/rt-lib; mount_layers memory $PWD/many/*; cat rootfs/etc/release'; rm -r many`;
+    expect(await machine.shell(script)).toMatchObject({ stdout: "new\n", stderr: "" });
+  });
+
   it("can be replaced while a container uses them", async () => {
     const before = await start("old");
     await machine.sh("cd /var/lib/rkt/layers; set -- *2.erofs *3.erofs; mv $1 ../replaced; cp $2 $1");
