@@ -8,10 +8,10 @@ export function hasTerminal(): boolean {
 }
 
 /** Asks on a terminal. Without one, nobody could answer. */
-export async function isConfirmed(io: Io, question: string): Promise<boolean> {
+export async function isConfirmed(io: Io, question: string, signal = io.signal): Promise<boolean> {
   if (!hasTerminal()) return true;
   using terminal = createInterface({ input: process.stdin, output: process.stdout });
-  const answer = await terminal.question(`\n${question} Only 'yes' is accepted: `, { signal: io.signal });
+  const answer = await terminal.question(`\n${question} Only 'yes' is accepted: `, { signal });
   if (answer.trim() !== "yes") io.out("Cancelled.\n");
   return answer.trim() === "yes";
 }

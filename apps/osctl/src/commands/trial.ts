@@ -47,8 +47,9 @@ export async function askToKeep({ id, timeoutMs }: TrialOptions, io: Io): Promis
   const asked = new AbortController();
   // The timeout, or the command in another session, ends the question.
   const timer = setInterval(() => trial.phaseOf(id) === "applied" || asked.abort(), POLL_MS);
-  const isKept = await isConfirmed({ ...io, signal: AbortSignal.any([io.signal, asked.signal]) }, "Or keep it now?")
-    .catch((error: unknown) => (asked.signal.aborted || io.signal.aborted ? false : Promise.reject(error)))
+  const isKept = await isConfirmed(io, "Or keep it now?", AbortSignal.any([io.signal, asked.signal]))
+    // Ctrl-C and Ctrl-D end it, too.
+    .catch((error: Error) => (error.name === "AbortError" ? false : Promise.reject(error)))
     .finally(() => clearInterval(timer));
   const phase = await untilDecided(async () => {
     await trial.order(isKept ? "confirm" : "undo", id);
