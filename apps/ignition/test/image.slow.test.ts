@@ -116,7 +116,9 @@ async function startNetwork(dir: TempDir, parts: AsyncDisposableStack): Promise<
   const [outside, inside] = ["lan", "machine"].map((name) => `first-boot-${name}-${process.pid}`) as [string, string];
   for (const name of [outside, inside]) {
     await run(["ip", "netns", "add", name]);
-    parts.defer(async () => void (await run(["ip", "netns", "del", name])));
+    parts.defer(async () => {
+      await run(["ip", "netns", "del", name]);
+    });
   }
   const commands = [
     `link add lan type veth peer name ens18 netns ${inside}`,
