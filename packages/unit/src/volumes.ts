@@ -67,7 +67,10 @@ export function serviceVolumes(options: readonly UnitOption[], unit: UnitNameInf
 
 const programOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 
-function containerVolumes({ path, args }: ExecCommand): string[] {
+function containerVolumes({ path, args }: Pick<ExecCommand, "path" | "args">): string[] {
+  // `env NAME=VALUE… PROGRAM`, as in the service of a container in a pod.
+  const at = programOf(path) === "env" ? args.findIndex((arg) => !/^\w+=/.test(arg)) : -1;
+  if (at !== -1) return containerVolumes({ path: args[at] ?? "", args: args.slice(at + 1) });
   // The service of a `.container` file passes the arguments of `rkt run` to rt-prepare.
   const program = programOf(path) === "rt-prepare" ? "rkt" : programOf(path);
   const named = Object.hasOwn(NAMED_VOLUMES, program) ? NAMED_VOLUMES[program] : undefined;

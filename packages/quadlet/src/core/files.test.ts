@@ -1,4 +1,5 @@
 import { parseRunArguments } from "@keelson/pods/internal";
+import { parseOptions, parseRequirements } from "@keelson/unit";
 import { describe, expect, it } from "vitest";
 import { dropinDirectories } from "./dropins.ts";
 import { convertQuadletFiles } from "./files.ts";
@@ -38,6 +39,17 @@ describe("a set of files", () => {
     expect(settings("web.service", "Requires")).toEqual([
       "Requires=back-network.service",
       "Requires=data-volume.service",
+    ]);
+  });
+
+  it("shows fleet the volumes of a container whose service has flags in a variable", () => {
+    const { textOf } = convert({
+      "shop.pod": "[Pod]",
+      "db.container": `${WEB}Pod=shop.pod\nTimezone=local\nVolume=data:/data`,
+    });
+    expect(textOf("db.service")).toContain("RKT_FLAGS=");
+    expect(parseRequirements(parseOptions(textOf("db.service")), undefined).requirements.volumes).toEqual([
+      "/var/lib/rkt/volumes/data",
     ]);
   });
 
