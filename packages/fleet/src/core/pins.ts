@@ -29,12 +29,16 @@ export class Homes {
   readonly #mountPoints: ReadonlySet<string>;
   /** The machines of the units that have a volume, by its path. */
   readonly #users = new Map<string, Map<UnitName, MachineId>>();
+  /** Whether any unit has volumes. Most plans ask for each unit and machine, and have none. */
+  readonly #hasVolumes: boolean;
   readonly #ofTied = new Map<UnitName, Home>();
 
   constructor({ jobs, pins = new Map() }: Pick<ClusterView, "jobs" | "pins">, relations: Relations) {
     this.#pins = pins;
     this.#relations = relations;
-    this.#mountPoints = new Set(jobs.flatMap((job) => job.requirements.mountPoints ?? []));
+    this.#hasVolumes = pins.size > 0 || jobs.some((job) => job.requirements.volumes !== undefined);
+    this.#mountPoints = new Set(this.#hasVolumes ? jobs.flatMap((job) => job.requirements.mountPoints ?? []) : []);
+    if (!this.#hasVolumes) return;
     for (const [name, pin] of [...pins].sort(([a], [b]) => compareText(a, b)))
       this.#note(name, pin.volumes, pin.machineId);
     for (const job of relations.singles.values()) if (job.target !== undefined) this.place(job, job.target);
@@ -52,7 +56,7 @@ export class Homes {
 
   /** Returns where a unit must run; undefined if it can run anywhere. */
   of(job: Job): Home | undefined {
-    return this.#own(job) ?? this.#ofTied.get(job.name);
+    return this.#hasVolumes ? (this.#own(job) ?? this.#ofTied.get(job.name)) : undefined;
   }
 
   /** Notes that a unit gets a machine, so that others with its volumes follow. */
@@ -62,6 +66,7 @@ export class Homes {
 
   /** Returns the pin of a unit that is or was on a machine: null to delete the stored one, undefined to keep it. */
   nextPin(job: Job, machineId: MachineId): Pin | null | undefined {
+    if (!this.#hasVolumes) return undefined;
     const stored = this.#pins.get(job.name);
     if (job.requirements.isPinned === false) return stored === undefined ? undefined : null;
     const volumes = this.volumesOf(job);
