@@ -135,7 +135,7 @@ async function main(args: readonly string[]): Promise<boolean> {
   }
   if (tier === "quick") {
     for (const result of results.filter(({ tookMs }) => tookMs > QUICK_FILE_MS)) {
-      if (/\/sim\/|^e2e\//.test(nameOf(result))) continue;
+      if (/\/(?:sim|src)\/|^e2e\//.test(nameOf(result))) continue;
       summary.push(`SLOW ${nameOf(result)} took ${Math.round(result.tookMs / 1000)} s: it may belong in the slow tier`);
     }
     summary.push(

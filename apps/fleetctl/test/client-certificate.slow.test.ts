@@ -1,6 +1,6 @@
 import { TestAuthority, tempDir } from "@keelson/testkit";
 import { afterAll, expect, it } from "vitest";
-import { IDS, ok, TestFleet } from "./testing.ts";
+import { IDS, ok, TestFleet } from "../src/testing.ts";
 
 const dir = await tempDir("fleetctl-tls");
 const ca = new TestAuthority(dir.path);

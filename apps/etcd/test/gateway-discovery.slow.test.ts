@@ -6,7 +6,7 @@ import { createServer } from "node:tls";
 import { TestAuthority, tempDir } from "@keelson/testkit";
 import { TlsClient } from "@keelson/tls";
 import { expect, it } from "vitest";
-import { forward, isTrusted, type MemberPool } from "./gateway.ts";
+import { forward, isTrusted, type MemberPool } from "../src/gateway.ts";
 
 const clientOf = (serverName: string, ca?: Buffer) =>
   new TlsClient({ serverName, ...(ca === undefined ? {} : { ca }) });
