@@ -53,22 +53,22 @@ fstrim.service fstrim.timer getty-pre.target getty-static.service getty.target g
 halt.target hibernate.target hwclock.service hybrid-sleep.target initrd-cleanup.service initrd-fs.target
 initrd-parse-etc.service initrd-root-device.target initrd-root-fs.target initrd-switch-root.service
 initrd-switch-root.target initrd-udevadm-cleanup-db.service initrd-usr-fs.target initrd.target integritysetup-pre.target
-integritysetup.target iscsid.service iscsid.socket keelson-admin.service keelson-boot-report.service
-keelson-configure.service keelson-configure.target keelson-debug.service keelson-esp-check.service
-keelson-first-boot-done.service keelson-first-boot.service keelson-grow.service keelson-hello.service
-keelson-hostname.service keelson-journal.service keelson-power-button@.service keelson-trial-deadline.service
-keelson-trial-deadline.timer kexec.target kmod-static-nodes.service kmod.service kubelet.service ldconfig.service
-local-fs-pre.target local-fs.target mdadm-grow-continue@.service mdadm-last-resort@.service mdadm-last-resort@.timer
-mdmon@.service modprobe@.service multi-user.target network-online.target network-pre.target network.target
-nfs-client.target nfs-common.service nfs-utils.service nftables.service nss-lookup.target nss-user-lookup.target
-open-iscsi.service pam_namespace.service paths.target portmap.service poweroff.target printer.target procps.service
-quotaon-root.service quotaon@.service rc-local.service reboot.target remote-cryptsetup.target remote-fs-pre.target
-remote-fs.target remote-veritysetup.target rescue-ssh.target rescue.service rescue.target rkt-auto-update.service
-rkt-auto-update.timer rkt-gc.service rkt-gc.timer rkt-resolv.path rkt-resolv.service rkt-units.service
-rpc-statd-notify.service rpc-statd.service rpcbind.service rpcbind.socket rpcbind.target runlevel0.target
-runlevel1.target runlevel2.target runlevel3.target runlevel4.target runlevel5.target runlevel6.target
-serial-getty@.service shutdown.target sigpwr.target sleep.target slices.target smartcard.target sockets.target
-soft-reboot.target sound.target ssh.service sshd.service storage-target-mode.target sudo.service
+integritysetup.target iscsid.service iscsid.socket keelson-admin.service keelson-apply-undo.service
+keelson-boot-report.service keelson-configure.service keelson-configure.target keelson-debug.service
+keelson-esp-check.service keelson-first-boot-done.service keelson-first-boot.service keelson-grow.service
+keelson-hello.service keelson-hostname.service keelson-journal.service keelson-power-button@.service
+keelson-trial-deadline.service keelson-trial-deadline.timer kexec.target kmod-static-nodes.service kmod.service
+kubelet.service ldconfig.service local-fs-pre.target local-fs.target mdadm-grow-continue@.service
+mdadm-last-resort@.service mdadm-last-resort@.timer mdmon@.service modprobe@.service multi-user.target
+network-online.target network-pre.target network.target nfs-client.target nfs-common.service nfs-utils.service
+nftables.service nss-lookup.target nss-user-lookup.target open-iscsi.service pam_namespace.service paths.target
+portmap.service poweroff.target printer.target procps.service quotaon-root.service quotaon@.service rc-local.service
+reboot.target remote-cryptsetup.target remote-fs-pre.target remote-fs.target remote-veritysetup.target rescue-ssh.target
+rescue.service rescue.target rkt-auto-update.service rkt-auto-update.timer rkt-gc.service rkt-gc.timer rkt-resolv.path
+rkt-resolv.service rkt-units.service rpc-statd-notify.service rpc-statd.service rpcbind.service rpcbind.socket
+rpcbind.target runlevel0.target runlevel1.target runlevel2.target runlevel3.target runlevel4.target runlevel5.target
+runlevel6.target serial-getty@.service shutdown.target sigpwr.target sleep.target slices.target smartcard.target
+sockets.target soft-reboot.target sound.target ssh.service sshd.service storage-target-mode.target sudo.service
 suspend-then-hibernate.target suspend.target swap.target sysinit.target syslog.socket system-update-cleanup.service
 system-update-pre.target system-update.target systemd-ask-password-console.path systemd-ask-password-console.service
 systemd-ask-password-wall.path systemd-ask-password-wall.service systemd-backlight@.service
