@@ -3,8 +3,10 @@ import { ROOT } from "./lib.ts";
 
 /** Tests of the long tier that run together, in about 25 minutes or less on two cores. */
 export interface Group {
-  /** Long files, and slow ones that have more cases in a group (`KEELSON_E2E=full`). */
+  /** Long files, and slow ones that have more cases in a group. */
   readonly files: readonly string[];
+  /** Whether the files leave out their further cases, which they otherwise run with `KEELSON_E2E=full`. */
+  readonly isShort?: boolean;
   readonly env?: Readonly<Record<string, string>>;
   /** Runs only the tests whose names contain this text. */
   readonly only?: string;
@@ -14,6 +16,7 @@ const e2e = (...names: string[]) => names.map((name) => `e2e/scenarios/${name}.t
 
 export const GROUPS: Readonly<Record<string, Group>> = {
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
+  "debian-packages": { files: e2e("install.long", "installed-containers.long", "three-servers.slow") },
   demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
   "drain-fleet": { files: e2e("drain-vms.long"), only: "fleet:" },
   "drain-kubernetes": { files: e2e("drain-vms.long"), only: "Kubernetes:" },
@@ -28,14 +31,25 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     env: { KEELSON_FAULTS: "20", KEELSON_INTEROP: "full", KEELSON_SCALE: "full" },
   },
   image: { files: e2e("kernel-features.long", "rebuild.long") },
-  kubernetes: { files: e2e("kubernetes-vms.long", "pods.slow") },
+  kubernetes: { files: e2e("kubernetes-vms.long", "pods.long") },
   "kubernetes-services": { files: e2e("kubernetes-services.long") },
   mtls: { files: e2e("closed-cluster.slow", "closed-refusals.slow", "closed-timelines.long") },
   "mtls-slips": { files: e2e("closed-slips.long") },
   "mtls-vms": { files: e2e("closed-vms.long") },
   names: { files: e2e("named-cluster.slow") },
-  "npm-packages": { files: e2e("packages.slow", "repository-package.slow", "api-pages.long") },
-  packages: { files: e2e("install.slow", "installed-containers.slow", "three-servers.slow") },
+  "npm-packages": { files: e2e("packages.long", "repository-package.long", "api-pages.long") },
+  "one-vm": {
+    files: [
+      ...e2e("pods.long"),
+      "packages/cluster/test/qemu.long.test.ts",
+      "packages/image-builder/test/loaders.long.test.ts",
+    ],
+    isShort: true,
+  },
+  packages: {
+    files: e2e("install.long", "installed-containers.long", "packages.long", "repository-package.long"),
+    isShort: true,
+  },
   "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
   "rollback-bios": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "bios" } },
   "rollback-uefi": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "uefi" } },
@@ -43,7 +57,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
 };
 
 /** The groups that CI runs in rotation. A group is added once it has passed within its time. */
-const ROTATION: readonly string[] = ["npm-packages"];
+const ROTATION: readonly string[] = ["packages"];
 
 /** Returns the group that CI runs for this commit, chosen by the number of commits. */
 export function nextGroup(): string {
@@ -53,6 +67,10 @@ export function nextGroup(): string {
 
 /** Files that skip tests on a host that `npm run setup` has prepared, too. In CI any other skipped test is a failure. */
 export const MAY_SKIP: readonly string[] = [
+  // Some programs have no server that could be missing.
+  "apps/keelson/test/programs.slow.test.ts",
+  // A host may keep the memory controller in cgroup v1.
+  "packages/pods/test/pods.slow.test.ts",
   // CoreOS' locksmithctl is in no package.
   "apps/locksmithctl/test/upstream.slow.test.ts",
   // Its test of one machine is not for the three of its group.

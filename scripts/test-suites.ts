@@ -28,8 +28,8 @@ export const UNIT_OPTIONS = [
   "--experimental.nodeLoader=false",
 ];
 
-/** Files that boot several VMs. Under emulation these need the whole host. */
-const EMULATED = /[/-]vms\./;
+/** Files that boot VMs. Under emulation these need the whole host. */
+const EMULATED = /[/-]vms\.|\/named-cluster\./;
 
 export const isUnitTest = (file: string): boolean => /^[^/]+\/[^/]+\/src\//.test(file);
 

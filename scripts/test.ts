@@ -10,7 +10,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { staticChecks } from "./check.ts";
 import { isDryRun, killPrograms, ROOT, report, run, stepsAtOnce } from "./lib.ts";
-import { GROUPS, MAY_SKIP, nextGroup } from "./test-groups.ts";
+import { GROUPS, type Group, MAY_SKIP, nextGroup } from "./test-groups.ts";
 import { type FileResult, failedFile, REPORT_VARIABLE, readReport } from "./test-reporter.ts";
 import { filesAt, isUnitTest, type Suite, suitesOf, type Tier, testFiles, tierOf, UsageError } from "./test-suites.ts";
 
@@ -19,6 +19,7 @@ interface Plan {
   readonly suites: readonly Suite[];
   /** The tier, if it runs as a whole. */
   readonly tier?: Tier;
+  readonly group?: Group;
   readonly env?: Readonly<Record<string, string>>;
 }
 
@@ -47,7 +48,12 @@ function plan(args: readonly string[]): Plan {
     if (group === undefined) throw new UsageError(`name one group: ${Object.keys(GROUPS).join(", ")}, or next`);
     const options = ["--maxWorkers=1", ...(group.only === undefined ? [] : ["-t", group.only])];
     const suite = { title: `group ${name}`, files: group.files, options };
-    return { tier: "long", suites: [suite], env: { KEELSON_E2E: "full", ...group.env } };
+    return {
+      tier: "long",
+      suites: [suite],
+      env: { KEELSON_E2E: group.isShort === true ? "" : "full", ...group.env },
+      group,
+    };
   }
   const option = args.findIndex((arg) => arg.startsWith("-"));
   const paths = option === -1 ? args : args.slice(0, option);
@@ -96,11 +102,10 @@ async function repeatFailed(first: readonly FileResult[], { suites, env }: Plan)
 }
 
 /** Returns a failure for each file that has skipped tests although a prepared host has all that they need. */
-function unexpectedSkips(results: readonly FileResult[], tier: Tier): FileResult[] {
-  // Slow files leave some tests to their group, and groups some to other groups.
-  const partial = Object.values(GROUPS).flatMap((group) =>
-    tier === "long" && group.only === undefined ? [] : group.files,
-  );
+function unexpectedSkips(results: readonly FileResult[], group: Group | undefined): FileResult[] {
+  // Slow files and groups leave some tests to other groups.
+  const isWhole = group !== undefined && group.only === undefined && group.isShort !== true;
+  const partial = isWhole ? [] : Object.values(GROUPS).flatMap((one) => one.files);
   return results
     .filter((result) => result.skipped > 0 && !hasFailed(result) && ![...MAY_SKIP, ...partial].includes(nameOf(result)))
     .map(({ file, skipped }) => failedFile(file, `skipped ${skipped} tests, which CI must run: the reason is above`));
@@ -142,7 +147,7 @@ async function main(args: readonly string[]): Promise<boolean> {
       "The slower tiers have not run. As root on Debian: npm run setup; npm run test:slow; npm run test:long",
     );
   }
-  if (tier !== undefined && process.env["CI"] === "true") results.push(...unexpectedSkips(results, tier));
+  if (tier !== undefined && process.env["CI"] === "true") results.push(...unexpectedSkips(results, planned.group));
   for (const result of results)
     for (const { test = "the file itself", why } of result.failures)
       failures.push(`${nameOf(result)}: ${test}\n     ${why}`);

@@ -17,10 +17,10 @@ const LEFT_OUT: readonly (readonly [command: RegExp, reason: string])[] = [
   [/^(\S+=\S+ )*npm (test|run (check|test:))/, "runs this test"],
   [/^npm run setup/, "installs packages on the host"],
   [/^(\S+=\S+ )*npm run (-s )?(bench|sim)/, "runs for minutes, or until a seed fails"],
-  [/^npm (run pack|install)/, "packages.slow.test.ts packs and installs the libraries"],
+  [/^npm (run pack|install)/, "packages.long.test.ts packs and installs the libraries"],
   [/^npm run docs/, "api-pages.long.test.ts makes the pages"],
-  [/^npx/, "repository-package.slow.test.ts installs the repository into a project"],
-  [/^npm run dist/, "install.slow.test.ts makes and installs the packages"],
+  [/^npx/, "repository-package.long.test.ts installs the repository into a project"],
+  [/^npm run dist/, "install.long.test.ts makes and installs the packages"],
   [
     /keelson (-- )?release|osctl|^locksmithctl|^update/,
     "needs machines that update themselves: update-story.long.test.ts",

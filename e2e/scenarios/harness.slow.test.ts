@@ -93,7 +93,7 @@ it("npm test runs only the files that are named", async () => {
     /^vitest run packages\/mvcc\/src\/store\.test\.ts -.* -t compact$/,
   );
   // A folder has its slow files but not its long ones, and a file can be named without its tier.
-  expect(await commandOf("packages/cluster/test")).toMatch(/^(?!.*\.long\.).*\/qemu\.slow\.test\.ts /);
+  expect(await commandOf("packages/cluster/test")).toMatch(/^(?!.*\.long\.).*\/container\.slow\.test\.ts /);
   expect(await commandOf("e2e/scenarios/qemu.test.ts")).toMatch(/^vitest run e2e\/scenarios\/qemu\.long\.test\.ts -/);
 });
 

@@ -59,15 +59,13 @@ describe.each([
   for (const { file } of examples.filter(isTest)) await import(file);
 
   const services = examples.filter(isService);
-  it.runIf(services.length > 0)(
-    "a service that announces itself is found by the program that follows services",
-    async () => {
-      const [announce, follow] = services.map(({ file }) => [file]);
-      await using _service = startProcess(process.execPath, announce, { env });
-      await using follower = startProcess(process.execPath, follow, { env });
-      await follower.waitForLine(/^\{ 'services\/web\/\d+': 'http:\/\/10\.0\.0\.5:8080' \}$/);
-    },
-  );
+  if (services.length === 0) return;
+  it("a service that announces itself is found by the program that follows services", async () => {
+    const [announce, follow] = services.map(({ file }) => [file]);
+    await using _service = startProcess(process.execPath, announce, { env });
+    await using follower = startProcess(process.execPath, follow, { env });
+    await follower.waitForLine(/^\{ 'services\/web\/\d+': 'http:\/\/10\.0\.0\.5:8080' \}$/);
+  });
 });
 
 it("all examples still compile", async () => {
