@@ -216,7 +216,8 @@ it("waits for a service that does not run yet, and says so every 10 s", async ()
   expect(found?.text).toBe("{}");
   expect(lines.slice(0, 3)).toEqual(
     ["10s", "20s", "30s"].map(
-      (time) => `retrying the metadata service of gcp: GET http://127.0.0.1:${port} failed (for ${time})`,
+      (time) =>
+        `retrying the metadata service of gcp: GET http://127.0.0.1:${port} failed: connect ECONNREFUSED 127.0.0.1:${port} (for ${time})`,
     ),
   );
 });
