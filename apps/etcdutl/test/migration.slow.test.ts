@@ -40,7 +40,7 @@ describe.skipIf(!upstream.ok)("data of upstream's etcd and ours", () => {
     let startMs = performance.now();
     const migrated = await etcdutl("migrate-from", upstreamDir, "--data-dir", ourDir);
     took("migrate-from", startMs);
-    expect(migrated).toMatchObject({ code: 0, stdout: "" });
+    expect(migrated).toMatchObject({ code: 0, stdout: "", stderr: expect.stringMatching(/^migrated /) });
     expect(migrated.stderr).toMatch(/^migrated \d+ keys at revision \d+ \(history since 6\) to /);
     await using upstreamEtcd = await startUpstream(upstreamDir);
     const original = await upstreamEtcd.client.content(COMPACTED);
