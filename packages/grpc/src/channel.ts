@@ -34,6 +34,8 @@ export interface ChannelOptions {
   readonly keepAliveTimeoutMs?: number;
   /** Maximum delay between two attempts to connect, milliseconds. Default 3,000. */
   readonly maxReconnectBackoffMs?: number;
+  /** Time after which the next call gives up an attempt to connect and starts another, milliseconds. Default 20,000, as in grpc-go. */
+  readonly connectTimeoutMs?: number;
 }
 
 /** Options of one call. */
@@ -51,7 +53,10 @@ export class Channel implements Disposable {
   /** `host:port` or `unix:///path`. */
   readonly target: string;
   readonly #open: () => Client;
+  readonly #connectTimeoutMs: number;
   #client: Client;
+  /** Time of `performance.now()` at which the client began to connect. */
+  #connectingSinceMs = 0;
   /** Streaming calls that have not ended. grpc-js continues them when its client is closed. */
   readonly #streams = new Set<ClientReadableStream<unknown>>();
   #closed = false;
@@ -77,6 +82,7 @@ export class Channel implements Disposable {
       ...(options.tls?.serverName === undefined ? {} : { "grpc.default_authority": options.tls.serverName }),
     };
     this.#open = () => new Client(toGrpcTarget(target), credentials, settings);
+    this.#connectTimeoutMs = options.connectTimeoutMs ?? 20_000;
     this.#client = this.#open();
   }
 
@@ -89,7 +95,7 @@ export class Channel implements Disposable {
     const { promise, resolve, reject } = Promise.withResolvers<MessageShape<O>>();
     if (options.signal?.aborted === true) return Promise.reject(aborted(options.signal));
     if (this.#closed) return Promise.reject(shutDown());
-    const call = this.#client.makeUnaryRequest(
+    const call = this.#clientForCall().makeUnaryRequest(
       pathOf(method),
       encoder(method.input),
       decoder(method.output),
@@ -114,7 +120,7 @@ export class Channel implements Disposable {
     options: CallOptions = {},
   ): AsyncIterableIterator<MessageShape<O>> {
     if (this.#closed) throw shutDown();
-    const call = this.#client.makeServerStreamRequest(
+    const call = this.#clientForCall().makeServerStreamRequest(
       pathOf(method),
       encoder(method.input),
       decoder(method.output),
@@ -134,7 +140,7 @@ export class Channel implements Disposable {
     options: CallOptions = {},
   ): BidiCall<I, O> {
     if (this.#closed) throw shutDown();
-    const call = this.#client.makeBidiStreamRequest(
+    const call = this.#clientForCall().makeBidiStreamRequest(
       pathOf(method),
       encoder(method.input),
       decoder(method.output),
@@ -146,7 +152,8 @@ export class Channel implements Disposable {
 
   /** Returns the state of the connection. With `connect`, starts to connect if there is none. */
   state(connect = false): ChannelState {
-    return this.#closed ? "closed" : stateName(this.#client.getChannel().getConnectivityState(connect));
+    if (this.#closed) return "closed";
+    return stateName((connect ? this.#clientForCall() : this.#client).getChannel().getConnectivityState(connect));
   }
 
   /**
@@ -199,11 +206,24 @@ export class Channel implements Disposable {
     this.close();
   }
 
+  /**
+   * Returns the client, or a new one if it has tried to connect for too long. grpc-js has no such limit: it waits two minutes for a host that drops
+   * packets, and without end for one that has lost its power during the handshake.
+   */
+  #clientForCall(): Client {
+    const state = this.state();
+    if (state === "ready") return this.#client;
+    if (state === "idle") this.#connectingSinceMs = performance.now();
+    else if (performance.now() - this.#connectingSinceMs > this.#connectTimeoutMs) this.#renew();
+    return this.#client;
+  }
+
   /** Sends new calls on a new connection. Those that run have a second to end on the old one. */
   #renew(): void {
     if (this.#closed) return;
     const old = this.#client;
     this.#client = this.#open();
+    this.#connectingSinceMs = performance.now();
     old.close();
   }
 

@@ -16,7 +16,8 @@ export function aborted(signal: AbortSignal, cause?: unknown): RpcError {
 }
 
 // grpc-js has no code for a request that was never sent because there was no connection, only these texts.
-const NEVER_SENT = /^(No connection established|Name resolution failed|Channel has been shut down)/;
+const NEVER_SENT =
+  /^(No connection established|Name resolution failed|Channel has been shut down|Channel closed before call started)/;
 
 export function toError(error: ServiceError): RpcError {
   const metadata = new Metadata();
