@@ -22,6 +22,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "drain-kubernetes": { files: e2e("drain-vms.long"), only: "Kubernetes:" },
   // The last release without certificates for machines.
   earlier: { files: e2e("earlier-image.long", "closed-adoption.slow"), env: { KEELSON_EARLIER: "7635437b" } },
+  "earlier-mtls": { files: e2e("earlier-mtls.long"), env: { KEELSON_EARLIER: "ef9aa324" } },
   etcd: {
     files: [
       "apps/etcd/test/faults.slow.test.ts",
@@ -75,6 +76,8 @@ export const MAY_SKIP: readonly string[] = [
   "apps/locksmithctl/test/upstream.slow.test.ts",
   // Its test of one machine is not for the three of its group.
   "e2e/scenarios/named-cluster.slow.test.ts",
+  // flanneld is in no package; KEELSON_FLANNEL names it.
+  "e2e/scenarios/kubernetes-services.long.test.ts",
   // Published files of others, which KEELSON_QUADLET_FILES names.
   "packages/quadlet/test/quadlet.slow.test.ts",
 ];

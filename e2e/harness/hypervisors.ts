@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
 import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ClusterNetwork, type Machine, openServices, type Services } from "@keelson/cluster";
@@ -67,8 +68,8 @@ export class Containers implements Hypervisor {
   /** The root file system of the current version. */
   readonly rootfs: string;
   readonly #links = new Map<string, string>();
-  /** The root file system of new machines, if it is not the current one. */
-  earlierRootfs: string | undefined;
+  /** A clone of an earlier release with its image, if new machines have that version. */
+  earlier: string | undefined;
 
   private constructor(parts: AsyncDisposableStack, network: ClusterNetwork, rootfs: string) {
     this.#parts = parts;
@@ -105,13 +106,14 @@ export class Containers implements Hypervisor {
     const network = this.#planOf(name);
     const [upper, rootfs] = [join(directory, "disk/upper"), join(directory, "rootfs")];
     await mkdir(upper, { recursive: true });
-    await symlink(this.earlierRootfs ?? this.rootfs, rootfs);
+    await symlink(this.#rootfsOf(this.earlier), rootfs);
     this.#links.set(name, rootfs);
     await writeFile(join(directory, "config"), config);
-    await run(
-      [join(ROOT, "bin/ignition"), "apply", "--stage", "files", "--root", upper, "--config", join(directory, "config")],
-      { timeoutMs: 120_000 },
-    );
+    // The first release with mTLS is also the first with this program.
+    const ignition = [this.earlier ?? ROOT, ROOT].map((clone) => join(clone, "bin/ignition")).find(existsSync) ?? "";
+    await run([ignition, "apply", "--stage", "files", "--root", upper, "--config", join(directory, "config")], {
+      timeoutMs: 120_000,
+    });
     const urlOf = (port: number) => `http://${network.hostAddress}:${port}`;
     const spec = { name, machineId: randomBytes(16).toString("hex"), metadata: {} };
     return new ContainerMachine({
@@ -126,15 +128,19 @@ export class Containers implements Hypervisor {
     });
   }
 
-  /** Gives a machine the current version from its next boot on. */
-  async update(name: string): Promise<void> {
+  /** Gives a machine the current version from its next boot on, or that of a clone. */
+  async update(name: string, clone?: string): Promise<void> {
     const link = this.#links.get(name) ?? "";
     await rm(link);
-    await symlink(this.rootfs, link);
+    await symlink(this.#rootfsOf(clone), link);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#parts.disposeAsync();
+  }
+
+  #rootfsOf(clone: string | undefined): string {
+    return clone === undefined ? this.rootfs : join(clone, "out/image/rootfs");
   }
 
   #planOf(name: string) {

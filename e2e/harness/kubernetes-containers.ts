@@ -2,7 +2,9 @@ import { copyFile, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { type Machine, serviceAddress, waitFor } from "@keelson/cluster";
 import { run } from "@keelson/host/command";
+import { findProgram } from "@keelson/image-builder";
 import { tempDir } from "@keelson/testkit";
+import { FLANNEL, flannelFiles, flannelManifest } from "./flannel.ts";
 import { Containers, fileEntry, openMachine } from "./hypervisors.ts";
 import { pushKubernetesImages } from "./kubernetes-images.ts";
 import { TestRegistry, webImage } from "./registry.ts";
@@ -10,6 +12,7 @@ import { TestRegistry, webImage } from "./registry.ts";
 const NAMES = ["m1", "m2"] as const;
 type Name = (typeof NAMES)[number];
 
+const FLANNEL_IMAGE = "flannel-all:1";
 const COMMAND_MS = 600_000;
 const numberOf = (name: Name) => NAMES.indexOf(name) + 1;
 /** Returns the address of a machine on the network between the machines. */
@@ -58,7 +61,7 @@ kind: KubeProxyConfiguration
 oomScoreAdj: 0
 conntrack: { maxPerCore: 0 }`;
 
-/** Returns what a network plugin would write: a bridge for the pods of a machine. Neither Debian nor conda-forge has such a program. */
+/** Returns what a network plugin would write: a bridge for the pods of a machine. It stands in for flannel. */
 function networkFile(name: Name): string {
   const ipam = { type: "host-local", ranges: [[{ subnet: podsOf(name) }]] };
   const plugins = [{ type: "bridge", bridge: "cni0", isDefaultGateway: true, hairpinMode: true, ipam }];
@@ -75,12 +78,14 @@ async function runOn(machine: Machine, script: string): Promise<string> {
 export class KubernetesContainers implements AsyncDisposable {
   /** Image of a web server, with busybox. */
   readonly webImage: string;
+  readonly #registry: string;
   readonly #machines: ReadonlyMap<Name, Machine>;
   readonly #parts: AsyncDisposableStack;
 
   private constructor(parts: AsyncDisposableStack, machines: ReadonlyMap<Name, Machine>, registry: string) {
     this.#parts = parts;
     this.#machines = machines;
+    this.#registry = registry;
     this.webImage = `${registry}/web:1`;
   }
 
@@ -96,7 +101,12 @@ export class KubernetesContainers implements AsyncDisposable {
     const version = await kubeadm("version", "--output=short");
     const listed = await kubeadm("config", "images", "list", `--kubernetes-version=${version}`, "--image-repository=x");
     const images = listed.match(/(?<=^x\/)(?:kube-|pause|coredns).*/gm) ?? [];
-    await pushKubernetesImages(registry, images, { bins: [bin, dnsBin], rootfs: containers.rootfs });
+    const sources = { bins: [bin, dnsBin], rootfs: containers.rootfs };
+    await pushKubernetesImages(registry, images, sources);
+    if (FLANNEL !== undefined) {
+      const files = { [FLANNEL_IMAGE]: flannelFiles(FLANNEL, findProgram("busybox") ?? "busybox") };
+      await pushKubernetesImages(registry, [FLANNEL_IMAGE], { ...sources, files });
+    }
     await registry.push("web:1", webImage("hello from a pod", 80));
     const files =
       fileEntry("/etc/containers/registries.conf", "[[registry]]", `location = "${address}"`, "insecure = true") +
@@ -107,12 +117,13 @@ export class KubernetesContainers implements AsyncDisposable {
       await mkdir(work.join(name, "rkt/bin"), { recursive: true });
       for (const program of ["kubelet", "kubeadm", "kubectl"])
         await copyFile(join(bin, program), work.join(name, "rkt/bin", program));
-      const config = openMachine(name, [name], containers) + files + networkFile(name);
+      const config = openMachine(name, [name], containers) + files + (FLANNEL === undefined ? networkFile(name) : "");
       const machine = await containers.prepare(name, work.join(name), config);
       parts.defer(() => machine.kill());
       await machine.restart();
       const other = name === "m1" ? "m2" : "m1";
-      await runOn(machine, `${AS_NODE}; ip route add ${podsOf(other)} via ${addressOf(other)}`);
+      await runOn(machine, AS_NODE);
+      if (FLANNEL === undefined) await runOn(machine, `ip route add ${podsOf(other)} via ${addressOf(other)}`);
       machines.set(name, machine);
     }
     return new KubernetesContainers(parts.move(), machines, address);
@@ -123,6 +134,12 @@ export class KubernetesContainers implements AsyncDisposable {
     const machine = this.#machines.get(name);
     if (machine === undefined) throw new Error(`there is no machine ${name}`);
     return await runOn(machine, `export KUBECONFIG=/etc/kubernetes/admin.conf HOME=/run\n${script}`);
+  }
+
+  /** Applies the manifest of a release of flannel. */
+  async installFlannel(release: string): Promise<void> {
+    const manifest = await flannelManifest(release, `${this.#registry}/${FLANNEL_IMAGE}`);
+    await this.on("m1", `kubectl apply --filename=- <<'END'\n${manifest}\nEND`);
   }
 
   /** Repeats a script on m1 until it succeeds. */

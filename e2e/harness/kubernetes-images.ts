@@ -18,14 +18,26 @@ for name; do
   if program=$(PATH=$bins command -v $name); then umoci insert --image layout:$name $program /usr/local/bin/$name; fi
 done`;
 
-/** Pushes the images that kubeadm names, such as `kube-proxy:v1.34.3`. They are made of upstream's programs in `bins`, since tests reach no public registry. */
+interface ImageSources {
+  /** Directories with upstream's programs. */
+  readonly bins: readonly string[];
+  readonly rootfs: string;
+  /** Further files of the host for an image, by their paths in it. */
+  readonly files?: Readonly<Record<string, Readonly<Record<string, string>>>>;
+}
+
+/** Pushes the images that kubeadm names, such as `kube-proxy:v1.34.3`. They are made here, since tests reach no public registry. */
 export async function pushKubernetesImages(
   registry: TestRegistry,
   images: readonly string[],
-  { bins, rootfs }: { readonly bins: readonly string[]; readonly rootfs: string },
+  { bins, rootfs, files = {} }: ImageSources,
 ): Promise<void> {
   await using work = await tempDir("kubernetes-images");
   const nameOf = (image: string) => image.replace(/:.*/, "");
   await must("sh", ["-euc", SCRIPT, "sh", rootfs, bins.join(":"), ...images.map(nameOf)], work.path);
-  for (const image of images) await registry.copy(`oci:${join(work.path, "layout")}:${nameOf(image)}`, image);
+  for (const image of images) {
+    for (const [path, source] of Object.entries(files[image] ?? {}))
+      await must("umoci", ["insert", "--image", `layout:${nameOf(image)}`, source, path], work.path);
+    await registry.copy(`oci:${join(work.path, "layout")}:${nameOf(image)}`, image);
+  }
 }

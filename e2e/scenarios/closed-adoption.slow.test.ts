@@ -1,4 +1,3 @@
-import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { statusOf } from "../harness/closed-clients.ts";
 import { underLoad } from "../harness/closed-load.ts";
@@ -28,7 +27,7 @@ it.skipIf(reason !== undefined)(
       await statusOf({ host, port: 49153, path: "/fleet/v1/units" }, "plain"),
     ];
     const threeMachines = open('test "$(fleetctl list-machines --no-legend | wc -l)" = 3');
-    if (EARLIER !== undefined) containers.earlierRootfs = join(await earlierClone(EARLIER), "out/image/rootfs");
+    if (EARLIER !== undefined) containers.earlier = await earlierClone(EARLIER);
     await Promise.all(NAMES.map((name) => site.boot(name, openMachine(name, NAMES, containers))));
     await site.eventually(threeMachines);
     await site.sh(

@@ -1,6 +1,7 @@
-// Upstream's kubeadm, kubelet, control plane, kube-proxy and CoreDNS on two machines as containers.
+// Upstream's kubeadm, kubelet, control plane, kube-proxy and CoreDNS on two machines as containers, with flannel if `KEELSON_FLANNEL` names it.
 import { corednsProgram, kubernetesPrograms } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { FLANNEL } from "../harness/flannel.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { KubernetesContainers } from "../harness/kubernetes-containers.ts";
 import { whyNoRegistry } from "../harness/registry.ts";
@@ -34,6 +35,7 @@ describe.skipIf(!coredns.ok)("Kubernetes on two machines", { timeout: 900_000 },
     await cluster.on("m1", "kubectl --namespace=kube-system delete pods --selector=k8s-app=kube-dns --wait=false");
     const join = await cluster.on("m1", "kubeadm token create --print-join-command");
     expect(await cluster.on("m2", `${join} ${UNCHECKED}`)).toContain("This node has joined the cluster");
+    if (FLANNEL !== undefined) await cluster.installFlannel(FLANNEL);
     await ready("nodes m1 m2");
     for (const name of ["daemonset/kube-proxy", "deployment/coredns"])
       await cluster.on("m1", `kubectl --namespace=kube-system rollout status --timeout=5m ${name}`);
@@ -51,6 +53,13 @@ describe.skipIf(!coredns.ok)("Kubernetes on two machines", { timeout: 900_000 },
     ]) {
       const page = `kubectl exec web-${from} -- busybox timeout 10 busybox wget -qO- http://${name}:8080/`;
       expect(await cluster.eventually(page)).toBe("hello from a pod");
+    }
+  });
+
+  it.runIf(FLANNEL !== undefined)("carries the traffic between the nodes in flannel's vxlan", async () => {
+    for (const node of ["m1", "m2"] as const) {
+      expect(await cluster.on(node, "ip -details link show flannel.1")).toContain("vxlan");
+      expect(Number(await cluster.on(node, "cat /sys/class/net/flannel.1/statistics/rx_packets"))).toBeGreaterThan(0);
     }
   });
 
