@@ -11,7 +11,8 @@ export async function killLeader(site: ClosedSite, voters: readonly string[], du
   const leader = await waitFor("a leader", findLeader, { timeoutMs: site.hypervisor.patienceMs });
   await site.on(leader, "systemctl kill --kill-whom=main --signal=KILL etcd fleetd");
   site.timeline.add(leader, `the leader is killed ${during}`);
-  await site.eventually(status);
+  // The exit code would also be 1 for a disk that the test has made unwritable.
+  await site.eventually(`test "$(${status} | grep -cE ' (leader|follower) ')" = ${voters.length}`);
 }
 
 /** Returns the certificate of a machine. */
