@@ -44,8 +44,9 @@ export async function openSession(options: SessionOptions): Promise<ClusterHost>
   try {
     const wait = async (what: string, probe: (view: ClusterView) => boolean | Promise<boolean>) => {
       const isDone = async () => (await probe(await look(host.info()))) || (await startFault(host));
-      const timeoutMs = Math.max(READY_TIMEOUT_MS * host.info().slowness, READY_TIMEOUT_MIN_MS);
-      const result = await waitFor(what, isDone, { timeoutMs, signal: options.signal, everyMs: 100 });
+      const { slowness } = host.info();
+      const timeoutMs = Math.max(READY_TIMEOUT_MS * slowness, READY_TIMEOUT_MIN_MS);
+      const result = await waitFor(what, isDone, { timeoutMs, signal: options.signal, everyMs: 100 * slowness });
       if (result !== true) throw new ClusterError(result);
     };
     await wait("a quorum of etcd", (view) => view.hasQuorum);

@@ -4,6 +4,7 @@ import { ClusterError } from "./errors.ts";
 
 /**
  * Waits until `probe` returns a value other than undefined or false, and returns it. If a probe throws, it is repeated.
+ * After a slow probe the pause is up to five times `everyMs`: on an emulated machine, probes take the processor from what they wait for.
  * @throws ClusterError after the timeout, with the last error of `probe` as the cause
  */
 export async function waitFor<T>(
@@ -12,9 +13,11 @@ export async function waitFor<T>(
   options: { timeoutMs: number; signal?: AbortSignal | undefined; everyMs?: number },
 ): Promise<T> {
   const startedMs = performance.now();
+  const { everyMs = 50 } = options;
   let lastError: unknown;
   for (;;) {
     options.signal?.throwIfAborted();
+    const probedMs = performance.now();
     try {
       const value = await probe();
       if (value !== undefined && value !== false) return value;
@@ -31,6 +34,6 @@ export async function waitFor<T>(
         { cause: lastError },
       );
     }
-    await sleep(options.everyMs ?? 50);
+    await sleep(Math.max(everyMs, Math.min(3 * (performance.now() - probedMs), 5 * everyMs)));
   }
 }

@@ -148,6 +148,8 @@ async function liveView(host: ClusterHost, watch: SystemWatch, signal: AbortSign
     io,
     isTerminal,
     isShown: true,
+    // Each look takes processor time from emulated machines, and nobody watches the log of a cluster in the background.
+    intervalMs: Math.max(1_000, (isTerminal ? 300 : 1_000) * host.info().slowness),
     signal,
   });
 }
@@ -176,9 +178,11 @@ async function inBackground(opts: UpOptions, io: Io): Promise<void> {
   const isReady = async () => {
     showProgress();
     const info = await client.info();
+    // The host serves its page when it has seen the cluster whole.
+    if (info.page === undefined) return undefined;
     const view = await look(info);
     const hasDemo = opts.demo !== true || (await demoRuns(info, view));
-    return info.page !== undefined && hasDemo && view.hasQuorum && view.machines.every((m) => m.inFleet === true)
+    return hasDemo && view.hasQuorum && view.machines.every((m) => m.inFleet === true)
       ? view
       : undefined;
   };

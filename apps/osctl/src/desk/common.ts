@@ -7,6 +7,7 @@ import type { Io } from "../io.ts";
 import { printable } from "../terminal.ts";
 
 const POLL_MS = 500;
+const POLL_MS_MAX = 3_000;
 /** Time that machines get to boot or to join. */
 const PATIENCE_MS = 900_000;
 /** A reason to wait is printed when it has lasted for this time. */
@@ -120,6 +121,7 @@ export async function until(io: Io, attempt: () => Promise<string | undefined>):
   /** When each reason is to be printed. */
   const due = new Map<string, number>();
   for (;;) {
+    const startMs = performance.now();
     const missing = await attempt().catch((error: unknown) =>
       isPassing(error) ? formatErrorChain(error) : Promise.reject(error),
     );
@@ -130,7 +132,9 @@ export async function until(io: Io, attempt: () => Promise<string | undefined>):
       say(io, `waiting: ${missing}`);
       due.set(missing, Number.POSITIVE_INFINITY);
     }
-    await sleep(POLL_MS, undefined, { signal: io.signal });
+    // Each call is a TLS handshake. A machine that answers slowly needs its processor for what is awaited.
+    const pauseMs = Math.max(POLL_MS, Math.min(2 * (performance.now() - startMs), POLL_MS_MAX));
+    await sleep(pauseMs, undefined, { signal: io.signal });
   }
 }
 
