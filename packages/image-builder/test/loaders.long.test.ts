@@ -37,6 +37,7 @@ const KERNEL_ARGUMENTS = [
   "panic=-1",
   "quiet",
   "mitigations=off",
+  "norandmaps",
   "no_timer_check",
   "cryptomgr.notests",
 ];
