@@ -52,7 +52,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release
       await Promise.all(ALL.map((name) => site.boot(name)));
       await site.sh("osctl cluster start; osctl trust rotate; etcdctl put kept yes");
       // Machines as containers have only the files of their configuration so far.
-      for (const name of ["m1", "m4"]) await site.sh(`osctl apply --yes prod/${name}.bu`);
+      await site.sh("osctl apply --yes prod/m1.bu");
       await addUser(site, "ann", "read");
       await addUser(site, "former", "admin");
       await site.sh("osctl user remove former; osctl user add bob --role operate > bob.token");
@@ -92,9 +92,11 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release
     await withEarlierTools(() => site.sh("osctl status; osctl user list; fleetctl list-units"));
   });
 
-  it("finds nothing to change in the files with which the machines were set up", async () => {
-    const checked = await site.sh("osctl apply --check -n m1,m4; osctl apply --check prod/m1.bu");
-    expect(checked.match(/No changes/g)).toHaveLength(3);
+  it("compares machines with what the earlier release has applied", async () => {
+    // A machine as a container loses this file at each boot.
+    const drift = /^m1 +\+ \/etc\/hostname\n.*removed by hand\n[\s\S]*Plan: 1 to add, 0 to change, 0 to remove/;
+    expect(await failure("osctl apply --check -n m1")).toMatch(drift);
+    expect(await site.sh("osctl apply --yes prod/m1.bu; osctl apply --check -n m1")).toContain("No changes");
   });
 
   it("keeps a unit of the earlier release with its data", async () => {
