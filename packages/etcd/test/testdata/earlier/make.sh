@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Writes three-members.tar.gz. The members listen on 127.66.79.1 to 127.66.79.3.
 set -eu
-old=$1 out=$2 # a checkout of commit 6d6799f with its packages installed; a new directory
+old=$1 out=$2 # a checkout of a release with its packages installed; a new directory
 mkdir "$out"; cd "$out"
 ctl=etcdctl # of Debian's etcd-client 3.5: it passes bytes that are not UTF-8
 all=m1=http://127.66.79.1:2380,m2=http://127.66.79.2:2380,m3=http://127.66.79.3:2380
