@@ -9,7 +9,7 @@ const reason = whyNotBuild() ?? whyNotQemu() ?? whyNotServices();
 if (reason !== undefined) process.stdout.write(`skipped: what npm start -- --vm shows: ${reason}\n`);
 
 /** Timeouts of a start and of an update of all machines, under emulation on a busy host. */
-const START_MS = 900_000;
+const START_MS = 1_800_000;
 const ROLLOUT_MS = 1_500_000;
 const NEXT = "9.0.0";
 

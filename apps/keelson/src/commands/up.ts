@@ -31,7 +31,7 @@ interface UpOptions {
   readonly once?: boolean;
 }
 
-const START_TIMEOUT_MS = 900_000;
+const START_TIMEOUT_MS = 1_800_000;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 /** Exit code after an interrupted start, as shells use it for SIGINT. */
 const INTERRUPTED = 130;
