@@ -20,6 +20,8 @@ if (IS_FULL && lintianProblem !== undefined) process.stdout.write(`skipped: lint
 const ETCD = ["keelson-node", "keelson-etcd", "keelson-tools"];
 const install = (build: "old" | "new") =>
   `apt-get -q -y install ${ETCD.map((name) => `/packages/${build}/${name}_*.deb`).join(" ")}`;
+/** On a terminal of dpkg's own, the lines of the packages' scripts would end with CR LF. */
+const PURGE = "apt-get -q -y -o Dpkg::Use-Pty=0 purge";
 
 /** Runs a program in the folder of the builds and returns its output. */
 async function must(program: string, ...args: string[]): Promise<string> {
@@ -102,7 +104,7 @@ describe.skipIf(problem !== undefined || !IS_FULL).each(suites)("all packages on
     expect(await machine.run("systemctl list-units --state=failed --no-legend")).toBe("");
 
     // The cluster would start it a second time.
-    const said = await machine.run("rm -r hello.service /srv/updates; apt-get -q -y purge --autoremove 'keelson-*'");
+    const said = await machine.run(`rm -r hello.service /srv/updates; ${PURGE} --autoremove 'keelson-*'`);
     expect(said).toMatch(/Stopping the units of fleet on this machine.*\n {2}hello\.service\n/);
     expect(await machine.run("systemctl show --property=ActiveState --value hello.service")).toBe("inactive\n");
     expect(await machine.run(LIST_FILES)).toBe(before);
@@ -191,6 +193,6 @@ it.skipIf(problem !== undefined || !IS_FULL)("the image runs etcd as manifests s
   const variables = "--environment=ETCD_DATA_DIR=/etcd --environment=ALLOW_NONE_AUTHENTICATION=yes";
   expect(await start("user", "/etcd", `--user=1001 --group=0 ${variables}`)).toBe("OK\n1001\n");
   await machine.run("rkt --dir=/disk/rkt run --detach --pod-name=left keelson/etcd:0.0.2 --exec=etcd");
-  expect(await machine.run("apt-get -q -y purge keelson-rkt")).toContain("Stopping the containers of this machine:\n");
+  expect(await machine.run(`${PURGE} keelson-rkt`)).toContain("Stopping the containers of this machine:\n");
   expect(await machine.run("systemctl list-units --state=running --plain --no-legend 'rkt-*'")).toBe("");
 });
