@@ -93,11 +93,11 @@ export class NamedCluster implements AsyncDisposable {
     ).then(({ stdout }) => stdout.trim());
   }
 
-  /** Runs a command as the user `core` over SSH, from another machine of the network. */
-  async ssh(machine: string, command: string): Promise<RunResult> {
+  /** Runs a command over SSH, from another machine of the network. */
+  async ssh(machine: string, command: string, user = "core"): Promise<RunResult> {
     const options = ["StrictHostKeyChecking=no", "UserKnownHostsFile=/dev/null", "ConnectTimeout=30", "BatchMode=yes"];
     const { address } = this.lan.cardOf(machine);
-    const login = ["ssh", "-i", this.#key, ...options.flatMap((one) => ["-o", one]), `core@${address}`, command];
+    const login = ["ssh", "-i", this.#key, ...options.flatMap((one) => ["-o", one]), `${user}@${address}`, command];
     const argv = ["nsenter", `--net=/run/netns/${this.lan.namespace}`, ...login] as const;
     return await run([argv[0], ...argv.slice(1)], { check: false, timeoutMs: 60_000 });
   }
@@ -160,7 +160,7 @@ passwd:
   users:
     - name: core
       uid: 500
-${name === KEYLESS ? "" : `      ssh_authorized_keys:\n        - ${key}\n`}storage:
+${name === KEYLESS ? "" : `      ssh_authorized_keys:\n        - ${key}\n    - name: root\n      ssh_authorized_keys:\n        - ${key}\n`}storage:
   files:
 ${files.join("")}    - path: /home/core/note
       user: { name: core }

@@ -61,6 +61,7 @@ describe.skipIf(reason !== undefined)("machines that only know names", () => {
       const answer = exitCode === 0 ? stdout : stderr.replace(/^.*port 22: /s, "");
       expect(answer.trim()).toBe(name === KEYLESS ? "Connection refused" : "core\n0\nkept");
     }
+    expect(await cluster.ssh("m1", "id -un", "root")).toMatchObject({ stdout: "root\n" });
   });
 
   it("form a cluster, pull a container and find their update server by name", async () => {

@@ -148,6 +148,8 @@ export class Accounts {
       secret[1] = passwordHash === "" ? NO_PASSWORD : passwordHash;
       secret[2] = String(this.#defaults.day);
     }
+    // Without PAM, sshd refuses the keys of an account whose password starts with "!", as that of root does.
+    if (user.sshAuthorizedKeys.length > 0 && /^![!*]*$/.test(secret[1] ?? "")) secret[1] = NO_PASSWORD;
     if (user.groups.length > 0) {
       for (const file of ["group", "gshadow"] as const) {
         for (const line of this.#lines[file]) {
