@@ -59,7 +59,20 @@ export const GROUPS: Readonly<Record<string, Group>> = {
 };
 
 /** The groups that CI runs in rotation. A group is added once it has passed within its time. */
-const ROTATION: readonly string[] = ["packages"];
+const ROTATION: readonly string[] = [
+  "packages",
+  "debian-packages",
+  "npm-packages",
+  "etcd",
+  "one-vm",
+  "image",
+  "kubernetes-services",
+  "mtls",
+  "mtls-slips",
+  "mtls-timelines",
+  "earlier",
+  "earlier-mtls",
+];
 
 /** Returns the group that CI runs for this commit, chosen by the number of commits. */
 export function nextGroup(): string {
