@@ -18,6 +18,14 @@ interface BadRelease {
   readonly reason: RegExp;
 }
 
+/** Returns the image's init with an endless wait before it mounts the root file system. */
+function hangingInit(): string {
+  const init = readFileSync(`${ROOT}image/initramfs/init`, "utf8");
+  const at = init.search(/^if ! mount -t ext4 /m);
+  if (at === -1) throw new Error("the line that mounts the root is not in image/initramfs/init: adapt this test");
+  return `${init.slice(0, at)}busybox sleep 100000\n${init.slice(at)}`;
+}
+
 const BAD_RELEASES: readonly BadRelease[] = [
   {
     name: "the kernel panics",
@@ -27,13 +35,7 @@ const BAD_RELEASES: readonly BadRelease[] = [
   },
   {
     name: "the initramfs hangs",
-    variant: {
-      initramfsInit: readFileSync(`${ROOT}image/initramfs/init`, "utf8").replace(
-        /^mount -t ext4 .*"\$rootdev"/m,
-        (mount) => `busybox sleep 100000\n${mount}`,
-      ),
-      kernelArguments: "keelson.deadman=10",
-    },
+    variant: { initramfsInit: hangingInit(), kernelArguments: "keelson.deadman=10" },
     reason: /stuck in the initramfs before the root was mounted/,
   },
   {
