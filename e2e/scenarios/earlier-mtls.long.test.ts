@@ -47,7 +47,8 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release
     containers.earlier = clone;
     site = await ClosedSite.create(containers);
     await withEarlierTools(async () => {
-      await site.sh(`osctl cluster create prod --machines 4 --addresses ${ALL.map((m) => containers.addressOf(m))}`);
+      const addresses = ALL.map((name) => containers.addressOf(name)).join();
+      await site.sh(`osctl cluster create prod --machines 4 --addresses ${addresses}`);
       await site.tune(ALL);
       await Promise.all(ALL.map((name) => site.boot(name)));
       await site.sh("osctl cluster start; osctl trust rotate; etcdctl put kept yes");

@@ -182,9 +182,7 @@ async function inBackground(opts: UpOptions, io: Io): Promise<void> {
     if (info.page === undefined) return undefined;
     const view = await look(info);
     const hasDemo = opts.demo !== true || (await demoRuns(info, view));
-    return hasDemo && view.hasQuorum && view.machines.every((m) => m.inFleet === true)
-      ? view
-      : undefined;
+    return hasDemo && view.hasQuorum && view.machines.every((m) => m.inFleet === true) ? view : undefined;
   };
   try {
     const wait = { timeoutMs: START_TIMEOUT_MS, signal: ended.signal, everyMs: 200 };
