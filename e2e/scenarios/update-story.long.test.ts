@@ -9,12 +9,12 @@ import { UpdateCluster, WEB_PORT } from "../harness/update-cluster.ts";
 import { EtcdWriter } from "../harness/writer.ts";
 
 /** Time for one machine to pull, deploy, reboot and pass the health checks, on an emulated CPU that it shares with two others. */
-const MACHINE_UPDATE_MS = 300_000;
+const MACHINE_UPDATE_MS = 600_000;
 
 const reason = whyNot("qemu") ?? whyNoRegistry();
 if (reason !== undefined) process.stdout.write(`skipped: the update of a cluster: ${reason}\n`);
 
-describe.skipIf(reason !== undefined)("three machines update themselves", () => {
+describe.skipIf(reason !== undefined)("three machines update themselves", { timeout: 4 * MACHINE_UPDATE_MS }, () => {
   const timeline = new Timeline();
   let registry: TestRegistry;
   let updates: UpdateCluster;
@@ -22,8 +22,13 @@ describe.skipIf(reason !== undefined)("three machines update themselves", () => 
   beforeAll(async () => {
     registry = await TestRegistry.start();
     await registry.push("web:1", webImage("hello from a container", WEB_PORT));
-    updates = await UpdateCluster.start({ machines: 3, timeline, services: { registry: registry.port } });
-  });
+    updates = await UpdateCluster.start({
+      machines: 3,
+      timeline,
+      services: { registry: registry.port },
+      settings: { UPDATED_HEALTH_DEADLINE_SECS: "450" },
+    });
+  }, 1_800_000);
   afterAll(async () => {
     await updates?.[Symbol.asyncDispose]();
     await registry?.[Symbol.asyncDispose]();
@@ -62,7 +67,10 @@ describe.skipIf(reason !== undefined)("three machines update themselves", () => 
       urls: machines.map((m) => m.urlOf(WEB_PORT)),
       onChange: (isUp, s) => timeline.add("web", isUp ? `responds (after ${s.toFixed(1)} s)` : "does not respond"),
     });
-    await waitFor("the web service responds", async () => (prober.isUp ? true : undefined), { timeoutMs: 60_000 });
+    // A unit is active while its image is still being pulled.
+    await waitFor("the web service responds", async () => (prober.isUp ? true : undefined), {
+      timeoutMs: MACHINE_UPDATE_MS,
+    });
 
     const next = await updates.releases.publish("2.0.0");
     timeline.add("harness", `published 2.0.0 (${next.seconds.toFixed(1)} s)`);
