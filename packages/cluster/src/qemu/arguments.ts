@@ -52,8 +52,6 @@ const EMULATED_KERNEL = [
   "audit=0",
   "nowatchdog",
   "no_timer_check",
-  // On a busy host the kernel would give up the TSC, and each look at the clock would be a call to QEMU.
-  "tsc=reliable",
   "cryptomgr.notests",
 ];
 
