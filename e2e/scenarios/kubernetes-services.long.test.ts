@@ -10,6 +10,7 @@ const lack = whyNot("container") ?? whyNoRegistry();
 const programs = lack === undefined ? await kubernetesPrograms() : ({ ok: false, reason: lack } as const);
 const coredns = programs.ok ? await corednsProgram() : programs;
 if (!coredns.ok) process.stdout.write(`skipped: Services of Kubernetes: ${coredns.reason}\n`);
+else if (FLANNEL === undefined) process.stdout.write("skipped: flannel: KEELSON_FLANNEL does not name its programs\n");
 
 /** The checks of kubeadm are about the host's kernel here. The test on VMs passes them. */
 const UNCHECKED = "--ignore-preflight-errors=all";

@@ -43,7 +43,7 @@ const EMULATED_CPU = "qemu64,+rdrand,+ssse3,+sse4.1,+sse4.2,+popcnt,+cx16";
 /**
  * Kernel arguments for emulated machines: no mitigations for speculative execution, no self-tests of ciphers, no security modules without
  * a policy. A boot takes 30 % fewer instructions. With `norandmaps` libraries keep their addresses, so QEMU does not translate them again
- * for each process: that saves another third of the time.
+ * for each process: that saves another quarter of the time.
  */
 const EMULATED_KERNEL = [
   "mitigations=off",
