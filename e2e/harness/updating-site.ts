@@ -41,8 +41,7 @@ export class UpdatingSite implements AsyncDisposable {
 
   static async create(given: Variant = {}, services: Services = {}): Promise<UpdatingSite> {
     await using parts = new AsyncDisposableStack();
-    // On a busy host the kernel gives up the TSC, and each look at the clock is then a call to QEMU.
-    const variant = { ...given, kernelArguments: `${kernelArguments()} tsc=reliable` };
+    const variant = { ...given, kernelArguments: kernelArguments() };
     const registry = parts.use(await TestRegistry.start());
     const releases = parts.use(await Releases.create());
     const { image } = await releases.publishWithImage("1.0.0", variant);

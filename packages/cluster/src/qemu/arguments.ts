@@ -1,3 +1,5 @@
+import { tscArguments } from "./tsc.ts";
+
 /** CPU virtualization: KVM or emulation (TCG). */
 export type Acceleration = "kvm" | "tcg";
 
@@ -61,7 +63,7 @@ export function machineArguments(options: Omit<VmOptions, "disk" | "firmware">):
     "console=ttyS0",
     "panic=-1",
     ...(options.isQuiet === false ? ["systemd.show_status=1"] : ["quiet"]),
-    ...(options.acceleration === "tcg" ? EMULATED_KERNEL : []),
+    ...(options.acceleration === "tcg" ? [...EMULATED_KERNEL, ...tscArguments()] : []),
     ...(options.machineId === undefined ? [] : [`systemd.machine_id=${options.machineId}`]),
     ...(options.hostname === undefined ? [] : [`systemd.hostname=${options.hostname}`]),
     ...(options.kernelArguments ?? []),
