@@ -97,6 +97,17 @@ describe.skipIf(problem !== undefined)("machines as containers", () => {
     expect(address.stdout).toBe("10.77.0.11\n");
   });
 
+  it("reboot out of a trial if the unit for its deadline fails", async () => {
+    const before = await machine(1).bootId();
+    await machine(
+      1,
+    ).exec(`mkdir -p /run/keelson /run/systemd/system/keelson-trial-deadline.service.d && touch /run/keelson/trial &&
+      printf '[Service]\\nExecStartPre=/bin/false\\n' >/run/systemd/system/keelson-trial-deadline.service.d/fail.conf &&
+      systemctl daemon-reload && systemctl start --no-block keelson-trial-deadline`);
+    await waitFor("another boot", async () => (await machine(1).bootId()) !== before, WAIT);
+    await waitFor("both machines", async () => (await machinesInFleet(machine(1))).length === 2, WAIT);
+  });
+
   it("leave fleet at a shutdown only when their units have stopped, if fleetd has drain_on_stop", async () => {
     const [other, drained] = [machine(0), machine(1)];
     await drained.exec(`mkdir /run/systemd/system/fleetd.service.d && cd /run/systemd/system/fleetd.service.d &&
