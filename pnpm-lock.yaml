@@ -192,12 +192,12 @@ importers:
       '@bufbuild/protobuf':
         specifier: 'catalog:'
         version: 2.17.0
+      '@keelson/admin-client':
+        specifier: workspace:*
+        version: link:../../packages/admin-client
       '@keelson/cli':
         specifier: workspace:*
         version: link:../../packages/cli
-      '@keelson/desk':
-        specifier: workspace:*
-        version: link:../../packages/desk
       '@keelson/etcd':
         specifier: workspace:*
         version: link:../../packages/etcd
@@ -272,12 +272,12 @@ importers:
 
   apps/fleetctl:
     dependencies:
+      '@keelson/admin-client':
+        specifier: workspace:*
+        version: link:../../packages/admin-client
       '@keelson/cli':
         specifier: workspace:*
         version: link:../../packages/cli
-      '@keelson/desk':
-        specifier: workspace:*
-        version: link:../../packages/desk
       '@keelson/fleet':
         specifier: workspace:*
         version: link:../../packages/fleet
@@ -309,6 +309,12 @@ importers:
 
   apps/fleetd:
     dependencies:
+      '@keelson/admin-client':
+        specifier: workspace:*
+        version: link:../../packages/admin-client
+      '@keelson/admin-server':
+        specifier: workspace:*
+        version: link:../../packages/admin-server
       '@keelson/cli':
         specifier: workspace:*
         version: link:../../packages/cli
@@ -333,9 +339,6 @@ importers:
       '@keelson/log':
         specifier: workspace:*
         version: link:../../packages/log
-      '@keelson/machine':
-        specifier: workspace:*
-        version: link:../../packages/machine
       '@keelson/types':
         specifier: workspace:*
         version: link:../../packages/types
@@ -444,12 +447,12 @@ importers:
 
   apps/locksmithctl:
     dependencies:
+      '@keelson/admin-client':
+        specifier: workspace:*
+        version: link:../../packages/admin-client
       '@keelson/cli':
         specifier: workspace:*
         version: link:../../packages/cli
-      '@keelson/desk':
-        specifier: workspace:*
-        version: link:../../packages/desk
       '@keelson/etcd-client':
         specifier: workspace:*
         version: link:../../packages/etcd-client
@@ -475,6 +478,12 @@ importers:
 
   apps/osctl:
     dependencies:
+      '@keelson/admin-client':
+        specifier: workspace:*
+        version: link:../../packages/admin-client
+      '@keelson/admin-server':
+        specifier: workspace:*
+        version: link:../../packages/admin-server
       '@keelson/boot':
         specifier: workspace:*
         version: link:../../packages/boot
@@ -487,9 +496,6 @@ importers:
       '@keelson/console':
         specifier: workspace:*
         version: link:../../packages/console
-      '@keelson/desk':
-        specifier: workspace:*
-        version: link:../../packages/desk
       '@keelson/fleet':
         specifier: workspace:*
         version: link:../../packages/fleet
@@ -523,6 +529,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 15.1.0
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
     devDependencies:
       '@keelson/testkit':
         specifier: workspace:*
@@ -570,6 +579,9 @@ importers:
       '@keelson/cli':
         specifier: workspace:*
         version: link:../../packages/cli
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../../packages/host
       '@keelson/log':
         specifier: workspace:*
         version: link:../../packages/log
@@ -601,6 +613,9 @@ importers:
       '@keelson/etcd-client':
         specifier: workspace:*
         version: link:../../packages/etcd-client
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../../packages/host
       '@keelson/linux':
         specifier: workspace:*
         version: link:../../packages/linux
@@ -641,6 +656,9 @@ importers:
 
   e2e:
     devDependencies:
+      '@keelson/admin-client':
+        specifier: workspace:*
+        version: link:../packages/admin-client
       '@keelson/boot':
         specifier: workspace:*
         version: link:../packages/boot
@@ -653,9 +671,6 @@ importers:
       '@keelson/cri':
         specifier: workspace:*
         version: link:../packages/cri
-      '@keelson/desk':
-        specifier: workspace:*
-        version: link:../packages/desk
       '@keelson/etcd-client':
         specifier: workspace:*
         version: link:../packages/etcd-client
@@ -698,6 +713,83 @@ importers:
       axe-core:
         specifier: 'catalog:'
         version: 4.14.1
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/admin-client:
+    dependencies:
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/trust':
+        specifier: workspace:*
+        version: link:../trust
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    devDependencies:
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/admin-server:
+    dependencies:
+      '@keelson/admin-client':
+        specifier: workspace:*
+        version: link:../admin-client
+      '@keelson/coordination':
+        specifier: workspace:*
+        version: link:../coordination
+      '@keelson/etcd-client':
+        specifier: workspace:*
+        version: link:../etcd-client
+      '@keelson/fleet':
+        specifier: workspace:*
+        version: link:../fleet
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/ignition':
+        specifier: workspace:*
+        version: link:../ignition
+      '@keelson/locksmith':
+        specifier: workspace:*
+        version: link:../locksmith
+      '@keelson/log':
+        specifier: workspace:*
+        version: link:../log
+      '@keelson/tls':
+        specifier: workspace:*
+        version: link:../tls
+      '@keelson/trust':
+        specifier: workspace:*
+        version: link:../trust
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+      '@keelson/unit':
+        specifier: workspace:*
+        version: link:../unit
+      '@keelson/update':
+        specifier: workspace:*
+        version: link:../update
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    devDependencies:
+      '@keelson/etcd':
+        specifier: workspace:*
+        version: link:../etcd
+      '@keelson/proto':
+        specifier: workspace:*
+        version: link:../proto
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
@@ -983,22 +1075,6 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
 
-  packages/desk:
-    dependencies:
-      '@keelson/host':
-        specifier: workspace:*
-        version: link:../host
-      '@keelson/trust':
-        specifier: workspace:*
-        version: link:../trust
-      '@keelson/types':
-        specifier: workspace:*
-        version: link:../types
-    devDependencies:
-      vitest:
-        specifier: 'catalog:'
-        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
-
   packages/etcd:
     dependencies:
       '@bufbuild/protobuf':
@@ -1139,6 +1215,9 @@ importers:
       '@keelson/etcd-v2':
         specifier: workspace:*
         version: link:../etcd-v2
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
       '@keelson/mvcc':
         specifier: workspace:*
         version: link:../mvcc
@@ -1454,58 +1533,6 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
 
-  packages/machine:
-    dependencies:
-      '@keelson/coordination':
-        specifier: workspace:*
-        version: link:../coordination
-      '@keelson/desk':
-        specifier: workspace:*
-        version: link:../desk
-      '@keelson/etcd-client':
-        specifier: workspace:*
-        version: link:../etcd-client
-      '@keelson/fleet':
-        specifier: workspace:*
-        version: link:../fleet
-      '@keelson/host':
-        specifier: workspace:*
-        version: link:../host
-      '@keelson/ignition':
-        specifier: workspace:*
-        version: link:../ignition
-      '@keelson/locksmith':
-        specifier: workspace:*
-        version: link:../locksmith
-      '@keelson/log':
-        specifier: workspace:*
-        version: link:../log
-      '@keelson/tls':
-        specifier: workspace:*
-        version: link:../tls
-      '@keelson/trust':
-        specifier: workspace:*
-        version: link:../trust
-      '@keelson/types':
-        specifier: workspace:*
-        version: link:../types
-      '@keelson/update':
-        specifier: workspace:*
-        version: link:../update
-    devDependencies:
-      '@keelson/etcd':
-        specifier: workspace:*
-        version: link:../etcd
-      '@keelson/proto':
-        specifier: workspace:*
-        version: link:../proto
-      '@keelson/testkit':
-        specifier: workspace:*
-        version: link:../testkit
-      vitest:
-        specifier: 'catalog:'
-        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
-
   packages/mvcc:
     dependencies:
       '@keelson/types':
@@ -1624,6 +1651,9 @@ importers:
       '@keelson/cli':
         specifier: workspace:*
         version: link:../cli
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
       '@keelson/oci':
         specifier: workspace:*
         version: link:../oci

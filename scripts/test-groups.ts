@@ -21,7 +21,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "drain-fleet": { files: e2e("drain-vms.long"), only: "fleet:" },
   "drain-kubernetes": { files: e2e("drain-vms.long"), only: "Kubernetes:" },
   // The last release without certificates for machines.
-  earlier: { files: e2e("earlier-image.long", "closed-adoption.slow"), env: { KEELSON_EARLIER: "7635437b" } },
+  earlier: { files: e2e("earlier-image.long", "mtls-adoption.slow"), env: { KEELSON_EARLIER: "7635437b" } },
   "earlier-mtls": { files: e2e("earlier-mtls.long"), env: { KEELSON_EARLIER: "ef9aa324" } },
   etcd: {
     files: [
@@ -34,10 +34,10 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   image: { files: e2e("kernel-features.long", "rebuild.long") },
   kubernetes: { files: e2e("kubernetes-vms.long", "pods.long") },
   "kubernetes-services": { files: e2e("kubernetes-services.long") },
-  mtls: { files: e2e("closed-cluster.slow", "closed-refusals.slow") },
-  "mtls-slips": { files: e2e("closed-slips.long") },
-  "mtls-timelines": { files: e2e("closed-timelines.long") },
-  "mtls-vms": { files: e2e("closed-vms.long") },
+  mtls: { files: e2e("mtls-cluster.slow", "mtls-refusals.slow") },
+  "mtls-slips": { files: e2e("mtls-slips.long") },
+  "mtls-timelines": { files: e2e("mtls-timelines.long") },
+  "mtls-vms": { files: e2e("mtls-vms.long") },
   names: { files: e2e("named-cluster.slow") },
   "npm-packages": { files: e2e("packages.long", "repository-package.long", "api-pages.long") },
   "one-vm": {

@@ -1,6 +1,8 @@
 // Checks file sizes, leftover markers, vague phrases, imports of zod, layer tags, READMEs and tiers of tests. Prints each finding, and exits 1 if there is one.
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import root from "../package.json" with { type: "json" };
+import { VERSION } from "../packages/types/src/version.ts";
 import { ROOT } from "./lib.ts";
 import { GROUPS, MAY_SKIP } from "./test-groups.ts";
 import { isUnitTest, testFiles, tierOf } from "./test-suites.ts";
@@ -43,6 +45,8 @@ for (const manifest of globSync("{packages,apps}/*/package.json", { cwd: ROOT })
     findings.push(`${folder}: no layer tag in turbo.json`);
   if (!existsSync(join(ROOT, folder, "README.md"))) findings.push(`${folder}: no README.md`);
 }
+
+if (VERSION !== root.version) findings.push("the version in package.json has changed: npm run version");
 
 const tests = testFiles();
 const grouped = Object.values(GROUPS).flatMap((group) => group.files);

@@ -1,4 +1,4 @@
-// Processor time of a member for a request with mutual TLS, next to Debian's etcd-server 3.5. Ours checks roles, as in a closed cluster:
+// Processor time of a member for a request with mutual TLS, next to Debian's etcd-server 3.5. Ours checks roles, as in a cluster with mTLS:
 //   npm run bench -- tls
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -21,12 +21,12 @@ const CALLS = {
 
 await using parts = new AsyncDisposableStack();
 const dir = parts.use(await tempDir("bench-tls"));
-const [caFile, pem] = [dir.join(trust.FILES.authorities), dir.join(trust.FILES.machine)];
+const [caFile, pem] = [dir.join(trust.FILES.caBundle), dir.join(trust.FILES.machine)];
 const [key, own] = [trust.newPrivateKey(), trust.newPrivateKey()];
-const authority = { id: trust.keyIdOf(key), key, certificate: trust.authorityCertificate("bench", key, Date.now()) };
-const voter = { name: "m1", role: "voter", hosts: ["127.0.0.1"], nowMs: Date.now() } as const;
-writeFileSync(caFile, authority.certificate);
-writeFileSync(pem, new trust.CertificateSigner().issue(authority, own, voter).certificate + own);
+const ca = { id: trust.keyIdOf(key), key, certificate: trust.caCertificate("bench", key, Date.now()) };
+const server = { name: "m1", role: "server", hosts: ["127.0.0.1"], nowMs: Date.now() } as const;
+writeFileSync(caFile, ca.certificate);
+writeFileSync(pem, new trust.CertificateSigner().issue(ca, own, server).certificate + own);
 writeFileSync(dir.join(trust.FILES.revoked), "");
 
 /** Starts a member. Returns a function that measures its microseconds for a call. */

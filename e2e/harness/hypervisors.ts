@@ -27,7 +27,7 @@ export function fileEntry(path: string, ...lines: readonly string[]): string {
   return `    - path: ${path}\n      contents:\n        inline: |\n${lines.map((line) => `          ${line}\n`).join("")}`;
 }
 
-/** Returns the file of a machine of an open cluster, as in docs/operating/machines.md. */
+/** Returns the file of a machine of a cluster without mTLS, as in docs/operating/machines.md. */
 export function openMachine(name: string, all: readonly string[], hypervisor: Hypervisor): string {
   const urlOf = (port: number, one = name) => `http://${hypervisor.addressOf(one)}:${port}`;
   const etcd = [

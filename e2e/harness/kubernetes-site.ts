@@ -2,9 +2,9 @@ import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "@keelson/host/command";
 import { type TempDir, tempDir } from "@keelson/testkit";
-import { blockWith, type ClosedSite } from "./closed-site.ts";
 import { fileEntry } from "./hypervisors.ts";
 import { pushKubernetesImages } from "./kubernetes-images.ts";
+import { blockWith, type MtlsSite } from "./mtls-site.ts";
 import { podNetworkFiles } from "./pod-network.ts";
 import { webImage } from "./registry.ts";
 import { ROOT } from "./tools.ts";
@@ -22,7 +22,7 @@ export async function buildKubernetesExtension(bin: string, downloads: TempDir):
 }
 
 /** Puts upstream's programs on the operator's path. */
-export function giveKubectl(site: ClosedSite, bin: string, kubeconfig: string): void {
+export function giveKubectl(site: MtlsSite, bin: string, kubeconfig: string): void {
   const PATH = `${bin}:${site.envOf()["PATH"]}`;
   site.variables = { PATH, KUBECONFIG: kubeconfig, KUBECACHEDIR: site.work.join("kube-cache") };
 }
@@ -84,7 +84,7 @@ export class KubernetesSite implements AsyncDisposable {
   /** Writes the files of the machines, and pushes the images that kubeadm will pull. */
   async describe(): Promise<void> {
     const { site, registry, registryName, image } = this.machines;
-    // Two cores cannot emulate a control plane, three nodes and three members of etcd. So m1 is the only voter, and m2 a worker.
+    // Two cores cannot emulate a control plane, three nodes and three members of etcd. So m1 is the only server, and m2 a worker.
     this.machines.names = ["m1", "m2"];
     const create = onPage("osctl cluster create").replace(/--machines 3 (.*),.*/, "$1");
     await this.machines.describe(create, (name) => PATIENCE + podNetworkFiles(this.machines.vms, name));

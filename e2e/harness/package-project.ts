@@ -93,6 +93,7 @@ export async function compile(
   const compilerOptions = {
     noEmit: true,
     strict: true,
+    exactOptionalPropertyTypes: true,
     skipLibCheck: false,
     module,
     target: "es2024",

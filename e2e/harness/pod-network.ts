@@ -1,8 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { run } from "@keelson/host/command";
-import type { ClosedSite } from "./closed-site.ts";
 import { fileEntry, type Vms } from "./hypervisors.ts";
 import type { Target } from "./instances.ts";
+import type { MtlsSite } from "./mtls-site.ts";
 import { NAMES } from "./updating-site.ts";
 
 interface Pod {
@@ -35,7 +35,7 @@ export async function routeToPods(vms: Vms): Promise<void> {
 }
 
 /** Follows the pods that have an address, by the operator's kubectl. */
-export function followPods(site: ClosedSite): (() => readonly Target[]) & AsyncDisposable {
+export function followPods(site: MtlsSite): (() => readonly Target[]) & AsyncDisposable {
   let [targets, isStopped] = [[] as Target[], false];
   const running = (async () => {
     for (; !isStopped; await delay(5_000)) {

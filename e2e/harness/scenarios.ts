@@ -117,7 +117,7 @@ export function clusterScenarios(kind: Kind): void {
       const rest = cluster.machines.filter((m) => m.spec.name !== cut);
       await cluster.provider.partition([[cut], rest.map((m) => m.spec.name)]);
       await waitFor(
-        "steady runs on the majority's side",
+        "steady runs on the quorum's side",
         async () =>
           (await cluster.units(rest[0])).some(
             (r) => r.unit === "steady.service" && r.machine !== cut && r.active === "active",

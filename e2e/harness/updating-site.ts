@@ -1,8 +1,8 @@
 import { appendFile } from "node:fs/promises";
 import { type Services, waitFor } from "@keelson/cluster";
 import type { StatusView } from "@keelson/update/client";
-import { ClosedSite } from "./closed-site.ts";
 import { fileEntry, Vms } from "./hypervisors.ts";
+import { MtlsSite } from "./mtls-site.ts";
 import { kernelArguments } from "./named-cluster.ts";
 import { TestRegistry } from "./registry.ts";
 import { Releases, type Variant } from "./releases.ts";
@@ -17,9 +17,9 @@ const AGENT = [
   "UPDATED_HEALTH_DEADLINE_SECS=900",
 ];
 
-/** Three VMs of a closed cluster with version 1.0.0, an update server and a registry. */
+/** Three VMs of a cluster with mTLS with version 1.0.0, an update server and a registry. */
 export class UpdatingSite implements AsyncDisposable {
-  readonly site: ClosedSite;
+  readonly site: MtlsSite;
   readonly vms: Vms;
   readonly registry: TestRegistry;
   /** Directory of the first version, as from `osctl build`. */
@@ -47,7 +47,7 @@ export class UpdatingSite implements AsyncDisposable {
     const { image } = await releases.publishWithImage("1.0.0", variant);
     const server = parts.use(await UpdateServerProcess.start(releases.root));
     const vms = await Vms.create(NAMES, image, { ...services, updates: server.port, registry: registry.port });
-    const site = parts.use(await ClosedSite.create(vms));
+    const site = parts.use(await MtlsSite.create(vms));
     const own = { site, vms, registry, image };
     return new UpdatingSite(parts.move(), own, (version) => releases.publish(version, variant));
   }

@@ -3,12 +3,12 @@ import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { kubernetesPrograms, tempDir } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { blockWith, type ClosedSite } from "../harness/closed-site.ts";
 import { ControlPlane } from "../harness/control-plane.ts";
 import { InstanceCounter, type Target } from "../harness/instances.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { buildKubernetesExtension, giveKubectl } from "../harness/kubernetes-site.ts";
 import { whyNoLan } from "../harness/lan.ts";
+import { blockWith, type MtlsSite } from "../harness/mtls-site.ts";
 import { followPods, podNetworkFiles, routeToPods } from "../harness/pod-network.ts";
 import { webImage, whyNoRegistry } from "../harness/registry.ts";
 import { ROOT } from "../harness/tools.ts";
@@ -57,7 +57,7 @@ spec:
 describe.skipIf(!programs.ok)("VMs with a service of three instances", { timeout: 2 * UPDATE_MS }, () => {
   const parts = new AsyncDisposableStack();
   let machines: UpdatingSite;
-  let site: ClosedSite;
+  let site: MtlsSite;
   let control: ControlPlane;
 
   beforeAll(async () => {
@@ -71,7 +71,7 @@ describe.skipIf(!programs.ok)("VMs with a service of three instances", { timeout
     await machines.registry.push("web:1", webImage("hello", 80));
     await machines.describe(blockWith("osctl cluster create"), (name) => podNetworkFiles(machines.vms, name));
     await machines.boot();
-    await site.sh("osctl cluster start");
+    await site.sh("osctl cluster bootstrap");
   }, 1_800_000);
   afterAll(async () => await parts.disposeAsync());
   afterEach(async ({ task }) => {

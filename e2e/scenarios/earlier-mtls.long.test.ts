@@ -1,18 +1,18 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { addUser } from "../harness/closed-clients.ts";
-import { underLoad } from "../harness/closed-load.ts";
-import { ClosedSite } from "../harness/closed-site.ts";
 import { EARLIER, earlierClone } from "../harness/earlier.ts";
 import { Containers } from "../harness/hypervisors.ts";
 import { whyNot } from "../harness/kinds.ts";
+import { addUser } from "../harness/mtls-clients.ts";
+import { underLoad } from "../harness/mtls-load.ts";
+import { MtlsSite } from "../harness/mtls-site.ts";
 
 const reason = whyNot("container") ?? (EARLIER === undefined ? "npm run test:long -- earlier-mtls runs it" : undefined);
 if (reason !== undefined) process.stdout.write(`skipped: the upgrade of a cluster with mTLS: ${reason}\n`);
 
-const VOTERS = ["m1", "m2", "m3"];
-const ALL = [...VOTERS, "m4"];
+const SERVERS = ["m1", "m2", "m3"];
+const ALL = [...SERVERS, "m4"];
 const DATABASE = `[Service]
 StateDirectory=db
 ExecStart=/bin/sh -c 'echo started >>/var/lib/db/log; exec sleep infinity'
@@ -21,7 +21,7 @@ ExecStart=/bin/sh -c 'echo started >>/var/lib/db/log; exec sleep infinity'
 // Each test goes on with the cluster of the previous one.
 describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release", { timeout: 900_000 }, () => {
   let containers: Containers;
-  let site: ClosedSite;
+  let site: MtlsSite;
   let clone: string;
   const failure = async (script: string, user?: string) => {
     const { code, stdout, stderr } = await site.try(script, user);
@@ -45,7 +45,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release
     clone = await earlierClone(EARLIER ?? "");
     containers = await Containers.create(ALL);
     containers.earlier = clone;
-    site = await ClosedSite.create(containers);
+    site = await MtlsSite.create(containers);
     await withEarlierTools(async () => {
       const addresses = ALL.map((name) => containers.addressOf(name)).join();
       await site.sh(`osctl cluster create prod --machines 4 --addresses ${addresses}`);
@@ -76,7 +76,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release
   });
 
   it("serves the tools of both versions while its machines have both", async () => {
-    await underLoad(site, VOTERS, () => reboot("m1"), { isWatched: false, isCompared: false });
+    await underLoad(site, SERVERS, () => reboot("m1"), { isWatched: false, isCompared: false });
     await addUser(site, "dana", "operate");
     await withEarlierTools(() => site.sh("osctl status; fleetctl list-machines", "dana"));
     await site.sh("osctl user remove dana; osctl trust rotate --without ann; osctl status");
@@ -107,7 +107,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release
     await databaseRuns();
   });
 
-  it("lets a voter and a worker roll back", async () => {
+  it("lets a server and a worker roll back", async () => {
     for (const name of ["m1", "m4"]) await reboot(name, clone);
     await databaseRuns();
     await addUser(site, "erin", "read");

@@ -30,7 +30,7 @@ it.skipIf(reason !== undefined)(
       timeline.add(machine.spec.name, `power cut: of ${unflushedWrites} writes ${lostWrites} lost, ${tornWrites} torn`);
       await load.more(20);
       await machine.restart();
-      // The next power cut needs this machine for the majority.
+      // The next power cut needs this machine for the quorum.
       await load.more(20);
       timeline.add(machine.spec.name, "runs again");
     }

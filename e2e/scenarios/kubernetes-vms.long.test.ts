@@ -2,10 +2,10 @@
 import { writeFile } from "node:fs/promises";
 import { kubernetesPrograms } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import type { ClosedSite } from "../harness/closed-site.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { KubernetesSite, onPage } from "../harness/kubernetes-site.ts";
 import { whyNoLan } from "../harness/lan.ts";
+import type { MtlsSite } from "../harness/mtls-site.ts";
 import { whyNoRegistry } from "../harness/registry.ts";
 
 const lack = whyNot("qemu") ?? whyNoRegistry() ?? (await whyNoLan());
@@ -27,7 +27,7 @@ interface Summary {
 
 describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () => {
   let cluster: KubernetesSite;
-  let site: ClosedSite;
+  let site: MtlsSite;
 
   beforeAll(async () => {
     cluster = await KubernetesSite.create(programs.ok ? programs.bin : "");

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { VERSION } from "../../packages/types/src/version.ts";
 import { ROOT } from "../lib.ts";
 import { isForAll } from "../libraries.ts";
 
@@ -50,8 +51,10 @@ export async function withDependencies(folders: readonly string[], known = new S
   return known;
 }
 
-export const readManifest = async (directory: string): Promise<Manifest> =>
-  JSON.parse(await readFile(join(directory, "package.json"), "utf8")) as Manifest;
+export const readManifest = async (directory: string): Promise<Manifest> => ({
+  ...(JSON.parse(await readFile(join(directory, "package.json"), "utf8")) as Manifest),
+  version: VERSION,
+});
 
 /** Reads a library of the workspace. */
 export async function readLibrary(folder: string): Promise<Library> {

@@ -29,7 +29,7 @@ export async function buildOciImage(work: string, output: string, sources: Sourc
   const config = await add(JSON.stringify(configOf(diffId, sources)), `${TYPE}.config.v1+json`);
   const manifest = { schemaVersion: 2, mediaType: `${TYPE}.manifest.v1+json`, config, layers: [layer] };
   // A tag cannot have a plus.
-  const tag = sources.version.replaceAll("+", "-");
+  const tag = sources.version.replaceAll(/[+~]/g, "-");
   const entry = {
     ...(await add(JSON.stringify(manifest), manifest.mediaType)),
     annotations: {

@@ -27,7 +27,10 @@ export const PACKAGES: readonly Package[] = [
     name: "keelson-etcd",
     programs: { etcd: "distributed key-value store" },
     // Not etcd.service: purging the package etcd-server later disables a unit of that name. See packaging/README.md.
-    files: { [`${UNITS}/keelson-etcd.service`]: `image/rootfs/${UNITS}/etcd.service` },
+    files: {
+      [`${UNITS}/keelson-etcd.service`]: `image/rootfs/${UNITS}/etcd.service`,
+      [`${UNITS}/keelson-etcd.service.d/10-mtls.conf`]: `image/rootfs/${UNITS}/etcd.service.d/10-mtls.conf`,
+    },
     links: { [`${UNITS}/etcd.service`]: "keelson-etcd.service" },
     enabled: ["keelson-etcd.service"],
     optional: [],
@@ -40,7 +43,7 @@ export const PACKAGES: readonly Package[] = [
       fleetctl: "runs systemd units on a cluster",
       ignition: "checks and translates configurations of machines",
       locksmithctl: "manages the reboot lock of a cluster",
-      osctl: "builds, publishes and updates Keelson OS",
+      osctl: "creates and operates clusters, and builds Keelson OS",
     },
     files: {},
     enabled: [],
@@ -49,7 +52,10 @@ export const PACKAGES: readonly Package[] = [
   {
     name: "keelson-fleet",
     programs: { fleetd: "places systemd units on the machines of a cluster" },
-    files: unitsOfImage("fleetd.service"),
+    files: {
+      ...unitsOfImage("fleetd.service", "fleetd.service.d/10-mtls.conf"),
+      ...ofImage("usr/lib/tmpfiles.d/keelson-trust.conf"),
+    },
     enabled: ["fleetd.service"],
     optional: [],
   },

@@ -81,10 +81,10 @@ async function lastCommit(): Promise<Commit> {
   return { epoch: Number(time), hash, tags };
 }
 
-/** Returns the version of a tagged release, or one that is newer than that of every earlier commit, such as `0.1.0+20261221181112.1a2b3c4`. */
+/** Returns the version of a tagged release, or one between those of earlier commits and that release, such as `0.4.0~20261221181112.1a2b3c4`. */
 async function versionOf({ epoch, hash, tags }: Commit): Promise<string> {
   const { version } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8")) as { version: string };
   if (tags.includes(`v${version}`)) return version;
   const time = new Date(epoch * 1000).toISOString().replaceAll(/\D/g, "").slice(0, 14);
-  return `${version}+${time}.${hash}`;
+  return `${version}~${time}.${hash}`;
 }

@@ -277,7 +277,7 @@ describe.skipIf(whyNoNode !== undefined)("crid", () => {
     expect(await node.sh("journalctl --unit crid")).not.toMatch(/wrong-word|secret\b/);
   });
 
-  it("refuses what it cannot do with the way out, and leaves nothing of it", async () => {
+  it("refuses what it cannot do with the remedy, and leaves nothing of it", async () => {
     const sandbox = await client.sandbox();
     const files = () =>
       node.sh(`ls /var/lib/rkt/pods/cri; find /var/lib/rkt/pods/cri/${sandbox} -path "*/apps/*"; ${ADDRESSES}`);

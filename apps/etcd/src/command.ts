@@ -9,6 +9,8 @@ import { JOURNAL } from "./logging/log-config.ts";
 import { readValues } from "./read-values.ts";
 import { UsageError } from "./usage.ts";
 
+/** Time after which a member of a cluster with mTLS reports its start to systemd, even if it does not serve. */
+const QUORUM_WAIT_MS = 15_000;
 const ARCHITECTURE = process.arch === "x64" ? "amd64" : process.arch;
 const VERSION_TEXT = `etcd Version: ${SERVER_VERSION}\nGit SHA: keelson\nGo Version: none (Node ${process.version})\nGo OS/Arch: ${process.platform}/${ARCHITECTURE}\n`;
 
@@ -113,9 +115,11 @@ async function run(config: ProgramConfig, logger: Logger, onReady: OnReady, fail
   const { withInitialCluster } = await import("./discovery/initial-cluster.ts");
   const options = await withInitialCluster(config, logger);
   const { trust } = config;
-  const closed = trust && (await import("@keelson/trust/etcd")).closedMember(trust.directory, trust.socket, logger);
-  const tlsPolicy = { ...options.tlsPolicy, ...closed?.tlsPolicy };
-  const etcd = await Etcd.start({ ...options, ...closed, tlsPolicy, logger });
+  const mtls = trust && (await import("@keelson/trust/etcd")).mtlsMember(trust.directory, trust.socket, logger);
+  const tlsPolicy = { ...options.tlsPolicy, ...mtls?.tlsPolicy };
+  // fleetd starts after etcd, and without a quorum it is needed most: it renews certificates and serves osctl.
+  const impatience = trust && setTimeout(() => void systemd.ready("waiting for a quorum"), QUORUM_WAIT_MS).unref();
+  const etcd = await Etcd.start({ ...options, ...mtls, tlsPolicy, logger });
   close = () => etcd.close();
   void etcd.failed.then((error) => {
     if (stopping) return;
@@ -127,6 +131,7 @@ async function run(config: ProgramConfig, logger: Logger, onReady: OnReady, fail
   } catch {
     return; // stopped before it was ready; the reason is logged
   }
+  clearTimeout(impatience);
   onReady(logger, etcd.clientUrls);
   const problem = await systemd.ready(`serving client requests on ${etcd.clientUrls.join(", ")}`);
   if (problem !== undefined) logger.warn("failed to notify systemd for readiness", { error: problem });

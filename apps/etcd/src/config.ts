@@ -16,7 +16,7 @@ import { type FlagValues, UsageError } from "./usage.ts";
 export interface ProgramConfig {
   readonly options: EtcdOptions & { readonly name: string; readonly advertisePeerUrls: readonly string[] };
   readonly dataDir: string;
-  /** Set for a member of a closed cluster. */
+  /** Set for a member of a cluster with mTLS. */
   readonly trust?: { readonly directory: string; readonly socket: string };
   readonly discovery: DiscoveryConfig;
   readonly log: LogConfig;

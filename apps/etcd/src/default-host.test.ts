@@ -1,6 +1,6 @@
+import { defaultInterface } from "@keelson/host/address";
 import { expect, it } from "vitest";
 import { toConfig } from "./config.ts";
-import { defaultInterface } from "./default-host.ts";
 import { parseFlags } from "./parse-flags.ts";
 
 it("finds the interface of the default route", () => {

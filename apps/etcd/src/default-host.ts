@@ -1,23 +1,12 @@
-import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
+import { defaultInterface } from "@keelson/host/address";
+import { readKernelFile } from "@keelson/host/proc";
 
 /** Finds the IPv4 address of the interface with the default route. Undefined without such a route, and on other systems than Linux. */
 export function defaultHost(): string | undefined {
-  let routes: string;
-  try {
-    routes = readFileSync("/proc/net/route", "utf8");
-  } catch {
-    return undefined;
-  }
-  const name = defaultInterface(routes);
+  const name = defaultInterface(readKernelFile("/proc/net/route"));
   const addresses = name === undefined ? [] : (networkInterfaces()[name] ?? []);
   return addresses.find(({ family }) => family === "IPv4")?.address;
-}
-
-/** Returns the interface of the first default route in /proc/net/route, which has the lowest metric. */
-export function defaultInterface(routes: string): string | undefined {
-  const rows = routes.split("\n").map((line) => line.split("\t"));
-  return rows.find((row) => row[1] === "00000000" && row[7] === "00000000")?.[0];
 }
 
 /**

@@ -151,7 +151,7 @@ const SECURITY: Readonly<Record<string, Row>> = {
   "trust-directory": used(
     "string",
     "",
-    "directory in which fleetd keeps the certificates of a closed cluster; replaces the flags about TLS, and applies roles",
+    "directory in which fleetd keeps the certificates of a cluster with mTLS; replaces the flags about TLS, and applies roles",
   ),
   "local-socket": used("string", "", "path of a Unix socket for clients of this machine, besides --listen-client-urls"),
   cors: used("string", "*", "comma-separated origins whose web pages may read responses"),

@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { runProcess, TestAuthority, tempDir } from "@keelson/testkit";
+import { runProcess, TestCa, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { MAIN } from "./support.ts";
 
@@ -79,7 +79,7 @@ it.skipIf(!canRun)(
   { timeout: 300_000 },
   async () => {
     await using dir = await tempDir("srv");
-    new TestAuthority(dir.path).issue("server", { hosts: ["example.test", "secure.example.test"] });
+    new TestCa(dir.path).issue("server", { hosts: ["example.test", "secure.example.test"] });
     const { code, stdout, stderr } = await runProcess(
       "unshare",
       ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", SCRIPT, "sh"].concat(

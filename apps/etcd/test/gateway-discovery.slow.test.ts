@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { createServer } from "node:tls";
-import { TestAuthority, tempDir } from "@keelson/testkit";
+import { TestCa, tempDir } from "@keelson/testkit";
 import { TlsClient } from "@keelson/tls";
 import { expect, it } from "vitest";
 import { forward, isTrusted, type MemberPool } from "../src/gateway.ts";
@@ -13,7 +13,7 @@ const clientOf = (serverName: string, ca?: Buffer) =>
 
 it("trusts a member from DNS only with a certificate for the domain, issued by the given CA", async () => {
   await using dir = await tempDir("gateway");
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const { certFile, keyFile } = ca.issue("member", { hosts: ["example.org"] });
   const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
   await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));

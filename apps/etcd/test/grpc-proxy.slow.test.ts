@@ -4,7 +4,7 @@ import {
   freePort,
   runEtcdctl,
   runProcess,
-  TestAuthority,
+  TestCa,
   tempDir,
   upstreamEtcdctl,
   upstreamEtcdServer,
@@ -18,7 +18,7 @@ if (!found.ok) process.stderr.write(`skipped: Debian's etcdctl through our proxy
 
 it.skipIf(!found.ok)("serves Debian's etcdctl, which has no certificate for the members", async () => {
   await using dir = await tempDir("grpc-proxy");
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const server = ca.issue("server", { hosts: ["127.0.0.1"] });
   const proxys = ca.issue("", { usage: "clientAuth" }, "proxy");
   const [member, peer, port] = [await freePort(), await freePort(), await freePort()];
@@ -83,7 +83,7 @@ it.skipIf(!found.ok)("serves Debian's etcdctl, which has no certificate for the 
 
 it("rejects a client certificate with a common name, with upstream's text", async () => {
   await using dir = await tempDir("grpc-proxy");
-  const { certFile, keyFile } = new TestAuthority(dir.path).issue("root", { usage: "clientAuth" });
+  const { certFile, keyFile } = new TestCa(dir.path).issue("root", { usage: "clientAuth" });
   const [listen, dead] = [await freePort(), await freePort()];
   const args = ["grpc-proxy", "start", `--listen-addr=127.0.0.1:${listen}`, `--endpoints=127.0.0.1:${dead}`];
   const cases = [[`--cert=${certFile}`, `--key=${keyFile}`], [`--cert=${certFile}`], [`--key=${keyFile}`]];

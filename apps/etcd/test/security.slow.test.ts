@@ -6,7 +6,7 @@ import {
   type ProcessHandle,
   runEtcdctl,
   type TempDir,
-  TestAuthority,
+  TestCa,
   tempDir,
   upstreamEtcdctl,
 } from "@keelson/testkit";
@@ -22,7 +22,7 @@ afterAll(() => dir[Symbol.asyncDispose]());
 const READY = /ready to serve client requests/;
 
 it("starts with kubeadm's flags, and its probes answer", async () => {
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const server = ca.issue("server", { hosts: ["127.0.0.1", "localhost"] });
   const health = ca.issue("kube-etcd-healthcheck-client", { usage: "clientAuth" });
   const [client, peer, metrics] = [await freePort(), await freePort(), await freePort()];
@@ -136,7 +136,7 @@ tls-max-version: 'TLS1.3'
 });
 
 it("serves TLS on a Unix socket, and writes to the journal with priorities", async () => {
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const { certFile, keyFile } = ca.issue("socket", { hosts: ["localhost"] });
   const url = `unixs://${dir.join("etcd.sock")}`;
   const peer = `http://127.0.0.1:${await freePort()}`;

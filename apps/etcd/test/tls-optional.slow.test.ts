@@ -5,7 +5,7 @@ import {
   replaceCertificate,
   runEtcdctl,
   runProcess,
-  TestAuthority,
+  TestCa,
   tempDir,
   upstreamEtcdctl,
 } from "@keelson/testkit";
@@ -15,11 +15,11 @@ import { ProcessCluster } from "./support.ts";
 const WAIT = { timeoutMs: 60_000 };
 const secure = (url: string) => url.replace("http:", "https:");
 
-it("an open cluster changes over to TLS on its ports", async ({ skip }) => {
+it("a cluster without mTLS changes over to TLS on its ports", async ({ skip }) => {
   const found = await upstreamEtcdctl("3.5");
   if (!found.ok) return skip(found.reason);
   await using dir = await tempDir("tls-optional");
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const own = ca.issue("client");
   const [certFile, keyFile, caFile] = [dir.join("late.crt"), dir.join("late.key"), dir.join("late-ca.crt")];
   const files = ["", "peer-"].flatMap((kind) => [

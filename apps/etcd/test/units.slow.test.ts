@@ -1,5 +1,5 @@
 import { writeFile } from "node:fs/promises";
-import { freePort, runProcess, startProcess, TestAuthority, tempDir, upstreamEtcdServer } from "@keelson/testkit";
+import { freePort, runProcess, startProcess, TestCa, tempDir, upstreamEtcdServer } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { SWALLOWED } from "../src/flags.ts";
 import { KNOWN } from "../src/parse-flags.ts";
@@ -116,7 +116,7 @@ const LAUNCHES: Readonly<Record<string, (at: Place) => Launch>> = {
 
 it.each(Object.entries(LAUNCHES))("starts with the settings of %s", { timeout: 90_000 }, async (_title, launch) => {
   await using dir = await tempDir("units");
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const { certFile: cert, keyFile: key } = ca.issue("etcd", { hosts: ["127.0.0.1"] });
   const address = async () => `127.0.0.1:${await freePort()}`;
   const [client, peer, metrics] = [await address(), await address(), await address()];

@@ -1,5 +1,5 @@
+import { withCluster } from "@keelson/admin-client/variables";
 import { runEtcdTool } from "@keelson/cli";
-import { withCluster } from "@keelson/desk/variables";
 import { run } from "./cli.ts";
 import { processIo } from "./io.ts";
 

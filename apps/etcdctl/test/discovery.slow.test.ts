@@ -1,5 +1,5 @@
 import { Etcd } from "@keelson/etcd";
-import { TestAuthority, tempDir } from "@keelson/testkit";
+import { TestCa, tempDir } from "@keelson/testkit";
 import { Command } from "commander";
 import { expect, it } from "vitest";
 import { connect } from "../src/connect.ts";
@@ -8,7 +8,7 @@ import { captureIo } from "./capture-io.ts";
 
 it("--insecure-discovery=false accepts only servers with a certificate for the domain", async () => {
   await using dir = await tempDir("discovery");
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const get = async (isInsecure: boolean, ...hosts: string[]) => {
     await using etcd = await Etcd.start({ inMemory: true, clientTls: ca.issue("server", { hosts }) });
     const program = new Command();

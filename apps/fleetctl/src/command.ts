@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import { withCluster } from "@keelson/admin-client/variables";
 import { decodeText } from "@keelson/cli";
-import { withCluster } from "@keelson/desk/variables";
 import { runProgram } from "./program.ts";
 
 const interrupted = new AbortController();

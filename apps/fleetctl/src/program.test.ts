@@ -1,4 +1,5 @@
 import { eventually } from "@keelson/testkit";
+import { VERSION } from "@keelson/types";
 import { UnitManagerError } from "@keelson/unit";
 import { describe, expect, it, vi } from "vitest";
 import { HELLO, IDS, ok, TestFleet } from "./testing.ts";
@@ -90,7 +91,7 @@ describe("commands", () => {
     );
   });
 
-  it("restart starts a unit again that stops after the time limit", async () => {
+  it("restart starts a unit again that stops after the timeout", async () => {
     fleet.files["w.service"] = `${HELLO}\n[X-Fleet]\nMachineID=113f16a7\n`;
     await fleetctl("start w.service");
     const [first] = fleet.managers;
@@ -133,7 +134,7 @@ describe("commands", () => {
     expect(fleet.managers.map((manager) => manager.running())).toEqual([[], []]);
   });
 
-  it("stop names the machines on which a global unit still runs after the time limit", async () => {
+  it("stop names the machines on which a global unit still runs after the timeout", async () => {
     fleet.files["g.service"] = `${HELLO}\n[X-Fleet]\nGlobal=true\n`;
     await fleetctl("start g.service");
     const [, second] = fleet.managers;
@@ -409,8 +410,8 @@ describe("commands", () => {
 
 describe("the program", () => {
   it.each([
-    ["version", ok("fleetctl version 0.1.0\n")],
-    ["--version", ok("fleetctl version 0.1.0\n")],
+    ["version", ok(`fleetctl version ${VERSION}\n`)],
+    ["--version", ok(`fleetctl version ${VERSION}\n`)],
     ["start", ok("", "No units given\n")],
     ["--request-timeout 5 star", ok("", "No units given\n")],
     ["--request-timeout 5 ssh m1", fails(expect.stringContaining("fleetctl has no command ssh: "))],

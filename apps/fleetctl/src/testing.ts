@@ -64,7 +64,7 @@ export class TestFleet {
   async fleetctl(line: string, env: Record<string, string> = {}) {
     const [out, err]: [string[], string[]] = [[], []];
     const argv = line === "" ? [] : line.split(" ");
-    // Only pauses take time: a process that stands still for a while, as on a busy machine, must not use up fleetctl's time limits.
+    // Only pauses take time: a process that stands still for a while, as on a busy machine, must not use up fleetctl's timeouts.
     let nowMs = 0;
     const exitCode = await runProgram(
       argv,

@@ -56,7 +56,7 @@ export async function waitForGlobal(
 
 /**
  * Waits until a global unit has stopped on all machines, or with `inactive` until they have unloaded it. A machine that
- * sees only a start that follows would keep the old processes. Prints a warning with the machines that take longer than the time limit.
+ * sees only a start that follows would keep the old processes. Prints a warning with the machines that take longer than the timeout.
  */
 export async function waitForGlobalStop(
   { io, client }: Context,

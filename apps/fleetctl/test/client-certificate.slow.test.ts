@@ -1,9 +1,9 @@
-import { TestAuthority, tempDir } from "@keelson/testkit";
+import { TestCa, tempDir } from "@keelson/testkit";
 import { afterAll, expect, it } from "vitest";
 import { IDS, ok, TestFleet } from "../src/testing.ts";
 
 const dir = await tempDir("fleetctl-tls");
-const ca = new TestAuthority(dir.path);
+const ca = new TestCa(dir.path);
 const client = ca.issue("operator", { usage: "clientAuth" });
 const fleet = new TestFleet({
   listen: ["http://127.0.0.1:0", "https://127.0.0.1:0"],

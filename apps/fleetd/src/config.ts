@@ -3,8 +3,8 @@ import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { decodeText, flagOfSetting, Settings, type SettingTexts } from "@keelson/cli";
 import { ConfigError, type ManagerChoice } from "@keelson/fleet";
+import { machineAddress } from "@keelson/host/address";
 import { CoreError } from "@keelson/types";
-import { machineAddress } from "./address.ts";
 import { type ApiTls, apiTls, isLoopback, plainAddresses } from "./api-tls.ts";
 import { readablePath, readFile } from "./read-file.ts";
 import { parseConfFile, parseEnvironment, parseMetadata, SETTINGS, type SettingName } from "./settings.ts";
@@ -40,7 +40,7 @@ export interface Config {
   readonly memoryPath: string;
   readonly listen: readonly string[];
   readonly apiTls: ApiTls;
-  /** Set on a machine that can be part of a closed cluster. */
+  /** Set on a machine that can be part of a cluster with mTLS. */
   readonly trust?: { readonly directory: string; readonly joinFile: string };
   /** Address of the web page. */
   readonly console?: string;

@@ -1,10 +1,11 @@
 import { readFile, realpath } from "node:fs/promises";
 import { isIPv4 } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import { machineAddress } from "@keelson/host/address";
 import { replaceFile } from "@keelson/host/files";
+import { ifMissing } from "@keelson/host/optional";
 import type { Logger } from "@keelson/types";
 import { parseEnvironmentFile } from "@keelson/unit";
-import { machineAddress } from "./address.ts";
 import type { Config } from "./config.ts";
 
 /** IPv4 addresses of a machine; empty when it has none. */
@@ -41,11 +42,8 @@ export function withAddresses(text: string, addresses: MachineAddresses): string
 /** Writes the addresses to the file, unless it has them. */
 export async function writeAddresses(path: string, addresses: MachineAddresses): Promise<void> {
   // The file may be a link. A missing one is created.
-  const file = await realpath(path).catch(() => path);
-  const before = await readFile(file, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return "";
-    throw error;
-  });
+  const file = await realpath(path).catch(ifMissing(path));
+  const before = await readFile(file, "utf8").catch(ifMissing(""));
   const after = withAddresses(before, addresses);
   if (after !== before) await replaceFile(file, after);
 }

@@ -1,8 +1,8 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import type { Fleetd } from "@keelson/fleet";
+import { chooseAddress, machineAddress } from "@keelson/host/address";
 import { silentLogger } from "@keelson/types";
 import { expect, it, vi } from "vitest";
-import { chooseAddress, machineAddress } from "./address.ts";
 import { loadConfig } from "./config.ts";
 import { LiveSettings } from "./live-settings.ts";
 

@@ -1,17 +1,17 @@
+import type { AdminServer } from "@keelson/admin-server";
 import type { Fleetd, Reconfiguration } from "@keelson/fleet";
-import type { ClosedMachine } from "@keelson/machine";
+import { machineAddress } from "@keelson/host/address";
 import type { Logger } from "@keelson/types";
-import { machineAddress } from "./address.ts";
-import { inClosedCluster } from "./closed.ts";
 import type { Config } from "./config.ts";
 import { publishAddresses } from "./environment-file.ts";
+import { withMtls } from "./mtls.ts";
 
 /** Applies changed settings of machine, TTL and engine to a running fleetd. */
 export class LiveSettings {
   readonly #fleetd: Pick<Fleetd, "reconfigure">;
   readonly #read: () => Config;
   readonly #logger: Logger;
-  readonly #closed: Pick<ClosedMachine, "memory" | "standby" | "moveTo" | "onChange"> | undefined;
+  readonly #admin: Pick<AdminServer, "state" | "standby" | "moveTo" | "onChange"> | undefined;
   #current: Config;
   /** What engine and agent run with. */
   #applied = "";
@@ -21,9 +21,9 @@ export class LiveSettings {
     current: Config,
     read: () => Config,
     logger: Logger,
-    closed?: Pick<ClosedMachine, "memory" | "standby" | "moveTo" | "onChange">,
+    admin?: Pick<AdminServer, "state" | "standby" | "moveTo" | "onChange">,
   ) {
-    this.#closed = closed;
+    this.#admin = admin;
     this.#fleetd = fleetd;
     this.#current = current;
     this.#read = read;
@@ -53,13 +53,13 @@ export class LiveSettings {
     await this.#apply({ ...this.#current, machine: { ...machine, publicIp } });
   }
 
-  /** Applies what follows from the machine's place in a closed cluster whenever that changes. @param started what fleetd was started with */
+  /** Applies what follows from the machine's place in a cluster with mTLS whenever that changes. @param started what fleetd was started with */
   followCluster(started: Reconfiguration): void {
     this.#applied = JSON.stringify(started);
     const check = () => {
       if (JSON.stringify(this.#changes()) !== this.#applied) void this.#apply(this.#current);
     };
-    this.#closed?.onChange(check);
+    this.#admin?.onChange(check);
     check();
   }
 
@@ -67,14 +67,14 @@ export class LiveSettings {
     this.#current = next;
     const changes = this.#changes();
     this.#applied = JSON.stringify(changes);
-    this.#closed?.moveTo(next.machine.publicIp);
+    this.#admin?.moveTo(next.machine.publicIp);
     await publishAddresses(next, this.#logger);
     await this.#fleetd.reconfigure(changes);
   }
 
   #changes(): Reconfiguration {
     const { machine, ttlMs, hasEngine, standby } =
-      this.#closed === undefined ? this.#current : inClosedCluster(this.#current, this.#closed);
+      this.#admin === undefined ? this.#current : withMtls(this.#current, this.#admin);
     return { machine, ttlMs, hasEngine, standby };
   }
 }

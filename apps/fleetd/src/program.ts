@@ -60,7 +60,7 @@ async function runWithSettings(
     return await run(load());
   } catch (error) {
     if (!isUsageError(error)) throw error;
-    const { hasAdminApi } = await import("./closed.ts");
+    const { hasAdminApi } = await import("./mtls.ts");
     const standby = `fleetd runs no units until its settings are corrected: ${formatErrorChain(error)}`;
     // Whether an address is usable shows only when it is opened.
     for (const ignored of [["console"], ["console", "listen"]] as const) {

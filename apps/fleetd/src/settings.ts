@@ -73,9 +73,9 @@ export const SETTINGS = {
   trust_directory: {
     kind: "string",
     fallback: "",
-    help: "directory for the keys of a machine of Keelson OS in a closed cluster (default: none, it cannot join one)",
+    help: "directory for the keys of a machine of Keelson OS in a cluster with mTLS (default: none, it cannot join one)",
   },
-  join_file: { kind: "string", fallback: "", help: "file with the token for a closed cluster; it need not exist" },
+  join_file: { kind: "string", fallback: "", help: "file with the token for a cluster with mTLS; it need not exist" },
   advertise_url: {
     kind: "string",
     fallback: "",

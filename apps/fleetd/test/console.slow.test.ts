@@ -1,5 +1,5 @@
 import { Etcd } from "@keelson/etcd";
-import { eventually, TestAuthority, tempDir } from "@keelson/testkit";
+import { eventually, TestCa, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { TestMachine } from "./harness.ts";
 
@@ -19,7 +19,7 @@ it("serves a read-only page with the machines, their units, and the units' logs 
   await using dir = await tempDir("console");
   await using etcd = await Etcd.start({ inMemory: true });
   // Longer than a busy machine may stand still.
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const { certFile, keyFile } = ca.issue("machine", { hosts: ["127.0.0.1"] });
   const files = [`--cert-file=${certFile}`, `--key-file=${keyFile}`, `--trusted-ca-file=${ca.caFile}`];
   const flags = ["--agent-ttl=20s", ...files];

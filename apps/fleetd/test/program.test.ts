@@ -1,4 +1,5 @@
 import { runProcess } from "@keelson/testkit";
+import { VERSION } from "@keelson/types";
 import { expect, it } from "vitest";
 
 const MAIN = new URL("../src/main.ts", import.meta.url).pathname;
@@ -6,8 +7,8 @@ const USAGE = "Run 'fleetd --help' for usage.\n";
 const fleetd = (...args: string[]) => runProcess(process.execPath, [MAIN, ...args]);
 
 it.each([
-  [["--version"], 0, "fleetd version 0.1.0\n", ""],
-  [["version"], 0, "fleetd version 0.1.0\n", ""],
+  [["--version"], 0, `fleetd version ${VERSION}\n`, ""],
+  [["version"], 0, `fleetd version ${VERSION}\n`, ""],
   [["--bogus"], 2, "", `error: unknown option '--bogus'\n${USAGE}`],
   [["bogus"], 2, "", `error: unknown command 'bogus'\n${USAGE}`],
   [["unit-manager"], 2, "", `error: required option '--directory <dir>' not specified\n${USAGE}`],

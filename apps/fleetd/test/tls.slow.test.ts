@@ -9,7 +9,7 @@ import {
   runProcess,
   startProcess,
   type TempDir,
-  TestAuthority,
+  TestCa,
   type TestCertificate,
 } from "@keelson/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -20,7 +20,7 @@ const IDS = ["1".repeat(32), "2".repeat(32)] as const;
 const PATIENT = { timeoutMs: 60_000 };
 
 let dir: TempDir;
-let ca: TestAuthority;
+let ca: TestCa;
 let ann: TestCertificate;
 let etcd: Etcd;
 let machines: TestMachine[];
@@ -29,7 +29,7 @@ let crlFile: string;
 
 beforeAll(async () => {
   dir = await memoryDir("fleetd-tls");
-  ca = new TestAuthority(dir.path);
+  ca = new TestCa(dir.path);
   ann = ca.issue("ann", { usage: "clientAuth" });
   crlFile = ca.writeRevocationList();
   etcd = await Etcd.start({ inMemory: true });

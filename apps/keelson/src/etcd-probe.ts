@@ -64,7 +64,7 @@ export async function probeEtcd(machine: MachineInfo): Promise<EtcdProbe> {
  * Returns the running machines whose etcd has a leader, or all running ones if none has. The others of a partition answer with what they
  * last knew.
  */
-export function inMajority(machines: readonly MachineInfo[], probes: readonly EtcdProbe[]): MachineInfo[] {
+export function inQuorum(machines: readonly MachineInfo[], probes: readonly EtcdProbe[]): MachineInfo[] {
   const running = machines.filter(({ state }) => state === "running");
   const led = running.filter((machine) => probes[machines.indexOf(machine)]?.hasLeader === true);
   return led.length > 0 ? led : running;

@@ -12,7 +12,7 @@ export interface SessionOptions {
   readonly machines: number;
   readonly demo: boolean;
   /** Only VMs can be. */
-  readonly closed: boolean;
+  readonly mtls: boolean;
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
   readonly onDown: () => void;

@@ -1,7 +1,7 @@
 import { spacedTable } from "@keelson/cli";
 import type { ClusterInfo, MachineInfo } from "@keelson/cluster";
 import { FleetClient, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
-import { inMajority, membersOf, probeEtcd, probeRebootLock } from "./etcd-probe.ts";
+import { inQuorum, membersOf, probeEtcd, probeRebootLock } from "./etcd-probe.ts";
 import type { SystemView, SystemWatch } from "./system-watch.ts";
 
 /** Timeout of a request to one fleetd, after which the next one is used. */
@@ -45,7 +45,7 @@ export interface ClusterView {
   readonly kind: string;
   readonly machines: readonly MachineView[];
   readonly units: readonly UnitView[];
-  /** etcd has a leader, and a majority of members answers. */
+  /** etcd has a leader, and a quorum of members answers. */
   readonly hasQuorum: boolean;
   readonly fleetError?: string;
 }
@@ -67,8 +67,8 @@ export async function look(info: ClusterInfo, watch?: SystemWatch): Promise<Clus
   const probes = Promise.all(info.machines.map((m) => probeEtcd(m)));
   const [etcds, fleet, copies, systems] = await Promise.all([
     probes,
-    probes.then((found) => lookAtFleet(inMajority(info.machines, found))),
-    probes.then((found) => lookAtCutOff(info.machines, inMajority(info.machines, found))),
+    probes.then((found) => lookAtFleet(inQuorum(info.machines, found))),
+    probes.then((found) => lookAtCutOff(info.machines, inQuorum(info.machines, found))),
     watch === undefined || info.services["updates"] === undefined ? undefined : lookAtSystems(info.machines, watch),
   ]);
   const machines = info.machines.map((m, i): MachineView => {
@@ -122,7 +122,7 @@ async function lookAtFleet(machines: readonly MachineInfo[]): Promise<FleetAnswe
   return undefined;
 }
 
-/** Returns the units that run on machines outside of the majority, as their own fleetd knows them. */
+/** Returns the units that run on machines outside of the quorum, as their own fleetd knows them. */
 async function lookAtCutOff(
   machines: readonly MachineInfo[],
   connected: readonly MachineInfo[],

@@ -23,8 +23,8 @@ import {
 } from "@keelson/image-builder";
 import { createLogger, SystemClock } from "@keelson/log";
 import { UpdateServer } from "@keelson/update/server";
-import { createClosedCluster } from "./closed.ts";
 import { makeWebImage, WEB_IMAGE, WEB_PORT } from "./demo.ts";
+import { createMtlsCluster } from "./mtls.ts";
 import { REPOSITORY, releasesDirectory } from "./repository.ts";
 
 export interface VmsOptions {
@@ -34,7 +34,7 @@ export interface VmsOptions {
   readonly demo: boolean;
   readonly machines: number;
   /** Every port of the machines needs a certificate. */
-  readonly closed: boolean;
+  readonly mtls: boolean;
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
 }
@@ -47,7 +47,7 @@ export async function createVms(options: VmsOptions): Promise<MachineProvider> {
   const { directory, demo, signal } = options;
   const problem = whyNotQemu() ?? whyNotBuild() ?? whyNotServices();
   if (problem !== undefined) {
-    options.print(`machines will not update themselves${options.closed ? ", and are open" : ""}: ${problem}`);
+    options.print(`machines will not update themselves${options.mtls ? ", and are open" : ""}: ${problem}`);
     return await createQemuProvider({ directory, signal, settings: "ignition" });
   }
   await using parts = new AsyncDisposableStack();
@@ -69,9 +69,7 @@ export async function createVms(options: VmsOptions): Promise<MachineProvider> {
   const vms: QemuProviderOptions = {
     directory,
     settings: "ignition",
-    closed: options.closed
-      ? parts.use(await createClosedCluster({ ...options, directory: dirname(directory) }))
-      : undefined,
+    mtls: options.mtls ? parts.use(await createMtlsCluster({ ...options, directory: dirname(directory) })) : undefined,
     image: image.directory,
     acceleration,
     ...(acceleration === "tcg" ? { timing: PATIENT_TIMING } : {}),

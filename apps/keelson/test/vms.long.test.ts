@@ -29,9 +29,9 @@ describe.skipIf(reason !== undefined)("virtual machines that update themselves",
   let screen = "";
 
   beforeAll(async () => {
-    const up = await bench.run("cluster", "up", ...NAME, "--vm", "--closed", "--demo");
+    const up = await bench.run("cluster", "up", ...NAME, "--vm", "--mtls", "--demo");
     screen = up.out;
-    expect(up).toMatchObject({ code: 0, err: expect.stringContaining("osctl cluster start") });
+    expect(up).toMatchObject({ code: 0, err: expect.stringContaining("osctl cluster bootstrap") });
   }, START_MS);
 
   afterAll(async () => {

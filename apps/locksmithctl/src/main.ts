@@ -9,7 +9,7 @@ if (await runBundle(import.meta.url)) {
   await import("./daemon/command.ts");
 } else {
   const [{ runLocksmithctl }, { processIo }] = await Promise.all([import("./ctl.ts"), import("./process-io.ts")]);
-  const { withCluster } = await import("@keelson/desk/variables");
+  const { withCluster } = await import("@keelson/admin-client/variables");
   const argv = process.argv.slice(2);
   const env = await withCluster("locksmithctl", process.env, argv);
   process.exitCode = await runLocksmithctl(argv, { ...processIo(), env });

@@ -3,6 +3,7 @@ import { EtcdClient } from "@keelson/etcd-client";
 import { deniedVersions, deny, EtcdStore, Semaphore } from "@keelson/locksmith";
 import { ETCDS, type TestEtcd } from "@keelson/locksmith/testing/etcds";
 import { freePort, tempDir } from "@keelson/testkit";
+import { VERSION } from "@keelson/types";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { runLocksmithctl } from "../src/ctl.ts";
 
@@ -85,7 +86,7 @@ for (const { name, start, missing } of ETCDS) {
         },
       ],
       ["help bogus", { exitCode: 1, stdout: "Unrecognized command: bogus\n", stderr: "" }],
-      ["-version", ok("locksmithctl version 0.1.0\n")],
+      ["-version", ok(`locksmithctl version ${VERSION}\n`)],
       ["status -o yaml", fails('unknown output "yaml": text, wide or json\n', 2)],
       [
         "status -etcd-certfile /x",

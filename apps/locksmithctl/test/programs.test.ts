@@ -1,6 +1,7 @@
 import { symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { runProcess, tempDir } from "@keelson/testkit";
+import { VERSION } from "@keelson/types";
 import { expect, it } from "vitest";
 
 const MAIN = join(import.meta.dirname, "../src/main.ts");
@@ -8,10 +9,10 @@ const MAIN = join(import.meta.dirname, "../src/main.ts");
 it("runs as locksmithd when it is called by that name", async () => {
   await using dir = await tempDir("locksmith-names");
   const ctl = await runProcess(process.execPath, [MAIN, "-version"]);
-  expect(ctl).toMatchObject({ code: 0, stdout: "locksmithctl version 0.1.0\n", stderr: "" });
+  expect(ctl).toMatchObject({ code: 0, stdout: `locksmithctl version ${VERSION}\n`, stderr: "" });
   await symlink(MAIN, dir.join("locksmithd"));
   const daemon = await runProcess(process.execPath, [dir.join("locksmithd"), "-version"]);
-  expect(daemon).toMatchObject({ code: 0, stdout: "locksmithd version 0.1.0\n", stderr: "" });
+  expect(daemon).toMatchObject({ code: 0, stdout: `locksmithd version ${VERSION}\n`, stderr: "" });
 });
 
 it("help does not load the etcd client", async () => {

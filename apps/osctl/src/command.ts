@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { addStandardCommands, EXIT, formatBytes, runCommander } from "@keelson/cli";
 import { formatErrorChain } from "@keelson/types";
 import { Command } from "commander";
+import { addFormerFlags, withCurrentCommand } from "./aliases.ts";
 import { applyCommand } from "./commands/apply.ts";
 import { updateCommand } from "./commands/update.ts";
 import type { Io } from "./io.ts";
@@ -34,21 +35,24 @@ const io: Io = {
   err: (text) => void process.stderr.write(text),
 };
 
-const program = new Command("osctl").description("Builds Keelson OS, and operates its machines and clusters.");
+const program = new Command("osctl").description("Creates and operates clusters, and builds Keelson OS.");
 // `osctl build --version 2` sets the version of the image.
 program.enablePositionalOptions();
-// The commands that build images are slow to load, and neither a node nor the desk needs them.
+// The commands that build images are slow to load, and neither a node nor an operator needs them.
 const isForNodes = ["apply", "update", "grow-root", "version", "--version", "-V"].includes(process.argv[2] ?? "");
-if (!isForNodes) (await import("./desk/index.ts")).addDeskCommands(program, io);
+if (!isForNodes) (await import("./admin/index.ts")).addAdminCommands(program, io);
 if (!isForNodes && !program.commands.some((command) => command.name() === process.argv[2])) {
   (await import("./commands/index.ts")).addImageCommands(program, io);
 }
-program.addCommand(applyCommand(io)).addCommand(updateCommand(io)).addCommand(growRootCommand(io), { hidden: true });
+program.addCommand(applyCommand(io).helpGroup("Machine commands:"));
+program.addCommand(updateCommand(io).helpGroup("Update commands:"));
+program.commandsGroup("Other commands:").helpCommand(true).addCommand(growRootCommand(io), { hidden: true });
 addStandardCommands(program);
+addFormerFlags(program);
 for (const command of [program, ...program.commands.flatMap((c) => [c, ...c.commands])]) command.exitOverride();
 
 try {
-  const exitCode = await runCommander(program, process.argv.slice(2));
+  const exitCode = await runCommander(program, withCurrentCommand(process.argv.slice(2)));
   if (exitCode !== 0) process.exitCode = exitCode;
 } catch (error) {
   io.err(`osctl: ${formatErrorChain(error)}\n`);

@@ -3,6 +3,7 @@ import { statSync } from "node:fs";
 import { readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { tempDir } from "@keelson/testkit";
+import { VERSION } from "@keelson/types";
 import { describe, expect, it } from "vitest";
 
 const MAIN = join(import.meta.dirname, "../src/main.ts");
@@ -52,6 +53,6 @@ describe("the command line", () => {
 
   it("exits with 0 after --help and --version", () => {
     expect(osctl("--help")).toMatchObject({ status: 0, stderr: "" });
-    expect(osctl("--version")).toMatchObject({ status: 0, stdout: "osctl version 0.1.0\n" });
+    expect(osctl("--version")).toMatchObject({ status: 0, stdout: `osctl version ${VERSION}\n` });
   });
 });

@@ -1,6 +1,5 @@
-import { accessSync, constants } from "node:fs";
-import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { findOnPath } from "@keelson/host/search-path";
 import { CommandError } from "./io.ts";
 import { runProgram } from "./program.ts";
 import { isTerminal, STDERR, STDIN, STDOUT, writeText } from "./streams.ts";
@@ -61,15 +60,5 @@ async function onTerminal(argv: readonly [string, ...string[]]): Promise<number>
 }
 
 function find(program: string): string | undefined {
-  return (process.env["PATH"] ?? "/usr/sbin:/usr/bin:/sbin:/bin")
-    .split(":")
-    .map((directory) => join(directory, program))
-    .find((path) => {
-      try {
-        accessSync(path, constants.X_OK);
-        return true;
-      } catch {
-        return false;
-      }
-    });
+  return findOnPath(program, process.env["PATH"] ?? "/usr/sbin:/usr/bin:/sbin:/bin");
 }

@@ -10,6 +10,7 @@ import {
   settingsOfEnvironment,
   settingsOfFlags,
 } from "@keelson/cli";
+import { ignoreMissing } from "@keelson/host/optional";
 import { createLogger, SystemClock, terminationSignal } from "@keelson/log";
 import { formatErrorChain } from "@keelson/types";
 import { UpdateServer } from "@keelson/update/server";
@@ -54,7 +55,7 @@ async function serve(): Promise<void> {
   const settings = new Settings<keyof typeof SETTINGS>(SETTINGS, [settingsOfFlags(program, SETTINGS), texts]);
   const root = settings.string("root");
   if (root === "") throw new SettingError("--root is required; see update-server --help");
-  if ((await stat(root).catch(() => undefined))?.isDirectory() !== true) {
+  if ((await stat(root).catch(ignoreMissing))?.isDirectory() !== true) {
     throw new SettingError(`${root} is not a directory`);
   }
   const { host, port } = parseListen(settings.string("listen"));

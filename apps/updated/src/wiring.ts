@@ -1,6 +1,7 @@
 import { readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { BootControl } from "@keelson/boot";
+import { readBootId } from "@keelson/host/proc";
 import type { Sysroot } from "@keelson/ostree";
 import {
   type BootPort,
@@ -93,7 +94,7 @@ async function withDrain(lock: UpdateDeps["lock"], config: Config, { clock, logg
   const hasFleetd = health.builtin.includes("fleetd");
   const drainers = [fleetDrainer({ socketPath: health.fleetSocket, when: drain.fleet, hasFleetd })];
   if (drain.kubeconfig !== "") {
-    const bootId = (await readFile("/proc/sys/kernel/random/boot_id", "utf8")).trim();
+    const bootId = readBootId();
     drainers.push(kubernetesDrainer({ kubeconfig: drain.kubeconfig, node: drain.node, bootId }));
   }
   const names = drainers.map(({ name }) => name);
@@ -109,7 +110,7 @@ async function withDrain(lock: UpdateDeps["lock"], config: Config, { clock, logg
 }
 
 function builtinChecks({ health, lock }: Config): () => Promise<readonly Check[]> {
-  const findings = { isMajorityAway: false };
+  const findings = { isQuorumLost: false };
   const all = {
     systemd: () => systemdCheck(),
     etcd: () => etcdCheck(etcdProbe(health.etcdEndpoint, lock.tls), findings),

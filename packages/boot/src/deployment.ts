@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { ifMissing, ignoreMissing, listOptional } from "@keelson/host/optional";
 import { BootEntryError } from "./core/errors.ts";
 import type { BootableDeployment } from "./port.ts";
 
@@ -22,10 +23,10 @@ export interface BootFiles {
 /** Reads a deployment's kernel, initramfs and arguments. @throws BootEntryError a file is missing or has an invalid size */
 export async function readBootFiles(deployment: BootableDeployment): Promise<BootFiles> {
   const modules = join(deployment.path, "usr/lib/modules");
-  const versions = await readdir(modules).catch(() => []);
+  const versions = await listOptional(modules);
   const withKernel: string[] = [];
   for (const version of versions) {
-    if ((await stat(join(modules, version, "vmlinuz")).catch(() => undefined))?.isFile()) withKernel.push(version);
+    if ((await stat(join(modules, version, "vmlinuz")).catch(ignoreMissing))?.isFile()) withKernel.push(version);
   }
   const [version] = withKernel;
   if (version === undefined || withKernel.length > 1) {
@@ -41,7 +42,7 @@ export async function readBootFiles(deployment: BootableDeployment): Promise<Boo
 
 /** Reads the kernel arguments of a deployment's image. */
 export async function readImageArguments(deployment: BootableDeployment): Promise<readonly string[]> {
-  const text = await readFile(join(deployment.path, IMAGE_ARGUMENTS_PATH), "utf8").catch(() => "");
+  const text = await readFile(join(deployment.path, IMAGE_ARGUMENTS_PATH), "utf8").catch(ifMissing(""));
   return text.split(/\s+/).filter((word) => word !== "");
 }
 

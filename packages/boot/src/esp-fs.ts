@@ -1,6 +1,7 @@
 import { constants } from "node:fs";
 import { mkdir, open, readdir, readFile, rename, rmdir, statfs, unlink } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import { ifMissing, ignoreMissing } from "@keelson/host/optional";
 
 /** File system operations on an ESP. Paths are absolute, with `/` as the root of the ESP. */
 export interface EspFs {
@@ -38,7 +39,7 @@ export class MountedEsp implements EspFs {
   }
 
   async read(path: string): Promise<Uint8Array | undefined> {
-    return await readFile(this.#at(path)).catch(ifMissing(undefined));
+    return await readFile(this.#at(path)).catch(ignoreMissing);
   }
 
   async makeDirectory(path: string): Promise<void> {
@@ -67,11 +68,11 @@ export class MountedEsp implements EspFs {
   }
 
   async removeFile(path: string): Promise<void> {
-    await unlink(this.#at(path)).catch(ifMissing(undefined));
+    await unlink(this.#at(path)).catch(ignoreMissing);
   }
 
   async removeDirectory(path: string): Promise<void> {
-    await rmdir(this.#at(path)).catch(ifMissing(undefined));
+    await rmdir(this.#at(path)).catch(ignoreMissing);
   }
 
   async space() {
@@ -82,13 +83,6 @@ export class MountedEsp implements EspFs {
   #at(path: string): string {
     return join(this.#root, path);
   }
-}
-
-function ifMissing<T>(value: T): (error: NodeJS.ErrnoException) => T {
-  return (error) => {
-    if (error.code === "ENOENT") return value;
-    throw error;
-  };
 }
 
 /** Creates a directory and its missing parents durably. */

@@ -1,4 +1,5 @@
-export { formatDuration } from "@keelson/types";
+export { formatDuration, VERSION } from "@keelson/types";
+export { addFlagAlias } from "./aliases.ts";
 export { type CommanderLine, commanderLine, commanderWords } from "./commander.ts";
 export { byteText, hasOtherBytes, quoteText, textBytes } from "./core/byte-text.ts";
 export { type CommandLine, type CommandNode, readCommandLine } from "./core/command-line.ts";
@@ -36,4 +37,3 @@ export {
   type StandardOptions,
   settingsOfFlags,
 } from "./program.ts";
-export { VERSION } from "./version.ts";

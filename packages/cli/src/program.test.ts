@@ -1,3 +1,4 @@
+import { VERSION } from "@keelson/types";
 import { Command } from "commander";
 import { describe, expect, it } from "vitest";
 import { addStandardCommands, runCommander } from "./program.ts";
@@ -20,9 +21,9 @@ async function run(line: string): Promise<[code: number, out: string, err: strin
 
 it.each([
   ["", "runs\n"],
-  ["--version", "toold version 0.1.0\n"],
-  ["-V", "toold version 0.1.0\n"],
-  ["version", "toold version 0.1.0\n"],
+  ["--version", `toold version ${VERSION}\n`],
+  ["-V", `toold version ${VERSION}\n`],
+  ["version", `toold version ${VERSION}\n`],
 ])("`toold %s` prints %j", async (line, out) => expect(await run(line)).toEqual([0, out, ""]));
 
 it("prints its help with --help, -h and help", async () => {

@@ -1,9 +1,9 @@
+import { VERSION } from "@keelson/types";
 import { type Command, Help, type Option } from "commander";
 import { commanderWords, isBoolOption } from "./commander.ts";
 import { COMPLETION_SHELLS, type Completion, type CompletionModel, completionScript } from "./core/completion.ts";
 import { FlagError } from "./core/errors.ts";
 import { flagOfSetting, type SettingTable, type SettingTexts } from "./core/settings.ts";
-import { VERSION } from "./version.ts";
 
 /** Exit codes of programs that do not replace one of upstream, beside 0. */
 export const EXIT = { failed: 1, usage: 2 } as const;
@@ -64,7 +64,8 @@ export function settingsOfFlags(program: Command, table: SettingTable): SettingT
 /** Formats a help text with the commands before the flags. */
 function commandsFirst(command: Command, helper: Help): string {
   const text = Help.prototype.formatHelp.call(helper, command, helper);
-  const [, before = text, options = "", commands = ""] = /^(.*?)(^Options:.*?)(^Commands:.*)$/ms.exec(text) ?? [];
+  const [, before = text, options = "", commands = ""] =
+    /^(.*?)(^Options:.*?)(^[A-Z][\w ]*[cC]ommands:.*|^Commands:.*)$/ms.exec(text) ?? [];
   return `${before}${commands === "" ? "" : `${commands}\n`}${options.trimEnd()}\n`;
 }
 

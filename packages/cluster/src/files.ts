@@ -1,4 +1,5 @@
 import { mkdir, open, stat } from "node:fs/promises";
+import { ignoreMissing } from "@keelson/host/optional";
 import { ClusterError } from "./errors.ts";
 
 /** Maximum length of a directory with sockets, whose paths are limited to about 100 bytes. */
@@ -30,5 +31,5 @@ export async function readTail(path: string, bytesMax: number): Promise<string> 
 
 /** Returns the size of a file in bytes; 0 if it does not exist. */
 export async function sizeOf(path: string): Promise<number> {
-  return (await stat(path).catch(() => undefined))?.size ?? 0;
+  return (await stat(path).catch(ignoreMissing))?.size ?? 0;
 }

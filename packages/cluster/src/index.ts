@@ -9,8 +9,8 @@ export {
 } from "./host/host.ts";
 export { clusterDirectory, createPrivateDirectory, sweepDirectory } from "./host/record.ts";
 export { ClusterNetwork } from "./network/network.ts";
+/** @deprecated Use `MtlsCluster`. */
 export type {
-  ClosedCluster,
   ExecResult,
   HostShell,
   Machine,
@@ -18,6 +18,8 @@ export type {
   MachineService,
   MachineSpec,
   MachineState,
+  MtlsCluster,
+  MtlsCluster as ClosedCluster,
   PowerCutReport,
   Supports,
 } from "./port.ts";

@@ -83,10 +83,10 @@ function fleetMachine({ name, metadata }: MachineSpec, address: string, timing: 
 }
 
 /**
- * Returns the settings of a machine in a closed cluster, where fleetd finds the members by itself. Such a machine has one address for the host and for the
+ * Returns the settings of a machine in a cluster with mTLS, where fleetd finds the members by itself. Such a machine has one address for the host and for the
  * other machines. `routes` lead those through the network between machines, so that a partition separates them.
  */
-export function closedSettings(node: NodeAddress, all: readonly NodeAddress[], timing: Timing) {
+export function mtlsSettings(node: NodeAddress, all: readonly NodeAddress[], timing: Timing) {
   const others = all.filter((one) => one !== node);
   return {
     etcd: envFile(etcdTiming(timing)),

@@ -98,8 +98,8 @@ export interface Supports {
   readonly volatileCache: boolean;
 }
 
-/** Makes the machines of a provider a closed cluster, as an operator would. */
-export interface ClosedCluster {
+/** Makes the machines of a provider a cluster with mTLS, as an operator would. */
+export interface MtlsCluster {
   /** The operator's certificate, with which the host reaches etcd and fleetd. */
   readonly tls: { readonly caFile: string; readonly certFile: string; readonly keyFile: string };
   /** Variables that lead `osctl` and the other tools to the cluster. */
@@ -117,7 +117,7 @@ export interface MachineProvider extends AsyncDisposable {
   readonly kind: "process" | "container" | "qemu";
   readonly supports: Supports;
   /** Undefined if etcd and fleetd answer everybody who reaches them. */
-  readonly closed?: ClosedCluster | undefined;
+  readonly mtls?: MtlsCluster | undefined;
   /** Factor for timeouts, relative to machines made of processes: 1, 2 or 10. */
   readonly slowness: number;
   /** Starts all machines as one etcd cluster. Resolves when they are running, not when they have a quorum. */

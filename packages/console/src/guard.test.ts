@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { expect, it } from "vitest";
 import { checkHost, checkOrigin, checkToken } from "./guard.ts";
 
-const request = (headers: Record<string, string>, localAddress = "127.0.0.1") =>
+const request = (headers: Record<string, string | undefined>, localAddress = "127.0.0.1") =>
   ({ headers: { host: "127.0.0.1:8080", ...headers }, socket: { localAddress } }) as unknown as IncomingMessage;
 
 it.each([

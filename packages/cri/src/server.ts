@@ -2,9 +2,10 @@ import { mkdir, readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname } from "node:path";
 import { RpcError, RpcServer, Status, statusName } from "@keelson/grpc";
+import { pathExists } from "@keelson/host/optional";
 import { removeStaleSocket } from "@keelson/host/socket";
 import { STORE_ROOT, thisPlatform } from "@keelson/images";
-import { isPresent, parseBoundingSet, systemctlManager } from "@keelson/pods/sandbox";
+import { parseBoundingSet, systemctlManager } from "@keelson/pods/sandbox";
 import { formatErrorChain, type Logger } from "@keelson/types";
 import { cadvisorApi } from "./api/cadvisor.ts";
 import { imageService } from "./api/image-service.ts";
@@ -49,7 +50,7 @@ export async function startCriServer(options: CriServerOptions): Promise<AsyncDi
     throw new ConfigError(`${JSON.stringify(root)} must be an absolute path of letters, digits, _, . and -`);
   const context = await machineContext(logger);
   // Before the pods are read, since two servers would both write their logs.
-  if ((await isPresent(socket)) && !(await removeStaleSocket(socket)))
+  if ((await pathExists(socket)) && !(await removeStaleSocket(socket)))
     throw new StateError(`another runtime serves ${socket}`);
   await using parts = new AsyncDisposableStack();
   const images = await Images.open(root, logger);
@@ -89,7 +90,7 @@ async function machineContext(logger: Logger): Promise<Context> {
   await services.check?.();
   const needed = { [PAUSE_PROGRAM]: "catatonit", [`${SCRIPTS}/sandbox`]: "keelson-rkt" };
   for (const [path, name] of Object.entries(needed))
-    if (!(await isPresent(path))) throw new StateError(`${path} is missing: install the package ${name}`);
+    if (!(await pathExists(path))) throw new StateError(`${path} is missing: install the package ${name}`);
   libc();
   const capabilities = parseBoundingSet(await readFile("/proc/self/status", "utf8"));
   const machine = {

@@ -3,9 +3,9 @@ import { Message, type MessageBus, MessageType, sessionBus } from "dbus-next";
 import { CallLimit } from "./call-limit.ts";
 import { portError } from "./errors.ts";
 
-/** Time limit of a call. A daemon-reload of a large system takes seconds. */
+/** Timeout of a call. A daemon-reload of a large system takes seconds. */
 const CALL_TIMEOUT_MS = 60_000;
-/** Time limit for connecting, including the Hello call. */
+/** Timeout for connecting, including the Hello call. */
 const CONNECT_TIMEOUT_MS = 5_000;
 /** Maximum number of calls without a reply. A bus refuses more than 128 for a connection, and a busy systemd replies slowly. */
 const PENDING_CALLS_MAX = 64;

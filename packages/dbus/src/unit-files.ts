@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
-import { mkdir, readdir, readFile, rm, stat, utimes } from "node:fs/promises";
+import { mkdir, rm, stat, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { ignoreMissing, listOptional, readOptional } from "@keelson/host/optional";
 import { isTemplate, isUnitName, parseUnitName, type UnitFile } from "@keelson/unit";
 
 /** The directory of loaded unit files, which only this package writes. */
@@ -28,31 +29,20 @@ export class UnitFiles {
 
   /** Returns the names of all loaded units except templates. */
   async names(): Promise<string[]> {
-    let entries: string[];
-    try {
-      entries = await readdir(this.#local);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-      throw error;
-    }
+    const entries = await listOptional(this.#local);
     return entries.filter((name) => isUnitName(name) && !isTemplate(parseUnitName(name))).toSorted();
   }
 
   async read(name: string): Promise<string | undefined> {
     if (!isUnitName(name)) return undefined;
-    try {
-      return await readFile(join(this.#local, name), "utf8");
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-      throw error;
-    }
+    return await readOptional(join(this.#local, name));
   }
 
   /** Creates or replaces a unit file atomically. There is no fsync, since /run is in memory. */
   async write({ name, content }: UnitFile): Promise<void> {
     await mkdir(this.#local, { recursive: true, mode: 0o755 });
     const path = join(this.#local, name);
-    const earlier = await stat(path).catch(() => undefined);
+    const earlier = await stat(path).catch(ignoreMissing);
     await replaceFile(path, content, { durable: false });
     // The file keeps the time of its first load, by which Ownership recognizes processes that are older.
     if (earlier !== undefined) await utimes(path, earlier.atime, earlier.mtime);

@@ -109,7 +109,7 @@ export class Caller {
           renewals++;
           continue;
         }
-        const verdict = this.#judge(kind, error, lastError, signal);
+        const verdict = this.#classify(kind, error, lastError, signal);
         if (verdict !== "refused") {
           pool.failed(endpoint);
           failed.add(endpoint);
@@ -180,7 +180,7 @@ export class Caller {
           renewed = true;
           continue;
         }
-        const verdict = this.#judge("read", raw, error, limits.signal);
+        const verdict = this.#classify("read", raw, error, limits.signal);
         if (verdict !== "refused") {
           pool.failed(endpoint);
           failed.add(endpoint);
@@ -259,7 +259,7 @@ export class Caller {
 
   /** Makes the next call prefer other endpoints, unless the server is healthy and has refused this one. */
   #noteFailure(endpoint: Endpoint, raw: unknown, error: EtcdError, signal: AbortSignal | undefined): void {
-    if (this.#judge("read", raw, error, signal) !== "refused") this.pool.failed(endpoint);
+    if (this.#classify("read", raw, error, signal) !== "refused") this.pool.failed(endpoint);
   }
 
   #attemptMs(kind: CallKind, remainingMs: number): number {
@@ -271,7 +271,7 @@ export class Caller {
    * Decides what a failure means: `retry` on another endpoint, `refused` by a healthy server, or `final`, which also
    * marks the endpoint as failed.
    */
-  #judge(
+  #classify(
     kind: CallKind,
     raw: unknown,
     error: EtcdError,

@@ -34,9 +34,9 @@ afterAll(() => dir[Symbol.asyncDispose]());
 
 type Verdicts = Readonly<Record<string, boolean>>;
 
-async function verdictsOf(judge: (kit: Kit) => Promise<boolean>): Promise<Verdicts> {
+async function verdictsOf(accepts: (kit: Kit) => Promise<boolean>): Promise<Verdicts> {
   // In parallel, because upstream's etcdctl tries a refused server again until its timeout.
-  return Object.fromEntries(await Promise.all(kits.map(async (kit) => [kit.title, await judge(kit)] as const)));
+  return Object.fromEntries(await Promise.all(kits.map(async (kit) => [kit.title, await accepts(kit)] as const)));
 }
 
 /** Whether a server answers a client with this certificate. */

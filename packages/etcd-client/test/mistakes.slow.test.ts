@@ -1,7 +1,7 @@
 import { promises as dns } from "node:dns";
 import { readFileSync } from "node:fs";
 import { Etcd } from "@keelson/etcd";
-import { freePort, SimClock, type TempDir, TestAuthority, tempDir } from "@keelson/testkit";
+import { freePort, SimClock, type TempDir, TestCa, tempDir } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
 import { EtcdClient, type EtcdClientOptions } from "../src/index.ts";
 
@@ -9,7 +9,7 @@ import { EtcdClient, type EtcdClientOptions } from "../src/index.ts";
 // src/client.test.ts.
 
 let dir: TempDir;
-let ca: TestAuthority;
+let ca: TestCa;
 const servers = new AsyncDisposableStack();
 /** Client URLs: of nobody, and of members without TLS, with a certificate of `ca`, and with one that also requires it of clients. */
 let dead: string;
@@ -19,7 +19,7 @@ let strict: string;
 
 beforeAll(async () => {
   dir = servers.use(await tempDir("mistakes"));
-  ca = new TestAuthority(dir.path);
+  ca = new TestCa(dir.path);
   const server = ca.issue("server", { hosts: ["127.0.0.1"] });
   const urlOf = async (options: Parameters<typeof Etcd.start>[0]) =>
     servers.use(await Etcd.start({ inMemory: true, ...options })).clientUrls[0] ?? "";
@@ -32,7 +32,7 @@ afterAll(() => servers.disposeAsync());
 
 const trusted = () => ({ ca: readFileSync(ca.caFile) });
 const stranger = () => {
-  const { certFile, keyFile } = new TestAuthority(dir.path, "other").issue("mallory");
+  const { certFile, keyFile } = new TestCa(dir.path, "other").issue("mallory");
   return { ...trusted(), cert: readFileSync(certFile), key: readFileSync(keyFile) };
 };
 
@@ -56,7 +56,7 @@ it.each<[string, () => EtcdClientOptions, unknown]>([
   [
     "untrusted certificate",
     () => ({ endpoints: secure }),
-    expect.stringMatching(/^untrusted certificate: .* unknown authority; the client needs the certificate of its CA$/),
+    expect.stringMatching(/^untrusted certificate: .* unknown CA; the client needs the certificate of its CA$/),
   ],
   [
     "name that is not in the certificate",

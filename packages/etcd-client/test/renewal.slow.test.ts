@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { Etcd } from "@keelson/etcd";
 import { EtcdClient } from "@keelson/etcd-client";
-import { eventually, replaceCertificate, TestAuthority, tempDir } from "@keelson/testkit";
+import { eventually, replaceCertificate, TestCa, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 
 it("a client shows its renewed certificate when it connects again", async () => {
   await using dir = await tempDir("renewal");
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const crlFile = ca.writeRevocationList();
   const server = ca.issue("server", { hosts: ["127.0.0.1"] });
   const own = ca.issue("fleetd");

@@ -5,7 +5,7 @@ import { CheckedLoad } from "@keelson/etcd-client/testing";
 import { Channel, Metadata, Status } from "@keelson/grpc";
 import { SystemClock } from "@keelson/log/system";
 import { KV, Lease as LeaseService, v3lockpb, type WatchResponse, Watch as WatchService } from "@keelson/proto";
-import { eventually, freePort, startUpstreamEtcd, TestAuthority, tempDir, upstreamEtcdServer } from "@keelson/testkit";
+import { eventually, freePort, startUpstreamEtcd, TestCa, tempDir, upstreamEtcdServer } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { EtcdProxy, type EtcdProxyOptions } from "../src/index.ts";
 
@@ -216,7 +216,7 @@ it("answers create requests in order, also when some of the watches exist alread
 
 it("refuses rights of its own, unless `lendsOwnRights` is set", async () => {
   await using dir = await tempDir("proxy");
-  const ca = new TestAuthority(dir.path);
+  const ca = new TestCa(dir.path);
   const tls = (name: string) => {
     const { certFile, keyFile } = ca.issue(name, {}, `client-${name}`);
     return { cert: readFileSync(certFile), key: readFileSync(keyFile) };

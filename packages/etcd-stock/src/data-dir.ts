@@ -1,6 +1,6 @@
-import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { V2Tree } from "@keelson/etcd-v2/store";
+import { pathExists } from "@keelson/host/optional";
 import type { Entry } from "@keelson/raft";
 import type { MemberId } from "@keelson/types";
 import { UpstreamDatabase } from "./database.ts";
@@ -18,7 +18,7 @@ export interface UpstreamDataDir {
   readonly memberId: MemberId;
   /** Log entries that are not yet applied to the database, in order. */
   readonly entries: readonly Entry[];
-  /** Number of these entries that are not known to be committed. A majority may not have them. */
+  /** Number of these entries that are not known to be committed. A quorum may not have them. */
   readonly uncommitted: number;
   /** The members as the cluster listed them, which `db.members()` does not up to etcd 3.5. */
   readonly members: readonly UpstreamMember[];
@@ -30,7 +30,7 @@ export interface UpstreamDataDir {
 
 /** Reports whether `dir` looks like a data directory of upstream etcd. */
 export async function isUpstreamDataDir(dir: string): Promise<boolean> {
-  return (await exists(join(dir, "member", "snap", "db"))) && (await exists(join(dir, "member", "wal")));
+  return (await pathExists(join(dir, "member", "snap", "db"))) && (await pathExists(join(dir, "member", "wal")));
 }
 
 /**
@@ -41,7 +41,7 @@ export async function isUpstreamDataDir(dir: string): Promise<boolean> {
  */
 export async function openUpstreamDataDir(dir: string, walDir = join(dir, "member", "wal")): Promise<UpstreamDataDir> {
   const snap = join(dir, "member", "snap");
-  if (!(await exists(join(snap, "db")))) {
+  if (!(await pathExists(join(snap, "db")))) {
     throw new UpstreamDataError(`${dir} is no data directory of etcd: it has no member/snap/db`, { dir });
   }
   await requireStopped(join(snap, "db"));
@@ -51,7 +51,7 @@ export async function openUpstreamDataDir(dir: string, walDir = join(dir, "membe
     if (snapshotIndex > db.applied.index) {
       // The member stopped after it had received the leader's database and before it had renamed the file.
       const received = join(snap, `${snapshotIndex.toString(16).padStart(16, "0")}.snap.db`);
-      if (!(await exists(received))) {
+      if (!(await pathExists(received))) {
         const index = db.applied.index;
         throw new UpstreamDataError(
           `the database in ${snap} is at index ${index}, but the log begins after ${snapshotIndex}, and ${received} is missing: take another member's data directory`,
@@ -98,12 +98,5 @@ export async function requireStopped(database: string): Promise<void> {
       database,
       pid,
     },
-  );
-}
-
-async function exists(path: string): Promise<boolean> {
-  return await stat(path).then(
-    () => true,
-    () => false,
   );
 }

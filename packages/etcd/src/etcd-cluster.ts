@@ -1,6 +1,7 @@
-import { mkdir, readFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { readOptional } from "@keelson/host/optional";
 import { ConfigError } from "./core/errors.ts";
 import { Etcd, type Meet } from "./etcd.ts";
 import type { EtcdOptions } from "./etcd-options.ts";
@@ -172,10 +173,7 @@ const PEERS_FILE = "cluster.json";
 
 async function readPeers(dir: string, names: readonly string[]): Promise<Record<string, string[]> | undefined> {
   const path = join(dir, PEERS_FILE);
-  const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return undefined;
-    throw error;
-  });
+  const text = await readOptional(path);
   if (text === undefined) return undefined;
   const peers = JSON.parse(text) as Record<string, string[]>;
   if (Object.keys(peers).join() === names.join()) return peers;

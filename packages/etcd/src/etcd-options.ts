@@ -68,7 +68,7 @@ export function withListenUrls(options: EtcdOptions): ListeningOptions {
     throw new ConfigError("port and listenClientUrls exclude each other: put the port into the URLs");
   }
   if (options.guard !== undefined && (typeof clientTls !== "object" || clientTls.clientCertAuth !== true)) {
-    throw new ConfigError("guard needs clientTls with clientCertAuth: it judges clients by their certificate");
+    throw new ConfigError("guard needs clientTls with clientCertAuth: it verifies clients by their certificate");
   }
   const urls = (tls: unknown, at = 0) => [`${tls === undefined ? "http" : "https"}://127.0.0.1:${at}`];
   return {

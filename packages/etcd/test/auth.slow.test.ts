@@ -7,7 +7,7 @@ import {
   eventually,
   runEtcdctl,
   startUpstreamEtcd,
-  TestAuthority,
+  TestCa,
   tempDir,
   upstreamEtcdctl,
   upstreamEtcdServer,
@@ -155,7 +155,7 @@ describe("one member", () => {
     const found = await upstreamEtcdctl("3.5");
     if (!found.ok) return skip(found.reason);
     await using dir = await tempDir("auth");
-    const ca = new TestAuthority(dir.path);
+    const ca = new TestCa(dir.path);
     const clientTls = {
       ...ca.issue("server", { hosts: ["127.0.0.1"] }),
       trustedCaFile: ca.caFile,

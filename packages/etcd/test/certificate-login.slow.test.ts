@@ -8,7 +8,7 @@ import {
   runEtcdctl,
   startProcess,
   type TempDir,
-  TestAuthority,
+  TestCa,
   type TestCertificate,
   tempDir,
   upstreamEtcdServer,
@@ -22,13 +22,13 @@ const EMPTY = "etcdserver: user name is empty";
 const DENIED = "etcdserver: permission denied";
 
 let dir: TempDir;
-let ca: TestAuthority;
+let ca: TestCa;
 let server: TestCertificate;
 let clients: Record<"root" | "u" | "stranger", TestCertificate>;
 
 beforeAll(async () => {
   dir = await tempDir("login");
-  ca = new TestAuthority(dir.path);
+  ca = new TestCa(dir.path);
   server = ca.issue("server", { hosts: ["127.0.0.1"] });
   // A name for a host is none for a user.
   const stranger = ca.issue("stranger", { usage: "clientAuth", hosts: ["root"] });

@@ -8,7 +8,7 @@ import {
   startProcess,
   startUpstreamEtcd,
   type TempDir,
-  TestAuthority,
+  TestCa,
   tempDir,
   upstreamEtcdctl,
   upstreamEtcdctlCommands,
@@ -129,10 +129,10 @@ const SNAPSHOT_CASES: typeof CASES = {
  * other answers would come once authentication is on.
  */
 function secured(dir: string): { options: EtcdClusterOptions; flags: readonly string[] } {
-  const authority = new TestAuthority(dir);
-  const member = authority.issue("member", { hosts: ["127.0.0.1"] });
-  const peerTls = { ...member, trustedCaFile: authority.caFile };
-  return { options: { clientTls: member, peerTls }, flags: [`--cacert=${authority.caFile}`] };
+  const ca = new TestCa(dir);
+  const member = ca.issue("member", { hosts: ["127.0.0.1"] });
+  const peerTls = { ...member, trustedCaFile: ca.caFile };
+  return { options: { clientTls: member, peerTls }, flags: [`--cacert=${ca.caFile}`] };
 }
 
 /** Only with KEELSON_INTEROP=full: upstream's lasts a minute. */
@@ -189,7 +189,7 @@ describe.skipIf(missing !== undefined).each<EtcdVersion>(["3.4", "3.5"])("etcdct
       const cluster = await EtcdCluster.start(3);
       const ctl = await upstreamEtcdctl(version);
       if (!ctl.ok) throw new Error(ctl.reason);
-      // Whole URLs: etcdctl 3.4 then sends them as the authority of some calls.
+      // Whole URLs: etcdctl 3.4 then sends them as the CA of some calls.
       const { endpoints } = cluster;
       bench = {
         cluster,

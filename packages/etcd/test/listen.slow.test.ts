@@ -2,15 +2,15 @@ import { readFileSync } from "node:fs";
 import { get as getPlainly } from "node:http";
 import { get as getSecurely } from "node:https";
 import { Etcd } from "@keelson/etcd";
-import { freePort, type TempDir, TestAuthority, type TestCertificate, tempDir } from "@keelson/testkit";
+import { freePort, type TempDir, TestCa, type TestCertificate, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 
 let dir: TempDir;
-let ca: TestAuthority;
+let ca: TestCa;
 let server: TestCertificate;
 beforeAll(async () => {
   dir = await tempDir("listen");
-  ca = new TestAuthority(dir.path);
+  ca = new TestCa(dir.path);
   server = ca.issue("server", { hosts: ["127.0.0.1"] });
 });
 afterAll(() => dir[Symbol.asyncDispose]());

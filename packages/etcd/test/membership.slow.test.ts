@@ -64,7 +64,7 @@ it("the replacement of a dead member can be added first, as a learner or a voter
   };
   expect((await add(true)).members).toHaveLength(6);
   expect((await add(false)).members).toHaveLength(7);
-  // The four members that run are a majority of seven voters, but not of eight.
+  // The four members that run are a quorum of seven voters, but not of eight.
   expect((await add(false)).members).toHaveLength(8);
   await expect(add(false)).rejects.toThrow("etcdserver: unhealthy cluster");
 });

@@ -11,7 +11,7 @@ import {
   runEtcdctl,
   startProcess,
   type TempDir,
-  TestAuthority,
+  TestCa,
   type TestCertificate,
   tempDir,
   upstreamEtcdctl,
@@ -22,13 +22,13 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { TestCluster } from "./support.ts";
 
 let dir: TempDir;
-let ca: TestAuthority;
+let ca: TestCa;
 let server: TestCertificate;
 let alice: TestCertificate;
 
 beforeAll(async () => {
   dir = await tempDir("tls");
-  ca = new TestAuthority(dir.path);
+  ca = new TestCa(dir.path);
   server = ca.issue("server", { hosts: ["127.0.0.1", "localhost"] });
   alice = ca.issue("alice", { usage: "clientAuth" });
 });
@@ -83,11 +83,7 @@ describe.each<EtcdVersion>(["3.4", "3.5"])("Debian's etcdctl %s", (version) => {
 describe("a client is rejected, and the reason is logged", () => {
   it.each<[string, () => { client: TestCertificate | undefined; settings?: Partial<TlsSettings> }, RegExp]>([
     ["without a certificate", () => ({ client: undefined }), /client didn't provide a certificate/],
-    [
-      "of another authority",
-      () => ({ client: new TestAuthority(dir.path, "other").issue("eve") }),
-      /unknown authority/,
-    ],
+    ["of another CA", () => ({ client: new TestCa(dir.path, "other").issue("eve") }), /unknown CA/],
     ["with one that has expired", () => ({ client: ca.issue("old", { expired: true }) }), /has expired/],
     ["with one for servers", () => ({ client: ca.issue("srv", { usage: "serverAuth" }) }), /incompatible key usage/],
     [
@@ -159,7 +155,7 @@ it("accepts and rejects the same clients as Debian's etcd 3.5", async ({ skip })
     server,
     ca.issue("late", { expired: true }),
     ca.issue("no client", { usage: "serverAuth" }, "no-client"),
-    new TestAuthority(dir.path, "stranger").issue("mallory"),
+    new TestCa(dir.path, "stranger").issue("mallory"),
   ];
   const verdicts = async (url: string) => {
     const out: boolean[] = [];
@@ -205,7 +201,7 @@ it("a replaced certificate, CA or revocation list is effective for the next conn
   expect([await reaches(url, alice), await reaches(url, bob)]).toEqual([true, false]);
   expect(lines.join("\n")).toMatch(/transport: certificate serial 10\d\d revoked/);
 
-  const next = new TestAuthority(dir.path, "next");
+  const next = new TestCa(dir.path, "next");
   const dave = next.issue("dave");
   const renewed = next.issue("server", { hosts: ["127.0.0.1"] }, "renewed");
   // The certificate comes before its key: until both are there the old ones are served.

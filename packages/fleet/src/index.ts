@@ -1,4 +1,5 @@
 export { EtcdStore, LeaseGoneError, StoreCompactedError, StoreUnavailableError } from "@keelson/coordination";
+export { VERSION } from "@keelson/types";
 export { Agent, type AgentOptions, type LeaveOptions, type MachineIdentity } from "./agent/agent.ts";
 export { type AgentMemory, type AgentMemoryStore, FileAgentMemory, MemoryAgentMemory } from "./agent/record.ts";
 export { ALL_RIGHTS } from "./api/access.ts";
@@ -47,4 +48,3 @@ export { Registry, type RegistryOptions } from "./registry/registry.ts";
 export type { RegistryView } from "./registry/view.ts";
 export { RegistryWriter } from "./registry/writer.ts";
 export type { FleetStore } from "./store.ts";
-export { VERSION } from "./version.ts";

@@ -29,7 +29,7 @@ function hostOf(target: string): string {
 
 /**
  * Returns credentials that have the same rules for certificates as all other connections, and read changed files. Those that grpc-js makes leave the
- * judgement to OpenSSL, and keep the first certificate.
+ * verification to OpenSSL, and keep the first certificate.
  */
 function tlsCredentials(client: TlsClient, host: string, onRetire: () => void): ChannelCredentials {
   // A class outside of the function would load grpc-js in servers that call no others.

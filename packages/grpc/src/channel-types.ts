@@ -4,9 +4,9 @@ import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/prot
 
 /** Certificates and keys: as PEM, or as paths of PEM files, which are re-read for each connection, so that renewed ones are used. */
 export interface ChannelTls {
-  /** Authorities of the server's certificate. Default: those of Node and of the system. */
+  /** CAs of the server's certificate. Default: those of Node and of the system. */
   readonly ca?: string | Uint8Array;
-  /** File with the authorities. */
+  /** File with the CAs. */
   readonly caFile?: string;
   /** Certificate of the client, for servers that ask for one, and its key. */
   readonly cert?: string | Uint8Array;

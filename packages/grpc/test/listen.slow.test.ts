@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { create } from "@bufbuild/protobuf";
 import { KV, RangeResponseSchema } from "@keelson/proto";
-import { freePort, type TempDir, TestAuthority, tempDir } from "@keelson/testkit";
+import { freePort, type TempDir, TestCa, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { Channel, type HttpRequest, implement, ListenError, RpcServer } from "../src/index.ts";
 import { echoServices, until, utf8 } from "./helpers.ts";
@@ -19,15 +19,15 @@ let server: RpcServer;
 
 beforeAll(async () => {
   dir = await tempDir("listen");
-  const authority = new TestAuthority(dir.path);
-  const { certFile, keyFile } = authority.issue("server", { hosts: ["127.0.0.1"] });
-  ca = readFileSync(authority.caFile);
+  const testCa = new TestCa(dir.path);
+  const { certFile, keyFile } = testCa.issue("server", { hosts: ["127.0.0.1"] });
+  ca = readFileSync(testCa.caFile);
   certificate = { cert: readFileSync(certFile), key: readFileSync(keyFile) };
 });
 afterAll(() => dir[Symbol.asyncDispose]());
 beforeEach(() => {
   const http = () => ({ status: 200, body: "page" });
-  // A server that waits for a handshake when it closes exceeds the time limit of the test.
+  // A server that waits for a handshake when it closes exceeds the timeout of the test.
   server = new RpcServer({ services: echoServices(), http, tls: certificate, handshakeTimeoutMs: 200_000 });
   return () => server.close(0);
 });

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { create } from "@bufbuild/protobuf";
 import { KV, type PutRequest, PutResponseSchema } from "@keelson/proto";
-import { replaceCertificate, TestAuthority, tempDir } from "@keelson/testkit";
+import { replaceCertificate, TestCa, tempDir } from "@keelson/testkit";
 import { RETIRE, TlsFiles, TlsListener } from "@keelson/tls";
 import { silentLogger } from "@keelson/types";
 import { expect, it } from "vitest";
@@ -11,7 +11,7 @@ import { text, utf8 } from "./helpers.ts";
 
 it("a connection ends without failed calls when its certificate is no longer trusted", async () => {
   await using dir = await tempDir("retire");
-  const [old, next] = [new TestAuthority(dir.path, "old"), new TestAuthority(dir.path, "next")];
+  const [old, next] = [new TestCa(dir.path, "old"), new TestCa(dir.path, "next")];
   const certificate = old.issue("server", { hosts: ["127.0.0.1"] });
   const caFile = dir.join("ca.crt");
   writeFileSync(caFile, readFileSync(old.caFile));

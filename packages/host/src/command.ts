@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import { CoreError, type ErrorDetails, TIMER_MS_MAX } from "@keelson/types";
 import { OutputHead, OutputTail } from "./command-output.ts";
 
-/** Why a command failed: it could not be started, reached its time limit, or had another exit code than 0. */
+/** Why a command failed: it could not be started, reached its timeout, or had another exit code than 0. */
 export type CommandProblem = "start" | "timeout" | "exit";
 
 /** A command failed. The message has the end of what it printed. */
@@ -19,7 +19,7 @@ export class CommandError extends CoreError<"ERR_COMMAND"> {
 
 /** Options of {@link run}. */
 export interface RunOptions {
-  /** Time limit, after which the command is killed. `Infinity` for none. Default 30 s. */
+  /** Timeout, after which the command is killed. `Infinity` for none. Default 30 s. */
   readonly timeoutMs?: number;
   /** Number of bytes kept of each stream, from its start; the rest is read and dropped. Default 1 MiB. */
   readonly maxOutputBytes?: number;

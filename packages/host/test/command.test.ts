@@ -37,11 +37,11 @@ describe("run", () => {
     });
   });
 
-  it("allows a time limit that is longer than Node's timers", async () => {
+  it("allows a timeout that is longer than Node's timers", async () => {
     expect((await run(["sh", "-c", "sleep 0.1; echo done"], { timeoutMs: 3_600_000_000 })).stdout).toBe("done\n");
   });
 
-  it("stops waiting at the time limit, also for a child that holds the pipes open", async () => {
+  it("stops waiting at the timeout, also for a child that holds the pipes open", async () => {
     await expect(run(["sh", "-c", "sleep 600 & sleep 600"], { timeoutMs: 100, ownGroup: true })).rejects.toThrow(
       "did not end within 100 ms",
     );

@@ -5,7 +5,7 @@ import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
-import { TestAuthority, tempDir } from "@keelson/testkit";
+import { TestCa, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { discardBody, followRedirects, HttpClient, readBody, requestText } from "../src/http/index.ts";
 
@@ -100,11 +100,11 @@ it("accepts a length with status 304, which has no body", async () => {
 
 it("presents its certificate, and expects the server's to have the given name", async () => {
   await using dir = await tempDir("host-http");
-  const authority = new TestAuthority(dir.path);
+  const testCa = new TestCa(dir.path);
   const pem = (path: string) => readFileSync(path);
-  const ca = pem(authority.caFile);
-  const member = authority.issue("member", { hosts: ["member.test"] });
-  const own = authority.issue("reader");
+  const ca = pem(testCa.caFile);
+  const member = testCa.issue("member", { hosts: ["member.test"] });
+  const own = testCa.issue("reader");
   const tls = { ca, cert: pem(member.certFile), key: pem(member.keyFile), requestCert: true };
   const server = createTlsServer(tls, ({ socket }, response) => {
     response.end((socket as TLSSocket).getPeerCertificate().subject.CN);
@@ -122,7 +122,7 @@ it("presents its certificate, and expects the server's to have the given name", 
 
 it("trusts each given certificate, without the ones that issued it", async () => {
   await using dir = await tempDir("anchor");
-  const { certFile, keyFile } = new TestAuthority(dir.path).issue("server", { hosts: ["127.0.0.1"] });
+  const { certFile, keyFile } = new TestCa(dir.path).issue("server", { hosts: ["127.0.0.1"] });
   const [cert, key] = [readFileSync(certFile), readFileSync(keyFile)];
   const server = createTlsServer({ cert, key }, (_, response) => response.end("trusted")).listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -157,7 +157,7 @@ it("keeps the connection while the consumer is slow, and closes it when the serv
   expect(received).toBe(size);
 });
 
-it("lets a server pause for any time in a body without a time limit", async () => {
+it("lets a server pause for any time in a body without a timeout", async () => {
   let finish = () => {};
   await using server = await serve((_, response) => {
     response.write("first ");
@@ -190,15 +190,15 @@ it("sends a PUT once more when the server closed the idle connection, but no DEL
 
 it("sends requests over TLS on a Unix socket, on a connection of the caller", async () => {
   await using dir = await tempDir("host-http");
-  const authority = new TestAuthority(dir.path);
-  const { certFile, keyFile } = authority.issue("member", { hosts: ["member.test"] });
+  const testCa = new TestCa(dir.path);
+  const { certFile, keyFile } = testCa.issue("member", { hosts: ["member.test"] });
   const socketPath = join(dir.path, "peer.sock");
   const server = createTlsServer(
     { cert: readFileSync(certFile), key: readFileSync(keyFile) },
     (request, response) => void response.end(`${request.method} ${request.url}`),
   ).listen(socketPath);
   await once(server, "listening");
-  const ca = readFileSync(authority.caFile);
+  const ca = readFileSync(testCa.caFile);
   const connectTls = (options: ConnectionOptions) => connect({ ...options, ca, servername: "member.test" });
   using client = new HttpClient({ keepAlive: false, env: {}, connectTls });
   const response = await client.send({ url: { socketPath, path: "/members", isSecure: true } });

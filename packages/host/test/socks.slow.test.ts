@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { freePort, runProcess, startProcess, TestAuthority, tempDir, upstreamPackage } from "@keelson/testkit";
+import { freePort, runProcess, startProcess, TestCa, tempDir, upstreamPackage } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { HttpClient } from "../src/http/index.ts";
 import { probeTcp } from "../src/tcp.ts";
@@ -32,13 +32,13 @@ async function startProxy(hosts: string, ...login: readonly string[]) {
 }
 
 async function startServer(dir: string) {
-  const authority = new TestAuthority(dir);
-  const { certFile, keyFile } = authority.issue("server", { hosts: ["client.test", "proxy.test", "127.0.0.2"] });
+  const ca = new TestCa(dir);
+  const { certFile, keyFile } = ca.issue("server", { hosts: ["client.test", "proxy.test", "127.0.0.2"] });
   const tls = { cert: readFileSync(certFile), key: readFileSync(keyFile) };
   const server = createServer(tls, (_, response) => response.end("served")).listen(0, "127.0.0.2");
   await once(server, "listening");
   return {
-    ca: authority.caFile,
+    ca: ca.caFile,
     port: (server.address() as AddressInfo).port,
     async [Symbol.asyncDispose]() {
       server.closeAllConnections();

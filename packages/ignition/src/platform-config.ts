@@ -1,6 +1,6 @@
-import { readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
+import { readOptional } from "@keelson/host/optional";
 import { readApplied } from "./change/applied.ts";
 import { formatConfig, readConfig } from "./core/config.ts";
 import { CONFIG, type Config, type ConfigFile } from "./core/schema.ts";
@@ -21,9 +21,7 @@ export async function savePlatformConfig(config: Config): Promise<void> {
 
 /** Returns what the platform gave this machine at its first boot. Every later configuration extends it, as the first one did. */
 export async function readPlatformConfig(): Promise<Config> {
-  const text = await readFile(FILE, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-  });
+  const text = await readOptional(FILE);
   if (text === undefined) {
     const files = (await readApplied("/"))?.config.storage.files.filter(isOfPlatform) ?? [];
     return complete(CONFIG, { storage: { ...complete(CONFIG).storage, files } });

@@ -222,7 +222,7 @@ it("waits for a service that does not run yet, and says so every 10 s", async ()
   );
 });
 
-it("ends after the time limit of all sources, with what was missing", async () => {
+it("ends after the timeout of all sources, with what was missing", async () => {
   const silent = await ask(GCP, () => undefined, { timeoutMs: 25_000 });
   expect(silent.found).toMatchObject({
     message: "found no configuration within 25s: waiting for the metadata service of gcp",

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { gzipSync } from "node:zlib";
-import { TestAuthority, tempDir } from "@keelson/testkit";
+import { TestCa, tempDir } from "@keelson/testkit";
 
 const CONFIG = JSON.stringify({ ignition: { version: "3.0.0" }, storage: { files: [{ path: "/served" }] } });
 const configThat = (ignition: object) => JSON.stringify({ ignition: { version: "3.0.0", ...ignition } });
@@ -12,15 +12,15 @@ const configThat = (ignition: object) => JSON.stringify({ ignition: { version: "
 /** Fails the first two requests for each path. */
 const requests = new Map<string, number>();
 
-function content(name: string, origin: string, authorities: readonly string[]): string | Buffer | undefined {
+function content(name: string, origin: string, cas: readonly string[]): string | Buffer | undefined {
   const merge = [{ source: `${origin}/late/config` }];
   const texts: Readonly<Record<string, string>> = {
     text: "served text\n",
     config: CONFIG,
     hurried: configThat({ timeouts: { httpResponseHeaders: 1, httpTotal: 1 }, config: { merge } }),
     patient: configThat({ config: { merge } }),
-    authority: authorities[0] ?? "",
-    authorities: authorities.join("\n"),
+    ca: cas[0] ?? "",
+    cas: cas.join("\n"),
   };
   const [, plain, gz] = /^(\w+)(\.gz)?$/.exec(name) ?? [];
   const text = texts[plain ?? ""];
@@ -28,7 +28,7 @@ function content(name: string, origin: string, authorities: readonly string[]): 
 }
 
 /** Returns the status for a request, by the first part of its path. */
-const JUDGES: Readonly<Record<string, (request: IncomingMessage) => number>> = {
+const CHECKS: Readonly<Record<string, (request: IncomingMessage) => number>> = {
   open: () => 200,
   /** The headers of the configuration and those that Ignition sends by itself. */
   guarded: ({ headers }) =>
@@ -54,15 +54,15 @@ const LATE_MS = 1_500;
 export async function startServers(): Promise<AsyncDisposable & { readonly fill: (text: string) => string }> {
   const dir = await tempDir("ignition-servers");
   const certificates = ["one", "two"].map((name) => {
-    const authority = new TestAuthority(dir.path, name);
-    const { certFile, keyFile } = authority.issue(`server-${name}`, { hosts: ["127.0.0.1"] });
-    return { cert: readFileSync(certFile), key: readFileSync(keyFile), ca: readFileSync(authority.caFile, "utf8") };
+    const testCa = new TestCa(dir.path, name);
+    const { certFile, keyFile } = testCa.issue(`server-${name}`, { hosts: ["127.0.0.1"] });
+    return { cert: readFileSync(certFile), key: readFileSync(keyFile), ca: readFileSync(testCa.caFile, "utf8") };
   });
-  const authorities = certificates.map(({ ca }) => ca);
+  const cas = certificates.map(({ ca }) => ca);
   const listener: RequestListener = (request, response) => {
     const [, kind = "", name = ""] = (request.url ?? "").split("/");
-    const status = JUDGES[kind]?.(request) ?? 404;
-    const body = content(name, `http://${request.headers.host}`, authorities);
+    const status = CHECKS[kind]?.(request) ?? 404;
+    const body = content(name, `http://${request.headers.host}`, cas);
     const answer = () => {
       if (status === 302) response.writeHead(302, { location: `/target/${name}` }).end();
       else response.writeHead(body === undefined ? 404 : status).end(status === 200 ? body : "");
@@ -85,7 +85,7 @@ export async function startServers(): Promise<AsyncDisposable & { readonly fill:
     ["$behind", createServer((_, response) => void response.writeHead(404).end()), "127.0.0.2"],
     ["$closing", closing],
   ];
-  const names = new Map(authorities.map((ca, i) => [`$ca-${i + 1}`, `data:,${encodeURIComponent(ca)}`]));
+  const names = new Map(cas.map((ca, i) => [`$ca-${i + 1}`, `data:,${encodeURIComponent(ca)}`]));
   for (const [name, server, host = "127.0.0.1"] of servers) {
     await once(server.listen(0, host), "listening");
     const scheme = name.startsWith("$tls") ? "https" : "http";

@@ -1,6 +1,7 @@
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { readOptional } from "@keelson/host/optional";
 import { keyOf } from "./cache-key.ts";
 import { hasAccountsOf } from "./create-accounts.ts";
 import { type DebianOptions, installDebian, LAYER_VERSION, type PackageSource } from "./debian.ts";
@@ -8,10 +9,10 @@ import { makeArchive } from "./debs.ts";
 import type { ImageDefinition } from "./definition.ts";
 import { ImageBuildError } from "./errors.ts";
 import {
+  checkChanges,
   compareLock,
   formatLock,
   isKernel,
-  judgeChanges,
   type PackageLock,
   parseLock,
   pinPreferences,
@@ -90,7 +91,7 @@ export async function buildBase(
     await replaceFile(lockPath, formatLock(base.lock));
     progress.detail(`wrote ${lockPath}: ${Object.keys(base.lock.packages).length} packages`);
   } else if (lock !== undefined) {
-    const warnings = judgeChanges(compareLock(lock, base.lock), { frozen });
+    const warnings = checkChanges(compareLock(lock, base.lock), { frozen });
     if (warnings.length === 0) return base;
     await refuseOlder(lock, base.lock);
     if (!isPinned && !base.fromCache) await replaceFile(successorPath, formatLock(base.lock));
@@ -120,10 +121,7 @@ async function findSource(
 }
 
 async function readLock(path: string): Promise<PackageLock | undefined> {
-  const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return undefined;
-    throw error;
-  });
+  const text = await readOptional(path);
   return text === undefined ? undefined : parseLock(text, path);
 }
 

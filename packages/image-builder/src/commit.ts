@@ -1,6 +1,7 @@
 import { copyFile, lstat, mkdir, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { IMAGE_ARGUMENTS_PATH } from "@keelson/boot";
+import { ignoreMissing } from "@keelson/host/optional";
 import { commitImage, imageRef } from "./build-repo.ts";
 import { entriesBelow } from "./entries.ts";
 import { makeInitramfs } from "./initramfs.ts";
@@ -86,7 +87,7 @@ export async function machineFiles(rootfs: string): Promise<string[]> {
   const files: string[] = [];
   for (const name of Object.keys(LINKS)) {
     const directory = join(rootfs, name);
-    if ((await lstat(directory).catch(() => undefined))?.isDirectory() !== true) continue;
+    if ((await lstat(directory).catch(ignoreMissing))?.isDirectory() !== true) continue;
     for (const entry of await entriesBelow(directory)) {
       if (entry.isFile()) files.push(`/${relative(rootfs, join(entry.parentPath, entry.name))}`);
     }

@@ -1,5 +1,5 @@
-import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { pathExists } from "@keelson/host/optional";
 import { buildImage, defaultOutput } from "./build.ts";
 import { HostToolsError } from "./errors.ts";
 import { whyNotBuild } from "./host.ts";
@@ -26,7 +26,7 @@ export async function ensureImage(options: {
     return await pinImage(output);
   }
   for (const existing of [output, defaultOutput(repository)]) {
-    if ((await stat(join(existing, "manifest.json")).catch(() => undefined)) === undefined) continue;
+    if (!(await pathExists(join(existing, "manifest.json")))) continue;
     progress.warn(`using the image as it was built, since ${problem}`);
     return await pinImage(existing);
   }

@@ -1,5 +1,6 @@
 import { chmod, copyFile, mkdir, mkdtemp, open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import { ignoreMissing } from "@keelson/host/optional";
 import type { Repo } from "@keelson/ostree";
 import { HostToolsError, ImageBuildError } from "./errors.ts";
 import { findProgram } from "./host.ts";
@@ -34,7 +35,7 @@ export async function buildExtension(output: string, sources: readonly string[])
     const tree = join(work, "tree");
     await mkdir(tree);
     for (const source of sources) {
-      const found = await stat(source).catch(() => undefined);
+      const found = await stat(source).catch(ignoreMissing);
       if (found === undefined) throw new ImageBuildError(`${source} does not exist`);
       await (found.isDirectory() ? addTree : addProgram)(source, tree);
     }
@@ -96,7 +97,7 @@ export async function findExtensions(files: readonly string[]): Promise<string[]
   for (const [i, file] of files.entries()) {
     if (names.indexOf(extensionName(file)) !== i)
       throw new ImageBuildError(`--extension: two files are named ${basename(file)}`);
-    if ((await stat(file).catch(() => undefined))?.isFile() !== true)
+    if ((await stat(file).catch(ignoreMissing))?.isFile() !== true)
       throw new ImageBuildError(`--extension ${file}: no such file; osctl extension build makes one`);
   }
   return files.map((file) => resolve(file));

@@ -1,5 +1,5 @@
-import { accessSync, constants } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter } from "node:path";
+import { findOnPath } from "@keelson/host/search-path";
 import { HostToolsError } from "./errors.ts";
 
 /** Required programs and their Debian packages. */
@@ -21,16 +21,7 @@ const SYSTEM_DIRS = ["/usr/sbin", "/sbin", "/usr/bin", "/bin"];
 
 /** Returns the path of a program, also from the sbin directories that are missing in the PATH of users. */
 export function findProgram(name: string, path = process.env["PATH"] ?? ""): string | undefined {
-  return [...path.split(delimiter), ...SYSTEM_DIRS]
-    .map((dir) => join(dir, name))
-    .find((file) => {
-      try {
-        accessSync(file, constants.X_OK);
-        return true;
-      } catch {
-        return false;
-      }
-    });
+  return findOnPath(name, [path, ...SYSTEM_DIRS].join(delimiter));
 }
 
 /**

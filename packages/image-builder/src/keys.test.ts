@@ -8,14 +8,14 @@ const [own, other] = [generateKeys(), generateKeys()];
 const signer = parsePrivateKey(own.privateKey);
 const trusted = (name: string, keys: typeof own) => ({ name, text: `${keys.publicKey}\n` });
 
-it("refuses --trust with a private key, with another file, or with two keys of one name", async () => {
+it("refuses --public-key with a private key, with another file, or with two keys of one name", async () => {
   await using dir = await tempDir("keys");
   await writeFile(dir.join("release.key"), own.privateKey);
   await writeFile(dir.join("release.key.pub"), `\uFEFF${own.publicKey}\r\n`);
   await writeFile(dir.join("ssh.pub"), "ssh-ed25519 AAAA me@example");
   for (const name of ["release.key", "ssh.pub"]) {
     const reading = readTrustedKeys([dir.join(name)]);
-    await expect(reading).rejects.toThrow(`--trust ${dir.join(name)}: not a public key`);
+    await expect(reading).rejects.toThrow(`--public-key ${dir.join(name)}: not a public key`);
     await expect(reading).rejects.not.toThrow(own.privateKey);
   }
   const file = dir.join("release.key.pub");

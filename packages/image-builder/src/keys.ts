@@ -16,7 +16,7 @@ export interface TrustedKey {
 }
 
 /**
- * Reads the files of `--trust`.
+ * Reads the files of `--public-key`.
  * @throws {ImageBuildError} a file has no public key, with which a machine could verify no version at all, or two have the same name
  */
 export async function readTrustedKeys(files: readonly string[]): Promise<TrustedKey[]> {
@@ -27,9 +27,13 @@ export async function readTrustedKeys(files: readonly string[]): Promise<Trusted
     try {
       parsePublicKey(text.trim());
     } catch (cause) {
-      throw new ImageBuildError(`--trust ${file}: not a public key; osctl key writes it to FILE.pub`, {}, { cause });
+      throw new ImageBuildError(
+        `--public-key ${file}: not a public key; osctl key writes it to FILE.pub`,
+        {},
+        { cause },
+      );
     }
-    if (keys.has(name)) throw new ImageBuildError(`--trust: two keys are named ${name}; rename one of the files`);
+    if (keys.has(name)) throw new ImageBuildError(`--public-key: two keys are named ${name}; rename one of the files`);
     keys.set(name, { name, text });
   }
   return [...keys.values()];
@@ -60,7 +64,7 @@ export function checkTrust(
       : `trusts ${keys.map(({ name }) => name).join(", ")}, but not the key that signs it`;
   throw new ImageBuildError(
     `${version} ${problem}: machines that install it could not verify the next version. ` +
-      "Build it with --trust and the public key of --key; to change keys, trust both for one version",
+      "Build it with --public-key and the public key of --key; to change keys, trust both for one version",
     { version },
   );
 }

@@ -2,10 +2,10 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { findProgram } from "./host.ts";
 import {
+  checkChanges,
   compareLock,
   describeChange,
   formatLock,
-  judgeChanges,
   type LockedPackage,
   type PackageLock,
   parseLock,
@@ -37,14 +37,14 @@ describe("judgeChanges", () => {
   const changed = compareLock(lock({ a: p("1") }), lock({ a: p("2") }));
 
   it("warns of newer versions, and rejects them with --frozen", () => {
-    expect(judgeChanges(changed, { frozen: false })).toEqual(["a: locked 1, the mirror has 2"]);
-    expect(() => judgeChanges(changed, { frozen: true })).toThrow(/no longer has the locked packages.*--update-lock/);
-    expect(judgeChanges([], { frozen: true })).toEqual([]);
+    expect(checkChanges(changed, { frozen: false })).toEqual(["a: locked 1, the mirror has 2"]);
+    expect(() => checkChanges(changed, { frozen: true })).toThrow(/no longer has the locked packages.*--update-lock/);
+    expect(checkChanges([], { frozen: true })).toEqual([]);
   });
 
   it("rejects another checksum of the same version, also without --frozen", () => {
     const rebuilt = compareLock(lock({ a: p("1") }), lock({ a: p("1", "b") }));
-    expect(() => judgeChanges(rebuilt, { frozen: false })).toThrow(/has other bytes/);
+    expect(() => checkChanges(rebuilt, { frozen: false })).toThrow(/has other bytes/);
   });
 });
 

@@ -81,7 +81,7 @@ export function describeChange(change: LockChange): string {
  * Returns the changes to warn about.
  * @throws {PackageLockError} for the same version with another checksum; with `frozen` for any change
  */
-export function judgeChanges(changes: readonly LockChange[], options: { frozen: boolean }): string[] {
+export function checkChanges(changes: readonly LockChange[], options: { frozen: boolean }): string[] {
   const texts = changes.map(describeChange);
   const rebuilt = changes.filter((change) => change.kind === "rebuilt");
   if (rebuilt.length > 0) {

@@ -1,5 +1,6 @@
 import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { ifMissing, ignoreMissing, pathExists, readOptional } from "@keelson/host/optional";
 import { keyOf } from "./cache-key.ts";
 import { ImageBuildError } from "./errors.ts";
 import { trimIcuData } from "./icu-data.ts";
@@ -34,7 +35,7 @@ export async function buildNode(
   });
   const version = (await runTool([source, "--version"])).trim();
   const path = join(cacheDir, `node-${keyOf(version, info.size, "strip", "english")}`);
-  if ((await stat(path).catch(() => undefined)) !== undefined) return { path, version };
+  if (await pathExists(path)) return { path, version };
   progress.step(`strip Node ${version}`);
   await mkdir(cacheDir, { recursive: true });
   const temporary = `${path}.${process.pid}`;
@@ -76,7 +77,7 @@ export async function bundlePrograms(
   apps: readonly string[] = IMAGE_APPS,
 ): Promise<Programs> {
   const directory = join(cacheDir, `bundles-${await sourceKey(repository, apps)}`);
-  if ((await stat(directory).catch(() => undefined)) === undefined) {
+  if (!(await pathExists(directory))) {
     await mkdir(cacheDir, { recursive: true });
     const work = await mkdtemp(`${directory}.work-`);
     try {
@@ -103,13 +104,11 @@ async function bundleApps(
   let count = 0;
   for (const app of apps) {
     const appDir = join(repository, "apps", app);
-    const packageJson = await readFile(join(appDir, "package.json"), "utf8").catch(() => undefined);
+    const packageJson = await readOptional(join(appDir, "package.json"));
     if (packageJson === undefined) continue;
     const bin = (JSON.parse(packageJson) as { bin?: Record<string, string> }).bin ?? {};
     const entries = Object.values(bin).map((file) => join(appDir, file));
-    const missing = await Promise.all(
-      entries.map(async (file) => (await stat(file).catch(() => undefined)) === undefined),
-    );
+    const missing = await Promise.all(entries.map(async (file) => !(await pathExists(file))));
     if (missing.includes(true)) {
       progress.warn(`${app} is left out: a program in its package.json does not exist`);
       continue;
@@ -138,14 +137,14 @@ async function readBundles(directory: string): Promise<Programs> {
 async function sourceKey(repository: string, apps: readonly string[]): Promise<string> {
   const facts: unknown[] = [apps];
   const look = async (path: string) => {
-    const info = await stat(path).catch(() => undefined);
+    const info = await stat(path).catch(ignoreMissing);
     if (info?.isFile()) facts.push([path, info.size, info.mtimeMs]);
   };
   for (const group of ["apps", "packages"]) {
     for (const name of (await readdir(join(repository, group))).toSorted()) {
       const directory = join(repository, group, name);
       await look(join(directory, "package.json"));
-      const files = await readdir(join(directory, "src"), { recursive: true }).catch(() => []);
+      const files = await readdir(join(directory, "src"), { recursive: true }).catch(ifMissing([]));
       for (const file of files.toSorted((a, b) => (a < b ? -1 : 1))) await look(join(directory, "src", file));
     }
   }

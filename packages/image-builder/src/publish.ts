@@ -1,8 +1,9 @@
 import { type KeyObject, sign } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, readdir, readFile } from "node:fs/promises";
+import { mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { readOptional } from "@keelson/host/optional";
 import {
   generateDelta,
   initRepo,
@@ -258,10 +259,7 @@ async function takeCommit(repo: Repo, options: PublishOptions, commit: string, r
 /** Reads a stream's release metadata from the server's directory. A missing file is an empty stream. @throws FormatError */
 export async function readStream(root: string, stream: string): Promise<StreamReleases> {
   const path = join(root, "releases", releasesFileName(stream));
-  const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return undefined;
-    throw error;
-  });
+  const text = await readOptional(path);
   return text === undefined ? emptyStream(stream) : parseReleases(text);
 }
 

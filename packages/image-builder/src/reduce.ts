@@ -1,5 +1,6 @@
 import { chmod, lstat, mkdir, readdir, readFile, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
+import { ignoreMissing, listOptional } from "@keelson/host/optional";
 import type { ImageDefinition } from "./definition.ts";
 import { missingLibraries, parseReadelf } from "./elf.ts";
 import { entriesBelow } from "./entries.ts";
@@ -48,7 +49,7 @@ async function installModules(kernelTree: string, rootfs: string, allowed: reado
 
 async function findModules(kernelTree: string): Promise<string> {
   for (const dir of ["usr/lib/modules", "lib/modules"]) {
-    const versions = await readdir(join(kernelTree, dir)).catch(() => []);
+    const versions = await listOptional(join(kernelTree, dir));
     if (versions[0] !== undefined) return join(kernelTree, dir, versions[0]);
   }
   throw new ImageBuildError("the kernel package has no lib/modules folder");
@@ -64,7 +65,7 @@ async function dropPackages(rootfs: string, names: readonly string[]): Promise<v
     );
     if (list === undefined) continue; // Not a dependency in the versions of this mirror.
     for (const path of (await readFile(join(info, list), "utf8")).split("\n").filter(Boolean)) {
-      const stat = await lstat(join(rootfs, path)).catch(() => undefined);
+      const stat = await lstat(join(rootfs, path)).catch(ignoreMissing);
       if (stat !== undefined && !stat.isDirectory()) await rm(join(rootfs, path));
     }
   }

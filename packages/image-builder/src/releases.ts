@@ -1,5 +1,6 @@
 import { link, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { ifMissing } from "@keelson/host/optional";
 import { isProcessAlive, readProcessStat } from "@keelson/linux";
 import { generateKeys } from "@keelson/ostree";
 import type { StreamReleases } from "@keelson/update/release";
@@ -119,7 +120,7 @@ export class Releases {
         );
         if (error === undefined) break;
         if (error.code !== "EEXIST") throw error;
-        const text = await readFile(path, "utf8").catch(() => "0");
+        const text = await readFile(path, "utf8").catch(ifMissing("0"));
         const [owner = 0, startTicks] = text.trim().split(" ").map(Number);
         if (tries > 0 || (owner !== 0 && isProcessAlive(owner, startTicks))) {
           throw new ImageBuildError(`another version is being published (process ${owner}): wait for it`, { owner });

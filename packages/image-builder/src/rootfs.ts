@@ -14,6 +14,7 @@ import {
   writeFile,
 } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
+import { ignoreMissing } from "@keelson/host/optional";
 import { createAccounts } from "./create-accounts.ts";
 import { entriesBelow } from "./entries.ts";
 import { ImageBuildError } from "./errors.ts";
@@ -104,7 +105,7 @@ async function writeReplacing(path: string, content: string, mode = 0o644): Prom
 /** Copies files of this repository with owner root, mode 0755 for directories and executables, and 0644 for other files. */
 async function copyOverlay(source: string, target: string): Promise<void> {
   // image/rootfs has a link at the earlier place of the scripts that start containers. Their own overlay replaces it.
-  const found = await lstat(target).catch(() => undefined);
+  const found = await lstat(target).catch(ignoreMissing);
   if (found?.isSymbolicLink() === true) await rm(target);
   for (const entry of await entriesBelow(source)) {
     const path = join(entry.parentPath, entry.name);
@@ -178,7 +179,7 @@ async function overlayTree(source: string, target: string): Promise<void> {
   await mkdir(target, { recursive: true });
   for (const entry of await readdir(source, { withFileTypes: true })) {
     const [from, to] = [join(source, entry.name), join(target, entry.name)];
-    const there = await lstat(to).catch(() => undefined);
+    const there = await lstat(to).catch(ignoreMissing);
     if (entry.isDirectory() && there?.isSymbolicLink() !== true) {
       await overlayTree(from, to);
       continue;

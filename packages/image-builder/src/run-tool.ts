@@ -19,7 +19,7 @@ export interface ToolOptions extends Pick<RunOptions, "onStderrLine"> {
 const IN_OWN_MOUNTS = 'if unshare --mount true 2>/dev/null; then exec unshare --mount "$@"; else exec "$@"; fi';
 
 /**
- * Runs a build tool, without a time limit, and returns its standard output.
+ * Runs a build tool, without a timeout, and returns its standard output.
  * @throws {ImageBuildError} when it cannot start or fails, with the end of its standard error
  */
 export async function runTool(argv: readonly [string, ...string[]], options: ToolOptions = {}): Promise<string> {

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { lstat, mkdir, readdir, readFile, readlink, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { syncPath } from "@keelson/host/files";
+import { ignoreMissing, listOptional } from "@keelson/host/optional";
 import { isProcessAlive } from "@keelson/linux";
 import { ImageBuildError } from "./errors.ts";
 
@@ -15,7 +16,7 @@ export function storeOf(output: string): string {
 
 /** @throws {ImageBuildError} when `output` exists and is not a link */
 export async function checkOutput(output: string): Promise<void> {
-  const stat = await lstat(output).catch(() => undefined);
+  const stat = await lstat(output).catch(ignoreMissing);
   if (stat === undefined || stat.isSymbolicLink()) return;
   throw new ImageBuildError(`${output} is in the way: the output of osctl build is a link; remove it or name another`);
 }
@@ -45,7 +46,7 @@ async function removeUnused(output: string): Promise<void> {
 }
 
 async function usersOf(image: string): Promise<number[]> {
-  const names = await readdir(join(image, "users")).catch(() => []);
+  const names = await listOptional(join(image, "users"));
   return names.map((name) => Number.parseInt(name, 10));
 }
 

@@ -1,4 +1,4 @@
-// The store of this machine, with its registries, logins and policy.
+// The store of this machine, with its registries, credentials and policy.
 
 export {
   digestsInUse,

@@ -1,4 +1,4 @@
-// For @keelson/pods and @keelson/cri, which find out whether images have changed, and bring logins of their own.
+// For @keelson/pods and @keelson/cri, which find out whether images have changed, and bring credentials of their own.
 export { decodeEntry } from "./registry/auth-entry.ts";
 export { isShort } from "./registry/registries-conf.ts";
 export { StoreLayout } from "./store/layout.ts";

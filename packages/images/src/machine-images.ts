@@ -13,14 +13,14 @@ import { type ImageStore, type ImageStoreOptions, openImageStore, type StoredIma
 
 /** Options of {@link openMachineImages}, in place of the settings of this machine. */
 export interface MachineImagesOptions extends Omit<ImageStoreOptions, "client"> {
-  /** Home directory with logins and registries.conf. Default: `HOME`, or that of /etc/passwd, since system services have no `HOME`. */
+  /** Home directory with credentials and registries.conf. Default: `HOME`, or that of /etc/passwd, since system services have no `HOME`. */
   readonly home?: string;
-  /** Environment, which can name files with logins and registries. Default: that of the process. */
+  /** Environment, which can name files with credentials and registries. Default: that of the process. */
   readonly environment?: NodeJS.ProcessEnv;
   /** Default: {@link defaultCredentialPaths}. */
   readonly credentials?: CredentialPaths;
-  /** Logins that count before those of the machine's files. */
-  readonly logins?: CredentialStore;
+  /** Credentials that count before those of the machine's files. */
+  readonly extraCredentials?: CredentialStore;
   /** Default: {@link REGISTRY_CONFIG_DIRECTORIES} and registries.conf, which is not read if this is set. */
   readonly registryDirectories?: readonly string[];
   readonly retry?: RetryPolicy;
@@ -33,7 +33,7 @@ export interface MachineImages extends Disposable {
 
 /** Opens the machine's image store with its registry settings, as `rkt` does. @throws StoreError */
 export async function openMachineImages(options: MachineImagesOptions = {}): Promise<MachineImages> {
-  const { environment = process.env, credentials, logins, registryDirectories, retry, ...others } = options;
+  const { environment = process.env, credentials, extraCredentials, registryDirectories, retry, ...others } = options;
   const { home = homeOf(environment), ...store } = others;
   const config = await RegistryConfig.loadForPulls(
     registryDirectories ?? REGISTRY_CONFIG_DIRECTORIES,
@@ -45,7 +45,9 @@ export async function openMachineImages(options: MachineImagesOptions = {}): Pro
     ...(credentialHelpers === undefined ? {} : { credentialHelpers }),
   });
   const client = new RegistryClient({
-    credentials: { find: async (...wanted) => (await logins?.find(...wanted)) ?? (await stored.find(...wanted)) },
+    credentials: {
+      find: async (...wanted) => (await extraCredentials?.find(...wanted)) ?? (await stored.find(...wanted)),
+    },
     config,
     certificateDirectories: defaultCertificateDirectories(home),
     ...(retry === undefined ? {} : { retry }),

@@ -50,7 +50,7 @@ function withoutFormats(value: unknown): unknown {
 }
 
 describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
-  const judge = schema as JsonSchema;
+  const validator = schema as JsonSchema;
   const image = makeImage([{ entries: [{ name: "a" }] }], {
     run: {
       User: "web",
@@ -66,8 +66,8 @@ describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
   const config = JSON.parse(Buffer.from(image.blobs.get(image.config) ?? "").toString()) as Record<string, unknown>;
 
   it("agrees with what we take and what we make", async () => {
-    expect(judge.check(manifest as never, "image-manifest-schema.json")).toEqual([]);
-    expect(judge.check(config as never, "config-schema.json")).toEqual([]);
+    expect(validator.check(manifest as never, "image-manifest-schema.json")).toEqual([]);
+    expect(validator.check(config as never, "config-schema.json")).toEqual([]);
     await using dir = await tempDir("schema");
     await makeUmociImage(dir.path);
     await must("skopeo", ["copy", "-q", "oci:layout:v1", "docker-archive:saved.tar:a/b:c"], dir.path);
@@ -76,7 +76,7 @@ describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
     const bytes = await readFile(dir.join("store/blobs", (stored?.manifestDigest ?? "").replace(":", "-")));
     // docker save has no manifest: this one is ours.
     expect(digestOf(bytes)).toBe(stored?.manifestDigest);
-    expect(judge.check(JSON.parse(bytes.toString()) as never, "image-manifest-schema.json")).toEqual([]);
+    expect(validator.check(JSON.parse(bytes.toString()) as never, "image-manifest-schema.json")).toEqual([]);
   });
 
   const odd = fc.oneof(
@@ -117,7 +117,7 @@ describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
     fc.assert(
       fc.property(fc.option(odd, { nil: undefined }), (value) => {
         const document = changed(manifest, path, value);
-        const isRefused = judge.check(document as never, "image-manifest-schema.json").length > 0;
+        const isRefused = validator.check(document as never, "image-manifest-schema.json").length > 0;
         expect(isRefused && accepts(parseManifest, document)).toBe(false);
       }),
       { numRuns: 60 },
@@ -147,7 +147,7 @@ describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
         odd.filter((value) => value !== null),
         (value) => {
           const document = changed(config, path, value);
-          const isRefused = judge.check(document as never, "config-schema.json").length > 0;
+          const isRefused = validator.check(document as never, "config-schema.json").length > 0;
           expect(isRefused && accepts(parse, document)).toBe(false);
         },
       ),

@@ -59,7 +59,7 @@ it("trusts no certificate that nobody signed, unless the configuration or the ca
   });
   await expect(strict.store.pull(`${registry.host}/app`)).rejects.toMatchObject({
     problem: "certificate",
-    message: `GET https://${registry.host} failed: self-signed certificate; put its authority into /etc/containers/certs.d/${registry.host}/ca.crt`,
+    message: `GET https://${registry.host} failed: self-signed certificate; put its CA into /etc/containers/certs.d/${registry.host}/ca.crt`,
   });
   expect(registry.seen).toEqual([]);
   using lax = await testStore(dir.join("lax"), { config: rule(registry.host, "skip-verify") });

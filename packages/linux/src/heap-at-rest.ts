@@ -34,7 +34,7 @@ export class RestDetector {
 
 /**
  * Has V8 return the memory of its heap that it no longer needs soon after the process has stopped working. V8 does this by itself, step by step, but
- * judges the work by its average since the last collection, so a server whose load ends keeps three times its memory for minutes. A collection of the
+ * verifies the work by its average since the last collection, so a server whose load ends keeps three times its memory for minutes. A collection of the
  * young objects, which takes milliseconds, starts a new average.
  */
 export function shrinkHeapAtRest(): void {

@@ -1,4 +1,5 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
+import { readKernelFile } from "@keelson/host/proc";
 
 /** Content of /proc/<pid>/stat. Source: proc_pid_stat(5). */
 export interface ProcessStat {
@@ -16,8 +17,8 @@ export interface ProcessStat {
 
 /** Reads the state of a process. Returns undefined when it has ended. Linux only. */
 export function readProcessStat(pid: number): ProcessStat | undefined {
-  const text = readProc(`/proc/${pid}/stat`);
-  if (text === undefined) return undefined;
+  const text = readKernelFile(`/proc/${pid}/stat`);
+  if (text === "") return undefined;
   // The name is in parentheses and may hold anything, parentheses too.
   const close = text.lastIndexOf(")");
   const fields = text.slice(close + 2).split(" ");
@@ -54,15 +55,7 @@ export function isProcessAlive(pid: number, startTicks?: number): boolean {
 
 /** Returns a variable of a process's initial environment, or undefined when it is unset or not readable. */
 export function readProcessVariable(pid: number, name: string): string | undefined {
-  const text = readProc(`/proc/${pid}/environ`);
-  const found = text?.split("\0").find((entry) => entry.startsWith(`${name}=`));
+  const text = readKernelFile(`/proc/${pid}/environ`);
+  const found = text.split("\0").find((entry) => entry.startsWith(`${name}=`));
   return found?.slice(name.length + 1);
-}
-
-function readProc(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return undefined; // the process ended, or is another user's
-  }
 }

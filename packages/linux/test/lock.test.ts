@@ -27,7 +27,7 @@ vi.mock("node:fs", async (original) => {
 /** A lock of 0.1.0 whose owner has ended: its pid and its start time. */
 const STALE = "999999999 1";
 
-/** Time limit for the start of a process on a busy machine. */
+/** Timeout for the start of a process on a busy machine. */
 const START_MS = 60_000;
 
 /** Locks a directory in another process, which keeps the lock until it is killed. Writes the outcome to the file `outcome` there. */

@@ -222,7 +222,7 @@ describe("quorum", () => {
     const quorum = { look: async () => ({ members: [member("a"), member("b", isWell), member("c")], self: "a" }) };
     const waiting = coordinator({ quorum }).acquire(never());
     await world.clock.runAsync(120_000);
-    expect(states.at(-1)).toMatch(/etcd would lose its majority: .* \(b is not healthy\)/);
+    expect(states.at(-1)).toMatch(/etcd would lose its quorum: .* \(b is not healthy\)/);
     expect(await holders()).toEqual([]);
     expect((await world.semaphore().status()).waiters).toEqual([]);
     isWell = true;
@@ -236,7 +236,7 @@ describe("quorum", () => {
     const other = world.semaphore({ group: "other" });
     await expect(other.lock("m2", { quorum: look("b") })).rejects.toMatchObject({
       code: "ERR_QUORUM",
-      message: "etcd would lose its majority: of 3 members 1 would be sure to stay, 2 must (a holds a slot)",
+      message: "etcd would lose its quorum: of 3 members 1 would be sure to stay, 2 must (a holds a slot)",
     });
     await world.semaphore().unlock("m1");
     await other.lock("m2", { quorum: look("b") });

@@ -276,12 +276,12 @@ export class RebootCoordinator {
   }
 
   /**
-   * Asks whether etcd keeps its majority without this machine. If no member answers there is no majority to lose, so `best-effort` and
+   * Asks whether etcd keeps its quorum without this machine. If no member answers there is no quorum to lose, so `best-effort` and
    * `reboot` go ahead.
    */
   async #askQuorum(signal: AbortSignal): Promise<QuorumVerdict> {
     try {
-      return await this.#judge(signal);
+      return await this.#checkQuorum(signal);
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof StoreUnavailableError)) throw error;
@@ -291,10 +291,10 @@ export class RebootCoordinator {
     }
   }
 
-  async #judge(signal?: AbortSignal): Promise<QuorumVerdict> {
+  async #checkQuorum(signal?: AbortSignal): Promise<QuorumVerdict> {
     const { quorum, semaphore, id, mayLoseQuorum = false } = this.#options;
     if (quorum === undefined) return { ok: true };
-    if (semaphore !== undefined) return await semaphore.judge(id, quorum, { mayLoseQuorum, signal });
+    if (semaphore !== undefined) return await semaphore.checkQuorum(id, quorum, { mayLoseQuorum, signal });
     const seen = await quorum.look(signal);
     return mayGoDown({ ...seen, leaving: new Map(), unknownHolders: [], mayLoseQuorum });
   }
@@ -324,7 +324,7 @@ export class RebootCoordinator {
         if (isLocked && !(await hold.confirm(signal))) {
           throw new LocksmithError("ERR_HOLD_LOST", "the reboot lock is not held any more");
         }
-        const verdict = isLocked ? await this.#judge(signal) : await this.#askQuorum(signal ?? NEVER);
+        const verdict = isLocked ? await this.#checkQuorum(signal) : await this.#askQuorum(signal ?? NEVER);
         if (!verdict.ok) throw new LocksmithError("ERR_QUORUM", verdict.reason);
         if (isLocked) hold.assertHeld();
       },

@@ -34,7 +34,7 @@ export interface LockOptions {
    * upstream's.
    */
   readonly kind?: "leased" | "manual";
-  /** Refuses the lock, or waits, while etcd would lose its majority without this machine. */
+  /** Refuses the lock, or waits, while etcd would lose its quorum without this machine. */
   readonly quorum?: QuorumSource | undefined;
   /** See {@link mayGoDown}. */
   readonly mayLoseQuorum?: boolean | undefined;
@@ -179,7 +179,7 @@ export class Locker {
   async #take(state: GroupState): Promise<Hold | undefined> {
     const { quorum, signal } = this.#options;
     const seen = await quorum?.look(signal);
-    const verdict = seen === undefined ? OK : this.#judge(state, seen);
+    const verdict = seen === undefined ? OK : this.#checkQuorum(state, seen);
     if (!verdict.ok) {
       if (this.#options.wait !== true) throw new LocksmithError("ERR_QUORUM", verdict.reason);
       return await this.#stepAside(verdict.reason);
@@ -190,8 +190,8 @@ export class Locker {
     return outcome === "done" ? new Hold(this.#store, this.#record, lease) : undefined;
   }
 
-  #judge(state: GroupState, seen: { members: readonly MemberHealth[]; self: string | undefined }): QuorumVerdict {
-    return judgeQuorum(this.#store.group.name, state, this.#record.id, seen, this.#options.mayLoseQuorum);
+  #checkQuorum(state: GroupState, seen: { members: readonly MemberHealth[]; self: string | undefined }): QuorumVerdict {
+    return quorumVerdict(this.#store.group.name, state, this.#record.id, seen, this.#options.mayLoseQuorum);
   }
 
   /** Leaves the queue for a while: a head that may not reboot must not block the waiters after it. */
@@ -293,8 +293,8 @@ export class Locker {
 const CLEAN_UP_MS_MAX = 2_000;
 const OK: QuorumVerdict = { ok: true };
 
-/** Reports whether etcd keeps its majority without the machine `id`, given the state of its group. */
-export function judgeQuorum(
+/** Reports whether etcd keeps its quorum without the machine `id`, given the state of its group. */
+export function quorumVerdict(
   group: string,
   state: GroupState,
   id: string,

@@ -9,7 +9,7 @@ import type { HoldRecord } from "./core/record.ts";
 import { checkHolderId, freeSlots, unlockSlot } from "./core/semaphore.ts";
 import { GroupStore } from "./group-store.ts";
 import type { Hold } from "./hold.ts";
-import { judgeQuorum, Locker, type LockOptions, type QuorumSource } from "./locker.ts";
+import { Locker, type LockOptions, type QuorumSource, quorumVerdict } from "./locker.ts";
 import type { LockStore } from "./store.ts";
 import { Backoff } from "./wait.ts";
 
@@ -185,14 +185,19 @@ export class Semaphore {
     return [...reaped.values()];
   }
 
-  /** Reports whether etcd keeps its majority while the machine `id` reboots. @throws {StoreUnavailableError} */
-  async judge(
+  /** Reports whether etcd keeps its quorum while the machine `id` reboots. @throws {StoreUnavailableError} */
+  async checkQuorum(
     id: string,
     quorum: QuorumSource,
     options: { readonly mayLoseQuorum?: boolean; readonly signal?: AbortSignal | undefined } = {},
   ): Promise<QuorumVerdict> {
     const state = await this.#store.read(options.signal);
-    return judgeQuorum(this.group, state, id, await quorum.look(options.signal), options.mayLoseQuorum);
+    return quorumVerdict(this.group, state, id, await quorum.look(options.signal), options.mayLoseQuorum);
+  }
+
+  /** @deprecated Use {@link Semaphore.checkQuorum}. */
+  judge(...args: Parameters<Semaphore["checkQuorum"]>): Promise<QuorumVerdict> {
+    return this.checkQuorum(...args);
   }
 
   /** Without its lease a holder notices at its next renewal at the latest that its slot was released. */

@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { EtcdClient } from "@keelson/etcd-client";
-import { eventually, freePort, startUpstreamEtcd, TestAuthority, tempDir } from "@keelson/testkit";
+import { eventually, freePort, startUpstreamEtcd, TestCa, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { EtcdMembers, EtcdStore, RebootCoordinator, Semaphore } from "../src/index.ts";
 import { upstreamMissing } from "./etcds.ts";
@@ -53,7 +53,7 @@ it.skipIf(upstreamMissing !== undefined)(
     // If m3 was the leader, the others answer after an election.
     await expect
       .poll(refusal)
-      .toContain("etcd would lose its majority: of 3 members 1 would be sure to stay, 2 must (m3 is not healthy)");
+      .toContain("etcd would lose its quorum: of 3 members 1 would be sure to stay, 2 must (m3 is not healthy)");
     const reasons: string[] = [];
     const coordinator = new RebootCoordinator({
       strategy: "etcd-lock",
@@ -98,7 +98,7 @@ it.skipIf(upstreamMissing !== undefined)(
     const flags = [`--advertise-client-urls=https://127.0.0.1:${port}`];
     await using etcd = await startUpstreamEtcd({ version: "3.5", members: 3, flags });
     await using dir = await tempDir("locksmith-members");
-    const { certFile, keyFile } = new TestAuthority(dir.path).issue("etcd", { hosts: ["127.0.0.1"] });
+    const { certFile, keyFile } = new TestCa(dir.path).issue("etcd", { hosts: ["127.0.0.1"] });
     const files = { cert: await readFile(certFile), key: await readFile(keyFile) };
     await using server = createTlsServer(files).listen(port, "127.0.0.1");
     await once(server, "listening");

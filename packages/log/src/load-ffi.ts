@@ -13,3 +13,24 @@ export function loadFfi(): typeof FfiModule | undefined {
     if (before !== undefined) Object.defineProperty(process, "emitWarning", before);
   }
 }
+
+/**
+ * Returns a function that loads functions of Linux's libc at its first call, with `errno` and `ffi` beside them.
+ * @param unsupported creates the error for a Node or a system that lacks them
+ */
+export function lazyLibc<const Signatures extends FfiModule.FunctionDefinitions>(
+  signatures: Signatures,
+  unsupported: (reason: string) => Error,
+) {
+  const open = () => {
+    const ffi = loadFfi();
+    if (ffi === undefined) throw unsupported(`this Node.js (${process.version}) has no node:ffi`);
+    if (process.platform !== "linux") throw unsupported("this system is not Linux");
+    const { __errno_location: location } = ffi.dlopen(null, {
+      __errno_location: { arguments: [], return: "pointer" },
+    }).functions;
+    return { ...ffi.dlopen(null, signatures).functions, ffi, errno: () => ffi.getInt32(location()) };
+  };
+  let loaded: ReturnType<typeof open> | undefined;
+  return () => (loaded ??= open());
+}

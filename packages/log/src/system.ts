@@ -2,6 +2,6 @@
 
 export { freePort } from "./free-port.ts";
 export { holdProcess } from "./hold-process.ts";
-export { loadFfi } from "./load-ffi.ts";
+export { lazyLibc, loadFfi } from "./load-ffi.ts";
 export { SystemClock } from "./system-clock.ts";
 export { SystemRandom } from "./system-random.ts";

@@ -22,7 +22,7 @@ export { loadNetworks } from "./service/pod-inputs.ts";
 export type { PodStatus } from "./service/pod-reader.ts";
 export { type PodPlace, PodStore } from "./service/pod-store.ts";
 export { type PrepareOptions, preparePod } from "./service/prepare.ts";
-export { bootId, ownProcess, ownService, type ProcessKey, surroundingService } from "./service/process.ts";
+export { ownProcess, ownService, type ProcessKey, surroundingService } from "./service/process.ts";
 export { PodRuntime, type PodRuntimeOptions } from "./service/runtime.ts";
 export {
   type CreateSecretOptions,
@@ -36,6 +36,8 @@ export { type ServiceManager, systemctlManager } from "./service/systemd.ts";
 
 // A pod, from its arguments to its files and units. All of this is pure.
 
+/** @deprecated Use `readBootId` of `@keelson/host/proc`. */
+export { readBootId as bootId } from "@keelson/host/proc";
 export { CAPABILITIES, DEFAULT_CAPABILITIES } from "./core/capabilities.ts";
 export { type CniChain, type CniStage, cniChains } from "./core/cni.ts";
 export { describeFlags, type FlagSpec, type FlagTable, type ParsedFlags, parseFlags } from "./core/flags.ts";

@@ -37,9 +37,9 @@ const COMMAND_LINES: readonly (readonly string[])[] = [
 ];
 
 describe.skipIf(typeof schema === "string")("every bundle, by runtime-spec's own schema", () => {
-  let judge: JsonSchema;
+  let validator: JsonSchema;
   beforeAll(() => {
-    judge = new JsonSchema(schema as ReadonlyMap<string, unknown>);
+    validator = new JsonSchema(schema as ReadonlyMap<string, unknown>);
   });
   const configs = COMMAND_LINES.flatMap((argv) => {
     const plan = planOf(argv);
@@ -52,14 +52,14 @@ describe.skipIf(typeof schema === "string")("every bundle, by runtime-spec's own
     );
   });
 
-  it.each(configs)("%s", (_title, config) => expect(judge.check(config, "config-schema.json")).toEqual([]));
+  it.each(configs)("%s", (_title, config) => expect(validator.check(config, "config-schema.json")).toEqual([]));
 
   it("refuses what is wrong, so that its consent means something", () => {
     const [, good] = configs[0] ?? ["", undefined];
     const broken = (change: (config: { [key: string]: never }) => void) => {
       const copy = structuredClone(good) as unknown as { [key: string]: never };
       change(copy);
-      return judge.check(copy, "config-schema.json");
+      return validator.check(copy, "config-schema.json");
     };
     const set = (path: string, value: unknown) => (config: object) => {
       const keys = path.split(".");

@@ -1,6 +1,8 @@
-import { readdir, readFile, realpath, stat } from "node:fs/promises";
+import { readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeText, SettingError } from "@keelson/cli";
+import { isMissing, listOptional } from "@keelson/host/optional";
+import { formatErrorChain } from "@keelson/types";
 import { isQuadletFile } from "./core/dependencies.ts";
 import type { QuadletInput } from "./core/resource.ts";
 
@@ -17,7 +19,7 @@ const USERS = "/etc/containers/systemd/users";
 export interface QuadletReadOptions {
   /** Whether directories below are read, too. Those of drop-ins always are. */
   readonly isRecursive: boolean;
-  /** Receives a message for each file that cannot be read. */
+  /** Receives a message for each file or directory that cannot be read. */
   readonly onError: (message: string) => void;
 }
 
@@ -28,15 +30,19 @@ export async function readQuadletFiles(
 ): Promise<QuadletInput[]> {
   const files: QuadletInput[] = [];
   const visited = new Set<string>();
+  const report = (path: string) => (error: unknown) => {
+    if (!isMissing(error)) options.onError(`${path} cannot be read: ${formatErrorChain(error)}`);
+    return undefined;
+  };
   const visit = async (directory: string): Promise<void> => {
-    const real = await realpath(directory).catch(() => directory);
-    if (visited.has(real) || directory === USERS) return;
+    const real = await realpath(directory).catch(report(directory));
+    if (real === undefined || visited.has(real) || directory === USERS) return;
     visited.add(real);
     const isDropins = directory.endsWith(".d");
     const below: string[] = [];
-    for (const name of (await readdir(directory).catch((): string[] => [])).toSorted()) {
+    for (const name of (await listOptional(directory).catch(report(directory))) ?? []) {
       const path = join(directory, name);
-      const found = await stat(path).catch(() => undefined);
+      const found = await stat(path).catch(report(path));
       if (found?.isDirectory() === true) below.push(path);
       else if (found?.isFile() === true && (isDropins ? name.endsWith(".conf") : isQuadletFile(name)))
         files.push(...(await readText(path, options)));

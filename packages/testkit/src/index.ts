@@ -66,7 +66,14 @@ export {
   type SimNetworkOptions,
 } from "./sim-network.ts";
 export { memoryDir, type TempDir, tempDir } from "./temp-dir.ts";
-export { type IssueOptions, replaceCertificate, TestAuthority, type TestCertificate } from "./test-authority.ts";
+/** @deprecated Use `TestCa`. */
+export {
+  type IssueOptions,
+  replaceCertificate,
+  TestCa,
+  TestCa as TestAuthority,
+  type TestCertificate,
+} from "./test-ca.ts";
 export { renderEvent, Trace, type TraceEvent } from "./trace.ts";
 export { type CondaPrograms, corednsProgram, kubernetesPrograms } from "./upstream/conda-programs.ts";
 export { type DebianTree, debianTree } from "./upstream/debian-tree.ts";

@@ -12,7 +12,7 @@ export const HANDSHAKE_MS = 10_000;
 export const SECURE_OPTIONS = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
 export interface AcceptHandlers {
-  /** The handshake is done. Nobody has judged the client's certificate yet, and `authorized` is false. */
+  /** The handshake is done. Nobody has verified the client's certificate yet, and `authorized` is false. */
   readonly secure: (socket: TLSSocket) => void;
   readonly failed: (error: Error, socket: TLSSocket) => void;
 }

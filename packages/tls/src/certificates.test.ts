@@ -18,16 +18,16 @@ type Kind = keyof typeof KEYS;
 const TYPES: Record<Kind, string> = { rsa: "rsa", p256: "ec", p384: "ec", ed25519: "ed25519" };
 const kinds = Object.keys(KEYS) as Kind[];
 
-/** A certificate for a key of any type. The authority that signs it plays no part. */
+/** A certificate for a key of any type. The CA that signs it plays no part. */
 function certificateFor(publicKey: KeyObject, ...commonNames: string[]): X509Certificate {
-  const authority = generateKeyPairSync("ed25519");
+  const ca = generateKeyPairSync("ed25519");
   const algorithm = element(TAG.sequence, oid("1.3.101.112"));
   const names = commonNames.map((name) => element(TAG.sequence, oid("2.5.4.3"), element(TAG.utf8, Buffer.from(name))));
   const subject = element(TAG.sequence, ...names.map((name) => element(TAG.set, name)));
   const dates = element(TAG.sequence, time(new Date(0)), time(new Date(86_400_000)));
   const spki = publicKey.export({ type: "spki", format: "der" });
   const body = element(TAG.sequence, integer(Buffer.from([1])), algorithm, subject, dates, subject, spki);
-  const signature = element(TAG.bitString, Buffer.from([0]), sign(null, body, authority.privateKey));
+  const signature = element(TAG.bitString, Buffer.from([0]), sign(null, body, ca.privateKey));
   return new X509Certificate(element(TAG.sequence, body, algorithm, signature));
 }
 

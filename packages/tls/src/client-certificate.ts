@@ -11,7 +11,7 @@ import type { Certificate } from "./x509/certificate.ts";
 import { hostNameProblem } from "./x509/host-name.ts";
 
 /**
- * Returns the reason why a client's certificate is refused, or undefined if it is valid: signed by a trusted authority, neither expired nor
+ * Returns the reason why a client's certificate is refused, or undefined if it is valid: signed by a trusted CA, neither expired nor
  * revoked, with an allowed name, and (for peers) with the address that the connection comes from.
  */
 export async function refusalOf(

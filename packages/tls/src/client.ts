@@ -11,7 +11,7 @@ import { type ReadFile, WatchedFiles } from "./watched-files.ts";
 
 /** Certificates and keys of a client: as PEM, or as paths of PEM files, which are re-read when they change. */
 export interface TlsClientOptions {
-  /** Authorities of the server's certificate. Default: those of Node and of the system. */
+  /** CAs of the server's certificate. Default: those of Node and of the system. */
   readonly ca?: string | Uint8Array;
   readonly caFile?: string;
   /** The client's certificate and its key, for servers that ask for one. */
@@ -69,7 +69,7 @@ function load(options: TlsClientOptions, paths: readonly string[], files: readon
   return {
     trust: ca === undefined ? undefined : trustOf(ca, paths[0] || "tls.ca"),
     revoked: new Set(),
-    // Without authorities of its own, the context does not load the public ones, which are only needed for OpenSSL's verdict.
+    // Without CAs of its own, the context does not load the public ones, which are only needed for OpenSSL's verdict.
     context: createSecureContext({
       secureOptions: SECURE_OPTIONS,
       ca: ca ?? [],

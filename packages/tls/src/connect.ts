@@ -39,10 +39,10 @@ export function connectTls(
   // The first listener: the others find a destroyed socket if the server is refused.
   socket.prependOnceListener("secureConnect", () => {
     if (skipVerify) return;
-    const judge = (now: TlsMaterial, atMs?: number) => refusalOf(socket, { host, organizations }, now, atMs);
-    const refusal = judge(material);
+    const verifier = (now: TlsMaterial, atMs?: number) => refusalOf(socket, { host, organizations }, now, atMs);
+    const refusal = verifier(material);
     socket.authorized = refusal === undefined;
-    if (refusal === undefined) source.open.add(socket, material, judge);
+    if (refusal === undefined) source.open.add(socket, material, verifier);
     else socket.destroy(new CertificateError(refusal));
   });
   return socket;

@@ -4,7 +4,7 @@ import type { TrustStore } from "./x509/trust-store.ts";
 /** The current content of the files. */
 export interface TlsMaterial {
   readonly context: SecureContext;
-  /** Authorities of the other side's certificate; undefined for the public ones. */
+  /** CAs of the other side's certificate; undefined for the public ones. */
   readonly trust: TrustStore | undefined;
   /** Serial numbers of revoked certificates. */
   readonly revoked: ReadonlySet<bigint>;
@@ -18,12 +18,12 @@ export interface TlsMaterial {
  * Returns the reason why the files do not allow the other side of a connection, or undefined.
  * @param nowMs the time at which the certificate must be valid
  */
-export type Judge = (material: TlsMaterial, nowMs: number) => string | undefined | Promise<string | undefined>;
+export type Verifier = (material: TlsMaterial, nowMs: number) => string | undefined | Promise<string | undefined>;
 
 /** Files that are re-read, and the connections that depend on them. */
 export interface TlsSource {
   /** Returns the same object until the files change. */
   current(): TlsMaterial;
   /** The connections with a verified certificate. */
-  readonly open: { add(socket: TLSSocket, allowedBy: TlsMaterial, judge: Judge): void };
+  readonly open: { add(socket: TLSSocket, allowedBy: TlsMaterial, verifier: Verifier): void };
 }

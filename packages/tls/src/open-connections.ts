@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import { formatErrorChain, type Logger } from "@keelson/types";
 import { revocationOf } from "./client-certificate.ts";
-import type { Judge, TlsMaterial } from "./material.ts";
+import type { TlsMaterial, Verifier } from "./material.ts";
 import { sentBy } from "./peer.ts";
 import { remoteAddressOf } from "./remote-address.ts";
 import { CertificateError } from "./x509/verify.ts";
@@ -11,21 +11,21 @@ import { CertificateError } from "./x509/verify.ts";
 const CHECK_MS = 2_000;
 
 /**
- * Event of a connection that ends a second later, because its authority is no longer trusted. Its listeners send no new requests on it, so that none fails when the other side has a new
+ * Event of a connection that ends a second later, because its CA is no longer trusted. Its listeners send no new requests on it, so that none fails when the other side has a new
  * certificate already. A revoked certificate ends its connection at once.
  */
 export const RETIRE = "retire";
 const RETIRE_MS = 1_000;
 
-interface Judged {
-  readonly judge: Judge;
+interface Verified {
+  readonly verifier: Verifier;
   readonly sinceMs: number;
   /** What the last verdict is based on. */
   material: TlsMaterial;
 }
 
 /**
- * The connections whose other side has shown a certificate. Closes them when a new authority file or revocation list no longer allows that certificate.
+ * The connections whose other side has shown a certificate. Closes them when a new CA file or revocation list no longer allows that certificate.
  * Reads the files instead of watching them: a watch misses the change of a directory's symbolic link, by which Kubernetes replaces secrets, and changes on
  * network file systems.
  *
@@ -34,7 +34,7 @@ interface Judged {
 export class OpenConnections {
   readonly #current: () => TlsMaterial;
   readonly #logger: Logger;
-  readonly #open = new Map<TLSSocket, Judged>();
+  readonly #open = new Map<TLSSocket, Verified>();
   #timer: NodeJS.Timeout | undefined;
   #isChecking = false;
 
@@ -43,10 +43,10 @@ export class OpenConnections {
     this.#logger = logger;
   }
 
-  /** Adds a connection that `judge` has allowed with `material`. */
-  add(socket: TLSSocket, material: TlsMaterial, judge: Judge): void {
+  /** Adds a connection that `verifier` has allowed with `material`. */
+  add(socket: TLSSocket, material: TlsMaterial, verifier: Verifier): void {
     if (socket.destroyed) return;
-    this.#open.set(socket, { judge, material, sinceMs: Date.now() });
+    this.#open.set(socket, { verifier, material, sinceMs: Date.now() });
     socket.once("close", () => this.#remove(socket));
     this.#timer ??= setInterval(() => void this.#check(), CHECK_MS).unref();
   }
@@ -62,12 +62,12 @@ export class OpenConnections {
     if (this.#isChecking) return;
     this.#isChecking = true;
     const material = this.#current();
-    for (const [socket, judged] of this.#open) {
-      if (judged.material === material) continue;
-      // Since the handshake, the certificate may have expired, and its authority may have been renewed.
+    for (const [socket, verified] of this.#open) {
+      if (verified.material === material) continue;
+      // Since the handshake, the certificate may have expired, and its CA may have been renewed.
       const problem =
-        (await verdict(judged, material, Date.now())) && (await verdict(judged, material, judged.sinceMs));
-      judged.material = material;
+        (await verdict(verified, material, Date.now())) && (await verdict(verified, material, verified.sinceMs));
+      verified.material = material;
       if (problem !== undefined) this.#end(socket, problem, material);
       // Of thousands of connections, the signatures take seconds.
       await setImmediate();
@@ -90,9 +90,9 @@ export class OpenConnections {
 }
 
 /** OpenSSL may fail to compare an unusual certificate, which must not end the process. */
-async function verdict({ judge }: Judged, material: TlsMaterial, nowMs: number): Promise<string | undefined> {
+async function verdict({ verifier }: Verified, material: TlsMaterial, nowMs: number): Promise<string | undefined> {
   try {
-    return await judge(material, nowMs);
+    return await verifier(material, nowMs);
   } catch (error) {
     return formatErrorChain(error);
   }

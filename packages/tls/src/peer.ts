@@ -32,7 +32,7 @@ export function sentBy(socket: TLSSocket): [Certificate, ...Certificate[]] | und
 
 /**
  * Verifies the certificate of the other side, after the handshake.
- * @param roots the trusted authorities; undefined for the public ones
+ * @param roots the trusted CAs; undefined for the public ones
  * @param host name or address that a server's certificate must have; undefined for a client's certificate
  * @returns the certificates as sent
  * @throws {CertificateError} @throws {DerError}

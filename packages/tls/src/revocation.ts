@@ -33,7 +33,7 @@ function serialsOf(der: Uint8Array): bigint[] {
   });
 }
 
-/** Returns the serial number of a certificate from OpenSSL's text. Some authorities issue negative ones, such as `-7AFEFE`. */
+/** Returns the serial number of a certificate from OpenSSL's text. Some CAs issue negative ones, such as `-7AFEFE`. */
 export function parseSerial(text: string): bigint {
   return text.startsWith("-") ? -BigInt(`0x${text.slice(1)}`) : BigInt(`0x${text}`);
 }

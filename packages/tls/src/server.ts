@@ -7,7 +7,7 @@ import { revokedSerials } from "./revocation.ts";
 import { trustOf } from "./trust.ts";
 
 /**
- * Returns a server like Node's `tls.createServer`, with the same options, that judges clients' certificates as Go does. `onError` receives failed
+ * Returns a server like Node's `tls.createServer`, with the same options, that verifies clients' certificates as Go does. `onError` receives failed
  * handshakes.
  */
 export function createTlsServer(
@@ -16,7 +16,7 @@ export function createTlsServer(
   onError: (error: Error) => void = () => undefined,
 ): Server {
   const { requestCert = false, rejectUnauthorized = true, secureContext, pfx, ca, crl } = options;
-  // The authorities in a finished context or in a PKCS #12 file are known to OpenSSL only.
+  // The CAs in a finished context or in a PKCS #12 file are known to OpenSSL only.
   if (!requestCert || secureContext !== undefined || (pfx !== undefined && ca === undefined)) {
     return createNodeServer(options, accept).on("tlsClientError", onError);
   }
@@ -27,7 +27,7 @@ export function createTlsServer(
     ...options,
     secureOptions: (options.secureOptions ?? 0) | SECURE_OPTIONS,
   });
-  const judge = (socket: TLSSocket) => {
+  const onSecure = (socket: TLSSocket) => {
     try {
       const sent = verifyPeer(socket, trust, undefined);
       const problem = sent === undefined ? "the client sent no certificate" : revocationOf(sent, { revoked });
@@ -42,7 +42,7 @@ export function createTlsServer(
     accept(socket);
   };
   return createTcpServer({ noDelay: options.noDelay ?? false }, (raw: Socket) => {
-    acceptTls(raw, { ...options, rejectUnauthorized, secureContext: context }, { secure: judge, failed: onError });
+    acceptTls(raw, { ...options, rejectUnauthorized, secureContext: context }, { secure: onSecure, failed: onError });
   });
 }
 

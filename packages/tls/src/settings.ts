@@ -4,7 +4,7 @@ import { TlsConfigError } from "./errors.ts";
 
 /** TLS of client or peer URLs (upstream: client/pkg/transport TLSInfo). Files are PEM and re-read when they change. */
 export interface TlsSettings {
-  /** Certificate of this server, followed by those of intermediate authorities. */
+  /** Certificate of this server, followed by those of intermediate CAs. */
   readonly certFile: string;
   /** Private key of `certFile`, without a passphrase. */
   readonly keyFile: string;
@@ -12,7 +12,7 @@ export interface TlsSettings {
   readonly clientCertFile?: string;
   /** Private key of `clientCertFile`. */
   readonly clientKeyFile?: string;
-  /** Certificates of the trusted authorities. If set, clients must present a certificate. */
+  /** Certificates of the trusted CAs. If set, clients must present a certificate. */
   readonly trustedCaFile?: string;
   /**
    * Whether clients must present a certificate, which without `trustedCaFile` has to be signed by a public CA. While authentication is on, its

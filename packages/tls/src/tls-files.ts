@@ -62,7 +62,7 @@ function load(files: readonly Buffer[], paths: readonly string[], policy: TlsPol
       minVersion,
       ...(maxVersion === undefined ? {} : { maxVersion }),
       ...(ciphers === undefined ? {} : { ciphers }),
-      // A server names these authorities to clients, which choose their certificate by them.
+      // A server names these CAs to clients, which choose their certificate by them.
       ...(hasCa ? { ca } : {}),
       honorCipherOrder: true,
       secureOptions: SECURE_OPTIONS,

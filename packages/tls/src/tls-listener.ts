@@ -72,7 +72,7 @@ export class TlsListener extends Server {
     acceptTls(raw, options, {
       // OpenSSL may fail to compare an unusual certificate, which must not end the process.
       secure: (socket) =>
-        void this.#judge(socket, material)
+        void this.#verifier(socket, material)
           .catch(formatErrorChain)
           .then((refusal) =>
             refusal === undefined || this.#options.admitsStrangers === true
@@ -85,7 +85,7 @@ export class TlsListener extends Server {
   }
 
   /** Returns the reason why the client is refused, or undefined. */
-  async #judge(socket: TLSSocket, material: TlsMaterial): Promise<string | undefined> {
+  async #verifier(socket: TLSSocket, material: TlsMaterial): Promise<string | undefined> {
     socket.on("error", noop);
     if (!this.#wantsCertificate) return undefined;
     const { files, endpoint } = this.#options;

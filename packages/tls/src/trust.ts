@@ -3,7 +3,7 @@ import { certificatesOf } from "./x509/certificate.ts";
 import { TrustStore } from "./x509/trust-store.ts";
 
 /**
- * Returns the authorities in PEM. A malformed one is refused: without it, every handshake that needs it would fail without a clear reason.
+ * Returns the CAs in PEM. A malformed one is refused: without it, every handshake that needs it would fail without a clear reason.
  * @param name of the file or option, for the message
  * @throws TlsConfigError
  */

@@ -3,17 +3,17 @@ import { readFileSync } from "node:fs";
 import { Agent, request } from "node:https";
 import type { AddressInfo } from "node:net";
 import { type ConnectionOptions, connect, createServer, type TLSSocket } from "node:tls";
-import { replaceCertificate, type TempDir, TestAuthority, type TestCertificate, tempDir } from "@keelson/testkit";
+import { replaceCertificate, type TempDir, TestCa, type TestCertificate, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { createTlsServer, TlsClient } from "../src/index.ts";
 
 let dir: TempDir;
-let ca: TestAuthority;
+let ca: TestCa;
 let server: TestCertificate;
 
 beforeAll(async () => {
   dir = await tempDir("tls");
-  ca = new TestAuthority(dir.path);
+  ca = new TestCa(dir.path);
   server = ca.issue("server", { hosts: ["127.0.0.1"] });
 });
 afterAll(() => dir[Symbol.asyncDispose]());
@@ -30,7 +30,7 @@ it("sends no data to a server that it does not trust", async () => {
   listener.listen(0, "127.0.0.1");
   await once(listener, "listening");
   const agent = new Agent();
-  const other = new TestAuthority(dir.path, "other");
+  const other = new TestCa(dir.path, "other");
   const client = new TlsClient({ caFile: other.caFile });
   agent.createConnection = (options: ConnectionOptions) => client.connect(options);
   const { port } = listener.address() as AddressInfo;
@@ -100,7 +100,7 @@ it("ends a connection whose client wants to change its certificate", async () =>
   // Not our client, which never renegotiates.
   const socket = connect({ ...to, ...pair(ca.issue("bob")) }).on("error", () => undefined);
   await once(socket, "secureConnect");
-  socket.setKeyCert(pair(new TestAuthority(dir.path, "forged").issue("root")));
+  socket.setKeyCert(pair(new TestCa(dir.path, "forged").issue("root")));
   socket.renegotiate({}, () => socket.write("as root"));
   await closed.promise;
   expect(names).toEqual(new Set());
@@ -109,7 +109,7 @@ it("ends a connection whose client wants to change its certificate", async () =>
 });
 
 it.each([
-  ["of another authority", () => new TestAuthority(dir.path, "stranger").issue("eve"), "unknown authority"],
+  ["of another CA", () => new TestCa(dir.path, "stranger").issue("eve"), "unknown CA"],
   ["that is for servers", () => ca.issue("web", { usage: "serverAuth" }), "incompatible key usage"],
   ["that has expired", () => ca.issue("late", { expired: true }), "has expired"],
   ["that is missing", () => undefined, "peer did not return a certificate"],

@@ -4,20 +4,20 @@ import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync
 import type { AddressInfo, Socket } from "node:net";
 import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
-import { eventually, type TempDir, TestAuthority, type TestCertificate, tempDir } from "@keelson/testkit";
+import { eventually, type TempDir, TestCa, type TestCertificate, tempDir } from "@keelson/testkit";
 import { type LogFields, type Logger, silentLogger } from "@keelson/types";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { TlsClient, TlsFiles, TlsListener } from "../src/index.ts";
 
 let dir: TempDir;
-let ca: TestAuthority;
-let next: TestAuthority;
+let ca: TestCa;
+let next: TestCa;
 let server: TestCertificate;
 
 beforeAll(async () => {
   dir = await tempDir("open");
-  ca = new TestAuthority(dir.path);
-  next = new TestAuthority(dir.path, "next");
+  ca = new TestCa(dir.path);
+  next = new TestCa(dir.path, "next");
   server = ca.issue("server", { hosts: ["127.0.0.1"] });
 });
 afterAll(() => dir[Symbol.asyncDispose]());
@@ -85,7 +85,7 @@ function publish(mount: string, version: string, files: Readonly<Record<string, 
   renameSync(join(mount, "..data_tmp"), join(mount, "..data"));
 }
 
-it("closes connections of an authority that is gone from a secret of Kubernetes", async () => {
+it("closes connections of a CA that is gone from a secret of Kubernetes", async () => {
   const mount = dir.join("secret");
   const both = dir.join("both.crt");
   writeFileSync(both, readFileSync(ca.caFile, "utf8") + readFileSync(next.caFile, "utf8"));
@@ -102,7 +102,7 @@ it("closes connections of an authority that is gone from a secret of Kubernetes"
   renewed.socket.destroy();
 });
 
-it("keeps connections when their authority's certificate is renewed", async () => {
+it("keeps connections when their CA's certificate is renewed", async () => {
   const caFile = dir.join("renewed-ca.crt");
   const crlFile = ca.writeRevocationList(dir.join("renewed.crl"));
   writeFileSync(caFile, readFileSync(ca.caFile));
@@ -123,7 +123,7 @@ it("keeps connections when their authority's certificate is renewed", async () =
   annVisit.socket.destroy();
 });
 
-it("a client closes its connection when its CA file no longer has the server's authority", async () => {
+it("a client closes its connection when its CA file no longer has the server's CA", async () => {
   using listener = await listen(ca.caFile);
   const caFile = dir.join("client-ca.crt");
   writeFileSync(caFile, readFileSync(ca.caFile));

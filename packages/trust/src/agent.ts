@@ -1,11 +1,11 @@
 import { type CoordinationStore, type Entry, type Snapshot, StoreCompactedError } from "@keelson/coordination";
 import { type Clock, formatErrorChain, type Logger, type Random, sleep } from "@keelson/types";
-import { isSpent, learn, newMemory } from "./core/machine/memory.ts";
-import type { Effect, Machine, MachineEvent, Memory, Moment, Settings, WorkEvent } from "./core/machine/model.ts";
+import type { Effect, Machine, MachineEvent, Moment, Settings, State, WorkEvent } from "./core/machine/model.ts";
+import { isSpent, learn, newState } from "./core/machine/state.ts";
 import { startMachine, stepMachine } from "./core/machine/step.ts";
 import type { Address } from "./core/token.ts";
 import { TRUST_PREFIX, type TrustView, viewOf } from "./core/view.ts";
-import type { Asker, SetClock, Signer, TrustDisk } from "./ports.ts";
+import type { CertificateClient, SetClock, Signer, TrustDisk } from "./ports.ts";
 
 const MILLION = 1_000_000;
 const DISK_RETRY_MS = 5_000;
@@ -15,7 +15,7 @@ const FIRST_RETRY_MS = 1_000;
 const STORE_RETRY_MS = 10_000;
 /** Time for the watch to reach a revision that the machine knows of, before the records are read again. */
 const CATCH_UP_MS = 5_000;
-/** Failed reads after which a voter is asked, and again after twice as many. */
+/** Failed reads after which a server is asked, and again after twice as many. */
 const AWAY_FAILURES = 6;
 
 /** The part of etcd's client that an agent needs. */
@@ -25,21 +25,21 @@ export type TrustStore = Pick<CoordinationStore, "read" | "commit" | "watch">;
 export interface TrustDeps {
   readonly store: TrustStore;
   readonly signer: Signer;
-  readonly asker: Asker;
+  readonly certificateClient: CertificateClient;
   readonly disk: TrustDisk;
   readonly setClock: SetClock;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   /** Reports whether another machine answers with this machine's key at an address. Default: none does. */
-  readonly probe?: (address: Address, memory: Memory, signal: AbortSignal) => Promise<boolean>;
+  readonly probe?: (address: Address, state: State, signal: AbortSignal) => Promise<boolean>;
   /** Called when {@link TrustAgent.enforced} may have changed, before anything is saved. */
   readonly onRecords?: () => void;
   /** Called after each event. */
   readonly onStep?: () => void;
 }
 
-/** Runs the state machine of a machine: handles one event at a time, and saves the memory before the effects of a step begin. */
+/** Runs the state machine of a machine: handles one event at a time, and saves the state before the effects of a step begin. */
 export class TrustAgent implements AsyncDisposable {
   readonly #deps: TrustDeps;
   readonly #stop = new AbortController();
@@ -64,10 +64,10 @@ export class TrustAgent implements AsyncDisposable {
     const saved = await deps.disk.load();
     const isUsable = saved !== undefined && !isSpent(saved, settings);
     // Until it has joined, a machine may get another host name.
-    const isUnnamed = saved?.role === undefined && saved?.door === undefined;
-    const memory = isUsable ? { ...saved, ...(isUnnamed ? { name } : {}) } : newMemory(deps.signer.newKey(), name);
-    if (!isUsable) await deps.disk.save(memory);
-    const agent = new TrustAgent(deps, startMachine(memory, settings));
+    const isUnnamed = saved?.role === undefined && saved?.tlsMode === undefined;
+    const state = isUsable ? { ...saved, ...(isUnnamed ? { name } : {}) } : newState(deps.signer.newKey(), name);
+    if (!isUsable) await deps.disk.save(state);
+    const agent = new TrustAgent(deps, startMachine(state, settings));
     void agent.dispatch({ type: "start" });
     void agent.#follow();
     return agent;
@@ -77,14 +77,14 @@ export class TrustAgent implements AsyncDisposable {
     return this.#machine;
   }
 
-  /** The memory with the latest records. A revocation does not wait for the disk, which may be full. */
-  get enforced(): Memory {
-    const { memory, floor } = this.#machine;
+  /** The state with the latest records. A revocation does not wait for the disk, which may be full. */
+  get enforced(): State {
+    const { state, floor } = this.#machine;
     const view = this.#pending;
-    return view === undefined || view.revision < floor ? memory : learn(memory, view, this.#deps.clock.wallMs());
+    return view === undefined || view.revision < floor ? state : learn(state, view, this.#deps.clock.wallMs());
   }
 
-  /** Why the memory or the files for other programs cannot be written. */
+  /** Why the state or the files for other programs cannot be written. */
   get diskProblem(): string | undefined {
     return this.#diskProblem;
   }
@@ -111,24 +111,24 @@ export class TrustAgent implements AsyncDisposable {
   async #handle(event: MachineEvent): Promise<void> {
     if (this.#stop.signal.aborted) return;
     const { disk, logger, setClock } = this.#deps;
-    const before = this.#machine.memory;
+    const before = this.#machine.state;
     const { machine, effects } = stepMachine(this.#machine, event, this.#moment());
-    const { memory, problem } = machine;
-    if (memory !== before) await this.#persist("save", () => disk.save(memory));
+    const { state, problem } = machine;
+    if (state !== before) await this.#persist("save", () => disk.save(state));
     if (problem !== undefined && problem !== this.#machine.problem) logger.warn("no certificate", { problem });
     if (machine.floor > this.#machine.floor) this.#reach(machine.floor);
     this.#machine = machine;
     for (const effect of effects) {
       if (this.#stop.signal.aborted) return;
-      if (effect.do === "publish") await this.#persist("publish", () => disk.publish(memory));
+      if (effect.do === "publish") await this.#persist("publish", () => disk.publish(state));
       else if (effect.do === "set-clock") {
         logger.warn("setting the clock to the cluster's time", { from: this.#deps.clock.wallMs(), to: effect.nowMs });
         await setClock(effect.nowMs).catch((error: unknown) => logger.error("cannot set the clock", { error }));
       } else this.#begin(effect);
     }
     // With a new certificate, etcd may accept this machine again.
-    if (memory.own !== before.own && !this.#isWatching) this.reread();
-    if (memory.own !== undefined) this.#joined.resolve();
+    if (state.own !== before.own && !this.#isWatching) this.reread();
+    if (state.own !== undefined) this.#joined.resolve();
     this.#deps.onStep?.();
   }
 
@@ -171,30 +171,30 @@ export class TrustAgent implements AsyncDisposable {
   }
 
   async #execute(effect: Extract<Effect, { readonly op: number }>): Promise<WorkEvent> {
-    const { store, signer, asker, clock } = this.#deps;
-    const { memory, settings } = this.#machine;
+    const { store, signer, certificateClient, clock } = this.#deps;
+    const { state, settings } = this.#machine;
     const { signal } = this.#stop;
     switch (effect.do) {
       case "probe": {
         const { address } = effect;
-        return { type: "probed", address, isTaken: (await this.#deps.probe?.(address, memory, signal)) === true };
+        return { type: "probed", address, isTaken: (await this.#deps.probe?.(address, state, signal)) === true };
       }
       case "ask": {
         const { server, trusted, token } = effect;
         return {
           type: "answered",
-          answer: await asker.ask(
-            { server, trusted, token, memory, machineId: settings.machineId, host: settings.address.host },
+          answer: await certificateClient.ask(
+            { server, trusted, token, state, machineId: settings.machineId, host: settings.address.host },
             signal,
           ),
         };
       }
       case "sign": {
-        const statement = { name: memory.name, role: "voter", hosts: settings.hosts, nowMs: clock.wallMs() } as const;
-        return { type: "signed", issued: signer.issue(effect.authority, memory.key, statement) };
+        const statement = { name: state.name, role: "server", hosts: settings.hosts, nowMs: clock.wallMs() } as const;
+        return { type: "signed", issued: signer.issue(effect.ca, state.key, statement) };
       }
       case "make":
-        return { type: "made", made: signer.makeAuthority(effect.before, clock.wallMs()) };
+        return { type: "made", made: signer.makeCa(effect.before, clock.wallMs()) };
       case "commit": {
         const { conditions, writes } = effect.transaction;
         return { type: "committed", ...(await store.commit(conditions, writes, signal)) };
@@ -272,7 +272,7 @@ export class TrustAgent implements AsyncDisposable {
   }
 }
 
-/** Returns the memory without its private keys, for status pages and support bundles. */
-export function publicPart({ key: _key, authorityKeys, made: _made, ...rest }: Memory) {
-  return { ...rest, authorityKeys: authorityKeys.map(({ id }) => id) };
+/** Returns the state without its private keys, for status pages and support bundles. */
+export function publicPart({ key: _key, caKeys, made: _made, ...rest }: State) {
+  return { ...rest, caKeys: caKeys.map(({ id }) => id) };
 }

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { request } from "node:https";
 import type { TLSSocket } from "node:tls";
 import { type Certificate, certificatesOf, sentBy, TrustStore, verify } from "@keelson/tls/internal";
-import type { Authority } from "./core/authority.ts";
+import type { Ca } from "./core/ca.ts";
 import { TrustError } from "./core/errors.ts";
 import { type Address, formatAddress } from "./core/token.ts";
 
@@ -20,9 +20,9 @@ export interface Call {
   readonly key: string;
   /** The address that the call comes from. */
   readonly from?: string | undefined;
-  /** Judges the server and returns the body. Nothing is sent before, and nothing if it throws. */
+  /** Verifies the server and returns the body. Nothing is sent before, and nothing if it throws. */
   readonly bodyFor: (chain: Chain) => string | NodeJS.ReadableStream;
-  /** Time limit for the connection and its handshake. */
+  /** Timeout for the connection and its handshake. */
   readonly connectMs: number;
   readonly signal: AbortSignal;
 }
@@ -38,7 +38,7 @@ export function post({ server, path, cert, key, from, bodyFor, connectMs, signal
       headers: { "Content-Type": "application/json" },
       cert,
       key,
-      // Otherwise each connection loads the public authorities.
+      // Otherwise each connection loads the public CAs.
       ca: [],
       localAddress: from,
       agent: false,
@@ -71,9 +71,9 @@ export function post({ server, path, cert, key, from, bodyFor, connectMs, signal
   });
 }
 
-/** Reports whether one of the authorities has signed a server's certificate. The time is that of the issue, since the caller's clock may be wrong by years. */
-export function isSignedBy(chain: Chain, authorities: readonly (Certificate | Authority)[]): boolean {
-  const roots = authorities.flatMap((one) => ("certificate" in one ? certificatesOf(one.certificate) : [one]));
+/** Reports whether one of the CAs has signed a server's certificate. The time is that of the issue, since the caller's clock may be wrong by years. */
+export function isSignedBy(chain: Chain, caBundle: readonly (Certificate | Ca)[]): boolean {
+  const roots = caBundle.flatMap((one) => ("certificate" in one ? certificatesOf(one.certificate) : [one]));
   try {
     const nowMs = chain[0].x509.validFromDate.getTime() + HOUR_MS;
     verify(chain, { roots: new TrustStore(roots), purpose: "server", nowMs });

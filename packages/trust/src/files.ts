@@ -1,9 +1,9 @@
 /** Names of the files that fleetd writes for other programs of its machine. */
 export const FILES = {
   machine: "machine.pem",
-  authorities: "authorities.pem",
+  caBundle: "authorities.pem",
   revoked: "revoked",
-  door: "door.json",
+  tlsMode: "door.json",
   /** Written by etcd, beside its socket. */
   plainClients: "plain-clients.json",
 } as const;

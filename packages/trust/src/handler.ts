@@ -5,7 +5,8 @@ import { hashOf, keyIdOf } from "./certificates/keys.ts";
 import type { CertificateRequest } from "./core/admit.ts";
 import type { Answer } from "./core/answer.ts";
 import { isMachineId, isName } from "./core/ids.ts";
-import type { Memory } from "./core/machine/model.ts";
+import type { State } from "./core/machine/model.ts";
+import { formatReleased } from "./core/released.ts";
 import type { Caller } from "./core/roles.ts";
 import { identityOf } from "./identity.ts";
 import { answerRequest, type IssuerDeps } from "./issuer.ts";
@@ -27,7 +28,7 @@ export interface CertificateCall {
 /** Handles `POST /trust/v1/certificate`. The response is JSON. */
 export async function handleCertificate(
   deps: IssuerDeps,
-  memory: Memory,
+  state: State,
   { certificate, remoteAddress, body }: CertificateCall,
 ): Promise<{ readonly status: number; readonly body: string }> {
   const fields = body.length > REQUEST_BYTES_MAX ? undefined : parseJsonObject(body);
@@ -37,7 +38,7 @@ export async function handleCertificate(
   if (fields === undefined) return refuse(400, "the request is not a JSON object of at most 4 KiB");
   const { name, token, machineId } = fields;
   const isToken = isJsonObject(token) && typeof token["id"] === "string" && typeof token["secret"] === "string";
-  const introduced = introductionOf(certificate, memory, deps.clock.wallMs());
+  const introduced = introductionOf(certificate, state, deps.clock.wallMs());
   const request: CertificateRequest = {
     key: keyIdOf(certificate.publicKey),
     isMachine: fields["isMachine"] === true,
@@ -47,8 +48,8 @@ export async function handleCertificate(
     ...(introduced === undefined ? {} : { introduced }),
   };
   const address = remoteAddress.replace(/^::ffff:(?=\d+\.)/, "").replace(/%.*/, "");
-  const answer: Answer = await answerRequest(deps, memory, request, { publicKey: certificate.publicKey, address });
-  return { status: STATUS[answer.kind], body: JSON.stringify(answer) };
+  const answer: Answer = await answerRequest(deps, state, request, { publicKey: certificate.publicKey, address });
+  return { status: STATUS[answer.kind], body: formatReleased(answer) };
 }
 
 function refuse(status: number, message: string): { status: number; body: string } {
@@ -59,14 +60,14 @@ function refuse(status: number, message: string): { status: number; body: string
  * Returns who a certificate of a trusted CA belongs to, also after it has expired, unless its key is revoked. For calls that must work without a quorum,
  * when nobody can renew a certificate.
  */
-export function identityAtIssue(certificate: X509Certificate, memory: Memory): Caller | undefined {
-  if (memory.revoked.includes(keyIdOf(certificate.publicKey))) return undefined;
-  return introductionOf(certificate, memory, certificate.validFromDate.getTime() + HOUR_MS);
+export function identityAtIssue(certificate: X509Certificate, state: State): Caller | undefined {
+  if (state.revoked.includes(keyIdOf(certificate.publicKey))) return undefined;
+  return introductionOf(certificate, state, certificate.validFromDate.getTime() + HOUR_MS);
 }
 
-/** Returns what a valid certificate of a trusted authority says about the caller. */
-function introductionOf(certificate: X509Certificate, { authorities }: Memory, nowMs: number): Caller | undefined {
-  const roots = new TrustStore((authorities?.trusted ?? []).flatMap((one) => certificatesOf(one.certificate)));
+/** Returns what a valid certificate of a trusted CA says about the caller. */
+function introductionOf(certificate: X509Certificate, { caBundle }: State, nowMs: number): Caller | undefined {
+  const roots = new TrustStore((caBundle?.trusted ?? []).flatMap((one) => certificatesOf(one.certificate)));
   try {
     verify([new Certificate(certificate.raw, certificate)], { roots, purpose: "client", nowMs });
   } catch {

@@ -3,14 +3,14 @@ import { type CoordinationStore, StoreUnavailableError } from "@keelson/coordina
 import type { Clock } from "@keelson/types";
 import { admit, type CertificateRequest } from "./core/admit.ts";
 import { type Answer, grant, signerFor } from "./core/answer.ts";
-import type { Memory } from "./core/machine/model.ts";
+import type { State } from "./core/machine/model.ts";
 import { TRUST_PREFIX, viewOf } from "./core/view.ts";
 import type { Signer } from "./ports.ts";
 
 /** Attempts of a request whose records change meanwhile. */
 const ATTEMPTS_MAX = 10;
 
-/** What a voter needs to issue certificates. */
+/** What a server needs to issue certificates. */
 export interface IssuerDeps {
   readonly store: Pick<CoordinationStore, "read" | "commit">;
   readonly signer: Signer;
@@ -25,22 +25,22 @@ export interface Peer {
 }
 
 /**
- * Answers a request for a certificate. Needs a majority of etcd, so that a revoked key gets none, a token counts once, and this machine's clock is right: the
+ * Answers a request for a certificate. Needs a quorum of etcd, so that a revoked key gets none, a token counts once, and this machine's clock is right: the
  * others would have refused its certificate.
  */
 export async function answerRequest(
   { store, signer, clock }: IssuerDeps,
-  { authorityKeys, knownMs }: Memory,
+  { caKeys, knownMs }: State,
   request: CertificateRequest,
   { publicKey, address }: Peer,
 ): Promise<Answer> {
   const unavailable = (message: string): Answer => ({ kind: "unavailable", message, nowMs: clock.wallMs(), knownMs });
   try {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      const issuer = { view: viewOf(await store.read([{ prefix: TRUST_PREFIX }])), authorityKeys };
+      const issuer = { view: viewOf(await store.read([{ prefix: TRUST_PREFIX }])), caKeys };
       const nowMs = clock.wallMs();
-      const authority = signerFor(issuer);
-      if (authority === undefined) return unavailable("this machine does not have the authority's key yet");
+      const ca = signerFor(issuer);
+      if (ca === undefined) return unavailable("this machine does not have the CA's key yet");
       const admission = admit(issuer.view, request, nowMs);
       if ("refused" in admission) return { kind: "refused", code: admission.refused, message: admission.message };
       const { record, transaction } = admission;
@@ -49,12 +49,12 @@ export async function answerRequest(
         if (!isCommitted) continue;
       }
       const { name, role, days, machineId } = record;
-      const issued = signer.issue(authority, publicKey, { name, role, days, machineId, hosts: [address], nowMs });
+      const issued = signer.issue(ca, publicKey, { name, role, days, machineId, hosts: [address], nowMs });
       return grant(issuer, record, issued, nowMs);
     }
     return unavailable("too many machines are joining; try again");
   } catch (error) {
     if (!(error instanceof StoreUnavailableError)) throw error;
-    return unavailable("this machine has no connection to a majority of the voters");
+    return unavailable("this machine has no connection to a quorum of the servers");
   }
 }

@@ -1,7 +1,7 @@
 import { createPublicKey, type KeyObject, X509Certificate } from "node:crypto";
 import { keyIdOf, newPrivateKey } from "./certificates/keys.ts";
-import { authorityCertificate, linkCertificate, memberCertificate, nameOf } from "./certificates/statements.ts";
-import type { Authority, AuthorityKey, Issued, MadeAuthority } from "./core/authority.ts";
+import { caCertificate, linkCertificate, memberCertificate, nameOf } from "./certificates/statements.ts";
+import type { Ca, CaKey, Issued, MadeCa } from "./core/ca.ts";
 import type { IssueOptions, Signer } from "./ports.ts";
 
 /** Makes real keys and certificates. */
@@ -11,17 +11,17 @@ export class CertificateSigner implements Signer {
     return { key, id: keyIdOf(key) };
   }
 
-  issue({ id, ...issuer }: Authority & AuthorityKey, key: KeyObject | string, options: IssueOptions): Issued {
+  issue({ id, ...issuer }: Ca & CaKey, key: KeyObject | string, options: IssueOptions): Issued {
     const publicKey = typeof key === "string" ? createPublicKey(key) : key;
     const certificate = memberCertificate(issuer, publicKey, options);
     const { validFromDate, validToDate } = new X509Certificate(certificate);
     return { certificate, issuer: id, fromMs: validFromDate.getTime(), untilMs: validToDate.getTime() };
   }
 
-  makeAuthority({ id, certificate, key: oldKey }: Authority & Partial<AuthorityKey>, nowMs: number): MadeAuthority {
+  makeCa({ id, certificate, key: oldKey }: Ca & Partial<CaKey>, nowMs: number): MadeCa {
     const name = nameOf(certificate);
     const key = newPrivateKey();
-    const made = { id: keyIdOf(key), key, certificate: authorityCertificate(name, key, nowMs) };
+    const made = { id: keyIdOf(key), key, certificate: caCertificate(name, key, nowMs) };
     if (oldKey === undefined) return made;
     const link = linkCertificate({ certificate, key: oldKey }, made.certificate);
     return { ...made, link: { from: { id, certificate }, to: made.id, certificate: link } };

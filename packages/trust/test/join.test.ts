@@ -11,15 +11,15 @@ import { eventually, type TempDir, tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { expect, it, vi } from "vitest";
 import { TrustAgent } from "../src/agent.ts";
-import { HttpsAsker } from "../src/asker.ts";
+import { bootstrap, proofOfFirst } from "../src/bootstrap.ts";
+import { HttpsCertificateClient } from "../src/certificate-client.ts";
 import { hashOf, keyIdOf, newPrivateKey, newSecret } from "../src/certificates/keys.ts";
-import { authorityCertificate, bareCertificate } from "../src/certificates/statements.ts";
+import { bareCertificate, caCertificate } from "../src/certificates/statements.ts";
 import { addToken } from "../src/core/commands.ts";
 import { planRemoval } from "../src/core/removal.ts";
 import type { Token } from "../src/core/token.ts";
 import { TRUST_PREFIX, viewOf } from "../src/core/view.ts";
 import { TrustDirectory } from "../src/directory.ts";
-import { found, proofOfFirst } from "../src/founding.ts";
 import { handleCertificate } from "../src/handler.ts";
 import { CertificateSigner } from "../src/signer.ts";
 
@@ -38,7 +38,7 @@ async function startMachine(etcd: MemoryEtcd, dir: TempDir, name: string, token:
     received.push(body);
     const { remoteAddress = "" } = request.socket;
     const certificate = (request.socket as TLSSocket).getPeerX509Certificate();
-    const answer = await handleCertificate({ store, signer, clock }, agent.machine.memory, {
+    const answer = await handleCertificate({ store, signer, clock }, agent.machine.state, {
       certificate,
       remoteAddress,
       body,
@@ -59,7 +59,7 @@ async function startMachine(etcd: MemoryEtcd, dir: TempDir, name: string, token:
     signer,
     clock,
     disk,
-    asker: new HttpsAsker(),
+    certificateClient: new HttpsCertificateClient(),
     random: new SystemRandom(),
     logger: silentLogger,
   };
@@ -87,28 +87,26 @@ function addRecord(etcd: MemoryEtcd, token: Token): void {
   etcd.commit(conditions, writes);
 }
 
-it("founds a cluster and lets a machine join over TLS, which sends its token to no other server", async () => {
+it("bootstraps a cluster and lets a machine join over TLS, which sends its token to no other server", async () => {
   await using dir = await tempDir();
   const etcd = new MemoryEtcd(clock);
   const key = newPrivateKey();
-  const authority = { certificate: authorityCertificate("prod", key, Date.now()), key };
-  const first: Token = { id: "first", secret: newSecret().secret, authority: keyIdOf(key), servers: [] };
+  const ca = { certificate: caCertificate("prod", key, Date.now()), key };
+  const first: Token = { id: "first", secret: newSecret().secret, ca: keyIdOf(key), servers: [] };
   await using m1 = await startMachine(etcd, dir, "m1", first);
   expect(proofOfFirst(m1.agent.machine)).toHaveLength(43);
   const operator = new X509Certificate(bareCertificate("ann", newPrivateKey()));
   const other = newPrivateKey();
-  const foreign = { certificate: authorityCertificate("prod", other, Date.now()), key: other, name: "eve" };
-  await expect(found(m1.agent, operator, JSON.stringify(foreign))).rejects.toThrow(
-    "not the authority that this machine's",
-  );
-  await found(m1.agent, operator, JSON.stringify({ ...authority, name: "ann" }));
+  const foreign = { certificate: caCertificate("prod", other, Date.now()), key: other, name: "eve" };
+  await expect(bootstrap(m1.agent, operator, foreign)).rejects.toThrow("not the CA that this machine's");
+  await bootstrap(m1.agent, operator, { ...ca, name: "ann" });
   await eventually(() => m1.agent.machine.view?.seen.size === 1);
 
-  const token: Token = { ...newSecret(), authority: keyIdOf(key), servers: [m1.address] };
+  const token: Token = { ...newSecret(), ca: keyIdOf(key), servers: [m1.address] };
   addRecord(etcd, token);
-  // A server with an authority of the same name, in place of m1.
-  await using liar = await startMachine(new MemoryEtcd(clock), dir, "liar", { ...first, authority: keyIdOf(other) });
-  await found(liar.agent, operator, JSON.stringify(foreign));
+  // A server with a CA of the same name, in place of m1.
+  await using liar = await startMachine(new MemoryEtcd(clock), dir, "liar", { ...first, ca: keyIdOf(other) });
+  await bootstrap(liar.agent, operator, foreign);
   await eventually(() => liar.agent.machine.view?.seen.size === 1);
   await using w0 = await startMachine(etcd, dir, "w0", { ...token, servers: [liar.address] });
   await eventually(() => w0.agent.machine.problem?.includes("nothing was sent to it"));
@@ -116,8 +114,8 @@ it("founds a cluster and lets a machine join over TLS, which sends its token to 
 
   await using w1 = await startMachine(etcd, dir, "w1", token);
   await w1.published;
-  const { memory } = w1.agent.machine;
-  expect([memory.role, memory.authorityKeys]).toEqual(["worker", []]);
+  const { state } = w1.agent.machine;
+  expect([state.role, state.caKeys]).toEqual(["worker", []]);
   const certificate = new X509Certificate(await readFile(dir.join("w1", "machine.pem")));
   expect([certificate.subject, certificate.subjectAltName]).toEqual(["O=worker\nCN=w1", "IP Address:127.0.0.1"]);
 
@@ -125,16 +123,16 @@ it("founds a cluster and lets a machine join over TLS, which sends its token to 
   await using w2 = await startMachine(etcd, dir, "w2", token);
   await eventually(() => w2.agent.machine.problem?.startsWith("the token has been used"));
   const nowMs = Date.now() - 400 * 86_400_000;
-  const old = signer.issue({ ...authority, id: keyIdOf(key) }, memory.key, {
+  const old = signer.issue({ ...ca, id: keyIdOf(key) }, state.key, {
     name: "w1",
     role: "worker",
     hosts: [],
     nowMs,
   });
-  const question = { server: m1.address, trusted: memory.authorities?.trusted ?? [], token: undefined };
-  const expired = { ...memory, own: { ...old, renewMs: 0, hosts: [] } };
-  const answer = await new HttpsAsker().ask({ ...question, memory: expired }, AbortSignal.timeout(10_000));
-  expect(answer).toMatchObject({ kind: "certificate", name: "w1", role: "worker", authorityKeys: [] });
+  const question = { server: m1.address, trusted: state.caBundle?.trusted ?? [], token: undefined };
+  const expired = { ...state, own: { ...old, renewMs: 0, hosts: [] } };
+  const answer = await new HttpsCertificateClient().ask({ ...question, state: expired }, AbortSignal.timeout(10_000));
+  expect(answer).toMatchObject({ kind: "certificate", name: "w1", role: "worker", caKeys: [] });
 
   expect((await stat(dir.join("w1", "state.json"))).mode & 0o777).toBe(0o600);
   expect(JSON.stringify(etcd.read([{ prefix: "" }]).entries, (_, v) => (typeof v === "bigint" ? 0 : v))).not.toMatch(
@@ -145,9 +143,9 @@ it("founds a cluster and lets a machine join over TLS, which sends its token to 
 /** Starts the first machine of a cluster, whose operator is ann. */
 async function startFirst(etcd: MemoryEtcd, dir: TempDir) {
   const key = newPrivateKey();
-  const m1 = await startMachine(etcd, dir, "m1", { ...newSecret(), id: "first", authority: keyIdOf(key), servers: [] });
-  const authority = { certificate: authorityCertificate("prod", key, Date.now()), key, name: "ann" };
-  await found(m1.agent, new X509Certificate(bareCertificate("ann", newPrivateKey())), JSON.stringify(authority));
+  const m1 = await startMachine(etcd, dir, "m1", { ...newSecret(), id: "first", ca: keyIdOf(key), servers: [] });
+  const ca = { certificate: caCertificate("prod", key, Date.now()), key, name: "ann" };
+  await bootstrap(m1.agent, new X509Certificate(bareCertificate("ann", newPrivateKey())), ca);
   await eventually(() => m1.agent.machine.view?.seen.size === 1);
   return m1;
 }
@@ -158,7 +156,7 @@ it("applies changes of the records without reading all of them again", async () 
   await using m1 = await startFirst(etcd, dir);
   const read = vi.spyOn(m1.store, "read");
   for (let count = 1; count <= 5; count++) {
-    addRecord(etcd, { ...newSecret(), authority: "", servers: [] });
+    addRecord(etcd, { ...newSecret(), ca: "", servers: [] });
     await eventually(() => m1.agent.machine.view?.tokens.size === count);
   }
   etcd.commit([], [{ type: "deletePrefix", prefix: `${TRUST_PREFIX}tokens/` }]);
@@ -180,5 +178,5 @@ it("enforces each revocation while the disk refuses writes, and reports the disk
     etcd.commit(transaction?.conditions ?? [], transaction?.writes ?? []);
     await eventually(() => m1.agent.enforced.revoked.length === i + 1 && m1.agent.diskProblem !== undefined);
   }
-  expect([m1.agent.machine.memory.revoked, m1.agent.diskProblem]).toEqual([[], expect.stringMatching(/^cannot save/)]);
+  expect([m1.agent.machine.state.revoked, m1.agent.diskProblem]).toEqual([[], expect.stringMatching(/^cannot save/)]);
 });

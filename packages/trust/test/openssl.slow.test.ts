@@ -8,20 +8,20 @@ import type { KeyPair } from "../src/certificates/issue.ts";
 import { keyIdOf, newPrivateKey } from "../src/certificates/keys.ts";
 import { decodeRecovery, encodeRecovery } from "../src/certificates/recovery.ts";
 import {
-  authorityCertificate,
   bareCertificate,
+  caCertificate,
   linkCertificate,
   type MemberOptions,
   memberCertificate,
 } from "../src/certificates/statements.ts";
-import { chainOf } from "../src/core/authority.ts";
+import { chainOf } from "../src/core/ca.ts";
 
 const DAY_MS = 86_400_000;
 const nowMs = Date.now();
 
-function authority(name = "prod"): KeyPair {
+function newCa(name = "prod"): KeyPair {
   const key = newPrivateKey();
-  return { key, certificate: authorityCertificate(name, key, nowMs) };
+  return { key, certificate: caCertificate(name, key, nowMs) };
 }
 
 function member(issuer: KeyPair, options: Partial<MemberOptions> = {}): KeyPair {
@@ -42,7 +42,7 @@ async function verify(trusted: string, certificate: string, ...options: readonly
 }
 
 it("issues certificates that openssl verifies strictly", async () => {
-  const ca = authority();
+  const ca = newCa();
   expect(await verify(ca.certificate, ca.certificate)).toBe("OK");
   const machine = member(ca).certificate;
   expect(await verify(ca.certificate, machine, "-purpose", "sslserver", "-verify_ip", "10.0.0.11")).toBe("OK");
@@ -52,11 +52,11 @@ it("issues certificates that openssl verifies strictly", async () => {
   expect(await verify(ca.certificate, user, "-purpose", "sslclient")).toBe("OK");
   expect(await verify(ca.certificate, user, "-purpose", "sslserver")).toMatch(/certificate purpose/);
   expect(await verify(ca.certificate, user, "-verify_ip", "10.0.0.11")).toBe("IP address mismatch");
-  expect(await verify(authority().certificate, machine)).toMatch(/signature failure|unable to get/);
+  expect(await verify(newCa().certificate, machine)).toMatch(/signature failure|unable to get/);
 });
 
 it("dates certificates from an hour ago to seven days ahead", async () => {
-  const ca = authority();
+  const ca = newCa();
   const { certificate } = member(ca);
   const at = (ms: number) => ["-attime", String(Math.floor((nowMs + ms) / 1_000))];
   expect(await verify(ca.certificate, certificate, ...at(-DAY_MS / 25))).toBe("OK");
@@ -66,7 +66,7 @@ it("dates certificates from an hour ago to seven days ahead", async () => {
 });
 
 it("sends a chain that verifies with the CA file from before each of two rotations", async () => {
-  const make = () => ((pair) => ({ ...pair, id: keyIdOf(pair.key) }))(authority());
+  const make = () => ((pair) => ({ ...pair, id: keyIdOf(pair.key) }))(newCa());
   const [first, second, third] = [make(), make(), make()];
   const link = (from: typeof first, to: typeof first) => ({
     from,
@@ -78,10 +78,10 @@ it("sends a chain that verifies with the CA file from before each of two rotatio
   for (const { certificate } of [first, second, third]) expect(await verify(certificate, chain)).toBe("OK");
 });
 
-it("refuses a machine's certificate as an authority", async () => {
-  const ca = authority();
-  const thief = member(ca);
-  const forged = member(thief, { name: "ann", role: "admin" }).certificate + thief.certificate;
+it("refuses a machine's certificate as a CA", async () => {
+  const ca = newCa();
+  const attacker = member(ca);
+  const forged = member(attacker, { name: "ann", role: "admin" }).certificate + attacker.certificate;
   expect(await verify(ca.certificate, forged)).toMatch(/invalid CA certificate|invalid purpose/);
 });
 
@@ -104,7 +104,7 @@ it("shows a key by a certificate that states nothing", async () => {
 });
 
 it("writes a recovery file that openssl opens with the passphrase", async () => {
-  const ca = authority();
+  const ca = newCa();
   const passphrase = "ein schöner Tag";
   const file = encodeRecovery(ca, passphrase);
   expect(file).toMatch(/^Recovery file of the cluster prod\./);
@@ -120,11 +120,11 @@ it("writes a recovery file that openssl opens with the passphrase", async () => 
 });
 
 it("explains why a recovery file cannot be used", () => {
-  const ca = authority();
+  const ca = newCa();
   const file = encodeRecovery(ca, "passphrase");
   expect(() => encodeRecovery(ca, "short")).toThrow("the passphrase needs at least 8 characters");
   expect(() => decodeRecovery(file, "Passphrase")).toThrow("the passphrase is wrong, or the recovery file is damaged");
   expect(() => decodeRecovery(file.slice(0, -60), "passphrase")).toThrow("it has no encrypted key");
-  const other = file.replace(/-----BEGIN C[^-]+-----[^-]+/, authority().certificate.replace(/-----END[^]*/, ""));
+  const other = file.replace(/-----BEGIN C[^-]+-----[^-]+/, newCa().certificate.replace(/-----END[^]*/, ""));
   expect(() => decodeRecovery(other, "passphrase")).toThrow("does not belong to its certificate");
 });

@@ -7,7 +7,7 @@ it("prints the output that the README shows for its example", async () => {
   expect(stdout.split("\n")).toEqual([
     "10.0.0.11 10.0.0.12",
     "undefined",
-    "ann has the role operate and may not bring in the text of a unit: this needs the role admin",
+    "ann has the role operate and may not submit unit files: this needs the role admin",
     "",
   ]);
 });

@@ -28,3 +28,4 @@ export {
 export { prefixEnd } from "./prefix-end.ts";
 export { quoteBytes } from "./quote.ts";
 export { parseRetryAfter } from "./retry-after.ts";
+export { VERSION } from "./version.ts";

@@ -1,3 +1,4 @@
+export { VERSION } from "@keelson/types";
 export { bootFacts, bootPort } from "./adapters/boot.ts";
 export { LocksmithLock, locksmithBoard, NO_BOARD, unsharedLock } from "./adapters/locksmith.ts";
 export { type OstreePortsOptions, ostreePorts, readKeys } from "./adapters/ostree.ts";
@@ -89,4 +90,3 @@ export type {
   RolloutBoard,
   StateStore,
 } from "./ports.ts";
-export { VERSION } from "./version.ts";

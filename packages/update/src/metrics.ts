@@ -1,7 +1,7 @@
+import { VERSION } from "@keelson/types";
 import { type Reading, Registry } from "@keelson/types/metrics";
 import type { StateName } from "./core/agent/model.ts";
 import type { Updater } from "./driver.ts";
-import { VERSION } from "./version.ts";
 
 /** Settings that the metrics report. */
 export interface MetricsFacts {

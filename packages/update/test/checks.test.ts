@@ -5,10 +5,10 @@ import { dirname, join } from "node:path";
 import { freePort, tempDir } from "@keelson/testkit";
 import { describe, expect, it, vi } from "vitest";
 import { directoryChecks } from "../src/health/directories.ts";
-import { etcdCheck, etcdProbe, judgeMajority, type MemberProbe } from "../src/health/etcd.ts";
+import { checkQuorum, etcdCheck, etcdProbe, type MemberProbe } from "../src/health/etcd.ts";
 import { fleetdCheck } from "../src/health/fleetd.ts";
 import type { Check } from "../src/health/gate.ts";
-import { judgeFailed, systemdCheck } from "../src/health/systemd.ts";
+import { checkFailed, systemdCheck } from "../src/health/systemd.ts";
 
 const SIGNAL = new AbortController().signal;
 const look = async (check: Check) => {
@@ -161,7 +161,7 @@ describe("systemd", () => {
     ["a device has not appeared", starting(["dev-sdb.device", ""]), "failed: the system is starting"],
   ])("starting: %s", async (_title, check, want) => expect(await look(check)).toBe(want));
 
-  it("an empty answer names no unit", () => expect(judgeFailed("")).toEqual({ outcome: "passed", detail: "" }));
+  it("an empty answer names no unit", () => expect(checkFailed("")).toEqual({ outcome: "passed", detail: "" }));
 });
 
 describe("etcd", () => {
@@ -188,7 +188,7 @@ describe("etcd", () => {
       "failed: no read passes although 3 of 3 members answer: no leader",
     ],
     [
-      "one of them is enough for a majority",
+      "one of them is enough for a quorum",
       { ...noRead, reach: async (m) => (m.id === "2" ? "answers" : "silent") },
       "failed: no read passes although 2 of 3 members answer: no leader",
     ],
@@ -210,7 +210,7 @@ describe("etcd", () => {
   ])("%s", async (_title, changes, want) => expect(await look(etcdCheck(probe(changes)))).toBe(want));
 
   it("does not count a learner as a voter", () => {
-    expect(judgeMajority(["silent"], true, "x").detail).toBe(
+    expect(checkQuorum(["silent"], true, "x").detail).toBe(
       "only 0 of 1 members are up; that is not this machine's fault",
     );
   });
@@ -277,7 +277,7 @@ describe("fleetd", () => {
       "nor can it be",
       { "/livez": [200, ""], "/health": sick },
       true,
-      "passed: etcd does not answer; etcd's majority is away",
+      "passed: etcd does not answer; etcd's quorum is away",
     ],
     [
       "and does not say why",
@@ -285,9 +285,9 @@ describe("fleetd", () => {
       false,
       "failed: fleetd reports that it is unhealthy",
     ],
-  ])("%s", async (_title, answers, isMajorityAway, want) => {
+  ])("%s", async (_title, answers, isQuorumLost, want) => {
     await using server = await fleetd(answers);
-    expect(await look(fleetdCheck(server.path, { isMajorityAway }))).toBe(want);
+    expect(await look(fleetdCheck(server.path, { isQuorumLost }))).toBe(want);
   });
 
   it("rejects when the socket is missing", async () => {

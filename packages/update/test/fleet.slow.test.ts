@@ -4,7 +4,7 @@ import { Etcd } from "@keelson/etcd";
 import { EtcdClient } from "@keelson/etcd-client";
 import { allow, EtcdMembers, EtcdStore, RebootCoordinator, Semaphore } from "@keelson/locksmith";
 import { SystemClock } from "@keelson/log";
-import { eventually, freePort, memoryDir, TestAuthority } from "@keelson/testkit";
+import { eventually, freePort, memoryDir, TestCa } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { expect, it, vi } from "vitest";
 import { AgentClient } from "../src/client/index.ts";
@@ -104,14 +104,14 @@ it("passes the health check of a running etcd member, and fails that of an unrea
 
 it("checks an etcd member that requires client certificates", async () => {
   await using dir = await memoryDir("update-tls");
-  const authority = new TestAuthority(dir.path);
-  const server = authority.issue("server", { hosts: ["127.0.0.1"] });
-  const client = authority.issue("client", { usage: "clientAuth" });
-  const clientTls = { ...server, trustedCaFile: authority.caFile, clientCertAuth: true };
+  const ca = new TestCa(dir.path);
+  const server = ca.issue("server", { hosts: ["127.0.0.1"] });
+  const client = ca.issue("client", { usage: "clientAuth" });
+  const clientTls = { ...server, trustedCaFile: ca.caFile, clientCertAuth: true };
   await using etcd = await Etcd.start({ inMemory: true, listenClientUrls: ["https://127.0.0.1:0"], clientTls });
   await etcd.ready;
   const probe = etcdProbe(etcd.clientUrls[0] as string, {
-    ca: await readFile(authority.caFile),
+    ca: await readFile(ca.caFile),
     cert: await readFile(client.certFile),
     key: await readFile(client.keyFile),
   });

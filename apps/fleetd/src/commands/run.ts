@@ -8,11 +8,11 @@ import { createLogger, SystemClock, terminationSignal } from "@keelson/log";
 import type { Logger } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
 import { filesToOthers } from "../api-tls.ts";
-import { adoptable, inClosedCluster, openClosed } from "../closed.ts";
 import type { Config } from "../config.ts";
 import type { FleetSourceOptions } from "../console.ts";
 import { publishAddresses, withFirstAddress } from "../environment-file.ts";
 import { LiveSettings } from "../live-settings.ts";
+import { adoptable, openAdminServer, withMtls } from "../mtls.ts";
 
 /** Time after which an unfinished shutdown that leaves the units running ends with exit code 1. */
 const SHUTDOWN_MAX_MS = 60_000;
@@ -48,15 +48,15 @@ export async function runFleetd(
   void ended.then(() => stopping.abort());
   const config = await withFirstAddress(given, stopping.signal);
   await publishAddresses(config, logger);
-  await using closed = await openClosed(config, logger);
-  await using client = closed?.etcd ?? connectEtcd(config, logger);
+  await using admin = await openAdminServer(config, logger);
+  await using client = admin?.etcd ?? connectEtcd(config, logger);
   const { manager, launchProof } = await openManager(config.manager, logger);
   await using _ = manager;
   // Other machines run its units now.
-  if (closed?.memory.isRemoved === true) await removeUnits(manager, logger);
+  if (admin?.state.isRemoved === true) await removeUnits(manager, logger);
   const restart = Promise.withResolvers<string>();
-  void closed?.restart.then(restart.resolve);
-  const { machine, listen, hasEngine, standby } = closed === undefined ? config : inClosedCluster(config, closed);
+  void admin?.restart.then(restart.resolve);
+  const { machine, listen, hasEngine, standby } = admin === undefined ? config : withMtls(config, admin);
   const sockets = passedSockets(env);
   const fleetd = await Fleetd.start({
     store: new EtcdStore(client),
@@ -67,21 +67,21 @@ export async function runFleetd(
     logger,
     machine,
     listen: sockets.length > 0 ? sockets : listen,
-    ...(closed === undefined ? config.apiTls : { apiTls: closed.tls }),
-    access: closed?.access ?? adoptable(config, client, restart.resolve),
+    ...(admin === undefined ? config.apiTls : { apiTls: admin.tls }),
+    access: admin?.access ?? adoptable(config, client, restart.resolve),
     ttlMs: config.ttlMs,
     keyPrefix: config.etcd.keyPrefix,
     hasEngine,
     standby,
     tokenLimit: config.tokenLimit,
   });
-  const settings = new LiveSettings(fleetd, config, reload, logger, closed);
+  const settings = new LiveSettings(fleetd, config, reload, logger, admin);
   await using page = await openPage(config, {
     fleetd,
     manager,
     machineId: config.machine.id,
     etcd: client,
-    tls: closed?.files ?? filesToOthers(config.apiTls),
+    tls: admin?.files ?? filesToOthers(config.apiTls),
   }).catch(async (error: unknown) => {
     await fleetd.stop({ graceMs: config.restartGraceMs });
     throw error;
@@ -97,7 +97,7 @@ export async function runFleetd(
   setInterval(() => void settings.followAddress(), ADDRESS_MS).unref();
   const how = await Promise.race([ended, restart.promise, fleetd.failed.catch((error: unknown) => ({ error }))]);
   await sleep(SIGNALS_MS);
-  // Each unit has its own time limit, and other machines must not start it before it has stopped here.
+  // Each unit has its own timeout, and other machines must not start it before it has stopped here.
   if (!isDraining) {
     setTimeout(() => {
       logger.error(`shutdown took longer than ${SHUTDOWN_MAX_MS / 1_000} s`);
@@ -105,7 +105,7 @@ export async function runFleetd(
     }, SHUTDOWN_MAX_MS).unref();
   }
   // Other machines need not wait for the return of one that was removed.
-  const drain = isDraining || closed?.memory.isRemoved === true;
+  const drain = isDraining || admin?.state.isRemoved === true;
   if (typeof how === "object") logger.error("fleetd stops after an error", how);
   else logger.info("fleetd stops", { signal: how, units: drain ? "stopped" : "keep running" });
   await systemd.stopping();

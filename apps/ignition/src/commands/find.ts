@@ -18,7 +18,7 @@ export function findCommand(): Command {
     )
     .option("--root <dir>", "root directory of the machine", "/")
     .option("--metadata <file>", "JSON with the addresses of metadata services by cloud; without it no cloud is asked")
-    .option("--timeout <duration>", "time limit for all sources together, such as 5m (default: none)")
+    .option("--timeout <duration>", "timeout for all sources together, such as 5m (default: none)")
     .option("-o, --output <file>", "write to output file instead of stdout")
     .action(async ({ root, metadata, timeout, output }: Flags) => {
       const log = (message: string) => void process.stderr.write(`${message}\n`);

@@ -5,12 +5,12 @@ import { ClusterError, ControlClient, clusterDirectory, type MachineInfo } from 
 import { formatErrorChain } from "@keelson/types";
 import { Command } from "commander";
 import { exitCodeOf } from "../child.ts";
-import { inMajority, membersOf, probeEtcd } from "../etcd-probe.ts";
+import { inQuorum, membersOf, probeEtcd } from "../etcd-probe.ts";
 import { commandOf } from "../programs.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The variable that names a tool's server, and its value for a cluster. `osctl` has no server: it gets the profile of a closed cluster. */
+/** The variable that names a tool's server, and its value for a cluster. `osctl` has no server: it gets the profile of a cluster with mTLS. */
 const SERVERS = {
   etcdctl: {
     variable: "ETCDCTL_ENDPOINTS",
@@ -79,7 +79,7 @@ async function serverOf(
   if ((env[server.variable] ?? "") !== "" || args.some((word) => /^--?endpoints?(=|$)/.test(word))) return { env: {} };
   try {
     const { machines, variables } = await new ControlClient(clusterName).info();
-    const reachable = inMajority(machines, await Promise.all(machines.map(probeEtcd)));
+    const reachable = inQuorum(machines, await Promise.all(machines.map(probeEtcd)));
     if (reachable.length === 0)
       throw new ClusterError(`no machine of cluster ${clusterName} runs: start one with "keelson restart m1"`);
     return { env: { ...variables, [server.variable]: server.of(reachable) } };

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { addFlagAlias } from "@keelson/cli";
 import {
   ClusterError,
   type ClusterHost,
@@ -25,7 +26,7 @@ interface UpOptions {
   readonly machines: number;
   readonly container?: boolean;
   readonly vm?: boolean;
-  readonly closed?: boolean;
+  readonly mtls?: boolean;
   readonly demo?: boolean;
   readonly foreground?: boolean;
   readonly once?: boolean;
@@ -38,7 +39,7 @@ const INTERRUPTED = 130;
 
 /** Creates `cluster up`, which starts the cluster in the background, or with --foreground with a live view. */
 export function upCommand(defaultName: string, io: Io): Command {
-  return new Command("up")
+  const up = new Command("up")
     .summary("start a cluster")
     .description("Start a cluster of machines and wait until etcd has a quorum and fleet sees every machine.")
     .option("--machines <n>", "number of machines", parseCount, 3)
@@ -46,7 +47,7 @@ export function upCommand(defaultName: string, io: Io): Command {
     .addOption(new Option("--container", "machines with real systemd in namespaces (Linux, root)").conflicts("vm"))
     .addOption(new Option("--vm", "virtual machines booted from the image (QEMU)"))
     .addOption(
-      new Option("--closed", "VMs from osctl cluster create, whose ports need a certificate")
+      new Option("--mtls", "VMs from osctl cluster create, whose ports need a certificate")
         .implies({ vm: true })
         .conflicts("container"),
     )
@@ -60,19 +61,20 @@ export function upCommand(defaultName: string, io: Io): Command {
     .action(async (opts: UpOptions) =>
       opts.foreground === true || opts.once === true ? inForeground(opts, io) : inBackground(opts, io),
     );
+  return addFlagAlias(up, "closed", "mtls");
 }
 
-/** Creates `start`, which is `cluster up --foreground --demo`, and for VMs `--closed`. */
+/** Creates `start`, which is `cluster up --foreground --demo`, and for VMs `--mtls`. */
 export function startCommand(defaultName: string, io: Io): Command {
   return upCommand(defaultName, io)
     .name("start")
     .summary("start a cluster with a demo unit and show it until Ctrl-C")
     .description(
-      "Start a cluster with a demo unit and show it until Ctrl-C: cluster up --foreground --demo, and for VMs --closed.",
+      "Start a cluster with a demo unit and show it until Ctrl-C: cluster up --foreground --demo, and for VMs --mtls.",
     )
     .setOptionValue("foreground", true)
     .setOptionValue("demo", true)
-    .hook("preAction", (command) => void command.setOptionValue("closed", command.opts<UpOptions>().vm));
+    .hook("preAction", (command) => void command.setOptionValue("mtls", command.opts<UpOptions>().vm));
 }
 
 function parseCount(value: string): number {
@@ -102,7 +104,7 @@ async function inForeground(opts: UpOptions, io: Io): Promise<void> {
       kind: kindOf(opts),
       machines: opts.machines,
       demo: opts.demo === true,
-      closed: opts.closed === true,
+      mtls: opts.mtls === true,
       signal: end.signal,
       print,
       onDown: () => end.abort(new Error("ended by keelson cluster down")),
@@ -207,7 +209,7 @@ function spawnHost(opts: UpOptions, logFile: string): ChildProcess {
   const log = openSync(logFile, "w", 0o600);
   const flags = ["--machines", String(opts.machines), "--name", opts.name];
   if (opts.vm === true) flags.push("--vm");
-  if (opts.closed === true) flags.push("--closed");
+  if (opts.mtls === true) flags.push("--mtls");
   if (opts.container === true) flags.push("--container");
   if (opts.demo === true) flags.push("--demo");
   const [node, main] = commandOf("keelson");

@@ -3,13 +3,13 @@ import type { MachineChange, TrialOptions } from "@keelson/ignition";
 import { Command, Option } from "commander";
 import type { Io } from "../io.ts";
 import { isConfirmed } from "../terminal.ts";
-import { isAtDesk } from "./place.ts";
+import { hasProfile } from "./place.ts";
 import { askToKeep, decideTrial, TRIAL_MS, type TrialFlags, trialFor } from "./trial.ts";
 
 /** Exit codes besides 0. `--check` differs: 1 is drift, so a failure is 2, as with diff(1) and kubectl diff. */
 const EXIT = { failed: 1, drift: 1, notChecked: 2 } as const;
 
-/** Time limits for servers that send a configuration or its files: for a check, and for a change. */
+/** Timeouts for servers that send a configuration or its files: for a check, and for a change. */
 const READ_MS = { check: 60_000, change: 600_000 } as const;
 
 const [TRIAL_MIN_MS, TRIAL_MAX_MS] = [10_000, 86_400_000];
@@ -26,7 +26,7 @@ const EXAMPLES = `
 Examples:
   osctl apply machine.bu              show what changes, ask, and change it
   osctl apply --dry-run machine.bu    only show what would change
-  osctl apply site/m2.bu              at the desk: change the machine m2 of the cluster
+  osctl apply site/m2.bu              from your workstation: change the machine m2 of the cluster
   osctl apply --check                 report drift: differences between this machine and what was applied last
   osctl apply --try=5m machine.bu     on the machine: undo the change unless osctl apply --confirm follows
 
@@ -38,7 +38,7 @@ export function applyCommand(io: Io): Command {
   return new Command("apply")
     .summary("change a machine to what a configuration says")
     .description(
-      "Changes a machine to what a configuration says: Ignition or Butane, as for its first boot. That is this machine, unless you have a closed cluster.",
+      "Changes a machine to what a configuration says: Ignition or Butane, as for its first boot. That is this machine, unless you have a cluster with mTLS.",
     )
     .argument("[file]", "the configuration: a file, - for the standard input, or a URL")
     .option("--dry-run", "only print the plan")
@@ -46,7 +46,7 @@ export function applyCommand(io: Io): Command {
     .option("-y, --yes", "apply without asking")
     .option(
       "-n, --nodes <names>",
-      "the machines of a closed cluster to change (default: the one that the file is named after)",
+      "the machines of a cluster with mTLS to change (default: the one that the file is named after)",
     )
     .option(
       "--try <duration>",
@@ -62,18 +62,18 @@ export function applyCommand(io: Io): Command {
     .addHelpText("after", EXAMPLES)
     .action(async (file: string | undefined, flags: ApplyFlags) => {
       if (flags.supervise === true) return await supervise(io);
-      const isRemote = flags.local !== true && (flags.nodes !== undefined || isAtDesk());
+      const isRemote = flags.local !== true && (flags.nodes !== undefined || hasProfile());
       if (flags.confirm === true || flags.undo === true) {
         if (file !== undefined) throw new FlagError("--confirm and --undo take no file; name the machine with -n");
         const order = flags.confirm === true ? "confirm" : "undo";
         return await (isRemote
-          ? (await import("../desk/apply.ts")).decideTrials(order, flags, io)
+          ? (await import("../admin/apply.ts")).decideTrials(order, flags, io)
           : decideTrial(order, io));
       }
       if (file === undefined && flags.check !== true)
         throw new FlagError("name a configuration: osctl apply machine.bu");
       try {
-        const code = await (isRemote ? (await import("../desk/apply.ts")).applyTo : apply)(file, flags, io);
+        const code = await (isRemote ? (await import("../admin/apply.ts")).applyTo : apply)(file, flags, io);
         if (code !== 0) process.exitCode = code;
       } catch (error) {
         if (flags.check !== true) throw error;
@@ -100,7 +100,7 @@ async function apply(file: string | undefined, flags: ApplyFlags, io: Io): Promi
   if (process.getuid?.() !== 0) throw new Error("osctl apply needs root");
   const { formatPlan, hasChanges, prepareChange, readMachineConfig } = await import("@keelson/ignition");
   const limitMs = flags.check === true ? READ_MS.check : READ_MS.change;
-  using limit = timeLimit(limitMs);
+  using limit = startTimeout(limitMs);
   const signal = AbortSignal.any([io.signal, limit.signal]);
   const options = { signal, log: (message: string) => io.err(`${message}\n`) };
   const read = file === undefined ? undefined : await readMachineConfig(file, options);
@@ -121,7 +121,7 @@ async function apply(file: string | undefined, flags: ApplyFlags, io: Io): Promi
   return trial === undefined || flags.trialId !== undefined || (await askToKeep(trial, io)) ? code : EXIT.failed;
 }
 
-function timeLimit(ms: number): Disposable & { readonly signal: AbortSignal } {
+function startTimeout(ms: number): Disposable & { readonly signal: AbortSignal } {
   const controller = new AbortController();
   const problem = new Error(`servers did not send the configuration and its files within ${ms / 1000} s`);
   const timer = setTimeout(() => controller.abort(problem), ms);

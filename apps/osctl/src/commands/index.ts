@@ -12,17 +12,10 @@ import { runCommand } from "./run.ts";
 
 /** Adds the commands that build and use images. They are slow to load, so `osctl update` does not import this module. */
 export function addImageCommands(program: Command, io: Io): void {
-  for (const command of [
-    buildCommand,
-    runCommand,
-    publishCommand,
-    retireCommand,
-    diffCommand,
-    manifestCommand,
-    extensionCommand,
-    keyCommand,
-  ])
-    program.addCommand(command(io));
+  for (const command of [buildCommand, runCommand, manifestCommand, extensionCommand])
+    program.addCommand(command(io).helpGroup("Image commands:"));
+  for (const command of [keyCommand, publishCommand, retireCommand, diffCommand])
+    program.addCommand(command(io).helpGroup("Update commands:"));
 }
 
 function keyCommand(io: Io): Command {
@@ -40,6 +33,6 @@ function keyCommand(io: Io): Command {
         await rm(path);
         throw error;
       }
-      io.out(`Keep ${path} secret. Machines trust it when built with: osctl build --trust ${path}.pub\n`);
+      io.out(`Keep ${path} secret. Machines trust it when built with: osctl build --public-key ${path}.pub\n`);
     });
 }

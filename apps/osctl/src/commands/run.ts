@@ -1,9 +1,10 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFile, mkdtemp, rm, stat } from "node:fs/promises";
+import { copyFile, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { probeAcceleration, qemuArguments, type VmOptions, whyNotQemu } from "@keelson/cluster/qemu";
+import { pathExists } from "@keelson/host/optional";
 import {
   defaultOutput,
   ImageBuildError,
@@ -77,7 +78,7 @@ async function firmwareOf({ firmware, append }: RunFlags, paths: ImagePaths): Pr
   }
   if (append !== undefined) throw new ImageBuildError("--append works with --firmware direct only");
   if (firmware === "bios") return { kind: "bios" };
-  const isThere = (await stat(OVMF.code).catch(() => undefined)) !== undefined;
+  const isThere = await pathExists(OVMF.code);
   if (!isThere) throw new ImageBuildError(`${OVMF.code} not found: apt-get install ovmf`);
   // QEMU writes to the variables, so each machine needs a copy.
   const variables = join(await mkdtemp(join(tmpdir(), "osctl-run-")), "variables.fd");

@@ -14,7 +14,7 @@ export interface SourceFlags {
   updateLock?: boolean;
   frozen?: boolean;
   version?: string;
-  trust?: string[];
+  publicKey?: string[];
   kernelArguments?: string;
   extension?: string[];
   overlay?: string;
@@ -32,7 +32,7 @@ export function addSourceOptions(command: Command): Command {
     .option("--update-lock", "update image/packages.lock.json to the newest packages of the mirror")
     .option("--frozen", "install exactly the locked packages, or fail")
     .option("--debs <dir>", "take the locked packages from the directory debs of published versions")
-    .option("--trust <file...>", "public keys that the machines trust")
+    .option("--public-key <file...>", "public keys with which machines verify updates")
     .option("--kernel-arguments <words>", "additional kernel arguments")
     .option("--extension <file...>", "extensions that come with this version (see osctl extension)")
     .addOption(new Option("--overlay <dir>", "lay this folder's files over the root file system").hideHelp())
@@ -52,7 +52,7 @@ export function sourceOptions(flags: SourceFlags, io: Io): SourceOptions {
     updateLock: flags.updateLock ?? false,
     frozen: flags.frozen ?? false,
     version: flags.version,
-    trust: flags.trust,
+    trust: flags.publicKey,
     kernelArguments: flags.kernelArguments,
     extensions: flags.extension,
     overlay: flags.overlay,

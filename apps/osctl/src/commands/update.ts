@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { AgentClient, StatusView } from "@keelson/update/client";
 import { Command, Option } from "commander";
 import type { Io } from "../io.ts";
-import { isAtDesk } from "./place.ts";
+import { hasProfile } from "./place.ts";
 
 const SOCKET = "/run/keelson/updated.sock";
 const WAIT_MS_MAX = 60_000;
@@ -17,7 +17,7 @@ interface Flags {
   readonly output: "text" | "json";
 }
 
-/** The agent of this machine, or of one in a closed cluster. */
+/** The agent of this machine, or of one in a cluster with mTLS. */
 export type Agent = Pick<AgentClient, "status" | "history" | "command" | "allow">;
 
 /** Runs a command with its argument, if it has one, and resolves with the exit code. */
@@ -42,15 +42,15 @@ export function updateCommand(own: Io): Command {
       .summary(summary)
       .description(summary)
       .addOption(new Option("--socket <path>", "socket of updated").env("UPDATED_SOCKET").default(SOCKET))
-      .option("-n, --nodes <names>", "machines of a closed cluster (default at the desk: all)")
+      .option("-n, --nodes <names>", "machines of a cluster with mTLS (default on a workstation: all)")
       .addOption(new Option("-o, --output <format>", "output format").choices(["text", "json"]).default("text"))
       .action(async () => {
         const flags = command.opts<Flags>();
         const runOn = (client: Agent, to: Io) => run(client, to, flags, command.args[0] ?? "");
         const isRemote =
-          flags.nodes !== undefined || (command.getOptionValueSource("socket") === "default" && isAtDesk());
+          flags.nodes !== undefined || (command.getOptionValueSource("socket") === "default" && hasProfile());
         const code = isRemote
-          ? await (await import("../desk/update.ts")).onAgents(flags, own, runOn)
+          ? await (await import("../admin/update.ts")).onAgents(flags, own, runOn)
           : await runOn(new (await import("@keelson/update/client")).AgentClient(flags.socket), own);
         if (code !== 0) process.exitCode = code;
       });

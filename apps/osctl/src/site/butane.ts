@@ -11,7 +11,7 @@ export interface SiteSettings {
 /** A machine of a site. */
 export interface SiteMachine {
   readonly name: string;
-  readonly role: "voter" | "worker";
+  readonly role: "server" | "worker";
   /** Such as `192.168.122.11/24`. Undefined for DHCP. */
   readonly address?: string | undefined;
 }

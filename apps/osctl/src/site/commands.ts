@@ -1,58 +1,61 @@
+import { type AdminClient, Profile } from "@keelson/admin-client";
 import { FlagError } from "@keelson/cli";
-import { type Desk, Profile } from "@keelson/desk";
+import { isMachineRole, keyIdOf } from "@keelson/trust";
 import { type Command, Option } from "commander";
-import { command, openDesk, patiently, wholeNumber } from "../desk/common.ts";
-import { makeToken, TOKEN_MS } from "../desk/people.ts";
-import { isApproved, type RemovalFlags, revoke, withRemovalFlags } from "../desk/removal.ts";
-import { followRotation } from "../desk/rotate.ts";
+import { makeToken, printToken, TOKEN_MS } from "../admin/access.ts";
+import { command, openClient, patiently, wholeNumber } from "../admin/common.ts";
+import { isApproved, type RemovalFlags, revoke, withRemovalFlags } from "../admin/removal.ts";
+import { followRotation } from "../admin/rotate.ts";
 import type { Io } from "../io.ts";
+import { bootstrapCluster } from "./bootstrap.ts";
 import type { SiteMachine } from "./butane.ts";
 import { type CreateFlags, createCluster, parseAddress, withNewClusterFlags } from "./create.ts";
+import { initCommand } from "./join.ts";
 import { recoverCluster } from "./recover.ts";
 import { Site, shown } from "./site.ts";
-import { startCluster } from "./start.ts";
 
 interface Flags extends RemovalFlags {
   readonly site?: string;
   readonly address?: string;
   readonly worker?: boolean;
-  readonly stolen?: boolean;
+  readonly compromised?: boolean;
 }
 
-const siteOption = () => new Option("--site <directory>", "the directory of osctl cluster create, if it has moved");
-const stolenOption = () =>
-  new Option("--stolen", "somebody else has the machine or its disk; for a voter, this replaces the authority");
+const siteOption = () =>
+  new Option("--site <directory>", "the directory with the Butane files, if it has moved or is new");
+const compromisedOption = () =>
+  new Option("--compromised", "an attacker has the machine or its disk; for a server, this rotates the CA");
 
 /** Creates `osctl cluster`. */
 export function clusterCommand(io: Io): Command {
   const commands = [
+    initCommand(io),
     withNewClusterFlags(
-      command(
-        "create <directory>",
-        "write a Butane file for each machine of a new cluster, their tokens, and your key",
-      ),
+      command("create <directory>", "write the Butane files and tokens of a new cluster of Keelson OS, and your key"),
     )
       .option("--machines <n>", "number of machines (default: 3, or that of the addresses)", wholeNumber)
-      .option("--voters <n>", "how many of them have a member of etcd (default: 3; of fewer machines, 1)", wholeNumber)
+      .option("--servers <n>", "how many of them have a member of etcd (default: 3; of fewer machines, 1)", wholeNumber)
       .option(
         "--addresses <list>",
         "an IPv4 address for each machine, with /24 unless you write another prefix (default: DHCP)",
       )
       .action((directory: string, flags: CreateFlags) => createCluster(directory, flags, io)),
     command(
-      "start [addresses...]",
-      "start the cluster when its machines have booted; with DHCP, name their addresses unless their names resolve, also when they have changed",
+      "bootstrap [addresses...]",
+      "bootstrap the cluster when its machines have booted; with DHCP, name their addresses unless their names resolve, also when they have changed",
     )
       .option("--snapshot <file>", "begin with the data of etcdctl snapshot save")
       .addOption(siteOption())
-      .action((addresses: string[], flags: Flags) => startCluster(addresses, flags, io)),
-    command("add <name>", "write the files of one more machine, which joins by itself when it boots")
+      .action((addresses: string[], flags: Flags) => bootstrapCluster(addresses, flags, io)),
+    command("add <name>", "make the token of one more machine, and its files if the cluster has a directory")
       .option("--worker", "without a member of etcd")
       .option("--address <address>", "its IPv4 address (default: DHCP)", parseAddress)
       .addOption(siteOption())
       .action((name: string, flags: Flags) => add(io, name, flags)),
-    withRemovalFlags(command("replace <name>", "remove a machine, and write the files of a new one with its name"))
-      .addOption(stolenOption())
+    withRemovalFlags(
+      command("replace <name>", "remove a machine, and make the token and files of a new one with its name"),
+    )
+      .addOption(compromisedOption())
       .addOption(siteOption())
       .action((name: string, flags: Flags) => replace(io, name, flags)),
     withRemovalFlags(
@@ -61,15 +64,15 @@ export function clusterCommand(io: Io): Command {
         "remove a machine: its member of etcd, its reboot lock, its key and its tokens; its units move",
       ),
     )
-      .addOption(stolenOption())
+      .addOption(compromisedOption())
       .action(async (name: string, flags: Flags) => {
-        const desk = await openDesk(io);
-        const site = await Site.open(desk.profile).catch(() => undefined);
+        const client = await openClient(io);
+        const site = await Site.find(client.profile, io);
         const isOnlyInSite =
-          site?.machines.some((one) => one.name === name) === true && !(await isRecorded(io, desk, name));
+          site?.machines.some((one) => one.name === name) === true && !(await isRecorded(io, client, name));
         const isDone = isOnlyInSite
           ? await isApproved(io, [`delete the boot file and the token of ${name}, which has never joined`], flags)
-          : await remove(io, desk, name, flags);
+          : await remove(io, client, name, flags);
         if (isDone) await site?.drop(name);
       }),
     command("render", "write the files with which machines boot again, after a change of their Butane files")
@@ -83,65 +86,76 @@ export function clusterCommand(io: Io): Command {
         }
       }),
     withRemovalFlags(
-      command("recover <name>", "go on with the data of one voter, when the quorum is lost for good"),
+      command("recover <name>", "go on with the data of one server, when the quorum is lost for good"),
     ).action((name: string, flags: Flags) => recoverCluster(io, name, flags)),
   ];
   return commands.reduce(
     (all, one) => all.addCommand(one),
-    command("cluster", "create a closed cluster, and add, replace and remove its machines"),
+    command("cluster", "create a cluster with mTLS, and add, replace and remove its machines"),
   );
 }
 
 async function add(io: Io, name: string, { site: directory, address, worker }: Flags): Promise<void> {
   if (!/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/i.test(name))
     throw new FlagError(`${JSON.stringify(name)} is not a host name of letters, digits and -`);
-  const desk = await openDesk(io);
-  const site = await Site.open(desk.profile, directory);
-  if (desk.machines.some((one) => one.name === name))
+  const client = await openClient(io);
+  const site = await Site.openForNewMachine(client.profile, directory);
+  if (client.machines.some((one) => one.name === name))
     throw new Error(`the cluster has a machine ${name}; osctl cluster replace ${name} makes a new one`);
-  const twin = site.machines.find((one) => one.name !== name && address !== undefined && one.address === address);
+  if (site === undefined && address !== undefined)
+    throw new FlagError("--address is for a Butane file, and needs --site; osctl join has its own --address");
+  const twin = site?.machines.find((one) => one.name !== name && address !== undefined && one.address === address);
   if (twin !== undefined) throw new FlagError(`${twin.name} has the address ${address}`);
-  await prepare(io, desk, site, { name, role: worker === true ? "worker" : "voter", address });
+  await prepare(io, client, site, { name, role: worker === true ? "worker" : "server", address });
 }
 
 async function replace(io: Io, name: string, flags: Flags): Promise<void> {
-  const desk = await openDesk(io);
-  const site = await Site.open(desk.profile, flags.site);
-  const known = desk.machines.find((one) => one.name === name);
+  const client = await openClient(io);
+  const site = await Site.openForNewMachine(client.profile, flags.site);
+  const known = client.machines.find((one) => one.name === name);
+  // After an interrupted run, only its token may be left.
+  const role = (known ?? client.info?.tokens.find((one) => one.name === name && isMachineRole(one.role)))?.role;
+  if (known?.key === keyIdOf(client.profile.key))
+    throw new Error(`${name} cannot replace itself: run this on another server`);
   const machine =
-    site.machines.find((one) => one.name === name) ??
-    (known && ({ name, role: known.role === "voter" ? "voter" : "worker" } as const));
+    site?.machines.find((one) => one.name === name) ??
+    (role && ({ name, role: role === "server" ? "server" : "worker" } as const));
   if (machine === undefined) throw new Error(`there is no machine ${name}; osctl cluster add ${name} makes one`);
-  const isRemoved = (await isRecorded(io, desk, name)) || flags.stolen === true;
+  const isRemoved = (await isRecorded(io, client, name)) || flags.compromised === true;
   const isDone = isRemoved
-    ? await remove(io, desk, name, flags)
+    ? await remove(io, client, name, flags)
     : await isApproved(io, [`write another token for ${name}, which has never joined`], flags);
-  if (isDone) await prepare(io, desk, site, machine);
+  if (isDone) await prepare(io, client, site, machine);
 }
 
 /** Reports whether the cluster has, or had, a machine of a name, or has a token for one. */
-async function isRecorded(io: Io, desk: Desk, name: string): Promise<boolean> {
-  const { machines, tokens, removed = [] } = await patiently(io, () => desk.cluster());
+async function isRecorded(io: Io, client: AdminClient, name: string): Promise<boolean> {
+  const { machines, tokens, removed = [] } = await patiently(io, () => client.cluster());
   return [...machines, ...tokens].some((one) => one.name === name) || removed.includes(name);
 }
 
-async function prepare(io: Io, desk: Desk, site: Site, machine: SiteMachine): Promise<void> {
-  await site.put(machine, await makeToken(io, desk, { name: machine.name, role: machine.role, forMs: TOKEN_MS }), io);
+async function prepare(io: Io, client: AdminClient, site: Site | undefined, machine: SiteMachine): Promise<void> {
+  const { name, role } = machine;
+  const token = await makeToken(io, client, { name, role, forMs: TOKEN_MS });
+  if (site === undefined) {
+    printToken(io, token);
+    return io.err(`Within 24 hours, copy the token to ${name} as a file, and run: osctl join FILE\n`);
+  }
+  await site.put(machine, token, io);
   await site.save();
-  io.out(
-    `Boot a new machine with ${shown(site.configOf(machine.name))}. Within 24 hours it joins by itself; later, after osctl cluster start.\n`,
-  );
+  io.out(`Boot a new machine with ${shown(site.configOf(name))}. Within 24 hours it joins by itself; later, after osctl cluster bootstrap.
+On Debian, copy ${shown(site.tokenFile(name))} to the machine instead, and run: osctl join ${name}.join\n`);
 }
 
 /** Returns false if the removal was only shown. */
-async function remove(io: Io, desk: Desk, name: string, flags: Flags): Promise<boolean> {
-  const isStolen = flags.stolen === true;
-  if (!(await revoke(io, desk, { type: "machine", name, isStolen }, flags))) return false;
+async function remove(io: Io, client: AdminClient, name: string, flags: Flags): Promise<boolean> {
+  const isCompromised = flags.compromised === true;
+  if (!(await revoke(io, client, { type: "machine", name, isCompromised }, flags))) return false;
   io.out(`${name} is removed\n`);
-  if (!isStolen) return true;
-  await followRotation(io, desk, {});
-  const units = (await (await import("../desk/fleet.ts")).fleetOf(desk).units()).map((unit) => unit.name);
-  io.out(`The thief can read the texts of all units${units.length === 0 ? "" : `: ${units.join(", ")}`}. From a voter he has all keys of etcd, too, and may have added his own:
+  if (!isCompromised) return true;
+  await followRotation(io, client, {});
+  const units = (await (await import("../admin/fleet.ts")).fleetOf(client).units()).map((unit) => unit.name);
+  io.out(`The attacker can read all unit files${units.length === 0 ? "" : `: ${units.join(", ")}`}. From a server the attacker has all keys of etcd, too, and may have added more:
 change the passwords in them, and look through osctl trust status and fleetctl list-unit-files.\n`);
   return true;
 }

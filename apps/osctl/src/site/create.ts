@@ -1,17 +1,17 @@
 import { isIPv4 } from "node:net";
 import { basename, join, resolve } from "node:path";
+import { Profile, signAdmin } from "@keelson/admin-client";
+import { clusterNames } from "@keelson/admin-client/places";
 import { FlagError } from "@keelson/cli";
-import { Profile, signAdmin } from "@keelson/desk";
-import { clusterNames } from "@keelson/desk/places";
 import { replaceFile } from "@keelson/host/files";
 import * as trust from "@keelson/trust";
 import type { Command } from "commander";
-import { ownName, readText } from "../desk/people.ts";
+import { ownName, readText } from "../admin/access.ts";
 import type { Io } from "../io.ts";
 import { hostOf, type SiteMachine } from "./butane.ts";
 import { passphraseFor, Site, shown } from "./site.ts";
 
-const VOTERS_MAX = 7;
+export const SERVERS_MAX = 7;
 const MACHINES_MAX = 1_000;
 
 /** The flags of all commands that make a new cluster. */
@@ -27,7 +27,7 @@ export interface NewClusterFlags {
 
 export interface CreateFlags extends NewClusterFlags {
   readonly machines?: number;
-  readonly voters?: number;
+  readonly servers?: number;
   readonly addresses?: string;
 }
 
@@ -43,8 +43,8 @@ export function withNewClusterFlags(made: Command): Command {
     .option("--dns <address>", "their name server (default: the gateway)");
 }
 
-/** Returns where a profile has the authority's key, until the first machine has it. */
-export function authorityKeyFile({ directory }: Pick<Profile, "directory">): string {
+/** Returns where a profile has the CA's key, until the first machine has it. */
+export function caKeyFile({ directory }: Pick<Profile, "directory">): string {
   return join(directory, "authority.key");
 }
 
@@ -52,19 +52,19 @@ export function authorityKeyFile({ directory }: Pick<Profile, "directory">): str
 export async function createCluster(directory: string, flags: CreateFlags, io: Io): Promise<void> {
   const machines = machinesOf(flags);
   const servers = machines.flatMap(({ role, address }) =>
-    role === "voter" && address ? trust.parseAddresses(hostOf(address)) : [],
+    role === "server" && address ? trust.parseAddresses(hostOf(address)) : [],
   );
-  const { site, profile, advice } = await newCluster(directory, flags, async (made, authority) => {
+  const { site, profile, advice } = await newCluster(directory, flags, async (made, ca) => {
     for (const [i, machine] of machines.entries()) {
       const token =
         i === 0 ? { ...trust.newSecret(), id: trust.FIRST_TOKEN, servers: [] } : { ...trust.newSecret(), servers };
-      await made.put(machine, trust.formatToken({ ...token, authority }), io);
+      await made.put(machine, trust.formatToken({ ...token, ca }), io);
     }
   });
   const start =
     servers.length > 0
-      ? "osctl cluster start"
-      : `osctl cluster start ${machines.map(({ name }) => `ADDRESS-OF-${name}`).join(" ")}`;
+      ? "osctl cluster bootstrap"
+      : `osctl cluster bootstrap ${machines.map(({ name }) => `ADDRESS-OF-${name}`).join(" ")}`;
   const files = machines.map(
     ({ name, role, address }) => `     ${shown(site.configOf(name))}  (${role}, ${address ?? "DHCP"})\n`,
   );
@@ -75,11 +75,11 @@ ${files.join("")}  2. export KEELSON_PROFILE=${profile.known.name}
 ${advice}\n`);
 }
 
-/** Makes the authority, the recovery file, the site and the operator's profile. `addMachines` receives the site and the id of the authority. */
+/** Makes the CA, the recovery file, the site and the operator's profile. `addMachines` receives the site and the id of the CA. */
 export async function newCluster(
   directory: string,
   flags: NewClusterFlags,
-  addMachines?: (site: Site, authority: string) => Promise<void>,
+  addMachines?: (site: Site, ca: string) => Promise<void>,
 ) {
   const name = trust.checkName(flags.name ?? basename(resolve(directory)));
   const home = Profile.directoryOf(process.env, name);
@@ -90,18 +90,18 @@ export async function newCluster(
     throw new Error(`you have a cluster ${name} already: choose another --name, or remove ${home}`);
   const site = new Site(directory, { name, machines: [], ...(await settingsOf(flags)) });
   const [key, own] = [trust.newPrivateKey(), trust.newPrivateKey()];
-  const authority = { id: trust.keyIdOf(key), certificate: trust.authorityCertificate(name, key, Date.now()) };
-  const certificate = signAdmin({ ...authority, key }, own, trust.checkName(flags.user));
+  const ca = { id: trust.keyIdOf(key), certificate: trust.caCertificate(name, key, Date.now()) };
+  const certificate = signAdmin({ ...ca, key }, own, trust.checkName(flags.user));
   const { passphrase, advice } = await passphraseFor(home, flags.passphraseFile);
-  await site.writeSecret(site.recoveryFile, trust.encodeRecovery({ ...authority, key }, passphrase));
-  await addMachines?.(site, authority.id);
+  await site.writeSecret(site.recoveryFile, trust.encodeRecovery({ ...ca, key }, passphrase));
+  await addMachines?.(site, ca.id);
   const profile = new Profile(
     home,
     { key: own, certificate },
-    { name, authorities: [authority], revoked: [], machines: [], servers: [], site: site.directory },
+    { name, caBundle: [ca], revoked: [], machines: [], servers: [], site: site.directory },
   );
   await profile.create();
-  await replaceFile(authorityKeyFile(profile), key, { mode: 0o600 });
+  await replaceFile(caKeyFile(profile), key, { mode: 0o600 });
   await site.save();
   return {
     site,
@@ -129,15 +129,15 @@ function machinesOf(flags: CreateFlags): SiteMachine[] {
       ?.split(/[\s,]+/)
       .filter(Boolean)
       .map(parseAddress) ?? [];
-  const { machines: count = addresses.length || 3, voters = count < 3 ? 1 : 3 } = flags;
+  const { machines: count = addresses.length || 3, servers = count < 3 ? 1 : 3 } = flags;
   if (count < 1 || count > MACHINES_MAX) throw new FlagError(`--machines is not from 1 to ${MACHINES_MAX}`);
-  if (voters < 1 || voters > Math.min(count, VOTERS_MAX))
-    throw new FlagError(`--voters is not from 1 to ${Math.min(count, VOTERS_MAX)}`);
+  if (servers < 1 || servers > Math.min(count, SERVERS_MAX))
+    throw new FlagError(`--servers is not from 1 to ${Math.min(count, SERVERS_MAX)}`);
   if (addresses.length > 0 && new Set(addresses.map(hostOf)).size !== count)
     throw new FlagError(`--addresses needs ${count} different addresses, one for each machine`);
   return Array.from({ length: count }, (_, i) => ({
     name: `m${i + 1}`,
-    role: i < voters ? "voter" : "worker",
+    role: i < servers ? "server" : "worker",
     address: addresses[i],
   }));
 }

@@ -15,7 +15,7 @@ it.each([
   [[5, 5, undefined, undefined, undefined], []],
   [[5, 6, undefined, undefined, undefined], [/m1 lacks writes.*m2/]],
   [[undefined, 6, undefined], [/m1 does not answer.*m2/]],
-  [[5, 5, undefined], [/osctl cluster start/]],
+  [[5, 5, undefined], [/osctl cluster bootstrap/]],
 ])("has doubts about m1 with the revisions %j: %j", (revisions, doubts) => {
   expect(doubtsAbout(membersAt(...revisions), "m1")).toEqual(doubts.map((one) => expect.stringMatching(one)));
 });

@@ -1,6 +1,6 @@
 import { FlagError } from "@keelson/cli";
-import { chosen, openDesk, printTable, say, untilReady } from "../desk/common.ts";
-import { isApproved, type RemovalFlags } from "../desk/removal.ts";
+import { chosen, openClient, printTable, say, untilReady } from "../admin/common.ts";
+import { isApproved, type RemovalFlags } from "../admin/removal.ts";
 import type { Io } from "../io.ts";
 import { hasTerminal } from "../terminal.ts";
 
@@ -14,17 +14,17 @@ export interface Survey {
 
 /** `osctl cluster recover`: makes one server the only member of etcd, unless that would destroy a quorum. */
 export async function recoverCluster(io: Io, given: string, flags: RemovalFlags): Promise<void> {
-  const desk = await openDesk(io);
-  const [machine, ...more] = chosen(desk, { nodes: given });
-  if (machine?.role !== "voter" || more.length > 0) throw new FlagError("name one machine with a member of etcd");
-  const servers = desk.machines.filter(({ role }) => role === "voter");
+  const client = await openClient(io);
+  const [machine, ...more] = chosen(client, { nodes: given });
+  if (machine?.role !== "server" || more.length > 0) throw new FlagError("name one machine with a member of etcd");
+  const servers = client.machines.filter(({ role }) => role === "server");
   const survey = () =>
     Promise.all(
       servers.map(async (one) => ({
         name: one.name,
         revision: undefined,
         hasQuorum: false,
-        ...(await desk.member(one)),
+        ...(await client.member(one)),
       })),
     );
   const members = await survey();
@@ -39,7 +39,7 @@ export async function recoverCluster(io: Io, given: string, flags: RemovalFlags)
     if (flags.dryRun === true) return io.out(`${machine.name} has a quorum, so this would change nothing.\n`);
   } else {
     // A member may be out of this computer's reach, and a fleetd may still know its quorum.
-    if (desk.problem === undefined) throw new Error(`etcd has a quorum; ${REPLACE}`);
+    if (client.problem === undefined) throw new Error(`etcd has a quorum; ${REPLACE}`);
     const doubts = doubtsAbout(members, machine.name);
     const steps = [`remove the etcd members ${lost.join(", ")} for good, with all writes that ${machine.name} lacks`];
     for (const doubt of doubts) io.err(`osctl: ${doubt}\n`);
@@ -49,9 +49,9 @@ export async function recoverCluster(io: Io, given: string, flags: RemovalFlags)
     // The question may have been open for long.
     if (hasTerminal() && flags.yes !== true) checkNoQuorum(await survey(), machine.name);
   }
-  await desk.to(machine).call("stand-alone", {});
+  await client.to(machine).call("stand-alone", {});
   say(io, `${machine.name} is the only member of etcd`);
-  await untilReady(io, desk, machine.name);
+  await untilReady(io, client, machine.name);
   io.out(
     `The cluster runs again. Do not start the old disks of ${lost.join(", ")}, whose keys are still valid; for each of them: osctl cluster replace NAME\n`,
   );
@@ -78,7 +78,7 @@ export function doubtsAbout(members: readonly Survey[], chosen: string): string[
     ...(newer.length === 0 ? [] : [`${lacks}; recover from the highest revision, among ${newer.join(", ")}`]),
     ...(2 * answering.length > members.length
       ? [
-          "enough members for a quorum answer; repair their network, or name new addresses: osctl cluster start ADDRESSES",
+          "enough members for a quorum answer; repair their network, or name new addresses: osctl cluster bootstrap ADDRESSES",
         ]
       : []),
   ];

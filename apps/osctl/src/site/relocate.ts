@@ -1,4 +1,12 @@
-import { type Desk, DeskError, type Greeted, isPassing, isSameAddress, isUnknownCall, withGiven } from "@keelson/desk";
+import {
+  type AdminClient,
+  AdminError,
+  type Greeted,
+  isSameAddress,
+  isTransient,
+  isUnknownCall,
+  withGiven,
+} from "@keelson/admin-client";
 import { type Address, formatAddress, identityOf, isSignedBy } from "@keelson/trust";
 import type { Io } from "../io.ts";
 import { printable } from "../terminal.ts";
@@ -17,16 +25,16 @@ interface Found {
  * Finds the machines of the cluster by their keys among those that have answered, and tells each where the servers are. Returns what
  * the cluster has not recorded yet. It needs neither a quorum nor an unexpired certificate, and changes nothing on machines that are connected.
  */
-export async function relocate(io: Io, desk: Desk, answers: readonly Greeted[]): Promise<string | undefined> {
-  const { profile } = desk;
-  const found = (await Promise.all(answers.map((one) => identify(io, desk, one)))).filter((one) => one !== undefined);
+export async function relocate(io: Io, client: AdminClient, answers: readonly Greeted[]): Promise<string | undefined> {
+  const { profile } = client;
+  const found = (await Promise.all(answers.map((one) => identify(io, client, one)))).filter((one) => one !== undefined);
   if (found.length === 0) return undefined;
   const machines = profile.known.machines.map((one) => ({
     ...one,
     address: found.find(({ key }) => key === one.key)?.address ?? one.address,
   }));
   const servers = new Map([
-    ...machines.flatMap(({ name, role, address }) => (role === "voter" && address ? [[name, address] as const] : [])),
+    ...machines.flatMap(({ name, role, address }) => (role === "server" && address ? [[name, address] as const] : [])),
     ...found.flatMap(({ name, isServer, address }) => (isServer ? [[name, address] as const] : [])),
   ]);
   const detours = found.filter(({ greeted, address }) => !isSameAddress(greeted.server, address));
@@ -36,9 +44,9 @@ export async function relocate(io: Io, desk: Desk, answers: readonly Greeted[]):
   );
   await profile.update({ machines, servers: [...servers.values()], endpoints });
   const request = { servers: [...servers].map(([name, address]) => `${name}=${formatAddress(address)}`) };
-  const tellAll = () => Promise.all(found.map(({ greeted }) => greeted.line.call("relocate", request)));
+  const tellAll = () => Promise.all(found.map(({ greeted }) => greeted.connection.call("relocate", request)));
   await tellAll();
-  const { machines: recorded } = await desk.cluster();
+  const { machines: recorded } = await client.cluster();
   const late = found.filter(({ key, address }) =>
     recorded.some((one) => one.key === key && !isSameAddress(one.address, address)),
   );
@@ -48,18 +56,18 @@ export async function relocate(io: Io, desk: Desk, answers: readonly Greeted[]):
   return undefined;
 }
 
-async function identify(io: Io, { profile }: Desk, greeted: Greeted): Promise<Found | undefined> {
-  const { machines, authorities, revoked } = profile.known;
-  const { key, chain, line, server } = greeted;
+async function identify(io: Io, { profile }: AdminClient, greeted: Greeted): Promise<Found | undefined> {
+  const { machines, caBundle, revoked } = profile.known;
+  const { key, chain, connection, server } = greeted;
   const who =
-    machines.find((one) => one.key === key) ?? (isSignedBy(chain, authorities) ? identityOf(chain[0].x509) : undefined);
+    machines.find((one) => one.key === key) ?? (isSignedBy(chain, caBundle) ? identityOf(chain[0].x509) : undefined);
   if (who === undefined || revoked.includes(key)) return undefined;
   try {
-    const { address } = await line.call("relocate", { servers: [] });
-    return address.host === "" ? undefined : { name: who.name, key, isServer: who.role === "voter", greeted, address };
+    const { address } = await connection.call("relocate", { servers: [] });
+    return address.host === "" ? undefined : { name: who.name, key, isServer: who.role === "server", greeted, address };
   } catch (error) {
-    if (isPassing(error) || isUnknownCall(error)) return undefined;
-    if (!(error instanceof DeskError)) throw error;
+    if (isTransient(error) || isUnknownCall(error)) return undefined;
+    if (!(error instanceof AdminError)) throw error;
     io.err(`osctl: ${formatAddress(server)}: ${printable(error.message)}\n`);
     return undefined;
   }

@@ -2,10 +2,12 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { join, relative, resolve } from "node:path";
-import type { Profile } from "@keelson/desk";
+import type { Profile } from "@keelson/admin-client";
+import { decodeText } from "@keelson/cli";
 import { createFile, makeDirectories, replaceFile } from "@keelson/host/files";
-import { parseToken, type Token } from "@keelson/trust";
-import { parseJsonObject } from "@keelson/types";
+import { formatReleased, parseReleased, parseToken, type Token } from "@keelson/trust";
+import { formatErrorChain } from "@keelson/types";
+import * as z from "zod";
 import type { Io } from "../io.ts";
 import { butaneOf, type SiteMachine, type SiteSettings } from "./butane.ts";
 import { translate } from "./translate.ts";
@@ -13,11 +15,22 @@ import { translate } from "./translate.ts";
 const INDEX = "cluster.json";
 const JOIN_FILE = "/etc/keelson/join.env";
 
-/** What `cluster.json` of a site has. The first machine is the one that starts the cluster. */
+/** What `cluster.json` of a site has. The first machine is the one that bootstraps the cluster. */
 export interface SiteIndex extends SiteSettings {
   readonly name: string;
   readonly machines: readonly SiteMachine[];
 }
+
+const SiteIndex: z.ZodType<SiteIndex> = z.looseObject({
+  name: z.string(),
+  machines: z.array(
+    z.looseObject({ name: z.string(), role: z.enum(["server", "worker"]), address: z.string().optional() }),
+  ),
+  sshKeys: z.array(z.string()),
+  gateway: z.string().optional(),
+  dns: z.string().optional(),
+  updateServer: z.string().optional(),
+});
 
 /** The directory with a Butane file for each machine of a cluster, for version control. Tokens and the recovery file are in `secrets`, which git ignores. */
 export class Site {
@@ -41,17 +54,31 @@ export class Site {
         `${directory === undefined ? "the cluster's directory is unknown" : `${directory} has no ${INDEX}`}: name the one of osctl cluster create with --site`,
       );
     }
-    const index = parseJsonObject(await readFile(join(directory, INDEX), "utf8"));
-    if (
-      index?.["name"] !== profile.known.name ||
-      !Array.isArray(index["machines"]) ||
-      !Array.isArray(index["sshKeys"])
-    ) {
+    const index = SiteIndex.safeParse(parseReleased(decodeText(await readFile(join(directory, INDEX)), INDEX))).data;
+    if (index?.name !== profile.known.name) {
       throw new Error(`${join(directory, INDEX)} is damaged, or not of the cluster ${profile.known.name}`);
     }
-    const site = new Site(directory, index as unknown as SiteIndex);
+    const site = new Site(directory, index);
     await profile.update({ site: site.directory });
     return site;
+  }
+
+  /** Opens the site of a cluster if this computer has it. A damaged one is reported, and does not stop the command. */
+  static async find(profile: Profile, io: Io): Promise<Site | undefined> {
+    const { site } = profile.known;
+    if (site === undefined || !Site.exists(site)) return undefined;
+    return await Site.open(profile).catch((error: unknown) => void io.err(`osctl: ${formatErrorChain(error)}\n`));
+  }
+
+  /** Opens the site for the files of a new machine. A cluster of `osctl cluster init` has none until one is named. */
+  static async openForNewMachine(profile: Profile, given?: string): Promise<Site | undefined> {
+    const { name, site } = profile.known;
+    if (site === undefined && given === undefined) return undefined;
+    if (site === undefined && given !== undefined && !Site.exists(given)) {
+      await makeDirectories(given);
+      await new Site(given, { name, machines: [], sshKeys: [] }).save();
+    }
+    return await Site.open(profile, given);
   }
 
   get machines(): readonly SiteMachine[] {
@@ -67,10 +94,14 @@ export class Site {
     return this.#secret(`${name}.ign`);
   }
 
+  tokenFile(name: string): string {
+    return this.#secret(`${name}.join`);
+  }
+
   /** Writes a machine's files. A Butane file that exists is the operator's, and stays. */
   async put(machine: SiteMachine, token: string, io: Io): Promise<void> {
     const butane = join(this.directory, `${machine.name}.bu`);
-    await this.writeSecret(this.#secret(`${machine.name}.join`), `KEELSON_JOIN=${token}\n`);
+    await this.writeSecret(this.tokenFile(machine.name), `KEELSON_JOIN=${token}\n`);
     if (!existsSync(butane)) await createFile(butane, butaneOf(machine, this.#index));
     await this.render(machine.name, io);
     const isKnown = this.machines.some(({ name }) => name === machine.name);
@@ -83,19 +114,19 @@ export class Site {
   /** Forgets a machine. Its Butane file stays. */
   async drop(name: string): Promise<void> {
     this.#index = { ...this.#index, machines: this.machines.filter((one) => one.name !== name) };
-    for (const file of [this.configOf(name), this.#secret(`${name}.join`)]) await rm(file, { force: true });
+    for (const file of [this.configOf(name), this.tokenFile(name)]) await rm(file, { force: true });
     await this.save();
   }
 
   /** Returns the token of a machine, unless its file is gone. */
   async tokenOf(name: string): Promise<Token | undefined> {
-    const file = this.#secret(`${name}.join`);
+    const file = this.tokenFile(name);
     return existsSync(file) ? parseToken(await readFile(file, "utf8")) : undefined;
   }
 
   /** Writes the file with which a machine boots. */
   async render(name: string, io: Io): Promise<void> {
-    const text = await readFile(this.#secret(`${name}.join`), "utf8");
+    const text = await readFile(this.tokenFile(name), "utf8");
     const json = await translate(shown(join(this.directory, `${name}.bu`)), io, { path: JOIN_FILE, text });
     await this.writeSecret(this.configOf(name), `${json}\n`);
   }
@@ -108,7 +139,7 @@ export class Site {
   }
 
   async save(): Promise<void> {
-    await replaceFile(join(this.directory, INDEX), `${JSON.stringify(this.#index, null, 2)}\n`);
+    await replaceFile(join(this.directory, INDEX), `${formatReleased(this.#index, 2)}\n`);
   }
 
   #secret(name: string): string {

@@ -1,5 +1,6 @@
 import { stat } from "node:fs/promises";
 import { formatAgo, tabTable } from "@keelson/cli";
+import { ignoreMissing } from "@keelson/host/optional";
 import { type ImageProgress, podImages, type StoredImage } from "@keelson/images";
 import { type PodRequest, pullSecurity } from "@keelson/pods";
 import { CommandError, type Context } from "../io.ts";
@@ -30,7 +31,7 @@ export async function fetchImages(context: Context, words: readonly string[], op
         throw new CommandError(
           "the standard input is a terminal: pass an archive, as in: docker save web | rkt fetch -",
         );
-      const isDirectory = path === "-" ? false : (await stat(path).catch(() => undefined))?.isDirectory();
+      const isDirectory = path === "-" ? false : (await stat(path).catch(ignoreMissing))?.isDirectory();
       if (isDirectory === undefined) throw new CommandError(`${path} does not exist`);
       const named = { ...request, ...(options.name === undefined ? {} : { name: options.name }) };
       const images = isDirectory ? await store.importLayout(path, named) : await store.importArchive(path, named);

@@ -1,5 +1,5 @@
+import { readBootId } from "@keelson/host/proc";
 import {
-  bootId,
   describeFlags,
   type FlagTable,
   limitSettings,
@@ -130,7 +130,7 @@ async function inForeground(context: Context, plan: PodPlan, isTerminal = false)
     mode: "foreground",
     services: service === undefined ? {} : { [app.name]: service.name },
     ...(service === undefined ? {} : { invocationId: service.invocationId }),
-    bootId: bootId(),
+    bootId: readBootId(),
     startedAtMs: context.io.nowMs(),
     process: ownProcess(),
   });

@@ -1,6 +1,7 @@
-import { cp, mkdir, mkdtemp, rm, stat } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathExists } from "@keelson/host/optional";
 import type { PinnedImage } from "@keelson/image-builder";
 import { systemdContainerProblem } from "@keelson/linux";
 import { ClusterError, ProviderUnavailableError } from "../errors.ts";
@@ -60,7 +61,7 @@ export class ContainerProvider implements MachineProvider {
     if (problem !== undefined) throw new ProviderUnavailableError(problem);
     const image = directoryOf(this.#options.image);
     const rootfs = join(image, "rootfs");
-    if ((await stat(rootfs).catch(() => undefined)) === undefined) {
+    if (!(await pathExists(rootfs))) {
       throw new ProviderUnavailableError(`there is no image in ${image}: run osctl build (as root, on Debian)`);
     }
     this.#directory = this.#options.directory ?? (await mkdtemp(join(tmpdir(), "keelson-ct-")));

@@ -72,7 +72,7 @@ export class ControlClient {
   }
 
   async #call<T>(path: string, body: object, signal?: AbortSignal): Promise<T> {
-    // No time limit: a command on a machine may run for hours.
+    // No timeout: a command on a machine may run for hours.
     using client = new HttpClient({ env: {}, idleMs: 0 });
     try {
       const url = { socketPath: this.#socketPath, path };

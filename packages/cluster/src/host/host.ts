@@ -1,7 +1,7 @@
 import { rm } from "node:fs/promises";
 import { ClusterError } from "../errors.ts";
 import { completeGroups } from "../groups.ts";
-import type { ClosedCluster, HostShell, Machine, MachineProvider } from "../port.ts";
+import type { HostShell, Machine, MachineProvider, MtlsCluster } from "../port.ts";
 import type { Services } from "../services/open.ts";
 import { makeSpecs } from "../spec.ts";
 import { type ControlledCluster, ControlServer } from "./control-server.ts";
@@ -33,8 +33,8 @@ export interface ClusterInfo {
   readonly machines: readonly MachineInfo[];
   /** URL of the web page that shows and controls the cluster. A secret of the user: it has the page's token. */
   readonly page?: string;
-  /** See {@link ClosedCluster.variables}. Only in a closed cluster. */
-  readonly variables?: ClosedCluster["variables"];
+  /** See {@link MtlsCluster.variables}. Only in a cluster with mTLS. */
+  readonly variables?: MtlsCluster["variables"];
 }
 
 /** A machine in {@link ClusterInfo}. */
@@ -47,9 +47,9 @@ export interface MachineInfo {
   readonly fleetUrl: string;
   /** See {@link Machine.shell}. */
   readonly shell?: HostShell;
-  /** What a client of the URLs needs. Only in a closed cluster. */
-  readonly tls?: ClosedCluster["tls"];
-  /** Whether it has no member of etcd. Only in a closed cluster. */
+  /** What a client of the URLs needs. Only in a cluster with mTLS. */
+  readonly tls?: MtlsCluster["tls"];
+  /** Whether it has no member of etcd. Only in a cluster with mTLS. */
   readonly isWorker?: boolean;
 }
 
@@ -100,14 +100,14 @@ export class ClusterHost implements ControlledCluster, AsyncDisposable {
   }
 
   info(): ClusterInfo {
-    const { closed } = this.#provider;
+    const { mtls } = this.#provider;
     const machines = this.machines.map(({ spec, state, etcdUrl, fleetUrl, shell }) => ({
       ...spec,
       state,
       etcdUrl,
       fleetUrl,
       ...(shell === undefined ? {} : { shell }),
-      ...(closed === undefined ? {} : { tls: closed.tls, isWorker: closed.workers.includes(spec.name) }),
+      ...(mtls === undefined ? {} : { tls: mtls.tls, isWorker: mtls.workers.includes(spec.name) }),
     }));
     return {
       name: this.name,
@@ -117,7 +117,7 @@ export class ClusterHost implements ControlledCluster, AsyncDisposable {
       services: this.#provider.services ?? {},
       machines,
       ...(this.page === undefined ? {} : { page: this.page }),
-      ...(closed === undefined ? {} : { variables: closed.variables }),
+      ...(mtls === undefined ? {} : { variables: mtls.variables }),
     };
   }
 
@@ -151,10 +151,10 @@ export class ClusterHost implements ControlledCluster, AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     clearInterval(this.#record);
-    const closed = this.#control?.[Symbol.asyncDispose]();
+    const disposed = this.#control?.[Symbol.asyncDispose]();
     await this.#control?.settled();
     await this.#provider[Symbol.asyncDispose]();
-    await closed;
+    await disposed;
     await rm(this.directory, { recursive: true, force: true });
   }
 

@@ -1,8 +1,9 @@
 import { existsSync } from "node:fs";
-import { mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
+import { mkdir, readFile, rm, stat } from "node:fs/promises";
 import { tmpdir, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { listOptional } from "@keelson/host/optional";
 import { CONTAINER_STATE_DIRECTORY, killLeftovers, sweepContainers } from "@keelson/linux";
 import { ClusterError } from "../errors.ts";
 import { sweepNetworks } from "../network/network.ts";
@@ -109,7 +110,7 @@ async function endLeftovers(old: HostRecord, directory: string): Promise<void> {
   const machines = machinesDirectory(directory);
   // Also end processes started after the record was written. Their HOME is the machine's directory.
   await killTree(processesAtHome(machines));
-  for (const name of await readdir(machines).catch(() => [])) await killLeftovers(join(machines, name, "units"));
+  for (const name of await listOptional(machines)) await killLeftovers(join(machines, name, "units"));
   if (existsSync(CONTAINER_STATE_DIRECTORY)) await sweepContainers(CONTAINER_STATE_DIRECTORY);
   await sweepNetworks();
 }

@@ -1,7 +1,8 @@
 import { randomInt } from "node:crypto";
-import { readdir, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { run } from "@keelson/host/command";
+import { listOptional } from "@keelson/host/optional";
 import { isProcessAlive } from "@keelson/linux";
 import { ClusterError } from "../errors.ts";
 
@@ -189,7 +190,7 @@ async function runAll(commands: readonly IpCommand[]): Promise<void> {
 
 /** Removes the namespaces of processes that have ended. */
 export async function sweepNetworks(): Promise<void> {
-  for (const name of await readdir(NETNS_DIRECTORY).catch(() => [])) {
+  for (const name of await listOptional(NETNS_DIRECTORY)) {
     const pid = /^keelson-(\d+)-\d+(-|$)/.exec(name)?.[1];
     if (pid !== undefined && !isProcessAlive(Number(pid))) await run(["ip", "netns", "delete", name], { check: false });
   }

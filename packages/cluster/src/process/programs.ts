@@ -3,6 +3,7 @@ import { chmod, mkdir, mkdtemp, readdir, rename, rm, stat, utimes, writeFile } f
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { run } from "@keelson/host/command";
+import { ifMissing, ignoreMissing, pathExists } from "@keelson/host/optional";
 
 /** Command lines of a machine's programs. */
 export interface Programs {
@@ -28,7 +29,7 @@ export async function programsOfRepository(
 ): Promise<Programs> {
   const all = join(repository, "out/programs");
   const directory = join(all, await sourceHash(repository));
-  if (!(await exists(directory))) {
+  if (!(await pathExists(directory))) {
     try {
       await bundle(repository, directory);
     } catch {
@@ -64,7 +65,7 @@ async function bundle(repository: string, directory: string): Promise<void> {
     // The next user may not be root, who made this one for --container.
     await chmod(temporary, 0o755);
     await rename(temporary, directory).catch(async (error: unknown) => {
-      if (!(await exists(directory))) throw error; // Otherwise another process has created the bundle.
+      if (!(await pathExists(directory))) throw error; // Otherwise another process has created the bundle.
     });
   } finally {
     await rm(temporary, { recursive: true, force: true });
@@ -93,7 +94,7 @@ async function sourceHash(repository: string): Promise<string> {
 }
 
 async function treeLines(repository: string, tree: string): Promise<string[]> {
-  const entries = await readdir(join(repository, tree), { recursive: true }).catch(() => []);
+  const entries = await readdir(join(repository, tree), { recursive: true }).catch(ifMissing([]));
   const files = entries
     .filter((name) => /\.(?:[cm]?[jt]s|html|css)$/.test(name) && !name.endsWith(".test.ts"))
     .toSorted();
@@ -101,14 +102,14 @@ async function treeLines(repository: string, tree: string): Promise<string[]> {
 }
 
 async function fileLine(repository: string, path: string): Promise<string> {
-  const found = await stat(join(repository, path)).catch(() => undefined);
+  const found = await stat(join(repository, path)).catch(ignoreMissing);
   return found === undefined ? "" : `${path} ${found.size} ${found.mtimeMs} ${found.ctimeMs}\n`;
 }
 
 async function removeOld(all: string, current: string): Promise<void> {
   for (const name of await readdir(all)) {
     const directory = join(all, name);
-    const found = await stat(directory).catch(() => undefined);
+    const found = await stat(directory).catch(ignoreMissing);
     if (found === undefined || directory === current || Date.now() - found.mtimeMs < KEPT_MS) continue;
     // Another user, such as root, may have made it.
     await rm(directory, { recursive: true, force: true }).catch(() => {});
@@ -119,8 +120,4 @@ async function removeOld(all: string, current: string): Promise<void> {
 async function markUsed(directory: string): Promise<void> {
   const now = new Date();
   await utimes(directory, now, now).catch(() => {});
-}
-
-async function exists(path: string): Promise<boolean> {
-  return (await stat(path).catch(() => undefined)) !== undefined;
 }

@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { closedSettings, etcdEnv, fleetEnv, type NodeAddress, networkFile, type Timing } from "../node-config.ts";
+import { etcdEnv, fleetEnv, mtlsSettings, type NodeAddress, networkFile, type Timing } from "../node-config.ts";
 import type { HostLink } from "./cards.ts";
 
 /** Machine to be configured. */
@@ -15,8 +15,8 @@ export interface ConfiguredMachine {
   readonly config: Readonly<Record<string, string>> | undefined;
   /** Whether the machine gets a configuration for its first boot, as people's own machines do, instead of settings of the harness. */
   readonly isConfigured: boolean;
-  /** Returns the configuration of a machine in a closed cluster that has these files, too. */
-  readonly closed?: ((files: Readonly<Record<string, string>>) => Promise<string>) | undefined;
+  /** Returns the configuration of a machine in a cluster with mTLS that has these files, too. */
+  readonly mtls?: ((files: Readonly<Record<string, string>>) => Promise<string>) | undefined;
 }
 
 const ENV = "opt/keelson/";
@@ -27,9 +27,9 @@ export async function writeFwCfg(directory: string, machine: ConfiguredMachine):
   const { node, nodes, mac, link, timing } = machine;
   const hostSide = [node.hostAddress, ...(link.kind === "tap" ? [link.network.serviceSideAddress] : [])];
   const { etcd, fleet, routes } =
-    machine.closed === undefined
+    machine.mtls === undefined
       ? { etcd: etcdEnv(node, nodes, timing), fleet: fleetEnv(node, nodes, timing), routes: "" }
-      : closedSettings(node, nodes, timing);
+      : mtlsSettings(node, nodes, timing);
   const own = {
     "opt/keelson/etcd.env": etcd,
     "opt/keelson/fleet.env": fleet,
@@ -44,7 +44,7 @@ export async function writeFwCfg(directory: string, machine: ConfiguredMachine):
     ),
     "opt/keelson/debug": "1\n",
   };
-  const configure = machine.closed ?? (machine.isConfigured ? ignitionConfig : undefined);
+  const configure = machine.mtls ?? (machine.isConfigured ? ignitionConfig : undefined);
   const passed = configure === undefined ? own : { "opt/com.coreos/config": await configure(byPath(own)) };
   const files: Record<string, string> = {};
   for (const [name, content] of Object.entries({ ...passed, ...host })) {

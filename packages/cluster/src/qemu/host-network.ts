@@ -1,6 +1,7 @@
 import { accessSync, constants } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { readOptional } from "@keelson/host/optional";
 import { findProgram } from "@keelson/image-builder";
 import { freePort } from "@keelson/log/system";
 import { ClusterError, ProviderUnavailableError } from "../errors.ts";
@@ -93,7 +94,7 @@ type Forwards = Record<string, Record<number, number>>;
 /** Selects loopback ports to forward. Stores them in the directory, so that they do not change. */
 async function forwardsOf(names: readonly string[], options: HostNetworkOptions): Promise<Forwards> {
   const file = join(options.directory, "ports.json");
-  const text = await readFile(file, "utf8").catch(() => undefined);
+  const text = await readOptional(file);
   if (text !== undefined) return JSON.parse(text) as Forwards;
   const free = await Promise.all(Array.from({ length: names.length * options.ports.length }, freePort));
   const forwards = Object.fromEntries(

@@ -1,4 +1,5 @@
-import { copyFile, stat } from "node:fs/promises";
+import { copyFile } from "node:fs/promises";
+import { pathExists } from "@keelson/host/optional";
 import { ProviderUnavailableError } from "../errors.ts";
 import { NOTHING_LOST, type PowerCutReport } from "../port.ts";
 import { type Firmware, qemuArguments, type VmDisk, type VmOptions } from "./arguments.ts";
@@ -16,7 +17,7 @@ const OVMF = { code: "/usr/share/OVMF/OVMF_CODE_4M.fd", variables: "/usr/share/O
 /** Returns the reason why this host does not support a boot method, or undefined if it does. */
 export async function whyNotFirmware(kind: FirmwareKind): Promise<string | undefined> {
   if (kind !== "uefi") return undefined;
-  const isThere = (await stat(OVMF.code).catch(() => undefined)) !== undefined;
+  const isThere = await pathExists(OVMF.code);
   return isThere ? undefined : `${OVMF.code} not found: apt-get install ovmf`;
 }
 
@@ -60,7 +61,7 @@ export class QemuPower implements VmPower {
       case "bios":
         return { firmware: { kind: "bios" } };
       case "uefi":
-        if ((await stat(uefiVariables).catch(() => undefined)) === undefined) {
+        if (!(await pathExists(uefiVariables))) {
           const problem = await whyNotFirmware("uefi");
           if (problem !== undefined) throw new ProviderUnavailableError(problem);
           await copyFile(OVMF.variables, uefiVariables);

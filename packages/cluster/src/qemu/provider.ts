@@ -1,7 +1,8 @@
 import { accessSync, constants, existsSync } from "node:fs";
-import { cp, mkdir, mkdtemp, rm, stat } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathExists } from "@keelson/host/optional";
 import { findProgram, type PinnedImage } from "@keelson/image-builder";
 import { ClusterError, ProviderUnavailableError } from "../errors.ts";
 import { makeSocketDirectory } from "../files.ts";
@@ -15,7 +16,7 @@ import {
   type NodeAddress,
   type Timing,
 } from "../node-config.ts";
-import type { ClosedCluster, MachineProvider, MachineSpec } from "../port.ts";
+import type { MachineProvider, MachineSpec, MtlsCluster } from "../port.ts";
 import { checkServices, type ServiceAddress, type Services, serviceAddress } from "../services/open.ts";
 import { checkSpecs } from "../spec.ts";
 import { type Acceleration, machineArguments } from "./arguments.ts";
@@ -74,8 +75,8 @@ export interface QemuProviderOptions {
    * boot writes to the disk. Those that have a disk get them from QEMU.
    */
   readonly settings?: "fw_cfg" | "ignition";
-  /** Configures new machines instead, as those of a closed cluster. Needs `tap`. */
-  readonly closed?: ClosedCluster | undefined;
+  /** Configures new machines instead, as those of a cluster with mTLS. Needs `tap`. */
+  readonly mtls?: MtlsCluster | undefined;
   /** Services of the host to offer to machines. Needs `tap`. */
   readonly services?: Services;
   /** Ports of the machines that the host can reach, besides those of etcd and fleet. With `tap` it reaches all. */
@@ -92,7 +93,7 @@ export function whyNotQemu(): string | undefined {
 export class QemuProvider implements MachineProvider {
   readonly kind = "qemu";
   readonly supports;
-  readonly closed;
+  readonly mtls;
   readonly #options: QemuProviderOptions;
   readonly #hub = new Hub();
   #acceleration: Acceleration = "tcg";
@@ -103,7 +104,7 @@ export class QemuProvider implements MachineProvider {
 
   constructor(options: QemuProviderOptions) {
     this.#options = options;
-    this.closed = options.closed;
+    this.mtls = options.mtls;
     this.supports = { reboot: true, volatileCache: options.disk === "volatile-cache" };
   }
 
@@ -143,7 +144,7 @@ export class QemuProvider implements MachineProvider {
     const network = await HostNetwork.create(
       specs.map((spec) => spec.name),
       {
-        kind: this.closed === undefined ? this.#options.network : "tap",
+        kind: this.mtls === undefined ? this.#options.network : "tap",
         services,
         ports: [...new Set([ETCD_CLIENT_PORT, FLEET_PORT, ...ports])],
         directory: this.#directory,
@@ -160,7 +161,7 @@ export class QemuProvider implements MachineProvider {
       this.#machines.push(await this.#prepare(qemu, disk, { node, nodes, index: i, network, fallback }));
     }
     await Promise.all(this.#machines.map((machine) => machine.boot(options.signal)));
-    await this.closed?.start(nodes.map(({ hostAddress }) => hostAddress));
+    await this.mtls?.start(nodes.map(({ hostAddress }) => hostAddress));
     return this.#machines;
   }
 
@@ -207,7 +208,7 @@ export class QemuProvider implements MachineProvider {
           timing,
           config: options.config,
           isConfigured: isNew && options.settings === "ignition",
-          closed: this.closed?.configure.bind(this.closed, spec.name),
+          mtls: this.mtls?.configure.bind(this.mtls, spec.name),
         }),
         extra: deviceArguments(mac, link),
       },
@@ -220,7 +221,7 @@ export class QemuProvider implements MachineProvider {
       fallback: machine.fallback,
     });
     const urlOf = (port: number) => network.urlOf(spec.name, port);
-    const apiOf = (port: number) => (this.closed === undefined ? urlOf(port) : urlOf(port).replace("http", "https"));
+    const apiOf = (port: number) => (this.mtls === undefined ? urlOf(port) : urlOf(port).replace("http", "https"));
     return new QemuMachine({
       spec,
       directory,
@@ -291,7 +292,7 @@ interface Prepared {
 }
 
 async function whyNotImage(disk: string): Promise<string | undefined> {
-  if ((await stat(disk).catch(() => undefined)) !== undefined) return undefined;
+  if (await pathExists(disk)) return undefined;
   return `there is no image at ${disk}: run osctl build (as root, on Debian)`;
 }
 

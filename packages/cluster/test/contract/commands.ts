@@ -49,7 +49,7 @@ export function commandTests(bench: () => Bench): void {
   });
 
   it("ends a command after the timeout", async () => {
-    // Longer than the time limit of this test.
+    // Longer than the timeout of this test.
     const command = bench().machine(0).exec("sleep 3000; true", { timeoutMs: 1000 });
     await expect(command).rejects.toThrow(/did not end within/);
     expect((await bench().machine(0).exec("echo on")).stdout).toBe("on\n");

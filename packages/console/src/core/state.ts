@@ -3,7 +3,7 @@ export interface ClusterState {
   readonly name: string;
   readonly machines: readonly MachineState[];
   readonly units: readonly UnitState[];
-  /** A majority of the etcd members answers and has a leader. */
+  /** A quorum of the etcd members answers and has a leader. */
   readonly hasQuorum: boolean;
   /** Names of the machines on each side of a network partition. Empty while all machines reach each other. */
   readonly sides: Sides;

@@ -33,18 +33,18 @@ export class MemoryEtcd {
     return this.#revision;
   }
 
-  /** Whether the cluster has a majority. */
+  /** Whether the cluster has a quorum. */
   get isUp(): boolean {
     return this.#isUp;
   }
 
-  /** Loses the majority: clients get no answers, and no lease expires. */
+  /** Loses the quorum: clients get no answers, and no lease expires. */
   down(): void {
     this.#isUp = false;
     for (const lease of this.#leases.values()) lease.expiry[Symbol.dispose]();
   }
 
-  /** Regains a majority. As in etcd, the new leader restarts every lease with its full time to live. */
+  /** Regains a quorum. As in etcd, the new leader restarts every lease with its full time to live. */
   up(): void {
     this.#isUp = true;
     for (const lease of this.#leases.values()) this.#arm(lease);

@@ -36,7 +36,7 @@ it("a request that is slower than the timeout has an unknown outcome and is appl
   expect(etcd.read([{ key: "a" }]).entries[0]?.value).toBe("late");
 });
 
-it("without a majority clients get no answer and no lease expires", async () => {
+it("without a quorum clients get no answer and no lease expires", async () => {
   const clock = new SimClock();
   const etcd = new MemoryEtcd(clock);
   const store = new MemoryStore(etcd);

@@ -29,7 +29,8 @@ type Handlers = ServiceHandlers<typeof cri.RuntimeService>;
 const DONE = Encoded.fromBytes(new Uint8Array());
 const joined = (items: readonly { readonly listed: Uint8Array }[]) =>
   Encoded.fromBytes(Buffer.concat(items.map(({ listed }) => listed)));
-const info = (isVerbose: boolean, facts: () => object) => (isVerbose ? { info: JSON.stringify(facts()) } : {});
+const info = (isVerbose: boolean, facts: () => object): Record<string, string> =>
+  isVerbose ? { info: JSON.stringify(facts()) } : {};
 
 /** Returns CRI's RuntimeService. Stopping or removing what does not exist is no error. */
 export function runtimeService(parts: RuntimeParts): BoundService {

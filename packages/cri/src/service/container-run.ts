@@ -2,7 +2,8 @@ import { type FSWatcher, watch } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { isAlive, isPresent, type ProcessKey, parseEnd, readText } from "@keelson/pods/sandbox";
+import { pathExists } from "@keelson/host/optional";
+import { isAlive, type ProcessKey, parseEnd, readText } from "@keelson/pods/sandbox";
 import { runDirectory, unitName } from "../core/layout.ts";
 import type { ContainerEnd } from "../core/records.ts";
 import { endOf } from "../core/status.ts";
@@ -119,7 +120,7 @@ export class ContainerRun {
     const deadline = performance.now() + LAST_OUTPUT_MS;
     for (const stream of ["stdout", "stderr"]) {
       const pipe = join(runDirectory(this.#id), stream);
-      while ((await isPresent(pipe)) && !(await isPresent(`${pipe}.done`)) && performance.now() < deadline)
+      while ((await pathExists(pipe)) && !(await pathExists(`${pipe}.done`)) && performance.now() < deadline)
         await delay(5);
     }
   }

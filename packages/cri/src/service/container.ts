@@ -2,8 +2,8 @@ import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
 import { replaceFile } from "@keelson/host/files";
+import { pathExists } from "@keelson/host/optional";
 import { ConsoleSocket } from "@keelson/linux/terminal";
-import { isPresent } from "@keelson/pods/sandbox";
 import * as cri from "@keelson/proto/cri";
 import { formatErrorChain, TIMER_MS_MAX } from "@keelson/types";
 import { crunId, runDirectory, unitName } from "../core/layout.ts";
@@ -121,7 +121,7 @@ export class Container {
   async load(): Promise<void> {
     if (this.state !== CONTAINER_RUNNING) return;
     // The earlier one was killed before it had passed the terminal on. The container would run without input and output.
-    if (await isPresent(this.#terminalSocket))
+    if (await pathExists(this.#terminalSocket))
       await this.#context.services.stop([unitName(this.id)], true, STOP_MS_MAX);
     const run = this.#follow();
     await run.check();

@@ -1,8 +1,9 @@
 import { chmod, link, mkdir, readFile, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { isMissing, pathExists } from "@keelson/host/optional";
 import { readUserFiles, type StoredImage } from "@keelson/images";
-import { isNotFound, isPresent, type PlanImage } from "@keelson/pods/sandbox";
+import type { PlanImage } from "@keelson/pods/sandbox";
 import type { ContainerConfig } from "@keelson/proto/cri";
 import { imageOf } from "../core/container-mounts.ts";
 import { type ContainerInput, containerPlan } from "../core/container-plan.ts";
@@ -49,7 +50,7 @@ export async function createContainer({ machine }: Context, request: ContainerRe
     const plan = containerPlan(input);
     // As with containerd, a missing path becomes a directory.
     for (const { hostPath } of config.mounts.filter((mount) => imageOf(mount) === undefined))
-      if (!(await isPresent(hostPath))) await mkdir(hostPath, { recursive: true, mode: 0o755 });
+      if (!(await pathExists(hostPath))) await mkdir(hostPath, { recursive: true, mode: 0o755 });
     await writeFiles(sandbox.directory, filesOf(input, plan));
     // cAdvisor counts what the container writes in `diff`, and follows no link.
     for (const name of ["diff", "rootfs"]) await mkdir(join(directory, name), { mode: 0o755 });
@@ -94,7 +95,7 @@ async function ownImage(image: StoredImage, directory: string): Promise<PlanImag
     const linked = await link(erofsPath, path).then(
       () => path,
       (cause: unknown) => {
-        if (isNotFound(cause)) throw new NotFoundError(`the image ${image.id} was removed just now`, {}, { cause });
+        if (isMissing(cause)) throw new NotFoundError(`the image ${image.id} was removed just now`, {}, { cause });
         // The store is on another file system, or the file has too many links.
         return erofsPath;
       },

@@ -1,7 +1,7 @@
 import type { BigIntStats } from "node:fs";
 import { chmod, chown, mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { isNotFound } from "@keelson/pods/sandbox";
+import { isMissing } from "@keelson/host/optional";
 import type { ContainerConfig } from "@keelson/proto/cri";
 import { destinationOf } from "../core/container-mounts.ts";
 import type { DeviceNode } from "../core/container-plan.ts";
@@ -70,7 +70,7 @@ async function statOf(path: string): Promise<BigIntStats | undefined> {
   try {
     return await stat(path, { bigint: true });
   } catch (error) {
-    if (isNotFound(error)) return undefined;
+    if (isMissing(error)) return undefined;
     throw error;
   }
 }

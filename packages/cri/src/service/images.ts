@@ -66,7 +66,7 @@ export class Images {
     using images = await openMachineImages({
       root: this.root,
       // A mirror does not get the login of its registry.
-      logins: { find: (host) => (host === registry ? login : undefined) },
+      extraCredentials: { find: (host) => (host === registry ? login : undefined) },
       onWarning: (warning) => this.#logger.warn("left out a part of an image", { name, warning }),
     });
     try {

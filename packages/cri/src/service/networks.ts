@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import { type NetworkConfig, namesIn, parseNetworkConfig, readText } from "@keelson/pods/sandbox";
+import { listOptional } from "@keelson/host/optional";
+import { type NetworkConfig, parseNetworkConfig, readText } from "@keelson/pods/sandbox";
 import { formatErrorChain } from "@keelson/types";
 import { StateError } from "../errors.ts";
 
@@ -10,7 +11,7 @@ import { StateError } from "../errors.ts";
  * @throws StateError when there is none, or the file is invalid
  */
 export async function podNetwork(directory: string): Promise<NetworkConfig> {
-  const name = (await namesIn(directory)).find((each) => /\.(conf|conflist|json)$/.test(each));
+  const name = (await listOptional(directory)).find((each) => /\.(conf|conflist|json)$/.test(each));
   if (name === undefined) throw new StateError(`${directory} has no CNI configuration: install a network plugin`);
   const path = join(directory, name);
   try {

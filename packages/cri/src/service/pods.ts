@@ -2,8 +2,9 @@ import { randomBytes } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDirectories, replaceFile, syncTree } from "@keelson/host/files";
+import { listOptional } from "@keelson/host/optional";
 import type { StoredImage } from "@keelson/images";
-import { namesIn, readText } from "@keelson/pods/sandbox";
+import { readText } from "@keelson/pods/sandbox";
 import { type ContainerConfig, NamespaceMode, type PodSandboxConfig } from "@keelson/proto/cri";
 import { imageOf } from "../core/container-mounts.ts";
 import { RUN } from "../core/layout.ts";
@@ -67,7 +68,7 @@ export class Pods {
 
   /** A directory without a record was being created or removed, and nothing of it runs. One with an unknown record is left alone. */
   async #forEachRecord(parent: string, use: (text: string, directory: string) => Promise<void>): Promise<void> {
-    for (const name of await namesIn(parent)) {
+    for (const name of await listOptional(parent)) {
       const directory = join(parent, name);
       try {
         const text = await readText(join(directory, RECORD_FILE));

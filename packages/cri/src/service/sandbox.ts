@@ -2,7 +2,8 @@ import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
 import { run } from "@keelson/host/command";
-import { addressesOf, isAlive, isPresent, namesIn, POD_FILES, type ProcessKey, readText } from "@keelson/pods/sandbox";
+import { listOptional, pathExists } from "@keelson/host/optional";
+import { addressesOf, isAlive, POD_FILES, type ProcessKey, readText } from "@keelson/pods/sandbox";
 import {
   ListPodSandboxResponseSchema,
   type PodSandboxConfig,
@@ -99,9 +100,9 @@ export class Sandbox {
   /** Finds out whether its service runs. */
   async load(): Promise<void> {
     const state = join(NETWORK_STATE, this.id);
-    const [network] = await namesIn(state);
+    const [network] = await listOptional(state);
     this.#ips = network === undefined ? [] : addressesOf((await readText(join(state, network))) ?? "");
-    const found = (await isPresent(join(runDirectory(this.id), "ready"))) ? await processOf(this.id) : undefined;
+    const found = (await pathExists(join(runDirectory(this.id), "ready"))) ? await processOf(this.id) : undefined;
     this.#setProcess(found !== undefined && isAlive(found) ? found : undefined);
   }
 

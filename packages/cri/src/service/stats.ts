@@ -1,7 +1,7 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { run } from "@keelson/host/command";
+import { readKernelFile } from "@keelson/host/proc";
 import * as cri from "@keelson/proto/cri";
 import { nanoseconds } from "../core/status.ts";
 import { GROUP_FILES, type GroupFiles, groupUsage, networkUsage } from "../core/usage.ts";
@@ -95,12 +95,4 @@ async function du(directory: string, unit: string): Promise<bigint> {
 function usageOf(group: string): ReturnType<typeof groupUsage> {
   const files = Object.fromEntries(GROUP_FILES.map((name) => [name, readKernelFile(join(group, name))]));
   return groupUsage(files as GroupFiles, nanoseconds(Date.now()));
-}
-
-function readKernelFile(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return ""; // the controller is off, or the group has ended
-  }
 }

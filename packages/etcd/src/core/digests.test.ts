@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Digests, judge } from "./digests.ts";
+import { compareDigests, Digests } from "./digests.ts";
 
 it("keeps the digests of the latest entries", () => {
   const digests = new Digests();
@@ -11,7 +11,7 @@ it("keeps the digests of the latest entries", () => {
 
 const VOTERS = [1n, 2n, 3n];
 
-it.each<[string, [bigint, string][], ReturnType<typeof judge>]>([
+it.each<[string, [bigint, string][], ReturnType<typeof compareDigests>]>([
   [
     "all agree",
     [
@@ -66,4 +66,4 @@ it.each<[string, [bigint, string][], ReturnType<typeof judge>]>([
     { type: "split" },
   ],
   ["nobody else answers", [[1n, "a"]], { type: "agreed" }],
-])("%s", (_title, digests, want) => expect(judge(new Map(digests), VOTERS)).toEqual(want));
+])("%s", (_title, digests, want) => expect(compareDigests(new Map(digests), VOTERS)).toEqual(want));

@@ -27,14 +27,14 @@ function hex(word = 0): string {
   return word.toString(16).padStart(8, "0");
 }
 
-/** Result of comparing digests. `split`: they differ, but there is no majority. */
+/** Result of comparing digests. `split`: they differ, but there is no quorum. */
 export type Verdict =
   | { readonly type: "agreed" }
   | { readonly type: "wrong"; readonly members: readonly MemberId[] }
   | { readonly type: "split" };
 
-/** Compares the digests of the members for one log entry. The digest of a majority of the voters is correct. */
-export function judge(digests: ReadonlyMap<MemberId, string>, voters: readonly MemberId[]): Verdict {
+/** Compares the digests of the members for one log entry. The digest of a quorum of the voters is correct. */
+export function compareDigests(digests: ReadonlyMap<MemberId, string>, voters: readonly MemberId[]): Verdict {
   const votes = new Map<string, number>();
   for (const digest of digests.values()) votes.set(digest, 0);
   if (votes.size <= 1) return { type: "agreed" };

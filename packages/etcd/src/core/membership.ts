@@ -109,7 +109,7 @@ export class Membership {
  * Returns why a change would endanger the quorum, or undefined (upstream: --strict-reconfig-check; server/etcdserver/server.go
  * mayAddMember, mayPromoteMember, mayRemoveMember). Members count as started once they have a name.
  *
- * A new member may enlarge the quorum from the moment it is added, before it can start. If the members that run are no majority then, the cluster
+ * A new member may enlarge the quorum from the moment it is added, before it can start. If the members that run are no quorum then, the cluster
  * has lost it for good.
  * @param isConnected whether the member that checks is connected with another voter, or is that voter
  */

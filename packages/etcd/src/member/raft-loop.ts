@@ -98,7 +98,7 @@ export class RaftLoop {
       await installation.done();
     }
 
-    // 3. Meanwhile committed entries are applied: a majority has them already, with or without this disk.
+    // 3. Meanwhile committed entries are applied: a quorum has them already, with or without this disk.
     const backlog = ready.committedEntries.length > 0 ? this.#apply(ready.committedEntries) : undefined;
 
     // 4. Votes and acknowledgements wait for the fsync. A commit index alone promises nothing and needs none.

@@ -31,12 +31,12 @@ interface Deps {
  *
  * 1. a and b acknowledge a write while c is down; then a goes down.
  * 2. b restarts on an empty disk, or on an older copy of its own, because the volume was not mounted.
- * 3. b and c are a majority. If b voted, they would elect a leader that lacks the write.
+ * 3. b and c are a quorum. If b voted, they would elect a leader that lacks the write.
  *
  * So c sends b what it knows about b's disk, before any message passes, and b ends itself if its disk lacks that.
  *
  * After a restore from a snapshot, a and b run on new disks on purpose. If c returns with its data from before, it is the one to exclude:
- * a restored member continues without such members as long as the others can be a majority.
+ * a restored member continues without such members as long as the others can be a quorum.
  */
 export class PeerGate {
   readonly #deps: Deps;
@@ -75,7 +75,7 @@ export class PeerGate {
     }
   }
 
-  /** Excludes a member that was not restored. Returns whether the others can still be a majority. */
+  /** Excludes a member that was not restored. Returns whether the others can still be a quorum. */
   #canExclude(from: MemberId): boolean {
     this.#notRestored.add(from);
     const [voters] = this.#deps.driver.node.status().config.voters;

@@ -53,7 +53,7 @@ export async function fetchRemoteCluster(config: ServerConfig, connect?: PeerCon
   if (upstream[0] !== undefined) {
     throw new ConfigError(
       `${upstream[0]} ${IS_UPSTREAM}. Run "etcdctl member remove" for the member that you added, since it counts for the ` +
-        'majority. "etcdutl migrate-from --help" explains how to move the cluster',
+        'quorum. "etcdutl migrate-from --help" explains how to move the cluster',
     );
   }
   throw new ConfigError(

@@ -1,7 +1,8 @@
 import { mkdir, rename, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { syncPath } from "@keelson/host/files";
-import { freeName, namesIn } from "../upstream/data-dir-content.ts";
+import { listOptional } from "@keelson/host/optional";
+import { freeName } from "../upstream/data-dir-content.ts";
 
 /** File that keeps upstream etcd from starting, since it first creates a directory of this name. */
 const GUARD = "snap";
@@ -20,7 +21,7 @@ If there is a directory member/upstream, it holds the data from before the migra
 
 /** Moves upstream's files in `member/` to `member/upstream`, and returns that path. Mount points stay. */
 export async function setUpstreamAside(member: string): Promise<string | undefined> {
-  const names = (await namesIn(member)).filter((name) => /^(snap|wal)/.test(name));
+  const names = (await listOptional(member)).filter((name) => /^(snap|wal)/.test(name));
   if (names.length === 0) return undefined;
   const kept = await freeName(join(member, "upstream"));
   await mkdir(kept, { mode: 0o700 });

@@ -29,7 +29,7 @@ export interface PeerIds {
   readonly to: MemberId;
 }
 
-/** Opens connections to `https://` peers. Default: with the authorities of Node and of the system. */
+/** Opens connections to `https://` peers. Default: with the CAs of Node and of the system. */
 export type PeerConnect = EndpointTls["connect"] | undefined;
 
 /** Purpose of a connection. A snapshot has a separate one, so that it does not delay heartbeats. */

@@ -1,7 +1,7 @@
 import { AlarmRequest_AlarmAction, AlarmType } from "@keelson/proto";
 import { type MemberId, sleep } from "@keelson/types";
 import { ITSELF } from "../auth/caller.ts";
-import { judge } from "../core/digests.ts";
+import { compareDigests } from "../core/digests.ts";
 import { fasterLeader } from "../core/disk-pace.ts";
 import { DataDirError } from "../core/errors.ts";
 import type { Member } from "../member/member.ts";
@@ -11,12 +11,12 @@ const ANSWER_MS = 900;
 /** Timeout of the comparison at the start of a member, and the interval at which it retries members that are not connected yet. */
 const VET_MS = 500;
 const VET_RETRY_MS = 20;
-/** Number of comparisons without a majority after which the whole cluster is reported as corrupt. A missing member may return before. */
+/** Number of comparisons without a quorum after which the whole cluster is reported as corrupt. A missing member may return before. */
 const SPLITS_MAX = 5;
 
 /**
  * Compares the members. The leader requests from each the hash of its state after a recently applied entry, and the speed of its disk.
- * It raises a CORRUPT alarm for a member whose hash differs from the majority's; that member then serves no data. A leader with a
+ * It raises a CORRUPT alarm for a member whose hash differs from the quorum's; that member then serves no data. A leader with a
  * slow disk transfers the leadership.
  */
 export class Agreement {
@@ -53,10 +53,10 @@ export class Agreement {
     await Promise.all(others.map((m) => this.#ask(m.id, index, digests, paces)));
     if (this.#member.stopped || !this.#member.isLeader) return;
     const voters = view.members.voters().map((m) => m.id);
-    const verdict = judge(digests, voters);
+    const verdict = compareDigests(digests, voters);
     this.#splits = verdict.type === "split" ? this.#splits + 1 : 0;
     if (verdict.type === "wrong") for (const wrong of verdict.members) this.#raise(wrong, index);
-    // Without a majority the alarm concerns the whole cluster, as upstream's.
+    // Without a quorum the alarm concerns the whole cluster, as upstream's.
     if (this.#splits >= SPLITS_MAX) this.#raise(0n, index);
     for (const other of paces.keys()) if (!voters.includes(other) || view.alarms.isCorrupt(other)) paces.delete(other);
     this.#transferIfSlow(paces);
@@ -75,7 +75,7 @@ export class Agreement {
   #raise(memberID: MemberId, index: number): void {
     const { view, logger } = this.#member;
     if (view.alarms.list(AlarmType.CORRUPT).some((a) => a.memberId === memberID)) return;
-    logger.error("found data inconsistency with peers: the member's state differs from the majority's", {
+    logger.error("found data inconsistency with peers: the member's state differs from the quorum's", {
       "corrupt-member": memberID,
       "raft-index": index,
     });
@@ -131,9 +131,9 @@ export async function vetAtStart(member: Member): Promise<void> {
   };
   await Promise.race([done.promise, Promise.all(others.map(compareWith))]);
   timer[Symbol.dispose]();
-  const verdict = judge(digests, voters);
+  const verdict = compareDigests(digests, voters);
   if (verdict.type !== "wrong" || !verdict.members.includes(member.id)) return;
-  const what = `this member's state after log entry ${index} is not the majority's`;
+  const what = `this member's state after log entry ${index} is not the quorum's`;
   member.reportDamage(new DataDirError(`${what}: remove it and add it again with an empty data directory`));
 }
 

@@ -1,15 +1,9 @@
 import { join, resolve } from "node:path";
+import { listOptional } from "@keelson/host/optional";
 import { DataDirError } from "../core/errors.ts";
 import { dataDirError } from "../start/path-error.ts";
 import { storeDir } from "../start/store-dir.ts";
-import {
-  type DataDirContent,
-  inspectDataDir,
-  lastWrite,
-  latest,
-  namesIn,
-  type UpstreamFiles,
-} from "./data-dir-content.ts";
+import { type DataDirContent, inspectDataDir, lastWrite, latest, type UpstreamFiles } from "./data-dir-content.ts";
 
 /**
  * Refuses a directory with data that a starting member would ignore: upstream's, or that of an unfinished restore. Changes nothing.
@@ -65,7 +59,7 @@ function describeUpstream(dataDir: string, upstream: UpstreamFiles): string {
 
 async function describeBoth(dataDir: string, upstream: UpstreamFiles): Promise<string> {
   const member = join(dataDir, "member");
-  const ours = (await namesIn(storeDir(dataDir))).map((name) => join(storeDir(dataDir), name));
+  const ours = (await listOptional(storeDir(dataDir))).map((name) => join(storeDir(dataDir), name));
   const isInMember = upstream.log?.startsWith(member) === true;
   const paths = [
     ...(upstream.database === undefined && upstream.snapshot === undefined ? [] : [join(member, "snap")]),

@@ -1,5 +1,6 @@
-import { lstat, readdir, readFile, stat } from "node:fs/promises";
+import { lstat, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { listOptional } from "@keelson/host/optional";
 import { storeDir } from "../start/store-dir.ts";
 
 /** Prefix of the temporary directory in `member/` in which a store is created. */
@@ -36,8 +37,8 @@ export interface DataDirContent {
 export async function inspectDataDir(dataDir: string, walDir = ""): Promise<DataDirContent> {
   const member = join(dataDir, "member");
   const [names, store, upstream] = await Promise.all([
-    namesIn(member),
-    namesIn(storeDir(dataDir)),
+    listOptional(member),
+    listOptional(storeDir(dataDir)),
     findUpstream(member, walDir),
   ]);
   const isMigrated = upstream !== undefined && store.includes(MIGRATED) && (await isUnchanged(dataDir, upstream));
@@ -60,7 +61,7 @@ async function isUnchanged(dataDir: string, { database }: UpstreamFiles): Promis
 
 async function findUpstream(member: string, walDir: string): Promise<UpstreamFiles | undefined> {
   const snap = join(member, "snap");
-  const inSnap = await namesIn(snap);
+  const inSnap = await listOptional(snap);
   const snapshot = inSnap.find((name) => name.endsWith(".snap"));
   const log = await findLog([join(member, "wal"), ...(walDir === "" ? [] : [walDir])]);
   const hasDatabase = inSnap.includes("db");
@@ -73,13 +74,13 @@ async function findUpstream(member: string, walDir: string): Promise<UpstreamFil
 }
 
 async function findLog(dirs: readonly string[]): Promise<string | undefined> {
-  for (const dir of dirs) if ((await namesIn(dir)).some((name) => name.endsWith(".wal"))) return dir;
+  for (const dir of dirs) if ((await listOptional(dir)).some((name) => name.endsWith(".wal"))) return dir;
   return undefined;
 }
 
 /** Returns the time of the last write to upstream's data. */
 export async function lastWrite({ database, log }: UpstreamFiles): Promise<string> {
-  const inLog = log === undefined ? [] : (await namesIn(log)).map((name) => join(log, name));
+  const inLog = log === undefined ? [] : (await listOptional(log)).map((name) => join(log, name));
   return latest([...(database === undefined ? [] : [database]), ...inLog]);
 }
 
@@ -94,14 +95,6 @@ export async function latest(files: readonly string[]): Promise<string> {
     ),
   );
   return new Date(Math.max(0, ...times)).toISOString();
-}
-
-/** Returns the names in a directory, or none if it does not exist. An unreadable directory is an error, since it may hold data. */
-export async function namesIn(dir: string): Promise<string[]> {
-  return await readdir(dir).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT" || error.code === "ENOTDIR") return [];
-    throw error;
-  });
 }
 
 /** Returns `path`, or the first of `path.2`, `path.3`, … that does not exist. */

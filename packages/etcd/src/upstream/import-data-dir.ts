@@ -3,6 +3,7 @@ import { mkdir, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { lockHolder, requireStopped } from "@keelson/etcd-stock";
 import { syncPath, syncTree } from "@keelson/host/files";
+import { ignoreMissing } from "@keelson/host/optional";
 import { CoreError } from "@keelson/types";
 import type { ServerConfig } from "../config.ts";
 import { DataDirError } from "../core/errors.ts";
@@ -83,9 +84,7 @@ export async function importDataDir(
 async function install(part: string, member: string, upstream: UpstreamFiles | undefined): Promise<string | undefined> {
   const store = join(member, "db");
   const old = await freeName(`${store}.replaced`);
-  await rename(store, old).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-  });
+  await rename(store, old).catch(ignoreMissing);
   await rename(part, store);
   await syncPath(member);
   const replaced = upstream === undefined ? undefined : await setUpstreamAside(member);

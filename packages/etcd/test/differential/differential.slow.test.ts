@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { Comparison } from "./compare.ts";
 import { Target } from "./target.ts";
 
-// DIFF_STEPS: number of random steps, without a time limit. SEED: the first seed. DIFF_SEEDS: number of seeds.
+// DIFF_STEPS: number of random steps, without a timeout. SEED: the first seed. DIFF_SEEDS: number of seeds.
 const { DIFF_STEPS, DIFF_SEEDS, SEED } = process.env;
 const STEPS = Number(DIFF_STEPS ?? 2_000);
 const SEEDS = Number(DIFF_SEEDS ?? 1);

@@ -39,7 +39,7 @@ it.each(SEEDS)("a member that restarts with a different state serves no data (se
   bad.killProcess();
   await cluster.settled(bad.start());
   const { member, kv } = serverOf(bad);
-  expect(String(member.damage)).toContain("is not the majority's: remove it");
+  expect(String(member.damage)).toContain("is not the quorum's: remove it");
   const read = kv.range(create(RangeRequestSchema, { key, serializable: true }), ITSELF);
   await expect(cluster.settled(read)).rejects.toThrow("etcdserver: corrupt cluster");
 });

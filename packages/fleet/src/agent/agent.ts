@@ -1,6 +1,7 @@
 import type { Session } from "@keelson/coordination";
 import { SystemRandom } from "@keelson/log/system";
 import type { Clock, Logger, MachineId, Random } from "@keelson/types";
+import { VERSION } from "@keelson/types";
 import type { UnitManager, UnitStatus } from "@keelson/unit";
 import type { Refusal, Unit, WantedUnit } from "../core/agent/model.ts";
 import { hasStarted } from "../core/agent/step.ts";
@@ -9,7 +10,6 @@ import type { MachineRecord } from "../registry/records.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { FleetStore } from "../store.ts";
 import { onAbort } from "../time.ts";
-import { VERSION } from "../version.ts";
 import { StatePublisher } from "./publisher.ts";
 import type { AgentMemoryStore } from "./record.ts";
 import { Registration } from "./registration.ts";

@@ -3,7 +3,7 @@ import type { AddressInfo } from "node:net";
 import { MemoryEtcd, MemoryStore } from "@keelson/coordination/testing";
 import { SystemClock } from "@keelson/log/system";
 import { eventually, SimClock, tempDir } from "@keelson/testkit";
-import { type Clock, silentLogger } from "@keelson/types";
+import { type Clock, silentLogger, VERSION } from "@keelson/types";
 import { parseOptions } from "@keelson/unit";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -89,7 +89,7 @@ describe("fleet's statuses and texts", () => {
     expect([status, headers.get("content-type"), headers.get("server")]).toEqual([
       200,
       "application/json",
-      "fleetd/0.1.0",
+      `fleetd/${VERSION}`,
     ]);
     const machine = (id: string) => ({ id, metadata: { disk: "ssd" }, primaryIP: "10.0.0.1" });
     expect(JSON.parse(text)).toEqual({ machines: [machine(ONE), machine(TWO)] });

@@ -1,10 +1,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { StoreUnavailableError } from "@keelson/coordination";
-import { formatErrorChain } from "@keelson/types";
+import { formatErrorChain, VERSION } from "@keelson/types";
 import { METRICS_CONTENT_TYPE } from "@keelson/types/metrics";
 import { UnitManagerUnavailableError } from "@keelson/unit";
 import { ApiError, ContentionError } from "../errors.ts";
-import { VERSION } from "../version.ts";
 import { ALL_RIGHTS, demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import { sendError, sendJson } from "./http.ts";

@@ -32,7 +32,7 @@ export interface FleetClientOptions {
   readonly endpoint: string;
   /** Time without an answer, or without more of one, after which a request fails. Default 10 s. */
   readonly timeoutMs?: number;
-  /** Certificates for an `https` endpoint. Default: the authorities of the system, and no client certificate. */
+  /** Certificates for an `https` endpoint. Default: the CAs of the system, and no client certificate. */
   readonly tls?: TlsClientOptions | undefined;
   /** Whether connections are used again, which spares a client that polls the handshakes. Default false. */
   readonly keepAlive?: boolean;

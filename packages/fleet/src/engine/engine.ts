@@ -1,12 +1,11 @@
 import { LeaseGoneError, type Session, StoreUnavailableError } from "@keelson/coordination";
 import { SystemRandom } from "@keelson/log/system";
-import { Backoff, type Clock, type Logger, type MachineId, type Random, sleep } from "@keelson/types";
+import { Backoff, type Clock, type Logger, type MachineId, type Random, sleep, VERSION } from "@keelson/types";
 import type { CauseKind, Job, Plan } from "../core/model.ts";
 import { Metrics } from "../metrics.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { FleetStore } from "../store.ts";
 import { Signal, unlessAborted } from "../time.ts";
-import { VERSION } from "../version.ts";
 import { changesOf, type Mandate } from "./changes.ts";
 import { PlanWriter, UNITS_PER_COMMIT_MAX } from "./plan-writer.ts";
 import { Planner } from "./planner.ts";

@@ -133,7 +133,8 @@ function toJson(output: DescMessage, reply: Message | Encoded): string {
 }
 
 function refusal(error: RpcError): HttpResponse {
-  const headers = error.status === Status.UNAUTHENTICATED ? { "www-authenticate": error.message } : {};
+  const headers: Record<string, string> =
+    error.status === Status.UNAUTHENTICATED ? { "www-authenticate": error.message } : {};
   return { status: httpStatus(error.status), headers: { ...JSON_TYPE, ...headers }, body: toStatusJson(error) };
 }
 

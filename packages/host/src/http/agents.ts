@@ -86,7 +86,7 @@ export class Agents implements Disposable {
       if (!isVerified) return new https.Agent({ ...options, rejectUnauthorized: false });
       // The administrator's certificates are trusted, too: Node alone trusts only those that it was built with.
       const trusted = ca === undefined ? [...getCACertificates("default"), ...getCACertificates("system")] : toPem(ca);
-      // As podman and docker do, which trust each certificate in the file: an issuing authority without its root, or the server's own.
+      // As podman and docker do, which trust each certificate in the file: an issuing CA without its root, or the server's own.
       return new https.Agent({ ...options, ca: trusted, allowPartialTrustChain: true });
     });
   }

@@ -6,7 +6,7 @@ import { HttpError } from "./errors.ts";
 import { followRedirects } from "./redirects.ts";
 
 export interface TextRequest extends HttpRequest {
-  /** Time limit for the whole exchange. */
+  /** Timeout for the whole exchange. */
   readonly timeoutMs: number;
   /** Maximum size of the response's body. */
   readonly bytesMax: number;

@@ -18,7 +18,7 @@ export interface ApplyOptions {
   readonly log: (message: string) => void;
 }
 
-/** Opens the contents of a configuration, with the authorities that it adds. */
+/** Opens the contents of a configuration, with the CAs that it adds. */
 export async function openContents(config: Config, options: Pick<ApplyOptions, "signal" | "log">): Promise<Contents> {
   const { ignition } = config;
   const { certificateAuthorities } = ignition.security.tls;

@@ -21,15 +21,15 @@ export interface ContentOptions extends RepeatOptions {
   readonly ignition: Config["ignition"];
 }
 
-/** Reads what resources refer to, with the proxies, authorities and time limits of a configuration. */
+/** Reads what resources refer to, with the proxies, CAs and timeouts of a configuration. */
 export class Contents implements Disposable {
   readonly #options: ContentOptions;
   readonly #client: HttpClient;
-  /** Time limit for each resource with all attempts; 0 for none. */
+  /** Timeout for each resource with all attempts; 0 for none. */
   readonly #totalMs: number;
 
-  /** @param authorities certificates in PEM, in addition to those of the system */
-  constructor(options: ContentOptions, authorities: readonly string[] = []) {
+  /** @param cas certificates in PEM, in addition to those of the system */
+  constructor(options: ContentOptions, cas: readonly string[] = []) {
     const { ignition } = options;
     const { httpProxy, httpsProxy, noProxy } = ignition.proxy;
     const { httpResponseHeaders, httpTotal = 0 } = ignition.timeouts;
@@ -37,7 +37,7 @@ export class Contents implements Disposable {
     this.#options = options;
     this.#client = new HttpClient({
       idleMs: httpResponseHeaders === undefined ? ANSWER_MS : httpResponseHeaders * 1000,
-      ...(authorities.length === 0 ? {} : { ca: authorities.join("\n") }),
+      ...(cas.length === 0 ? {} : { ca: cas.join("\n") }),
       ...(hasProxy ? { env: { http_proxy: httpProxy, https_proxy: httpsProxy, no_proxy: noProxy.join(",") } } : {}),
     });
     this.#totalMs = httpTotal * 1000;

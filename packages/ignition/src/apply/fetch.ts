@@ -20,7 +20,7 @@ export async function fetchConfig(config: Config, options: FetchOptions): Promis
 /**
  * Follows the references of a configuration.
  *
- * @param settings proxies, authorities and time limits for them. A configuration that is merged extends those of its parent.
+ * @param settings proxies, CAs and timeouts for them. A configuration that is merged extends those of its parent.
  */
 async function follow(
   config: Config,

@@ -1,8 +1,9 @@
 import { closeSync, openSync } from "node:fs";
-import { chmod, readFile } from "node:fs/promises";
+import { chmod } from "node:fs/promises";
 import { dirname } from "node:path";
 import { fileLocker } from "@keelson/host/file-lock";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
+import { readOptional } from "@keelson/host/optional";
 import { loadFfi } from "@keelson/log/system";
 import { Root } from "../apply/root.ts";
 import { readState } from "../apply/state.ts";
@@ -49,10 +50,7 @@ export async function recordOf(machine: Root, config: Config): Promise<Applied> 
 /** Returns what was applied to a machine last; undefined if it has no record of that. */
 export async function readApplied(root: string): Promise<Applied | undefined> {
   const path = new Root(root).resolve(RECORD);
-  const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return undefined;
-    throw error;
-  });
+  const text = await readOptional(path);
   if (text === undefined) return undefined;
   const { config, nodes, unfinished } = parseRecord(text, path);
   const next = unfinished?.config === undefined ? undefined : parseSaved(unfinished.config, path);

@@ -18,7 +18,7 @@ export interface RunCommandOptions {
  */
 export async function runCommand(command: Command, { log, signal }: RunCommandOptions): Promise<string | undefined> {
   log(formatCommand(command));
-  // systemd has its own time limits for units.
+  // systemd has its own timeouts for units.
   const options = { check: false, timeoutMs: Infinity, ...(signal === undefined ? {} : { signal }) };
   const { exitCode, lastOutput } = await run(command, options);
   return exitCode === 0 ? undefined : `${formatCommand(command)}: ${lastOutput.trim() || `exit status ${exitCode}`}`;

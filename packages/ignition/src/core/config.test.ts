@@ -10,7 +10,7 @@ const translated = (text: string, version?: string): unknown => {
   return JSON.parse(formatConfig(config));
 };
 
-it("names file, line and column of an error, and the way out", () => {
+it("names file, line and column of an error, and the remedy", () => {
   expect(findingsOf(butane("passwd:\n  users:\n    - name: core\n      uid: many\n"))).toEqual([
     'm.bu:6:12: error: expected a whole number, found "many" (passwd.users.0.uid)',
   ]);

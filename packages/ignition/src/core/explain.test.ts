@@ -62,7 +62,7 @@ it.each([
   ["passwd: { users: [{ name: a, home_dir: /data/a }] }", /use \/var\/data\/a,/],
   ["storage: { filesystems: [{ device: /dev/disk/by-partlabel/root, format: ext4 }] }", /disk with the system/],
   ["storage: { raid: [{ name: a, level: linear, devices: [/dev/sdb] }] }", /use raid0/],
-])("refuses what Keelson does not have, with the way out: %s", (text, answer) => {
+])("refuses what Keelson does not have, with the remedy: %s", (text, answer) => {
   const report = new Report();
   checkLimits(read(text), report);
   expect(report.findings).toMatchObject([

@@ -38,7 +38,7 @@ const ROOT =
   /^\/dev\/(?:disk\/by-(?:partlabel|label|id)\/(?:root|boot|coreos-boot-disk)|mapper\/root|md\/md-(?:root|boot))$/i;
 const SCHEMES = /^(?:s3|gs|arn|tftp):/i;
 
-/** Reports what a configuration wants and Keelson does not have, with the way out. Nothing of it is skipped silently. */
+/** Reports what a configuration wants and Keelson does not have, with the remedy. Nothing of it is skipped silently. */
 export function checkLimits(config: Config, report: Report): void {
   const context = new Context(report, 0);
   const { storage, systemd, ignition } = config;

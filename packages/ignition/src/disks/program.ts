@@ -1,6 +1,5 @@
-import { accessSync, constants } from "node:fs";
-import { join } from "node:path";
 import { CommandError, type RunOptions, type RunResult, run } from "@keelson/host/command";
+import { findOnPath } from "@keelson/host/search-path";
 import { formatCommand } from "../core/disks/filesystem.ts";
 import { DiskConflict } from "../core/disks/partitions.ts";
 import { planOf, type Step } from "../core/plan.ts";
@@ -38,16 +37,7 @@ function programsOf(step: Step): readonly string[] {
 }
 
 function isInstalled(program: string): boolean {
-  return searchPath()
-    .split(":")
-    .some((directory) => {
-      try {
-        accessSync(join(directory, program), constants.X_OK);
-        return true;
-      } catch {
-        return false;
-      }
-    });
+  return findOnPath(program, searchPath()) !== undefined;
 }
 
 function missing(program: string, cause?: unknown): DiskConflict {

@@ -1,6 +1,7 @@
 // What the kernel knows of block devices, by their directories in sysfs.
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { readKernelFile, readMountTable } from "@keelson/host/proc";
 
 /** Returns the directory of a block device with this number (`rdev` of its node). */
 export const sysOf = (number: number): string =>
@@ -41,13 +42,8 @@ export const identityOf = (sys: string): string =>
 const IDENTITIES = ["wwid", "device/wwid", "serial", "size"];
 
 function readText(path: string): string {
-  try {
-    // User-Mode Linux has no serial numbers.
-    return readFileSync(path, "utf8").replace("(null)", "").trim().replace(/\s+/g, " ");
-  } catch {
-    // Many disks have no such file, and some have one without a value, which cannot be read.
-    return "";
-  }
+  // User-Mode Linux has no serial numbers.
+  return readKernelFile(path).replace("(null)", "").trim().replace(/\s+/g, " ");
 }
 
 const linksIn = (directory: string): readonly string[] =>
@@ -61,18 +57,11 @@ interface Mount {
 
 /** Returns what is mounted. */
 export function readMounts(): readonly Mount[] {
-  const lines = readFileSync("/proc/self/mountinfo", "utf8").trimEnd().split("\n");
-  return lines.map((line) => {
-    const [before = "", after = ""] = line.split(" - ");
-    const [, , number = "", , path = ""] = before.split(" ");
-    const source = unescape(after.split(" ")[1] ?? "");
+  return readMountTable().map(({ number, mount: path, device: source }) => {
     const direct = `/sys/dev/block/${number}`;
     // btrfs has numbers of its own.
     const isNamed = source.startsWith("/dev/") && existsSync(source);
     const sys = existsSync(direct) ? realpathSync(direct) : isNamed ? sysOf(statSync(source).rdev) : undefined;
-    return { path: unescape(path), sys };
+    return { path, sys };
   });
 }
-
-const unescape = (text: string): string =>
-  text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));

@@ -37,7 +37,7 @@ export class MachineArguments implements AsyncDisposable {
   static async open(): Promise<MachineArguments | undefined> {
     const cmdline = readFileSync("/proc/cmdline", "utf8");
     if (argumentOf(cmdline, "keelson.entry") === undefined) return undefined;
-    // systemd has its own time limits for the check and the mount.
+    // systemd has its own timeouts for the check and the mount.
     await run(["systemctl", "start", "efi.mount"], { timeoutMs: Infinity });
     // Few configurations have kernel arguments.
     const [{ openBoot }, { openSysroot }] = await Promise.all([import("@keelson/boot"), import("@keelson/ostree")]);

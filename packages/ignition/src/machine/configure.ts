@@ -80,7 +80,7 @@ async function finalConfig(
   const parse = (config: string): Config => {
     if (config.trim() === "") return complete(CONFIG);
     const result = readConfig(config);
-    judge(result.findings, from, log);
+    reportFindings(result.findings, from, log);
     return result.config ?? complete(CONFIG);
   };
   // Parsed by itself, so that messages have its own lines.
@@ -90,18 +90,18 @@ async function finalConfig(
   if (merge.length > 0 || (replace.source ?? "") !== "")
     await network.open(platform, configForMachine(mergeConfigs([platform, config]), new Report()));
   const whole = await wholeConfig(config, { log }, [platform]);
-  judge(whole.findings, from, log);
+  reportFindings(whole.findings, from, log);
   if (/"source":"http/.test(formatConfig(whole.config))) await network.open(platform, whole.config);
   return { config: whole.config, platform };
 }
 
-/** Runs systemctl without a time limit: a slow or busy machine must not stop at its first boot. */
+/** Runs systemctl without a timeout: a slow or busy machine must not stop at its first boot. */
 async function systemctl(...args: readonly string[]): Promise<void> {
   await run(["systemctl", ...args], { timeoutMs: Infinity });
 }
 
 /** Logs warnings, and throws all errors together. */
-function judge(findings: readonly Finding[], from: string, log: (message: string) => void): void {
+function reportFindings(findings: readonly Finding[], from: string, log: (message: string) => void): void {
   const textsOf = (wanted: Finding["level"]) =>
     findings.filter(({ level }) => level === wanted).map((finding) => formatFinding(finding, from));
   for (const text of textsOf("warning")) log(text);

@@ -8,14 +8,14 @@ const LOOK_MS = 250;
 export interface SearchOptions {
   readonly signal?: AbortSignal | undefined;
   readonly log: (message: string) => void;
-  /** Time limit for all sources together. Default: none, since a cloud may need a while to start its services. */
+  /** Timeout for all sources together. Default: none, since a cloud may need a while to start its services. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** Waits for disks and servers: says every 10 s for what, and ends after the time limit of the whole search. */
+/** Waits for disks and servers: says every 10 s for what, and ends after the timeout of the whole search. */
 export class Search implements Disposable {
   readonly log: (message: string) => void;
-  /** Aborts at the time limit, with an error that says what was missing. */
+  /** Aborts at the timeout, with an error that says what was missing. */
   readonly signal: AbortSignal;
   /** What is going on, for the messages. */
   status = "";

@@ -41,7 +41,7 @@ const INSTEAD = "write a Butane or Ignition file instead";
 const foreignFormat = (text: string) => FOREIGN.find(([beginning]) => beginning.test(text))?.[1];
 
 /**
- * Returns the first configuration among user data, by the place where each was found. What is meant for cloud-init is passed over with a message: clouds and hypervisors
+ * Returns the first configuration among user data, by the place where each was found. What is meant for cloud-init is ignored with a message: clouds and hypervisors
  * write it without being asked.
  */
 export function chooseConfig(

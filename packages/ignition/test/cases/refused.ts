@@ -55,7 +55,7 @@ const RULES: readonly (readonly [name: string, config: object, refused: RegExp, 
   ["a user twice", { passwd: { users: [{ name: "a" }, { name: "a" }] } }, /duplicate/],
   ["a proxy without a scheme", { ignition: { proxy: { httpProxy: "proxy" } } }, /./],
   [
-    "an authority without a source",
+    "a CA without a source",
     { ignition: { security: { tls: { certificateAuthorities: [{}] } } } },
     /source is required/,
   ],

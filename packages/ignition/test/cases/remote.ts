@@ -28,7 +28,7 @@ const FAULTS: readonly (readonly [name: string, source: string, more: object, re
 ];
 const resource = (name: string, source: string, more: object) => ({ source: source.replace("NAME", name), ...more });
 
-const authority = (...sources: readonly string[]) => ({
+const ca = (...sources: readonly string[]) => ({
   ignition: { security: { tls: { certificateAuthorities: sources.map((source) => ({ source })) } } },
 });
 const WAIT = { ignition: { timeouts: { httpTotal: 1 } } };
@@ -69,7 +69,7 @@ const CONTENTS: readonly Case[] = [
     refused: /timeout|aborted/i,
   },
   {
-    name: "the time limit holds for each file",
+    name: "the timeout holds for each file",
     config: {
       ignition: { timeouts: { httpTotal: 2 } },
       ...files(...["/a", "/b"].map((path) => ({ path, contents: { source: "$server/late/text" } }))),
@@ -88,7 +88,7 @@ const CONFIGS: readonly Case[] = (["replace", "merge"] as const).flatMap((kind) 
     const one = resource("config", source, more);
     return { ignition: { config: { [kind]: kind === "merge" ? [one] : one } }, ...file("/own") };
   };
-  const after = kind === "merge" ? { own: "", served: "" } : { served: "" };
+  const after: Case["after"] = kind === "merge" ? { own: "", served: "" } : { served: "" };
   return [
     ...WAYS.map(([name, path, more]) => ({
       name: `${kind} with a configuration from ${name}`,
@@ -106,19 +106,19 @@ const CONFIGS: readonly Case[] = (["replace", "merge"] as const).flatMap((kind) 
 
 const SECURITY: readonly Case[] = [
   {
-    name: "a server whose authority is in the configuration",
-    config: { ...authority("$ca-1"), ...file("/a", { source: "$tls-one/open/text" }) },
+    name: "a server whose CA is in the configuration",
+    config: { ...ca("$ca-1"), ...file("/a", { source: "$tls-one/open/text" }) },
     after: { a: "served text\n" },
   },
   {
-    name: "an authority from a server",
-    config: { ...authority("$server/open/authority"), ...file("/a", { source: "$tls-one/open/text" }) },
+    name: "a CA from a server",
+    config: { ...ca("$server/open/ca"), ...file("/a", { source: "$tls-one/open/text" }) },
     after: { a: "served text\n" },
   },
-  ...[["$server/open/authorities"], ["$ca-1", "$ca-2"]].map((sources, i) => ({
-    name: i === 0 ? "several authorities in one file" : "several authorities",
+  ...[["$server/open/cas"], ["$ca-1", "$ca-2"]].map((sources, i) => ({
+    name: i === 0 ? "several CAs in one file" : "several CAs",
     config: {
-      ...authority(...sources),
+      ...ca(...sources),
       ...files(
         { path: "/a", contents: { source: "$tls-one/open/text" } },
         { path: "/b", contents: { source: "$tls-two/open/text" } },
@@ -127,28 +127,28 @@ const SECURITY: readonly Case[] = [
     after: { a: "served text\n", b: "served text\n" },
   })),
   {
-    name: "a configuration from a server whose authority is in the first one",
+    name: "a configuration from a server whose CA is in the first one",
     config: {
-      ignition: { ...authority("$ca-1").ignition, config: { merge: [{ source: "$tls-one/open/config" }] } },
+      ignition: { ...ca("$ca-1").ignition, config: { merge: [{ source: "$tls-one/open/config" }] } },
     },
     after: { served: "" },
   },
   {
-    name: "a server whose authority is unknown",
+    name: "a server whose CA is unknown",
     config: { ...WAIT, ...file("/a", { source: "$tls-one/open/text" }) },
     refused: /timeout|aborted/i,
   },
   {
-    name: "a server of another authority",
+    name: "a server of another CA",
     config: {
-      ignition: { ...WAIT.ignition, ...authority("$ca-1").ignition },
+      ignition: { ...WAIT.ignition, ...ca("$ca-1").ignition },
       ...file("/a", { source: "$tls-two/open/text" }),
     },
     refused: /timeout|aborted/i,
   },
   {
-    name: "an authority that its server does not know",
-    config: { ...authority("$server/open/none"), ...file("/a", { source: "$tls-one/open/text" }) },
+    name: "a CA that its server does not know",
+    config: { ...ca("$server/open/none"), ...file("/a", { source: "$tls-one/open/text" }) },
     refused: /answers 404/,
   },
 ];

@@ -1,4 +1,4 @@
-// Cases for disks. Each runs in a machine, with empty disks of its own, and is judged by Debian's programs.
+// Cases for disks. Each runs in a machine, with empty disks of its own, and is verified by Debian's programs.
 import { ATTEMPT_CASES } from "./attempt-cases.ts";
 import type { DiskCase } from "./guest-tools.ts";
 import { PARTITION_CASES } from "./partition-cases.ts";

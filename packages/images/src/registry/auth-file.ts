@@ -1,6 +1,6 @@
 import { type CredentialStore, decodeEntry, fieldsOf, textOf } from "./auth-entry.ts";
 import { askHelper } from "./credential-helper.ts";
-import { hostOf, keysOf, normaliseKey, readLoginFile } from "./login-file.ts";
+import { hostOf, keysOf, normaliseKey, readLoginFile } from "./credentials-file.ts";
 
 /**
  * Reads a file of `podman login`, `skopeo login` or `docker login`. An entry is decoded when its registry is asked, so that a broken one

@@ -60,7 +60,7 @@ export class CertifiedTransport implements RegistryTransport, Disposable {
   }
 }
 
-/** Reads `*.crt`, authorities that are trusted too, and `NAME.cert` with `NAME.key`, the client's certificate. */
+/** Reads `*.crt`, CAs that are trusted too, and `NAME.cert` with `NAME.key`, the client's certificate. */
 async function readCertificates(path: string, files: readonly string[]): Promise<HttpClientOptions> {
   const read = async (name: string) => await readFile(join(path, name), "utf8");
   try {

@@ -105,7 +105,7 @@ describe("loadCredentials", () => {
     const store = await loadCredentials({ rktDirectories: [join(dir, "auth.d")] });
     expect(await store.find("a.example", "x")).toMatchObject({
       kind: "unusable",
-      problems: [expect.stringMatching(/^a\.example has logins in two files/)],
+      problems: [expect.stringMatching(/^a\.example has credentials in two files/)],
     });
     expect(await store.find("b.example", "x")).toMatchObject({ kind: "basic", username: "r" });
   });

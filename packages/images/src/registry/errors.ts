@@ -40,7 +40,7 @@ export function asRegistryError(error: unknown, registry: string): unknown {
     // Node adds advice for its own command line after a semicolon.
     const reason = cause.message.replace(/;.*/s, "");
     const isUnknown = /SELF_SIGNED|ISSUER|^UNABLE_TO_VERIFY/.test(code);
-    const advice = `; put its authority into /etc/containers/certs.d/${new URL(registry).host}/ca.crt`;
+    const advice = `; put its CA into /etc/containers/certs.d/${new URL(registry).host}/ca.crt`;
     return new RegistryError("certificate", `${error.message}: ${reason}${isUnknown ? advice : ""}`);
   }
   const problem = error.problem === "timeout" ? "unreachable" : error.problem;

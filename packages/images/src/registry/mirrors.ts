@@ -1,5 +1,6 @@
-import { readdir, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { listOptional } from "@keelson/host/optional";
 import { formatReference, type ImageReference, isRegistryHost } from "@keelson/oci";
 import * as z from "zod";
 import { confEndpoints, matchRegistry } from "./conf-endpoints.ts";
@@ -71,7 +72,7 @@ export class RegistryConfig {
   static async load(directories: readonly string[], conf?: RegistriesConfPaths): Promise<RegistryConfig> {
     const files = new Map<string, string>();
     for (const directory of directories) {
-      const names = await readdir(directory).catch(() => []);
+      const names = await listOptional(directory);
       for (const name of names.filter((n) => n.endsWith(".json"))) files.set(name, join(directory, name));
     }
     const rules = new Map<string, RegistryRule>();

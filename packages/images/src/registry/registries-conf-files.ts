@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
-import { readdir, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { listOptional } from "@keelson/host/optional";
 import { RegistryConfigError } from "./errors.ts";
 import {
   EMPTY_REGISTRIES_CONF,
@@ -37,7 +38,7 @@ export function defaultRegistriesConfPaths(
 export async function loadRegistriesConf(paths: RegistriesConfPaths): Promise<RegistriesConf> {
   let result = (await readConf(paths.file, paths.isRequired === true)) ?? EMPTY_REGISTRIES_CONF;
   for (const directory of paths.directories) {
-    const names = await readdir(directory).catch(() => []);
+    const names = await listOptional(directory);
     for (const name of names.filter((n) => n.endsWith(".conf")).sort()) {
       result = mergeRegistriesConf(result, (await readConf(join(directory, name), false)) ?? EMPTY_REGISTRIES_CONF);
     }

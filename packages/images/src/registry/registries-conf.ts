@@ -38,7 +38,7 @@ export interface RegistriesConf {
   /** Undefined if no file has the setting. */
   readonly search: readonly string[] | undefined;
   readonly isEnforcing: boolean | undefined;
-  /** Names of credential helpers; `containers-auth.json` stands for the files with logins. */
+  /** Names of credential helpers; `containers-auth.json` stands for the files with credentials. */
   readonly credentialHelpers: readonly string[] | undefined;
   /** Full names by short name. */
   readonly aliases: ReadonlyMap<string, string>;

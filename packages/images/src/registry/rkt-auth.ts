@@ -2,14 +2,14 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { Reader } from "@keelson/oci";
 import type { CredentialStore, Credentials } from "./auth-entry.ts";
-import { keysOf, normaliseKey, readLoginFile } from "./login-file.ts";
+import { keysOf, normaliseKey, readLoginFile } from "./credentials-file.ts";
 
 /**
- * Reads a directory with logins in rkt's format. A file that cannot be used matters when a registry is asked for which no other has a login.
+ * Reads a directory with credentials in rkt's format. A file that cannot be used matters when a registry is asked for which no other has a login.
  * rkt Documentation/configuration.md "rktKind: auth, dockerAuth"
  */
 export async function readRktDirectory(directory: string): Promise<CredentialStore> {
-  const logins = new Map<string, Credentials>();
+  const byHost = new Map<string, Credentials>();
   const problems: string[] = [];
   const names = await readdir(directory).catch(() => []);
   for (const name of names.filter((n) => n.endsWith(".json")).sort()) {
@@ -20,8 +20,8 @@ export async function readRktDirectory(directory: string): Promise<CredentialSto
     try {
       const { hosts, credentials } = readRktFile(new Reader(path, file as never), path);
       for (const host of hosts) {
-        const problem = `${host} has logins in two files of ${directory}`;
-        logins.set(host, logins.has(host) ? { kind: "unusable", problems: [problem] } : credentials);
+        const problem = `${host} has credentials in two files of ${directory}`;
+        byHost.set(host, byHost.has(host) ? { kind: "unusable", problems: [problem] } : credentials);
       }
     } catch (error) {
       problems.push((error as Error).message);
@@ -29,7 +29,7 @@ export async function readRktDirectory(directory: string): Promise<CredentialSto
   }
   return {
     find(registry, repository) {
-      const found = keysOf(registry, repository).map((key) => logins.get(key));
+      const found = keysOf(registry, repository).map((key) => byHost.get(key));
       const unusable: Credentials | undefined = problems.length === 0 ? undefined : { kind: "unusable", problems };
       return found.find((login) => login !== undefined) ?? unusable;
     },

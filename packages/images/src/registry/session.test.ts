@@ -103,10 +103,11 @@ describe("errors of a registry", () => {
     expect(timed.message).toMatch(/You have reached your pull rate limit\.; try again in 90 s$/);
     expect([limited.seen.length, timed.seen.length]).toEqual([1, 1]);
     expect((await ask(() => ({ status: 429, body }))).seen.length).toBe(3);
-    const busyTokens = await ask(({ url }) =>
-      url.host === "auth.docker.io"
-        ? { status: 429, headers: { "retry-after": "90" }, body }
-        : { status: 401, headers: { "www-authenticate": BEARER } },
+    const busyTokens = await ask(
+      ({ url }): ReturnType<Parameters<typeof ask>[0]> =>
+        url.host === "auth.docker.io"
+          ? { status: 429, headers: { "retry-after": "90" }, body }
+          : { status: 401, headers: { "www-authenticate": BEARER } },
     );
     expect(busyTokens.message).toMatch(/^a token of https:\/\/auth\.docker\.io is refused for now.*try again in 90 s$/);
     expect(busyTokens.seen.length).toBe(2);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createZstdDecompress } from "node:zlib";
+import { ignoreMissing } from "@keelson/host/optional";
 import { sniffCompression, type TarEntry, TarScanner } from "@keelson/oci";
 import { ArchiveError } from "../store/errors.ts";
 import { asStoreError, scratchName } from "../store/files.ts";
@@ -114,7 +115,7 @@ export async function archiveFiles(
 }
 
 async function isStream(path: string): Promise<boolean> {
-  return path === "-" || (await stat(path).catch(() => undefined))?.isFile() === false;
+  return path === "-" || (await stat(path).catch(ignoreMissing))?.isFile() === false;
 }
 
 async function copyStream(from: string, to: string, signal: AbortSignal | undefined): Promise<void> {

@@ -1,5 +1,6 @@
-import { readdir, stat, statfs } from "node:fs/promises";
+import { stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
+import { ignoreMissing, listOptional } from "@keelson/host/optional";
 import { StoreFullError } from "./errors.ts";
 
 /** Number of bytes that one pull may still write. */
@@ -54,8 +55,8 @@ export class Budget {
 /** Returns the size of all files in a directory. */
 export async function directorySize(directory: string): Promise<number> {
   let sum = 0;
-  for (const name of await readdir(directory).catch(() => [])) {
-    sum += (await stat(join(directory, name)).catch(() => undefined))?.size ?? 0;
+  for (const name of await listOptional(directory)) {
+    sum += (await stat(join(directory, name)).catch(ignoreMissing))?.size ?? 0;
   }
   return sum;
 }

@@ -1,6 +1,7 @@
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { ifMissing } from "@keelson/host/optional";
 import { asStoreError, isOwnerAlive, scratchName } from "./files.ts";
 import type { StoreLayout } from "./layout.ts";
 
@@ -65,7 +66,7 @@ export async function readClaims(layout: StoreLayout): Promise<Set<string>> {
       await rm(path, { force: true });
       continue;
     }
-    const text = await readFile(path, "utf8").catch(() => "[]"); // it has just ended
+    const text = await readFile(path, "utf8").catch(ifMissing("[]")); // it has just ended
     for (const claimed of JSON.parse(text) as string[]) result.add(claimed);
   }
   return result;

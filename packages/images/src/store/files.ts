@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { readBootId } from "@keelson/host/proc";
 import { isProcessAlive, readProcessStat } from "@keelson/linux";
 import { StoreFullError } from "./errors.ts";
 
@@ -29,7 +29,7 @@ let bootId: string | undefined;
 
 /** Returns a tag that identifies this process uniquely, also across reboots. */
 function ownTag(): string {
-  bootId ??= readFileSync("/proc/sys/kernel/random/boot_id", "utf8").slice(0, 8);
+  bootId ??= readBootId().slice(0, 8);
   return `${bootId}-${process.pid}-${readProcessStat(process.pid)?.startTicks ?? 0}`;
 }
 

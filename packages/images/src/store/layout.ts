@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDirectories } from "@keelson/host/files";
+import { ignoreMissing } from "@keelson/host/optional";
 import { type Digest, digestFileName } from "@keelson/oci";
 import { StoreError } from "./errors.ts";
 
@@ -68,5 +69,5 @@ export function layerFileName(diffId: Digest): string {
 
 /** Returns the size of a file in bytes, or undefined when it is missing. */
 export async function fileSize(path: string): Promise<number | undefined> {
-  return (await stat(path).catch(() => undefined))?.size;
+  return (await stat(path).catch(ignoreMissing))?.size;
 }

@@ -1,4 +1,5 @@
 import { readFile, rm, utimes } from "node:fs/promises";
+import { readOptional } from "@keelson/host/optional";
 import { type Digest, documentKind, isDigest, parseConfig, parseManifest } from "@keelson/oci";
 import * as z from "zod";
 import { sha256 } from "../registry/blob.ts";
@@ -51,7 +52,7 @@ export class Records {
   }
 
   async image(id: Digest): Promise<ImageRecord | undefined> {
-    const text = await readText(this.#layout.image(id));
+    const text = await readOptional(this.#layout.image(id));
     if (text === undefined) return undefined;
     const record = recordSchema.safeParse(jsonOrUndefined(text));
     return record.success && record.data.id === id ? record.data : await this.#rebuild(id);
@@ -88,7 +89,7 @@ export class Records {
   async names(): Promise<NameRecord[]> {
     const result: NameRecord[] = [];
     for (const file of await this.#layout.list("names")) {
-      const text = await readText(`${this.#layout.directory("names")}/${file}`);
+      const text = await readOptional(`${this.#layout.directory("names")}/${file}`);
       const record = nameSchema.safeParse(jsonOrUndefined(text ?? ""));
       if (record.success) result.push(record.data);
     }
@@ -130,13 +131,6 @@ function isManifestOf(bytes: Uint8Array, id: Digest): boolean {
   } catch {
     return false;
   }
-}
-
-async function readText(path: string): Promise<string | undefined> {
-  return await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return undefined;
-    throw error;
-  });
 }
 
 function jsonOrUndefined(text: string): unknown {

@@ -1,5 +1,6 @@
 import { readFile, rm, stat } from "node:fs/promises";
 import { syncPath } from "@keelson/host/files";
+import { ignoreMissing } from "@keelson/host/optional";
 import {
   CONFIG_BYTES_MAX,
   type Digest,
@@ -311,7 +312,7 @@ export class ImageStore {
     const used = await this.#usedImages();
     const removed: Digest[] = [];
     for (const { id } of await this.#records.images()) {
-      const touched = (await stat(this.#layout.image(id)).catch(() => undefined))?.mtimeMs ?? 0;
+      const touched = (await stat(this.#layout.image(id)).catch(ignoreMissing))?.mtimeMs ?? 0;
       if (used.has(id) || (graceMs > 0 && Date.now() - touched < graceMs)) continue;
       await this.#forget(id);
       removed.push(id);
@@ -389,7 +390,7 @@ export class ImageStore {
 
   /** Returns a config from the store if its digest matches. */
   async #knownConfig(id: Digest): Promise<Uint8Array | undefined> {
-    const bytes = await readFile(this.#layout.blob(id)).catch(() => undefined);
+    const bytes = await readFile(this.#layout.blob(id)).catch(ignoreMissing);
     if (bytes === undefined || bytes.length > CONFIG_BYTES_MAX) return undefined;
     try {
       verifyBytes(bytes, { digest: id, size: bytes.length });

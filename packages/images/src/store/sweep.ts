@@ -1,6 +1,7 @@
 import { rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { syncPath } from "@keelson/host/files";
+import { ignoreMissing } from "@keelson/host/optional";
 import { digestFileName } from "@keelson/oci";
 import { readClaims, SWEEP } from "./claims.ts";
 import { StoreFullError } from "./errors.ts";
@@ -107,10 +108,6 @@ export async function removeScratch(layout: StoreLayout): Promise<void> {
 
 async function isOlderThan(path: string, ageMs: number): Promise<boolean> {
   if (ageMs <= 0) return true;
-  const found = await stat(path).catch(() => undefined);
+  const found = await stat(path).catch(ignoreMissing);
   return found !== undefined && Date.now() - found.mtimeMs >= ageMs;
-}
-
-function ignoreMissing(error: NodeJS.ErrnoException): void {
-  if (error.code !== "ENOENT") throw error;
 }

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { readMountTable } from "@keelson/host/proc";
 import { ContainerError, UnsupportedError } from "../errors.ts";
 
 /**
@@ -8,11 +9,9 @@ import { ContainerError, UnsupportedError } from "../errors.ts";
  *
  * @throws UnsupportedError when there is none
  */
-export function findCgroup2(mounts = readFileSync("/proc/self/mounts", "utf8")): string {
-  for (const line of mounts.split("\n")) {
-    const [, target, type] = line.split(" ");
-    if (type === "cgroup2" && target !== undefined) return target;
-  }
+export function findCgroup2(): string {
+  const found = readMountTable().find(({ type }) => type === "cgroup2");
+  if (found !== undefined) return found.mount;
   throw new UnsupportedError(
     "no cgroup2 hierarchy is mounted; mount one with: mount -t cgroup2 cgroup2 /sys/fs/cgroup",
   );

@@ -1,22 +1,12 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import {
-  accessSync,
-  closeSync,
-  constants,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { type RunOptions, type RunResult, run } from "@keelson/host/command";
+import { findOnPath } from "@keelson/host/search-path";
 import { ContainerError, UnsupportedError } from "../errors.ts";
 import { listProcesses } from "../proc.ts";
 import { Cgroup, findCgroup2 } from "./cgroup.ts";
@@ -190,7 +180,7 @@ export class SystemdContainer implements AsyncDisposable {
    * Waits until systemd has finished the boot.
    *
    * @returns `running`, or `degraded` when a unit failed
-   * @throws ContainerError with the last console output at the time limit
+   * @throws ContainerError with the last console output at the timeout
    */
   async waitBoot(timeoutMs = 60_000): Promise<"running" | "degraded"> {
     const deadline = performance.now() + timeoutMs;
@@ -363,12 +353,5 @@ async function cleanUpAfter(
 }
 
 function isOnPath(program: string): boolean {
-  return ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"].some((directory) => {
-    try {
-      accessSync(join(directory, program), constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
+  return findOnPath(program, "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin") !== undefined;
 }

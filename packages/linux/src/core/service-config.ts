@@ -128,7 +128,7 @@ class ServiceReader {
       restartPreventExit: this.#exits("RestartPreventExitStatus"),
       restartForceExit: this.#exits("RestartForceExitStatus"),
       ...this.#startLimit(),
-      // A oneshot service has no time limit by default. Zero means no limit, as in systemd.
+      // A oneshot service has no timeout by default. Zero means no limit, as in systemd.
       timeoutStartMs: limit(this.#time("TimeoutStartSec") ?? timeout ?? (type === "oneshot" ? 0 : DEFAULT_TIMEOUT_MS)),
       timeoutStopMs: limit(this.#time("TimeoutStopSec") ?? timeout ?? DEFAULT_TIMEOUT_MS),
       killMode: this.#oneOf("KillMode", ["control-group", "mixed", "process", "none"]),

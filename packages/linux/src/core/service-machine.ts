@@ -201,7 +201,7 @@ export class ServiceMachine {
     const command = this.#config[list][index];
     if (command === undefined) return this.#afterList(list);
     const role = list === "start" ? "main" : "control";
-    // As in systemd, each control command has the full time limit.
+    // As in systemd, each control command has the full timeout.
     if (index > 0 && role === "control")
       this.#timer(list === "stop" || list === "stopPost" ? this.#config.timeoutStopMs : this.#config.timeoutStartMs);
     this.#emit({ type: "spawn", role, command });
@@ -323,9 +323,9 @@ export class ServiceMachine {
     this.#mainExit = exit;
     const oneshot = this.#config.type === "oneshot";
     const ignored = this.#config.start[oneshot ? this.#index : 0]?.ignoreFailure === true;
-    const judged = resultOf(exit, oneshot ? "command" : "daemon", this.#config.successExit);
-    const result = ignored ? "success" : judged;
-    if (judged !== "success") this.#note(`main process ${describeExit(exit)}`);
+    const actual = resultOf(exit, oneshot ? "command" : "daemon", this.#config.successExit);
+    const result = ignored ? "success" : actual;
+    if (actual !== "success") this.#note(`main process ${describeExit(exit)}`);
     if (this.#state === "start") {
       if (!oneshot)
         return this.#enterSignal(

@@ -1,7 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { accessSync, closeSync, constants, openSync, readFileSync, statSync } from "node:fs";
+import { closeSync, constants, openSync, readFileSync, statSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
-import { delimiter, join } from "node:path";
+import { delimiter } from "node:path";
+import { findOnPath } from "@keelson/host/search-path";
 import { type ExecCommand, expandVariables, parseEnvironmentFile, UnitSyntaxError } from "@keelson/unit";
 import { EXIT_EXEC } from "../core/exit.ts";
 import type { Output, ServiceConfig } from "../core/service-config.ts";
@@ -40,7 +41,7 @@ export function spawnCommand(
   const hasCwd = cwd !== undefined && isDirectory(cwd.path);
   if (cwd !== undefined && !hasCwd && !cwd.optional)
     return { code: EXIT_CHDIR, reason: `the working directory ${cwd.path} does not exist or is not accessible` };
-  const path = findProgram(command.path, environment.get("PATH") ?? "");
+  const path = findOnPath(command.path, environment.get("PATH") ?? "");
   if (path === undefined)
     return { code: EXIT_EXEC, reason: `the program ${command.path} does not exist or is not executable` };
 
@@ -124,20 +125,6 @@ function openOutputs(config: ServiceConfig, opened: number[]): [Stdio, Stdio] {
   const stdout = open(out);
   const same = "path" in out && "path" in err && out.path === err.path;
   return [stdout, same ? stdout : open(err)];
-}
-
-function findProgram(name: string, path: string): string | undefined {
-  const candidates = name.startsWith("/") ? [name] : path.split(delimiter).map((directory) => join(directory, name));
-  return candidates.find(isExecutable);
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
 }
 
 function isDirectory(path: string): boolean {

@@ -1,5 +1,5 @@
-import { readFileSync } from "node:fs";
 import { homedir, release, tmpdir, userInfo } from "node:os";
+import { readKernelFile } from "@keelson/host/proc";
 import type { SpecifierHost } from "@keelson/unit";
 
 /** Returns the values of the specifiers that are the same for all units of this host. */
@@ -27,9 +27,5 @@ function user(): SpecifierHost {
 
 /** Reads an id as systemd formats it, without dashes. Returns undefined on systems without the file. */
 function readId(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8").trim().replaceAll("-", "") || undefined;
-  } catch {
-    return undefined;
-  }
+  return readKernelFile(path).trim().replaceAll("-", "") || undefined;
 }

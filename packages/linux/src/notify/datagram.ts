@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { loadFfi } from "@keelson/log/system";
+import { lazyLibc } from "@keelson/log/system";
 import { UnsupportedError } from "../errors.ts";
 import { AF_UNIX, socketAddress } from "../socket-address.ts";
 
@@ -8,7 +8,6 @@ const SIGNATURES = {
   socket: { arguments: ["i32", "i32", "i32"], return: "i32" },
   sendto: { arguments: ["i32", "buffer", "u64", "i32", "buffer", "u32"], return: "i64" },
   close: { arguments: ["i32"], return: "i32" },
-  __errno_location: { arguments: [], return: "pointer" },
 } as const;
 
 const SOCK_DGRAM = 2;
@@ -16,20 +15,11 @@ const SOCK_CLOEXEC = 0o2000000;
 const MSG_DONTWAIT = 0x40;
 const MSG_NOSIGNAL = 0x4000;
 const EAGAIN = 11;
-/** Time limit for a receiver whose queue is full. */
+/** Timeout for a receiver whose queue is full. */
 const PATIENCE_MS = 5_000;
 const RETRY_MS = 20;
 
-function open() {
-  if (process.platform !== "linux") throw new UnsupportedError("Unix datagrams are supported on Linux only");
-  const ffi = loadFfi();
-  if (ffi === undefined)
-    throw new UnsupportedError(`this Node.js (${process.version}) has no node:ffi, which Unix datagrams need`);
-  const libc = ffi.dlopen(null, SIGNATURES).functions;
-  return { libc, errno: () => ffi.getInt32(BigInt(libc.__errno_location() ?? 0)) };
-}
-
-let native: ReturnType<typeof open> | undefined;
+const loadLibc = lazyLibc(SIGNATURES, (reason) => new UnsupportedError(`cannot send Unix datagrams: ${reason}`));
 
 /**
  * Sends one datagram to a Unix socket: a path, or the name of an abstract socket after `@`. The event loop is not blocked while
@@ -39,8 +29,8 @@ let native: ReturnType<typeof open> | undefined;
  */
 export async function sendDatagram(to: string, text: string): Promise<void> {
   const address = socketAddress(to);
-  native ??= open();
-  const { libc, errno } = native;
+  const libc = loadLibc();
+  const { errno } = libc;
   const failure = (call: string) => new Error(`cannot send to ${to}: ${call} failed with errno ${errno()}`);
   const fd = libc.socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (fd < 0) throw failure("socket");

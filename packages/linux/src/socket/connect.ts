@@ -15,7 +15,7 @@ import { decodeError, MESSAGE_LENGTH_MAX, type Request, type WireError, writeMes
 
 /** Options of {@link connectUnitManager}. */
 export interface ConnectOptions {
-  /** Time limit for connecting to the server. Default 5 s. */
+  /** Timeout for connecting to the server. Default 5 s. */
   readonly connectTimeoutMs?: number;
   readonly logger?: Logger;
 }
@@ -159,7 +159,7 @@ class SocketUnitManager implements UnitManager {
     }
   }
 
-  /** Returns the connection, or waits for one until the time limit. */
+  /** Returns the connection, or waits for one until the timeout. */
   async #connected(signal: AbortSignal | undefined): Promise<Socket> {
     if (this.#closed.signal.aborted)
       throw new UnitManagerUnavailableError("the connection to the unit manager was closed");

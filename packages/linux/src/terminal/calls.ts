@@ -1,7 +1,7 @@
 // The system calls that Node lacks, for 64-bit Linux. See unix(7), cmsg(3), ioctl_tty(2) and termios(3).
 import { closeSync, constants } from "node:fs";
 import { getSystemErrorName } from "node:util";
-import { loadFfi } from "@keelson/log/system";
+import { lazyLibc, loadFfi } from "@keelson/log/system";
 import { UnsupportedError } from "../errors.ts";
 import { AF_UNIX, socketAddress } from "../socket-address.ts";
 
@@ -23,7 +23,6 @@ const SIGNATURES = {
   cfmakeraw: { arguments: ["buffer"], return: "void" },
   tcgetpgrp: { arguments: ["i32"], return: "i32" },
   getpgrp: { arguments: [], return: "i32" },
-  __errno_location: { arguments: [], return: "pointer" },
 } as const;
 
 const SOCK_STREAM = 1;
@@ -37,22 +36,14 @@ const TCSANOW = 0;
 /** More than any `struct termios` has. */
 const TERMIOS_BYTES = 256;
 
-function open() {
-  const ffi = loadFfi();
-  if (ffi === undefined) throw new UnsupportedError(`this Node.js (${process.version}) has no node:ffi`);
-  return { ffi, ...ffi.dlopen(null, SIGNATURES).functions };
-}
-
-let loaded: ReturnType<typeof open> | undefined;
-const libc = () => (loaded ??= open());
+const libc = lazyLibc(SIGNATURES, (reason) => new UnsupportedError(reason));
 
 /** Reports whether this Node can make the calls. */
 export const hasTerminalCalls = (): boolean => process.platform === "linux" && loadFfi() !== undefined;
 
 function checked(call: string, result: number): number {
   if (result >= 0) return result;
-  const { ffi, __errno_location } = libc();
-  throw new Error(`${call} failed: ${getSystemErrorName(-ffi.getInt32(__errno_location()))}`);
+  throw new Error(`${call} failed: ${getSystemErrorName(-libc().errno())}`);
 }
 
 /** Returns a socket that listens at a path, and does not block. */

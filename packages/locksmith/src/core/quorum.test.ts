@@ -67,22 +67,22 @@ it.each([
   ],
 ])("%s", (_title, state, want) => {
   const verdict = mayGoDown(state);
-  expect(verdict.ok ? "yes" : verdict.reason.replace("etcd would lose its majority: ", "")).toBe(want);
+  expect(verdict.ok ? "yes" : verdict.reason.replace("etcd would lose its quorum: ", "")).toBe(want);
 });
 
-it("keeps the majority for any sequence of permitted reboots", () => {
+it("keeps the quorum for any sequence of permitted reboots", () => {
   const health = fc.array(fc.boolean(), { minLength: 3, maxLength: 7 });
   fc.assert(
     fc.property(health, fc.array(fc.nat(6)), (wells, order) => {
       const members = wells.map((isHealthy, i) => member(`m${i}`, isHealthy));
-      const majority = Math.floor(members.length / 2) + 1;
+      const quorum = Math.floor(members.length / 2) + 1;
       const gone = new Set<string>();
       for (const index of order) {
         const self = members[index % members.length];
         if (self === undefined || gone.has(self.id) || !mayGoDown(view(members, self.id, leaving(...gone))).ok)
           continue;
         gone.add(self.id);
-        expect(members.filter((m) => m.isHealthy && !gone.has(m.id)).length).toBeGreaterThanOrEqual(majority);
+        expect(members.filter((m) => m.isHealthy && !gone.has(m.id)).length).toBeGreaterThanOrEqual(quorum);
       }
     }),
   );

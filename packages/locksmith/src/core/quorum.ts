@@ -33,7 +33,7 @@ export interface QuorumView {
 export type QuorumVerdict = { readonly ok: true } | { readonly ok: false; readonly reason: string };
 
 /**
- * Reports whether etcd keeps its majority while this machine reboots. Members whose machines hold a slot may leave at
+ * Reports whether etcd keeps its quorum while this machine reboots. Members whose machines hold a slot may leave at
  * any moment and count as gone, and so do holders that might be members. The only member of a cluster may always
  * reboot: it could never be updated otherwise.
  */
@@ -41,14 +41,14 @@ export function mayGoDown(view: QuorumView): QuorumVerdict {
   const voters = view.members.filter((member) => member.isVoter);
   const self = voters.find((member) => member.id === view.self);
   if (self === undefined || voters.length === 1) return { ok: true };
-  const majority = Math.floor(voters.length / 2) + 1;
+  const quorum = Math.floor(voters.length / 2) + 1;
   const others = voters.filter((member) => member !== self);
   const staying = others.filter((member) => member.isHealthy && !view.leaving.has(member.id));
   const left = staying.length - view.unknownHolders.length;
-  if (left >= majority) return { ok: true };
+  if (left >= quorum) return { ok: true };
   const isWhole = others.every((member) => member.isHealthy && !view.leaving.has(member.id));
   if (view.mayLoseQuorum === true && voters.length === 2 && isWhole) return { ok: true };
-  return { ok: false, reason: explain(view, others, { majority, voters: voters.length, left }) };
+  return { ok: false, reason: explain(view, others, { quorum, voters: voters.length, left }) };
 }
 
 /** Without this setting, a member of a cluster of two is never updated. */
@@ -57,7 +57,7 @@ const OF_TWO = "locksmithd reboots it with LOCKSMITHD_ALLOW_QUORUM_LOSS=true, up
 function explain(
   view: QuorumView,
   others: readonly MemberHealth[],
-  { majority, voters, left }: { majority: number; voters: number; left: number },
+  { quorum, voters, left }: { quorum: number; voters: number; left: number },
 ): string {
   const label = ({ name, id }: MemberHealth) => (name === "" ? id : name);
   const ill = others.filter((member) => !member.isHealthy).map((member) => `${label(member)} is not healthy`);
@@ -68,13 +68,13 @@ function explain(
   const reasons = [...ill, ...busy, ...unknown];
   const why = (voters === 2 && reasons.length === 0 ? [OF_TWO] : reasons).join(", ");
   return (
-    `etcd would lose its majority: of ${voters} members ${Math.max(0, left)} would be sure to stay, ${majority} must` +
+    `etcd would lose its quorum: of ${voters} members ${Math.max(0, left)} would be sure to stay, ${quorum} must` +
     (why === "" ? "" : ` (${why})`)
   );
 }
 
 /**
- * Parses the value of the leaving key. Fails on an invalid one, since a guess could cost the majority.
+ * Parses the value of the leaving key. Fails on an invalid one, since a guess could cost the quorum.
  *
  * @throws {LocksmithError} ERR_SEMAPHORE_FORMAT
  */

@@ -22,7 +22,7 @@ const show = (changes: Partial<RebootView>) => {
   if (step.do === "go") return step.withLock ? "go with the lock" : "go";
   return step.do === "refuse" ? `refuse: ${step.reason}` : step.do;
 };
-const NO = { ok: false, reason: "no majority" } as const;
+const NO = { ok: false, reason: "no quorum" } as const;
 const YES = { ok: true } as const;
 
 it.each<[string, Partial<RebootView>, string]>([
@@ -56,7 +56,7 @@ it.each<[string, Partial<RebootView>, string]>([
   [
     "releases the lock when the quorum would be lost",
     { isHolding: true, quorum: NO },
-    "wait, release the lock, until undefined: no majority",
+    "wait, release the lock, until undefined: no quorum",
   ],
   ["etcd-lock never reboots without the lock", { unreachableMs: 1e9, quorum: YES }, "lock before undefined"],
   [
@@ -72,7 +72,7 @@ it.each<[string, Partial<RebootView>, string]>([
   [
     "best-effort checks the quorum also without the lock",
     { strategy: "best-effort", unreachableMs: 60_000, quorum: NO },
-    "wait, until undefined: no majority",
+    "wait, until undefined: no quorum",
   ],
 ])("%s", (_title, changes, want) => expect(show(changes)).toBe(want));
 

@@ -45,14 +45,14 @@ const BAD_LINK: LinkOptions = {
 };
 
 /**
- * Machines that all want to reboot, a store that answers while a majority of its members is up, and faults of
+ * Machines that all want to reboot, a store that answers while a quorum of its members is up, and faults of
  * machines and network. The checks define what is safe:
  * 1. A machine that believes that it holds a slot is a holder in the semaphore, under the lease that it believes in.
  * 2. No holder is added beyond the maximum.
  * 3. No holder is added before earlier waiters, unless there are slots for them too.
  * 4. No holder is removed while its lease is valid and the machine believes that it holds the slot, or reboots with
  *    permission.
- * 5. A member that reboots with permission leaves a majority of members that were healthy at the time of the check.
+ * 5. A member that reboots with permission leaves a quorum of members that were healthy at the time of the check.
  */
 export class SimCluster implements Surroundings {
   readonly clock = new SimClock();
@@ -105,12 +105,12 @@ export class SimCluster implements Surroundings {
     return this.#state;
   }
 
-  /** Whether etcd has a majority. */
+  /** Whether etcd has a quorum. */
   get isServing(): boolean {
-    return this.members.filter((machine) => machine.isWell).length >= this.majority;
+    return this.members.filter((machine) => machine.isWell).length >= this.quorum;
   }
 
-  get majority(): number {
+  get quorum(): number {
     return Math.floor(this.#options.members / 2) + 1;
   }
 
@@ -133,11 +133,11 @@ export class SimCluster implements Surroundings {
     this.#violation ??= new Error(what);
   }
 
-  /** Updates the state of etcd after a change of a machine's health: it gains or loses its majority. */
+  /** Updates the state of etcd after a change of a machine's health: it gains or loses its quorum. */
   onMachineChange(): void {
     if (this.isServing === this.#hasLeader) return;
     this.#hasLeader = this.isServing;
-    this.log(this.#hasLeader ? "etcd has a leader" : "etcd has no majority");
+    this.log(this.#hasLeader ? "etcd has a leader" : "etcd has no quorum");
     if (this.#hasLeader) this.server.up();
     else this.server.down();
   }

@@ -18,8 +18,8 @@ export interface Surroundings {
   readonly network: SimNetwork<string, StoreMessage>;
   readonly counts: { reboots: number; quorumRefusals: number };
   readonly members: readonly SimMachine[];
-  readonly majority: number;
-  /** Whether etcd has a majority. */
+  readonly quorum: number;
+  /** Whether etcd has a quorum. */
   readonly isServing: boolean;
   store(id: string, clock: SimClockView): { store: LockStore; close: () => void };
   semaphore(store: LockStore, clock: SimClockView, id: string): Semaphore;
@@ -230,13 +230,13 @@ export class SimMachine {
   }
 
   #checkQuorum(askedAtMs: number): void {
-    const { members, majority } = this.#cluster;
+    const { members, quorum } = this.#cluster;
     if (!members.includes(this) || members.length === 1) return;
     // Members that failed after the check are not counted against it.
     const staying = members.filter(
       (m) => m !== this && !m.#isDownByPermission && (m.isWell || m.#lastFaultMs >= askedAtMs),
     );
-    if (staying.length >= majority) return;
+    if (staying.length >= quorum) return;
     this.#cluster.fail(`${this.id} went down and left only ${staying.map(({ id }) => id).join(", ")} of etcd`);
   }
 

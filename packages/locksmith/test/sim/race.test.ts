@@ -32,7 +32,7 @@ async function race(rng: Prng, trace: Trace, breakStore?: (store: LockStore) => 
 }
 
 describe("the race for the lock", () => {
-  it("no two machines hold one slot, the queue is fair, dead holders block nobody forever, etcd keeps its majority", {
+  it("no two machines hold one slot, the queue is fair, dead holders block nobody forever, etcd keeps its quorum", {
     timeout: 3_600_000,
   }, async () => {
     const total: Record<string, number> = {};

@@ -1,56 +1,37 @@
-import { fileLocker } from "@keelson/host/file-lock";
-import { loadFfi } from "@keelson/log/system";
-import { assert } from "@keelson/types";
+import { fileLocker, type TryLock } from "@keelson/host/file-lock";
+import { lazyLibc, loadFfi } from "@keelson/log/system";
 import { OstreeRepoError } from "../core/errors.ts";
 import type { Xattr } from "../core/objects.ts";
 
 // Node has neither file locks nor extended attributes, so this module calls libc. See xattr(7) and ioctl_iflags(2).
 const LINUX_SIGNATURES = {
-  __errno_location: { arguments: [], return: "pointer" },
   ioctl: { arguments: ["i32", "u64", "buffer"], return: "i32" },
   llistxattr: { arguments: ["buffer", "buffer", "u64"], return: "i64" },
   lgetxattr: { arguments: ["buffer", "string", "buffer", "u64"], return: "i64" },
   lsetxattr: { arguments: ["buffer", "string", "buffer", "u64", "i32"], return: "i32" },
 } as const;
 
-function open() {
-  const ffi = loadFfi();
-  if (ffi === undefined)
-    throw new OstreeRepoError(`this Node.js (${process.version}) has no node:ffi, which locks and xattrs need`);
-  const linux = process.platform === "linux";
-  return {
-    ffi,
-    tryLock: fileLocker(ffi),
-    linux: linux ? ffi.dlopen(null, LINUX_SIGNATURES).functions : undefined,
-  };
-}
+const linuxCalls = lazyLibc(LINUX_SIGNATURES, (reason) => new OstreeRepoError(`no extended attributes: ${reason}`));
 
-let native: ReturnType<typeof open> | undefined;
-
-function libc(): ReturnType<typeof open> {
-  native ??= open();
-  return native;
-}
+let tryLock: TryLock | undefined;
 
 /** Tries to lock an open file and reports whether it succeeded. Closing the file releases the lock. */
 export function tryLockFd(fd: number, kind: "shared" | "exclusive"): boolean {
-  return libc().tryLock(fd, kind);
+  if (tryLock === undefined) {
+    const ffi = loadFfi();
+    if (ffi === undefined)
+      throw new OstreeRepoError(`this Node.js (${process.version}) has no node:ffi, which locks need`);
+    tryLock = fileLocker(ffi);
+  }
+  return tryLock(fd, kind);
 }
 
 const ENODATA = 61;
 const ENOTSUP = 95;
 const ERANGE = 34;
 
-function linuxCalls() {
-  const { linux } = libc();
-  if (linux === undefined) throw new OstreeRepoError("extended attributes are supported on Linux only");
-  return linux;
-}
-
 function errno(): number {
-  const at = linuxCalls().__errno_location();
-  assert(at !== null, "errno has an address");
-  return libc().ffi.getInt32(BigInt(at));
+  return linuxCalls().errno();
 }
 
 /** Calls a function with larger and larger buffers until the result fits. Returns undefined if there is no such attribute. */

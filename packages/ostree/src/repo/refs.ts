@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { ignoreMissing } from "@keelson/host/optional";
 import { isChecksum } from "../core/checksum.ts";
 import { OstreeRepoError } from "../core/errors.ts";
 import { compareNames, isRefName, parseRefspec } from "../core/names.ts";
@@ -68,10 +69,6 @@ export async function writeRef(
       { cause },
     );
   }
-}
-
-function ignoreMissing(error: unknown): void {
-  if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
 }
 
 /** Lists the refs of heads and remotes, sorted. @throws {OstreeRepoError} a file is damaged */

@@ -1,5 +1,6 @@
 import { readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { listOptional } from "@keelson/host/optional";
 import { fsyncPath, syncFiles } from "../repo/durable.ts";
 import { copyTree } from "./copy-tree.ts";
 import { type SysrootPaths, TEMPORARY } from "./layout.ts";
@@ -22,11 +23,5 @@ export async function initVar(paths: SysrootPaths, deploymentPath: string): Prom
 }
 
 async function hasEntries(path: string): Promise<boolean> {
-  try {
-    return (await readdir(path)).length > 0;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT" || (error as NodeJS.ErrnoException).code === "ENOTDIR")
-      return false;
-    throw error;
-  }
+  return (await listOptional(path)).length > 0;
 }

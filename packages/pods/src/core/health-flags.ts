@@ -6,14 +6,14 @@ import { parseDuration, parseInteger, refuse } from "./values.ts";
 export const HEALTH_FLAGS: FlagTable = {
   "health-cmd": { kind: "value", hint: "COMMAND", help: "command that reports whether the app is healthy, or none" },
   "health-interval": { kind: "value", hint: "TIME", help: "time between health checks, or disable (default: 30s)" },
-  "health-timeout": { kind: "value", hint: "TIME", help: "time limit of a health check (default: 30s)" },
+  "health-timeout": { kind: "value", hint: "TIME", help: "timeout of a health check (default: 30s)" },
   "health-retries": { kind: "value", hint: "N", help: "failures in a row that make the app unhealthy (default: 3)" },
   "health-start-period": { kind: "value", hint: "TIME", help: "time in which failures do not count (default: 0s)" },
   "health-on-failure": { kind: "value", hint: "ACTION", help: "none, kill, restart or stop (default: none)" },
   "health-notify": { kind: "switch", help: "the service is started when the app is healthy" },
   "health-startup-cmd": { kind: "value", hint: "COMMAND", help: "check that must succeed before the others begin" },
   "health-startup-interval": { kind: "value", hint: "TIME", help: "time between startup checks (default: 30s)" },
-  "health-startup-timeout": { kind: "value", hint: "TIME", help: "time limit of a startup check (default: 30s)" },
+  "health-startup-timeout": { kind: "value", hint: "TIME", help: "timeout of a startup check (default: 30s)" },
   "health-startup-retries": { kind: "value", hint: "N", help: "failures that restart the app (default: 0, never)" },
   "health-startup-success": { kind: "value", hint: "N", help: "successes that end the startup check (default: 1)" },
 };

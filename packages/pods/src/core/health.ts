@@ -33,7 +33,7 @@ export const healthPlan = z.strictObject({
     .optional(),
 });
 
-/** Default interval and time limit, as in podman and Docker. */
+/** Default interval and timeout, as in podman and Docker. */
 export const HEALTH_MS = 30_000;
 
 /** An app's health check. */

@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { lstat, readdir, readFile, rename, stat, symlink } from "node:fs/promises";
+import { lstat, readFile, rename, symlink } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncPath } from "@keelson/host/files";
+import { ignoreMissing, isMissing } from "@keelson/host/optional";
 
 /** Creates or replaces a symbolic link atomically. */
 export async function replaceLink(path: string, target: string): Promise<void> {
@@ -16,7 +17,7 @@ export async function moveDirectory(from: string, to: string): Promise<boolean> 
   try {
     await rename(from, to);
   } catch (error) {
-    if (isNotFound(error)) return false;
+    if (isMissing(error)) return false;
     throw error;
   }
   await syncPath(dirname(to));
@@ -31,45 +32,15 @@ export async function readText(path: string, lengthMax = 16 * 1024 * 1024): Prom
     if (size > lengthMax) throw new Error(`${path} is longer than ${lengthMax} bytes`);
     return await readFile(path, "utf8");
   } catch (error) {
-    if (isNotFound(error)) return undefined;
+    if (isMissing(error)) return undefined;
     throw error;
   }
 }
 
 /** Returns the time of a file's last modification in milliseconds, or undefined when it is missing. */
 export async function modifiedAtMs(path: string): Promise<number | undefined> {
-  try {
-    return Math.floor((await lstat(path)).mtimeMs);
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
-}
-
-/** Reports whether a path exists. Follows symbolic links. */
-export async function isPresent(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    if (isNotFound(error)) return false;
-    throw error;
-  }
-}
-
-/** Returns the sorted names in a directory, or none when it is missing. */
-export async function namesIn(path: string): Promise<string[]> {
-  try {
-    return (await readdir(path)).toSorted();
-  } catch (error) {
-    if (isNotFound(error)) return [];
-    throw error;
-  }
-}
-
-/** Reports whether an error means that a file is missing. */
-export function isNotFound(error: unknown): boolean {
-  return error instanceof Error && "code" in error && (error.code === "ENOENT" || error.code === "ENOTDIR");
+  const found = await lstat(path).catch(ignoreMissing);
+  return found && Math.floor(found.mtimeMs);
 }
 
 /** Reports whether an error means that a file already exists. */

@@ -2,13 +2,14 @@ import { lstat, readFile, readlink, stat } from "node:fs/promises";
 import { hostname, release } from "node:os";
 import { decodeText } from "@keelson/cli";
 import { run } from "@keelson/host/command";
+import { pathExists } from "@keelson/host/optional";
 import { CAPABILITIES, parseBoundingSet } from "../core/capabilities.ts";
 import type { DeviceRequest } from "../core/devices.ts";
 import { parseHostsFile } from "../core/names.ts";
 import type { AppRequest, PodRequest } from "../core/request.ts";
 import { LOCALTIME, type TimezonePlan, ZONE_DIRECTORY } from "../core/timezone.ts";
 import { RequestError } from "../errors.ts";
-import { isPresent, readText } from "./files.ts";
+import { readText } from "./files.ts";
 
 /**
  * Adds what a request needs of this machine's files: the texts of seccomp profiles, and with `--hosts-entry=host` the entries of /etc/hosts.
@@ -83,7 +84,7 @@ export async function findTimezone(
 ): Promise<TimezonePlan | undefined> {
   if (zone === undefined) return undefined;
   const source = zoneFile(zone);
-  const isFile = (await isPresent(source)) && (await stat(source)).isFile();
+  const isFile = (await pathExists(source)) && (await stat(source)).isFile();
   if (zone === "local") {
     // Without the file the machine has UTC: localtime(5).
     if (!isFile) return undefined;
@@ -111,7 +112,7 @@ const INITS: readonly string[] = [
 ];
 
 async function findInit(onWarning?: (message: string) => void): Promise<{ initPath?: string }> {
-  for (const path of INITS) if (await isPresent(path)) return { initPath: path };
+  for (const path of INITS) if (await pathExists(path)) return { initPath: path };
   const problem = "this machine has no init for containers; install the package catatonit";
   if (onWarning === undefined) throw new RequestError(`--init: ${problem}`);
   onWarning(`the program is process 1 of its container: ${problem}`);
@@ -119,7 +120,7 @@ async function findInit(onWarning?: (message: string) => void): Promise<{ initPa
 }
 
 async function presentDevices(devices: readonly DeviceRequest[]): Promise<readonly DeviceRequest[]> {
-  const isHere = await Promise.all(devices.map(({ source }) => isPresent(source)));
+  const isHere = await Promise.all(devices.map(({ source }) => pathExists(source)));
   const lost = devices.find(({ isOptional }, i) => !isOptional && isHere[i] !== true);
   if (lost !== undefined) throw new RequestError(`--device: this machine has no ${lost.source}`);
   return devices.filter((_, i) => isHere[i]);

@@ -2,16 +2,16 @@ import { lstat, readdir, rename, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { run } from "@keelson/host/command";
 import { makeDirectories, syncPath } from "@keelson/host/files";
+import { isMissing, pathExists } from "@keelson/host/optional";
 import type { PodPlan } from "../core/plan.ts";
 import { appFile } from "../core/start-files.ts";
 import { hasOtherIds } from "../core/user-namespace.ts";
-import { isNotFound, isPresent } from "./files.ts";
 import type { PodStore } from "./pod-store.ts";
 
 /** Fills the pod's new volumes from its images, so that the start need not do it. */
 export async function fillVolumes(scripts: string, directory: string, plan: PodPlan): Promise<void> {
   for (const { name } of plan.apps) {
-    if (!(await isPresent(join(directory, appFile(name, "volumes"))))) continue;
+    if (!(await pathExists(join(directory, appFile(name, "volumes"))))) continue;
     const script = [join(scripts, "rt-volumes"), "prepare", directory, name];
     // A large image on a slow disk takes its time. The unit that prepares the pod has a limit.
     await run(["unshare", "--mount", "--propagation=private", "--", ...script], {
@@ -49,7 +49,7 @@ export async function adoptVolumes(pods: PodStore, unit: string, plan: PodPlan):
     if (volume?.kind !== "host" || !volume.source.startsWith(pods.unitVolumes(unit)) || old === undefined || !isOwn)
       continue;
     const from = join(place.directory, "volumes", old);
-    if ((await isPresent(volume.source)) || !(await hasContent(from))) continue;
+    if ((await pathExists(volume.source)) || !(await hasContent(from))) continue;
     await makeDirectories(dirname(volume.source), 0o755);
     await rename(from, volume.source);
     await symlink(volume.source, from);
@@ -62,7 +62,7 @@ async function hasContent(path: string): Promise<boolean> {
   try {
     return (await lstat(path)).isDirectory() && (await readdir(path)).length > 0;
   } catch (error) {
-    if (isNotFound(error)) return false;
+    if (isMissing(error)) return false;
     throw error;
   }
 }

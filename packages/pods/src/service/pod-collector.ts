@@ -1,14 +1,15 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "@keelson/host/command";
+import { listOptional } from "@keelson/host/optional";
 import type { Logger } from "@keelson/types";
 import { type GcAction, planGc } from "../core/gc.ts";
 import { POD_FILES } from "../core/start-files.ts";
 import { PHASE_OF, type Phase } from "../core/state.ts";
 import { sliceName } from "../core/unit-names.ts";
-import { namesIn, readText } from "./files.ts";
+import { readText } from "./files.ts";
 import type { PodReader } from "./pod-reader.ts";
-import { type PodPlace, type PodStore } from "./pod-store.ts";
+import type { PodPlace, PodStore } from "./pod-store.ts";
 import { STOP_MS_MAX } from "./start-pod.ts";
 import type { ServiceManager } from "./systemd.ts";
 
@@ -86,11 +87,11 @@ export class PodCollector {
     const place = await this.#context.pods.find(uuid);
     if (place === undefined || !isGarbage(place)) return false;
     await this.#freeNetworks(place);
-    for (const name of await namesIn(join(this.#context.runDirectory, "crun"))) {
+    for (const name of await listOptional(join(this.#context.runDirectory, "crun"))) {
       if (name.startsWith(`rkt-${uuid}-`)) await runCrun(this.#context.runDirectory, "delete", "--force", name);
     }
     for (const directory of ["rootfs", "streams"].map((name) => join(this.#context.runDirectory, name))) {
-      for (const name of await namesIn(directory))
+      for (const name of await listOptional(directory))
         if (name.startsWith(`rkt-${uuid}-`)) await rm(join(directory, name), { recursive: true, force: true });
     }
     const plan = await this.#context.pods.plan(place).catch(() => undefined);
@@ -104,7 +105,7 @@ export class PodCollector {
 
   /** Frees the network resources of a pod whose process was killed before it could do so. */
   async #freeNetworks(place: PodPlace): Promise<void> {
-    const held = await namesIn(join(this.#context.runDirectory, "net", place.uuid));
+    const held = await listOptional(join(this.#context.runDirectory, "net", place.uuid));
     if (held.length === 0 && (await isFree(place))) return;
     const { exitCode, stderr } = await run([join(this.#context.scripts, "rt-net"), "del", place.directory], {
       check: false,
@@ -115,7 +116,7 @@ export class PodCollector {
 
   /** Removes the network records of pods that no longer exist, whose plugins cannot be called. */
   async #freeForgottenNetworks(): Promise<void> {
-    for (const uuid of await namesIn(join(this.#context.runDirectory, "net"))) {
+    for (const uuid of await listOptional(join(this.#context.runDirectory, "net"))) {
       // The sandboxes of crid have ids without dashes.
       if (uuid.includes("-") && (await this.#context.pods.find(uuid)) === undefined)
         await rm(join(this.#context.runDirectory, "net", uuid), { recursive: true, force: true });
@@ -125,7 +126,7 @@ export class PodCollector {
 
 /** Reports whether a pod without a network in this boot left nothing in one before, such as an address. */
 async function isFree({ directory }: PodPlace): Promise<boolean> {
-  const networks = (await namesIn(join(directory, "net"))).filter((name) => /^\d+-/.test(name));
+  const networks = (await listOptional(join(directory, "net"))).filter((name) => /^\d+-/.test(name));
   return networks.length === 0 || ((await readText(join(directory, POD_FILES.freeNetworks))) ?? "") !== "";
 }
 

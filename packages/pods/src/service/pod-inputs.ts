@@ -1,6 +1,7 @@
 import { mkdir, readFile, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { syncPath } from "@keelson/host/files";
+import { isMissing } from "@keelson/host/optional";
 import { readUserFiles } from "@keelson/images";
 import type { Logger } from "@keelson/types";
 import { type PlanInput, requestedName } from "../core/make-plan.ts";
@@ -9,7 +10,6 @@ import type { PlanImage } from "../core/plan-app.ts";
 import { type AppRequest, type PodRequest, pullSecurity } from "../core/request.ts";
 import { parseVariablesFile } from "../core/variables-file.ts";
 import { NetworkError, PodError, RequestError } from "../errors.ts";
-import { isNotFound } from "./files.ts";
 import type { ImageSource, RuntimeImage } from "./images.ts";
 import type { PodStore } from "./pod-store.ts";
 import { networkFiles } from "./unit-inputs.ts";
@@ -142,7 +142,7 @@ export async function loadNetworks(
   const files: NetworkFile[] = [];
   for (const [, path] of [...paths].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     const content = await readFile(path, "utf8").catch((error: unknown) =>
-      isNotFound(error) ? "" : new NetworkError(`${path} cannot be read`, { path }, { cause: error }),
+      isMissing(error) ? "" : new NetworkError(`${path} cannot be read`, { path }, { cause: error }),
     );
     files.push({ path, content });
   }

@@ -1,4 +1,6 @@
 import { join } from "node:path";
+import { listOptional } from "@keelson/host/optional";
+import { readBootId } from "@keelson/host/proc";
 import { addressesOf } from "../core/cni.ts";
 import { type HealthReport, parseHealthReport } from "../core/health-file.ts";
 import type { PodPlan } from "../core/plan.ts";
@@ -14,9 +16,9 @@ import {
 } from "../core/state.ts";
 import { containerId } from "../core/unit-names.ts";
 import { PodError } from "../errors.ts";
-import { modifiedAtMs, namesIn, readText } from "./files.ts";
-import { type PodPlace, type PodStore } from "./pod-store.ts";
-import { bootId, isAlive } from "./process.ts";
+import { modifiedAtMs, readText } from "./files.ts";
+import type { PodPlace, PodStore } from "./pod-store.ts";
+import { isAlive } from "./process.ts";
 import type { ServiceManager } from "./systemd.ts";
 
 /** A pod as shown by `rkt list` and `rkt status`. */
@@ -112,7 +114,7 @@ export class PodReader {
 
   async #networks(uuid: string): Promise<PodStatus["networks"]> {
     const directory = join(this.#runDirectory, "net", uuid);
-    const found = (await namesIn(directory)).map(async (name) => {
+    const found = (await listOptional(directory)).map(async (name) => {
       const result = (await readText(join(directory, name)).catch(() => undefined)) ?? "";
       return { name: name.replace(/^\d+-/, ""), ips: addressesOf(result) };
     });
@@ -130,7 +132,7 @@ export class PodReader {
       phase: pod.place.phase,
       isBeingPrepared: pod.isBeingPrepared,
       ...(pod.run === undefined ? {} : { run: pod.run }),
-      bootId: bootId(),
+      bootId: readBootId(),
       isProcessAlive: pod.run?.process !== undefined && isAlive(pod.run.process),
       services,
       ends,

@@ -1,6 +1,8 @@
 import { chmod, chown, lstat, mkdir, readlink, rename, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { createFile, makeDirectories, replaceFile, syncPath } from "@keelson/host/files";
+import { isMissing, listOptional } from "@keelson/host/optional";
+import { readBootId } from "@keelson/host/proc";
 import { parseJsonObject } from "@keelson/types";
 import type { PodFile } from "../core/container-files.ts";
 import { containerNames } from "../core/names.ts";
@@ -9,8 +11,8 @@ import type { PodDirectory, PodLayout } from "../core/pod-files.ts";
 import { appFile } from "../core/start-files.ts";
 import { type EndRecord, PHASES, type Phase, parseEnd, type RunRecord } from "../core/state.ts";
 import { PlanError, PodError } from "../errors.ts";
-import { isNotFound, isThere, moveDirectory, namesIn, readText, replaceLink } from "./files.ts";
-import { bootId, isAlive, ownProcess, type ProcessKey } from "./process.ts";
+import { isThere, moveDirectory, readText, replaceLink } from "./files.ts";
+import { isAlive, ownProcess, type ProcessKey } from "./process.ts";
 
 /** Directory and phase of a pod. */
 export interface PodPlace {
@@ -53,7 +55,7 @@ export class PodStore {
   async list(): Promise<PodPlace[]> {
     const places = new Map<string, PodPlace>();
     for (const phase of PHASES) {
-      for (const uuid of await namesIn(join(this.root, "pods", phase))) {
+      for (const uuid of await listOptional(join(this.root, "pods", phase))) {
         const place = UUID.test(uuid) ? await this.#place(phase, uuid) : undefined;
         if (place !== undefined) places.set(uuid, place);
       }
@@ -128,7 +130,7 @@ export class PodStore {
       const { ctimeMs } = await lstat(directory);
       return { uuid, phase, directory, sinceMs: ctimeMs };
     } catch (error) {
-      if (isNotFound(error)) return undefined;
+      if (isMissing(error)) return undefined;
       throw error;
     }
   }
@@ -138,7 +140,7 @@ export class PodStore {
     const embryo = this.path("embryo", uuid);
     await mkdir(embryo, { mode: 0o711 });
     onStep("embryo");
-    const owner = `${JSON.stringify({ ...ownProcess(), bootId: bootId() })}\n`;
+    const owner = `${JSON.stringify({ ...ownProcess(), bootId: readBootId() })}\n`;
     await createFile(join(embryo, "preparing.json"), owner, { mode: 0o600, syncDirectory: false });
     onStep("embryo-locked");
     await moveDirectory(embryo, this.path("prepare", uuid));
@@ -171,7 +173,7 @@ export class PodStore {
     const text = await readText(join(place.directory, "preparing.json"));
     if (text === undefined) return false;
     const owner = parseJsonObject(text) as (ProcessKey & { bootId: string }) | undefined;
-    return owner?.bootId === bootId() && isAlive(owner);
+    return owner?.bootId === readBootId() && isAlive(owner);
   }
 
   /** Reads a pod's plan, also when the pod has changed its phase since. @throws PlanError when it is missing or invalid */
@@ -207,7 +209,7 @@ export class PodStore {
       return UUID.test(uuid) ? uuid : undefined;
     } catch (error) {
       if (
-        isNotFound(error) ||
+        isMissing(error) ||
         (error instanceof Error && "code" in error && (error.code === "EINVAL" || error.code === "ENAMETOOLONG"))
       )
         return undefined;
@@ -245,7 +247,7 @@ export class PodStore {
   /** Returns all names with the uuids of their pods. */
   async names(): Promise<Map<string, string>> {
     const result = new Map<string, string>();
-    for (const name of await namesIn(join(this.root, "pods", "named"))) {
+    for (const name of await listOptional(join(this.root, "pods", "named"))) {
       const uuid = await this.named(name);
       if (uuid !== undefined) result.set(name, uuid);
     }
@@ -262,7 +264,7 @@ export class PodStore {
       try {
         await rename(place.directory, doomed);
       } catch (error) {
-        if (!isNotFound(error)) throw error;
+        if (!isMissing(error)) throw error;
       }
     }
     await rm(doomed, { recursive: true, force: true });

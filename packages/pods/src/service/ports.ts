@@ -4,11 +4,12 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { isMissing } from "@keelson/host/optional";
 import type { PodPlan } from "../core/plan.ts";
 import { findSharedPort, formatPort, type PublishedPort, publishedPorts } from "../core/ports.ts";
 import { POD_FILES } from "../core/start-files.ts";
 import { PodError } from "../errors.ts";
-import { isNotFound, readText } from "./files.ts";
+import { readText } from "./files.ts";
 import type { PodPlace, PodStore } from "./pod-store.ts";
 import { NEVER_CURRENT } from "./unit-inputs.ts";
 
@@ -81,7 +82,7 @@ async function outdate(directory: string): Promise<void> {
     await replaceFile(path, `${text}${NEVER_CURRENT}\n`, { mode: 0o600 });
   } catch (error) {
     // The pod was removed meanwhile.
-    if (!isNotFound(error)) throw error;
+    if (!isMissing(error)) throw error;
   }
 }
 

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import { readBootId } from "@keelson/host/proc";
 import { canPublish } from "../core/cni.ts";
 import type { PodFile } from "../core/container-files.ts";
 import { makePlan } from "../core/make-plan.ts";
@@ -8,14 +9,13 @@ import type { PodPlan } from "../core/plan.ts";
 import type { PlanImage } from "../core/plan-app.ts";
 import { podLayout } from "../core/pod-files.ts";
 import { parsePodName } from "../core/pod-flags.ts";
-import { type PodRequest } from "../core/request.ts";
+import type { PodRequest } from "../core/request.ts";
 import { NetworkError, PodError, RequestError } from "../errors.ts";
 import { type IdReservation, reserveIds } from "./free-ids.ts";
 import { findTimezone, withLocalFiles } from "./local-files.ts";
 import { adoptVolumes, fillVolumes, makeNullDevices } from "./new-volumes.ts";
 import { findImages, type InputContext, planImage, readMachine } from "./pod-inputs.ts";
 import type { PodStore } from "./pod-store.ts";
-import { bootId } from "./process.ts";
 import { imageInputs, readInputs, unitFiles } from "./unit-inputs.ts";
 
 /** Environment of {@link preparePod}. */
@@ -159,7 +159,7 @@ async function takeUnit(
   await pods.writeRunRecord(directory, {
     mode: "unit",
     services: { [app?.name ?? "network"]: `${name}.service` },
-    bootId: bootId(),
+    bootId: readBootId(),
     startedAtMs: Date.now(),
     ...(environment["INVOCATION_ID"] === undefined ? {} : { preparedBy: environment["INVOCATION_ID"] }),
   });

@@ -27,11 +27,6 @@ export async function hasEnded(key: ProcessKey, timeoutMs: number): Promise<bool
   return true;
 }
 
-/** Returns the kernel's id of this boot. */
-export function bootId(): string {
-  return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
-}
-
 /** Returns the service whose main process this is, if any. Source: systemd.exec(5), SYSTEMD_EXEC_PID. */
 export function ownService(
   environment: Readonly<Record<string, string | undefined>>,

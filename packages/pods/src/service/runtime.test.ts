@@ -1,5 +1,6 @@
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { readBootId } from "@keelson/host/proc";
 import { buildLayer, makeTar } from "@keelson/oci/testing";
 import { type TempDir, tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
@@ -12,13 +13,13 @@ import { containerId } from "../core/unit-names.ts";
 import { updateTargets } from "./auto-update.ts";
 import type { ImageSource } from "./images.ts";
 import type { PrepareOptions } from "./prepare.ts";
-import { bootId, ownProcess } from "./process.ts";
+import { ownProcess } from "./process.ts";
 import { PodRuntime } from "./runtime.ts";
 import type { ServiceManager } from "./systemd.ts";
 
 const NOW = { graceMs: 0, preparedMs: 0, isMarkOnly: false };
 const RECORD = { mode: "foreground", services: { one: "web.service" }, startedAtMs: 1 } as const;
-const RUNNING: RunRecord = { ...RECORD, bootId: bootId(), process: ownProcess() };
+const RUNNING: RunRecord = { ...RECORD, bootId: readBootId(), process: ownProcess() };
 const UNIT: RunRecord = { ...RUNNING, mode: "unit" };
 const ENDED: RunRecord = { ...RECORD, bootId: "earlier" };
 

@@ -3,6 +3,8 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { isMissing, pathExists } from "@keelson/host/optional";
+import { readBootId } from "@keelson/host/proc";
 import { readUserFiles } from "@keelson/images";
 import { type ResolvedUser, resolveUser } from "@keelson/oci";
 import { type Logger, silentLogger } from "@keelson/types";
@@ -15,14 +17,13 @@ import { SCRIPTS } from "../core/start-files.ts";
 import type { RunRecord } from "../core/state.ts";
 import { containerId, serviceName } from "../core/unit-names.ts";
 import { PodError } from "../errors.ts";
-import { isNotFound, isPresent } from "./files.ts";
 import type { ImageSource } from "./images.ts";
 import { type GcSettings, isGarbage, PodCollector, runCrun } from "./pod-collector.ts";
 import { PodReader, type PodStatus } from "./pod-reader.ts";
 import { type PodPlace, PodStore } from "./pod-store.ts";
 import { claimPorts, type PortContext } from "./ports.ts";
 import { type PrepareOptions, preparePod } from "./prepare.ts";
-import { bootId, hasEnded, isAlive, ownProcess, ownService } from "./process.ts";
+import { hasEnded, isAlive, ownProcess, ownService } from "./process.ts";
 import { podUnits, STOP_MS_MAX, startPod } from "./start-pod.ts";
 import type { ServiceManager } from "./systemd.ts";
 import { GENERATED_NETWORKS } from "./unit-inputs.ts";
@@ -115,7 +116,7 @@ export class PodRuntime {
   /** Checks once a boot that the machine has what pods need. */
   async #checkMachine(): Promise<void> {
     const mark = join(this.#runDirectory, "checked");
-    if (await isPresent(mark)) return;
+    if (await pathExists(mark)) return;
     await this.#services.check?.();
     await writeFile(mark, "");
   }
@@ -150,7 +151,7 @@ export class PodRuntime {
     try {
       await this.pods.writeRunRecord(place.directory, record);
     } catch (error) {
-      if (isNotFound(error)) return false;
+      if (isMissing(error)) return false;
       throw error;
     }
     if (!(await this.pods.move(place.uuid, "prepared", "run"))) return false;
@@ -170,7 +171,7 @@ export class PodRuntime {
     const record: RunRecord = {
       mode: "units",
       services,
-      bootId: bootId(),
+      bootId: readBootId(),
       startedAtMs: this.#nowMs(),
       ...(caller === undefined ? {} : { startedBy: caller.name }),
     };
@@ -224,7 +225,7 @@ export class PodRuntime {
     if (!app.isRunning) throw new PodError(`app ${app.name} of pod ${pod.uuid} does not run: the pod is ${pod.state}`);
     const id = containerId(pod.uuid, app.name);
     // A service is active a moment before crun has created its container.
-    if (app.pid !== undefined && !(await isPresent(join(this.#runDirectory, "crun", id, "status")))) {
+    if (app.pid !== undefined && !(await pathExists(join(this.#runDirectory, "crun", id, "status")))) {
       await sleep(50);
       return await this.runningApp(pod.uuid, app.name);
     }

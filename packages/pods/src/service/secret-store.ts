@@ -2,9 +2,10 @@ import { randomBytes } from "node:crypto";
 import { readFile, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { createFile, makeDirectories, syncPath } from "@keelson/host/files";
+import { listOptional } from "@keelson/host/optional";
 import { parseSecretName, variableText } from "../core/secret.ts";
 import { SecretError } from "../errors.ts";
-import { isThere, modifiedAtMs, namesIn, readText, replaceLink } from "./files.ts";
+import { isThere, modifiedAtMs, readText, replaceLink } from "./files.ts";
 import { type MachineCipher, systemdCreds } from "./systemd-creds.ts";
 
 /** `systemd-creds` encrypts with the machine's key, `file` does not encrypt. */
@@ -92,7 +93,7 @@ export class SecretStore {
 
   /** Returns all secrets, sorted by name. */
   async list(): Promise<SecretRecord[]> {
-    const names = await namesIn(join(this.#root, "names"));
+    const names = await listOptional(join(this.#root, "names"));
     const records = await Promise.all(names.map(async (name) => await this.#read(join("names", name))));
     // An interrupted replacement leaves a link with another name than its secret.
     return records.filter((record, i) => record !== undefined && record.name === names[i]) as SecretRecord[];
@@ -165,7 +166,7 @@ export class SecretStore {
   /** Removes versions that interrupted commands left. */
   async #collect(): Promise<void> {
     const named = new Set((await this.list()).map(({ id }) => id));
-    for (const id of await namesIn(join(this.#root, "versions"))) {
+    for (const id of await listOptional(join(this.#root, "versions"))) {
       const changedAtMs = await modifiedAtMs(join(this.#root, "versions", id));
       if (!named.has(id) && changedAtMs !== undefined && changedAtMs < this.#nowMs() - LEFTOVER_MS)
         await this.#removeVersion(id);

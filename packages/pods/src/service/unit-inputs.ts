@@ -1,17 +1,17 @@
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
+import { listOptional, pathExists } from "@keelson/host/optional";
 import { StoreLayout } from "@keelson/images/internal";
 import type { PodFile } from "../core/container-files.ts";
 import type { PodRequest } from "../core/request.ts";
 import { POD_FILES } from "../core/start-files.ts";
-import { isPresent, namesIn } from "./files.ts";
 import type { RuntimeImage } from "./images.ts";
 import { INIT_PATH, zoneFile } from "./local-files.ts";
 
 /** Paths of the network configurations in a directory. */
 export async function networkFiles(directory: string): Promise<string[]> {
-  return (await namesIn(directory))
+  return (await listOptional(directory))
     .filter((name) => /\.(conf|conflist)$/.test(name))
     .map((name) => join(directory, name));
 }
@@ -55,7 +55,7 @@ export async function readInputs(
     ...(request.networkOf === undefined ? [] : [join(root, "pods/named", request.networkOf, "plan.json")]),
   ];
   const paths = [...files, ...names, ...networks.flat(), ...generated];
-  for (const path of optional) if (await isPresent(path)) paths.push(path);
+  for (const path of optional) if (await pathExists(path)) paths.push(path);
   const devices = request.apps
     .flatMap((app) => app.devices ?? [])
     .filter(({ isOptional }) => isOptional)
@@ -68,7 +68,7 @@ export async function readInputs(
     directories: directories.map((directory, i) => `${networks[i]?.length ?? 0} ${directory}`),
     devices: [
       ...(await Promise.all(
-        devices.map(async (source) => `${(await isPresent(source)) ? "present" : "absent"} ${source}`),
+        devices.map(async (source) => `${(await pathExists(source)) ? "present" : "absent"} ${source}`),
       )),
       ...(request.pullPolicy === "always" ? [NEVER_CURRENT] : []),
     ],

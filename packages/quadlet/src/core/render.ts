@@ -5,10 +5,10 @@ import { parseContainerFile, type QuadletOptions } from "./parse.ts";
 import { commandLine } from "./resource.ts";
 import { placeOf } from "./section.ts";
 
-/** Time limit of a start, which may have to pull the image. */
+/** Timeout of a start, which may have to pull the image. */
 const START_TIMEOUT = "15min";
 /**
- * Time limit of rt-kill, which implements StopTimeout=, and rt-stop together. It is all that ends an app that ignores SIGTERM before the service has
+ * Timeout of rt-kill, which implements StopTimeout=, and rt-stop together. It is all that ends an app that ignores SIGTERM before the service has
  * started, as with Notify=healthy, because systemd runs no ExecStop= then.
  */
 const STOP_TIMEOUT = "70s";

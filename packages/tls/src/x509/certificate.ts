@@ -40,7 +40,7 @@ export class Certificate {
     this.#x509 = x509;
   }
 
-  /** Node's object for the certificate, which has its key. Created at its first use, because of hundreds of public authorities few are needed. */
+  /** Node's object for the certificate, which has its key. Created at its first use, because of hundreds of public CAs few are needed. */
   get x509(): X509Certificate {
     this.#x509 ??= new X509Certificate(this.der);
     return this.#x509;

@@ -16,7 +16,7 @@ export interface Extensions {
   readonly unknownCritical: readonly string[];
 }
 
-/** Critical extensions without an effect here: key identifiers, policies, revocation, access to the authority. Go ignores them, too. */
+/** Critical extensions without an effect here: key identifiers, policies, revocation, access to the CA. Go ignores them, too. */
 const IGNORED: ReadonlySet<string> = new Set(["2.5.29.14", "2.5.29.31", "2.5.29.32", "2.5.29.35", "1.3.6.1.5.5.7.1.1"]);
 /** The bit keyCertSign in the first byte of KeyUsage. */
 const KEY_CERT_SIGN = 0x04;

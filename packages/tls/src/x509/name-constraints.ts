@@ -2,7 +2,7 @@ import { addressText } from "./address-text.ts";
 import { type DerElement, DerError, elementsOf } from "./der.ts";
 import { type AlternativeNames, asciiOf, NAME_TAG } from "./general-name.ts";
 
-/** Names that an authority may sign for (RFC 5280 section 4.2.1.10). */
+/** Names that a CA may sign for (RFC 5280 section 4.2.1.10). */
 export interface NameConstraints {
   readonly permitted: Subtrees;
   readonly excluded: Subtrees;
@@ -45,7 +45,7 @@ function subtrees(names: readonly (DerElement | undefined)[]): Subtrees {
   return { dns: texts(NAME_TAG.dns), ips, emails: texts(NAME_TAG.email), uris: texts(NAME_TAG.uri) };
 }
 
-/** Returns the reason why an authority with these constraints must not have signed for one of the names, or undefined. */
+/** Returns the reason why a CA with these constraints must not have signed for one of the names, or undefined. */
 export function violation({ permitted, excluded }: NameConstraints, names: AlternativeNames): string | undefined {
   const check = <N, C>(
     kind: string,

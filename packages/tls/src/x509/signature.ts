@@ -49,8 +49,8 @@ export function keyProblem({ x509 }: Certificate): string | undefined {
 /** Returns why `parent` has not signed `child`, or undefined if it has (Go: CheckSignatureFrom). */
 export function signatureProblem(child: Certificate, parent: Certificate): string | undefined {
   const { basicConstraints, canSign } = parent.extensions;
-  const isAuthority = basicConstraints === undefined ? parent.version !== 3 : basicConstraints.isCa;
-  if (!isAuthority || canSign === false) {
+  const isCa = basicConstraints === undefined ? parent.version !== 3 : basicConstraints.isCa;
+  if (!isCa || canSign === false) {
     return "x509: invalid signature: parent certificate cannot sign this kind of certificate";
   }
   const [id, parameters] = child.signatureAlgorithm;
@@ -62,7 +62,7 @@ export function signatureProblem(child: Certificate, parent: Certificate): strin
   }
   const key = keyOf(parent.x509);
   if (key === undefined || keyProblem(parent) !== undefined || key.asymmetricKeyType !== keyType) {
-    return "x509: cannot verify signature: the key of the authority does not fit";
+    return "x509: cannot verify signature: the key of the CA does not fit";
   }
   return child.x509.verify(key) ? undefined : "x509: invalid signature";
 }

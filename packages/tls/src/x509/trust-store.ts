@@ -23,18 +23,18 @@ export class TrustStore {
     return same.some(({ der }) => der.equals(certificate.der));
   }
 
-  /** Returns all certificates whose name is that of the issuer. Several authorities may have one name, as after a change of the key. */
+  /** Returns all certificates whose name is that of the issuer. Several CAs may have one name, as after a change of the key. */
   issuersOf(certificate: Certificate): readonly Certificate[] {
     return this.#bySubject.get(certificate.issuer.toString("latin1")) ?? [];
   }
 }
 
-let publicAuthorities: TrustStore | undefined;
+let publicCas: TrustStore | undefined;
 
-/** Returns the authorities of Node and of the system, for connections without a CA file. */
+/** Returns the CAs of Node and of the system, for connections without a CA file. */
 export function publicTrust(): TrustStore {
-  publicAuthorities ??= new TrustStore(readable([...getCACertificates("default"), ...getCACertificates("system")]));
-  return publicAuthorities;
+  publicCas ??= new TrustStore(readable([...getCACertificates("default"), ...getCACertificates("system")]));
+  return publicCas;
 }
 
 /** One malformed certificate of a distribution must not disable all others. */
@@ -43,7 +43,7 @@ function* readable(pems: readonly string[]): Iterable<Certificate> {
     try {
       yield* certificatesOf(pem);
     } catch {
-      // Nothing that this authority has signed is trusted.
+      // Nothing that this CA has signed is trusted.
     }
   }
 }

@@ -31,17 +31,17 @@ interface Search {
   readonly options: VerifyOptions;
   readonly intermediates: TrustStore;
   checks: number;
-  /** Why the first authority with the right name has not signed the certificate before it. */
+  /** Why the first CA with the right name has not signed the certificate before it. */
   hint: string | undefined;
-  /** Why the last authority that has signed is not valid. */
+  /** Why the last CA that has signed is not valid. */
   invalid: string | undefined;
   /** A chain leads to a trust anchor, but does not permit the purpose. */
   isForOthers: boolean;
 }
 
 /**
- * Verifies a certificate as Go's crypto/x509 does (Certificate.Verify): tries each chain to a trust anchor, through each authority whose name fits.
- * OpenSSL, and so Node, would take the first authority only, want a self-signed end of the chain, and apply rules for the key usage that Go
+ * Verifies a certificate as Go's crypto/x509 does (Certificate.Verify): tries each chain to a trust anchor, through each CA whose name fits.
+ * OpenSSL, and so Node, would take the first CA only, want a self-signed end of the chain, and apply rules for the key usage that Go
  * does not have.
  * @param sent the certificate, and those that the other side sent with it
  * @throws {CertificateError}
@@ -128,7 +128,7 @@ function ownProblem({ extensions, x509 }: Certificate, nowMs: number): string | 
   return `x509: certificate has expired or is not yet valid: ${detail}`;
 }
 
-/** Reports whether two certificates are for the same key and names, such as those of authorities that signed each other. */
+/** Reports whether two certificates are for the same key and names, such as those of CAs that signed each other. */
 function isSame(a: Certificate, b: Certificate): boolean {
   return (
     a.subject.equals(b.subject) &&

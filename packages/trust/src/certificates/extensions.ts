@@ -9,18 +9,18 @@ const TRUE = element(TAG.boolean, Buffer.from([0xff]));
 export interface ExtensionOptions {
   readonly publicKey: KeyObject;
   readonly issuerKey: KeyObject;
-  readonly isAuthority: boolean;
+  readonly isCa: boolean;
   readonly purposes: readonly (keyof typeof PURPOSES)[];
   /** Host names and IP addresses. */
   readonly hosts: readonly string[];
 }
 
 /** Returns the extensions of a certificate, as `openssl verify -x509_strict` wants them. */
-export function extensionsOf({ publicKey, issuerKey, isAuthority, purposes, hosts }: ExtensionOptions): Buffer[] {
+export function extensionsOf({ publicKey, issuerKey, isCa, purposes, hosts }: ExtensionOptions): Buffer[] {
   // keyCertSign and cRLSign, or digitalSignature.
-  const usage = isAuthority ? bits(1, Buffer.from([0b0000_0110])) : bits(7, Buffer.from([0b1000_0000]));
+  const usage = isCa ? bits(1, Buffer.from([0b0000_0110])) : bits(7, Buffer.from([0b1000_0000]));
   const list = [
-    extension("2.5.29.19", element(TAG.sequence, ...(isAuthority ? [TRUE] : [])), true),
+    extension("2.5.29.19", element(TAG.sequence, ...(isCa ? [TRUE] : [])), true),
     extension("2.5.29.15", usage, true),
     extension("2.5.29.14", element(TAG.octetString, identifierOf(publicKey))),
     extension("2.5.29.35", element(TAG.sequence, element(0x80, identifierOf(issuerKey)))),

@@ -10,7 +10,7 @@ export interface KeyPair {
 }
 
 /** What a certificate states about a key. */
-export interface Statement extends Pick<ExtensionOptions, "isAuthority" | "purposes" | "hosts"> {
+export interface Statement extends Pick<ExtensionOptions, "isCa" | "purposes" | "hosts"> {
   readonly name: string;
   /** Organization: the role of a machine or user. */
   readonly organization?: string;

@@ -19,7 +19,7 @@ const KEY = /-----BEGIN ENCRYPTED PRIVATE KEY-----[^-]+-----END ENCRYPTED PRIVAT
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/;
 
 /**
- * Returns the recovery file: the authority with its key under a passphrase, as PKCS #8 with scrypt (RFC 7914), which `openssl pkey` can open, too.
+ * Returns the recovery file: the CA with its key under a passphrase, as PKCS #8 with scrypt (RFC 7914), which `openssl pkey` can open, too.
  * @throws TrustError if the passphrase is too short
  */
 export function encodeRecovery({ certificate, key }: KeyPair, passphrase: string): string {

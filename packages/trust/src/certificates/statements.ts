@@ -1,5 +1,6 @@
 import { createPublicKey, type KeyObject, X509Certificate } from "node:crypto";
 import { commonName } from "@keelson/tls";
+import { SERVER_ORGANIZATION } from "../core/released.ts";
 import { type Caller, isMachineRole } from "../core/roles.ts";
 import { issue, type KeyPair } from "./issue.ts";
 
@@ -8,22 +9,22 @@ const DAY_MS = 86_400_000;
 const EARLY_MS = 3_600_000;
 /** Validity of the certificates of machines and users, which are renewed each day. */
 export const CERTIFICATE_DAYS = 7;
-const AUTHORITY_DAYS = 3_653;
+const CA_DAYS = 3_653;
 /** Means that there is no end (RFC 5280 section 4.1.2.5). */
 const NEVER = new Date("9999-12-31T23:59:59Z");
 
-const AUTHORITY = { isAuthority: true, purposes: [], hosts: [] } as const;
+const CA = { isCa: true, purposes: [], hosts: [] } as const;
 
-/** Returns the certificate of a new authority, which lasts ten years. */
-export function authorityCertificate(name: string, key: string, nowMs: number): string {
-  return issue({ own: key }, createPublicKey(key), { ...AUTHORITY, name, ...validity(nowMs, AUTHORITY_DAYS) });
+/** Returns the certificate of a new CA, which lasts ten years. */
+export function caCertificate(name: string, key: string, nowMs: number): string {
+  return issue({ own: key }, createPublicKey(key), { ...CA, name, ...validity(nowMs, CA_DAYS) });
 }
 
-/** Returns the certificate of an authority, signed by the one before it, for those that know only that one. */
-export function linkCertificate(before: KeyPair, authority: string): string {
-  const { publicKey, validFromDate: from, validToDate: until } = new X509Certificate(authority);
-  const name = nameOf(authority);
-  return issue({ issuer: before }, publicKey, { ...AUTHORITY, name, from, until });
+/** Returns the certificate of a CA, signed by the one before it, for those that know only that one. */
+export function linkCertificate(before: KeyPair, ca: string): string {
+  const { publicKey, validFromDate: from, validToDate: until } = new X509Certificate(ca);
+  const name = nameOf(ca);
+  return issue({ issuer: before }, publicKey, { ...CA, name, from, until });
 }
 
 /** Returns the certificate that states who a key belongs to. Users get one for clients only, and no hosts. */
@@ -35,9 +36,9 @@ export function memberCertificate(
   const isMachine = isMachineRole(role);
   return issue({ issuer }, publicKey, {
     name,
-    organization: role,
+    organization: role === "server" ? SERVER_ORGANIZATION : role,
     unit: machineId,
-    isAuthority: false,
+    isCa: false,
     purposes: isMachine ? ["server", "client"] : ["client"],
     hosts: isMachine ? hosts : [],
     ...validity(nowMs, days),
@@ -55,13 +56,13 @@ export interface MemberOptions extends Caller {
 /** Returns a certificate with which a machine or user without one shows its key. It states nothing, and never ends. */
 export function bareCertificate(name: string, key: string): string {
   const dates = { from: new Date(0), until: NEVER };
-  const statement = { name, isAuthority: false, purposes: ["server", "client"], hosts: [], ...dates } as const;
+  const statement = { name, isCa: false, purposes: ["server", "client"], hosts: [], ...dates } as const;
   return issue({ own: key }, createPublicKey(key), statement);
 }
 
-/** Returns the name of an authority, which is that of its cluster. */
-export function nameOf(authority: string): string {
-  return commonName(new X509Certificate(authority));
+/** Returns the name of a CA, which is that of its cluster. */
+export function nameOf(ca: string): string {
+  return commonName(new X509Certificate(ca));
 }
 
 function validity(nowMs: number, days: number): { from: Date; until: Date } {

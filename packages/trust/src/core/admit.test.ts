@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import type { CertificateRequest } from "./admit.ts";
 import { liveKeys } from "./members.ts";
 import type { Role } from "./roles.ts";
-import { foundedCluster, idOf, type LittleCluster } from "./testing/little-cluster.ts";
+import { bootstrappedCluster, idOf, type LittleCluster } from "./testing/little-cluster.ts";
 
 /** Asks m1 for a certificate, and returns what the answer says. */
 function ask(
@@ -17,7 +17,7 @@ function ask(
 }
 
 function withToken(role: Role, name?: string, uses?: number): LittleCluster {
-  const cluster = foundedCluster();
+  const cluster = bootstrappedCluster();
   cluster.token("t", role, name, uses);
   return cluster;
 }
@@ -46,18 +46,14 @@ it.each([
     { use: "t", name: "m1" },
     "there is another machine m1; for a machine that has lost",
   ],
-  [
-    "as a person",
-    { use: "t", name: "bob", isMachine: false },
-    "the token is for a machine; use it in the settings of a",
-  ],
+  ["as a person", { use: "t", name: "bob", isMachine: false }, "the token is for a machine; use it in osctl join"],
 ])("refuses a stranger %s", (_title, request, why) => {
   const cluster = withToken("worker");
   expect(ask(cluster, "k", request)).toContain(why);
   expect(cluster.view.keys.size).toBe(2);
 });
 
-it("refuses an expired token by the clock of the voter", () => {
+it("refuses an expired token by the clock of the server", () => {
   const cluster = withToken("worker");
   cluster.pass(1);
   expect(ask(cluster, "k", { name: "w1", use: "t" })).toBe("the token has expired; osctl token makes another one");
@@ -80,10 +76,10 @@ it("notes the certificates of users, who may have several keys", () => {
   for (const key of ["desk", "laptop"]) expect(ask(cluster, key)).toBe("bob was removed from the cluster");
 });
 
-it("admits an admin whom the authority's key has introduced, and nobody else", () => {
-  const cluster = foundedCluster();
+it("admits an admin whom the CA's key has introduced, and nobody else", () => {
+  const cluster = bootstrappedCluster();
   const introduced = (role: Role) => ({ isMachine: false, introduced: { name: "eve", role } });
-  expect(ask(cluster, "k", introduced("voter"))).toContain("this key is unknown");
+  expect(ask(cluster, "k", introduced("server"))).toContain("this key is unknown");
   expect(ask(cluster, "k", introduced("admin"))).toBe("eve admin");
 });
 

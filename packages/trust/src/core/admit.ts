@@ -4,7 +4,7 @@ import { isName, type KeyId } from "./ids.ts";
 import { admission, liveKeys, machinesNamed, whyOtherRole } from "./members.ts";
 import type { KeyRecord, TokenRecord } from "./records.ts";
 import { type Caller, isMachineRole } from "./roles.ts";
-import { AUTHORITIES_KEY, KEYS_PREFIX, put, SEEN_PREFIX, TOKENS_PREFIX, type TrustView, unchanged } from "./view.ts";
+import { CA_BUNDLE_KEY, KEYS_PREFIX, put, SEEN_PREFIX, TOKENS_PREFIX, type TrustView, unchanged } from "./view.ts";
 
 const DAY_MS = 86_400_000;
 const USUAL_DAYS = 7;
@@ -18,7 +18,7 @@ export interface CertificateRequest {
   readonly name?: string;
   readonly machineId?: string;
   readonly token?: { readonly id: string; readonly hash: string };
-  /** What a valid certificate of the authority says about the caller. The recovery file can make one. */
+  /** What a valid certificate of the CA says about the caller. The recovery file can make one. */
   readonly introduced?: Caller;
 }
 
@@ -40,7 +40,7 @@ export function admit(view: TrustView, request: CertificateRequest, nowMs: numbe
   if (introduced?.role === "admin") {
     const conflict = whyOtherRole(view, introduced.name, introduced.role);
     if (conflict !== undefined) return { refused: "name", message: conflict };
-    const record = { version: 1, ...introduced, sinceMs: nowMs, by: "the authority" } as const;
+    const record = { version: 1, ...introduced, sinceMs: nowMs, by: "the CA" } as const;
     return withReport(view, request.key, record, admission(view, request.key, record), nowMs);
   }
   return join(view, request, nowMs);
@@ -62,7 +62,9 @@ function join(view: TrustView, request: CertificateRequest, nowMs: number): Admi
   const problem = problemOf(found, nowMs);
   if (problem !== undefined) return { refused: "unknown", message: `${problem}; osctl token makes another one` };
   if (isMachineRole(found.role) !== isMachine) {
-    const [kind, use] = isMachine ? ["a user", "osctl login"] : ["a machine", "the settings of a machine"];
+    const [kind, use] = isMachine
+      ? ["a user", "osctl login"]
+      : ["a machine", "osctl join, or the settings of a machine"];
     return { refused: "unknown", message: `the token is for ${kind}; use it in ${use}` };
   }
   const wanted = name ?? found.name;
@@ -82,7 +84,7 @@ function join(view: TrustView, request: CertificateRequest, nowMs: number): Admi
   if (twin !== undefined) {
     return {
       refused: "name",
-      message: `${twin[1].name} has the same /etc/machine-id; make each machine from a new disk`,
+      message: `${twin[1].name} has the same /etc/machine-id; make each machine from a new disk, or give this one a new id`,
     };
   }
   const { role, days } = found;
@@ -111,15 +113,15 @@ function problemOf({ endMs, uses, revokedBy }: TokenRecord, nowMs: number): stri
 }
 
 /**
- * Notes the certificate that a user is about to get. Users do not report, and the authority that signs it must be trusted until it has expired.
+ * Notes the certificate that a user is about to get. Users do not report, and the CA that signs it must be trusted until it has expired.
  */
 function withReport(view: TrustView, id: KeyId, record: KeyRecord, change: Transaction, nowMs: number): Admission {
-  const { authorities } = view;
-  if (authorities === undefined) return { record, transaction: change };
+  const { caBundle } = view;
+  if (caBundle === undefined) return { record, transaction: change };
   const untilMs = nowMs + (record.days ?? USUAL_DAYS) * DAY_MS;
-  const seen = { version: 1, atMs: nowMs, issuer: authorities.issuing, untilMs, trusts: [], holds: [] } as const;
+  const seen = { version: 1, atMs: nowMs, issuer: caBundle.issuing, untilMs, trusts: [], holds: [] } as const;
   const transaction: Transaction = {
-    conditions: [...change.conditions, unchanged(view, AUTHORITIES_KEY)],
+    conditions: [...change.conditions, unchanged(view, CA_BUNDLE_KEY)],
     writes: [...change.writes, put(SEEN_PREFIX + id, seen)],
   };
   return { record, transaction };

@@ -1,10 +1,10 @@
 import type { Condition, Transaction, Write } from "@keelson/coordination";
-import { beginChange } from "./change.ts";
 import { TrustError } from "./errors.ts";
 import { checkName, type KeyId } from "./ids.ts";
 import { whyOtherRole } from "./members.ts";
 import type { TokenRecord } from "./records.ts";
-import { AUTHORITIES_KEY, KEYS_PREFIX, put, TOKENS_PREFIX, type TrustView, unchanged } from "./view.ts";
+import { beginRotation } from "./rotation.ts";
+import { CA_BUNDLE_KEY, KEYS_PREFIX, put, TOKENS_PREFIX, type TrustView, unchanged } from "./view.ts";
 
 /** How long an expired token stays, so that its late use can be explained. */
 const TOKEN_KEPT_MS = 7 * 86_400_000;
@@ -37,44 +37,41 @@ export function addToken(view: TrustView, id: string, record: TokenRecord, { now
   return { conditions: [unchanged(view, TOKENS_PREFIX + id)], writes: [put(TOKENS_PREFIX + id, record), ...removals] };
 }
 
-/** Begins to replace the authority. @throws TrustError if that is under way */
-export function replaceAuthority(view: TrustView, order: Order & { readonly isStolen: boolean }): Transaction {
-  const { change } = view.authorities ?? {};
-  if (change !== undefined && !order.isStolen) {
-    throw new TrustError(
-      "ERR_REFUSED",
-      "the authority is being replaced already; osctl trust status shows the progress",
-    );
+/** Begins to rotate the CA. @throws TrustError if that is under way */
+export function rotateCa(view: TrustView, order: Order & { readonly isCompromised: boolean }): Transaction {
+  const { rotation } = view.caBundle ?? {};
+  if (rotation !== undefined && !order.isCompromised) {
+    throw new TrustError("ERR_REFUSED", "the CA is being rotated already; osctl trust status shows the progress");
   }
-  return beginChange(view, order);
+  return beginRotation(view, order);
 }
 
 /** Notes that an operator has saved the recovery file of a CA. Returns undefined if that changes nothing. */
-export function noteRecoveryFile(view: TrustView, authority: KeyId): Transaction | undefined {
-  const { authorities } = view;
-  if (authorities?.issuing !== authority || authorities.recovery === authority) return undefined;
+export function noteRecoveryFile(view: TrustView, ca: KeyId): Transaction | undefined {
+  const { caBundle } = view;
+  if (caBundle?.issuing !== ca || caBundle.recovery === ca) return undefined;
   return {
-    conditions: [unchanged(view, AUTHORITIES_KEY)],
-    writes: [put(AUTHORITIES_KEY, { ...authorities, recovery: authority })],
+    conditions: [unchanged(view, CA_BUNDLE_KEY)],
+    writes: [put(CA_BUNDLE_KEY, { ...caBundle, recovery: ca })],
   };
 }
 
-/** Goes back to the authority before the present replacement. @throws TrustError */
-export function abortReplacement(view: TrustView, { by, nowMs }: Order): Transaction {
-  const { authorities } = view;
-  const { change } = authorities ?? {};
-  if (authorities === undefined || change === undefined) {
-    throw new TrustError("ERR_REFUSED", "the authority is not being replaced");
+/** Goes back to the CA before the present rotation. @throws TrustError */
+export function abortRotation(view: TrustView, { by, nowMs }: Order): Transaction {
+  const { caBundle } = view;
+  const { rotation } = caBundle ?? {};
+  if (caBundle === undefined || rotation === undefined) {
+    throw new TrustError("ERR_REFUSED", "the CA is not being rotated");
   }
-  if (change.isStolen)
-    throw new TrustError("ERR_REFUSED", "the key of the old authority was stolen; there is no way back to it");
-  const { change: _, ...steady } = authorities;
-  const others = authorities.trusted.filter(({ id }) => id !== change.next);
+  if (rotation.isCompromised)
+    throw new TrustError("ERR_REFUSED", "the key of the old CA was compromised; there is no way back to it");
+  const { rotation: _, ...steady } = caBundle;
+  const others = caBundle.trusted.filter(({ id }) => id !== rotation.next);
   const [old] = others;
-  // Certificates of the new authority are in use, and have to be replaced before it is dropped.
+  // Certificates of the new CA are in use, and have to be replaced before it is dropped.
   const next =
-    change.phase === "renewing" && old !== undefined
-      ? { ...authorities, issuing: old.id, change: { ...change, next: old.id, by, sinceMs: nowMs } }
-      : { ...steady, trusted: others, links: authorities.links.filter(({ to }) => to !== change.next) };
-  return { conditions: [unchanged(view, AUTHORITIES_KEY)], writes: [put(AUTHORITIES_KEY, next)] };
+    rotation.phase === "renewing" && old !== undefined
+      ? { ...caBundle, issuing: old.id, rotation: { ...rotation, next: old.id, by, sinceMs: nowMs } }
+      : { ...steady, trusted: others, links: caBundle.links.filter(({ to }) => to !== rotation.next) };
+  return { conditions: [unchanged(view, CA_BUNDLE_KEY)], writes: [put(CA_BUNDLE_KEY, next)] };
 }

@@ -1,6 +1,6 @@
 import { TrustError } from "./errors.ts";
 
-/** The identity of a machine, a user or an authority: SHA-256 of its public key (SubjectPublicKeyInfo), in base64url. */
+/** The identity of a machine, a user or a CA: SHA-256 of its public key (SubjectPublicKeyInfo), in base64url. */
 export type KeyId = string;
 
 const KEY_ID = /^[\w-]{43}$/;

@@ -37,7 +37,7 @@ export function whyOtherRole(view: TrustView, name: string, role: Role, nowMs?: 
 
 /** Returns the machines that issue certificates. */
 export function serversOf(view: TrustView): Address[] {
-  return liveKeys(view).flatMap(([id, { role }]) => (role === "voter" ? (view.seen.get(id)?.address ?? []) : []));
+  return liveKeys(view).flatMap(([id, { role }]) => (role === "server" ? (view.seen.get(id)?.address ?? []) : []));
 }
 
 /** Returns the keys of machines that have a name. A machine's name belongs to one key at a time, since a machine may write about itself. */

@@ -1,6 +1,6 @@
-import { parseJsonObject } from "@keelson/types";
-import type { Authorities, Authority, Link } from "./authority.ts";
+import type { Ca, CaBundle, Link } from "./ca.ts";
 import { isKeyId, isMachineId, isName, type KeyId } from "./ids.ts";
+import { parseReleased } from "./released.ts";
 import { isRole, type Role } from "./roles.ts";
 import type { Address } from "./token.ts";
 
@@ -22,7 +22,7 @@ export interface KeyRecord extends VersionedRecord {
   readonly revokedMs?: number;
   readonly revokedBy?: string;
   /** Set when a machine's disk was reported as compromised, so that a repeated report does not rotate the CA again. */
-  readonly isStolen?: boolean;
+  readonly isCompromised?: boolean;
   /** Validity of its certificates if it is not the usual one, for programs that cannot renew. */
   readonly days?: number;
   /** A machine's id in fleet. It belongs to one machine at a time, since a worker may write the states of this id. */
@@ -48,49 +48,49 @@ export interface TokenRecord extends VersionedRecord {
   readonly days?: number;
 }
 
-/** The replacement of the authority. */
-export interface Change {
+/** The rotation of the CA. */
+export interface Rotation {
   /**
-   * `making`: a voter has to make the new key. `spreading`: the voters fetch it, and all machines begin to trust it. `renewing`: all certificates are
+   * `making`: a server has to make the new key. `spreading`: the servers fetch it, and all machines begin to trust it. `renewing`: all certificates are
    * replaced.
    */
   readonly phase: "making" | "spreading" | "renewing";
   readonly sinceMs: number;
   readonly by: string;
   /** The old key is in foreign hands: no link is sent, and machines that are away do not delay the change. */
-  readonly isStolen: boolean;
-  /** The new authority; from `spreading` on. */
+  readonly isCompromised: boolean;
+  /** The new CA; from `spreading` on. */
   readonly next?: KeyId;
 }
 
-/** The authorities of the cluster. */
-export interface AuthoritiesRecord extends VersionedRecord, Authorities {
-  readonly change?: Change;
+/** The CAs of the cluster. */
+export interface CaBundleRecord extends VersionedRecord, CaBundle {
+  readonly rotation?: Rotation;
   /** The CA whose recovery file was saved last. Undefined before the first rotation. */
   readonly recovery?: KeyId;
 }
 
-/** What is known of the latest certificate of a key. Machines report it themselves; for users the issuing voter does. */
+/** What is known of the latest certificate of a key. Machines report it themselves; for users the issuing server does. */
 export interface SeenRecord extends VersionedRecord {
   readonly atMs: number;
-  /** The authority that signed the certificate. */
+  /** The CA that signed the certificate. */
   readonly issuer: KeyId;
   readonly untilMs: number;
-  /** Authorities that the machine trusts. */
+  /** CAs that the machine trusts. */
   readonly trusts: readonly KeyId[];
-  /** Authorities whose key it has. */
+  /** CAs whose key it has. */
   readonly holds: readonly KeyId[];
   /** Where the machine's fleetd listens. */
   readonly address?: Address;
 }
 
-/** How far a cluster that was open has come. One without this record has always been closed. */
-export interface Door extends VersionedRecord {
+/** Whether clients need a certificate, in a cluster that began without mTLS. Without this record they do. */
+export interface TlsMode extends VersionedRecord {
   /**
-   * `adopting`: machines get their certificates. `open`: they use them, and other clients still need none. `closing`: closed on trial, until `untilMs`.
-   * `closed`: the operator has confirmed the trial.
+   * `adopting`: machines get their certificates. `optional`: they use them, and other clients still need none. `trial`: they need one, until `untilMs`.
+   * `required`: the operator has confirmed the trial.
    */
-  readonly phase: "adopting" | "open" | "closing" | "closed";
+  readonly phase: "adopting" | "optional" | "trial" | "required";
   readonly untilMs?: number;
   /** Whether programs of a machine itself still need no certificate. */
   readonly keepsLoopback?: boolean;
@@ -104,15 +104,15 @@ export function parseKey(text: string): KeyRecord | undefined {
     by: isText,
     revokedMs: optional(isTime),
     revokedBy: optional(isText),
-    isStolen: optional((value) => typeof value === "boolean"),
+    isCompromised: optional((value) => typeof value === "boolean"),
     days: optional(isTime),
     machineId: optional(isMachineId),
   });
 }
 
-export function parseDoor(text: string): Door | undefined {
-  return checked<Door>(text, {
-    phase: (value) => ["adopting", "open", "closing", "closed"].includes(String(value)),
+export function parseTlsMode(text: string): TlsMode | undefined {
+  return checked<TlsMode>(text, {
+    phase: (value) => ["adopting", "optional", "trial", "required"].includes(String(value)),
     untilMs: optional(isTime),
     keepsLoopback: optional((value) => typeof value === "boolean"),
   });
@@ -132,18 +132,18 @@ export function parseTokenRecord(text: string): TokenRecord | undefined {
   });
 }
 
-export function parseAuthorities(text: string): AuthoritiesRecord | undefined {
-  return checked<AuthoritiesRecord>(text, {
-    trusted: listOf(isAuthority),
+export function parseCaBundle(text: string): CaBundleRecord | undefined {
+  return checked<CaBundleRecord>(text, {
+    trusted: listOf(isCa),
     issuing: isKeyId,
     recovery: optional(isKeyId),
-    links: listOf(shape<Link>({ from: isAuthority, to: isKeyId, certificate: isText })),
-    change: optional(
-      shape<Change>({
+    links: listOf(shape<Link>({ from: isCa, to: isKeyId, certificate: isText })),
+    rotation: optional(
+      shape<Rotation>({
         phase: (value) => value === "making" || value === "spreading" || value === "renewing",
         sinceMs: isTime,
         by: isText,
-        isStolen: (value) => typeof value === "boolean",
+        isCompromised: (value) => typeof value === "boolean",
         next: optional(isKeyId),
       }),
     ),
@@ -166,7 +166,7 @@ type Shape<T> = { readonly [field in Exclude<keyof T, "version">]-?: Check };
 
 /** Returns the record with all of its fields, or undefined if one is wrong or the record needs a later version. */
 function checked<T extends VersionedRecord>(text: string, fields: Shape<T>): T | undefined {
-  const value = parseJsonObject(text);
+  const value = parseReleased(text);
   return value?.["version"] === 1 && shape<T>(fields)(value) ? (value as unknown as T) : undefined;
 }
 
@@ -186,8 +186,8 @@ function listOf(check: Check): Check {
   return (value) => Array.isArray(value) && value.every(check);
 }
 
-function isAuthority(value: unknown): boolean {
-  return shape<Authority>({ id: isKeyId, certificate: isText })(value);
+function isCa(value: unknown): boolean {
+  return shape<Ca>({ id: isKeyId, certificate: isText })(value);
 }
 
 function isText(value: unknown): boolean {

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { liveKeys, usableTokens } from "./members.ts";
 import { planRemoval } from "./removal.ts";
-import { addMachines, foundedCluster, idOf, type LittleCluster } from "./testing/little-cluster.ts";
+import { addMachines, bootstrappedCluster, idOf, type LittleCluster } from "./testing/little-cluster.ts";
 import { put, TOKENS_PREFIX } from "./view.ts";
 
 const tokensOf = ({ view, clock }: LittleCluster) => usableTokens(view, clock.wallMs()).map(([id]) => id);
@@ -11,7 +11,7 @@ const logIn = (cluster: LittleCluster, key: string, id: string) =>
 
 /** Returns a cluster in which the admin bob has the keys desk and laptop. */
 function withBob(): LittleCluster {
-  const cluster = foundedCluster();
+  const cluster = bootstrappedCluster();
   cluster.token("first", "admin", "bob", 2);
   for (const key of ["desk", "laptop"]) logIn(cluster, key, "first");
   return cluster;
@@ -65,7 +65,7 @@ it("revokes one key with its tokens, and with the last key the tokens for the na
 });
 
 it("refuses to revoke the caller's key, and names the command for the other keys", () => {
-  const cluster = foundedCluster();
+  const cluster = bootstrappedCluster();
   expect(() => cluster.remove({ type: "user", name: "ann" })).toThrow("the key that you are using; another admin");
   cluster.ask("m1", { key: idOf("lost"), isMachine: false, introduced: { name: "ann", role: "admin" } });
   expect(() => cluster.remove({ type: "user", name: "ann" })).toThrow("osctl user remove ann --key=lost____");
@@ -74,24 +74,25 @@ it("refuses to revoke the caller's key, and names the command for the other keys
 });
 
 it("removes a name that has only a token, and a token by its id", () => {
-  const cluster = foundedCluster();
+  const cluster = bootstrappedCluster();
   cluster.token("a", "worker", "w1");
   cluster.token("b", "worker", undefined, 5);
   expect(() => cluster.remove({ type: "user", name: "w1" })).toThrow("there is no user w1");
   expect(() => cluster.remove({ type: "token", id: "c" })).toThrow("there is no token c");
-  cluster.remove({ type: "machine", name: "w1", isStolen: false });
+  cluster.remove({ type: "machine", name: "w1", isCompromised: false });
   expect(tokensOf(cluster)).toEqual(["b"]);
   cluster.remove({ type: "token", id: "b" });
   expect(tokensOf(cluster)).toEqual([]);
 });
 
 it("rotates the CA once for a compromised server, also if it was removed before", () => {
-  const cluster = foundedCluster();
-  addMachines(cluster, "voter", "m2");
+  const cluster = bootstrappedCluster();
+  addMachines(cluster, "server", "m2");
   addMachines(cluster, "worker", "w1");
-  const rotates = (name: string, isStolen: boolean) => cluster.remove({ type: "machine", name, isStolen }).rotatesCa;
+  const rotates = (name: string, isCompromised: boolean) =>
+    cluster.remove({ type: "machine", name, isCompromised }).rotatesCa;
   expect([rotates("w1", true), rotates("m2", false), rotates("m2", true)]).toEqual([false, false, true]);
-  expect([cluster.view.authorities?.change?.isStolen, rotates("m2", true)]).toEqual([true, false]);
+  expect([cluster.view.caBundle?.rotation?.isCompromised, rotates("m2", true)]).toEqual([true, false]);
 });
 
 it("deletes all tokens when the CA is compromised", () => {

@@ -1,11 +1,11 @@
 import { type Transaction, TXN_OPS_MAX, type Write } from "@keelson/coordination";
-import { beginChange } from "./change.ts";
 import type { Order } from "./commands.ts";
 import { TrustError } from "./errors.ts";
 import type { KeyId } from "./ids.ts";
 import { liveKeys, revocation, usableTokens } from "./members.ts";
 import type { KeyRecord, TokenRecord } from "./records.ts";
 import { isMachineRole, type Role } from "./roles.ts";
+import { beginRotation } from "./rotation.ts";
 import { KEYS_PREFIX, put, TOKENS_PREFIX, type TrustView } from "./view.ts";
 
 /** Maximum number of records in one transaction. The rest of its operations is for the CA. */
@@ -16,7 +16,7 @@ const KEY_PREFIX_MIN = 4;
 export type RemovalTarget =
   /** With `key`, the start of a key's id, the user keeps the other keys. */
   | { readonly type: "user"; readonly name: string; readonly key?: string | undefined }
-  | { readonly type: "machine"; readonly name: string; readonly isStolen: boolean }
+  | { readonly type: "machine"; readonly name: string; readonly isCompromised: boolean }
   | { readonly type: "token"; readonly id: string }
   /** The key of the CA is compromised. */
   | { readonly type: "ca" };
@@ -50,12 +50,12 @@ interface Selection {
  */
 export function planRemoval(view: TrustView, target: RemovalTarget, order: Order): RemovalPlan {
   const { keys, tokens: selected } = select(view, target, order);
-  const isStolen = target.type === "machine" && target.isStolen;
-  const rotatesCa = target.type === "ca" || (isStolen && keys.some(([, { role }]) => role === "voter"));
+  const isCompromised = target.type === "machine" && target.isCompromised;
+  const rotatesCa = target.type === "ca" || (isCompromised && keys.some(([, { role }]) => role === "server"));
   const tokens = rotatesCa ? usableTokens(view, order.nowMs) : selected;
-  const rotation = rotatesCa ? beginChange(view, { ...order, isStolen: true }) : undefined;
+  const rotation = rotatesCa ? beginRotation(view, { ...order, isCompromised: true }) : undefined;
   const revocations: Write[] = [
-    ...keys.map(([id, one]) => revocation(id, isStolen ? { ...one, isStolen } : one, order.by, order.nowMs)),
+    ...keys.map(([id, one]) => revocation(id, isCompromised ? { ...one, isCompromised } : one, order.by, order.nowMs)),
     ...(rotatesCa ? [] : tokens).map(([id, one]) => put(TOKENS_PREFIX + id, { ...one, uses: 0, revokedBy: order.by })),
   ];
   const writes = [...revocations.slice(0, RECORDS_MAX), ...(rotation?.writes ?? [])];
@@ -92,9 +92,9 @@ function select(view: TrustView, target: RemovalTarget, order: Order): Selection
   const isCreated = ({ by, byKey }: TokenRecord) =>
     // Tokens of earlier versions do not name the key.
     byKey === undefined ? by === name : chosen.some(([id]) => id === byKey);
-  const isStolen = target.type === "machine" && target.isStolen;
+  const isCompromised = target.type === "machine" && target.isCompromised;
   return {
-    keys: isStolen ? chosen.filter(([, record]) => record.isStolen !== true) : live,
+    keys: isCompromised ? chosen.filter(([, record]) => record.isCompromised !== true) : live,
     tokens: usable.filter(([, token]) => isCreated(token) || (!isLeft && isNamed(token))),
   };
 }
@@ -117,9 +117,9 @@ function checkNotOwn(live: readonly Key[], named: readonly Key[], { key }: Order
 }
 
 function checkNotLastServer(view: TrustView, live: readonly Key[]): void {
-  const name = live.find(([, { role }]) => role === "voter")?.[1].name;
-  if (name === undefined || liveKeys(view).some(([, other]) => other.role === "voter" && other.name !== name)) return;
-  throw refuse(`${name} is the only machine that can issue certificates; add another voter first`);
+  const name = live.find(([, { role }]) => role === "server")?.[1].name;
+  if (name === undefined || liveKeys(view).some(([, other]) => other.role === "server" && other.name !== name)) return;
+  throw refuse(`${name} is the only machine that can issue certificates; add another server first`);
 }
 
 function refuse(why: string): TrustError {

@@ -15,7 +15,7 @@ const ACTIONS: readonly Action[] = [
   "machine-write",
   "trust",
   "trust-report",
-  "authority-key",
+  "ca-key",
 ];
 
 const allowed = (role: Role, machine?: string) =>
@@ -27,7 +27,7 @@ it("allows each role what the design lists", () => {
     "operate: status logs unit-run machine-run",
     "admin: status logs unit-texts etcd-read etcd-write unit-run unit-write lock machine-run machine-write trust",
     "worker: status unit-texts lock",
-    `voter: ${ACTIONS.join(" ")}`,
+    `server: ${ACTIONS.join(" ")}`,
   ]);
 });
 
@@ -38,12 +38,8 @@ it("allows a worker to write about itself only", () => {
 
 it.each([
   ["read", "unit-run", "ann has the role read and may not start, stop and move units: this needs the role operate"],
-  [
-    "operate",
-    "unit-write",
-    "ann has the role operate and may not bring in the text of a unit: this needs the role admin",
-  ],
-  ["admin", "authority-key", "ann has the role admin and may not receive the key of the authority: only machines may"],
+  ["operate", "unit-write", "ann has the role operate and may not submit unit files: this needs the role admin"],
+  ["admin", "ca-key", "ann has the role admin and may not receive the key of the CA: only machines may"],
   ["worker", "unit-state", "ann may report the states of units only for itself"],
 ] as const)("explains why %s may not %s", (role, action, why) => {
   expect(whyForbidden({ name: "ann", role }, action, "m2")).toBe(why);
@@ -51,6 +47,6 @@ it.each([
 
 it("refuses an action that the table lacks", () => {
   for (const action of ["reboot-all", "toString", "constructor"]) {
-    expect(whyForbidden({ name: "m1", role: "voter" }, action as Action)).toBe(`nobody may do "${action}"`);
+    expect(whyForbidden({ name: "m1", role: "server" }, action as Action)).toBe(`nobody may do "${action}"`);
   }
 });

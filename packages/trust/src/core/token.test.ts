@@ -2,13 +2,13 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { formatToken, parseToken, type Token } from "./token.ts";
 
-const AUTHORITY = "a".repeat(42).concat("_");
+const CA = "a".repeat(42).concat("_");
 const SECRET = "s3cr-t_".repeat(4).slice(0, 22);
-const TEXT = `keelson1.0badcafe.${SECRET}.${AUTHORITY}@10.0.0.11,m2.example:7000,[fd00::12]`;
+const TEXT = `keelson1.0badcafe.${SECRET}.${CA}@10.0.0.11,m2.example:7000,[fd00::12]`;
 const TOKEN: Token = {
   id: "0badcafe",
   secret: SECRET,
-  authority: AUTHORITY,
+  ca: CA,
   servers: [
     { host: "10.0.0.11", port: 49153 },
     { host: "m2.example", port: 7000 },
@@ -19,7 +19,7 @@ const TOKEN: Token = {
 it("formats a token and parses it again", () => {
   expect(formatToken(TOKEN)).toBe(TEXT);
   expect(parseToken(TEXT)).toEqual(TOKEN);
-  const first = `keelson1.first.${SECRET}.${AUTHORITY}`;
+  const first = `keelson1.first.${SECRET}.${CA}`;
   expect(formatToken(parseToken(first))).toBe(first);
 });
 

@@ -12,13 +12,13 @@ export interface Address {
   readonly port: number;
 }
 
-/** A line for the settings of a machine that joins. Worthless after its uses. */
+/** A line for the settings of a machine that joins. It admits a limited number of machines. */
 export interface Token {
   readonly id: string;
   /** 16 random bytes in base64url. */
   readonly secret: string;
-  /** The cluster's authority. The secret is sent only to a server whose certificate this key has signed. */
-  readonly authority: KeyId;
+  /** The cluster's CA. The secret is sent only to a server whose certificate this key has signed. */
+  readonly ca: KeyId;
   /** Machines that issue certificates. Empty for the first machine. */
   readonly servers: readonly Address[];
 }
@@ -27,9 +27,9 @@ const VARIABLE = /^(?:export\s+)?KEELSON_JOIN\s*=\s*/;
 const SECRET = /^[\w-]{22}$/;
 
 /** Returns the text of a token: `keelson1.ID.SECRET.AUTHORITY@10.0.0.11,10.0.0.12`. */
-export function formatToken({ id, secret, authority, servers }: Token): string {
+export function formatToken({ id, secret, ca, servers }: Token): string {
   const hosts = servers.map(formatAddress).join(",");
-  return `keelson1.${id}.${secret}.${authority}${hosts === "" ? "" : `@${hosts}`}`;
+  return `keelson1.${id}.${secret}.${ca}${hosts === "" ? "" : `@${hosts}`}`;
 }
 
 /** Parses a token as people paste it: also with the name of its variable, quotes or a line break around it. @throws TrustError */
@@ -40,14 +40,23 @@ export function parseToken(text: string): Token {
     .replace(/^(["'])(.*)\1$/, "$2")
     .trim();
   const at = bare.indexOf("@");
-  const [version = "", id = "", secret = "", authority = "", ...more] = (at < 0 ? bare : bare.slice(0, at)).split(".");
+  const [version = "", id = "", secret = "", ca = "", ...more] = (at < 0 ? bare : bare.slice(0, at)).split(".");
   // The messages never contain the text, which has the secret.
   if (!/^keelson\d+$/.test(version)) throw bad("it must begin with keelson1.; osctl token prints one");
   if (version !== "keelson1") throw bad(`it is of a newer version (${version}); update this machine first`);
-  if (!/^(?:first|[0-9a-f]{8})$/.test(id) || !SECRET.test(secret) || !isKeyId(authority) || more.length > 0) {
+  if (!/^(?:first|[0-9a-f]{8})$/.test(id) || !SECRET.test(secret) || !isKeyId(ca) || more.length > 0) {
     throw bad("a part of it is missing or damaged; copy the whole line that osctl token has printed");
   }
-  return { id, secret, authority, servers: at < 0 ? [] : parseAddresses(bare.slice(at + 1)) };
+  return { id, secret, ca, servers: at < 0 ? [] : parseAddresses(bare.slice(at + 1)) };
+}
+
+/** Parses the token in a text that has other lines, too, such as the saved output of osctl. @throws TrustError */
+export function findToken(text: string): Token {
+  const [found = text, ...others] = new Set(
+    text.replace(/^\s*#.*$/gm, "").match(/\bkeelson\d+\.(?:first|[0-9a-f]{8})\.[^\s"']*/g),
+  );
+  if (others.length > 0) throw bad("the file has several tokens; keep one");
+  return parseToken(found);
 }
 
 /** Parses addresses with commas between them. The port may be missing. @throws TrustError */

@@ -2,22 +2,23 @@ import type { Condition, Entry, Snapshot, Write } from "@keelson/coordination";
 import type { Revision } from "@keelson/types";
 import type { KeyId } from "./ids.ts";
 import {
-  type AuthoritiesRecord,
-  type Door,
+  type CaBundleRecord,
   type KeyRecord,
-  parseAuthorities,
-  parseDoor,
+  parseCaBundle,
   parseKey,
   parseSeen,
+  parseTlsMode,
   parseTokenRecord,
   type SeenRecord,
+  type TlsMode,
   type TokenRecord,
 } from "./records.ts";
+import { formatReleased } from "./released.ts";
 
 /** Prefix of all keys of this package in etcd. */
 export const TRUST_PREFIX = "/_keelson/trust/";
-export const AUTHORITIES_KEY = `${TRUST_PREFIX}authorities`;
-export const DOOR_KEY = `${TRUST_PREFIX}door`;
+export const CA_BUNDLE_KEY = `${TRUST_PREFIX}authorities`;
+export const TLS_MODE_KEY = `${TRUST_PREFIX}door`;
 export const KEYS_PREFIX = `${TRUST_PREFIX}keys/`;
 export const TOKENS_PREFIX = `${TRUST_PREFIX}tokens/`;
 export const SEEN_PREFIX = `${TRUST_PREFIX}seen/`;
@@ -25,8 +26,8 @@ export const SEEN_PREFIX = `${TRUST_PREFIX}seen/`;
 /** All records at one revision. */
 export interface TrustView {
   readonly revision: Revision;
-  readonly authorities: AuthoritiesRecord | undefined;
-  readonly door?: Door | undefined;
+  readonly caBundle: CaBundleRecord | undefined;
+  readonly tlsMode?: TlsMode | undefined;
   readonly keys: ReadonlyMap<KeyId, KeyRecord>;
   readonly tokens: ReadonlyMap<string, TokenRecord>;
   readonly seen: ReadonlyMap<KeyId, SeenRecord>;
@@ -50,8 +51,8 @@ export function viewOf({ revision, entries }: Snapshot): TrustView {
   };
   return {
     revision,
-    authorities: below(AUTHORITIES_KEY, parseAuthorities).get(""),
-    door: below(DOOR_KEY, parseDoor).get(""),
+    caBundle: below(CA_BUNDLE_KEY, parseCaBundle).get(""),
+    tlsMode: below(TLS_MODE_KEY, parseTlsMode).get(""),
     keys: below(KEYS_PREFIX, parseKey),
     tokens: below(TOKENS_PREFIX, parseTokenRecord),
     seen: below(SEEN_PREFIX, parseSeen),
@@ -65,6 +66,6 @@ export function unchanged(view: TrustView, key: string): Condition {
   return { key, modRevision: view.modRevisions.get(key) ?? 0 };
 }
 
-export function put(key: string, record: KeyRecord | TokenRecord | AuthoritiesRecord | SeenRecord | Door): Write {
-  return { type: "put", key, value: JSON.stringify(record) };
+export function put(key: string, record: KeyRecord | TokenRecord | CaBundleRecord | SeenRecord | TlsMode): Write {
+  return { type: "put", key, value: formatReleased(record) };
 }

@@ -1,7 +1,7 @@
 import type { SeedRun } from "@keelson/testkit";
-import { waitsFor } from "../core/change.ts";
 import { liveKeys } from "../core/members.ts";
 import { isMachineRole } from "../core/roles.ts";
+import { waitsFor } from "../core/rotation.ts";
 import { SimCluster } from "./sim-cluster.ts";
 import type { SimMachine, Surroundings } from "./sim-machine.ts";
 import { SimOperator } from "./sim-operator.ts";
@@ -13,11 +13,11 @@ const HEALING_DAYS = 40;
 /** Counts of a run, which show that it has tested something. */
 export interface CrashCounts {
   readonly issued: number;
-  readonly authorities: number;
+  readonly caBundle: number;
 }
 
 /**
- * Runs a cluster through anything: crashes between any two effects, lost messages, clocks that are wrong by years, machines that are away, stolen and replaced.
+ * Runs a cluster through anything: crashes between any two effects, lost messages, clocks that are wrong by years, machines that are away, compromised and replaced.
  * Then all faults end, and each machine that belongs to the cluster must get a valid certificate.
  */
 export async function crashRun(
@@ -30,9 +30,9 @@ export async function crashRun(
     await cluster.clock.runAsync(cluster.clock.monotonicMs() + ms);
     if (cluster.violations.length > 0) throw new Error(cluster.violations[0]);
   };
-  await operator.found("m1");
+  await operator.bootstrap("m1");
   for (const name of ["m2", "m3"]) {
-    operator.add(name, "voter");
+    operator.add(name, "server");
     await run(HOUR_MS);
   }
   for (const name of ["w1", "w2"]) operator.add(name, "worker");
@@ -45,13 +45,13 @@ export async function crashRun(
     await run(rng.pick([60_000, HOUR_MS, 12 * HOUR_MS]));
   }
   await heal(cluster, operator, run);
-  return { issued: cluster.issued, authorities: cluster.signer.authorities };
+  return { issued: cluster.issued, caBundle: cluster.signer.caBundle };
 }
 
 async function act(cluster: SimCluster, operator: SimOperator): Promise<void> {
   const { rng, clock, machines } = cluster;
   const machine = rng.pick(machines);
-  const isVoter = machine.published?.role === "voter";
+  const isServer = machine.published?.role === "server";
   switch (rng.below(10)) {
     case 0:
     case 1:
@@ -64,14 +64,14 @@ async function act(cluster: SimCluster, operator: SimOperator): Promise<void> {
       for (const one of machines) one.powerOn();
       return;
     case 3:
-      operator.replaceAuthority();
+      operator.rotateCa();
       return;
     case 4:
       if (rng.chance(0.3)) operator.remove(machine.name, rng.chance(0.5));
       return;
     case 5:
       // etcd loses a member with its data, which it survives only with two others.
-      if (!isVoter && machine.published !== undefined) operator.reinstall(machine, "worker");
+      if (!isServer && machine.published !== undefined) operator.reinstall(machine, "worker");
       return;
     default:
       machine.powerOn();
@@ -87,7 +87,7 @@ async function heal(cluster: SimCluster, operator: SimOperator, run: (ms: number
     await run(DAY_MS);
     left = unfinished(cluster);
     if (left.length === 0) return;
-    // After a theft, machines that were away need another token. So do those whose token has expired.
+    // After a compromise, machines that were away need another token. So do those whose token has expired.
     for (const machine of machines.filter((one) => needsToken(cluster, one))) {
       machine.token = operator.token("worker", machine.name) ?? machine.token;
       machine.crash();
@@ -106,11 +106,11 @@ function needsToken({ view }: SimCluster, { store, published, agent }: SimMachin
 }
 
 /** Returns what is not as it should be. */
-function unfinished({ view, machines, hasMajority }: SimCluster): string[] {
-  const problems = hasMajority ? [] : ["etcd has no majority"];
-  const { change } = view.authorities ?? {};
+function unfinished({ view, machines, hasQuorum }: SimCluster): string[] {
+  const problems = hasQuorum ? [] : ["etcd has no quorum"];
+  const { rotation } = view.caBundle ?? {};
   const nowMs = Math.max(...machines.map(({ wallMs }) => wallMs));
-  if (change !== undefined) problems.push(`the authority is still ${change.phase} for ${waitsFor(view, nowMs).join()}`);
+  if (rotation !== undefined) problems.push(`the CA is still ${rotation.phase} for ${waitsFor(view, nowMs).join()}`);
   for (const [id, { name, role }] of liveKeys(view)) {
     const machine = machines.find(({ published }) => published?.id === id);
     if (isMachineRole(role) && machine?.store.isConnected !== true) {

@@ -1,7 +1,7 @@
 import { MemoryEtcd } from "@keelson/coordination/testing";
 import { type Prng, SimClock, type Trace } from "@keelson/testkit";
 import type { Answer } from "../core/answer.ts";
-import { linksTo } from "../core/authority.ts";
+import { linksTo } from "../core/ca.ts";
 import type { KeyId } from "../core/ids.ts";
 import { liveKeys } from "../core/members.ts";
 import { isMachineRole } from "../core/roles.ts";
@@ -16,7 +16,7 @@ const HOUR_MS = 3_600_000;
 const TIMEOUT_MS = 30_000;
 
 /**
- * Machines, and an etcd that works while a majority of its members accept each other's certificates. What must hold at any time:
+ * Machines, and an etcd that works while a quorum of its members accept each other's certificates. What must hold at any time:
  * 1. A token admits one key.
  * 2. A revoked key gets no certificate, and reaches etcd for at most an hour.
  * 3. A machine's name belongs to one key.
@@ -29,7 +29,7 @@ export class SimCluster implements Surroundings {
   readonly signer = new SimSigner();
   readonly machines: SimMachine[] = [];
   readonly violations: string[] = [];
-  /** Number of certificates that voters have issued to others. */
+  /** Number of certificates that servers have issued to others. */
   issued = 0;
   readonly rng: Prng;
   readonly breakStore: Surroundings["breakStore"];
@@ -65,8 +65,8 @@ export class SimCluster implements Surroundings {
     return `h${secret.replace(/\D/g, "")}`.padEnd(43, "_");
   }
 
-  /** Reports whether etcd has a majority. */
-  get hasMajority(): boolean {
+  /** Reports whether etcd has a quorum. */
+  get hasQuorum(): boolean {
     return this.#majority().length > 0;
   }
 
@@ -74,7 +74,7 @@ export class SimCluster implements Surroundings {
   refresh(): void {
     const majority = this.#majority();
     for (const machine of this.machines) {
-      const isMember = majority.includes(machine) || majority.some((voter) => trustEachOther(machine, voter));
+      const isMember = majority.includes(machine) || majority.some((server) => trustEachOther(machine, server));
       const isConnected = machine.isOn && isMember;
       if (machine.store.isConnected !== isConnected) {
         machine.store.setConnected(isConnected);
@@ -90,17 +90,17 @@ export class SimCluster implements Surroundings {
     }
   }
 
-  /** Carries a request to a voter and the answer back. The caller checks the server as TLS would, without looking at dates. */
+  /** Carries a request to a server and the answer back. The caller checks the server as TLS would, without looking at dates. */
   async deliver(caller: SimMachine, { server, trusted, token }: Question): Promise<Answer> {
     const sentAtMs = this.clock.monotonicMs();
     await this.#travel(caller);
     const target = this.machines.findLast(({ address }) => address.host === server.host);
     if (target?.isOn !== true || target.published?.own === undefined) throw new Error("no answer");
-    const { own, authorities, role } = target.published;
-    const links = linksTo(authorities?.links ?? [], own.issuer);
+    const { own, caBundle, role } = target.published;
+    const links = linksTo(caBundle?.links ?? [], own.issuer);
     const proven = [own.issuer, ...links.map(({ from }) => from.id)];
-    const isOfToken = token !== undefined && proven.includes(token.authority);
-    if (role !== "voter" || !(isOfToken || trusted.some(({ id }) => proven.includes(id)))) {
+    const isOfToken = token !== undefined && proven.includes(token.ca);
+    if (role !== "server" || !(isOfToken || trusted.some(({ id }) => proven.includes(id)))) {
       throw new Error("this server does not belong to the cluster");
     }
     const timeout = this.clock.sleep(TIMEOUT_MS).then(() => Promise.reject(new Error("no answer in time")));
@@ -128,12 +128,12 @@ export class SimCluster implements Surroundings {
     throw new Error("no answer in time");
   }
 
-  /** Returns the members of etcd that accept each other, if they are a majority. A voter is a member once it has reported. */
+  /** Returns the members of etcd that accept each other, if they are a quorum. A server is a member once it has reported. */
   #majority(): SimMachine[] {
     const { view } = this;
-    const ids = liveKeys(view).flatMap(([id, { role }]) => (role === "voter" && view.seen.has(id) ? [id] : []));
+    const ids = liveKeys(view).flatMap(([id, { role }]) => (role === "server" && view.seen.has(id) ? [id] : []));
     const hasId = ({ published }: SimMachine) => published !== undefined && ids.includes(published.id);
-    const isFirst = ({ published }: SimMachine) => ids.length === 0 && published?.role === "voter";
+    const isFirst = ({ published }: SimMachine) => ids.length === 0 && published?.role === "server";
     const members = this.machines.filter((machine) => hasId(machine) || isFirst(machine));
     const running = members.filter(({ isOn, published }) => isOn && published?.own !== undefined);
     const groups = running.map((one) => running.filter((other) => one === other || trustEachOther(one, other)));
@@ -169,8 +169,8 @@ function trustEachOther(a: SimMachine, b: SimMachine): boolean {
 
 function accepts({ published: listener, wallMs }: SimMachine, { published: caller }: SimMachine): boolean {
   const own = caller?.own;
-  if (listener?.authorities === undefined || caller === undefined || own === undefined) return false;
+  if (listener?.caBundle === undefined || caller === undefined || own === undefined) return false;
   if (wallMs < own.fromMs || wallMs >= own.untilMs || listener.revoked.includes(caller.id)) return false;
-  const proven = [own.issuer, ...linksTo(caller.authorities?.links ?? [], own.issuer).map(({ from }) => from.id)];
-  return listener.authorities.trusted.some(({ id }) => proven.includes(id));
+  const proven = [own.issuer, ...linksTo(caller.caBundle?.links ?? [], own.issuer).map(({ from }) => from.id)];
+  return listener.caBundle.trusted.some(({ id }) => proven.includes(id));
 }

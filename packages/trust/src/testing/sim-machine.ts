@@ -3,7 +3,7 @@ import type { Prng, SimClock, SimClockView } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { TrustAgent, type TrustDeps, type TrustStore } from "../agent.ts";
 import type { Answer } from "../core/answer.ts";
-import type { Memory, Settings } from "../core/machine/model.ts";
+import type { Settings, State } from "../core/machine/model.ts";
 import type { Address, Token } from "../core/token.ts";
 import { answerRequest } from "../issuer.ts";
 import type { Question } from "../ports.ts";
@@ -42,9 +42,9 @@ export class SimMachine {
   readonly address: Address;
   readonly store: MemoryStore;
   readonly faults: SimFaults = { crash: 0, loss: 0 };
-  /** What is on the disk: the memory, and what the listeners use. */
+  /** What is on the disk: the state, and what the listeners use. */
   saved: string | undefined;
-  published: Memory | undefined;
+  published: State | undefined;
   token: Token | undefined;
   agent: TrustAgent | undefined;
   isOn = false;
@@ -97,14 +97,14 @@ export class SimMachine {
 
   /** Handles a request of another machine. */
   async answer(caller: SimMachine, token: Token | undefined): Promise<Answer> {
-    const memory = this.agent?.machine.memory;
-    const asker = caller.agent?.machine.memory;
-    if (memory?.own === undefined || asker === undefined) throw new Error("connection refused");
+    const state = this.agent?.machine.state;
+    const certificateClient = caller.agent?.machine.state;
+    if (state?.own === undefined || certificateClient === undefined) throw new Error("connection refused");
     const { store, signer, clock } = this.#deps(this.#life);
     const used = token === undefined ? {} : { token: { id: token.id, hash: this.#cluster.hashOf(token) } };
-    const request = { key: asker.id, isMachine: true, name: caller.name, ...used };
-    const publicKey = asker.key.replace(PRIVATE, "PUBLIC-");
-    return await answerRequest({ store, signer, clock }, memory, request, { publicKey, address: caller.name });
+    const request = { key: certificateClient.id, isMachine: true, name: caller.name, ...used };
+    const publicKey = certificateClient.key.replace(PRIVATE, "PUBLIC-");
+    return await answerRequest({ store, signer, clock }, state, request, { publicKey, address: caller.name });
   }
 
   #begin(offsetMs: number): void {
@@ -148,7 +148,7 @@ export class SimMachine {
           for await (const batch of store.watch(prefix, revision, signal)) yield await call(() => batch);
         },
       }),
-      asker: { ask: (question) => call(() => cluster.deliver(this, question)) },
+      certificateClient: { ask: (question) => call(() => cluster.deliver(this, question)) },
       setClock: (nowMs) =>
         call(() => {
           this.#clock.jumpWall(nowMs - this.wallMs);
@@ -156,11 +156,11 @@ export class SimMachine {
           cluster.refresh();
         }),
       disk: {
-        load: () => call(() => (this.saved === undefined ? undefined : (JSON.parse(this.saved) as Memory))),
-        save: (memory) => call(() => void (this.saved = JSON.stringify(memory))),
-        publish: (memory) =>
+        load: () => call(() => (this.saved === undefined ? undefined : (JSON.parse(this.saved) as State))),
+        save: (state) => call(() => void (this.saved = JSON.stringify(state))),
+        publish: (state) =>
           call(() => {
-            this.published = memory;
+            this.published = state;
             cluster.refresh();
           }),
       },

@@ -1,6 +1,6 @@
 import type { Transaction } from "@keelson/coordination";
-import type { Authority, AuthorityKey } from "../core/authority.ts";
-import { addToken, type Order, replaceAuthority } from "../core/commands.ts";
+import type { Ca, CaKey } from "../core/ca.ts";
+import { addToken, type Order, rotateCa } from "../core/commands.ts";
 import { TrustError } from "../core/errors.ts";
 import { liveKeys } from "../core/members.ts";
 import { planRemoval } from "../core/removal.ts";
@@ -15,23 +15,23 @@ const BATTERIES: readonly Battery[] = ["good", "good", "dead", "ahead"];
 /** The person who admits and removes machines. */
 export class SimOperator {
   readonly #cluster: SimCluster;
-  readonly #authority: Authority & AuthorityKey;
+  readonly #ca: Ca & CaKey;
   #tokens = 0;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
-    this.#authority = cluster.signer.newAuthority();
+    this.#ca = cluster.signer.newCa();
   }
 
-  /** Starts the first machine, and sends the authority until the machine has it. */
-  async found(name: string): Promise<void> {
+  /** Starts the first machine, and sends the CA until the machine has it. */
+  async bootstrap(name: string): Promise<void> {
     const { clock } = this.#cluster;
     const machine = this.#cluster.add(name, this.#battery());
-    machine.token = { id: FIRST_TOKEN, secret: "SECRET-0", authority: this.#authority.id, servers: [] };
+    machine.token = { id: FIRST_TOKEN, secret: "SECRET-0", ca: this.#ca.id, servers: [] };
     machine.powerOn();
-    const founder = { id: this.#cluster.signer.newKey().id, name: "ann" };
+    const firstAdmin = { id: this.#cluster.signer.newKey().id, name: "ann" };
     while (this.#cluster.view.keys.size === 0) {
-      void machine.agent?.dispatch({ type: "founded", authority: this.#authority, founder });
+      void machine.agent?.dispatch({ type: "bootstrapped", ca: this.#ca, firstAdmin });
       await clock.runAsync(clock.monotonicMs() + MINUTE_MS);
     }
   }
@@ -42,9 +42,9 @@ export class SimOperator {
     machine.token = this.token(role);
     machine.powerOn();
     if (!this.#cluster.rng.chance(0.3)) return;
-    const thief = this.#cluster.add(`${name}-copy`, "good");
-    thief.token = machine.token;
-    thief.powerOn();
+    const attacker = this.#cluster.add(`${name}-copy`, "good");
+    attacker.token = machine.token;
+    attacker.powerOn();
   }
 
   /** Replaces the disk of a machine. */
@@ -58,15 +58,15 @@ export class SimOperator {
     machine.powerOn();
   }
 
-  /** Makes a token for one machine; undefined while etcd has no majority. */
+  /** Makes a token for one machine; undefined while etcd has no quorum. */
   token(role: Role, name?: string): Token | undefined {
     const n = ++this.#tokens;
     const token = { id: n.toString(16).padStart(8, "0"), secret: `SECRET-${n}` };
     const { view } = this.#cluster;
     const servers = this.#cluster.machines.map(({ address }) => address);
-    const authority = view.authorities?.issuing ?? "";
+    const ca = view.caBundle?.issuing ?? "";
     const endMs = this.#order().nowMs + 24 * 60 * MINUTE_MS;
-    const hash = this.#cluster.hashOf({ ...token, authority, servers });
+    const hash = this.#cluster.hashOf({ ...token, ca, servers });
     const record = {
       version: 1,
       hash,
@@ -77,33 +77,33 @@ export class SimOperator {
       ...(name === undefined ? {} : { name }),
     } as const;
     const isMade = this.#commit("token", (order) => addToken(view, token.id, record, order));
-    return isMade ? { ...token, authority, servers } : undefined;
+    return isMade ? { ...token, ca, servers } : undefined;
   }
 
-  remove(name: string, isStolen: boolean): void {
-    const target = { type: "machine", name, isStolen } as const;
+  remove(name: string, isCompromised: boolean): void {
+    const target = { type: "machine", name, isCompromised } as const;
     this.#commit("remove", (order) => planRemoval(this.#cluster.view, target, order).transaction);
   }
 
-  replaceAuthority(): void {
-    this.#commit("replace", (order) => replaceAuthority(this.#cluster.view, { ...order, isStolen: false }));
+  rotateCa(): void {
+    this.#commit("replace", (order) => rotateCa(this.#cluster.view, { ...order, isCompromised: false }));
   }
 
   #battery(): Battery {
     return this.#cluster.rng.pick(BATTERIES);
   }
 
-  /** The operator's request is handled by a voter, whose clock counts. */
+  /** The operator's request is handled by a server, whose clock counts. */
   #order(): Order {
-    const voters = liveKeys(this.#cluster.view).flatMap(([id, { role }]) => (role === "voter" ? [id] : []));
-    const voter = this.#cluster.machines.find(
-      ({ store, published }) => store.isConnected && published !== undefined && voters.includes(published.id),
+    const servers = liveKeys(this.#cluster.view).flatMap(([id, { role }]) => (role === "server" ? [id] : []));
+    const server = this.#cluster.machines.find(
+      ({ store, published }) => store.isConnected && published !== undefined && servers.includes(published.id),
     );
-    return { by: "ann", nowMs: voter?.wallMs ?? 0 };
+    return { by: "ann", nowMs: server?.wallMs ?? 0 };
   }
 
   #commit(what: string, make: (order: Order) => Transaction | undefined): boolean {
-    if (!this.#cluster.hasMajority) return false;
+    if (!this.#cluster.hasQuorum) return false;
     try {
       const { conditions = [], writes = [] } = make(this.#order()) ?? {};
       this.#cluster.note(what);

@@ -1,4 +1,4 @@
-import type { Authority, AuthorityKey, Issued, MadeAuthority } from "../core/authority.ts";
+import type { Ca, CaKey, Issued, MadeCa } from "../core/ca.ts";
 import type { KeyId } from "../core/ids.ts";
 import type { IssueOptions, Signer } from "../ports.ts";
 
@@ -8,8 +8,8 @@ export const PRIVATE = "PRIVATE-";
 
 /** Keys and certificates without cryptography: text that says what it is, the same in each run of a seed. */
 export class SimSigner implements Signer {
-  /** Number of authorities made. */
-  authorities = 0;
+  /** Number of CAs made. */
+  caBundle = 0;
   #keys = 0;
 
   newKey(): { key: string; id: KeyId } {
@@ -17,22 +17,22 @@ export class SimSigner implements Signer {
     return { key, id: simKeyId(key) };
   }
 
-  issue(authority: Authority & AuthorityKey, key: unknown, { name, role, nowMs, days = 7 }: IssueOptions): Issued {
-    const certificate = `${simKeyId(String(key))} is ${name} ${role}, says ${authority.id}`;
-    return { certificate, issuer: authority.id, fromMs: nowMs - HOUR_MS, untilMs: nowMs + days * 24 * HOUR_MS };
+  issue(ca: Ca & CaKey, key: unknown, { name, role, nowMs, days = 7 }: IssueOptions): Issued {
+    const certificate = `${simKeyId(String(key))} is ${name} ${role}, says ${ca.id}`;
+    return { certificate, issuer: ca.id, fromMs: nowMs - HOUR_MS, untilMs: nowMs + days * 24 * HOUR_MS };
   }
 
-  makeAuthority(before: Authority & Partial<AuthorityKey>): MadeAuthority {
-    const made = this.newAuthority();
+  makeCa(before: Ca & Partial<CaKey>): MadeCa {
+    const made = this.newCa();
     const { id, certificate } = before;
     if (before.key === undefined) return made;
     return { ...made, link: { from: { id, certificate }, to: made.id, certificate: `${id} links ${made.id}` } };
   }
 
-  newAuthority(): Authority & AuthorityKey {
+  newCa(): Ca & CaKey {
     const { key, id } = this.newKey();
-    this.authorities++;
-    return { key, id, certificate: `authority ${id}` };
+    this.caBundle++;
+    return { key, id, certificate: `CA ${id}` };
   }
 }
 

@@ -5,11 +5,11 @@ import { crashRun } from "../../src/testing/crashes.ts";
 it("trust-crashes: each machine that belongs to the cluster ends up with a certificate", {
   timeout: 3_600_000,
 }, async () => {
-  let authorities = 0;
+  let caBundle = 0;
   const { seedsRun } = await withSeeds("trust-crashes", {
     seeds: 5,
-    run: async (run) => void (authorities += (await crashRun(run)).authorities - 1),
+    run: async (run) => void (caBundle += (await crashRun(run)).caBundle - 1),
   });
-  process.stdout.write(`trust-crashes: ${seedsRun} seeds, ${authorities} new authorities\n`);
-  expect(seedsRun < 20 || authorities > 0, "the simulation replaces authorities").toBe(true);
+  process.stdout.write(`trust-crashes: ${seedsRun} seeds, ${caBundle} new CAs\n`);
+  expect(seedsRun < 20 || caBundle > 0, "the simulation replaces CAs").toBe(true);
 });

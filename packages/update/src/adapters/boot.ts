@@ -1,5 +1,5 @@
-import { readFile } from "node:fs/promises";
 import type { BootControl, BootEntry, BootStatus } from "@keelson/boot";
+import { readBootId } from "@keelson/host/proc";
 import type { Sysroot } from "@keelson/ostree";
 import type { BootFacts, Deployed } from "../core/agent/model.ts";
 import { UpdatePortError } from "../errors.ts";
@@ -7,7 +7,7 @@ import type { BootPort } from "../ports.ts";
 
 const UNKNOWN_VERSION = "unknown";
 
-const kernelBootId = async () => (await readFile("/proc/sys/kernel/random/boot_id", "utf8")).trim();
+const kernelBootId = async () => readBootId();
 
 /** Implements the agent's boot port on `@keelson/boot`. The ESP and the boot log are opened at first use. */
 export function bootPort(

@@ -1,5 +1,6 @@
-import { readdir, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { listOptional } from "@keelson/host/optional";
 import type { Sysroot, SysrootPullOptions } from "@keelson/ostree";
 import type { Target } from "../core/choose.ts";
 import { withoutCredentials } from "../core/public-url.ts";
@@ -103,7 +104,7 @@ export async function readKeys(directories: readonly string[], trusted: readonly
   const { parsePublicKey } = await import("@keelson/ostree");
   const keys = [...trusted];
   for (const directory of directories) {
-    const names = await readdir(directory).catch(() => []);
+    const names = await listOptional(directory);
     for (const name of names.filter((n) => n.endsWith(".pub")).toSorted()) {
       const path = join(directory, name);
       try {

@@ -2,14 +2,13 @@ import { mkdir } from "node:fs/promises";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { dirname } from "node:path";
 import { isSocketInUse, listenOnSocket } from "@keelson/host/socket";
-import { formatErrorChain, type Logger } from "@keelson/types";
+import { formatErrorChain, type Logger, VERSION } from "@keelson/types";
 import { METRICS_CONTENT_TYPE } from "@keelson/types/metrics";
 import { withoutCredentials } from "../core/public-url.ts";
 import { describeAgent, describeEntry, type StatusView } from "../core/status.ts";
 import type { Updater } from "../driver.ts";
 import { UpdateConfigError } from "../errors.ts";
 import type { AgentMetrics } from "../metrics.ts";
-import { VERSION } from "../version.ts";
 
 const CONNECTIONS_MAX = 32;
 /** Time for which a command waits until a running check for updates has ended. It usually takes less than a second. */

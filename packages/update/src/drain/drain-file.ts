@@ -1,6 +1,7 @@
-import { mkdir, readFile, rm } from "node:fs/promises";
+import { mkdir, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { readOptional } from "@keelson/host/optional";
 import { parseJsonObject } from "@keelson/types";
 import type { DrainRecord, DrainStore } from "../ports.ts";
 
@@ -8,9 +9,7 @@ import type { DrainRecord, DrainStore } from "../ports.ts";
 export function drainFile(path: string, drainers: readonly string[]): DrainStore {
   return {
     load: async () => {
-      const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-        if (error.code !== "ENOENT") throw error;
-      });
+      const text = await readOptional(path);
       if (text === undefined) return undefined;
       const json = parseJsonObject(text);
       const isValid = json !== undefined && Object.values(json).every(isTexts);

@@ -109,7 +109,7 @@ it("drains under the lock; after the boot it waits for the node, uncordons, and 
   expect(world.state).toEqual(FREE);
 });
 
-it("releases the lock after its time limit if what was evicted does not run again", async () => {
+it("releases the lock after its timeout if what was evicted does not run again", async () => {
   const world = new World();
   await world.after(10_000, world.acquire(world.start()));
   world.isBack = false;

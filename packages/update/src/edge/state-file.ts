@@ -1,6 +1,7 @@
 import { mkdir, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { replaceFile } from "@keelson/host/files";
+import { ignoreMissing } from "@keelson/host/optional";
 import { formatErrorChain } from "@keelson/types";
 import type { Remembered } from "../core/agent/start.ts";
 import { EMPTY_MEMORY, encodeMemory, type Memory, parseMemory } from "../core/memory.ts";
@@ -51,9 +52,7 @@ export class FileStateStore implements StateStore {
 
   /** Renames the unreadable file, unless the operator has removed it. */
   async #putAside(): Promise<void> {
-    await rename(this.#path, `${this.#path}.unreadable`).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-    });
+    await rename(this.#path, `${this.#path}.unreadable`).catch(ignoreMissing);
   }
 
   #unreadable(error: unknown): Remembered {

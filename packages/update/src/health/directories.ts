@@ -2,13 +2,14 @@ import type { Dirent } from "node:fs";
 import { access, constants, readdir, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { CommandError, type RunResult, run } from "@keelson/host/command";
+import { ifMissing } from "@keelson/host/optional";
 import type { Check, CheckSource, Verdict } from "./gate.ts";
 
 const CHECKS_MAX = 64;
 /** Lines of output that a result shows. */
 const LINES_SHOWN = 10;
 
-/** Time limit for one run of an executable. */
+/** Timeout for one run of an executable. */
 export const CHECK_TIMEOUT_MS = 60_000;
 
 /**
@@ -44,10 +45,7 @@ export function directoryChecks(directories: readonly string[], timeoutMs = CHEC
 }
 
 async function namesOf(directory: string): Promise<string[]> {
-  const entries = await readdir(directory, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return [] as Dirent[];
-    throw error;
-  });
+  const entries = await readdir(directory, { withFileTypes: true }).catch(ifMissing([] as Dirent[]));
   return entries
     .filter((entry) => !entry.isDirectory() && !/^\.|^README|~$/.test(entry.name))
     .map((entry) => entry.name)
@@ -61,7 +59,7 @@ function programCheck(name: string, path: string, isRequired: boolean, timeoutMs
     look: async (signal) => {
       if (!(await isExecutable(path))) return { outcome: "failed", detail: `${path} is not an executable file` };
       try {
-        return judge(await run([path], { signal, timeoutMs, check: false, ownGroup: true }));
+        return toVerdict(await run([path], { signal, timeoutMs, check: false, ownGroup: true }));
       } catch (error) {
         if (!(error instanceof CommandError)) throw error;
         if (error.problem === "timeout") {
@@ -75,7 +73,7 @@ function programCheck(name: string, path: string, isRequired: boolean, timeoutMs
   };
 }
 
-function judge({ exitCode, signal, lastOutput }: RunResult): Verdict {
+function toVerdict({ exitCode, signal, lastOutput }: RunResult): Verdict {
   const lastLines = lastOutput.trimEnd().split("\n").slice(-LINES_SHOWN).join("\n");
   if (exitCode === 0) return { outcome: "passed", detail: "" };
   if (exitCode === 77) return { outcome: "skipped", detail: lastLines };

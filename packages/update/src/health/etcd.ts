@@ -19,7 +19,7 @@ export interface ListedMember {
   readonly isLearner: boolean;
 }
 
-/** Requests to the etcd member on this machine. Each has a time limit. */
+/** Requests to the etcd member on this machine. Each has a timeout. */
 export interface MemberProbe {
   /** Returns the id of the member. Needs no quorum. */
   ownId(signal: AbortSignal): Promise<string>;
@@ -37,15 +37,12 @@ export interface MemberProbe {
  * The read needs a quorum. If the other members that are up cannot form one with this member, the check passes: a rollback of this machine
  * would not bring them back. The check fails if this machine has no network, or if enough members are up and the read still fails.
  */
-export function etcdCheck(
-  probe: MemberProbe,
-  findings: { isMajorityAway: boolean } = { isMajorityAway: false },
-): Check {
+export function etcdCheck(probe: MemberProbe, findings: { isQuorumLost: boolean } = { isQuorumLost: false }): Check {
   return {
     name: "etcd",
     isRequired: true,
     look: async (signal) => {
-      findings.isMajorityAway = false;
+      findings.isQuorumLost = false;
       const [id, members] = await Promise.all([probe.ownId(signal), probe.members(signal)]);
       const self = members.find((m) => m.id === id);
       if (self === undefined) return { outcome: "failed", detail: `member ${id} is not in the list of its cluster` };
@@ -59,23 +56,23 @@ export function etcdCheck(
       }
       const others = members.filter((m) => m.id !== id && !m.isLearner);
       const reached = await Promise.all(others.map((m) => probe.reach(m, signal)));
-      const verdict = judgeMajority(reached, self.isLearner, why);
-      findings.isMajorityAway = verdict.outcome === "passed";
+      const verdict = checkQuorum(reached, self.isLearner, why);
+      findings.isQuorumLost = verdict.outcome === "passed";
       return verdict;
     },
   };
 }
 
 /** Decides whether a failed read is this machine's fault. `reached` has the result of {@link MemberProbe.reach} for each other voter. */
-export function judgeMajority(
+export function checkQuorum(
   reached: readonly ("answers" | "silent" | "no-network")[],
   isLearner: boolean,
   why: string,
 ): Verdict {
   const voters = reached.length + (isLearner ? 0 : 1);
   const answering = reached.filter((r) => r === "answers").length + (isLearner ? 0 : 1);
-  const majority = Math.floor(voters / 2) + 1;
-  if (answering >= majority) {
+  const quorum = Math.floor(voters / 2) + 1;
+  if (answering >= quorum) {
     return { outcome: "failed", detail: `no read passes although ${answering} of ${voters} members answer: ${why}` };
   }
   if (reached.length > 0 && reached.every((r) => r === "no-network")) {

@@ -11,7 +11,7 @@ const BYTES_MAX = 64 * 1024;
  */
 export function fleetdCheck(
   socketPath: string,
-  findings: { readonly isMajorityAway: boolean } = { isMajorityAway: false },
+  findings: { readonly isQuorumLost: boolean } = { isQuorumLost: false },
 ): Check {
   const get = async (path: string, signal: AbortSignal) =>
     await requestText({ url: { socketPath, path }, timeoutMs: CALL_MS, bytesMax: BYTES_MAX, signal });
@@ -24,7 +24,7 @@ export function fleetdCheck(
       const health = await get("/health", signal);
       if (health.status === 200) return { outcome: "passed", detail: "" };
       const reason = reasonOf(health.body);
-      if (findings.isMajorityAway) return { outcome: "passed", detail: `${reason}; etcd's majority is away` };
+      if (findings.isQuorumLost) return { outcome: "passed", detail: `${reason}; etcd's quorum is away` };
       return { outcome: "failed", detail: reason };
     },
   };

@@ -39,7 +39,7 @@ export function systemdCheck(ask: Systemctl = systemctl): Check {
         names = await failedUnits(ask, signal);
       }
       if (names.length === 0) return { outcome: "passed", detail: "" };
-      return judgeFailed(await pathsOf(names, ask, signal));
+      return checkFailed(await pathsOf(names, ask, signal));
     },
   };
 }
@@ -80,8 +80,8 @@ function parseUnits(shown: string): { readonly id: string; readonly path: string
   });
 }
 
-/** Judges failed units by the output of `systemctl show`. */
-export function judgeFailed(shown: string): Verdict {
+/** Verifies failed units by the output of `systemctl show`. */
+export function checkFailed(shown: string): Verdict {
   const units = parseUnits(shown);
   const own = units.filter(({ id, path }) => path.startsWith(IMAGE_UNITS) && !OF_OPERATOR.test(id)).map(({ id }) => id);
   const others = units.map(({ id }) => id).filter((id) => !own.includes(id));

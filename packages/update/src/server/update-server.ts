@@ -1,10 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { type Clock, formatErrorChain, type Logger } from "@keelson/types";
+import { type Clock, formatErrorChain, type Logger, VERSION } from "@keelson/types";
 import { METRICS_CONTENT_TYPE, Registry } from "@keelson/types/metrics";
 import { UpdateConfigError } from "../errors.ts";
-import { VERSION } from "../version.ts";
 import { GraphEndpoint } from "./graph-endpoint.ts";
 import { ReleasesDirectory } from "./releases.ts";
 import { serveFile } from "./static-files.ts";

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ESP_PATHS, formatEntryFile, formatGrubEntry, grubEntryPath, readBootState } from "@keelson/boot/core";
 import { run } from "@keelson/host/command";
+import { ifMissing } from "@keelson/host/optional";
 import { ClusterError } from "../../errors.ts";
 import { FatReader } from "../esp/fat.ts";
 import { findPartition, readerOf } from "../esp/gpt.ts";
@@ -54,7 +55,7 @@ async function addToOrigin(root: string, work: string, deployment: string, words
   const path = `/ostree/deploy/keelson/deploy/${deployment}.origin`;
   const copy = join(work, "origin");
   await run(["debugfs", "-R", `dump ${path} ${copy}`, root], { timeoutMs: TIMEOUT_MS });
-  const text = await readFile(copy, "utf8").catch(() => "");
+  const text = await readFile(copy, "utf8").catch(ifMissing(""));
   if (!text.includes("[keelson]") || text.includes("kernel-args=")) {
     throw new ClusterError(`the image's ${path} is not as osctl build writes it`);
   }

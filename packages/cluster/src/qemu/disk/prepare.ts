@@ -1,5 +1,6 @@
 import { rename, stat, truncate } from "node:fs/promises";
 import { run } from "@keelson/host/command";
+import { pathExists } from "@keelson/host/optional";
 import { ClusterError } from "../../errors.ts";
 
 const COPY_TIMEOUT_MS = 120_000;
@@ -16,7 +17,7 @@ export async function prepareDisk(
   options: { readonly sizeMiB: number | undefined; readonly change?: ((copy: string) => Promise<void>) | undefined },
 ): Promise<void> {
   const { sizeMiB, change } = options;
-  if ((await stat(disk).catch(() => undefined)) !== undefined) return;
+  if (await pathExists(disk)) return;
   const { size } = await stat(image);
   if (sizeMiB !== undefined && sizeMiB * MIB < size) {
     throw new ClusterError(

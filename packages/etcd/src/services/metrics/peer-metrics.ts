@@ -48,7 +48,7 @@ function snapshots(r: Registry): NonNullable<TransportEvents["onSnapshot"]> {
   });
   const all = { sent: series("send", "sent"), received: series("receive", "received") };
   return (direction, id, ms, ok) => {
-    const labels = direction === "sent" ? { To: hexId(id) } : { From: hexId(id) };
+    const labels = { [direction === "sent" ? "To" : "From"]: hexId(id) };
     all[direction][ok ? "success" : "failures"].of(labels).inc();
     if (ok) all[direction].seconds.of(labels).observe(ms / 1000);
   };

@@ -36,7 +36,7 @@ function hashProblem(hash: string, minor: number): string | undefined {
   return sum.length === digits ? undefined : "incorrect size for hash sum";
 }
 
-/** Checks the section `ignition`: other configurations, authorities and proxies. */
+/** Checks the section `ignition`: other configurations, CAs and proxies. */
 export function checkIgnition({ ignition }: Config, context: Context): void {
   const { config, security, proxy } = ignition;
   const required = [...config.merge, ...security.tls.certificateAuthorities];

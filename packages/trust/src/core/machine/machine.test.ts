@@ -1,48 +1,48 @@
 import { expect, it } from "vitest";
 import { liveKeys } from "../members.ts";
-import { addMachines, authorityOf, DAY_MS, foundedCluster, idOf, LittleCluster } from "../testing/little-cluster.ts";
-import { isSpent } from "./memory.ts";
+import { addMachines, bootstrappedCluster, caOf, DAY_MS, idOf, LittleCluster } from "../testing/little-cluster.ts";
 import type { Machine } from "./model.ts";
-import { stepMachine, whyNotFounded } from "./step.ts";
+import { isSpent } from "./state.ts";
+import { stepMachine, whyNotBootstrapped } from "./step.ts";
 
 const members = (cluster: LittleCluster) => liveKeys(cluster.view).map(([, { name, role }]) => `${name} ${role}`);
 const machineOf = (cluster: LittleCluster, name: string) => cluster.machines.get(name) as Machine;
-const certificateOf = (cluster: LittleCluster, name: string) => machineOf(cluster, name).memory.own?.certificate;
+const certificateOf = (cluster: LittleCluster, name: string) => machineOf(cluster, name).state.own?.certificate;
 
-it("founds a cluster: the first machine signs for itself, then writes itself and its operator", () => {
+it("bootstraps a cluster: the first machine signs for itself, then writes itself and its operator", () => {
   const cluster = new LittleCluster();
-  const authority = authorityOf("ca1");
-  cluster.start("m1", { id: "first", secret: "s", authority: authority.id, servers: [] });
+  const ca = caOf("ca1");
+  cluster.start("m1", { id: "first", secret: "s", ca: ca.id, servers: [] });
   expect(cluster.log).toEqual([]);
-  const other = authorityOf("other");
-  expect(whyNotFounded(machineOf(cluster, "m1"), other.id)).toMatch(
-    /not the authority that this machine's settings name/,
+  const other = caOf("other");
+  expect(whyNotBootstrapped(machineOf(cluster, "m1"), other.id)).toMatch(
+    /not the CA that this machine's settings name/,
   );
-  cluster.send("m1", { type: "founded", authority: other, founder: { id: idOf("eve"), name: "eve" } });
+  cluster.send("m1", { type: "bootstrapped", ca: other, firstAdmin: { id: idOf("eve"), name: "eve" } });
   expect(cluster.log).toEqual([]);
-  cluster.send("m1", { type: "founded", authority, founder: { id: idOf("ann"), name: "ann" } });
+  cluster.send("m1", { type: "bootstrapped", ca, firstAdmin: { id: idOf("ann"), name: "ann" } });
   expect(cluster.log).toEqual(["m1 sign", "m1 publish"]);
   cluster.settle();
-  expect(members(cluster)).toEqual(["ann admin", "m1 voter"]);
-  expect(machineOf(cluster, "m1").memory.founder).toBeUndefined();
-  expect(whyNotFounded(machineOf(cluster, "m1"), authority.id)).toBe("this machine has a cluster already");
+  expect(members(cluster)).toEqual(["ann admin", "m1 server"]);
+  expect(machineOf(cluster, "m1").state.firstAdmin).toBeUndefined();
+  expect(whyNotBootstrapped(machineOf(cluster, "m1"), ca.id)).toBe("this machine has a cluster already");
 });
 
-it("admits machines by tokens, and gives the authority's key to voters only", () => {
-  const cluster = foundedCluster();
-  addMachines(cluster, "voter", "m2");
+it("admits machines by tokens, and gives the CA's key to servers only", () => {
+  const cluster = bootstrappedCluster();
+  addMachines(cluster, "server", "m2");
   addMachines(cluster, "worker", "w1");
-  expect(members(cluster)).toEqual(["ann admin", "m1 voter", "m2 voter", "w1 worker"]);
-  const keys = ["m1", "m2", "w1"].map((name) => machineOf(cluster, name).memory.authorityKeys.length);
+  expect(members(cluster)).toEqual(["ann admin", "m1 server", "m2 server", "w1 worker"]);
+  const keys = ["m1", "m2", "w1"].map((name) => machineOf(cluster, name).state.caKeys.length);
   expect(keys).toEqual([1, 1, 0]);
   expect(cluster.view.tokens.get("b0000000")?.uses).toBe(0);
-  // Any voter can admit the next one.
-  expect(machineOf(cluster, "w1").memory.servers.map(({ host }) => host)).toEqual(["m1", "m2"]);
+  // Any server can admit the next one.
+  expect(machineOf(cluster, "w1").state.servers.map(({ host }) => host)).toEqual(["m1", "m2"]);
 });
 
-it("asks each voter of a hint in turn, although the hint is repeated", () => {
+it("asks each server of a hint in turn, although the hint is repeated", () => {
   const cluster = new LittleCluster();
-  cluster.start("m2", { id: "a0000000", secret: "s", authority: authorityOf("ca1").id, servers: [] });
+  cluster.start("m2", { id: "a0000000", secret: "s", ca: caOf("ca1").id, servers: [] });
   const servers = ["gone", "m1"].map((host) => ({ host, port: 1 }));
   let machine = machineOf(cluster, "m2");
   const asked = servers.flatMap(() => {
@@ -54,7 +54,7 @@ it("asks each voter of a hint in turn, although the hint is repeated", () => {
 });
 
 it("renews each day, and after a year without power", () => {
-  const cluster = foundedCluster();
+  const cluster = bootstrappedCluster();
   addMachines(cluster, "worker", "w1");
   cluster.log.length = 0;
   cluster.pass(3, "m1", "w1");
@@ -64,11 +64,11 @@ it("renews each day, and after a year without power", () => {
   for (const name of ["m1", "w1"]) cluster.start(name);
   cluster.settle();
   const nowMs = cluster.clock.wallMs();
-  for (const name of ["m1", "w1"]) expect(machineOf(cluster, name).memory.own?.untilMs).toBe(nowMs + 7 * DAY_MS);
+  for (const name of ["m1", "w1"]) expect(machineOf(cluster, name).state.own?.untilMs).toBe(nowMs + 7 * DAY_MS);
 });
 
 it("reports a new address at once, and gets a certificate for it", () => {
-  const cluster = foundedCluster();
+  const cluster = bootstrappedCluster();
   addMachines(cluster, "worker", "w1");
   cluster.log.length = 0;
   cluster.send("w1", { type: "moved", hosts: ["10.0.0.9"], address: { host: "10.0.0.9", port: 1 } });
@@ -76,8 +76,8 @@ it("reports a new address at once, and gets a certificate for it", () => {
 });
 
 it("leaves the address of a key to the machine that answers there", () => {
-  const cluster = foundedCluster();
-  addMachines(cluster, "voter", "m2");
+  const cluster = bootstrappedCluster();
+  addMachines(cluster, "server", "m2");
   cluster.machines.set("clone", machineOf(cluster, "m2"));
   cluster.start("clone");
   const { revision } = cluster.etcd;
@@ -101,7 +101,7 @@ it("leaves the address of a key to the machine that answers there", () => {
 });
 
 it("sets a clock that is two days ahead to the cluster's time, and does not ask again at once", () => {
-  const cluster = foundedCluster();
+  const cluster = bootstrappedCluster();
   addMachines(cluster, "worker", "w1");
   const machine = { ...machineOf(cluster, "w1"), work: "ask", op: 99 } as const;
   const nowMs = cluster.clock.wallMs();
@@ -113,38 +113,38 @@ it("sets a clock that is two days ahead to the cluster's time, and does not ask 
 });
 
 it("ends the membership of a removed machine, also if it was away, until it has a new token", () => {
-  const cluster = foundedCluster();
-  addMachines(cluster, "voter", "m2");
-  cluster.remove({ type: "machine", name: "m2", isStolen: false });
+  const cluster = bootstrappedCluster();
+  addMachines(cluster, "server", "m2");
+  cluster.remove({ type: "machine", name: "m2", isCompromised: false });
   cluster.settle("m1");
-  expect(machineOf(cluster, "m1").memory.revoked).toEqual([idOf("m2")]);
+  expect(machineOf(cluster, "m1").state.revoked).toEqual([idOf("m2")]);
   expect(certificateOf(cluster, "m2")).toBeDefined();
   cluster.start("m2");
   cluster.send("m2", { type: "away" });
-  const { memory, problem } = machineOf(cluster, "m2");
-  expect([memory.isRemoved, memory.own, memory.authorityKeys, problem]).toEqual([
+  const { state, problem } = machineOf(cluster, "m2");
+  expect([state.isRemoved, state.own, state.caKeys, problem]).toEqual([
     true,
     undefined,
     [],
     "m2 was removed from the cluster",
   ]);
   const { settings } = machineOf(cluster, "m2");
-  expect(isSpent(memory, settings)).toBe(false);
-  expect(isSpent(memory, { ...settings, token: cluster.token("c0000000", "worker") })).toBe(true);
-  expect(() => cluster.remove({ type: "machine", name: "m1", isStolen: false })).toThrow(
+  expect(isSpent(state, settings)).toBe(false);
+  expect(isSpent(state, { ...settings, token: cluster.token("c0000000", "worker") })).toBe(true);
+  expect(() => cluster.remove({ type: "machine", name: "m1", isCompromised: false })).toThrow(
     "m1 is the only machine that can issue certificates",
   );
 });
 
 it("continues after a crash between any two effects", () => {
   const cluster = new LittleCluster();
-  const authority = authorityOf("ca1");
-  const first = { id: "first", secret: "s", authority: authority.id, servers: [] };
+  const ca = caOf("ca1");
+  const first = { id: "first", secret: "s", ca: ca.id, servers: [] };
   cluster.start("m1", first);
-  cluster.send("m1", { type: "founded", authority, founder: { id: idOf("ann"), name: "ann" } });
+  cluster.send("m1", { type: "bootstrapped", ca, firstAdmin: { id: idOf("ann"), name: "ann" } });
   // Before it could write anything to etcd, the machine lost power twice.
   cluster.start("m1", first);
   cluster.start("m1", first);
   cluster.settle();
-  expect(members(cluster)).toEqual(["ann admin", "m1 voter"]);
+  expect(members(cluster)).toEqual(["ann admin", "m1 server"]);
 });

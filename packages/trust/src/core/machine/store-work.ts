@@ -1,55 +1,55 @@
 import type { Transaction, Write } from "@keelson/coordination";
-import { advance, announce } from "../change.ts";
 import { admission } from "../members.ts";
 import type { SeenRecord } from "../records.ts";
-import { AUTHORITIES_KEY, DOOR_KEY, KEYS_PREFIX, put, SEEN_PREFIX, type TrustView, unchanged } from "../view.ts";
-import { lacksFounding } from "./memory.ts";
+import { advance, announce } from "../rotation.ts";
+import { CA_BUNDLE_KEY, KEYS_PREFIX, put, SEEN_PREFIX, TLS_MODE_KEY, type TrustView, unchanged } from "../view.ts";
 import type { Machine } from "./model.ts";
+import { lacksBootstrap } from "./state.ts";
 
 const DAY_MS = 86_400_000;
 
 /** Returns what the machine has to write to etcd, or undefined. */
-export function storeWork({ memory, settings, view }: Machine, nowMs: number): Transaction | undefined {
+export function storeWork({ state, settings, view }: Machine, nowMs: number): Transaction | undefined {
   if (view === undefined) return undefined;
-  if (lacksFounding(memory, view)) return found({ memory, settings }, view, nowMs);
-  if (!view.keys.has(memory.id)) return undefined;
-  const report = reportOf({ memory, settings }, view, nowMs);
+  if (lacksBootstrap(state, view)) return bootstrap({ state, settings }, view, nowMs);
+  if (!view.keys.has(state.id)) return undefined;
+  const report = reportOf({ state, settings }, view, nowMs);
   if (report !== undefined) return report;
-  if (memory.role !== "voter") return undefined;
-  return (memory.made && announce(view, memory.made, nowMs)) ?? advance(view, nowMs);
+  if (state.role !== "server") return undefined;
+  return (state.made && announce(view, state.made, nowMs)) ?? advance(view, nowMs);
 }
 
-/** Writes the first machine and its operator, if they are not there. The records may be those of a snapshot, with another authority. */
-function found(
-  { memory, settings }: Pick<Machine, "memory" | "settings">,
+/** Writes the first machine and its operator, if they are not there. The records may be those of a snapshot, with another CA. */
+function bootstrap(
+  { state, settings }: Pick<Machine, "state" | "settings">,
   view: TrustView,
   nowMs: number,
 ): Transaction | undefined {
-  const { authorities, founder, id, name, door } = memory;
-  if (authorities === undefined || founder === undefined) return undefined;
-  const record = { version: 1, sinceMs: nowMs, by: founder.name } as const;
+  const { caBundle, firstAdmin, id, name, tlsMode } = state;
+  if (caBundle === undefined || firstAdmin === undefined) return undefined;
+  const record = { version: 1, sinceMs: nowMs, by: firstAdmin.name } as const;
   const { machineId } = settings;
-  const own = { ...record, name, role: "voter", ...(machineId === undefined ? {} : { machineId }) } as const;
+  const own = { ...record, name, role: "server", ...(machineId === undefined ? {} : { machineId }) } as const;
   const { conditions, writes } = view.keys.has(id) ? { conditions: [], writes: [] } : admission(view, id, own);
-  // A snapshot of the time when the cluster was open must not open it again.
-  const more: Write[] = [door === undefined ? { type: "delete", key: DOOR_KEY } : put(DOOR_KEY, door)];
-  if (!view.keys.has(founder.id)) {
-    more.push(put(KEYS_PREFIX + founder.id, { ...record, name: founder.name, role: "admin" }));
+  // A snapshot from before mTLS was required must not make it optional again.
+  const more: Write[] = [tlsMode === undefined ? { type: "delete", key: TLS_MODE_KEY } : put(TLS_MODE_KEY, tlsMode)];
+  if (firstAdmin.id !== id && !view.keys.has(firstAdmin.id)) {
+    more.push(put(KEYS_PREFIX + firstAdmin.id, { ...record, name: firstAdmin.name, role: "admin" }));
   }
-  if (view.authorities?.issuing !== authorities.issuing) {
-    more.push(put(AUTHORITIES_KEY, { version: 1, ...authorities }));
+  if (view.caBundle?.issuing !== caBundle.issuing) {
+    more.push(put(CA_BUNDLE_KEY, { version: 1, ...caBundle }));
   }
-  return { conditions: [...conditions, unchanged(view, AUTHORITIES_KEY)], writes: [...writes, ...more] };
+  return { conditions: [...conditions, unchanged(view, CA_BUNDLE_KEY)], writes: [...writes, ...more] };
 }
 
-/** Reports the machine's certificate, after a change and once a day. The replacement of the authority waits for these reports. */
+/** Reports the machine's certificate, after a change and once a day. The rotation of the CA waits for these reports. */
 function reportOf(
-  { memory, settings }: Pick<Machine, "memory" | "settings">,
+  { state, settings }: Pick<Machine, "state" | "settings">,
   view: TrustView,
   nowMs: number,
 ): Transaction | undefined {
-  const { own, authorities, authorityKeys, id } = memory;
-  if (own === undefined || authorities === undefined) return undefined;
+  const { own, caBundle, caKeys, id } = state;
+  if (own === undefined || caBundle === undefined) return undefined;
   const before = view.seen.get(id);
   const report: SeenRecord = {
     ...before,
@@ -57,8 +57,8 @@ function reportOf(
     atMs: before?.atMs ?? nowMs,
     issuer: own.issuer,
     untilMs: own.untilMs,
-    trusts: authorities.trusted.map((authority) => authority.id),
-    holds: authorityKeys.map((key) => key.id),
+    trusts: caBundle.trusted.map((ca) => ca.id),
+    holds: caKeys.map((key) => key.id),
     ...(settings.address.host === "" ? {} : { address: settings.address }),
   };
   const isRecent = before !== undefined && Math.abs(nowMs - before.atMs) < DAY_MS;

@@ -2,10 +2,10 @@ import { MemoryEtcd } from "@keelson/coordination/testing";
 import { SimClock } from "@keelson/testkit";
 import { admit, type CertificateRequest } from "../admit.ts";
 import { type Answer, grant, signerFor } from "../answer.ts";
-import type { Authority, AuthorityKey, Issued } from "../authority.ts";
+import type { Ca, CaKey, Issued } from "../ca.ts";
 import { addToken } from "../commands.ts";
-import { newMemory } from "../machine/memory.ts";
 import type { Effect, Machine, MachineEvent, WorkEvent } from "../machine/model.ts";
+import { newState } from "../machine/state.ts";
 import { startMachine, stepMachine } from "../machine/step.ts";
 import { planRemoval, type Removal, type RemovalTarget } from "../removal.ts";
 import type { Role } from "../roles.ts";
@@ -32,8 +32,8 @@ export class LittleCluster {
   /** Starts a machine. Its address is its name. */
   start(name: string, token?: Token): void {
     const settings = { token, hosts: [name], address: { host: name, port: TRUST_PORT } };
-    const memory = this.machines.get(name)?.memory ?? newMemory({ key: `PRIVATE ${name}`, id: idOf(name) }, name);
-    this.machines.set(name, startMachine(memory, settings));
+    const state = this.machines.get(name)?.state ?? newState({ key: `PRIVATE ${name}`, id: idOf(name) }, name);
+    this.machines.set(name, startMachine(state, settings));
     this.send(name, { type: "start" });
   }
 
@@ -83,7 +83,7 @@ export class LittleCluster {
     });
     this.etcd.commit(conditions, writes);
     const servers = [...this.machines.keys()].map((host) => ({ host, port: TRUST_PORT }));
-    return { id, secret: id, authority: this.view.authorities?.issuing ?? "", servers };
+    return { id, secret: id, ca: this.view.caBundle?.issuing ?? "", servers };
   }
 
   /** Carries out a removal by ann, and returns what it has revoked. */
@@ -95,13 +95,13 @@ export class LittleCluster {
     return first;
   }
 
-  /** Handles a request at a voter. */
+  /** Handles a request at a server. */
   ask(server: string, request: CertificateRequest): Answer {
     const nowMs = this.clock.wallMs();
-    const { memory } = this.machines.get(server) as Machine;
-    const issuer = { view: this.view, authorityKeys: memory.authorityKeys };
+    const { state } = this.machines.get(server) as Machine;
+    const issuer = { view: this.view, caKeys: state.caKeys };
     const signer = signerFor(issuer);
-    if (signer === undefined) return { kind: "unavailable", message: "no key", nowMs, knownMs: memory.knownMs };
+    if (signer === undefined) return { kind: "unavailable", message: "no key", nowMs, knownMs: state.knownMs };
     const admission = admit(issuer.view, request, nowMs);
     if ("refused" in admission) return { kind: "refused", code: admission.refused, message: admission.message };
     if (admission.transaction !== undefined) {
@@ -125,9 +125,9 @@ export class LittleCluster {
         return { type: "answered", answer: this.ask(server.host, { key: idOf(name), isMachine: true, name, ...used }) };
       }
       case "sign":
-        return { type: "signed", issued: this.#issue(name, effect.authority) };
+        return { type: "signed", issued: this.#issue(name, effect.ca) };
       case "make": {
-        const made = authorityOf(`ca${++this.#made + 1}`);
+        const made = caOf(`ca${++this.#made + 1}`);
         const { id, certificate, key } = effect.before;
         const link = { from: { id, certificate }, to: made.id, certificate: "link" };
         return { type: "made", made: key === undefined ? made : { ...made, link } };
@@ -144,30 +144,30 @@ export class LittleCluster {
     }
   }
 
-  #issue(name: string, { id }: Authority): Issued {
+  #issue(name: string, { id }: Ca): Issued {
     const nowMs = this.clock.wallMs();
     return { certificate: `${name} by ${id}`, issuer: id, fromMs: nowMs - DAY_MS / 24, untilMs: nowMs + 7 * DAY_MS };
   }
 }
 
-export function authorityOf(name: string): Authority & AuthorityKey {
+export function caOf(name: string): Ca & CaKey {
   return { id: idOf(name), certificate: `CA ${name}`, key: `PRIVATE ${name}` };
 }
 
-/** Returns a cluster with one voter m1, whose operator is ann. */
-export function foundedCluster(): LittleCluster {
+/** Returns a cluster with one server m1, whose operator is ann. */
+export function bootstrappedCluster(): LittleCluster {
   const cluster = new LittleCluster();
-  const authority = authorityOf("ca1");
-  cluster.start("m1", { id: "first", secret: "s", authority: authority.id, servers: [] });
-  cluster.send("m1", { type: "founded", authority, founder: { id: idOf("ann"), name: "ann" } });
+  const ca = caOf("ca1");
+  cluster.start("m1", { id: "first", secret: "s", ca: ca.id, servers: [] });
+  cluster.send("m1", { type: "bootstrapped", ca, firstAdmin: { id: idOf("ann"), name: "ann" } });
   cluster.settle();
   return cluster;
 }
 
 /** Adds machines with tokens of their own. */
-export function addMachines(cluster: LittleCluster, role: "worker" | "voter", ...names: readonly string[]): void {
+export function addMachines(cluster: LittleCluster, role: "worker" | "server", ...names: readonly string[]): void {
   for (const [i, name] of names.entries()) {
-    cluster.start(name, cluster.token(`${role === "voter" ? "a" : "b"}${i}`.padEnd(8, "0"), role));
+    cluster.start(name, cluster.token(`${role === "server" ? "a" : "b"}${i}`.padEnd(8, "0"), role));
     cluster.settle();
   }
 }

@@ -1,0 +1,232 @@
+import { X509Certificate } from "node:crypto";
+import { fchmodSync, fstatSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { userInfo } from "node:os";
+import { basename } from "node:path";
+import { buffer } from "node:stream/consumers";
+import {
+  AdminClient,
+  isTransient,
+  logInByRecovery,
+  logInByToken,
+  type Profile,
+  serverEndpoints,
+  type TokenRequest,
+} from "@keelson/admin-client";
+import { decodeText, FlagError, formatAge } from "@keelson/cli";
+import {
+  checkName,
+  decodeRecovery,
+  formatToken,
+  hashOf,
+  identityOf,
+  isMachineRole,
+  keyIdOf,
+  newSecret,
+  parseAddresses,
+  parseToken,
+  type Role,
+  toReleased,
+} from "@keelson/trust";
+import { formatErrorChain } from "@keelson/types";
+import { type Command, Option } from "commander";
+import type { Io } from "../io.ts";
+import { askSecret } from "../terminal.ts";
+import {
+  command,
+  durationMs,
+  openClient,
+  outputOption,
+  patiently,
+  printJson,
+  printTable,
+  wholeNumber,
+} from "./common.ts";
+import { type RemovalFlags, revoke, withRemovalFlags } from "./removal.ts";
+
+const HOUR_MS = 3_600_000;
+export const TOKEN_MS = 24 * HOUR_MS;
+
+/** Makes a token, and has the cluster accept it. Its secret is sent nowhere. */
+export async function makeToken(
+  io: Io,
+  client: AdminClient,
+  request: Omit<TokenRequest, "id" | "hash">,
+): Promise<string> {
+  const { id, secret } = newSecret();
+  await patiently(io, () => client.server().call("token", { ...request, id, hash: hashOf(secret) }));
+  const { caBundle } = await client.cluster();
+  const { servers } = client.profile.known;
+  // A colleague probably reaches the cluster as this computer does.
+  const given = isMachineRole(request.role)
+    ? []
+    : serverEndpoints(client.profile.known).filter(({ isGiven }) => isGiven);
+  return formatToken({ id, secret, ca: caBundle.issuing, servers: [...given, ...servers] });
+}
+
+/** Prints a token. If the output is redirected to a file, only its owner can read that. */
+export function printToken(io: Io, token: string, prefix = "KEELSON_JOIN="): void {
+  const output = fstatSync(process.stdout.fd);
+  if (output.isFile() && [0, output.uid].includes(process.getuid?.() ?? -1)) fchmodSync(process.stdout.fd, 0o600);
+  io.out(`${prefix}${token}\n`);
+}
+
+/** @throws FlagError if a token was given in place of its file */
+export function refuseTokenArgument(file: string, name: string): void {
+  if (/(?:^|=)keelson\d+\.\w+\./.test(file))
+    throw new FlagError(`other users can see a command line: put the token into a file, or pipe it to osctl ${name} -`);
+}
+
+/** Returns the name under which this computer's user acts, by default. */
+export function ownName(): string {
+  try {
+    return checkName(process.env["SUDO_USER"] ?? userInfo().username);
+  } catch {
+    return "admin";
+  }
+}
+
+/** Reads a file as people save it, or the standard input for `-`. */
+export async function readText(file: string): Promise<string> {
+  return decodeText(file === "-" ? await buffer(process.stdin) : await readFile(file), file);
+}
+
+/** Creates the commands that admit and remove people, and admit machines that have files of their own. */
+export function accessCommands(io: Io): Command[] {
+  const token = command("token", "print a token for osctl join, or for /etc/keelson/join.env")
+    .option("--server", "the machine gets a member of etcd, and the CA's key")
+    .option("--name <name>", "host name that the machine must have")
+    .option("--for <duration>", "validity (default: 1h)", durationMs)
+    .option("--uses <n>", "number of machines that it admits (default: 1)", wholeNumber)
+    .action(async (flags: { server?: boolean; name?: string; for?: number; uses?: number }) => {
+      const request = {
+        role: flags.server === true ? "server" : "worker",
+        name: flags.name,
+        uses: flags.uses,
+        forMs: flags.for ?? HOUR_MS,
+      } as const;
+      printToken(io, await makeToken(io, await openClient(io), request));
+    });
+  const env = command("env", "print the variables with which upstream's etcdctl and fleetctl reach the cluster").action(
+    async () => {
+      const variables = Object.entries((await openClient(io)).variables());
+      io.out(variables.map(([name, value]) => `export ${name}='${value.replaceAll("'", "'\\''")}'\n`).join(""));
+    },
+  );
+  return [tokenCommands(io).reduce((all, one) => all.addCommand(one), token), userCommand(io), loginCommand(io), env];
+}
+
+function tokenCommands(io: Io): Command[] {
+  const list = command("list", "list the tokens of machines and people that can still be used")
+    .addOption(outputOption())
+    .action(async ({ output }: { output: string }) => {
+      const { tokens, nowMs } = await (await openClient(io)).cluster();
+      if (output === "json") return printJson(io, toReleased(tokens));
+      const rows = tokens.map(({ id = "-", name = "*", role, uses = "-", endMs, by = "-" }) =>
+        [id, name, role, uses, formatAge(endMs - nowMs), by].map(String),
+      );
+      printTable(io, [["ID", "FOR", "ROLE", "USES", "EXPIRES IN", "CREATED BY"], ...rows]);
+    });
+  const remove = withRemovalFlags(command("revoke <id>", "revoke a token, by its id or its whole line")).action(
+    async (text: string, flags: RemovalFlags) => {
+      const id = /keelson\d+\./.test(text) ? parseToken(text).id : text;
+      if (await revoke(io, await openClient(io), { type: "token", id }, flags))
+        io.out(`The token ${id} admits nobody\n`);
+    },
+  );
+  return [list, remove];
+}
+
+function userCommand(io: Io): Command {
+  const add = command("add <name>", "print a token with which a person logs in once")
+    .addOption(
+      new Option("--role <role>", "what the person may do").choices(["read", "operate", "admin"]).makeOptionMandatory(),
+    )
+    .option("--days <n>", "validity of each certificate, for programs that do not renew it (default: 7)", wholeNumber)
+    .option("--for <duration>", "validity of the token (default: 24h)", durationMs)
+    .action(
+      async (name: string, { role, days, for: forMs = TOKEN_MS }: { role: Role; days?: number; for?: number }) => {
+        printToken(io, await makeToken(io, await openClient(io), { name: checkName(name), role, days, forMs }), "");
+        io.err(`Give this line to ${name} as a file, for: osctl login FILE\n`);
+      },
+    );
+  const remove = withRemovalFlags(
+    command("remove <name>", "revoke the keys and unused tokens of a person; open connections close"),
+  )
+    .option("--key <id>", "only this key, as osctl user list shows it")
+    .action(async (name: string, flags: RemovalFlags & { readonly key?: string }) => {
+      if (await revoke(io, await openClient(io), { type: "user", name, key: flags.key }, flags))
+        io.out(`${flags.key === undefined ? name : `The key ${flags.key} of ${name}`} is removed\n`);
+    });
+  const list = command("list", "list the people and their keys")
+    .addOption(outputOption())
+    .action(async ({ output }: { output: string }) => {
+      const client = await openClient(io);
+      const { users } = await client.cluster();
+      const noteOn = (key: string) => (key === keyIdOf(client.profile.key) ? "this computer" : "");
+      if (output === "json") printJson(io, users);
+      else
+        printTable(io, [
+          ["USER", "ROLE", "KEY", "ADMITTED BY", "NOTE"],
+          ...users.map(({ name, role, key, by }) => [name, role, key.slice(0, 8), by, noteOn(key)]),
+        ]);
+    });
+  return command("user", "admit, list and remove people").addCommand(add).addCommand(remove).addCommand(list);
+}
+
+interface LoginFlags {
+  readonly recovery?: string;
+  readonly server?: string;
+  readonly passphraseFile?: string;
+  readonly user: string;
+}
+
+function loginCommand(io: Io): Command {
+  return command(
+    "login [file]",
+    "make a key for this computer, and have it admitted by the token in a file (- for the standard input)",
+  )
+    .option("--recovery <file>", "become an admin by the recovery file instead")
+    .option("--server <addresses>", "with --recovery: addresses of servers, with commas between them")
+    .option("--passphrase-file <file>", "with --recovery: its passphrase (default: ask)")
+    .option("--user <name>", "with --recovery: your name in the cluster", ownName())
+    .action(async (file: string | undefined, flags: LoginFlags) => {
+      if ((file === undefined) === (flags.recovery === undefined))
+        throw new FlagError("name the file with your token, or --recovery FILE");
+      refuseTokenArgument(file ?? "", "login");
+      const profile =
+        file === undefined
+          ? await recover(io, flags)
+          : await logInByToken(process.env, parseToken(await readText(file)), io.signal);
+      const who = identityOf(new X509Certificate(profile.certificate));
+      await completeLogin(io, profile, who?.name);
+      io.out(
+        `You are ${who?.name}, with the role ${who?.role}. For fleetctl, etcdctl and locksmithctl:\n  export KEELSON_PROFILE=${basename(profile.directory)}\n`,
+      );
+    });
+}
+
+/** Makes the given addresses usable for all tools, and tells the user of other keys with the same name, one of which may be lost. */
+async function completeLogin(io: Io, profile: Profile, name: string | undefined): Promise<void> {
+  const client = new AdminClient(profile, io.signal);
+  const info = await client.cluster().catch((error: unknown) => {
+    if (!isTransient(error)) io.err(`osctl: ${formatErrorChain(error)}\n`);
+  });
+  if (info !== undefined) await client.addAliases();
+  for (const { key } of info?.users.filter((one) => one.name === name && one.key !== keyIdOf(profile.key)) ?? [])
+    io.err(`${name} has another key. If it is lost: osctl user remove ${name} --key=${key.slice(0, 8)}\n`);
+}
+
+async function recover(io: Io, { recovery = "", server = "", passphraseFile, user }: LoginFlags) {
+  const file = await readText(recovery);
+  const passphrase =
+    passphraseFile === undefined && process.stdin.isTTY
+      ? await askSecret(io, "Passphrase: ")
+      : await readText(passphraseFile ?? "-");
+  return await logInByRecovery(
+    process.env,
+    decodeRecovery(file, passphrase),
+    { user: checkName(user), servers: parseAddresses(server) },
+    io.signal,
+  );
+}

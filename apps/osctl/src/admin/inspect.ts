@@ -1,0 +1,174 @@
+import type { AdminClient, Connection, Status } from "@keelson/admin-client";
+import { EXIT, formatAge, formatBytes } from "@keelson/cli";
+import { isMachineRole } from "@keelson/trust";
+import type { Command } from "commander";
+import type { Io } from "../io.ts";
+import { Site } from "../site/site.ts";
+import { type Answer, askAll, chosen, type MachineFlags, machineCommand, openClient, printAnswers } from "./common.ts";
+
+const LOOK_MS = 20_000;
+/** Difference to this computer's clock from which `status` names a machine. */
+const CLOCK_MS = 60_000;
+const TOP_PROCESSES = 10;
+const CORDONS = { cordon: "cordoned", drain: "drained" } as const;
+
+/** The status of a machine, and how far its clock is ahead of this computer's. */
+export type TimedStatus = Status & { readonly offsetMs: number };
+
+export async function statusOf(connection: Connection): Promise<TimedStatus> {
+  const status = await connection.call("status", {}, LOOK_MS);
+  // The machine reads its clock right before it answers.
+  return { ...status, offsetMs: status.nowMs - Date.now() };
+}
+
+/** Returns what is wrong with a machine. */
+export function problemOf({ problem, offsetMs }: TimedStatus): string | undefined {
+  if (Math.abs(offsetMs) < CLOCK_MS) return problem;
+  return [`its clock is ${formatAge(Math.abs(offsetMs))} ${offsetMs > 0 ? "ahead" : "behind"}`, problem]
+    .filter(Boolean)
+    .join("; ");
+}
+
+export function memoryOf({ memory }: Status): string {
+  return `${formatBytes(memory.usedBytes)} of ${formatBytes(memory.totalBytes)}`;
+}
+
+/** Returns the machines that osctl cluster bootstrap has not admitted. Those with a token, which join by themselves, are only mentioned. */
+async function notJoined(io: Io, client: AdminClient): Promise<Answer<never>[]> {
+  // Earlier versions do not say which machines were removed.
+  if (client.info?.removed === undefined) return [];
+  const { machines, tokens, removed } = client.info;
+  const isAbsent = (name: string) => !machines.some((one) => one.name === name);
+  const invited = new Set(
+    tokens.flatMap(({ name, role }) => (name !== undefined && isMachineRole(role) && isAbsent(name) ? name : [])),
+  );
+  for (const name of invited) io.err(`${name}: has not joined yet; its token is valid\n`);
+  // Only the operator who has created the cluster has its directory.
+  const site = await Site.find(client.profile, io);
+  return (site?.machines ?? [])
+    .filter(({ name }) => isAbsent(name) && !invited.has(name) && !removed.includes(name))
+    .map(({ name, role }) => ({
+      machine: { name, role, key: "" },
+      error: `has not joined; boot it and run osctl cluster bootstrap, or osctl cluster remove ${name}`,
+    }));
+}
+
+/** Creates the commands that print a table of what machines answer. */
+export function inspectCommands(io: Io): Command[] {
+  const look = <T>(
+    name: string,
+    summary: string,
+    ask: (connection: Connection) => Promise<T>,
+    table: Parameters<typeof printAnswers<T>>[3],
+    absent: (client: AdminClient) => Promise<Answer<T>[]> = async () => [],
+  ) =>
+    machineCommand(name, summary).action(async (flags: MachineFlags) => {
+      const client = await openClient(io);
+      const answers = await askAll(client, chosen(client, flags), ask);
+      printAnswers(io, flags, [...answers, ...((flags.nodes ?? "all") === "all" ? await absent(client) : [])], table);
+    });
+  const checked = async (connection: Connection) => {
+    const status = await statusOf(connection);
+    if (problemOf(status) !== undefined) process.exitCode = EXIT.failed;
+    return status;
+  };
+  const load = async (connection: Connection) => {
+    const [status, processes] = await Promise.all([statusOf(connection), connection.call("top", {}, LOOK_MS)]);
+    return { ...status, processes: processes.toSorted((a, b) => b.cpu - a.cpu || b.memoryBytes - a.memoryBytes) };
+  };
+  return [
+    look(
+      "status",
+      "show the machines of the cluster; the exit code is 1 if one has a problem",
+      checked,
+      {
+        head: ["ADDRESS", "UP", "VERSION", "ROLE", "ETCD", "UNITS", "CERT", "PROBLEM"],
+        rows: (one, { address, role }) => {
+          const certificate = formatAge(Math.max(0, (one.certificateUntilMs ?? 0) - one.nowMs));
+          return [
+            [
+              address?.host ?? "",
+              formatAge(one.uptimeMs),
+              one.version,
+              role,
+              one.etcd ?? "-",
+              `${one.units}${one.cordon === undefined ? "" : `,${CORDONS[one.cordon]}`}`,
+              certificate,
+              problemOf(one) ?? "-",
+            ],
+          ];
+        },
+      },
+      (client) => notJoined(io, client),
+    ),
+    look(
+      "services",
+      "list the services that run or have failed",
+      (connection) => connection.call("services", {}, LOOK_MS),
+      {
+        head: ["SERVICE", "STATE", "SINCE", "MEMORY", "RESTARTS"],
+        rows: (all) =>
+          all
+            .filter(({ sub }) => sub !== "exited")
+            .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+            .map((one) => [
+              one.name,
+              `${one.active} (${one.sub})`,
+              formatAge(one.ageMs),
+              one.memoryBytes === undefined ? "-" : formatBytes(one.memoryBytes),
+              String(one.restarts),
+            ]),
+      },
+    ),
+    look("top", "show load and memory, and the busiest processes", load, {
+      head: ["PID", "CPU", "MEMORY", "PROGRAM", "UNIT"],
+      rows: (one) => [
+        ["all", `load ${one.load.toFixed(2)}`, memoryOf(one), "", ""],
+        ...one.processes
+          .slice(0, TOP_PROCESSES)
+          .map(({ pid, cpu, memoryBytes, program, unit }) => [
+            String(pid),
+            `${Math.round(100 * cpu)} %`,
+            formatBytes(memoryBytes),
+            program,
+            unit,
+          ]),
+      ],
+    }),
+    look("disks", "show how full the file systems are", (connection) => connection.call("disks", {}, LOOK_MS), {
+      head: ["MOUNT", "USED", "SIZE", "FULL", "DEVICE", "ERRORS"],
+      rows: (all) =>
+        all.map(({ mount, usedBytes, totalBytes, device, errors }) => [
+          mount,
+          formatBytes(usedBytes),
+          formatBytes(totalBytes),
+          `${Math.round((100 * usedBytes) / (totalBytes || 1))} %`,
+          device,
+          String(errors),
+        ]),
+    }),
+    look(
+      "network",
+      "show addresses, routes, and the programs that listen",
+      (connection) => connection.call("network", {}, LOOK_MS),
+      {
+        head: ["KIND", "WHAT", "OF"],
+        rows: ({ addresses, routes, listeners }) => [
+          ...addresses.map(({ address, device }) => ["address", address, device]),
+          ...routes.map(({ to, via, device }) => ["route", via === undefined ? to : `${to} via ${via}`, device]),
+          ...listeners.map(({ protocol, host, port, program }) => [
+            "listener",
+            `${protocol} ${host.includes(":") ? `[${host}]` : host}:${port}`,
+            program,
+          ]),
+        ],
+      },
+    ),
+    look("clock", "compare the clocks of the machines with this computer's", statusOf, {
+      head: ["AHEAD", "TIME SERVER"],
+      rows: ({ offsetMs, isSynchronized }) => [
+        [`${offsetMs < 0 ? "" : "+"}${(offsetMs / 1_000).toFixed(3)} s`, isSynchronized ? "synchronized" : "none"],
+      ],
+    }),
+  ];
+}

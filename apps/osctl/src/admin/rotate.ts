@@ -1,0 +1,89 @@
+import { X509Certificate } from "node:crypto";
+import { join } from "node:path";
+import { type AdminClient, isUnknownCall } from "@keelson/admin-client";
+import { replaceFile } from "@keelson/host/files";
+import { keyIdOf } from "@keelson/trust";
+import type { Io } from "../io.ts";
+import { passphraseFor, Site, shown } from "../site/site.ts";
+import { patiently, say, until } from "./common.ts";
+
+/** What the rotation of the CA is doing, by its phase. */
+export const PHASES = {
+  making: "a server makes the new CA",
+  spreading: "the machines learn of the new CA",
+  renewing: "machines and users get certificates of the new CA",
+} as const;
+
+export interface RotationFlags {
+  /** Machines and users for which it does not wait. */
+  readonly without?: string;
+  readonly passphraseFile?: string;
+}
+
+/** Follows the rotation of the CA, if there is one, until it has ended or only waits for other people. Then writes a new recovery file. */
+export async function followRotation(io: Io, client: AdminClient, flags: RotationFlags): Promise<void> {
+  try {
+    await follow(io, client, flags);
+  } catch (error) {
+    io.err(
+      "The cluster goes on with the rotation, after which your recovery file no longer works. When osctl trust status says so, run: osctl trust recovery\n",
+    );
+    throw error;
+  }
+}
+
+async function follow(io: Io, client: AdminClient, { without = "", passphraseFile }: RotationFlags): Promise<void> {
+  let isRotated = false;
+  let people: readonly string[] = [];
+  await until(io, async () => {
+    const { rotation, machines, lacksRecoveryFile = false } = await client.cluster();
+    isRotated ||= lacksRecoveryFile;
+    if (rotation === undefined) return undefined;
+    isRotated = true;
+    const isMachine = (name: string) => machines.some((one) => one.name === name);
+    // After a compromise, people get their new certificate when they come: they know the servers by their keys.
+    const skipped = rotation.waitsFor.filter(
+      (name) => without.split(",").includes(name) || (rotation.isCompromised && !isMachine(name)),
+    );
+    const rest = rotation.waitsFor.filter((name) => !skipped.includes(name));
+    if (rest.length === 0 && skipped.length > 0)
+      await client.server().call("rotate", { do: "advance", without: skipped });
+    if (rest.length === 0 || rest.some(isMachine))
+      return `${PHASES[rotation.phase]}${rest.length === 0 ? "" : `: ${rest.join(", ")}`}`;
+    // This user's own certificate has just been renewed.
+    people = (await client.cluster()).rotation?.waitsFor.filter((name) => !skipped.includes(name)) ?? [];
+    return people.length > 0 && !people.some(isMachine) ? undefined : PHASES[rotation.phase];
+  });
+  if (!isRotated) return;
+  if (people.length === 0) say(io, "the old CA is no longer trusted");
+  else
+    io.out(
+      `The old CA is trusted until these have used osctl, or their certificates have expired: ${people.join(", ")}. To end it now: osctl trust rotate --without ${[without, ...people].filter(Boolean).join(",")}\n`,
+    );
+  await writeRecovery(io, client, passphraseFile);
+}
+
+/** Writes the recovery file of the present CA. Earlier ones no longer work. */
+export async function writeRecovery(
+  io: Io,
+  client: AdminClient,
+  passphraseFile: string | undefined,
+  given?: string,
+): Promise<void> {
+  const { profile } = client;
+  const site = await Site.find(profile, io);
+  const path = given ?? site?.recoveryFile ?? join(profile.directory, `${profile.known.name}.recovery`);
+  const { passphrase, advice } = await passphraseFor(profile.directory, passphraseFile);
+  await patiently(io, async () => {
+    const { file } = await client.server().call("recovery", { passphrase });
+    await (site !== undefined && given === undefined
+      ? site.writeSecret(path, file)
+      : replaceFile(path, file, { mode: 0o600 }));
+    const ca = keyIdOf(new X509Certificate(file).publicKey);
+    await client
+      .server()
+      .call("recovery-saved", { ca })
+      .catch((error: unknown) => (isUnknownCall(error) ? undefined : Promise.reject(error)));
+  });
+  io.out(`${shown(path)} is the recovery file of the present CA; replace your copies.${advice}\n`);
+}

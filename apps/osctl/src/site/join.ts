@@ -1,0 +1,118 @@
+import { AdminClient, Profile } from "@keelson/admin-client";
+import type { EnrollOptions, LocalMachine } from "@keelson/admin-server/enroll";
+import { FlagError } from "@keelson/cli";
+import { findToken } from "@keelson/trust";
+import type { Command } from "commander";
+import { makeToken, printToken, readText, refuseTokenArgument, TOKEN_MS } from "../admin/access.ts";
+import { command, until, untilReady, wholeNumber } from "../admin/common.ts";
+import { isApproved, type RemovalFlags, withRemovalFlags } from "../admin/removal.ts";
+import type { Io } from "../io.ts";
+import { askSecret } from "../terminal.ts";
+import { restoreSnapshot } from "./bootstrap.ts";
+import { SERVERS_MAX } from "./create.ts";
+
+interface InitFlags extends EnrollOptions {
+  readonly name: string;
+  readonly servers: number;
+  readonly snapshot?: string;
+}
+
+/** Loaded on demand: it has a client of etcd, which no other command needs. */
+const loadEnroll = () => import("@keelson/admin-server/enroll");
+
+/** Creates `osctl cluster init`. */
+export function initCommand(io: Io): Command {
+  const init = command("init", "make this machine the first server of a new cluster, and print a token for the others");
+  return withEnrollFlags(init, "that of the default route")
+    .option("--name <name>", "name of the cluster", "default")
+    .option("--servers <n>", "number of servers, with this one; the token admits the others", wholeNumber, 3)
+    .option("--snapshot <file>", "begin with the data of etcdctl snapshot save; implies --force")
+    .action(async ({ servers, snapshot, name, ...options }: InitFlags) => {
+      if (servers < 1 || servers > SERVERS_MAX) throw new FlagError(`--servers is not from 1 to ${SERVERS_MAX}`);
+      if (snapshot !== undefined) await checkSnapshot(snapshot);
+      const { LocalMachine, initCluster } = await loadEnroll();
+      await using machine = await LocalMachine.open();
+      await initCluster(machine, name, { ...options, force: options.force ?? snapshot !== undefined });
+      const { client, own } = await untilJoined(io, machine);
+      if (snapshot !== undefined) await restoreSnapshot(io, client, own, snapshot);
+      const uses = servers - (await client.cluster()).machines.filter(({ role }) => role === "server").length;
+      if (uses < 1) return io.err("osctl cluster add and osctl cluster replace print tokens for other machines.\n");
+      printToken(io, await makeToken(io, client, { role: "server", uses, forMs: TOKEN_MS }));
+      io.err(
+        `The token admits ${uses} more as servers, within 24 hours. Copy it to each as a file, and run: osctl join FILE\n`,
+      );
+    });
+}
+
+/** Creates `osctl join`. */
+export function joinCommand(io: Io): Command {
+  const join = command("join [file]", "join this machine to a cluster, by a token in a file or on the standard input");
+  return withEnrollFlags(join, "the one from which it reaches the servers").action(
+    async (file: string = "-", options: EnrollOptions) => {
+      refuseTokenArgument(file, "join");
+      const { LocalMachine, joinCluster } = await loadEnroll();
+      await using machine = await LocalMachine.open();
+      const text = file === "-" && process.stdin.isTTY ? await askSecret(io, "Token: ") : await readText(file);
+      await joinCluster(machine, findToken(text), options, io.signal);
+      await untilJoined(io, machine);
+    },
+  );
+}
+
+/** Creates `osctl leave`. */
+export function leaveCommand(io: Io): Command {
+  return withRemovalFlags(command("leave", "delete the keys of this machine, which then runs alone and without mTLS"))
+    .option("--force", "also if the cluster has not removed it")
+    .action(async (flags: RemovalFlags & { readonly force?: boolean }) => {
+      await using machine = await (await loadEnroll()).LocalMachine.open();
+      const state = await machine.directory.load();
+      if (state === undefined) return io.out("This machine belongs to no cluster.\n");
+      if (state.role !== undefined && !state.isRemoved && flags.force !== true) {
+        throw new Error(
+          `run osctl cluster remove ${state.name} on another server first, or etcd may lose its quorum. If there is none, add --force`,
+        );
+      }
+      const steps = [
+        `stop the units of fleet on ${state.name}, and delete its keys`,
+        `rename the data of etcd in ${machine.etcd.dataDirectory}`,
+        "start an empty etcd without mTLS, through which local users can run units as root",
+      ];
+      if (await isApproved(io, steps, flags)) await machine.reset();
+    });
+}
+
+function withEnrollFlags(made: Command, address: string): Command {
+  return made
+    .option("--address <ip>", `address at which other machines reach this one (default: ${address})`)
+    .option("--node-name <name>", "name of this machine in the cluster (default: its host name)")
+    .option("--force", "also if the etcd of this machine has data, which is renamed");
+}
+
+/** Rejects a file that cannot be restored, before the data that it is to replace is set aside. */
+async function checkSnapshot(file: string): Promise<void> {
+  const { run } = await import("@keelson/host/command");
+  await run(["etcdutl", "snapshot", "status", "--", file], { timeoutMs: Number.POSITIVE_INFINITY });
+}
+
+/** Waits until this machine is healthy. Returns a client with its identity, and its name. */
+async function untilJoined(io: Io, machine: LocalMachine): Promise<{ client: AdminClient; own: string }> {
+  let own = "";
+  await until(io, async () => {
+    const state = await machine.directory.load();
+    if (state?.isRemoved === true) throw new Error(`${state.name} was removed from the cluster, and needs a new token`);
+    own = state?.name ?? "";
+    return state?.own !== undefined && state.servers.length > 0
+      ? undefined
+      : "fleetd is starting; see journalctl -u fleetd";
+  });
+  const client = new AdminClient(await Profile.ofMachine(), io.signal);
+  await untilReady(
+    io,
+    client,
+    own,
+    "check that the firewalls allow TCP ports 2379, 2380 and 49153 between the machines",
+  );
+  const { role, address } = client.machines.find(({ name }) => name === own) ?? {};
+  io.err(`${own} is a ${role} of the cluster ${client.profile.known.name}, at ${address?.host}.\n`);
+  return { client, own };
+}

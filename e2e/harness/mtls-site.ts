@@ -1,0 +1,137 @@
+import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { appendFile, mkdir, readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { type Machine, waitFor } from "@keelson/cluster";
+import { type RunResult, runProcess, type TempDir, tempDir } from "@keelson/testkit";
+import type { Hypervisor } from "./hypervisors.ts";
+import { Timeline } from "./timeline.ts";
+import { ROOT } from "./tools.ts";
+
+/** The pages have the addresses of libvirt's network. */
+const PAGE_NETWORK = /192\.168\.122\./g;
+const COMMAND_MS = 1_200_000;
+
+/** Returns the only block of code on a page of docs/operating that contains a text. */
+export function blockWith(text: string, page = "security.md"): string {
+  const all = readFileSync(join(ROOT, "docs/operating", page), "utf8");
+  const blocks = [...all.matchAll(/^```\w+\n([\s\S]*?)^```/gm)].map(([, script = ""]) => script);
+  const [script, ...others] = blocks.filter((block) => block.includes(text));
+  if (script === undefined || others.length > 0) throw new Error(`not one block of the page contains ${text}`);
+  return script;
+}
+
+/** An operator's computer with the files of a cluster with mTLS, and the machines that boot from them. */
+export class MtlsSite implements AsyncDisposable {
+  readonly timeline = new Timeline();
+  readonly hypervisor: Hypervisor;
+  readonly work: TempDir;
+  /** Further variables of each shell. */
+  variables: Readonly<Record<string, string>> = {};
+  readonly #machines = new Map<string, Machine>();
+
+  private constructor(hypervisor: Hypervisor, work: TempDir) {
+    this.hypervisor = hypervisor;
+    this.work = work;
+  }
+
+  static async create(hypervisor: Hypervisor): Promise<MtlsSite> {
+    return new MtlsSite(hypervisor, await tempDir("site"));
+  }
+
+  machine(name: string): Machine {
+    const machine = this.#machines.get(name);
+    if (machine === undefined) throw new Error(`${name} has not been booted`);
+    return machine;
+  }
+
+  /** Returns the environment of a person's shell. */
+  envOf(user = "operator"): Record<string, string | undefined> {
+    const home = this.work.join("home", user);
+    return {
+      ...process.env,
+      PATH: `${join(ROOT, "bin")}:${process.env["PATH"]}`,
+      KEELSON_HOME: home,
+      KEELSON_PROFILE: "prod",
+      SUDO_USER: user,
+      ...this.variables,
+    };
+  }
+
+  /** Returns the files of a person's profile. */
+  filesOf(user = "operator"): { caFile: string; certFile: string; keyFile: string } {
+    const at = (name: string) => this.work.join("home", user, "prod", name);
+    return { caFile: at("ca.crt"), certFile: at("client.crt"), keyFile: at("client.key") };
+  }
+
+  /** Returns a text of a page with the addresses of these machines. */
+  withOwnNetwork(text: string): string {
+    return text.replace(PAGE_NETWORK, this.hypervisor.addressOf("m1").replace(/\d+$/, ""));
+  }
+
+  /** Runs commands as a person types them. */
+  async try(script: string, user?: string): Promise<RunResult> {
+    return await runProcess("sh", ["-euc", this.withOwnNetwork(script)], {
+      cwd: this.work.path,
+      env: this.envOf(user),
+      timeoutMs: COMMAND_MS,
+    });
+  }
+
+  /** Runs commands that must succeed, and returns their output. */
+  async sh(script: string, user?: string): Promise<string> {
+    const { code, stdout, stderr } = await this.try(script, user);
+    if (code !== 0) throw new Error(`${script}\nexit code ${code}\n${stdout}${stderr}`);
+    const line = script.trim().split("\n").join("; ");
+    this.timeline.add(user ?? "operator", line.length > 100 ? `${line.slice(0, 100)}…` : line);
+    if (process.env["KEELSON_KEEP"] === "1") process.stdout.write(stderr + stdout);
+    return stdout;
+  }
+
+  /** Repeats commands until they succeed. */
+  async eventually(script: string, user?: string): Promise<string> {
+    const options = { timeoutMs: this.hypervisor.patienceMs, everyMs: 500 };
+    return (await waitFor(script, async () => ({ stdout: await this.sh(script, user) }), options)).stdout;
+  }
+
+  /** Adds to the Butane files of machines what they need on a busy host, and writes the files with which they boot. */
+  async tune(names: readonly string[]): Promise<void> {
+    for (const name of names) await appendFile(this.work.join("prod", `${name}.bu`), this.hypervisor.files);
+    await this.sh("osctl cluster render");
+  }
+
+  /** Boots a machine with a new disk. Its configuration is that of the site, unless one is given. */
+  async boot(name: string, config?: string): Promise<Machine> {
+    await this.#machines.get(name)?.kill();
+    const directory = this.work.join("machines", `${name}-${randomBytes(2).toString("hex")}`);
+    await mkdir(directory, { recursive: true });
+    const text = config ?? (await readFile(this.work.join("prod/secrets", `${name}.ign`), "utf8"));
+    const machine = await this.hypervisor.prepare(name, directory, text);
+    this.#machines.set(name, machine);
+    this.timeline.add(name, "power-on with a new disk");
+    await machine.restart();
+    return machine;
+  }
+
+  /** Runs a script as root on a machine, past all of Keelson's programs. */
+  async on(name: string, script: string): Promise<string> {
+    const { exitCode, stdout, stderr } = await this.machine(name).exec(script, { timeoutMs: 120_000 });
+    if (exitCode !== 0) throw new Error(`${name}: ${script}\nexit code ${exitCode}\n${stdout}${stderr}`);
+    return stdout;
+  }
+
+  /** Copies the logs of the machines to `out/e2e`, and prints the path. */
+  async keepEvidence(name: string): Promise<void> {
+    const directory = join(ROOT, "out/e2e", name);
+    await mkdir(directory, { recursive: true });
+    for (const [own, machine] of this.#machines)
+      await writeFile(join(directory, `${own}.log`), await machine.logs("system"));
+    process.stdout.write(`evidence kept in ${directory}\n`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#machines.values()].map((machine) => machine.kill()));
+    await this.hypervisor[Symbol.asyncDispose]();
+    await this.work[Symbol.asyncDispose]();
+  }
+}

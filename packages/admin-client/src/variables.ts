@@ -1,0 +1,58 @@
+// For fleetctl, etcdctl and locksmithctl. Without a cluster nothing else is loaded, so that they start as fast as before.
+import { readFileSync } from "node:fs";
+import { parseEnv } from "node:util";
+import { formatErrorChain } from "@keelson/types";
+import { type Environment, MACHINE_VARIABLES, TOOLS, type Tool } from "./places.ts";
+
+/** Words of command lines that need no connection. */
+const OFFLINE = /^(?:help|version|completion|--?help|--?version|-h)$/;
+
+/**
+ * Returns the environment of a tool with the connection to the cluster that `KEELSON_PROFILE` names. For root on a machine of a cluster with mTLS that is its
+ * own one. Flags and variables of the caller take precedence. Ends the program if the named cluster cannot be used: its default would be another etcd.
+ */
+export async function withCluster(
+  name: keyof typeof TOOLS,
+  env: Environment,
+  argv: readonly string[],
+): Promise<Environment> {
+  const tool = TOOLS[name];
+  if (argv.length === 0 || OFFLINE.test(argv[0] ?? "")) return env;
+  if (!env["KEELSON_PROFILE"]) {
+    return isGiven(tool, tool.endpoint, env, argv) ? env : completed(tool, ofMachine(), env, argv);
+  }
+  try {
+    const { AdminClient } = await import("./client.ts");
+    // These take one endpoint, which must be up.
+    const isSingle = name === "fleetctl" || /(?:^| )snapshot save(?: |$)/.test(argv.join(" "));
+    const client = await AdminClient.open(env, new AbortController().signal, { mayBeStale: !isSingle });
+    return completed(tool, client.variables({ isSingle }), env, argv);
+  } catch (error) {
+    process.stderr.write(`Error: ${formatErrorChain(error)}\n`);
+    process.exit(1);
+  }
+}
+
+/** Adds a tool's variables for which the caller has given neither the variable nor its flag. */
+export function completed(tool: Tool, variables: Environment, env: Environment, argv: readonly string[]): Environment {
+  const { endpoint, files } = tool;
+  const groups = [[endpoint], [files.ca], [files.cert, files.key]];
+  const missing = groups.filter((names) => !names.some((name) => isGiven(tool, name, env, argv))).flat();
+  const added = missing.map((name) => tool.prefix + name).filter((name) => variables[name] !== undefined);
+  return { ...env, ...Object.fromEntries(added.map((name) => [name, variables[name]])) };
+}
+
+function isGiven({ prefix }: Tool, name: string, env: Environment, argv: readonly string[]): boolean {
+  const flag = name.toLowerCase().replaceAll("_", "-");
+  return (
+    Boolean(env[prefix + name]) || argv.some((word) => word.replace(/=.*/s, "").replace(/^--?/, "-") === `-${flag}`)
+  );
+}
+
+function ofMachine(): Environment {
+  try {
+    return parseEnv(readFileSync(MACHINE_VARIABLES, "utf8"));
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,109 @@
+import type { X509Certificate } from "node:crypto";
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
+import { ADMIN_PATH } from "@keelson/admin-client/paths";
+import { ALL_RIGHTS, type ApiAccess, type ApiContext, ApiError, type ApiRequest, type Rights } from "@keelson/fleet";
+import { RefusalLog } from "@keelson/tls/internal";
+import { type Action, CERTIFICATE_PATH, type Identity, identityOf, whyForbidden } from "@keelson/trust";
+import type { Parts } from "./call.ts";
+import { CertificateCalls } from "./certificates.ts";
+import type { Dispatcher } from "./dispatch.ts";
+
+type Request = Omit<ApiRequest, "rights">;
+
+/** The other side of a connection. `plaintext`: without TLS, which the TLS mode allows. */
+interface Client {
+  readonly who: Identity | "plaintext" | undefined;
+  readonly certificate: X509Certificate | undefined;
+}
+
+/** Applies the roles to all calls of fleetd, serves those of the admin API, and logs each change with its author. */
+export class RoleAccess implements ApiAccess {
+  readonly #parts: Parts;
+  readonly #certificates: CertificateCalls;
+  readonly #refusals: RefusalLog;
+  readonly #clients = new WeakMap<Socket, Client>();
+  #dispatcher: Promise<Dispatcher> | undefined;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#refusals = new RefusalLog(parts.logger, "refused a call");
+    this.#certificates = new CertificateCalls(parts, this.#refusals);
+  }
+
+  async serve(fleet: ApiContext, request: Request, path: string): Promise<boolean> {
+    const { raw, response, method } = request;
+    const { who, certificate } = this.#clientOf(raw.socket);
+    if (who === undefined) response.setHeader("Connection", "close");
+    // A browser shows its user's certificate for any page that sends a request here.
+    if (certificate !== undefined && raw.headers.origin !== undefined) throw new ApiError(403, "web pages may not ask");
+    if (path !== CERTIFICATE_PATH && !path.startsWith(ADMIN_PATH)) {
+      if (method !== "GET" && typeof who === "object") {
+        response.once(
+          "finish",
+          () => response.statusCode < 300 && this.#logChange(raw, who, { call: `${method} ${path}` }),
+        );
+      }
+      return false;
+    }
+    if (method !== "POST") throw new ApiError(405, "only POST supported against this resource");
+    if (path === CERTIFICATE_PATH) await this.#certificates.serve(request, certificate);
+    else await this.#serveAdmin(fleet, request, path);
+    return true;
+  }
+
+  rightsOf(raw: IncomingMessage): Rights {
+    const { who } = this.#clientOf(raw.socket);
+    return who === "plaintext" ? ALL_RIGHTS : this.#rightsOf(raw, who);
+  }
+
+  #rightsOf(raw: IncomingMessage, who: Identity | undefined): (action: Action) => string | undefined {
+    if (who !== undefined) return (action) => whyForbidden(who, action, this.#parts.agent.machine.state.name);
+    const { remoteAddress: from = "" } = raw.socket;
+    const reason = "the certificate is not of this cluster, has expired, or was revoked";
+    this.#refusals.warn(from, { from, reason });
+    throw new ApiError(401, reason);
+  }
+
+  async #serveAdmin(fleet: ApiContext, request: Request, path: string): Promise<void> {
+    const { raw, signal } = request;
+    const client = this.#clientOf(raw.socket);
+    const who = client.who === "plaintext" ? undefined : client.who;
+    // Loaded at the first call: an idle machine needs neither schemas nor handlers.
+    this.#dispatcher ??= import("./dispatch.ts").then(({ Dispatcher }) => new Dispatcher());
+    const call = { ...this.#parts, fleet, who, certificate: client.certificate, signal };
+    await (await this.#dispatcher).serve(path, request, call, {
+      authorize: (name, action) => {
+        if (client.who === "plaintext" && name === "adopt") return;
+        const why = this.#rightsOf(raw, who)(action);
+        if (why === undefined) return;
+        this.#refusals.warn(why, { by: who?.name, call: name, reason: why });
+        throw new ApiError(403, why);
+      },
+      audit: (change) => who && this.#logChange(raw, who, change),
+    });
+  }
+
+  #logChange(raw: IncomingMessage, { name, role }: Identity, what: Readonly<Record<string, unknown>>): void {
+    this.#parts.logger.info("change", {
+      by: name,
+      as: role,
+      from: raw.socket.remoteAddress ?? "this machine",
+      ...what,
+    });
+  }
+
+  #clientOf(socket: Socket): Client {
+    return this.#clients.getOrInsertComputed(socket, () => {
+      if (socket instanceof TLSSocket) {
+        const certificate = socket.getPeerX509Certificate();
+        return { who: socket.authorized && certificate ? identityOf(certificate) : undefined, certificate };
+      }
+      // Only root can connect to the Unix socket. The other side's address would be missing after a reset of TCP, too.
+      const isLocal = socket.localAddress === undefined && !socket.destroyed;
+      const root = { name: "root", role: "admin", key: this.#parts.agent.machine.state.id } as const;
+      return { who: isLocal ? root : "plaintext", certificate: undefined };
+    });
+  }
+}

@@ -1,0 +1,22 @@
+import type { CallName } from "@keelson/admin-client/calls";
+import type { Handlers } from "./call.ts";
+import { CLUSTER } from "./cluster.ts";
+import { COMMANDS } from "./commands.ts";
+import { CONTROL } from "./control.ts";
+import { INSPECT } from "./inspect.ts";
+import { JOINING } from "./joining.ts";
+import { MOVING } from "./moving.ts";
+import { NETWORK } from "./network.ts";
+import { RECOVER } from "./recover.ts";
+
+/** The handler of each call of the admin API. */
+export const HANDLERS: Handlers<CallName> = {
+  ...JOINING,
+  ...MOVING,
+  ...CLUSTER,
+  ...INSPECT,
+  ...NETWORK,
+  ...CONTROL,
+  ...COMMANDS,
+  ...RECOVER,
+};

@@ -1,2 +1,0 @@
-/** The version of Keelson that the programs report. */
-export const VERSION = "0.1.0";

@@ -1,2 +1,0 @@
-/** Version in `fleetd --version`, `fleetctl version`, the API's Server header and machine records. */
-export const VERSION = "0.1.0";

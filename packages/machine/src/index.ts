@@ -1,1 +1,0 @@
-export { ClosedMachine, type ClosedMachineOptions } from "./closed-machine.ts";
