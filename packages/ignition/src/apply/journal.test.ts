@@ -1,3 +1,4 @@
+import { readFile, writeFile } from "node:fs/promises";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { Journal } from "./journal.ts";
@@ -59,4 +60,32 @@ it("takes another configuration for a new one once all steps are done", async ()
   await journal.complete();
   expect(new Journal(path, "{}").found).toEqual([["a", undefined]]);
   expect(new Journal(path, configWith(1, "/a")).found).toEqual([]);
+});
+
+it("appends each change, and continues after a power cut has torn a line", async () => {
+  await using dir = await tempDir("journal-torn");
+  const path = dir.join("journal");
+  const run = async () => {
+    const [journal, acted] = [new Journal(path, "{}"), [] as string[]];
+    for (const name of ["a", "b"])
+      await journal.step(
+        name,
+        () => undefined,
+        async () => void acted.push(name),
+      );
+    return acted.join("");
+  };
+  await run();
+  const lines = (await readFile(path, "utf8")).split(/(?<=\n)/);
+  expect(lines.map((line) => Object.keys(JSON.parse(line).steps).join())).toEqual(["a", "a", "b", "b"]);
+  for (const [kept, left] of [
+    [1, "ab"],
+    [2, "b"],
+    [3, "b"],
+  ] as const) {
+    for (const torn of ["", lines[kept]?.slice(0, 40), `\0\0${lines[kept]?.slice(2)}`]) {
+      await writeFile(path, lines.slice(0, kept).join("") + torn);
+      expect([await run(), await run()]).toEqual([left, ""]);
+    }
+  }
 });

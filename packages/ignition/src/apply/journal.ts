@@ -1,7 +1,9 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
+import { appendFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
+import { isJsonObject, parseJsonObject } from "@keelson/types";
 
 interface Entry {
   /** Digest of what the configuration said when the step began. */
@@ -11,8 +13,9 @@ interface Entry {
   readonly before: string | undefined;
 }
 
-interface SavedJournal {
-  readonly steps: Readonly<Record<string, Entry>>;
+/** A line of the file. The first one has all steps, and each further one those that have changed; null removes a step. */
+interface JournalLine {
+  readonly steps: Readonly<Record<string, Entry | null>>;
   /** Digest of the configuration whose steps are all done. */
   readonly complete?: string | undefined;
 }
@@ -44,6 +47,8 @@ export class Journal {
   readonly #disks: string;
   readonly #steps: Record<string, Entry>;
   #complete: string | undefined;
+  /** False until this run has replaced the file, whose last line a power cut may have torn. */
+  #canAppend = false;
 
   /**
    * @param path undefined: nothing is kept, and each run starts from the beginning
@@ -54,8 +59,7 @@ export class Journal {
     this.#path = path;
     this.#config = digestOf(config);
     this.#disks = JSON.stringify({ ...storage, files: [], directories: [], links: [] });
-    const saved =
-      path !== undefined && existsSync(path) ? (JSON.parse(readFileSync(path, "utf8")) as SavedJournal) : undefined;
+    const saved = path !== undefined && existsSync(path) ? replay(readFileSync(path, "utf8"), path) : undefined;
     // After a complete run another configuration is a new one, not a correction.
     const isCurrent = saved?.complete === undefined || saved.complete === this.#config;
     this.#steps = isCurrent ? { ...saved?.steps } : {};
@@ -70,7 +74,7 @@ export class Journal {
   /** Removes a step that was undone. */
   async forget(name: string): Promise<void> {
     delete this.#steps[name];
-    await this.#save();
+    await this.#save(name);
   }
 
   /** Notes that the configuration is applied. */
@@ -97,18 +101,46 @@ export class Journal {
     if (isSame && known.isDone && own.isThere()) return;
     const before = isSame ? known.before : await look(known?.before);
     this.#steps[name] = { content, isDone: false, before };
-    await this.#save();
+    await this.#save(name);
     await act(known !== undefined, before);
     this.#steps[name] = { content, isDone: true, before };
-    await this.#save();
+    await this.#save(name);
   }
 
-  async #save(): Promise<void> {
+  /** Makes the state durable. If only one step has changed, its line is appended. */
+  async #save(name?: string): Promise<void> {
     if (this.#path === undefined) return;
-    await makeDirectories(dirname(this.#path));
-    const saved: SavedJournal = { steps: this.#steps, complete: this.#complete };
-    await replaceFile(this.#path, `${JSON.stringify(saved)}\n`, { mode: 0o600 });
+    const format = (steps: JournalLine["steps"]) => `${JSON.stringify({ steps, complete: this.#complete })}\n`;
+    if (this.#canAppend && name !== undefined) {
+      this.#canAppend = false;
+      await appendFile(this.#path, format({ [name]: this.#steps[name] ?? null }), { flush: true });
+    } else {
+      await makeDirectories(dirname(this.#path));
+      await replaceFile(this.#path, format(this.#steps), { mode: 0o600 });
+    }
+    this.#canAppend = true;
   }
+}
+
+/** Returns the state after all lines. Only the last one can be torn, and then its step has not gone on. */
+function replay(text: string, path: string): { steps: Record<string, Entry>; complete?: string } {
+  const saved: ReturnType<typeof replay> = { steps: {} };
+  const lines = text.trimEnd().split("\n").map(parseJsonObject);
+  if (lines.length > 1 && lines.at(-1) === undefined) lines.pop();
+  for (const [i, line] of lines.entries()) {
+    if (!isLine(line)) throw new Error(`${path}:${i + 1} is damaged; without the file, all steps run again`);
+    saved.complete = line.complete;
+    for (const [name, entry] of Object.entries(line.steps)) {
+      if (entry === null) delete saved.steps[name];
+      else saved.steps[name] = entry;
+    }
+  }
+  return saved;
+}
+
+function isLine(line: unknown): line is JournalLine {
+  const isEntry = (entry: unknown) => entry === null || (isJsonObject(entry) && typeof entry["content"] === "string");
+  return isJsonObject(line) && isJsonObject(line["steps"]) && Object.values(line["steps"]).every(isEntry);
 }
 
 const digestOf = (text: string): string => createHash("sha256").update(text).digest("hex");
