@@ -1,6 +1,4 @@
 import { gunzipSync } from "node:zlib";
-import type { ApplyOptions } from "./apply/apply.ts";
-import { fetchConfig } from "./apply/fetch.ts";
 import { adaptFiles, textOf } from "./core/adapt/adapt.ts";
 import { checkAgainstImage } from "./core/image/check.ts";
 import type { EmbeddedFiles, ImageContents } from "./core/image/contents.ts";
@@ -10,6 +8,8 @@ import { type Finding, Report } from "./core/report.ts";
 import { CONFIG, type Config, type ConfigFile, type ConfigUnit, UNIT } from "./core/schema.ts";
 import { complete, ORIGIN } from "./core/shape.ts";
 import { imageContents } from "./image-contents.ts";
+import { fetchConfig } from "./stages/files/fetch.ts";
+import type { ApplyOptions } from "./stages/files/files.ts";
 import { systemConfigs } from "./system-configs.ts";
 
 /** Size above which an embedded file is neither a script nor a setting. */

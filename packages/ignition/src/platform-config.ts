@@ -1,11 +1,11 @@
 import { dirname } from "node:path";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
-import { readApplied } from "./change/applied.ts";
 import { formatConfig, readConfig } from "./core/config.ts";
 import { CONFIG, type Config, type ConfigFile } from "./core/schema.ts";
 import { complete } from "./core/shape.ts";
 import { LATEST_MINOR } from "./core/source.ts";
+import { readApplied } from "./reconcile/applied.ts";
 
 const FILE = "/var/lib/ignition/platform.ign";
 

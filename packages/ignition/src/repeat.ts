@@ -1,13 +1,13 @@
 import { HttpError } from "@keelson/host/http";
 import { SystemClock, SystemRandom } from "@keelson/log";
-import { Backoff, formatErrorChain } from "@keelson/types";
+import { Backoff, CoreError, formatErrorChain } from "@keelson/types";
 
 const RETRY_MIN_MS = 200;
 const RETRY_MAX_MS = 5_000;
 
 /** A server has a fault that may pass, such as one that is starting. */
-export class PassingFault extends Error {
-  override readonly name = "PassingFault";
+export class PassingFault extends CoreError<"ERR_IGNITION_PASSING_FAULT"> {
+  readonly code = "ERR_IGNITION_PASSING_FAULT";
 }
 
 export interface RepeatOptions {

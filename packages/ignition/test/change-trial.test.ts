@@ -1,10 +1,10 @@
 import { chmodSync, existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
-import { Root } from "../src/apply/root.ts";
-import { readBackup, restoreFiles } from "../src/change/backup.ts";
-import { Trial } from "../src/change/trial.ts";
 import { prepareChange, readConfig, superviseTrial } from "../src/index.ts";
+import { readBackup, restoreFiles } from "../src/reconcile/backup.ts";
+import { Trial } from "../src/reconcile/trial.ts";
+import { Root } from "../src/stages/files/root.ts";
 import { readFolder, writeFolder } from "./folder.ts";
 
 const log = () => undefined;

@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
-import { presetUnits } from "../src/change/run-command.ts";
 import { readConfig } from "../src/index.ts";
+import { presetUnits } from "../src/reconcile/run-command.ts";
 import { readFolder, writeFolder } from "./folder.ts";
 
 const hasSystemctl = spawnSync("systemctl", ["--version"]).status === 0;

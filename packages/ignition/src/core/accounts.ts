@@ -1,3 +1,4 @@
+import { CoreError } from "@keelson/types";
 import type { Config, ConfigGroup, ConfigUser } from "./schema.ts";
 
 /** The files with users and groups, and the limits of their ids. */
@@ -29,8 +30,8 @@ const NO_PASSWORD = "*";
 const NAME = /^[a-zA-Z_][\w.-]*\$?$/;
 
 /** An account cannot exist as the configuration wants it. */
-export class AccountError extends Error {
-  override readonly name = "AccountError";
+export class AccountError extends CoreError<"ERR_IGNITION_ACCOUNT"> {
+  readonly code = "ERR_IGNITION_ACCOUNT";
 }
 
 /** Adds, changes and removes lines of passwd(5), shadow(5), group(5) and gshadow(5), as useradd(8) and its relatives do. */

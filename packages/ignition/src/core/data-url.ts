@@ -1,10 +1,12 @@
+import { CoreError } from "@keelson/types";
+
 /** Media types that may stand in a data URL. */
 const MEDIA_TYPE = /^(?:(?:text|image|audio|video|application|message|multipart)[^/]*|[xX]-[^/]*)\/[^/]+$/;
 const PARAMETERS = /^(?:;[^\s;=,/"]+=(?:[^\s;=,/"]+|"(?:[^"\\]|\\.)*"))*$/;
 
 /** The address holds no data, or not as RFC 2397 wants it. */
-export class DataUrlError extends Error {
-  override readonly name = "DataUrlError";
+export class DataUrlError extends CoreError<"ERR_IGNITION_DATA_URL"> {
+  readonly code = "ERR_IGNITION_DATA_URL";
 }
 
 /**

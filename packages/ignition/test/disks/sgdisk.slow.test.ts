@@ -4,8 +4,8 @@ import { memoryDir, type Prng, runProcess, upstreamPackage, withSeeds } from "@k
 import { expect, it } from "vitest";
 import { DiskConflict, planPartitions } from "../../src/core/disks/partitions.ts";
 import { type PartitionTable, parseTable, scriptOf } from "../../src/core/disks/table.ts";
-import { runProgram } from "../../src/disks/program.ts";
 import { readConfig } from "../../src/index.ts";
+import { runProgram } from "../../src/stages/disks/program.ts";
 
 // Upstream's program places partitions with sgdisk. It is the judge of where ours go.
 

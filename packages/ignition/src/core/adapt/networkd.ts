@@ -1,3 +1,4 @@
+import { CoreError } from "@keelson/types";
 import { type KeyFile, listOf } from "./key-file.ts";
 
 /** A file of systemd.network(5) or systemd.netdev(5). */
@@ -7,8 +8,8 @@ export interface NetworkFile {
 }
 
 /** A connection uses something that systemd-networkd does otherwise or not at all. */
-export class NetworkError extends Error {
-  override readonly name = "NetworkError";
+export class NetworkError extends CoreError<"ERR_IGNITION_NETWORK"> {
+  readonly code = "ERR_IGNITION_NETWORK";
 }
 
 /** Kinds of devices that networkd creates. */

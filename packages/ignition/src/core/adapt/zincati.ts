@@ -1,8 +1,9 @@
+import { CoreError } from "@keelson/types";
 import { parse, TomlDate, type TomlTable } from "smol-toml";
 
 /** Settings of Zincati have no counterpart in `updated`. */
-export class ZincatiError extends Error {
-  override readonly name = "ZincatiError";
+export class ZincatiError extends CoreError<"ERR_IGNITION_ZINCATI"> {
+  readonly code = "ERR_IGNITION_ZINCATI";
 }
 
 export interface ZincatiSettings {

@@ -1,10 +1,11 @@
+import { CoreError } from "@keelson/types";
 import type { Disk, Partition } from "../schema.ts";
 import { type Extent, findRoom, largestRoom, mibOfSectors, sectorsOfMib } from "./space.ts";
 import type { PartitionEntry, PartitionTable } from "./table.ts";
 
 /** What is on a disk differs from the configuration, which does not allow to replace it. */
-export class DiskConflict extends Error {
-  override readonly name = "DiskConflict";
+export class DiskConflict extends CoreError<"ERR_IGNITION_DISK_CONFLICT"> {
+  readonly code = "ERR_IGNITION_DISK_CONFLICT";
 }
 
 /** A partition that is created, changed or removed. */
