@@ -7,16 +7,16 @@ import {
   type KnownMachine,
 } from "@keelson/admin-client";
 import { FlagError } from "@keelson/cli";
-import type { ApplyFlags } from "../commands/apply.ts";
-import { decide, newTrialId, TRIAL_MS } from "../commands/trial.ts";
+import { decide, newTrialId, TRIAL_MS, type TrialFlags } from "../commands/trial.ts";
 import type { Io } from "../io.ts";
 import { translate } from "../site/translate.ts";
 import { hasTerminal, isConfirmed } from "../terminal.ts";
-import { chosen, openClient, patiently } from "./common.ts";
+import { chosen, type MachineFlags, openClient, patiently } from "./common.ts";
 import { copyOutput, prefixed } from "./exec.ts";
 import { checkIdentity, identityIn } from "./identity.ts";
 import { applyOnTrial } from "./trial.ts";
 
+type ApplyFlags = TrialFlags & MachineFlags;
 type Request = Omit<CallRequest<"apply">, "hasFile">;
 
 /** `osctl apply` for machines of a cluster with mTLS, one at a time. Local files are embedded here. Returns the highest exit code. */

@@ -1,10 +1,13 @@
 import type { Connection } from "@keelson/admin-client";
 import { EXIT } from "@keelson/cli";
 import { parseJsonObject } from "@keelson/types";
-import type { Agent } from "../commands/update.ts";
+import type { AgentClient } from "@keelson/update/client";
 import type { Io } from "../io.ts";
 import { printable } from "../terminal.ts";
 import { askAll, chosen, type MachineFlags, openClient, printJson } from "./common.ts";
+
+/** The agent of this machine, or of one in a cluster with mTLS. */
+export type Agent = Pick<AgentClient, "status" | "history" | "command" | "allow">;
 
 /** Runs a command of `osctl update` with the agent of each chosen machine. Returns the highest exit code. */
 export async function onAgents(

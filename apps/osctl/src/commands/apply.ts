@@ -1,6 +1,7 @@
 import { FlagError, parseDuration } from "@keelson/cli";
 import type { MachineChange, TrialOptions } from "@keelson/ignition";
 import { Command, Option } from "commander";
+import type { MachineFlags } from "../admin/common.ts";
 import type { Io } from "../io.ts";
 import { isConfirmed } from "../terminal.ts";
 import { hasProfile } from "./place.ts";
@@ -14,8 +15,7 @@ const READ_MS = { check: 60_000, change: 600_000 } as const;
 
 const [TRIAL_MIN_MS, TRIAL_MAX_MS] = [10_000, 86_400_000];
 
-export interface ApplyFlags extends TrialFlags {
-  readonly nodes?: string;
+interface ApplyFlags extends TrialFlags, MachineFlags {
   readonly local?: boolean;
   readonly confirm?: boolean;
   readonly undo?: boolean;

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { AgentClient, StatusView } from "@keelson/update/client";
+import type { StatusView } from "@keelson/update/client";
 import { Command, Option } from "commander";
+import type { Agent } from "../admin/update.ts";
 import type { Io } from "../io.ts";
 import { hasProfile } from "./place.ts";
 
@@ -16,9 +17,6 @@ interface Flags {
   readonly nodes?: string;
   readonly output: "text" | "json";
 }
-
-/** The agent of this machine, or of one in a cluster with mTLS. */
-export type Agent = Pick<AgentClient, "status" | "history" | "command" | "allow">;
 
 /** Runs a command with its argument, if it has one, and resolves with the exit code. */
 type Run = (client: Agent, io: Io, flags: Flags, argument: string) => Promise<number>;

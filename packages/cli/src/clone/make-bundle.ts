@@ -3,7 +3,6 @@ import { createHash } from "node:crypto";
 import { mkdirSync, statfsSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join } from "node:path";
-import { isCurrent } from "./run-bundle.ts";
 
 /** Space that a bundle and its compiled code need at most. */
 const SPACE_BYTES = 32 << 20;
@@ -14,7 +13,12 @@ const SPACE_BYTES = 32 << 20;
  *
  * @param main the program's first module
  */
-export function makeBundle(root: string, main: string, name: string): string | undefined {
+export function makeBundle(
+  root: string,
+  main: string,
+  name: string,
+  isCurrent: (bundle: string, root: string) => boolean,
+): string | undefined {
   const own = ownCache(root);
   if (own !== undefined && isCurrent(join(own, name), root)) return own;
   const script = join(root, "scripts/clone-bundle.ts");

@@ -32,7 +32,7 @@ export async function runBundle(url: string): Promise<boolean> {
   let directory: string | undefined = inClone;
   if (!isCurrent(`${inClone}/${name}`, root)) {
     const { makeBundle } = await import("./make-bundle.ts");
-    directory = makeBundle(root, main, name);
+    directory = makeBundle(root, main, name, isCurrent);
     if (directory === undefined) return false;
   }
   enableCompileCache(`${directory}/compiled`);
@@ -43,7 +43,7 @@ export async function runBundle(url: string): Promise<boolean> {
 }
 
 /** Reports whether a bundle exists, and its inputs have not changed since it was made. */
-export function isCurrent(bundle: string, root: string): boolean {
+function isCurrent(bundle: string, root: string): boolean {
   try {
     const inputs = readInputs(bundle);
     if (inputs.root !== root) return false;

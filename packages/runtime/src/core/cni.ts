@@ -1,1 +1,0 @@
-export { type CniChain, type CniStage, cniChains } from "@keelson/pods";

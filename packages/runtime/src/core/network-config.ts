@@ -1,1 +1,0 @@
-export { type NetworkConfig, parseNetworkConfig } from "@keelson/pods";
