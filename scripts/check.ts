@@ -16,6 +16,7 @@ const STATIC_CHECKS: readonly Step[] = [
   ["types of the web page", ["tsc", "-p", "packages/console/src/page"]],
   ["format", ["biome", "check", "."]],
   ["unused code", ["knip", "--no-progress", "--cache"]],
+  ["shell scripts", [process.execPath, "scripts/shellcheck.ts"]],
   ["boundaries", ["turbo", "boundaries"]],
   ["tidy", [process.execPath, "scripts/tidy.ts"]],
 ];
