@@ -28,7 +28,7 @@ export interface OutputLine {
   readonly text: string;
 }
 
-/** Process groups to kill when the test process ends, also by a signal. */
+/** Process groups to kill when the test process exits, also by a signal. */
 const groups = new Set<number>();
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -114,7 +114,7 @@ export class ProcessHandle implements AsyncDisposable {
       .join("");
   }
 
-  /** Waits for a line, also one printed before the call, and returns the match. Fails when the program ends first. */
+  /** Waits for a line, also one printed before the call, and returns the match. Fails when the program exits first. */
   async waitForLine(pattern: RegExp, timeoutMs = 30_000): Promise<RegExpExecArray> {
     let seen = 0;
     const find = () => {
@@ -127,7 +127,7 @@ export class ProcessHandle implements AsyncDisposable {
     return await this.#waitFor(find, timeoutMs, `a line matching ${pattern}`);
   }
 
-  /** Waits until something accepts connections on a port of 127.0.0.1. Fails when the program ends first. */
+  /** Waits until something accepts connections on a port of 127.0.0.1. Fails when the program exits first. */
   async waitForPort(port: number, timeoutMs = 30_000): Promise<void> {
     const check = async () => {
       if (this.#exit !== undefined) return "ended" as const;

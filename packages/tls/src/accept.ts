@@ -19,7 +19,7 @@ export interface AcceptHandlers {
 
 /**
  * Performs the server's side of a handshake. OpenSSL only refuses a client without a certificate, with the alert that says so: unlike `tls.Server`,
- * this does not close connections whose certificate OpenSSL does not trust, so that the caller can judge it.
+ * this does not close connections whose certificate OpenSSL does not trust, so that the caller can verify it.
  */
 export function acceptTls(raw: Socket, options: TLSSocketOptions, { secure, failed }: AcceptHandlers): TLSSocket {
   const socket = new TLSSocket(raw, { handshakeTimeout: HANDSHAKE_MS, ...options, isServer: true } as TLSSocketOptions);

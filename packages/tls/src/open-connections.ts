@@ -11,8 +11,8 @@ import { CertificateError } from "./x509/verify.ts";
 const CHECK_MS = 2_000;
 
 /**
- * Event of a connection that ends a second later, because its CA is no longer trusted. Its listeners send no new requests on it, so that none fails when the other side has a new
- * certificate already. A revoked certificate ends its connection at once.
+ * Event of a connection that closes a second later, because its CA is no longer trusted. Its listeners send no new requests on it, so that none fails when the other side has a new
+ * certificate already. A revoked certificate closes its connection at once.
  */
 export const RETIRE = "retire";
 const RETIRE_MS = 1_000;

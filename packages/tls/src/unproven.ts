@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 
 /** Maximum number of connections of one listener that have not proved anything yet. */
 export const UNPROVEN_MAX = 1_000;
-/** Time after which such a connection ends, however slowly it goes on sending. */
+/** Time after which such a connection closes, however slowly it goes on sending. */
 const UNPROVEN_MS = 30_000;
 
 /**

@@ -1,6 +1,6 @@
 // Writes verdicts.jsonl: random certificates, and what Go's crypto/x509 says about them. The test of verify.ts must agree.
 //
-//	go run verdicts.go 1 >verdicts.jsonl    (1 is the seed)
+//	go run verdicts.go 1 >verdicts.jsonl    (1 is the seed; with "all" after it, each case is printed)
 package main
 
 import (
@@ -30,8 +30,8 @@ type Case struct {
 	Error string   `json:"error"`
 }
 
-// An authority has a certificate and its key.
-type authority struct {
+// An issuer has a certificate and its key.
+type issuer struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
@@ -52,7 +52,7 @@ func chance(p float64) bool { return r.Float64() < p }
 func pick[T any](of ...T) T { return of[r.Intn(len(of))] }
 
 // issue signs a certificate with a random key, and returns nil if Go refuses to make it.
-func issue(t *x509.Certificate, parent *authority) *authority {
+func issue(t *x509.Certificate, parent *issuer) *issuer {
 	t.SerialNumber = big.NewInt(r.Int63())
 	t.NotBefore, t.NotAfter = now.Add(-time.Hour), now.Add(time.Hour)
 	if chance(0.03) {
@@ -63,7 +63,7 @@ func issue(t *x509.Certificate, parent *authority) *authority {
 		t.ExtraExtensions = []pkix.Extension{{Id: nsCertType, Critical: chance(0.5), Value: []byte{3, 2, 6, 0x40}}}
 	}
 	key := pick(keys...)
-	signer := authority{t, key}
+	signer := issuer{t, key}
 	if parent != nil {
 		signer = *parent
 	}
@@ -75,7 +75,7 @@ func issue(t *x509.Certificate, parent *authority) *authority {
 	if err != nil {
 		return nil
 	}
-	return &authority{cert, key}
+	return &issuer{cert, key}
 }
 
 func purposes() []x509.ExtKeyUsage {
@@ -89,7 +89,7 @@ func network(text string) []*net.IPNet {
 	return []*net.IPNet{n}
 }
 
-func newAuthority(parent *authority) *authority {
+func newIssuer(parent *issuer) *issuer {
 	t := &x509.Certificate{Subject: pkix.Name{CommonName: pick("root", "etcd CA")}, BasicConstraintsValid: true, IsCA: !chance(0.04), MaxPathLen: -1}
 	t.BasicConstraintsValid = t.IsCA || chance(0.5)
 	if t.IsCA && chance(0.15) {
@@ -114,7 +114,7 @@ func newAuthority(parent *authority) *authority {
 	return issue(t, parent)
 }
 
-func newLeaf(parent *authority) *authority {
+func newLeaf(parent *issuer) *issuer {
 	t := &x509.Certificate{Subject: pkix.Name{CommonName: pick("root", "m1")}, ExtKeyUsage: purposes()}
 	t.KeyUsage = pick(0, x509.KeyUsageDigitalSignature, x509.KeyUsageKeyEncipherment|x509.KeyUsageDataEncipherment)
 	if !chance(0.05) {
@@ -141,26 +141,26 @@ func main() {
 	found := map[string]int{}
 	out := json.NewEncoder(os.Stdout)
 	for range 6_000 {
-		var authorities []*authority
+		var issuers []*issuer
 		for range 1 + r.Intn(4) {
-			var parent *authority
-			if len(authorities) > 0 && chance(0.7) {
-				parent = pick(authorities...)
+			var parent *issuer
+			if len(issuers) > 0 && chance(0.7) {
+				parent = pick(issuers...)
 			}
-			if made := newAuthority(parent); made != nil {
-				authorities = append(authorities, made)
+			if made := newIssuer(parent); made != nil {
+				issuers = append(issuers, made)
 			}
 		}
-		if len(authorities) == 0 {
+		if len(issuers) == 0 {
 			continue
 		}
-		leaf := newLeaf(pick(authorities...))
+		leaf := newLeaf(pick(issuers...))
 		if leaf == nil {
 			continue
 		}
 		roots, sent := x509.NewCertPool(), x509.NewCertPool()
 		one := Case{Sent: [][]byte{leaf.cert.Raw}, Roots: [][]byte{}, Now: now.UnixMilli()}
-		for _, a := range authorities {
+		for _, a := range issuers {
 			if chance(0.6) {
 				roots.AddCert(a.cert)
 				one.Roots = append(one.Roots, a.cert.Raw)
@@ -182,7 +182,7 @@ func main() {
 		if one.Error == "" {
 			limit = perApproval
 		}
-		if found[verdict]++; found[verdict] <= limit {
+		if found[verdict]++; found[verdict] <= limit || len(os.Args) > 2 {
 			out.Encode(one)
 		}
 	}

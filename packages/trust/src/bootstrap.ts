@@ -1,6 +1,6 @@
 import { createHmac, createPrivateKey, X509Certificate } from "node:crypto";
+import type { KeyPair } from "@keelson/tls/internal";
 import type { TrustAgent } from "./agent.ts";
-import type { KeyPair } from "./certificates/issue.ts";
 import { keyIdOf } from "./certificates/keys.ts";
 import { TrustError } from "./core/errors.ts";
 import { checkName, type KeyId } from "./core/ids.ts";

@@ -1,7 +1,7 @@
+export type { KeyPair } from "@keelson/tls/internal";
 export { publicPart, TrustAgent, type TrustDeps, type TrustStore } from "./agent.ts";
 export { bootstrap, firstProof, proofOfFirst } from "./bootstrap.ts";
 export { CERTIFICATE_PATH, HttpsCertificateClient } from "./certificate-client.ts";
-export type { KeyPair } from "./certificates/issue.ts";
 export { hashOf, keyIdOf, newPrivateKey, newSecret } from "./certificates/keys.ts";
 export { decodeRecovery, encodeRecovery } from "./certificates/recovery.ts";
 export { bareCertificate, caCertificate, nameOf } from "./certificates/statements.ts";

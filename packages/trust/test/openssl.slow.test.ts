@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { connect, createServer } from "node:tls";
 import { runProcess, tempDir } from "@keelson/testkit";
+import type { KeyPair } from "@keelson/tls/internal";
 import { expect, it } from "vitest";
-import type { KeyPair } from "../src/certificates/issue.ts";
 import { keyIdOf, newPrivateKey } from "../src/certificates/keys.ts";
 import { decodeRecovery, encodeRecovery } from "../src/certificates/recovery.ts";
 import {

@@ -40,3 +40,8 @@ export async function kubernetesPrograms(): Promise<CondaPrograms> {
 export async function corednsProgram(): Promise<CondaPrograms> {
   return await condaPrograms("coredns", ["coredns"]);
 }
+
+/** Returns the Go compiler. */
+export async function goProgram(): Promise<CondaPrograms> {
+  return await condaPrograms("go-1.26", ["go-nocgo=1.26"]);
+}

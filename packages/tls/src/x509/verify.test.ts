@@ -1,39 +1,27 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { Certificate } from "./certificate.ts";
-import { TrustStore } from "./trust-store.ts";
-import { verify } from "./verify.ts";
+import { findRejection, parseVerdicts } from "../testing/verdicts.ts";
 
-/** A line of testdata/verdicts.jsonl, which testdata/verdicts.go has written. */
-interface Case {
-  readonly sent: readonly string[];
-  readonly roots: readonly string[];
-  readonly host: string;
-  readonly now: number;
-  /** Empty if Go accepts the certificate. */
-  readonly error: string;
-}
-
-const lines = readFileSync(new URL("../../testdata/verdicts.jsonl", import.meta.url), "utf8")
-  .trim()
-  .split("\n");
-const certificatesOf = (list: readonly string[]) => list.map((der) => new Certificate(Buffer.from(der, "base64")));
+const verdicts = parseVerdicts(readFileSync(new URL("../../testdata/verdicts.jsonl", import.meta.url), "utf8"));
 
 it("accepts and refuses the same certificates as Go's crypto/x509", () => {
-  for (const [i, line] of lines.entries()) {
-    const { sent, roots, host, now, error } = JSON.parse(line) as Case;
-    const chain = certificatesOf(sent) as [Certificate, ...Certificate[]];
-    const purpose = host === "" ? "client" : "server";
-    const options = { roots: new TrustStore(certificatesOf(roots)), purpose, nowMs: now } as const;
-    let found = "";
-    try {
-      verify(chain, host === "" ? options : { ...options, host });
-    } catch (refusal) {
-      found = (refusal as Error).message;
-    }
-    expect([found === "", `line ${i + 1}: ${found}`]).toEqual([error === "", expect.anything()]);
-    // The texts that operators search for are the same up to the details.
-    const kind = /^x509: (certificate (has expired|specifies|is valid for)|cannot validate)/;
-    expect(kind.exec(found)?.[0]).toBe(kind.exec(error)?.[0]);
-  }
+  // The texts that operators search for are the same up to the details.
+  const kind = (text: string) =>
+    /^$|^x509: (certificate (has expired|specifies|is valid for)|cannot validate)/.exec(text)?.[0];
+  const results = verdicts.map((one, i) => ({ line: i + 1, go: one.error, ours: findRejection(one)?.message ?? "" }));
+  expect(results.filter(({ go, ours }) => kind(go) !== kind(ours))).toEqual([]);
+});
+
+it.each([0, 1, 2])("rejects the valid certificate %i with any byte changed, and cut off at any byte", (index) => {
+  const valid = verdicts.filter(({ error }) => error === "")[index] ?? expect.unreachable();
+  const [leaf = "", ...others] = valid.sent;
+  const der = Buffer.from(leaf, "base64");
+  const wrong = [...der].flatMap((byte, at) =>
+    [der.subarray(0, at), der.with(at, byte ^ 0x01), der.with(at, byte ^ 0x80)].flatMap((damaged, how) => {
+      const error = findRejection({ ...valid, sent: [Buffer.from(damaged).toString("base64"), ...others] });
+      // An error without a code is a defect of the parser.
+      return error !== undefined && "code" in error ? [] : [{ at, how, error }];
+    }),
+  );
+  expect(wrong).toEqual([]);
 });

@@ -5,6 +5,7 @@ import { hostNameProblem } from "./host-name.ts";
 import { type NameConstraints, violation } from "./name-constraints.ts";
 import { keyProblem, signatureProblem } from "./signature.ts";
 import { TrustStore } from "./trust-store.ts";
+import { PURPOSES } from "./write-extensions.ts";
 
 /** A certificate is not trusted. The texts are those of Go's crypto/x509, since operators search logs for them. */
 export class CertificateError extends CoreError<"ERR_CERTIFICATE"> {
@@ -21,8 +22,6 @@ export interface VerifyOptions {
   readonly nowMs: number;
 }
 
-/** Extended key usages (RFC 5280 section 4.2.1.12). */
-const PURPOSES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" } as const;
 const ANY_PURPOSE = "2.5.29.37.0";
 /** Limits the work for certificates that were made to have many possible chains, as in Go. */
 const SIGNATURE_CHECKS_MAX = 100;

@@ -6,10 +6,9 @@ import {
   scryptSync,
   X509Certificate,
 } from "node:crypto";
-import { element, integer, oid, TAG } from "@keelson/tls/internal";
+import type { KeyPair } from "@keelson/tls/internal";
+import { element, integer, oid, pem, TAG } from "@keelson/tls/internal";
 import { TrustError } from "../core/errors.ts";
-import type { KeyPair } from "./issue.ts";
-import { pem } from "./pem.ts";
 import { nameOf } from "./statements.ts";
 
 /** Cost of a guess: 16 MiB and about 0.2 s. OpenSSL refuses files that need more than 32 MiB. */

@@ -1,8 +1,8 @@
 import { createPublicKey, type KeyObject, X509Certificate } from "node:crypto";
 import { commonName } from "@keelson/tls";
+import { issue, type KeyPair } from "@keelson/tls/internal";
 import { SERVER_ORGANIZATION } from "../core/released.ts";
 import { type Caller, isMachineRole } from "../core/roles.ts";
-import { issue, type KeyPair } from "./issue.ts";
 
 const DAY_MS = 86_400_000;
 /** Certificates begin earlier than now, for machines whose clock is slow. */
@@ -53,7 +53,7 @@ export interface MemberOptions extends Caller {
   readonly machineId?: string | undefined;
 }
 
-/** Returns a certificate with which a machine or user without one shows its key. It states nothing, and never ends. */
+/** Returns a certificate with which a machine or user without one shows its key. It states nothing, and never expires. */
 export function bareCertificate(name: string, key: string): string {
   const dates = { from: new Date(0), until: NEVER };
   const statement = { name, isCa: false, purposes: ["server", "client"], hosts: [], ...dates } as const;

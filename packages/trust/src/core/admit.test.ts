@@ -70,10 +70,10 @@ it("replaces a machine that has lost its disk, with a token for its name", () =>
 
 it("notes the certificates of users, who may have several keys", () => {
   const cluster = withToken("read", "bob", 2);
-  for (const key of ["desk", "laptop"]) expect(ask(cluster, key, { use: "t", isMachine: false })).toBe("bob read");
-  expect(cluster.view.seen.get(idOf("desk"))).toMatchObject({ issuer: idOf("ca1"), holds: [] });
+  for (const key of ["home", "laptop"]) expect(ask(cluster, key, { use: "t", isMachine: false })).toBe("bob read");
+  expect(cluster.view.seen.get(idOf("home"))).toMatchObject({ issuer: idOf("ca1"), holds: [] });
   cluster.remove({ type: "user", name: "bob" });
-  for (const key of ["desk", "laptop"]) expect(ask(cluster, key)).toBe("bob was removed from the cluster");
+  for (const key of ["home", "laptop"]) expect(ask(cluster, key)).toBe("bob was removed from the cluster");
 });
 
 it("admits an admin whom the CA's key has introduced, and nobody else", () => {
@@ -86,7 +86,7 @@ it("admits an admin whom the CA's key has introduced, and nobody else", () => {
 it("gives a name one role, by whatever way its keys come", () => {
   const cluster = withToken("read", "bob");
   expect(() => cluster.token("u", "admin", "bob")).toThrow("bob has the role read, and a name has one role");
-  expect(ask(cluster, "desk", { use: "t", isMachine: false })).toBe("bob read");
+  expect(ask(cluster, "home", { use: "t", isMachine: false })).toBe("bob read");
   expect(ask(cluster, "k", { isMachine: false, introduced: { name: "bob", role: "admin" } })).toMatch(/one role/);
   cluster.token("w", "worker");
   expect(ask(cluster, "k", { use: "w", name: "bob" })).toMatch(/one role/);

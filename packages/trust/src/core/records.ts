@@ -29,7 +29,7 @@ export interface KeyRecord extends VersionedRecord {
   readonly machineId?: string;
 }
 
-/** A token. It stays until its end, so that a second use can be explained. */
+/** A token. It stays until it has expired, so that a second use can be explained. */
 export interface TokenRecord extends VersionedRecord {
   /** SHA-256 of the secret, in base64url. */
   readonly hash: string;

@@ -9,11 +9,11 @@ const keysOf = ({ view }: LittleCluster, name: string) => liveKeys(view, name).m
 const logIn = (cluster: LittleCluster, key: string, id: string) =>
   cluster.ask("m1", { key: idOf(key), isMachine: false, token: { id, hash: idOf(id) } });
 
-/** Returns a cluster in which the admin bob has the keys desk and laptop. */
+/** Returns a cluster in which the admin bob has the keys home and laptop. */
 function withBob(): LittleCluster {
   const cluster = bootstrappedCluster();
   cluster.token("first", "admin", "bob", 2);
-  for (const key of ["desk", "laptop"]) logIn(cluster, key, "first");
+  for (const key of ["home", "laptop"]) logIn(cluster, key, "first");
   return cluster;
 }
 
@@ -28,7 +28,7 @@ it("revokes the keys of a user, the tokens for the name, and the tokens that the
   const cluster = withBob();
   cluster.token("spare", "admin", "bob");
   cluster.token("other", "read", "carl");
-  addTokenOfBob(cluster, "new", "desk");
+  addTokenOfBob(cluster, "new", "home");
   addTokenOfBob(cluster, "old");
   const { keys, tokens } = cluster.remove({ type: "user", name: "bob" });
   expect([keys.length, tokens.map(({ id }) => id), tokensOf(cluster)]).toEqual([2, ["new", "old", "spare"], ["other"]]);
@@ -38,7 +38,7 @@ it("revokes the keys of a user, the tokens for the name, and the tokens that the
 
 it("revokes more tokens than one transaction holds", () => {
   const cluster = withBob();
-  for (let i = 0; i < 300; i++) addTokenOfBob(cluster, `t${i}`, "desk");
+  for (let i = 0; i < 300; i++) addTokenOfBob(cluster, `t${i}`, "home");
   const order = { by: "ann", nowMs: cluster.clock.wallMs() };
   expect(planRemoval(cluster.view, { type: "user", name: "bob" }, order).transaction?.writes.length).toBeLessThan(128);
   cluster.remove({ type: "user", name: "bob" });
@@ -48,19 +48,19 @@ it("revokes more tokens than one transaction holds", () => {
 it("plans again when a token is created between the plan and its commit", () => {
   const cluster = withBob();
   const { transaction } = planRemoval(cluster.view, { type: "user", name: "bob" }, { by: "ann", nowMs: 0 });
-  addTokenOfBob(cluster, "late", "desk");
+  addTokenOfBob(cluster, "late", "home");
   expect(cluster.etcd.commit(transaction?.conditions ?? [], transaction?.writes ?? []).isCommitted).toBe(false);
 });
 
 it("revokes one key with its tokens, and with the last key the tokens for the name", () => {
   const cluster = withBob();
   cluster.token("spare", "admin", "bob");
-  for (const key of ["desk", "laptop"]) addTokenOfBob(cluster, `of-${key}`, key);
+  for (const key of ["home", "laptop"]) addTokenOfBob(cluster, `of-${key}`, key);
   for (const key of ["", "l", "ann_"])
     expect(() => cluster.remove({ type: "user", name: "bob", key })).toThrow("is not the id of one key of bob");
   cluster.remove({ type: "user", name: "bob", key: "laptop__…" });
-  expect([keysOf(cluster, "bob"), tokensOf(cluster)]).toEqual([["desk"], ["of-desk", "spare"]]);
-  cluster.remove({ type: "user", name: "bob", key: "desk" });
+  expect([keysOf(cluster, "bob"), tokensOf(cluster)]).toEqual([["home"], ["of-home", "spare"]]);
+  cluster.remove({ type: "user", name: "bob", key: "home" });
   expect(tokensOf(cluster)).toEqual([]);
 });
 
@@ -97,7 +97,7 @@ it("rotates the CA once for a compromised server, also if it was removed before"
 
 it("deletes all tokens when the CA is compromised", () => {
   const cluster = withBob();
-  addTokenOfBob(cluster, "spare", "desk");
+  addTokenOfBob(cluster, "spare", "home");
   expect(cluster.remove({ type: "ca" })).toMatchObject({ rotatesCa: true, tokens: [{ id: "spare" }] });
   expect(cluster.view.tokens.size).toBe(0);
 });

@@ -38,7 +38,7 @@ export function announce(view: TrustView, made: MadeCa, nowMs: number): Transact
   const { caBundle } = view;
   if (caBundle?.rotation?.phase !== "making") return undefined;
   const { rotation, links, trusted } = caBundle;
-  // With a link from a compromised CA the attacker could lead absent machines to himself.
+  // With a link from a compromised CA the attacker could lead absent machines to another cluster.
   const kept = rotation.isCompromised ? [] : [...links, ...(made.link === undefined ? [] : [made.link])];
   return write(view, {
     ...caBundle,

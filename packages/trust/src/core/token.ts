@@ -26,7 +26,7 @@ export interface Token {
 const VARIABLE = /^(?:export\s+)?KEELSON_JOIN\s*=\s*/;
 const SECRET = /^[\w-]{22}$/;
 
-/** Returns the text of a token: `keelson1.ID.SECRET.AUTHORITY@10.0.0.11,10.0.0.12`. */
+/** Returns the text of a token: `keelson1.ID.SECRET.CA@10.0.0.11,10.0.0.12`. */
 export function formatToken({ id, secret, ca, servers }: Token): string {
   const hosts = servers.map(formatAddress).join(",");
   return `keelson1.${id}.${secret}.${ca}${hosts === "" ? "" : `@${hosts}`}`;

@@ -67,14 +67,14 @@ export class SimCluster implements Surroundings {
 
   /** Reports whether etcd has a quorum. */
   get hasQuorum(): boolean {
-    return this.#majority().length > 0;
+    return this.#quorum().length > 0;
   }
 
   /** Connects and disconnects machines and etcd, after a change of certificates, clocks or power. */
   refresh(): void {
-    const majority = this.#majority();
+    const quorum = this.#quorum();
     for (const machine of this.machines) {
-      const isMember = majority.includes(machine) || majority.some((server) => trustEachOther(machine, server));
+      const isMember = quorum.includes(machine) || quorum.some((server) => trustEachOther(machine, server));
       const isConnected = machine.isOn && isMember;
       if (machine.store.isConnected !== isConnected) {
         machine.store.setConnected(isConnected);
@@ -129,7 +129,7 @@ export class SimCluster implements Surroundings {
   }
 
   /** Returns the members of etcd that accept each other, if they are a quorum. A server is a member once it has reported. */
-  #majority(): SimMachine[] {
+  #quorum(): SimMachine[] {
     const { view } = this;
     const ids = liveKeys(view).flatMap(([id, { role }]) => (role === "server" && view.seen.has(id) ? [id] : []));
     const hasId = ({ published }: SimMachine) => published !== undefined && ids.includes(published.id);

@@ -57,13 +57,13 @@ export interface Machine {
   readonly state: State;
   /** The latest records; undefined while etcd cannot be read. */
   readonly view: TrustView | undefined;
-  /** Views from before this revision lack what the machine has written or received. */
+  /** Views from before this revision lack what the machine has written or received. Invariant: nothing is committed while `view.revision < floor`. */
   readonly floor: Revision;
-  /** Whether etcd does not answer, perhaps because of this machine's certificate or clock, and no server has been asked since. */
+  /** Whether etcd does not answer, perhaps because of this machine's certificate or clock, and no server has been asked since. Invariant: it implies that `view` is undefined. */
   readonly isAway: boolean;
   /** What is under way. */
   readonly work: "probe" | "ask" | "sign" | "make" | "commit" | "pause" | undefined;
-  /** Number of the present work. Its result has it, so that late results are recognized. */
+  /** Number of the present work. Its result has it, so that late results are recognized. Invariant: it only grows, and at most one work is under way. */
   readonly op: number;
   readonly failures: number;
   /** Number of requests so far, which decides which server is asked. */
@@ -101,7 +101,7 @@ export type Effect =
   | { readonly do: "wait"; readonly ms: number }
   /** Sets the system's clock. */
   | { readonly do: "set-clock"; readonly nowMs: number }
-  /** Writes the files for other programs, and ends connections that the machine no longer trusts. */
+  /** Writes the files for other programs, and closes connections that the machine no longer trusts. */
   | { readonly do: "publish" };
 
 /** Input of the state machine. */

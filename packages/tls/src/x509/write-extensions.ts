@@ -1,9 +1,9 @@
 import { createHash, type KeyObject } from "node:crypto";
 import { isIP } from "node:net";
-import { element, elementsOf, oid, TAG } from "@keelson/tls/internal";
+import { element, elementsOf, oid, TAG } from "./der.ts";
 
 /** Extended key usages (RFC 5280 section 4.2.1.12). */
-const PURPOSES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" } as const;
+export const PURPOSES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" } as const;
 const TRUE = element(TAG.boolean, Buffer.from([0xff]));
 
 export interface ExtensionOptions {
@@ -17,8 +17,10 @@ export interface ExtensionOptions {
 
 /** Returns the extensions of a certificate, as `openssl verify -x509_strict` wants them. */
 export function extensionsOf({ publicKey, issuerKey, isCa, purposes, hosts }: ExtensionOptions): Buffer[] {
-  // keyCertSign and cRLSign, or digitalSignature.
-  const usage = isCa ? bits(1, Buffer.from([0b0000_0110])) : bits(7, Buffer.from([0b1000_0000]));
+  // keyCertSign and cRLSign, or digitalSignature. A CA that serves TLS itself has keyEncipherment, too.
+  const usage = isCa
+    ? bits(1, Buffer.from([purposes.length > 0 ? 0b1010_0110 : 0b0000_0110]))
+    : bits(7, Buffer.from([0b1000_0000]));
   const list = [
     extension("2.5.29.19", element(TAG.sequence, ...(isCa ? [TRUE] : [])), true),
     extension("2.5.29.15", usage, true),
@@ -61,7 +63,7 @@ function alternativeName(host: string): Buffer {
 
 function ipv6Bytes(host: string): Buffer {
   // A URL has the address in hex, without a dotted end.
-  const [left = [], right = []] = new URL(`http://[${host}]`).hostname
+  const [left = [], right = []] = new URL(`http://[${host.replace(/%.*/, "")}]`).hostname
     .slice(1, -1)
     .split("::")
     .map((half) => half.split(":").filter((group) => group !== ""));
