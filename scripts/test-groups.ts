@@ -16,7 +16,7 @@ const e2e = (...names: string[]) => names.map((name) => `e2e/scenarios/${name}.t
 
 export const GROUPS: Readonly<Record<string, Group>> = {
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
-  "debian-packages": { files: e2e("install.long", "installed-containers.long", "three-servers.slow") },
+  "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.slow") },
   demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
   "drain-fleet": { files: e2e("drain-vms.long"), only: "fleet:" },
   "drain-kubernetes": { files: e2e("drain-vms.long"), only: "Kubernetes:" },

@@ -1,9 +1,10 @@
-// Checks file sizes, leftover markers, vague phrases, imports of zod, layer tags, READMEs and tiers of tests. Prints each finding, and exits 1 if there is one.
+// Checks links, file sizes, leftover markers, vague phrases, imports of zod, layer tags, READMEs and tiers of tests. Prints each finding, and exits 1 if there is one.
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import root from "../package.json" with { type: "json" };
 import { VERSION } from "../packages/types/src/version.ts";
 import { ROOT } from "./lib.ts";
+import { findBrokenLinks } from "./links.ts";
 import { GROUPS, MAY_SKIP } from "./test-groups.ts";
 import { isUnitTest, testFiles, tierOf } from "./test-suites.ts";
 
@@ -12,9 +13,9 @@ const FILE_LINES_MAX = 800;
 
 /** Phrases for which the field has a precise term. */
 const VAGUE =
-  /\b(?:anew|whoever|so many|for so long|is told|are told|counts? no more|gives? back|given back|comes right|one after the other)\b/i;
+  /\b(?:anew|whoever|so many|for so long|is told|are told|counts? no more|gives? back|given back|comes right|one after the other|closed clusters?|open clusters?|time limits?|thief|the desk)\b/i;
 
-const findings: string[] = [];
+const findings: string[] = findBrokenLinks();
 
 for (const file of globSync("{packages,apps}/*/{src,test,bench}/**/*.ts", { cwd: ROOT })) {
   if (file.includes("/gen/")) continue;

@@ -1,60 +1,113 @@
 import { mkdtemp } from "node:fs/promises";
-import { join } from "node:path";
-import { ClusterNetwork } from "@keelson/cluster/container";
 import { run } from "@keelson/host/command";
-import { DebianMachine, type DebianSuite } from "./debian-machine.ts";
-import { type PageBlock, SERVERS, type ServerName } from "./operating-page.ts";
+import { findProgram } from "@keelson/image-builder";
+import { type TempDir, tempDir } from "@keelson/testkit";
+import { DebianMachine, type DebianSuite, whyNoDebian } from "./debian-machine.ts";
+import { Containers } from "./hypervisors.ts";
+import { blockWith } from "./manual.ts";
+import { buildImage, must, webImage, whyNoRegistry } from "./registry.ts";
+import { ROOT } from "./tools.ts";
 
+const PACKAGES = ["keelson-node", "keelson-etcd", "keelson-tools", "keelson-fleet", "keelson-rkt"];
 /** What a shell keeps from one block to the next: directory, variables and functions. */
 const SHELL_STATE = "/run/shell-state";
 
-/** The three servers of docs/operating: clean Debian machines with the addresses 10.0.0.1 to 10.0.0.3 in a network of their own. */
+/** The machines that the manual means by "each server". */
+export const SERVERS = ["m1", "m2", "m3"];
+
+/** Returns why the servers cannot run here, or undefined. */
+export function whyNoServers(): string | undefined {
+  return whyNoDebian() ?? whyNoRegistry() ?? (findProgram("patchelf") ? undefined : "apt-get install patchelf zstd");
+}
+
+/** The Debian servers of the manual, m1 to m5, in a network of their own. Each also has the address 10.0.0.N. */
 export class DebianServers implements AsyncDisposable {
-  readonly #network: ClusterNetwork;
-  readonly #machines = new Map<ServerName, DebianMachine>();
+  /** Has the network, and can boot Keelson OS in it. */
+  readonly containers: Containers;
+  /** A directory that all servers see as /disk. */
+  readonly disk: TempDir;
+  readonly #parts: AsyncDisposableStack;
+  readonly #machines = new Map<string, DebianMachine>();
 
-  private constructor(network: ClusterNetwork) {
-    this.#network = network;
+  private constructor(parts: AsyncDisposableStack, containers: Containers, disk: TempDir) {
+    this.#parts = parts;
+    this.containers = containers;
+    this.disk = disk;
   }
 
-  /** @param packages see `DebianMachine.boot` @param disk a directory that all servers see as /disk */
-  static async boot(suite: DebianSuite, packages: string, disk: string): Promise<DebianServers> {
-    const servers = new DebianServers(await ClusterNetwork.create(SERVERS, "veth"));
-    try {
-      for (const [i, { netns }] of servers.#network.plan.machines.entries()) {
-        const name = SERVERS[i] as ServerName;
-        const containers = await mkdtemp(join(disk, `${name}-`));
-        await run(["ip", "-n", netns, "address", "add", `10.0.0.${i + 1}/24`, "dev", "eth0"]);
-        servers.#machines.set(name, await DebianMachine.boot(suite, packages, disk, { name, netns, containers }));
-      }
-    } catch (error) {
-      await servers[Symbol.asyncDispose]();
-      throw error;
-    }
-    return servers;
+  /** Builds the packages and an image for containers. Boots no machine. */
+  static async create(): Promise<DebianServers> {
+    await using parts = new AsyncDisposableStack();
+    const disk = parts.use(await tempDir("disk"));
+    await run([process.execPath, "scripts/dist.ts", `--output=${disk.join("packages")}`, ...PACKAGES], {
+      cwd: ROOT,
+      timeoutMs: 900_000,
+      env: { ...process.env, DPKG_DEB_COMPRESSOR_LEVEL: "0", ZSTD_CLEVEL: "1" },
+    });
+    await using work = await tempDir("image");
+    const image = await buildImage(work, webImage("hello"));
+    await must("skopeo", ["copy", "-q", image, `oci-archive:${disk.join("busybox.tar")}:busybox:1`], "/");
+    const names = [...SERVERS, "m4", "m5"];
+    const containers = parts.use(await Containers.create(names));
+    for (const name of names) await containers.changeAddress(name, "add", `10.0.0.${name.slice(1)}`, "eth0");
+    return new DebianServers(parts.move(), containers, disk);
   }
 
-  machine(name: ServerName): DebianMachine {
-    return this.#machines.get(name) as DebianMachine;
+  /** Boots a clean machine, in place of an earlier one, and installs the packages as the manual says. */
+  async install(name: string, suite: DebianSuite, { hasEtcd = true } = {}): Promise<void> {
+    await this.destroy(name);
+    const server = { name, netns: this.containers.netnsOf(name), containers: await mkdtemp(this.disk.join(name)) };
+    this.#machines.set(name, await DebianMachine.boot(suite, this.disk.join("packages"), this.disk.path, server));
+    await this.on(name, `ln -s /packages/*.deb .; ${hasEtcd ? "" : "rm keelson-etcd*"}`);
+    await this.on(name, blockWith("apt-get install", "start/debian"));
+    // The servers have no way to a registry.
+    await this.on(name, "rkt fetch --name=docker.io/library/busybox:1 /disk/busybox.tar");
   }
 
-  /** Runs a script on all servers, sequentially. */
-  async onEach(script: string): Promise<void> {
-    for (const name of SERVERS) await this.machine(name).run(script);
+  async destroy(name: string): Promise<void> {
+    await this.#machines.get(name)?.[Symbol.asyncDispose]();
+    this.#machines.delete(name);
   }
 
-  /** Runs a block of a page as an operator does who has a root shell on each server. @throws Error with the output */
-  async type({ servers, script }: PageBlock): Promise<void> {
-    for (const name of servers) {
-      const own = script.replace("name=m1 address=10.0.0.1", `name=${name} address=10.0.0.${name.slice(1)}`);
-      const restore = `cd; [ ! -e ${SHELL_STATE} ] || . ${SHELL_STATE}`;
+  /** Runs a script in root's home directory, and returns all of its output. @throws Error unless it succeeds */
+  async on(name: string, script: string): Promise<string> {
+    const machine = this.#machines.get(name);
+    if (machine === undefined) throw new Error(`${name} does not run`);
+    return await machine.run(`cd; exec 2>&1 # ${name}\n${script}`);
+  }
+
+  /** Copies a file between the home directories of root. */
+  async copy(file: string, from: string, ...to: readonly string[]): Promise<void> {
+    await this.on(from, `cp ${file} /disk`);
+    for (const name of to) await this.on(name, `cp /disk/${file} .`);
+  }
+
+  /** Runs a block of the manual in a root shell of each machine that its first line names, such as `# on m1`. */
+  async type(block: string): Promise<void> {
+    const where = /^# on (.*)/.exec(block)?.[1];
+    if (where === undefined) throw new Error(`the block does not say where it runs: ${block}`);
+    for (const name of where.match(/m\d/g) ?? SERVERS) {
+      const own = block.replace("name=m1 address=10.0.0.1", `name=${name} address=10.0.0.${name.slice(1)}`);
       const keep = `{ printf 'cd %q\\n' "$PWD"; declare -p name address 2>/dev/null || :; export -p; declare -f; } >${SHELL_STATE}`;
-      await this.machine(name).run(`${restore}\n${own}\n${keep}`);
+      await this.on(name, `[ ! -e ${SHELL_STATE} ] || . ${SHELL_STATE}\n${own}\n${keep}`);
     }
+  }
+
+  /** Forgets the variables of a machine's shell. */
+  async logOut(name: string): Promise<void> {
+    await this.on(name, `rm -f ${SHELL_STATE}`);
+  }
+
+  /** Copies the journals to `out/e2e`, and prints the path. */
+  async keepEvidence(test: string): Promise<void> {
+    for (const name of this.#machines.keys()) await this.on(name, `journalctl >/disk/${name}.log`);
+    const directory = `${ROOT}out/e2e/${test}`;
+    await run(["sh", "-ec", 'mkdir -p "$0"; cp *.log "$0"', directory], { cwd: this.disk.path });
+    process.stdout.write(`evidence kept in ${directory}\n`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const machine of this.#machines.values()) await machine[Symbol.asyncDispose]();
-    await this.#network[Symbol.asyncDispose]();
+    for (const name of this.#machines.keys()) await this.destroy(name);
+    await this.#parts.disposeAsync();
   }
 }

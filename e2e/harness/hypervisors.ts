@@ -27,8 +27,8 @@ export function fileEntry(path: string, ...lines: readonly string[]): string {
   return `    - path: ${path}\n      contents:\n        inline: |\n${lines.map((line) => `          ${line}\n`).join("")}`;
 }
 
-/** Returns the file of a machine of a cluster without mTLS, as in docs/operating/machines.md. */
-export function openMachine(name: string, all: readonly string[], hypervisor: Hypervisor): string {
+/** Returns the file of a machine of a cluster without mTLS, as in docs/reference/manual-setup.md. */
+export function plainMachine(name: string, all: readonly string[], hypervisor: Hypervisor): string {
   const urlOf = (port: number, one = name) => `http://${hypervisor.addressOf(one)}:${port}`;
   const etcd = [
     `ETCD_NAME=${name}`,
@@ -88,6 +88,10 @@ export class Containers implements Hypervisor {
 
   addressOf(name: string): string {
     return this.#planOf(name).hostAddress;
+  }
+
+  netnsOf(name: string): string {
+    return this.#planOf(name).netns;
   }
 
   /** Returns the address of a machine on eth0, which the host does not reach. */

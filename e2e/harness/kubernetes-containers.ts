@@ -5,7 +5,7 @@ import { run } from "@keelson/host/command";
 import { findProgram } from "@keelson/image-builder";
 import { tempDir } from "@keelson/testkit";
 import { FLANNEL, flannelFiles, flannelManifest } from "./flannel.ts";
-import { Containers, fileEntry, openMachine } from "./hypervisors.ts";
+import { Containers, fileEntry, plainMachine } from "./hypervisors.ts";
 import { pushKubernetesImages } from "./kubernetes-images.ts";
 import { TestRegistry, webImage } from "./registry.ts";
 
@@ -117,7 +117,7 @@ export class KubernetesContainers implements AsyncDisposable {
       await mkdir(work.join(name, "rkt/bin"), { recursive: true });
       for (const program of ["kubelet", "kubeadm", "kubectl"])
         await copyFile(join(bin, program), work.join(name, "rkt/bin", program));
-      const config = openMachine(name, [name], containers) + files + (FLANNEL === undefined ? networkFile(name) : "");
+      const config = plainMachine(name, [name], containers) + files + (FLANNEL === undefined ? networkFile(name) : "");
       const machine = await containers.prepare(name, work.join(name), config);
       parts.defer(() => machine.kill());
       await machine.restart();

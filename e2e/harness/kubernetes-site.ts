@@ -4,14 +4,15 @@ import { run } from "@keelson/host/command";
 import { type TempDir, tempDir } from "@keelson/testkit";
 import { fileEntry } from "./hypervisors.ts";
 import { pushKubernetesImages } from "./kubernetes-images.ts";
-import { blockWith, type MtlsSite } from "./mtls-site.ts";
+import { blockWith } from "./manual.ts";
+import type { MtlsSite } from "./mtls-site.ts";
 import { podNetworkFiles } from "./pod-network.ts";
 import { webImage } from "./registry.ts";
 import { ROOT } from "./tools.ts";
 import { UpdatingSite } from "./updating-site.ts";
 
-/** Returns the block of docs/operating/kubernetes.md that contains a text. */
-export const onPage = (text: string) => blockWith(text, "kubernetes.md");
+/** Returns the block of docs/guides/kubernetes.md that contains a text. */
+export const onPage = (text: string) => blockWith(text, "guides/kubernetes");
 
 /** Builds the extension as the page does, and returns its file. */
 export async function buildKubernetesExtension(bin: string, downloads: TempDir): Promise<string> {
@@ -52,7 +53,7 @@ const PATIENCE =
     })
     .join("") + fileEntry("/etc/default/kubelet", ...QUIET_KUBELET);
 
-/** The cluster of docs/operating/kubernetes.md on VMs, with upstream's programs of a directory. */
+/** The cluster of docs/guides/kubernetes.md on VMs, with upstream's programs of a directory. */
 export class KubernetesSite implements AsyncDisposable {
   readonly machines: UpdatingSite;
   readonly #bin: string;

@@ -1,10 +1,11 @@
-import { readFileSync } from "node:fs";
 import { mkdir, symlink, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type RunResult, runProcess } from "@keelson/testkit";
+import { blockWith, readPage } from "./manual.ts";
 import { ROOT } from "./tools.ts";
 
-const PAGE = readFileSync(join(ROOT, "docs/operating/machines.md"), "utf8");
+const PAGES = ["start/os", "guides/configure", "reference/manual-setup"];
+const PAGE = PAGES.map(readPage).join("");
 /** The first lines of a configuration. The page leaves them out where it shows entries to add. */
 const HEAD = "variant: keelson\nversion: 1.0.0\n";
 /** Files that entries of the page embed. */
@@ -18,12 +19,9 @@ export const BUTANE: ReadonlyMap<string, string> = new Map(
   ]),
 );
 
-/** Returns the only `sh` block of the page that contains a text. */
+/** Returns the block or the command of the pages that contains a text, after the function `boot` that it may call. */
 export function scriptWith(text: string): string {
-  const blocks = [...PAGE.matchAll(/^```sh\n([\s\S]*?)^```/gm)].map(([, script = ""]) => script);
-  const [script, ...others] = blocks.filter((block) => block.includes(text));
-  if (script === undefined || others.length > 0) throw new Error(`not one block of the page contains ${text}`);
-  return script;
+  return blockWith("boot()", ...PAGES) + (PAGE.includes(`\`${text}`) ? commandWith(text) : blockWith(text, ...PAGES));
 }
 
 /** Returns the command in a sentence of the page that begins so. */

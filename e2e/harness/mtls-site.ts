@@ -1,5 +1,4 @@
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { appendFile, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Machine, waitFor } from "@keelson/cluster";
@@ -11,15 +10,6 @@ import { ROOT } from "./tools.ts";
 /** The pages have the addresses of libvirt's network. */
 const PAGE_NETWORK = /192\.168\.122\./g;
 const COMMAND_MS = 1_200_000;
-
-/** Returns the only block of code on a page of docs/operating that contains a text. */
-export function blockWith(text: string, page = "security.md"): string {
-  const all = readFileSync(join(ROOT, "docs/operating", page), "utf8");
-  const blocks = [...all.matchAll(/^```\w+\n([\s\S]*?)^```/gm)].map(([, script = ""]) => script);
-  const [script, ...others] = blocks.filter((block) => block.includes(text));
-  if (script === undefined || others.length > 0) throw new Error(`not one block of the page contains ${text}`);
-  return script;
-}
 
 /** An operator's computer with the files of a cluster with mTLS, and the machines that boot from them. */
 export class MtlsSite implements AsyncDisposable {

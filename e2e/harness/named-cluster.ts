@@ -126,7 +126,7 @@ export function kernelArguments(): string {
     .join(" ");
 }
 
-/** Returns the Butane file of a machine, see docs/operating/machines.md. */
+/** Returns the Butane file of a machine, see docs/guides/configure.md. */
 function configOf(name: string, all: readonly string[], lan: Lan, key: string): string {
   const url = (machine: string, port: number) => `http://${lan.nameOf(machine)}:${port}`;
   const etcd = {

@@ -10,7 +10,7 @@ import { ROOT } from "./tools.ts";
 const LOGIN_MS = 600_000;
 
 /**
- * Boots the first machine of docs/operating/machines.md from the disks that the commands of the page make, with a key of its own, and returns the output of a command over SSH.
+ * Boots the first machine of docs/guides/configure.md from the disks that the commands of the page make, with a key of its own, and returns the output of a command over SSH.
  */
 export async function runOnFirstMachine(command: string, directory: string): Promise<string> {
   await using image = await ensureImage({ repository: ROOT });
@@ -21,7 +21,7 @@ export async function runOnFirstMachine(command: string, directory: string): Pro
   const text = BUTANE.get("first.bu") ?? "";
   const publicKey = (await readFile(`${key}.pub`, "utf8")).trim();
   await writeFile(join(directory, "first.bu"), text.replace(/ssh-ed25519 .*/, publicKey));
-  const made = await runAsTyped(scriptWith("virt-install --name first"), directory);
+  const made = await runAsTyped(scriptWith("boot first"), directory);
   if (made.code !== 0) throw new Error(made.stderr);
 
   const port = await freePort();

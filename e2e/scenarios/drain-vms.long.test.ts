@@ -8,7 +8,8 @@ import { InstanceCounter, type Target } from "../harness/instances.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { buildKubernetesExtension, giveKubectl } from "../harness/kubernetes-site.ts";
 import { whyNoLan } from "../harness/lan.ts";
-import { blockWith, type MtlsSite } from "../harness/mtls-site.ts";
+import { blockWith } from "../harness/manual.ts";
+import type { MtlsSite } from "../harness/mtls-site.ts";
 import { followPods, podNetworkFiles, routeToPods } from "../harness/pod-network.ts";
 import { webImage, whyNoRegistry } from "../harness/registry.ts";
 import { ROOT } from "../harness/tools.ts";
@@ -118,8 +119,8 @@ describe.skipIf(!programs.ok)("VMs with a service of three instances", { timeout
 
   it("Kubernetes: do not reboot against a budget that allows nothing, and become schedulable again", async () => {
     const server = machines.vms.lan.serviceOf("kubernetes");
-    await copyFile(join(ROOT, "docs/operating/drain-account.yaml"), site.work.join("drain-account.yaml"));
-    await site.eventually(`${blockWith("drain-account.yaml", "updates.md")}grep -q 'token: ey' drain.kubeconfig`);
+    await copyFile(join(ROOT, "docs/guides/drain-account.yaml"), site.work.join("drain-account.yaml"));
+    await site.eventually(`${blockWith("drain-account.yaml", "guides/updates")}grep -q 'token: ey' drain.kubeconfig`);
     const account = await site.sh(`sed 's/127.0.0.1:[0-9]*/${server}/' drain.kubeconfig`);
     const script = `${await control.joinScript(server)}; umask 077; echo '${account}' >/etc/keelson/drain.kubeconfig
       echo UPDATED_DRAIN_KUBECONFIG=/etc/keelson/drain.kubeconfig >>/etc/keelson/update.env; systemctl restart updated`;

@@ -17,7 +17,7 @@ const reason =
   whyNot("qemu") ?? (EARLIER === undefined ? "npm run test:long -- earlier runs it" : undefined) ?? (await whyNoLan());
 if (reason !== undefined) process.stdout.write(`skipped: the update of a machine of an earlier version: ${reason}\n`);
 
-/** The settings that docs/operating/machines.md described in version 0.1. */
+/** The settings that docs/guides/configure.md described in version 0.1. */
 const settings = (updates: string) => `echo by-hand >"$etc/hostname"
 printf '%s\\n' '[Match]' 'Type=ether' 'Kind=!*' '[Network]' DHCP=yes >"$etc/systemd/network/10-lan.network"
 printf '%s\\n' ETCD_NAME=by-hand ETCD_INITIAL_CLUSTER=by-hand=http://127.0.0.1:2380 ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \

@@ -26,12 +26,12 @@ const LEFT_OUT: readonly (readonly [command: RegExp, reason: string])[] = [
     "needs machines that update themselves: update-story.long.test.ts",
   ],
   [/^fleetctl/, "needs machines from the image: the tests of apps/fleetctl and the e2e scenarios run these commands"],
-  [/^(\S+=\S+ )*etcd/, "needs three servers: three-servers.slow.test.ts runs these pages"],
+  [/^(\S+=\S+ )*etcd/, "needs three servers: manual-setup.slow.test.ts runs these pages"],
   [/^ignition .*(first|m1)\.bu/, "needs the files of a page: machines-page.slow.test.ts runs these commands"],
   [/^rkt/, "needs systemd and root: operating-containers.slow.test.ts of apps/rkt runs that page"],
   [/ (-w|--watch|-f)$/, "runs until it is interrupted"],
   [/^fleetd .*--console/, "runs until it is stopped: the tests of apps/fleetd open its page"],
-  [/^git /, "changes the repository"],
+  [/^git |^npm version/, "changes the repository"],
 ];
 
 const { packageManager } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { packageManager: string };
@@ -63,7 +63,7 @@ it.skipIf(registry.code !== 0)("the commands of README.md and docs/ work in a fr
   const program = await readFile(source, "utf8");
   await writeFile(source, program.replace("ready to serve client requests", "changed for a test"));
 
-  // docs/operating/clusters.md starts a unit of the reader's own.
+  // docs/start/local.md starts a unit of the reader's own.
   await writeFile(join(clone, "web.service"), "[Service]\nExecStart=/bin/sleep infinity\n");
 
   const env = environmentIn(clone);

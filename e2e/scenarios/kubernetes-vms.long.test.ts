@@ -1,4 +1,4 @@
-// docs/operating/kubernetes.md on two VMs, with upstream's kubeadm, kubelet, control plane and kube-proxy.
+// docs/guides/kubernetes.md on two VMs, with upstream's kubeadm, kubelet, control plane and kube-proxy.
 import { writeFile } from "node:fs/promises";
 import { kubernetesPrograms } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";

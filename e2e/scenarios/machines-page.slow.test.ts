@@ -3,6 +3,7 @@ import { type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNot, whyNotFull } from "../harness/kinds.ts";
 import { BUTANE, commandWith, findOn, runAsTyped, scriptWith, writePageFiles } from "../harness/machines-page.ts";
+import { blockWith } from "../harness/manual.ts";
 import { runOnFirstMachine } from "../harness/page-machine.ts";
 
 let dir: TempDir;
@@ -50,18 +51,18 @@ it("embeds local files, which a machine cannot read", async () => {
 const programs = ["qemu-img", "cloud-localds", "xorriso", "virt-install"];
 const missing = programs.filter((name) => findProgram(name) === undefined);
 const reason = missing.length > 0 ? `the host lacks ${missing.join(", ")}` : undefined;
-if (reason !== undefined) process.stdout.write(`skipped: virtual machines of docs/operating/machines.md: ${reason}\n`);
+if (reason !== undefined) process.stdout.write(`skipped: virtual machines of docs/guides/configure.md: ${reason}\n`);
 
 describe.skipIf(reason !== undefined)("the commands for libvirt", () => {
   it("describe a virtual machine for which the image has drivers", async () => {
-    const xml = await output(scriptWith("virt-install --name first"));
+    const xml = await output(scriptWith("boot first"));
     expect(xml).toMatch(/first\.qcow2"\/>\s*<target dev="vda" bus="virtio"\/>/);
     expect(xml).toMatch(/first\.iso"\/>\s*<target dev="vdb" bus="virtio"\/>/);
     expect(xml).toMatch(/<interface type="network">[^]*?<model type="virtio"\/>/);
   });
 
   it("make three machines from one file", async () => {
-    const xml = await output(scriptWith("machine m3"));
+    const xml = await output(scriptWith("boot m$i"));
     expect([...xml.matchAll(/<name>(.*)<\/name>/g)].map(([, name]) => name)).toEqual(["m1", "m2", "m3"]);
     const m3 = await output("cat m3.bu");
     expect(m3).toContain("inline: m3\n");
@@ -69,16 +70,20 @@ describe.skipIf(reason !== undefined)("the commands for libvirt", () => {
     expect(m3).not.toMatch(/NAME|ADDRESS/);
   });
 
-  it("would switch the machine off at its first restart with --cloud-init", async () => {
-    const script = scriptWith("virt-install --name first").replace(
-      "--disk first.iso",
-      "--cloud-init user-data=first.bu",
+  it("make the three machines of osctl cluster create", async () => {
+    const xml = await output(
+      `export KEELSON_HOME=$PWD/home\n${blockWith("cluster create")}${scriptWith("boot $name")}`,
     );
+    expect([...xml.matchAll(/<name>(.*)<\/name>/g)].map(([, name]) => name)).toEqual(["m1", "m2", "m3"]);
+  });
+
+  it("would switch the machine off at its first restart with --cloud-init", async () => {
+    const script = scriptWith("boot first").replace('--disk "$1.iso"', "--cloud-init user-data=first.bu");
     expect(await output(script)).toContain("<on_reboot>destroy</on_reboot>");
   });
 
   it.skipIf(process.getuid?.() !== 0).each([
-    ["cloud-localds", () => scriptWith("virt-install --name first")],
+    ["cloud-localds", () => scriptWith("boot first")],
     ["xorrisofs", () => commandWith("xorrisofs")],
   ])("make a disk by %s on which a machine finds its configuration", async (_, script) => {
     await output(script());
@@ -87,7 +92,7 @@ describe.skipIf(reason !== undefined)("the commands for libvirt", () => {
 });
 
 const noBoot = reason ?? whyNot("qemu") ?? whyNotFull();
-if (noBoot !== undefined) process.stdout.write(`skipped: the first machine of docs/operating/machines.md: ${noBoot}\n`);
+if (noBoot !== undefined) process.stdout.write(`skipped: the first machine of docs/guides/configure.md: ${noBoot}\n`);
 
 it.skipIf(noBoot !== undefined)("the first machine of the page lets its user in", { timeout: 1_200_000 }, async () => {
   await using own = await tempDir("first-machine");

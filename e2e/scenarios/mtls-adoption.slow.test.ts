@@ -1,18 +1,19 @@
 import { expect, it, onTestFinished } from "vitest";
 import { EARLIER, earlierClone } from "../harness/earlier.ts";
-import { Containers, openMachine } from "../harness/hypervisors.ts";
+import { Containers, plainMachine } from "../harness/hypervisors.ts";
 import { whyNot } from "../harness/kinds.ts";
+import { blockWith } from "../harness/manual.ts";
 import { statusOf } from "../harness/mtls-clients.ts";
 import { underLoad } from "../harness/mtls-load.ts";
-import { blockWith, MtlsSite } from "../harness/mtls-site.ts";
+import { MtlsSite } from "../harness/mtls-site.ts";
 
 const reason = whyNot("container");
-if (reason !== undefined) process.stdout.write(`skipped: a cluster without mTLS is closed: ${reason}\n`);
+if (reason !== undefined) process.stdout.write(`skipped: the migration to mTLS: ${reason}\n`);
 
 const NAMES = ["m1", "m2", "m3"];
 
 it.skipIf(reason !== undefined)(
-  "a cluster without mTLS is closed while it serves, and opens again without a confirmation",
+  "a cluster without mTLS enforces it while it serves, and reverts without a confirmation",
   async () => {
     const containers = await Containers.create(NAMES);
     const site = await MtlsSite.create(containers);
@@ -28,7 +29,7 @@ it.skipIf(reason !== undefined)(
     ];
     const threeMachines = open('test "$(fleetctl list-machines --no-legend | wc -l)" = 3');
     if (EARLIER !== undefined) containers.earlier = await earlierClone(EARLIER);
-    await Promise.all(NAMES.map((name) => site.boot(name, openMachine(name, NAMES, containers))));
+    await Promise.all(NAMES.map((name) => site.boot(name, plainMachine(name, NAMES, containers))));
     await site.eventually(threeMachines);
     await site.sh(
       open(
@@ -36,7 +37,7 @@ it.skipIf(reason !== undefined)(
       ),
     );
     if (EARLIER !== undefined) {
-      await site.sh(`${blockWith("trust adopt").trim()} 2>&1 | grep "update it first"`);
+      await site.sh(`${blockWith("trust adopt").trim()} 2>&1 | grep "upgrade it first"`);
       for (const name of NAMES) {
         await containers.update(name);
         await site.machine(name).kill();

@@ -8,10 +8,11 @@ import { parseToken, ROLES, whyForbidden } from "@keelson/trust";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { Containers, fileEntry } from "../harness/hypervisors.ts";
 import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { blockWith } from "../harness/manual.ts";
 import { allClients, type Credentials, caOf, type Row, statusOf, tableOf } from "../harness/mtls-clients.ts";
 import { AS_NOBODY, checkListeners, portsOf } from "../harness/mtls-listeners.ts";
 import { underLoad } from "../harness/mtls-load.ts";
-import { blockWith, MtlsSite } from "../harness/mtls-site.ts";
+import { MtlsSite } from "../harness/mtls-site.ts";
 
 const reason = whyNot("container");
 if (reason !== undefined) process.stdout.write(`skipped: a cluster with mTLS: ${reason}\n`);
@@ -25,7 +26,7 @@ const SERVERS = ["m1", "m2", "m3"];
 const PASSWORD = "correct-horse";
 const WEB = `[Service]\nEnvironment=PASSWORD=${PASSWORD}\nExecStart=/bin/sh -c 'echo serving %i; exec sleep infinity'\n`;
 
-// Each test goes on with the cluster of the previous one, as docs/operating/security.md does.
+// Each test goes on with the cluster of the previous one, with the commands of the manual.
 describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
   let containers: Containers;
   let site: MtlsSite;
@@ -218,7 +219,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
   });
 
   it("adds a worker, which stops its units when it is removed", async () => {
-    await site.sh(blockWith("cluster add m4"));
+    await site.sh(blockWith("--worker --address"));
     await site.tune(["m4"]);
     await site.boot("m4");
     await site.eventually("osctl status -n m4 && fleetctl move web@1.service m4");
@@ -287,7 +288,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
     await site.sh(blockWith("cluster create"));
     await site.tune(SERVERS);
     await Promise.all(SERVERS.map((name) => site.boot(name)));
-    await site.sh(blockWith("--snapshot"));
+    await site.sh(blockWith("bootstrap --snapshot"));
     await site.eventually("osctl status && fleetctl list-units | grep 'web@1.*running'");
   });
 });

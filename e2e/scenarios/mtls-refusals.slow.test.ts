@@ -2,6 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { connect } from "node:net";
+import { callPath } from "@keelson/admin-client/paths";
 import { EtcdClient } from "@keelson/etcd-client";
 import * as trust from "@keelson/trust";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
@@ -126,7 +127,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS refuses", () => {
 
   it("a request that is too large", async () => {
     const key = trust.newPrivateKey();
-    for (const path of [trust.CERTIFICATE_PATH, "/desk/v1/hello"]) {
+    for (const path of [trust.CERTIFICATE_PATH, callPath("hello")]) {
       const probe = { ...serverOf("m2"), method: "POST", path, body: "x".repeat(trust.REQUEST_BYTES_MAX + 1) };
       expect(await statusOf(probe, { key, cert: trust.bareCertificate("new", key) })).toBe(413);
     }

@@ -11,7 +11,7 @@ import { MANIFESTS } from "./harness/pods.ts";
 const reason = whyNoNode ?? (programs.ok ? undefined : programs.reason);
 if (reason !== undefined) process.stdout.write(`skipped: a kubelet on crid: ${reason}\n`);
 
-const DOCS = join(import.meta.dirname, "../../../docs/operating");
+const DOCS = join(import.meta.dirname, "../../../docs/guides");
 const DRAIN = join(import.meta.dirname, "harness/drain-program.ts");
 const STATUS = ".status.containerStatuses[0]";
 const READY = `get node node --output=jsonpath='{.status.conditions[?(@.type=="Ready")].message}'`;

@@ -72,7 +72,7 @@ async function main(onReady: OnReady): Promise<void> {
 }
 
 /**
- * Returns the last line of the log of a server that ends with an error. Tools raise an alert on its level, and scripts that wait for etcd read the log
+ * Returns the last line of the log of a server that exits with an error. Tools raise an alert on its level, and scripts that wait for etcd read the log
  * until it appears.
  * @param isJournal whether the line begins with its priority for the journal
  */

@@ -37,7 +37,7 @@ export async function waitForGlobal(
     );
     const nowMs = io.nowMs();
     settledSinceMs = isSettled ? (settledSinceMs ?? nowMs) : undefined;
-    // A program that ends at once is active for a moment.
+    // A program that exits at once is active for a moment.
     const confirmMs = state === "launched" ? 2 * CONFIRM_MS : 0;
     if (isSettled && problems.length === 0 && nowMs - (settledSinceMs ?? nowMs) >= confirmMs) return;
     if (nowMs >= deadlineMs || (problems.length > 0 && nowMs - (settledSinceMs ?? nowMs) >= SETTLE_MS)) {

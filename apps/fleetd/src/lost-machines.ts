@@ -19,7 +19,7 @@ export class LostMachines {
   look(present: readonly Omit<LostMachine, "sinceMs">[], nowMs: number): readonly LostMachine[] {
     const now = new Map(present.map((machine) => [machine.record.id, machine]));
     for (const [id, machine] of this.#last) {
-      // A fleetd that ends in an orderly way clears its instance first.
+      // A fleetd that exits in an orderly way clears its instance first.
       if (!now.has(id) && machine.record.instance !== "") this.#lost.set(id, { ...machine, sinceMs: nowMs });
     }
     for (const id of now.keys()) this.#lost.delete(id);

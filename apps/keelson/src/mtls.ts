@@ -20,7 +20,7 @@ export interface MtlsOptions {
   readonly print: (text: string) => void;
 }
 
-/** Makes a cluster with mTLS by the commands of docs/operating/security.md. */
+/** Makes a cluster with mTLS by the commands of docs/start/os.md. */
 export async function createMtlsCluster(options: MtlsOptions): Promise<MtlsCluster & Disposable> {
   const { directory, machines, signal, print } = options;
   const [site, home] = [join(directory, "site"), join(directory, "home")];

@@ -6,7 +6,7 @@ import { eventually } from "@keelson/testkit";
 import { expect, it } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
-const PAGE = join(ROOT, "docs/operating/containers.md");
+const PAGE = join(ROOT, "docs/guides/containers.md");
 const GENERATOR = join(ROOT, "image/rootfs/usr/lib/systemd/system-generators/rkt-generator");
 
 /** Programs of busybox that stand for the images of the page. The database is only ready after a while, and wants its password. */
@@ -20,7 +20,7 @@ const IMAGES: Readonly<Record<string, string>> = {
 };
 
 it.skipIf(problem !== undefined)(
-  "docs/operating/containers.md: every command does what the page says",
+  "docs/guides/containers.md: every command does what the page says",
   async () => {
     await using machine = await PodMachine.boot({});
     await machine.install("rkt");

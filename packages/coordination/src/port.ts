@@ -30,7 +30,7 @@ export type Condition =
   | { readonly key: string; readonly lease: LeaseId }
   | { readonly prefix: string; readonly noneAfter: Revision };
 
-/** A write of a transaction. A key that is put with a lease is deleted when the lease ends. */
+/** A write of a transaction. A key that is put with a lease is deleted when the lease expires. */
 export type Write =
   | { readonly type: "put"; readonly key: string; readonly value: string; readonly lease?: LeaseId | undefined }
   | { readonly type: "delete"; readonly key: string }
@@ -68,7 +68,7 @@ export interface Session {
   /** Aborts when the lease has ended, or has not been renewed for its whole time to live. */
   readonly lost: AbortSignal;
   /**
-   * Ends the session; never throws. With `revoke` the lease ends at once, or when it expires if the store cannot be reached.
+   * Ends the session; never throws. With `revoke` the lease expires at once, or when it expires if the store cannot be reached.
    * Without, it expires later, which may take as long as the store's client is open.
    */
   close(options: { readonly revoke: boolean }): Promise<void>;

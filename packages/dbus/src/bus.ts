@@ -73,7 +73,7 @@ export class BusConnection {
     return this.#isOpen;
   }
 
-  /** Rejects when the connection ends. Never resolves. */
+  /** Rejects when the connection closes. Never resolves. */
   get ended(): Promise<never> {
     return this.#ended.promise;
   }

@@ -148,7 +148,7 @@ export async function awaitDelete(client: KeyOperations, key: Uint8Array, startR
   signal.throwIfAborted();
 }
 
-/** Deletes our key if it is still the one that we created. Best effort: otherwise the key ends with its lease. */
+/** Deletes our key if it is still the one that we created. Best effort: otherwise the key expires with its lease. */
 export async function withdraw(client: KeyOperations, place: Place): Promise<void> {
   await client
     .txn()

@@ -17,7 +17,7 @@ function counting(): { logger: Logger; count: (message: string) => number } {
 }
 
 it("members and a client replace their CA without a restart", async () => {
-  await using dir = await tempDir("authority");
+  await using dir = await tempDir("ca");
   const [old, next] = [new TestCa(dir.path, "old"), new TestCa(dir.path, "next")];
   const hosts = { hosts: ["127.0.0.1"] };
   const [server, own] = [old.issue("server", hosts), old.issue("client")];

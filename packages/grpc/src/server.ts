@@ -251,7 +251,7 @@ export class RpcServer implements AsyncDisposable {
     this.#checkIdle();
   }
 
-  /** Whether everything is sent. HTTP/2 connections end themselves after GOAWAY, when their last response has been read. */
+  /** Whether everything is sent. HTTP/2 connections close themselves after GOAWAY, when their last response has been read. */
   get #isIdle(): boolean {
     return this.#running === 0 && this.#connections.size === 0;
   }

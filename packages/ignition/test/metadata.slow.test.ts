@@ -234,7 +234,7 @@ it("ends after the timeout of all sources, with what was missing", async () => {
   });
 });
 
-it("passes over what is meant for cloud-init", async () => {
+it("ignores what is meant for cloud-init", async () => {
   const { found, lines } = await ask(GCP, (response) => void response.end("#cloud-config\nusers: []\n"));
   expect(found).toBeUndefined();
   expect(lines).toEqual([

@@ -6,8 +6,8 @@ import { expect, it } from "vitest";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
-it("the commands of docs/operating/migration.md succeed, and the last one prints what the page shows", async () => {
-  const page = readFileSync(join(ROOT, "docs/operating/migration.md"), "utf8");
+it("the commands of docs/migrate/coreos.md succeed, and the last one prints what the page shows", async () => {
+  const page = readFileSync(join(ROOT, "docs/migrate/coreos.md"), "utf8");
   const [, commands = "", shown = ""] = /```sh\n(.*?)```.*?```\n(.*?)```/s.exec(page) ?? [];
   const env = { ...process.env, PATH: [join(ROOT, "bin"), process.env["PATH"]].join(delimiter) };
   let printed = "";

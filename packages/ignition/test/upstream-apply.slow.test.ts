@@ -7,7 +7,7 @@ import { setAccess, writeFolder } from "./folder.ts";
 import { configOf, expectFolder } from "./run-case.ts";
 import { startServers } from "./servers.ts";
 
-// The cases say what upstream does. Its own program, which Debian has for the initramfs, is the judge.
+// The cases say what upstream does. Its own program, which Debian has for the initramfs, is the reference.
 
 const upstream = await upstreamPackage("ignition", "trixie", { hasLibraries: true });
 const { code: isHidden } = await runProcess("unshare", ["--mount", "true"]);

@@ -33,7 +33,7 @@ describe("compareLock", () => {
   });
 });
 
-describe("judgeChanges", () => {
+describe("checkChanges", () => {
   const changed = compareLock(lock({ a: p("1") }), lock({ a: p("2") }));
 
   it("warns of newer versions, and rejects them with --frozen", () => {

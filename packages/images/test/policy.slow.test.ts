@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { openMachineImages } from "../src/index.ts";
 import { makeUmociImage, must, startDockerRegistry } from "./harness/upstream.ts";
 
-// skopeo and podman are the verifies: the same policy.json decides for them and for rkt.
+// skopeo and podman are the reference: the same policy.json decides for them and for rkt.
 
 const accept = [{ type: "insecureAcceptAnything" }];
 const reject = [{ type: "reject" }];

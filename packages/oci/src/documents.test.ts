@@ -173,7 +173,7 @@ describe("parseConfig", () => {
   ])("rejects %s", (_title, value, why) => expect(() => parseConfig(bytes(value))).toThrow(why));
 });
 
-describe("parseConfig with slips that other runtimes pass over", () => {
+describe("parseConfig with slips that other runtimes ignore", () => {
   const parse = (more: object, run: object = {}) => {
     const warnings: string[] = [];
     const value = {

@@ -2,7 +2,7 @@
 export type ErrorDetails = Readonly<Record<string, unknown>>;
 
 /**
- * Base class of all errors that Keelson throws on purpose.
+ * Base class of the errors that callers are meant to handle.
  *
  * `code` is stable and meant for programs, the message for people. The message never repeats that of `cause`, since {@link formatErrorChain} prints
  * the whole chain.

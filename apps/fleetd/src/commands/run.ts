@@ -14,7 +14,7 @@ import { publishAddresses, withFirstAddress } from "../environment-file.ts";
 import { LiveSettings } from "../live-settings.ts";
 import { adoptable, openAdminServer, withMtls } from "../mtls.ts";
 
-/** Time after which an unfinished shutdown that leaves the units running ends with exit code 1. */
+/** Time after which an unfinished shutdown that leaves the units running exits with 1. */
 const SHUTDOWN_MAX_MS = 60_000;
 /** Time for a SIGUSR2 that was sent right before SIGTERM. Two threads may receive them, and report them in the other order. */
 const SIGNALS_MS = 100;

@@ -137,7 +137,7 @@ function watchOfHost(host: ClusterHost): SystemWatch {
 /** Shows the status after each change; the first one is on the screen already. */
 async function liveView(host: ClusterHost, watch: SystemWatch, signal: AbortSignal, io: Io): Promise<void> {
   const isTerminal = process.stdout.isTTY === true;
-  const hint = "\nCtrl-C ends the cluster.\n";
+  const hint = "\nCtrl-C stops the cluster.\n";
   io.out(hint);
   await showChanges({
     look: () => look(host.info(), watch),

@@ -62,7 +62,7 @@ export function runCommand(io: Io): Command {
         extra: ["-serial", "mon:stdio", "-netdev", "user,id=net", "-device", "virtio-net-pci,netdev=net,romfile="],
       });
       io.signal.throwIfAborted();
-      io.err(`osctl: booting with ${acceleration}; Ctrl-A X ends the machine\n`);
+      io.err(`osctl: booting with ${acceleration}; Ctrl-A X stops the machine\n`);
       const child = spawn("qemu-system-x86_64", args, { stdio: "inherit" });
       const stop = () => child.kill("SIGKILL");
       io.signal.addEventListener("abort", stop, { once: true });

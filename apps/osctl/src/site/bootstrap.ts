@@ -133,7 +133,7 @@ export async function sendCa(
     if (found.name !== undefined)
       await found.connection.call("bootstrap", { certificate, key, name, nowMs: Date.now() });
     await profile.update({ servers: [found.server] });
-    say(io, `${found.name ?? formatAddress(found.server)} has the authority`);
+    say(io, `${found.name ?? formatAddress(found.server)} has the CA`);
     return undefined;
   });
   await until(io, async () => {

@@ -12,6 +12,7 @@ import { hostOf, type SiteMachine } from "./butane.ts";
 import { passphraseFor, Site, shown } from "./site.ts";
 
 export const SERVERS_MAX = 7;
+const CA_KEY_FILE = "authority.key";
 const MACHINES_MAX = 1_000;
 
 /** The flags of all commands that make a new cluster. */
@@ -45,7 +46,7 @@ export function withNewClusterFlags(made: Command): Command {
 
 /** Returns where a profile has the CA's key, until the first machine has it. */
 export function caKeyFile({ directory }: Pick<Profile, "directory">): string {
-  return join(directory, "authority.key");
+  return join(directory, CA_KEY_FILE);
 }
 
 /** `osctl cluster create`: writes files only. */

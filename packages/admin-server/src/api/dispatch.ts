@@ -3,7 +3,7 @@ import { callPath } from "@keelson/admin-client/paths";
 import { ApiError, type ApiRequest, sendJson } from "@keelson/fleet";
 import { type Action, REQUEST_BYTES_MAX, toReleased } from "@keelson/trust";
 import type { JsonObject } from "@keelson/types";
-import type { Call, Handler } from "./call.ts";
+import type { Call, Handler, Handlers } from "./call.ts";
 import { HANDLERS } from "./handlers.ts";
 import { readRequest, sendItems, toApiError } from "./wire.ts";
 
@@ -42,6 +42,11 @@ export interface Guard {
 /** Serves the calls of the admin API: authorizes, validates, logs and handles each. */
 export class Dispatcher {
   readonly #running = new Map<string, number>();
+  readonly #handlers: Handlers<CallName>;
+
+  constructor(handlers = HANDLERS) {
+    this.#handlers = handlers;
+  }
 
   /** @throws ApiError */
   async serve(
@@ -58,7 +63,7 @@ export class Dispatcher {
       const { request, input } = await readRequest(name, raw, call.who ? KNOWN_BYTES_MAX : REQUEST_BYTES_MAX);
       using _ = this.#enter(call.who?.role ?? "");
       if (!isReadOnly(name, request)) guard.audit({ call: name, ...pickLogged(request) });
-      const result = await (HANDLERS[name] as Handler<CallName>)({ ...call, input }, request);
+      const result = await (this.#handlers[name] as Handler<CallName>)({ ...call, input }, request);
       if (type === "stream") await sendItems(response, result as AsyncIterable<unknown>, call.signal);
       else sendJson(response, 200, toReleased(result));
     } catch (error) {

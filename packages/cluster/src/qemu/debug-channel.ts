@@ -5,7 +5,7 @@ import { MachineStateError } from "../errors.ts";
 import type { ExecResult } from "../port.ts";
 import { waitFor } from "../wait.ts";
 
-/** Long, because the host may be busy. If QEMU ends, the wait ends immediately. */
+/** Long, because the host may be busy. If QEMU exits, the wait ends immediately. */
 const CONNECT_TIMEOUT_MS = 120_000;
 /** Additional time for the response under emulation, after the command's own timeout. */
 const ANSWER_GRACE_MS = 30_000;
@@ -27,7 +27,7 @@ export function decodeAnswer(line: string): { id: string; result: ExecResult } |
 }
 
 /**
- * The host's end of the virtio port through which a test VM receives commands, one at a time. It remains open until QEMU ends. After a reset the
+ * The host's end of the virtio port through which a test VM receives commands, one at a time. It remains open until QEMU exits. After a reset the
  * guest reports that it is ready again, and pending commands fail.
  */
 export class DebugChannel implements Disposable {

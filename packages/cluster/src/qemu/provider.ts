@@ -300,7 +300,7 @@ function defaultCpus(acceleration: Acceleration, machines: number): number {
   return acceleration === "tcg" && machines * 2 > availableParallelism() ? 1 : 2;
 }
 
-/** Returns a wrapper (setpriv from util-linux) that makes the kernel kill QEMU when the harness ends. */
+/** Returns a wrapper (setpriv from util-linux) that makes the kernel kill QEMU when the harness exits. */
 function dieWithParent(): string[] {
   try {
     accessSync("/usr/bin/setpriv", constants.X_OK);

@@ -4,7 +4,7 @@ import { readLines } from "@keelson/host/lines";
 import { ClusterError } from "../errors.ts";
 import { waitFor } from "../wait.ts";
 
-/** Long, because the host may be busy. If QEMU ends, the wait ends immediately. */
+/** Long, because the host may be busy. If QEMU exits, the wait ends immediately. */
 const CONNECT_TIMEOUT_MS = 120_000;
 const COMMAND_TIMEOUT_MS = 60_000;
 

@@ -23,9 +23,9 @@ export interface VmProcessOptions {
 export class VmProcess {
   /** Resolves when the process has ended and all its events are processed. */
   readonly ended: Promise<VmEnd>;
-  /** Aborts when the process ends. */
+  /** Aborts when the process exits. */
   readonly signal: AbortSignal;
-  /** Control connection. Rejects if the process ends before it is established. */
+  /** Control connection. Rejects if the process exits before it is established. */
   readonly qmp: Promise<Qmp>;
   readonly #child: ChildProcess;
   #endReason: VmEnd = "other";

@@ -98,7 +98,7 @@ export async function startExec(
 /** Waits for the terminal of a command, and puts it in place of the pipes. They remain if crun fails before it has made one. */
 async function withTerminal(exec: Exec, socket: ConsoleSocket): Promise<Exec> {
   exec.stdin.end();
-  // Node drops what nobody reads when the process ends.
+  // Node drops what nobody reads when the process exits.
   const stderr = exec.stderr.pipe(new PassThrough());
   const pty = await socket.receive(exec.exitCode);
   if (pty === undefined) return { ...exec, stderr };

@@ -37,7 +37,7 @@ export function portForwardSession(sandbox: Sandbox): Session {
   };
 }
 
-/** Rejects only when it cannot connect. kubectl ends after any error, and a connection that breaks later is no reason for that. */
+/** Rejects only when it cannot connect. kubectl exits after any error, and a connection that breaks later is no reason for that. */
 async function forward(sandbox: Sandbox, data: SpdyStream): Promise<void> {
   const port = Number(data.headers.get("port"));
   if (!Number.isInteger(port) || port < 1 || port > 65_535) throw new ConfigError("the port must be from 1 to 65535");

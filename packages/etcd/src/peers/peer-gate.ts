@@ -33,7 +33,7 @@ interface Deps {
  * 2. b restarts on an empty disk, or on an older copy of its own, because the volume was not mounted.
  * 3. b and c are a quorum. If b voted, they would elect a leader that lacks the write.
  *
- * So c sends b what it knows about b's disk, before any message passes, and b ends itself if its disk lacks that.
+ * So c sends b what it knows about b's disk, before any message passes, and b exits if its disk lacks that.
  *
  * After a restore from a snapshot, a and b run on new disks on purpose. If c returns with its data from before, it is the one to exclude:
  * a restored member continues without such members as long as the others can be a quorum.
@@ -55,7 +55,7 @@ export class PeerGate {
     return { disk: this.#deps.disk, known: this.#deps.records.get(to) };
   }
 
-  /** Checks a peer's handshake. Rejects if either member runs on the wrong disk; if it is this member, it ends itself. */
+  /** Checks a peer's handshake. Rejects if either member runs on the wrong disk; if it is this member, it exits. */
   async admit(from: MemberId, { disk, known }: Handshake): Promise<void> {
     const { id, records, driver } = this.#deps;
     const own = { disk: this.#deps.disk, term: driver.node.basicStatus().term, termAt: (i: number) => this.#termAt(i) };

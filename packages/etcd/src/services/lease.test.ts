@@ -28,6 +28,6 @@ it("handles the end of a stream that lost its leader while the client did not re
   // The stream is suspended until the client has read the response.
   await clock.runAsync(5_000);
   await expect(responses.next()).rejects.toThrow("etcdserver: no leader");
-  // Vitest fails, and a server ends, if nothing handles this.
+  // Vitest fails, and a server exits, if nothing handles this.
   rest.reject(new Error("context canceled"));
 });

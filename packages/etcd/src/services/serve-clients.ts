@@ -47,11 +47,11 @@ export async function serveClients(
   const encrypted = tls === undefined ? {} : { tls: tls.serve };
   const { listenClientHttpUrls: httpUrls = [], slowRequestMs: slowMs = SLOW_REQUEST_MS } = options;
   const admission = new Admission(server);
-  const keeper = options.guard && new Gatekeeper(options.guard, (id) => server.member.view.lessor.keysOf(id));
+  const gatekeeper = options.guard && new Gatekeeper(options.guard, (id) => server.member.view.lessor.keysOf(id));
   const onWatchResponse = metrics.watches.onSent.bind(metrics.watches);
   const services = etcdServices(server, { storeBytes, health, onWatchResponse });
   const calls = {
-    services: keeper?.services(services) ?? services,
+    services: gatekeeper?.services(services) ?? services,
     maxRequestBytes: server.config.maxRequestBytes + GRPC_OVERHEAD_BYTES,
     codecs: FAST_CODECS,
     intercept: (method: BoundMethod, context: CallContext) => {
@@ -70,7 +70,7 @@ export async function serveClients(
   };
   const monitoring = { metrics, storeBytes, profiling: options.profiling === true };
   const allPages = clientHttp(server, calls, options, monitoring, logger);
-  const pages = keeper?.pages(allPages, isGatewayPath) ?? allPages;
+  const pages = gatekeeper?.pages(allPages, isGatewayPath) ?? allPages;
   const metricsPages = onceServing(server, monitoringPages(server, monitoring));
   const rpc = new RpcServer({
     ...calls,
@@ -83,7 +83,7 @@ export async function serveClients(
   cleanup.add(() => rpc.close(STOP_GRACE_MS));
   const urls = await rpc.listenAll(options.listenClientUrls);
   await serveHttp(httpUrls, pages);
-  await serveHttp(options.listenMetricsUrls ?? [], keeper?.pages(metricsPages) ?? metricsPages);
+  await serveHttp(options.listenMetricsUrls ?? [], gatekeeper?.pages(metricsPages) ?? metricsPages);
   return urls;
 
   async function serveHttp(listenUrls: readonly string[], handler: HttpHandler): Promise<void> {

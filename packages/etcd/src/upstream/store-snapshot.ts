@@ -41,7 +41,7 @@ function startThread(workerData: SnapshotWork): Worker {
  * less than half of the processor time of a scan.
  *
  * @param start replaces the thread in tests
- * @throws SnapshotError when the thread ends early; {@link UpstreamSnapshot.blobs} throws it, too
+ * @throws SnapshotError when the thread exits early; {@link UpstreamSnapshot.blobs} throws it, too
  */
 export async function openStoreSnapshot(files: StoreFiles, start = startThread): Promise<UpstreamSnapshot> {
   if (threads >= THREADS_MAX) throw new SnapshotError("too many snapshots are being sent", { threads });

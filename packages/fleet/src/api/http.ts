@@ -5,7 +5,7 @@ import { ApiError } from "../errors.ts";
 /** Maximum size of a request body: more than any unit file, and less than etcd accepts. */
 export const BODY_BYTES_MAX = 1 << 20;
 
-/** What a call does. `unit-write` brings in or removes the text of a unit; `unit-run` only uses texts that are there. */
+/** What a call does. `unit-write` submits or removes a unit file; `unit-run` only uses texts that are there. */
 export type FleetAction =
   | "status"
   | "logs"

@@ -126,7 +126,7 @@ export async function putUnit(context: ApiContext, request: ApiRequest, name: st
 }
 
 /**
- * Returns the text that a request brings in. A client that may not bring in any can name that of the unit, which changes nothing, or create an instance with the text of
+ * Returns the unit file that a request submits. A client that may not submit any can name that of the unit, which changes nothing, or create an instance with the text of
  * its template. @throws ApiError 403
  */
 function allowedText(

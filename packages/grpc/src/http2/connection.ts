@@ -106,7 +106,7 @@ export class Connection implements StreamCarrier {
     socket.on("data", (chunk: Buffer) => {
       if (this.#arrived.push(chunk) === 1) afterReads(this.#receive);
     });
-    // Answers a client's last requests before the socket ends its own side.
+    // Answers a client's last requests before the socket closes its own side.
     socket.prependListener("end", () => this.#readLast());
     socket.on("drain", () => this.#drained());
     socket.on("error", (error) => options.onError(error));

@@ -83,7 +83,7 @@ const ENTRY_OVERHEAD = 32;
 export const LIST_BYTES_MAX = 16 << 20;
 /** Maximum number of fields; further ones are omitted too. */
 const FIELDS_MAX = 4_096;
-/** At this multiple of a maximum the connection ends, because decoding takes time even if the fields are omitted. */
+/** At this multiple of a maximum the connection closes, because decoding takes time even if the fields are omitted. */
 const EXCESS_MAX = 2;
 /** Maximum size of a header list that is cached for the next request. */
 const REPEATED_BYTES_MAX = 16 * 1024;

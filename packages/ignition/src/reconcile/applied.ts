@@ -92,7 +92,7 @@ export async function writeRecord(root: Root, { config, nodes, unfinished }: App
 }
 
 /**
- * Keeps others from changing the machine until the result is disposed of, or this process ends.
+ * Keeps others from changing the machine until the result is disposed of, or this process exits.
  *
  * @throws Error somebody else changes it, or has done so since the record was read
  */

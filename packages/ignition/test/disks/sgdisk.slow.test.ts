@@ -7,7 +7,7 @@ import { type PartitionTable, parseTable, scriptOf } from "../../src/core/disks/
 import { readConfig } from "../../src/index.ts";
 import { runProgram } from "../../src/stages/disks/program.ts";
 
-// Upstream's program places partitions with sgdisk. It is the judge of where ours go.
+// Upstream's program places partitions with sgdisk. It is the reference for where ours go.
 
 const packages = await Promise.all(["gdisk", "libpopt0"].map((name) => upstreamPackage(name, "bookworm")));
 const whyNot = packages.flatMap((one) => (one.ok ? [] : [one.reason]))[0];

@@ -334,7 +334,7 @@ async function findInit(launcher: ChildProcess, init: string, consoleLog: string
     const key = child === undefined ? undefined : keyOf(child.pid);
     if (key !== undefined) return key;
   }
-  launcher.kill("SIGKILL"); // with --kill-child, unshare's child ends as well
+  launcher.kill("SIGKILL"); // with --kill-child, unshare's child exits as well
   const output = readFileSync(consoleLog, "utf8").slice(-2000);
   throw new ContainerError(`the container's root could not be prepared${output === "" ? "" : `: ${output}`}`);
 }
@@ -348,7 +348,7 @@ async function cleanUpAfter(
   await new Cgroup(record.cgroup).remove();
   rmSync(record.scratch, { recursive: true, force: true });
   removeRecord(stateDirectory, record.name);
-  // A reboot in a PID namespace is SIGHUP to its PID 1 (pid_namespaces(7)), and unshare ends as its child did.
+  // A reboot in a PID namespace is SIGHUP to its PID 1 (pid_namespaces(7)), and unshare exits as its child did.
   return launcher.signalCode === "SIGHUP" ? "reboot" : "other";
 }
 

@@ -16,7 +16,7 @@ interface Owner {
 }
 
 /**
- * Locks a directory for this process. The kernel releases the lock when the process ends, also after a crash.
+ * Locks a directory for this process. The kernel releases the lock when the process exits, also after a crash.
  *
  * @throws DirectoryLockedError while its owner is running
  */

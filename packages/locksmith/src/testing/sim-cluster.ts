@@ -260,9 +260,9 @@ export class SimCluster implements Surroundings {
   }
 
   /** Returns the health of the members, as the machine sees it. */
-  look(asker: SimMachine) {
+  look(caller: SimMachine) {
     const members = this.members.map(({ id, isWell }) => ({ id, name: id, isVoter: true, isHealthy: isWell }));
-    return { members, self: this.members.includes(asker) ? asker.id : undefined };
+    return { members, self: this.members.includes(caller) ? caller.id : undefined };
   }
 
   /** Reports whether the connection between a machine and etcd is cut in at least one direction. */

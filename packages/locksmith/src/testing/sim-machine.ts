@@ -23,7 +23,7 @@ export interface Surroundings {
   readonly isServing: boolean;
   store(id: string, clock: SimClockView): { store: LockStore; close: () => void };
   semaphore(store: LockStore, clock: SimClockView, id: string): Semaphore;
-  look(asker: SimMachine): { readonly members: readonly MemberHealth[]; readonly self: string | undefined };
+  look(caller: SimMachine): { readonly members: readonly MemberHealth[]; readonly self: string | undefined };
   isCut(id: string): boolean;
   onMachineChange(): void;
   log(type: string, fields?: Readonly<Record<string, unknown>>): void;

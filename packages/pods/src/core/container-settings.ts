@@ -43,7 +43,7 @@ export function containerSettings(container: ContainerPlan): UnitSetting[] {
     ["SuccessExitStatus", String(128 + stop.signal)],
     ["TimeoutStopSec", time(stop.timeoutMs + CLEAN_UP_MS)],
     ["Restart", restart.policy],
-    // Unless it is stopped by `rkt stop` or systemd, an app that ends like that has failed.
+    // Unless it is stopped by `rkt stop` or systemd, an app that exits like that has failed.
     ...(restart.policy === "on-failure" ? [["RestartForceExitStatus", String(128 + stop.signal)] as const] : []),
     ...(restart.policy === "no"
       ? []

@@ -11,7 +11,7 @@ import type { UserNamespaceRequest } from "./user-namespace.ts";
 import { refuse } from "./values.ts";
 import type { PodVolumeRequest } from "./volumes.ts";
 
-/** Action when an app ends. */
+/** Action when an app exits. */
 export interface RestartRequest {
   readonly policy: "no" | "on-failure" | "always";
   readonly delayMs: number;

@@ -11,7 +11,7 @@ contexts:
 - {name: own, context: {cluster: c, user: u}}
 clusters:
 - name: c
-  cluster: {server: "${server}", certificate-authority-data: ${btoa("authority")}}
+  cluster: {server: "${server}", certificate-authority-data: ${btoa("the CA")}}
 users:
 - name: u
   user: ${user}
@@ -29,7 +29,7 @@ it.each([
   ["{tokenFile: file}", { token: "from the file" }],
   [
     `{client-certificate: file, client-key-data: ${btoa("key")}}`,
-    { tls: { ca: "authority", cert: "from the file\n", key: "key" } },
+    { tls: { ca: "the CA", cert: "from the file\n", key: "key" } },
   ],
 ])("reads the user %s, also with a BOM and CRLF", async (user, want) => {
   expect(await read(configOf(user))).toMatchObject(want);

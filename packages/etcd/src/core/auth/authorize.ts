@@ -3,7 +3,7 @@ import type { AuthView, LeasesView } from "../state-view.ts";
 import type { Identity } from "./identity.ts";
 
 /** The state that authorization depends on. */
-export interface Authority {
+export interface AuthState {
   readonly auth: AuthView;
   readonly lessor: Pick<LeasesView, "keysOf">;
 }
@@ -14,7 +14,7 @@ export interface Authority {
  * Follows upstream's server/etcdserver/apply/auth.go and the checks of its API server.
  * @throws EtcdError
  */
-export function authorize(on: Authority, r: pb.InternalRaftRequest, who: Identity): void {
+export function authorize(on: AuthState, r: pb.InternalRaftRequest, who: Identity): void {
   const { auth } = on;
   if (!auth.enabled) return;
   if (r.put !== undefined) return authorizePut(on, r.put, who);
@@ -35,14 +35,14 @@ export function authorize(on: Authority, r: pb.InternalRaftRequest, who: Identit
 }
 
 /** Authorizes all keys that a transaction may read or change, in both branches and in nested transactions. */
-export function authorizeTxn(on: Authority, txn: pb.TxnRequest, who: Identity): void {
+export function authorizeTxn(on: AuthState, txn: pb.TxnRequest, who: Identity): void {
   if (!on.auth.enabled) return;
   for (const c of txn.compare) on.auth.requireRead(who, c.key, c.rangeEnd);
   for (const op of txn.success) authorizeOp(on, op, who);
   for (const op of txn.failure) authorizeOp(on, op, who);
 }
 
-function authorizeOp(on: Authority, { request }: pb.RequestOp, who: Identity): void {
+function authorizeOp(on: AuthState, { request }: pb.RequestOp, who: Identity): void {
   switch (request.case) {
     case "requestRange":
       return on.auth.requireRead(who, request.value.key, request.value.rangeEnd);
@@ -57,7 +57,7 @@ function authorizeOp(on: Authority, { request }: pb.RequestOp, who: Identity): v
   }
 }
 
-function authorizePut(on: Authority, put: pb.PutRequest, who: Identity): void {
+function authorizePut(on: AuthState, put: pb.PutRequest, who: Identity): void {
   on.auth.requireWrite(who, put.key);
   // A client that can end the lease deletes the other keys attached to it, too.
   if (put.lease !== 0n) authorizeLeaseWrite(on, put.lease, who);
@@ -70,19 +70,19 @@ function authorizeDelete(auth: AuthView, { key, rangeEnd, prevKv }: pb.DeleteRan
 }
 
 /** Authorizes revoking or renewing a lease: that requires write access to all its keys. */
-export function authorizeLeaseWrite({ auth, lessor }: Authority, id: bigint, who: Identity): void {
+export function authorizeLeaseWrite({ auth, lessor }: AuthState, id: bigint, who: Identity): void {
   if (!auth.enabled || auth.isRoot(who)) return;
   for (const key of lessor.keysOf(id)) auth.requireWrite(who, key);
 }
 
 /** Authorizes a response that lists a lease: that requires read access to all its keys. */
-export function authorizeLeaseRead({ auth, lessor }: Authority, id: bigint, who: Identity): void {
+export function authorizeLeaseRead({ auth, lessor }: AuthState, id: bigint, who: Identity): void {
   if (!auth.enabled || auth.isRoot(who)) return;
   for (const key of lessor.keysOf(id)) auth.requireRead(who, key);
 }
 
 /** Authorizes a response that lists the keys of a lease: that requires read access to them. */
-export function authorizeKeys({ auth }: Authority, keys: readonly Uint8Array[], who: Identity): void {
+export function authorizeKeys({ auth }: AuthState, keys: readonly Uint8Array[], who: Identity): void {
   if (!auth.enabled || auth.isRoot(who)) return;
   for (const key of keys) auth.requireRead(who, key);
 }

@@ -19,7 +19,7 @@ const RESTARTS: Readonly<Record<string, string>> = {
   "unless-stopped": "always",
   "on-failure": "on-failure",
 };
-/** Commands that only prepare or end what systemd prepares and ends itself. */
+/** Commands that only prepare or end what systemd prepares and exits. */
 const HOUSEKEEPING = /^(?:rm|stop|kill|pull|create|container|wait|network|logs)$/;
 
 /** Settings of the service that concern the client of Docker, not the container. */

@@ -189,7 +189,7 @@ function rebooting(agent: Agent, phase: PhaseOf<"rebooting">, moment: Moment): H
     "reboot-failed": ({ reason }) => {
       const { kind, target, deployment, reboots } = attemptOf(agent);
       const ms = retryMs(agent.policy, 1, moment);
-      // The machine is unhealthy, so the only way out is a rollback.
+      // The machine is unhealthy, so the only remedy is a rollback.
       if (phase.why === "failed") return enterPhase(agent, phase, [{ do: "wait", ms }]);
       const candidate: Candidate = { kind, target, deployment, failures: reboots };
       return postpone(agent, candidate, `could not reboot: ${reason}`, ms, "held");

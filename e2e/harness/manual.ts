@@ -1,0 +1,30 @@
+import { readFileSync } from "node:fs";
+import { ROOT } from "./tools.ts";
+
+/** The pages about a cluster with mTLS, from its start on Keelson OS. */
+const MTLS_PAGES = [
+  "start/os",
+  "operate/machines",
+  "operate/access",
+  "operate/certificates",
+  "operate/recovery",
+  "migrate/to-mtls",
+];
+
+/** Returns a page of the manual, such as `start/os`. */
+export function readPage(page: string): string {
+  return readFileSync(`${ROOT}docs/${page}.md`, "utf8");
+}
+
+/** Returns the blocks of code on a page. */
+export function readBlocks(page: string): string[] {
+  return [...readPage(page).matchAll(/^```\w+\n([\s\S]*?)^```/gm)].map(([, script = ""]) => script);
+}
+
+/** Returns the only block of code on some pages that contains a text. */
+export function blockWith(text: string, ...pages: readonly string[]): string {
+  const blocks = (pages.length > 0 ? pages : MTLS_PAGES).flatMap(readBlocks);
+  const [script, ...others] = blocks.filter((block) => block.includes(text));
+  if (script === undefined || others.length > 0) throw new Error(`not one block of the manual contains ${text}`);
+  return script;
+}

@@ -1,0 +1,28 @@
+import { existsSync, globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { ROOT } from "./lib.ts";
+
+const PAGES = ["*.md", "docs/**/*.md", "{image,packages,packaging}/*.md", "{packages,apps}/*/*.md"];
+
+/** Returns the links of Markdown files that lead to no file or heading. */
+export function findBrokenLinks(): string[] {
+  return globSync(PAGES, { cwd: ROOT }).flatMap((page) =>
+    [...readProse(page).matchAll(/\]\(([\w./-]*)(?:#([\w-]+))?\)/g)].flatMap(([link, path, anchor]) => {
+      const target = path ? join(dirname(page), path) : page;
+      const isThere = existsSync(join(ROOT, target)) && (anchor === undefined || readAnchors(target).includes(anchor));
+      return isThere ? [] : [`${page}: broken link ${link.slice(1)}`];
+    }),
+  );
+}
+
+function readProse(page: string): string {
+  return readFileSync(join(ROOT, page), "utf8").replace(/^```.*?^```/gms, "");
+}
+
+function readAnchors(page: string): string[] {
+  const headings =
+    readProse(page)
+      .toLowerCase()
+      .match(/(?<=^#+ ).*/gm) ?? [];
+  return headings.map((text) => text.replace(/[^\w -]/g, "").replaceAll(" ", "-"));
+}
