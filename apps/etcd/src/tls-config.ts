@@ -37,8 +37,8 @@ export function tlsOptions(get: Get): Pick<EtcdOptions, "clientTls" | "peerTls" 
       cipherSuites,
       selfSignedYears: years,
       optional,
-      ...(min === undefined ? {} : { minVersion: min }),
-      ...(max === undefined ? {} : { maxVersion: max }),
+      minVersion: min,
+      maxVersion: max,
     },
   };
 }

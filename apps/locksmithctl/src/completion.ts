@@ -23,7 +23,7 @@ export function completionModel(): CompletionModel {
     const query = QUERIES[name];
     commands.set(name, {
       words: [...flagsOf(flags), ...(words[name] ?? [])],
-      ...(query === undefined ? {} : { query }),
+      query,
     });
   }
   return { program: "locksmithctl", commands, valueFlags: valueFlagsOf(GLOBAL_FLAGS) };

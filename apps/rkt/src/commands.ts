@@ -109,7 +109,7 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
       return await status(context, flags.words, {
         format: formatOf(flags),
         ...optional("uuidFile", flags.one("uuid-file")),
-        ...(wait === undefined ? {} : { wait }),
+        wait,
       });
     },
   },

@@ -23,7 +23,7 @@ export function makeContext(io: Io, isRoot: boolean, directory: string | undefin
       services: systemctlManager(),
       environment: io.environment,
       logger: warningsTo(io),
-      ...(directory === undefined ? {} : { directory }),
+      directory,
     });
     return await pods;
   };

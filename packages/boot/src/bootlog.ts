@@ -70,7 +70,7 @@ export class Bootlog {
     const { head } = await this.read();
     if (head?.trial === entry) return;
     const { trial: _, ...rest } = head ?? { next: 0, entry: "none", attempt: 0 };
-    await this.#writeHead({ ...rest, ...(entry === undefined ? {} : { trial: entry }) });
+    await this.#writeHead({ ...rest, trial: entry });
   }
 
   /** Updates the record of the current boot. Creates it if the initramfs has not. */

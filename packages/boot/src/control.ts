@@ -56,17 +56,17 @@ export class EspBootControl implements BootControl {
     const rolledBack: RolledBack | undefined = failed && {
       id: failed.entry.id,
       deployment: failed.entry.deployment,
-      ...(failed.entry.version === undefined ? {} : { version: failed.entry.version }),
+      version: failed.entry.version,
       reason: explainFailure(failed.trial, records),
     };
     return {
       ...state,
       firmware: this.#firmware,
       default: view.default,
-      ...(view.trial === undefined ? {} : { trial: view.trial }),
-      ...(booted === undefined ? {} : { bootedEntry: booted }),
+      trial: view.trial,
+      bootedEntry: booted,
       bootedIsTrial: booted !== undefined && booted.id === view.trial?.id,
-      ...(rolledBack === undefined ? {} : { rolledBack }),
+      rolledBack,
       attempts: records.slice(-ATTEMPTS_MAX),
     };
   }
@@ -84,7 +84,7 @@ export class EspBootControl implements BootControl {
         deployment: deployment.id,
         bootcsum: files.bootcsum,
         options: deploymentOptions(files.imageArguments, deployment, id),
-        ...(deployment.version === undefined ? {} : { version: deployment.version }),
+        version: deployment.version,
       });
     });
   }

@@ -111,7 +111,7 @@ function completionModel(program: Command, queries: Readonly<Record<string, stri
     const query = queries[path];
     commands.set(path, {
       words: [...children.map((child) => child.name()), ...new Set(flags), "--help"],
-      ...(query === undefined ? {} : { query }),
+      query,
     });
     for (const child of children) visit(child, `${path} ${child.name()}`.trim(), options);
   };

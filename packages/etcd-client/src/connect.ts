@@ -54,8 +54,8 @@ export function connect(endpoint: ParsedEndpoint, options: EtcdClientOptions): C
     keepAliveTimeoutMs: options.keepAliveTimeoutMs ?? 2_500,
     maxReconnectBackoffMs: 1_000,
     maxSendBytes: options.maxRequestBytes ?? REQUEST_BYTES_MAX,
-    ...(options.maxResponseBytes === undefined ? {} : { maxReceiveBytes: options.maxResponseBytes }),
-    ...(options.logger === undefined ? {} : { logger: options.logger }),
+    maxReceiveBytes: options.maxResponseBytes,
+    logger: options.logger,
     ...(endpoint.tls ? { tls: checkPem(options.tls ?? {}) } : {}),
   };
   try {

@@ -108,9 +108,9 @@ export class EtcdProxy implements AsyncDisposable {
       toRpcError,
       logger,
       ...tls,
-      ...(options.keepAlive === undefined ? {} : { keepAlive: options.keepAlive }),
-      ...(options.maxRequestBytes === undefined ? {} : { maxRequestBytes: options.maxRequestBytes }),
-      ...(options.maxConcurrentStreams === undefined ? {} : { maxConcurrentStreams: options.maxConcurrentStreams }),
+      keepAlive: options.keepAlive,
+      maxRequestBytes: options.maxRequestBytes,
+      maxConcurrentStreams: options.maxConcurrentStreams,
     });
     const monitoring = new RpcServer({ services: [], http, ...tls, logger });
     try {

@@ -141,7 +141,7 @@ export class V2Replay {
       dir: fields.number(5) === 1n,
       prevValue: textOf(fields, 6),
       prevIndex: fields.number(7),
-      ...(prevExist === undefined ? {} : { prevExist }),
+      prevExist,
       ...(expiresNs === 0n ? {} : { expiresMs: expiresNs / 1000n }),
       recursive: fields.number(12) === 1n,
       nowMs: fields.number(15) / 1000n,

@@ -102,7 +102,7 @@ export class Fleetd {
     const { random = new SystemRandom() } = given;
     const options = { ...given, random, store: meterStore(given.store, metrics, given.clock) };
     const { store, manager, clock, logger, machine, keyPrefix } = options;
-    const registry = new Registry({ store, clock, random, logger, ...(keyPrefix === undefined ? {} : { keyPrefix }) });
+    const registry = new Registry({ store, clock, random, logger, keyPrefix });
     const late: { fleetd?: Fleetd } = {};
     const api = new ApiServer({
       registry,

@@ -128,8 +128,8 @@ function spawnPiped([file, ...args]: readonly [string, ...string[]], options: Ru
     return spawn(file, args, {
       stdio: [input === undefined ? "ignore" : "pipe", "pipe", "pipe"],
       detached: ownGroup,
-      ...(env === undefined ? {} : { env }),
-      ...(cwd === undefined ? {} : { cwd }),
+      env,
+      cwd,
     });
   } catch (cause) {
     // Node reports a missing program by an event, but throws for others, such as arguments that are too long (E2BIG).

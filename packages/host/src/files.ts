@@ -46,7 +46,7 @@ export async function syncTree(path: string): Promise<void> {
 
 /** Creates a directory and the missing ones above it, and makes their names durable. */
 export async function makeDirectories(path: string, mode?: number): Promise<void> {
-  const first = await mkdir(path, { recursive: true, ...(mode === undefined ? {} : { mode }) });
+  const first = await mkdir(path, { recursive: true, mode });
   if (first === undefined) return;
   for (let at = path; ; at = dirname(at)) {
     await syncPath(dirname(at));

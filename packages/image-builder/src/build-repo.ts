@@ -40,7 +40,7 @@ export async function commitImage(options: CommitOptions): Promise<{ checksum: s
     bootable: true,
     // A commit can be promoted between streams, so it contains no stream. The signed release metadata assigns it.
     bindings: false,
-    ...(options.signal === undefined ? {} : { signal: options.signal }),
+    signal: options.signal,
   });
   return { checksum, bytesWritten: stats.contentBytes };
 }

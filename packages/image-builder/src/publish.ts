@@ -252,7 +252,7 @@ async function takeCommit(repo: Repo, options: PublishOptions, commit: string, r
   await pullLocal(repo, built, {
     commits: [commit],
     repair,
-    ...(options.signal === undefined ? {} : { signal: options.signal }),
+    signal: options.signal,
   });
 }
 

@@ -50,7 +50,7 @@ export async function openMachineImages(options: MachineImagesOptions = {}): Pro
     },
     config,
     certificateDirectories: defaultCertificateDirectories(home),
-    ...(retry === undefined ? {} : { retry }),
+    retry,
   });
   return {
     store: await openImageStore({ policy: await PolicyFile.load(defaultPolicyPaths(home)), ...store, client }),

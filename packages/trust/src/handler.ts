@@ -45,7 +45,7 @@ export async function handleCertificate(
     ...(isName(name) ? { name } : {}),
     ...(isMachineId(machineId) ? { machineId } : {}),
     ...(isToken ? { token: { id: String(token["id"]), hash: hashOf(String(token["secret"])) } } : {}),
-    ...(introduced === undefined ? {} : { introduced }),
+    introduced,
   };
   const address = remoteAddress.replace(/^::ffff:(?=\d+\.)/, "").replace(/%.*/, "");
   const answer: Answer = await answerRequest(deps, state, request, { publicKey: certificate.publicKey, address });

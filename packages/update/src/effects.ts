@@ -162,7 +162,7 @@ export class Effects {
       const choice = chooseUpdate(answer, booted, { denied, allowDowngrade });
       const isDeadend = choice.kind === "deadend";
       this.facts.graph = { nodes: answer.nodes.length, edges: answer.edges.length, isDeadend };
-      this.#emit({ type: "graph", choice, ...(shared === undefined ? {} : { shared }) });
+      this.#emit({ type: "graph", choice, shared });
     } catch (error) {
       this.#count("update_check_errors");
       this.#emit({ type: "graph-failed", reason: formatErrorChain(error) });

@@ -20,8 +20,8 @@ export async function runUnitManagerCommand(flags: UnitManagerFlags): Promise<nu
       directory,
       socketPath,
       logger,
-      ...(machineId === undefined ? {} : { machineId }),
-      ...(hostname === undefined ? {} : { hostname }),
+      machineId,
+      hostname,
     });
   } finally {
     clearInterval(alive);

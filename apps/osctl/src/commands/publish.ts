@@ -67,9 +67,9 @@ export function changeOffer(
   const barrier = changeReason(before.barrier, flags.barrier);
   const deadend = changeReason(before.deadend, flags.deadend);
   return {
-    ...(rollout === undefined ? {} : { rollout }),
-    ...(barrier === undefined ? {} : { barrier }),
-    ...(deadend === undefined ? {} : { deadend }),
+    rollout,
+    barrier,
+    deadend,
   };
 }
 

@@ -28,7 +28,7 @@ export async function createSecret(
   const data = options.isVariable ? variable(context, source) : await readSource(source);
   const driver = driverOf(options.driver);
   const id = await new SecretStore().create(name, data, {
-    ...(driver === undefined ? {} : { driver }),
+    driver,
     labels: Object.fromEntries(options.labels.map(labelOf)),
     isReplacing: options.isReplacing,
   });

@@ -53,7 +53,7 @@ export function parseEntryFile(number: number, text: string): BootEntry {
   if (bootcsum === undefined) throw new BootStateError(`boot entry ${id} has no kernel in /keelson`);
   if (deployment === undefined) throw new BootStateError(`boot entry ${id} has no deployment (ostree=)`);
   const version = fields.get("x-keelson-version");
-  return { id, number, deployment, bootcsum, options, ...(version === undefined ? {} : { version }) };
+  return { id, number, deployment, bootcsum, options, version };
 }
 
 /** Formats an entry for GRUB. Quotes all words, because `;` and `&` end a command in GRUB's script language. */

@@ -41,5 +41,5 @@ export function explainFailure(trial: Trial, records: readonly BootRecord[]): Fa
     `${attempts} attempt${attempts === 1 ? "" : "s"}`,
     ...(silent > 0 && own.length > 0 ? [`${silent} of them without a sign of life`] : []),
   ];
-  return { stage, attempts, silent, ...(detail === undefined ? {} : { detail }), text: parts.join("; ") };
+  return { stage, attempts, silent, detail, text: parts.join("; ") };
 }

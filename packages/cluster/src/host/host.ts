@@ -116,7 +116,7 @@ export class ClusterHost implements ControlledCluster, AsyncDisposable {
       directory: this.directory,
       services: this.#provider.services ?? {},
       machines,
-      ...(this.page === undefined ? {} : { page: this.page }),
+      page: this.page,
       ...(mtls === undefined ? {} : { variables: mtls.variables }),
     };
   }

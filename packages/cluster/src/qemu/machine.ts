@@ -232,7 +232,7 @@ export class QemuMachine extends OsMachine {
   }
 
   #emit(what: VmEvent["what"], detail?: string): void {
-    this.#options.onEvent?.({ machine: this.name, what, ...(detail === undefined ? {} : { detail }) });
+    this.#options.onEvent?.({ machine: this.name, what, detail });
   }
 
   async powerCut(): Promise<PowerCutReport> {

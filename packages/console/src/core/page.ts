@@ -114,7 +114,7 @@ function pageMachine({ sides }: ClusterState, machine: MachineState, canAct: boo
   return {
     name: machine.name,
     status: machineStatus(machine, isApart),
-    ...(sinceMs === undefined ? {} : { sinceMs }),
+    sinceMs,
     isLeader: machine.etcd === "leader",
     facts: [
       ...(machine.etcd === undefined || !isRunning ? [] : [`etcd: ${machine.etcd}`]),

@@ -76,8 +76,8 @@ export async function serveClients(
     ...calls,
     ...(httpUrls.length > 0 ? {} : { http: pages }),
     ...encrypted,
-    ...(options.maxConcurrentStreams === undefined ? {} : { maxConcurrentStreams: options.maxConcurrentStreams }),
-    ...(options.clientKeepAlive === undefined ? {} : { keepAlive: options.clientKeepAlive }),
+    maxConcurrentStreams: options.maxConcurrentStreams,
+    keepAlive: options.clientKeepAlive,
     logger,
   });
   cleanup.add(() => rpc.close(STOP_GRACE_MS));

@@ -142,7 +142,7 @@ export class Agent {
       version: VERSION,
       instance: remembered.instance,
       ...(apiUrl === undefined ? {} : { apiUrl }),
-      ...(name === undefined ? {} : { name }),
+      name,
     };
     this.#machine = record;
     this.#registration = new Registration({

@@ -98,9 +98,9 @@ export function stateOn(machineId: MachineId, unit: UnitRecord, view: RegistryVi
 export function unitEntity(unit: UnitRecord, view: RegistryView): UnitEntity {
   const current = currentState(unit, view);
   return {
-    ...(current === undefined ? {} : { currentState: current }),
+    currentState: current,
     desiredState: unit.desired,
-    ...(unit.target === undefined ? {} : { machineID: unit.target }),
+    machineID: unit.target,
     name: unit.name,
     options: unit.options.map(({ name, section, value }) => ({ name, section, value })),
   };
@@ -114,7 +114,7 @@ export function stateEntity(name: string, state: StateRecord): UnitStateEntity {
     systemdActiveState: state.activeState,
     systemdLoadState: state.loadState,
     systemdSubState: state.subState,
-    ...(state.problem === undefined ? {} : { problem: state.problem }),
+    problem: state.problem,
   };
 }
 
@@ -124,7 +124,7 @@ export function machineEntity({ record }: MachineEntry, view: RegistryView): Mac
     id: record.id,
     metadata: view.metadata(record.id, record.metadata),
     primaryIP: record.publicIp,
-    ...(record.name === undefined ? {} : { name: record.name }),
+    name: record.name,
     ...(Object.keys(cordon).length === 0 ? {} : { cordon }),
   };
 }

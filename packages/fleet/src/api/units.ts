@@ -60,9 +60,9 @@ export function whyUnit({ registry }: ApiContext, { response }: ApiRequest, name
   const answer: WhyEntity = {
     name,
     desiredState: unit.desired,
-    ...(current === undefined ? {} : { currentState: current }),
-    ...(unit.target === undefined ? {} : { machineID: unit.target }),
-    ...(unit.why === undefined ? {} : { reason: unit.why }),
+    currentState: current,
+    machineID: unit.target,
+    reason: unit.why,
     ...(unit.why !== undefined && isSlowWhy(unit.why) ? { isSlow: true } : {}),
     machines: (explain(view.cluster(), name) ?? []).map(({ machineId: id, ...rest }) => {
       const state = view.states(name).get(id);

@@ -15,7 +15,7 @@ export async function unitVolumes(context: ApiContext, request: ApiRequest, name
   const missing: string[] = [];
   for (const path of asked === null ? [] : volumes) if ((await manager.hasPath?.(path)) !== true) missing.push(path);
   const entity: VolumesEntity = {
-    ...(machineId === undefined ? {} : { machineID: machineId }),
+    machineID: machineId,
     volumes,
     sharers,
     missing,

@@ -66,8 +66,8 @@ function decisionOf(job: Job, to: MachineId | undefined, cause: Cause | undefine
   if (job.target === to) return undefined;
   return {
     unit: job.name,
-    ...(job.target === undefined ? {} : { from: job.target }),
-    ...(to === undefined ? {} : { to }),
+    from: job.target,
+    to,
     ...(cause ?? { cause: "unscheduled", reason: `target state ${job.desired} and unit not scheduled` }),
   };
 }

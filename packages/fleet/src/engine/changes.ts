@@ -61,10 +61,10 @@ export function changesOf(
       unit: unit.name,
       createRevision: unit.createRevision,
       targetRevision: unit.targetRevision,
-      ...(decision === undefined ? {} : { decision }),
+      decision,
       ...(isSame ? {} : { why: why ?? null }),
-      ...(pin === undefined ? {} : { pin }),
-      ...(pinRevision === undefined ? {} : { pinRevision }),
+      pin,
+      pinRevision,
     });
   }
   return { departures, arrivals };

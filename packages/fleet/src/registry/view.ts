@@ -193,7 +193,7 @@ export class RegistryView {
   #machineOf({ id, metadata }: MachineRecord): Machine {
     const cordons = Object.values(this.cordonsOf(id));
     const cordon = cordons.includes("drain") ? "drain" : cordons[0];
-    return { id, metadata: this.metadata(id, metadata), ...(cordon === undefined ? {} : { cordon }) };
+    return { id, metadata: this.metadata(id, metadata), cordon };
   }
 
   clear(): void {

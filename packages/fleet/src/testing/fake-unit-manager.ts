@@ -1,4 +1,4 @@
-import { type Clock, type UnitName } from "@keelson/types";
+import type { Clock, UnitName } from "@keelson/types";
 import {
   type JobOptions,
   type JobResult,
@@ -171,7 +171,7 @@ export class FakeUnitManager implements UnitManager {
       loadState: unit.content.includes("ExecStart=reject") ? "bad-setting" : "loaded",
       activeState: unit.activeState,
       subState,
-      ...(unit.pid === undefined ? {} : { mainPid: unit.pid }),
+      mainPid: unit.pid,
       ...(unit.invocation === undefined ? {} : { invocationId: String(unit.invocation).padStart(32, "0") }),
     };
   }

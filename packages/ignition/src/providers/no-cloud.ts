@@ -43,7 +43,7 @@ export async function fromNoCloud(
   return {
     from: disk,
     ...config,
-    ...(hostname === undefined ? {} : { hostname }),
+    hostname,
     ...(files.length === 0 ? {} : { files }),
   };
 }

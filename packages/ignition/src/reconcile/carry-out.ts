@@ -87,8 +87,8 @@ const stateOf = ({ is, mode, uid, gid, sha256, target }: NodeState): NodeState =
   mode,
   uid,
   gid,
-  ...(sha256 === undefined ? {} : { sha256 }),
-  ...(target === undefined ? {} : { target }),
+  sha256,
+  target,
 });
 
 /** Commands of a plan. The record loses each one after it has run. */

@@ -48,7 +48,7 @@ async function get(
 ): Promise<{ username: string; secret: string } | string | undefined> {
   const options = { input: server, env, timeoutMs, check: false, ownGroup: true };
   try {
-    const result = await run([program, "get"], { ...options, ...(signal === undefined ? {} : { signal }) });
+    const result = await run([program, "get"], { ...options, signal });
     // A helper prints its errors to standard output, too.
     const [line = ""] = result.stdout.trim().split("\n", 1);
     if (result.exitCode !== 0) {

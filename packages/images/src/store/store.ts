@@ -358,7 +358,7 @@ export class ImageStore {
 
   async #sweep(graceMs: number, only: ReadonlySet<string> | undefined): Promise<number> {
     const alsoUsed = async () => [...(await this.#usedImages())].flatMap((d) => [layerFileName(d), digestFileName(d)]);
-    return await sweep(this.#layout, this.#records, { alsoUsed, graceMs, ...(only === undefined ? {} : { only }) });
+    return await sweep(this.#layout, this.#records, { alsoUsed, graceMs, only });
   }
 
   async #load(id: Digest): Promise<StoredImage | undefined> {

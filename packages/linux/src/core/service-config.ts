@@ -142,7 +142,7 @@ class ServiceReader {
       environmentFiles: this.#values("EnvironmentFile").map((value) => this.#path("EnvironmentFile", value)),
       passEnvironment: this.#words("PassEnvironment").filter(isVariableName),
       unsetEnvironment: this.#words("UnsetEnvironment"),
-      ...(workingDirectory === undefined ? {} : { workingDirectory }),
+      workingDirectory,
       standardOutput,
       standardError: this.#output("StandardError", standardOutput),
       requires: [...this.#unitNames("Requires"), ...this.#unitNames("BindsTo"), ...this.#unitNames("Requisite")],

@@ -74,8 +74,8 @@ export class UnitRuntime {
     return {
       activeState,
       subState: state,
-      ...(mainPid === undefined ? {} : { mainPid }),
-      ...(this.#invocationId === undefined ? {} : { invocationId: this.#invocationId }),
+      mainPid,
+      invocationId: this.#invocationId,
       result,
       ...(mainExit === undefined ? {} : { execMainStatus: "code" in mainExit ? mainExit.code : mainExit.signal }),
     };

@@ -144,7 +144,7 @@ class SocketUnitManager implements UnitManager {
     signal?.throwIfAborted(); // it may have aborted while the connection was opened
     const id = ++this.#lastId;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
-    this.#pending.set(id, { resolve, reject, ...(onLine === undefined ? {} : { onLine }) });
+    this.#pending.set(id, { resolve, reject, onLine });
     writeMessage(socket, { id, ...call });
     const abort = () => {
       if (!this.#pending.delete(id)) return;

@@ -148,7 +148,7 @@ export class SimCluster implements Surroundings {
       for (const machine of this.machines) this.#checkBelief(machine);
       if (this.#violation !== undefined) throw this.#violation;
     };
-    const result = await runSim(this.clock, { untilMs, check, ...(until === undefined ? {} : { until }) });
+    const result = await runSim(this.clock, { untilMs, check, until });
     return result === "until";
   }
 

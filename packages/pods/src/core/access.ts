@@ -86,7 +86,7 @@ export function accessPlan(
   const container = { capabilities, architecture };
   return {
     ...(devices === undefined ? {} : { devices: [...devices] }),
-    ...(readOnlyTmpfs === undefined ? {} : { readOnlyTmpfs }),
+    readOnlyTmpfs,
     ...(maskedPaths === undefined ? {} : { maskedPaths: [...maskedPaths] }),
     ...(unmaskedPaths === undefined ? {} : { unmaskedPaths: [...unmaskedPaths] }),
     ...(path === undefined ? {} : { seccompProfile: convertProfile(seccompText, path, container) }),

@@ -39,8 +39,8 @@ export function containerConfig(container: ContainerPlan, isTerminal = false): O
       cwd: process.cwd,
       capabilities: capabilitySets(process),
       noNewPrivileges: process.noNewPrivileges,
-      ...(limits.oomScoreAdjust === undefined ? {} : { oomScoreAdj: limits.oomScoreAdjust }),
-      ...(container.apparmorProfile === undefined ? {} : { apparmorProfile: container.apparmorProfile }),
+      oomScoreAdj: limits.oomScoreAdjust,
+      apparmorProfile: container.apparmorProfile,
       ...(process.rlimits.length === 0 ? {} : { rlimits: process.rlimits }),
     },
     mounts: [

@@ -43,7 +43,7 @@ type InitPlan = z.infer<z.ZodObject<typeof initSchema>>;
 export function initPlan(request: InitRequest, args: readonly string[]): InitPlan {
   const { initPath, systemd } = request;
   const isSystemd = systemd === "always" || (systemd !== "false" && isSystemdCommand(args[0] ?? ""));
-  return { ...(initPath === undefined ? {} : { init: initPath }), ...(isSystemd ? { isSystemd } : {}) };
+  return { init: initPath, ...(isSystemd ? { isSystemd } : {}) };
 }
 
 /** As podman decides: podman-run(1), `--systemd`. */

@@ -38,7 +38,7 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
     ...(app.args.length === 0 ? {} : { args: app.args }),
     ...(app.workingDir === undefined ? {} : { workingDir: app.workingDir }),
     ...userOverride(app),
-    ...(app.stopSignal === undefined ? {} : { stopSignal: app.stopSignal }),
+    stopSignal: app.stopSignal,
     env: [...context.environment, ...app.environment],
   });
   const init = initPlan(app, defaults.args);
@@ -87,7 +87,7 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
     seccomp: app.seccomp,
     protectPaths: context.protectPaths,
     annotations: { ...labels, ...app.annotations },
-    ...(health === undefined ? {} : { health }),
+    health,
     ...(app.secrets === undefined ? {} : { secrets: [...app.secrets] }),
   };
 }

@@ -21,7 +21,7 @@ export function podContainer(plan: PodPlan, app: AppPlan, podDirectory: string):
   return {
     ...app,
     ...zone,
-    ...(propagation === undefined ? {} : { propagation }),
+    propagation,
     id: containerId(plan.uuid, app.name),
     hostname: plan.hostname,
     mounts,

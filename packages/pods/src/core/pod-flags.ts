@@ -30,7 +30,7 @@ export function parsePodFlags(flags: ParsedFlags, insecure: ReadonlySet<Insecure
     environment: flags.all("set-env").map((text) => parseVariable("--set-env", text)),
     environmentFiles: flags.all("set-env-file"),
     sysctls: Object.fromEntries(flags.all("sysctl").map((text) => parseSysctl("--sysctl", text))),
-    ...(users === undefined ? {} : { users }),
+    users,
     ...(sharedNamespaces.length === 0 ? {} : { sharedNamespaces }),
     isEnvironmentInherited: flags.is("inherit-env"),
     insecure,

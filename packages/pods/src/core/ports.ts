@@ -64,5 +64,5 @@ export function parsePort(flag: string, text: string): PortRequest {
   const hostIp = match[3]?.replace(/^\[(.*)\]$/, "$1");
   if (hostIp !== undefined && !isIp(hostIp)) refuse(flag, hostIp, "is not an IP address");
   const protocol = (match[2] ?? "tcp") as PortRequest["protocol"];
-  return { containerPort, protocol, hostPort, ...(hostIp === undefined ? {} : { hostIp }) };
+  return { containerPort, protocol, hostPort, hostIp };
 }

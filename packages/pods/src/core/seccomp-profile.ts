@@ -80,7 +80,7 @@ export function convertProfile(
   });
   return {
     defaultAction,
-    ...(defaultErrnoRet === undefined ? {} : { defaultErrnoRet }),
+    defaultErrnoRet,
     architectures: mapped === undefined ? [...(architectures ?? [])] : [native, ...(mapped.subArchitectures ?? [])],
     syscalls: rules.flatMap(({ name, names, action: result, errno, errnoRet: given, args }) => {
       const errnoRet = errnoOf(errno) ?? given;

@@ -230,7 +230,7 @@ export function parseServices(text: string): Map<string, ServiceFacts> {
       restarts: number("NRestarts"),
       invocationId: values.get("InvocationID") ?? "",
       ...(startedAtMs === undefined ? {} : { startedAtMs }),
-      ...(endedAtMs === undefined ? {} : { endedAtMs }),
+      endedAtMs,
       controlGroup: values.get("ControlGroup") ?? "",
     });
   }

@@ -103,10 +103,10 @@ export class PodReader {
     if (now.phase !== place.phase) return await this.#load(now);
     return {
       place,
-      ...(createdAtMs === undefined ? {} : { createdAtMs }),
+      createdAtMs,
       plan,
-      ...(problem === undefined ? {} : { problem }),
-      ...(record === undefined ? {} : { run: record }),
+      problem,
+      run: record,
       isBeingPrepared,
       networks,
     };
@@ -131,7 +131,7 @@ export class PodReader {
     const facts: PodFacts = {
       phase: pod.place.phase,
       isBeingPrepared: pod.isBeingPrepared,
-      ...(pod.run === undefined ? {} : { run: pod.run }),
+      run: pod.run,
       bootId: readBootId(),
       isProcessAlive: pod.run?.process !== undefined && isAlive(pod.run.process),
       services,
@@ -166,8 +166,8 @@ export class PodReader {
       createdAtMs: pod.createdAtMs ?? Math.floor(pod.place.sinceMs),
       ...(startedAtMs === undefined ? {} : { startedAtMs }),
       networks: pod.networks,
-      ...(pod.run === undefined ? {} : { run: pod.run }),
-      ...(pod.problem === undefined ? {} : { problem: pod.problem }),
+      run: pod.run,
+      problem: pod.problem,
     };
   }
 }

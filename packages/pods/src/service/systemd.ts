@@ -44,7 +44,7 @@ export function systemctlManager(prefix: readonly string[] = []): ServiceManager
       const { exitCode, stderr } = await run(command(...systemdRunArguments(unit)), {
         check: false,
         timeoutMs: START_MS_MAX,
-        ...(signal === undefined ? {} : { signal }),
+        signal,
       });
       if (exitCode === 0) return;
       const log = await run(

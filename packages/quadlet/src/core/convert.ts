@@ -116,7 +116,7 @@ function convertContainer(input: QuadletInput, context: FileContext): Converted 
     warnings: own.warnings.filter(
       ({ key, text }) => !/^(Volume|Mount)$/.test(key) || container.warnings.some((each) => each.text === text),
     ),
-    ...(own.pod === undefined ? {} : { pod: own.pod }),
+    pod: own.pod,
     render: (unit, others) => renderContainer(name, { ...container, unit, others }),
   };
 }

@@ -109,7 +109,7 @@ function readOptions(draft: Draft, entry: Entry, text: string): Omit<NetworkUse,
     else if (name === "mac") mac = value;
     else draft.warn(entry, `the option ${JSON.stringify(option)} has no effect; known are ip=, ip6=, mac= and alias=`);
   }
-  return { aliases, ips, ...(mac === undefined ? {} : { mac }) };
+  return { aliases, ips, mac };
 }
 
 function checkIp(entry: Entry, text: string): string {

@@ -130,7 +130,7 @@ function readContainer(draft: Draft, name: string, file: string): Omit<QuadletCo
     unit: [requiresMounts([VOLUME_DIRECTORY, ...draft.paths]), ...draft.unit],
     settings: draft.service,
     warnings: draft.warnings,
-    ...(pod === undefined ? {} : { pod }),
+    pod,
     references: draft.references,
   };
 }

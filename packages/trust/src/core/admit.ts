@@ -94,7 +94,7 @@ function join(view: TrustView, request: CertificateRequest, nowMs: number): Admi
     role,
     sinceMs: nowMs,
     by: `token ${token.id}`,
-    ...(days === undefined ? {} : { days }),
+    days,
     ...(isMachine && machineId !== undefined ? { machineId } : {}),
   };
   const { conditions, writes } = admission(view, key, record);

@@ -66,7 +66,7 @@ export function ostreePorts(options: OstreePortsOptions): { puller: Puller; depl
     const origin = { url: withoutCredentials(url) };
     const kargs = opened.booted()?.kernelArgs ?? [];
     const { verify = "full" } = options;
-    return (await opened.stage(commit, { origin, kargs, verify, ...(signal === undefined ? {} : { signal }) })).id;
+    return (await opened.stage(commit, { origin, kargs, verify, signal })).id;
   };
   const deployer: Deployer = {
     stage: async (target, signal) => await stage(target.commit, signal),

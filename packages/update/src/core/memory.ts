@@ -126,7 +126,7 @@ export function parseMemory(text: string): Memory {
     schema: 1,
     denied: asArray(root["denied"], "denied", DENIED_MAX).map((v, i) => parseDenial(v, `denied[${i}]`)),
     history: asArray(root["history"], "history", HISTORY_MAX).map((v, i) => parseHistory(v, `history[${i}]`)),
-    ...(attempt === undefined ? {} : { attempt }),
+    attempt,
   };
 }
 
@@ -148,7 +148,7 @@ export function parseDenial(value: unknown, where: string): Denial {
     reason: asText(o["reason"], `${where}.reason`),
     machine: asText(o["machine"], `${where}.machine`, 256),
     at: asCount(o["at"], `${where}.at`),
-    ...(scope === undefined ? {} : { scope }),
+    scope,
   };
 }
 

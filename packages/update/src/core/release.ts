@@ -196,8 +196,8 @@ function parseRelease(value: unknown, index: number): Release {
     version: checkVersion(o["version"], `${where}.version`),
     commit: checkChecksum(o["commit"], `${where}.commit`),
     timestamp: asCount(o["timestamp"], `${where}.timestamp`),
-    ...(architecture === undefined ? {} : { architecture }),
-    ...(metadata === undefined ? {} : { metadata }),
+    architecture,
+    metadata,
   };
 }
 
@@ -208,7 +208,7 @@ function parseRetired(value: unknown, index: number): RetiredRelease {
   return {
     version: checkVersion(o["version"], `${where}.version`),
     commit: checkChecksum(o["commit"], `${where}.commit`),
-    ...(architecture === undefined ? {} : { architecture }),
+    architecture,
     next: checkVersion(o["next"], `${where}.next`),
   };
 }
@@ -229,9 +229,9 @@ function parseUpdate(value: unknown, index: number): ReleaseUpdate {
   const deadend = optional(o["deadend"], `${where}.deadend`, parseReason);
   return {
     version: checkVersion(o["version"], `${where}.version`),
-    ...(rollout === undefined ? {} : { rollout }),
-    ...(barrier === undefined ? {} : { barrier }),
-    ...(deadend === undefined ? {} : { deadend }),
+    rollout,
+    barrier,
+    deadend,
   };
 }
 
@@ -241,9 +241,9 @@ function parseRollout(value: unknown, where: string): Rollout {
   const share = optional(o["start_percentage"], `${where}.start_percentage`, (v, w) => asNumber(v, w, 0, 1));
   const minutes = optional(o["duration_minutes"], `${where}.duration_minutes`, asCount);
   return {
-    ...(start === undefined ? {} : { start_epoch: start }),
-    ...(share === undefined ? {} : { start_percentage: share }),
-    ...(minutes === undefined ? {} : { duration_minutes: minutes }),
+    start_epoch: start,
+    start_percentage: share,
+    duration_minutes: minutes,
   };
 }
 

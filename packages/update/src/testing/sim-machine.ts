@@ -293,7 +293,7 @@ export class SimMachine {
       isTrial: this.isOnTrial,
       ...(previous === undefined ? {} : { previous: deployed(previous) }),
       ...(isArmed ? { armed: trial.target } : {}),
-      ...(disk.rolledBack === undefined ? {} : { rolledBack: disk.rolledBack }),
+      rolledBack: disk.rolledBack,
     };
   }
 

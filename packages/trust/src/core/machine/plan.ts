@@ -77,7 +77,7 @@ function ask(machine: Machine): Work | undefined {
   const server = servers[asked % Math.max(1, servers.length)];
   if (server === undefined) return undefined;
   const trusted = state.caBundle?.trusted ?? [];
-  return { do: "ask", op, server, trusted, ...(token === undefined ? {} : { token }) };
+  return { do: "ask", op, server, trusted, token };
 }
 
 /** Returns the token of the settings, unless the machine has joined with it. */
