@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { findRejection, parseVerdicts } from "../testing/verdicts.ts";
+import { findRejection, parseVerdicts, type Verdict } from "../testing/verdicts.ts";
 
 const verdicts = parseVerdicts(readFileSync(new URL("../../testdata/verdicts.jsonl", import.meta.url), "utf8"));
 
@@ -13,7 +13,7 @@ it("accepts and refuses the same certificates as Go's crypto/x509", () => {
 });
 
 it.each([0, 1, 2])("rejects the valid certificate %i with any byte changed, and cut off at any byte", (index) => {
-  const valid = verdicts.filter(({ error }) => error === "")[index] ?? expect.unreachable();
+  const valid = verdicts.filter(({ error }) => error === "")[index] as Verdict;
   const [leaf = "", ...others] = valid.sent;
   const der = Buffer.from(leaf, "base64");
   const wrong = [...der].flatMap((byte, at) =>

@@ -119,9 +119,9 @@ function ownProblem({ extensions, x509 }: Certificate, nowMs: number): string | 
     return `x509: unhandled critical extension ${extensions.unknownCritical.join(", ")}`;
   }
   const { validFromDate: from, validToDate: to } = x509;
+  if (Number.isNaN(from.getTime() + to.getTime())) return "x509: malformed validity";
   const text = (date: Date) => date.toISOString().replace(/\.\d+/, "");
   const isEarly = nowMs < from.getTime();
-  // A date that cannot be read is no reason to accept the certificate.
   if (!isEarly && nowMs <= to.getTime()) return undefined;
   const detail = `current time ${text(new Date(nowMs))} is ${isEarly ? `before ${text(from)}` : `after ${text(to)}`}`;
   return `x509: certificate has expired or is not yet valid: ${detail}`;
