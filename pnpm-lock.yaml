@@ -777,9 +777,6 @@ importers:
       '@keelson/update':
         specifier: workspace:*
         version: link:../update
-      zod:
-        specifier: 'catalog:'
-        version: 4.6.7
     devDependencies:
       '@keelson/etcd':
         specifier: workspace:*

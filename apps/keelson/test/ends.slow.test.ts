@@ -41,7 +41,7 @@ it("leaves no process of a cluster in the background after Ctrl-C during its sta
 
 it("stops the cluster on Ctrl-C, also when it is pressed twice", async () => {
   const up = bench.start("cluster", "up", "--name", "run", "--machines", "1", "--foreground");
-  await holds(() => expect(up.text()).toContain("Ctrl-C ends the cluster"));
+  await holds(() => expect(up.text()).toContain("Ctrl-C stops the cluster"));
   expect(bench.hasDirectory("run")).toBe(true);
   up.child.kill("SIGINT");
   up.child.kill("SIGINT");
@@ -53,7 +53,7 @@ it("stops the cluster on Ctrl-C, also when it is pressed twice", async () => {
 
 it("stops the cluster when its terminal is closed", async () => {
   const up = bench.start("cluster", "up", "--name", "closed", "--machines", "1", "--foreground");
-  await holds(() => expect(up.text()).toContain("Ctrl-C ends the cluster"));
+  await holds(() => expect(up.text()).toContain("Ctrl-C stops the cluster"));
   up.child.stdout?.destroy();
   up.child.stderr?.destroy();
   up.child.kill("SIGHUP");
@@ -63,7 +63,7 @@ it("stops the cluster when its terminal is closed", async () => {
 
 it("removes everything that a killed host process has left, including detached processes", async () => {
   const up = bench.start("cluster", "up", "--name", "dead", "--machines", "1", "--demo", "--foreground");
-  await holds(() => expect(up.text()).toContain("Ctrl-C ends the cluster"));
+  await holds(() => expect(up.text()).toContain("Ctrl-C stops the cluster"));
   const away = bench.run("exec", "--name", "dead", "m1", "(setsid sleep 3000 >/dev/null 2>&1 &) ; echo started");
   expect((await away).out).toBe("started\n");
   up.child.kill("SIGKILL");

@@ -9,7 +9,7 @@ import { Connection } from "@keelson/admin-client";
 import { CALLS, type CallName, type CallRequest, type StreamName, type UnaryName } from "@keelson/admin-client/calls";
 import type { ApiError } from "@keelson/fleet";
 import { bareCertificate, fromReleased, newPrivateKey, post } from "@keelson/trust";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, expectTypeOf, it, onTestFinished } from "vitest";
 import type { Call, Handler, Handlers } from "../src/api/call.ts";
 import { Dispatcher } from "../src/api/dispatch.ts";
 
@@ -162,8 +162,7 @@ it("names the field of an invalid response", async () => {
   await expect(call({ passphrase: "p" })).rejects.toThrow("invalid response to recovery (file: ");
 });
 
-// A field that the schema lacks compiles on neither side.
-// @ts-expect-error
-void ({ unit: "etcd", forced: true } satisfies CallRequest<"restart">);
-// @ts-expect-error
-void (((_, { forced: _forced }) => ({})) satisfies Handler<"restart">);
+it("types both sides by the schema, so that a renamed field compiles on neither", () => {
+  expectTypeOf<CallRequest<"restart">>().toEqualTypeOf<{ unit: string; force?: boolean }>();
+  expectTypeOf<Handler<"restart">>().parameter(1).toEqualTypeOf<{ unit: string; force: boolean }>();
+});

@@ -67,7 +67,10 @@ export class Site {
   static async find(profile: Profile, io: Io): Promise<Site | undefined> {
     const { site } = profile.known;
     if (site === undefined || !Site.exists(site)) return undefined;
-    return await Site.open(profile).catch((error: unknown) => void io.err(`osctl: ${formatErrorChain(error)}\n`));
+    return await Site.open(profile).catch((error: unknown) => {
+      io.err(`osctl: ${formatErrorChain(error)}\n`);
+      return undefined;
+    });
   }
 
   /** Opens the site for the files of a new machine. A cluster of `osctl cluster init` has none until one is named. */

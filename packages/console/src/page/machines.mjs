@@ -98,6 +98,7 @@ export function drawUnits(list, units) {
   const create = (/** @type {PageUnit} */ { name, logFrom }) => {
     const item = fromTemplate("unit-template");
     const button = find(item, "button");
+    /** @type {Record<string, string>} */
     const query = logFrom === undefined ? { unit: name } : { unit: name, machine: logFrom };
     button.addEventListener("click", () => openLog(`Log of ${name}`, query, button));
     return item;
