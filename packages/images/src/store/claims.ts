@@ -2,6 +2,7 @@ import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ifMissing } from "@keelson/host/optional";
+import * as z from "zod";
 import { asStoreError, isOwnerAlive, scratchName } from "./files.ts";
 import type { StoreLayout } from "./layout.ts";
 
@@ -67,7 +68,7 @@ export async function readClaims(layout: StoreLayout): Promise<Set<string>> {
       continue;
     }
     const text = await readFile(path, "utf8").catch(ifMissing("[]")); // it has just ended
-    for (const claimed of JSON.parse(text) as string[]) result.add(claimed);
+    for (const claimed of z.array(z.string()).parse(JSON.parse(text))) result.add(claimed);
   }
   return result;
 }

@@ -3,6 +3,7 @@ import { readFile, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { createFile, makeDirectories, syncPath } from "@keelson/host/files";
 import { listOptional } from "@keelson/host/optional";
+import * as z from "zod";
 import { parseSecretName, variableText } from "../core/secret.ts";
 import { SecretError } from "../errors.ts";
 import { isThere, modifiedAtMs, readText, replaceLink } from "./files.ts";
@@ -21,6 +22,15 @@ export interface SecretRecord {
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
 }
+
+const SecretRecord: z.ZodType<SecretRecord> = z.object({
+  id: z.string(),
+  name: z.string(),
+  driver: z.enum(["file", "systemd-creds"]),
+  labels: z.record(z.string(), z.string()),
+  createdAtMs: z.number(),
+  updatedAtMs: z.number(),
+});
 
 /** Options of `SecretStore.create`. */
 export interface CreateSecretOptions {
@@ -179,7 +189,7 @@ export class SecretStore {
 
   async #read(path: string): Promise<SecretRecord | undefined> {
     const text = await readText(join(this.#root, path, "record.json"));
-    return text === undefined ? undefined : (JSON.parse(text) as SecretRecord);
+    return text === undefined ? undefined : SecretRecord.parse(JSON.parse(text));
   }
 }
 
