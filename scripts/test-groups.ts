@@ -72,6 +72,7 @@ const ROTATION: readonly string[] = [
   "mtls-timelines",
   "earlier",
   "earlier-mtls",
+  "update",
 ];
 
 /** Returns the group that CI runs for this commit, chosen by the number of commits. */
