@@ -54,6 +54,15 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
     if (task.result?.state === "fail") await site?.keepEvidence("mtls-cluster");
   });
 
+  it("accepts the commands and flags of version 0.3.0, and prints its JSON", async () => {
+    await site.sh("osctl cluster start; osctl trust close; osctl token --voter --name server");
+    expect(await site.sh("osctl cluster remove m3 --stolen --dry-run")).toContain("rotate the CA");
+    const json = async (command: string): Promise<unknown> => JSON.parse(await site.sh(`osctl ${command} -o json`));
+    expect(await json("status -n m1")).toMatchObject({ m1: { role: "voter", door: "closed" } });
+    expect(await json("trust status")).toMatchObject({ authorities: {}, tokens: [{ name: "server", role: "voter" }] });
+    await site.sh("osctl cluster remove server");
+  });
+
   it("answers on each socket only those who belong to it", async () => {
     await checkListeners(site, SERVERS, clients);
     for (const command of ["etcdctl put a b", "fleetctl list-units", "osctl user add me --role admin"])

@@ -67,7 +67,8 @@ export function leaveCommand(io: Io): Command {
       await using machine = await (await loadEnroll()).LocalMachine.open();
       const state = await machine.directory.load();
       if (state === undefined) return io.out("This machine belongs to no cluster.\n");
-      if (state.role !== undefined && !state.isRemoved && flags.force !== true) {
+      // A machine that is being adopted has no role yet, but its etcd member.
+      if ((state.role ?? state.tlsMode) !== undefined && !state.isRemoved && flags.force !== true) {
         throw new Error(
           `run osctl cluster remove ${state.name} on another server first, or etcd may lose its quorum. If there is none, add --force`,
         );
