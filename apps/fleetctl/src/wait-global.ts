@@ -1,5 +1,6 @@
 import type { UnitStateEntity, WhyEntity } from "@keelson/fleet/client";
 import { failureOf } from "./failure.ts";
+import { ifUnanswered } from "./if-unanswered.ts";
 import { CommandError, type Context } from "./io.ts";
 import { namedLegend } from "./legend.ts";
 import { ATTEMPT_MS, type Blocking, CONFIRM_MS, POLL_MAX_MS, POLL_MIN_MS, patiently, SETTLE_MS } from "./wait.ts";
@@ -19,12 +20,12 @@ export async function waitForGlobal(
 ): Promise<void> {
   if (!blocking.isBlocking) return;
   const deadlineMs = io.nowMs() + limitMs(blocking);
-  const known = await client.machines().catch(() => []);
+  const known = await client.machines().catch(ifUnanswered([]));
   let settledSinceMs: number | undefined;
   for (let pauseMs = POLL_MIN_MS; ; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
     // Upstream's fleetd has no answer to `why`.
     const [answer, states] = await patiently(io, deadlineMs, () =>
-      Promise.all([client.why(name).catch(() => undefined), client.states({ unitName: name })]),
+      Promise.all([client.why(name).catch(ifUnanswered(undefined)), client.states({ unitName: name })]),
     );
     const machines = answer?.machines.filter((machine) => machine.isHere) ?? [];
     const results = machines.map((machine) => {
@@ -75,7 +76,7 @@ export async function waitForGlobalStop(
     const ids = await patiently(io, deadlineMs, remaining);
     if (ids.length === 0) return;
     if (io.nowMs() >= deadlineMs) {
-      const known = await client.machines().catch(() => []);
+      const known = await client.machines().catch(ifUnanswered([]));
       const lines = ids.map((id) => `\n  ${namedLegend(id, known)}`);
       return io.err(`WARNING: global unit ${name} has not stopped yet on some machines:${lines.join("")}`);
     }

@@ -7,6 +7,7 @@ import {
   type UnitStateEntity,
 } from "@keelson/fleet/client";
 import { startError } from "./failure.ts";
+import { ifUnanswered } from "./if-unanswered.ts";
 import { CommandError, type Context, type Io } from "./io.ts";
 import { machineLegend, namedLegend } from "./legend.ts";
 import { isGlobal } from "./names.ts";
@@ -51,7 +52,7 @@ export async function waitForState(
     for (const name of names) context.io.out(`Triggered unit ${name} ${verb}\n`);
     return;
   }
-  const machines = await context.client.machines().catch(() => []);
+  const machines = await context.client.machines().catch(ifUnanswered([]));
   const check: Check = (unit) => {
     if (unit === undefined) return undefined;
     // A global unit has no current state of its own.
@@ -83,7 +84,7 @@ export async function waitForActive(context: Context, names: readonly string[], 
 async function staysActive({ io, client }: Context, unit: UnitEntity): Promise<boolean> {
   if (!startsAtOnce(unit)) return true;
   await io.sleep(CONFIRM_MS);
-  const status = await client.status(unit.name, unit.machineID).catch(() => undefined);
+  const status = await client.status(unit.name, unit.machineID).catch(ifUnanswered(undefined));
   return status === undefined || status.activeState === "active";
 }
 
@@ -141,7 +142,7 @@ async function poll(context: Context, name: string, check: Check, what: string, 
     const refusal = refusalOf(unit, state);
     refusedSinceMs = refusal === undefined ? undefined : (refusedSinceMs ?? io.nowMs());
     if (refusal !== undefined && io.nowMs() - (refusedSinceMs ?? 0) >= (isFinal(refusal) ? 0 : SETTLE_MS)) {
-      const machine = namedLegend(refusal.machineID, await client.machines().catch(() => []));
+      const machine = namedLegend(refusal.machineID, await client.machines().catch(ifUnanswered([])));
       throw new CommandError(`Error waiting for units: ${machine} refuses unit ${name}: ${refusal.problem}`);
     }
     const reason = state === undefined ? await reasonFor(client, unit) : "";
@@ -193,5 +194,5 @@ function isFinal({ systemdLoadState }: UnitStateEntity): boolean {
 /** Returns why a unit has no machine, or waits for its own; empty when the engine gives no reason, as upstream's does not. */
 async function reasonFor(client: FleetClient, unit: UnitEntity | undefined): Promise<string> {
   if (unit === undefined) return "";
-  return (await client.why(unit.name).catch(() => undefined))?.reason ?? "";
+  return (await client.why(unit.name).catch(ifUnanswered(undefined)))?.reason ?? "";
 }

@@ -1,3 +1,4 @@
+import { ifUnanswered } from "./if-unanswered.ts";
 import type { Context } from "./io.ts";
 import { namedLegend } from "./legend.ts";
 
@@ -7,12 +8,12 @@ import { namedLegend } from "./legend.ts";
  */
 export async function warnOfUnsetVariables({ io, client }: Context, names: readonly string[]): Promise<void> {
   for (const name of names) {
-    const unit = await client.unit(name).catch(() => undefined);
+    const unit = await client.unit(name).catch(ifUnanswered(undefined));
     if (unit?.options.some(({ name: key, value }) => key.startsWith("Exec") && value.includes("$")) !== true) continue;
     // The unit has started, and upstream's fleetd has no such answer.
-    const status = await client.status(name).catch(() => undefined);
+    const status = await client.status(name).catch(ifUnanswered(undefined));
     if (status?.unsetVariables === undefined) continue;
-    const machines = await client.machines().catch(() => []);
+    const machines = await client.machines().catch(ifUnanswered([]));
     io.err(
       `WARNING: unit ${name} on ${namedLegend(status.machineID, machines)}: ${describeUnset(status.unsetVariables)}`,
     );

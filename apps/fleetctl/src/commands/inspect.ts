@@ -2,6 +2,7 @@ import type { MachineEntity, UnitEntity, WhyEntity } from "@keelson/fleet/client
 import { formatErrorChain } from "@keelson/types";
 import { formatOptions, type UnitStatus } from "@keelson/unit";
 import { failureOf } from "../failure.ts";
+import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { machineLegend, namedLegend } from "../legend.ts";
 import { descriptionOf, isGlobal, unitName } from "../names.ts";
@@ -63,7 +64,7 @@ async function showStatus(
 ): Promise<void> {
   if (output === "json") return io.out(`${JSON.stringify(found, null, 2)}\n`);
   const description = descriptionOf(unit);
-  const machines = await client.machines().catch(() => []);
+  const machines = await client.machines().catch(ifUnanswered([]));
   io.out(`● ${unit.name}${description === "" ? "" : ` - ${description}`}\n`);
   io.out(`   Loaded: ${found.loadState}\n`);
   const result = found.activeState === "failed" && found.result !== undefined ? ` (Result: ${found.result})` : "";
@@ -125,7 +126,7 @@ export async function why(
     if (answer === undefined) throw new CommandError(`Unit ${name} does not exist.`);
     const failures = await failuresOf(context, answer);
     if (flags.output === "json") context.io.out(`${JSON.stringify(answer, null, 2)}\n`);
-    else context.io.out(explainWhy(answer, failures, await context.client.machines().catch(() => [])));
+    else context.io.out(explainWhy(answer, failures, await context.client.machines().catch(ifUnanswered([]))));
     if (answer.desiredState === "inactive") continue;
     const accepting = answer.machines.filter(({ isHere, problem }) => isHere && problem === undefined);
     if (accepting.length === 0) exitCode = EXIT_WAITING;

@@ -1,6 +1,7 @@
 import { tabTable } from "@keelson/cli";
 import { ApiError, hashOfUnit, type MachineEntity, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
 import { formatErrorChain } from "@keelson/types";
+import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { formatMetadata, machineIdLegend, machineLegend } from "../legend.ts";
 import { descriptionOf, isGlobal } from "../names.ts";
@@ -99,7 +100,7 @@ async function list<T>(
 ): Promise<number> {
   const columns = columnsOf(flags, fields);
   try {
-    const [items, machines] = await Promise.all([fetch(), client.machines().catch(() => [])]);
+    const [items, machines] = await Promise.all([fetch(), client.machines().catch(ifUnanswered([]))]);
     print(io, items, columns, fields, flags, machines);
     return 0;
   } catch (error) {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { setTimeout } from "node:timers/promises";
 import type { Output } from "@keelson/admin-client/calls";
+import { EtcdError } from "@keelson/etcd-client";
 import { ApiError } from "@keelson/fleet";
 import { run } from "@keelson/host/command";
 import { readEtcdUnit, SET_DATA_ASIDE } from "../etcd-unit.ts";
@@ -32,7 +33,9 @@ export const RECOVER: Handlers<"stand-alone" | "restore"> = {
   async "stand-alone"(call) {
     const { agent, services, reconciler, etcd } = call;
     if (services.start === undefined) throw new ApiError(409, "this machine has no member of etcd");
-    const members = await etcd.cluster.memberList().catch(() => undefined);
+    const members = await etcd.cluster.memberList().catch((error: unknown) => {
+      if (!(error instanceof EtcdError)) throw error;
+    });
     // The same call was interrupted, or its answer was lost.
     if (members?.length === 1 && members[0]?.name === agent.machine.state.name) return {};
     if (members !== undefined) {

@@ -59,7 +59,7 @@ async function usedRanges(pods: PodStore, unit: string | undefined): Promise<Set
   for (const place of await pods.list()) {
     if (place.uuid === replaced || place.phase.endsWith("garbage")) continue;
     // A pod without a plan is being prepared or damaged, and does not run.
-    const users = (await pods.plan(place).catch(() => undefined))?.users;
+    const users = (await pods.intactPlan(place))?.users;
     for (const { containerID, hostID, size } of [...(users?.uids ?? []), ...(users?.gids ?? [])]) {
       // The machine's own IDs, as with keep-id.
       if (containerID === hostID) continue;

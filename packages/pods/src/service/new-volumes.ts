@@ -39,7 +39,7 @@ export async function makeNullDevices(directory: string, plan: PodPlan): Promise
 export async function adoptVolumes(pods: PodStore, unit: string, plan: PodPlan): Promise<void> {
   const uuid = await pods.named(unit);
   const place = uuid === undefined ? undefined : await pods.find(uuid);
-  const before = place === undefined ? undefined : await pods.plan(place).catch(() => undefined);
+  const before = place === undefined ? undefined : await pods.intactPlan(place);
   if (place === undefined || before === undefined) return;
   const mounts = before.apps.flatMap((app) => app.mounts);
   for (const { volume: name, path } of plan.apps.flatMap((app) => app.mounts)) {

@@ -94,7 +94,7 @@ export class PodCollector {
       for (const name of await listOptional(directory))
         if (name.startsWith(`rkt-${uuid}-`)) await rm(join(directory, name), { recursive: true, force: true });
     }
-    const plan = await this.#context.pods.plan(place).catch(() => undefined);
+    const plan = await this.#context.pods.intactPlan(place);
     if (plan !== undefined && plan.apps.length > 1)
       await this.#context.services.stop([sliceName(plan)], false, STOP_MS_MAX);
     for (const [name, owner] of await this.#context.pods.names())

@@ -63,11 +63,17 @@ export class PodStore {
     return [...places.values()];
   }
 
+  /** Returns a pod's plan unless it is gone or damaged. A failed read is thrown, or images in use could be collected. */
+  async intactPlan(place: PodPlace): Promise<PodPlan | undefined> {
+    return await this.plan(place).catch((error: unknown) => {
+      if (!(error instanceof PlanError)) throw error;
+      return undefined;
+    });
+  }
+
   /** Returns the images and layers of all pods. */
   async imagesInUse(): Promise<{ readonly id: string; readonly diffIds: readonly string[] }[]> {
-    const plans = await Promise.all(
-      (await this.list()).map(async (place) => await this.plan(place).catch(() => undefined)),
-    );
+    const plans = await Promise.all((await this.list()).map(async (place) => await this.intactPlan(place)));
     return plans.flatMap((plan) =>
       (plan?.apps ?? []).map(({ image, layers }) => ({ id: image.id, diffIds: layers.map(({ diffId }) => diffId) })),
     );
@@ -116,7 +122,7 @@ export class PodStore {
       const place = places.find((each) => each.uuid === uuid);
       if (place === undefined || (await this.runRecord(place))?.mode !== "unit") continue;
       // A damaged pod must not hide the others.
-      const plan = await this.plan(place).catch(() => undefined);
+      const plan = await this.intactPlan(place);
       if (plan !== undefined && containerNames(plan).includes(text)) found.set(name, place);
     }
     if (found.size > 1)

@@ -44,7 +44,7 @@ export async function claimPorts<T>(
     const units: PodPlace[] = [];
     for (const place of await pods.list()) {
       if (place.phase !== "run" || place.uuid === plan.uuid || place.uuid === replaced) continue;
-      const other = await pods.plan(place).catch(() => undefined);
+      const other = await pods.intactPlan(place);
       const port = other === undefined ? undefined : findSharedPort(ports, publishedPorts(other));
       if (other === undefined || port === undefined) continue;
       if (await context.holdsPorts(place)) {

@@ -1,0 +1,9 @@
+import { ApiError } from "@keelson/fleet/client";
+
+/** Returns a handler for `catch` of a request that only adds detail to the output, such as the names of machines. */
+export function ifUnanswered<T>(value: T): (error: unknown) => T {
+  return (error) => {
+    if (!(error instanceof ApiError)) throw error;
+    return value;
+  };
+}
