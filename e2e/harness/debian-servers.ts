@@ -5,7 +5,7 @@ import { type TempDir, tempDir } from "@keelson/testkit";
 import { DebianMachine, type DebianSuite, whyNoDebian } from "./debian-machine.ts";
 import { Containers } from "./hypervisors.ts";
 import { blockWith } from "./manual.ts";
-import { buildImage, must, webImage, whyNoRegistry } from "./registry.ts";
+import { FETCH_BUSYBOX, whyNoRegistry, writeBusybox } from "./registry.ts";
 import { ROOT } from "./tools.ts";
 
 const PACKAGES = ["keelson-node", "keelson-etcd", "keelson-tools", "keelson-fleet", "keelson-rkt"];
@@ -44,9 +44,7 @@ export class DebianServers implements AsyncDisposable {
       timeoutMs: 900_000,
       env: { ...process.env, DPKG_DEB_COMPRESSOR_LEVEL: "0", ZSTD_CLEVEL: "1" },
     });
-    await using work = await tempDir("image");
-    const image = await buildImage(work, webImage("hello"));
-    await must("skopeo", ["copy", "-q", image, `oci-archive:${disk.join("busybox.tar")}:busybox:1`], "/");
+    await writeBusybox(disk.join("busybox.tar"));
     const names = [...SERVERS, "m4", "m5"];
     const containers = parts.use(await Containers.create(names));
     for (const name of names) await containers.changeAddress(name, "add", `10.0.0.${name.slice(1)}`, "eth0");
@@ -60,8 +58,7 @@ export class DebianServers implements AsyncDisposable {
     this.#machines.set(name, await DebianMachine.boot(suite, this.disk.join("packages"), this.disk.path, server));
     await this.on(name, `ln -s /packages/*.deb .; ${hasEtcd ? "" : "rm keelson-etcd*"}`);
     await this.on(name, blockWith("apt-get install", "start/debian"));
-    // The servers have no way to a registry.
-    await this.on(name, "rkt fetch --name=docker.io/library/busybox:1 /disk/busybox.tar");
+    await this.on(name, `${FETCH_BUSYBOX} /disk/busybox.tar`);
   }
 
   async destroy(name: string): Promise<void> {

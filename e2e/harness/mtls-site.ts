@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { type Machine, waitFor } from "@keelson/cluster";
 import { type RunResult, runProcess, type TempDir, tempDir } from "@keelson/testkit";
 import type { Hypervisor } from "./hypervisors.ts";
+import { blockWith } from "./manual.ts";
+import { FETCH_BUSYBOX, writeBusybox } from "./registry.ts";
 import { Timeline } from "./timeline.ts";
 import { ROOT } from "./tools.ts";
 
@@ -108,6 +110,18 @@ export class MtlsSite implements AsyncDisposable {
     const { exitCode, stdout, stderr } = await this.machine(name).exec(script, { timeoutMs: 120_000 });
     if (exitCode !== 0) throw new Error(`${name}: ${script}\nexit code ${exitCode}\n${stdout}${stderr}`);
     return stdout;
+  }
+
+  /** Runs the container of the start page, returns what it answers, and removes it. */
+  async tryFirstContainer(): Promise<string> {
+    await writeBusybox(this.work.join("busybox.tar"));
+    for (const name of this.#machines.keys())
+      await this.sh(`osctl exec -i -n ${name} -- ${FETCH_BUSYBOX} - <busybox.tar`);
+    const address = /^web\.service\s.*\/([\d.]+)/m.exec(await this.sh(blockWith("web.container")))?.[1];
+    if (address === undefined) throw new Error("fleetctl lists no web.service");
+    const answer = await this.eventually(`curl -sf --noproxy '*' http://${address}:8080/hostname`);
+    await this.sh("fleetctl destroy web.service");
+    return answer;
   }
 
   /** Copies the logs of the machines to `out/e2e`, and prints the path. */

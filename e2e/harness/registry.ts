@@ -131,3 +131,12 @@ export async function must(program: string, args: readonly string[], cwd: string
   const { code, stderr } = await runProcess(program, args, { cwd, timeoutMs: 120_000 });
   if (code !== 0) throw new Error(`${program} ${args.join(" ")} ended with ${code}: ${stderr}`);
 }
+
+/** The command that imports the file of {@link writeBusybox}, for machines without a way to a registry. */
+export const FETCH_BUSYBOX = "rkt fetch --name=docker.io/library/busybox:1";
+
+/** Writes an archive that stands in for the image of the manual's start pages. */
+export async function writeBusybox(path: string): Promise<void> {
+  await using work = await tempDir("image");
+  await must("skopeo", ["copy", "-q", await buildImage(work, webImage("hello")), `oci-archive:${path}:busybox:1`], "/");
+}

@@ -54,6 +54,8 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
     if (task.result?.state === "fail") await site?.keepEvidence("mtls-cluster");
   });
 
+  it("runs the container of the start page", async () => expect(await site.tryFirstContainer()).toMatch(/^\S+\n$/));
+
   it("accepts the commands and flags of version 0.3.0, and prints its JSON", async () => {
     await site.sh("osctl cluster start; osctl trust close; osctl token --voter --name server");
     expect(await site.sh("osctl cluster remove m3 --stolen --dry-run")).toContain("rotate the CA");

@@ -69,12 +69,14 @@ describe.skipIf(reason !== undefined)(
     afterAll(async () => await site?.[Symbol.asyncDispose]());
 
     it("start with a machine that boots in 1970, and with power cuts", async () => {
-      const start = `cluster start ${NAMES.map((name) => vms.addressOf(name)).join(" ")}`;
+      const start = `cluster bootstrap ${NAMES.map((name) => vms.addressOf(name)).join(" ")}`;
       await interrupt(start, /m1 has the CA/, "m1");
       await interrupt(start, /m3.*joins etcd|m3.*starting|m3 is a server/, "m3");
       await site.sh(`osctl ${start}`);
       process.stdout.write(await site.eventually("osctl status"));
     });
+
+    it("run the container of the start page", async () => expect(await site.tryFirstContainer()).toMatch(/^\S+\n$/));
 
     it("answer on each socket only those who belong to them", async () => {
       clients = await allClients(site);
