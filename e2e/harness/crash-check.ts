@@ -9,8 +9,8 @@ export interface CrashState {
   /** Commit of the deployment that would boot. */
   readonly commit: string;
   readonly version: string;
-  /** Whether fsck.fat repaired the ESP. */
-  readonly isEspDamaged: boolean;
+  /** Whether the boot has to repair the ESP, or the superblock of the root. */
+  readonly needsRepair: boolean;
 }
 
 /**
@@ -36,7 +36,9 @@ export async function checkCrashState(disk: string): Promise<CrashState> {
   const root = work.join("root.img");
   await extractPartition(disk, "root", root);
   // Exit code 1: repaired. The kernel replays a journal in the same way.
-  const replay = await runProcess("e2fsck", ["-p", root], { timeoutMs: 120_000 });
+  // The kernel refuses a superblock of which one sector is old. The initramfs then runs e2fsck -y.
+  const isSuperblockTorn = (await runProcess("dumpe2fs", ["-h", root])).stderr.includes("Superblock checksum");
+  const replay = await runProcess("e2fsck", [isSuperblockTorn ? "-y" : "-p", root], { timeoutMs: 120_000 });
   const check = await runProcess("e2fsck", ["-f", "-n", root], { timeoutMs: 120_000 });
   if ((replay.code ?? 8) > 1 || check.code !== 0) throw new Error(`e2fsck: ${replay.stdout}${check.stdout}`);
   const release = join("/ostree/deploy/keelson/deploy", boot.deployment, "usr/lib/os-release");
@@ -44,7 +46,7 @@ export async function checkCrashState(disk: string): Promise<CrashState> {
   const version = (/^IMAGE_VERSION="?([^"\n]*)/m.exec(stdout) ?? /^VERSION_ID="?([^"\n]*)/m.exec(stdout))?.[1];
   if (version === undefined) throw new Error(`${boot.entry}: ${release} is not on the disk`);
   const isEspDamaged = /Truncating|FATs differ|Reclaim|Contains a free cluster/.test(repair.stdout);
-  return { commit: boot.deployment.split(".")[0] ?? "", version, isEspDamaged };
+  return { commit: boot.deployment.split(".")[0] ?? "", version, needsRepair: isEspDamaged || isSuperblockTorn };
 }
 
 const MIB = 1 << 20;

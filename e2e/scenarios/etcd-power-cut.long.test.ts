@@ -21,7 +21,9 @@ it.skipIf(reason !== undefined)(
     await using provider = await createQemuProvider({ disk: "volatile-cache", random: () => random.float() });
     const machines = await provider.start(makeSpecs(`power-${randomBytes(3).toString("hex")}`, 3));
     // The check covers the whole history of etcd, so other programs must not write, also not after a power cut.
-    await Promise.all(machines.map((machine) => machine.exec("systemctl mask --now fleetd updated && sync")));
+    await Promise.all(
+      machines.map((machine) => machine.exec("systemctl mask --now fleetd updated && sync", { timeoutMs: 300_000 })),
+    );
     timeline.add("harness", "three machines run");
     const load = new CheckedLoad(machines.map((machine) => machine.etcdUrl));
     await load.more(20);

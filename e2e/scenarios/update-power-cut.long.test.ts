@@ -77,20 +77,20 @@ describe.skipIf(reason !== undefined)("power cuts during an update", () => {
     timeout: 1_200_000,
   }, async () => {
     moments = Array.from({ length: MOMENTS }, () => random.between(window.from, window.to));
-    const found: { version: string; moment: number; flushed: number; isEspDamaged: boolean }[] = [];
+    const found: { version: string; moment: number; flushed: number; needsRepair: boolean }[] = [];
     for (const moment of moments) {
       const cut = await machine().rewindDisk(moment, "some", chanceAt(moment));
       const { unflushedWrites, lostWrites, tornWrites } = cut;
       const where = `${moment} of ${window.from} to ${window.to} (${lostWrites} lost, ${tornWrites} torn)`;
-      const { version, isEspDamaged } = await checkCrashState(machine().diskPath).catch((cause: unknown) => {
+      const { version, needsRepair } = await checkCrashState(machine().diskPath).catch((cause: unknown) => {
         throw new Error(`power cut at disk request ${where}: SEED=${seed}`, { cause });
       });
-      found.push({ version, moment, flushed: moment - unflushedWrites, isEspDamaged });
+      found.push({ version, moment, flushed: moment - unflushedWrites, needsRepair });
     }
-    const damaged = found.filter((f) => f.isEspDamaged).map(({ moment }) => moment);
+    const damaged = found.filter((f) => f.needsRepair).map(({ moment }) => moment);
     const newer = found.filter((f) => f.version === "2.0.0").length;
-    timeline.add("harness", `of ${MOMENTS} cuts, ${newer} boot 2.0.0, and ${damaged.length} damaged the ESP`);
-    // Disks with a damaged ESP first: FAT has no journal, so they are the hardest cases.
+    timeline.add("harness", `of ${MOMENTS} cuts, ${newer} boot 2.0.0, and ${damaged.length} need a repair`);
+    // The hardest cases first: no journal protects FAT, or the superblock of ext4.
     moments = [...damaged, ...moments.filter((moment) => !damaged.includes(moment))];
     expect(found.filter((f) => f.version !== "1.0.0" && f.version !== "2.0.0")).toEqual([]);
     // After the flush of the new boot entry, no later power cut returns to 1.0.0.
