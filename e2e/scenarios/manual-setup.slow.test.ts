@@ -33,11 +33,13 @@ describe.skipIf(reason !== undefined)("Debian servers with certificates of their
   });
 
   it("replace a member, restore a snapshot, and export their data", async () => {
-    const [connect = "", ...rest] = ["reference/etcd", "migrate/etcd"].flatMap(blocksForServers);
-    await servers.type(connect);
-    await servers.on("m1", blockWith("snapshot status"));
-    await servers.copy("backup.db", "m1", "m2", "m3");
-    for (const block of rest) await servers.type(block);
+    for (const block of ["reference/etcd", "migrate/etcd"].flatMap(blocksForServers)) {
+      if (block === "# on each server\nsystemctl stop etcd\n") {
+        await servers.on("m1", blockWith("snapshot status"));
+        await servers.copy("backup.db", "m1", "m2", "m3");
+      }
+      await servers.type(block);
+    }
   });
 
   it("migrate to automatic mTLS with their data", async () => {

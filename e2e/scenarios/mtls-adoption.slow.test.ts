@@ -22,17 +22,17 @@ it.skipIf(reason !== undefined)(
       if (task.result?.state === "fail") await site.keepEvidence("mtls-adoption");
     });
     const host = containers.addressOf("m1");
-    const open = (script: string) => `unset KEELSON_PROFILE; export FLEETCTL_ENDPOINT=http://${host}:49153; ${script}`;
+    const plain = (script: string) => `unset KEELSON_PROFILE; export FLEETCTL_ENDPOINT=http://${host}:49153; ${script}`;
     const plainAnswers = async () => [
       await statusOf({ host, port: 2379, path: "/version" }, "plain"),
       await statusOf({ host, port: 49153, path: "/fleet/v1/units" }, "plain"),
     ];
-    const threeMachines = open('test "$(fleetctl list-machines --no-legend | wc -l)" = 3');
+    const threeMachines = plain('test "$(fleetctl list-machines --no-legend | wc -l)" = 3');
     if (EARLIER !== undefined) containers.earlier = await earlierClone(EARLIER);
     await Promise.all(NAMES.map((name) => site.boot(name, plainMachine(name, NAMES, containers))));
     await site.eventually(threeMachines);
     await site.sh(
-      open(
+      plain(
         "printf '[Service]\\nExecStart=/bin/sleep infinity\\n[X-Fleet]\\nGlobal=true\\n' > web.service; fleetctl start web.service",
       ),
     );
@@ -50,7 +50,7 @@ it.skipIf(reason !== undefined)(
     const before = await pids();
 
     await underLoad(site, NAMES, () => site.sh(blockWith("trust adopt").replace("\n", " --yes\n")), { scheme: "http" });
-    expect(await site.sh("osctl trust status")).toMatch(/open.*Connections without a certificate/s);
+    expect(await site.sh("osctl trust status")).toMatch(/mTLS optional.*Connections without a certificate/s);
     expect((await site.try(blockWith("trust enforce"))).stderr).toContain("--force");
 
     await underLoad(site, NAMES, async () => {

@@ -45,9 +45,9 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS refuses", () => {
       ...own,
       server: serverOf(server),
       path: trust.CERTIFICATE_PATH,
-      bodyFor: () => JSON.stringify(request),
+      bodyFor: () => trust.formatReleased(request),
     });
-    return JSON.parse(Buffer.concat(await response.toArray()).toString()) as Record<string, unknown>;
+    return trust.parseReleased(Buffer.concat(await response.toArray()).toString()) ?? {};
   };
   const linesOf = async (pattern: RegExp) =>
     (await site.machine("m2").logs("system")).split("\n").filter((line) => pattern.test(line));
