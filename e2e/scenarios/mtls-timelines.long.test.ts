@@ -77,7 +77,7 @@ describe.skipIf(reason !== undefined)("under load, a cluster with mTLS", { timeo
       for (let i = 0; i < 3; i++) await killLeader(site, present, "without a change");
     };
     await underLoad(site, SERVERS, rotate, { sameFaults });
-    expect(await site.sh("osctl trust status")).not.toContain("Replacement");
+    expect(await site.sh("osctl trust status")).not.toContain("Rotation");
     await site.machine("m2").restart();
     await site.eventually("osctl status");
     await site.sh("osctl status", "reader");

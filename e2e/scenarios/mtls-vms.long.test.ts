@@ -119,7 +119,7 @@ describe.skipIf(reason !== undefined)(
         await interrupt("trust rotate --without reader", /CA/, "m1");
         await site.sh("osctl trust rotate --without reader");
       });
-      expect(await site.eventually("osctl status; osctl trust status")).not.toContain("Replacement");
+      expect(await site.eventually("osctl status; osctl trust status")).not.toContain("Rotation");
     });
 
     it("serve again by themselves after 400 days without power", async () => {

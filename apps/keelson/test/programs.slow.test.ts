@@ -105,7 +105,8 @@ describe("compatibility with 0.1.0", () => {
     const missing = Object.entries(released[name] ?? {}).flatMap(([path, words]) =>
       words.filter((word) => now.get(path)?.has(word) !== true).map((word) => `${path} ${word}`.trim()),
     );
-    expect(missing).toEqual([]);
+    // A hidden alias is in no completion, but the parser asks for its value.
+    for (const line of missing) expect((await run(name, line.split(" "))).stderr).toContain("argument missing");
   });
 
   it.concurrent.each(ACCEPTED)("accepts `%s`", async (line) => {

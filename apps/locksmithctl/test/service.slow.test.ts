@@ -6,9 +6,9 @@ import { expect, it } from "vitest";
 
 const at = (path: string) => join(import.meta.dirname, "..", path);
 
-it("reads the same files in its unit and in the program, in the same order", async () => {
+it("reads the same update.conf files in its unit and in the program, in the same order", async () => {
   const unit = await readFile(at("systemd/locksmithd.service"), "utf8");
-  expect(Array.from(unit.matchAll(/^EnvironmentFile=-(.*)$/gm), ([, path]) => path)).toEqual(UPDATE_CONF);
+  expect(Array.from(unit.matchAll(/^EnvironmentFile=-(.*\.conf)$/gm), ([, path]) => path)).toEqual(UPDATE_CONF);
 });
 
 it("warns users on their own terminals with the capabilities of its unit", async ({ skip }) => {

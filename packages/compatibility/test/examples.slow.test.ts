@@ -69,7 +69,12 @@ describe.each([
 });
 
 it("all examples still compile", async () => {
-  const project = { extends: "../../../tsconfig.base.json", include: ["**/*.ts"] };
+  // The releases compiled their examples with this option.
+  const compilerOptions = { exactOptionalPropertyTypes: true };
+  const project = { extends: "../../../tsconfig.base.json", compilerOptions, include: ["**/*.ts"] };
   await writeFile(join(PACKAGE, "out/tsconfig.json"), JSON.stringify(project));
-  expect(await runProcess("tsc", ["-p", "out"], { cwd: PACKAGE })).toMatchObject({ code: 0, stdout: "" });
+  const { stdout, stderr, signal } = await runProcess("tsc", ["-p", "out"], { cwd: PACKAGE });
+  // Users compile against declarations, so their options do not apply to the source of the packages.
+  const errors = stdout.split(/^(?=\S)/m).filter((error) => error !== "" && !error.startsWith("../"));
+  expect({ errors, stderr, signal }).toEqual({ errors: [], stderr: "", signal: null });
 });

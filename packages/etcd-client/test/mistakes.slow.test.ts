@@ -56,7 +56,7 @@ it.each<[string, () => EtcdClientOptions, unknown]>([
   [
     "untrusted certificate",
     () => ({ endpoints: secure }),
-    expect.stringMatching(/^untrusted certificate: .* unknown CA; the client needs the certificate of its CA$/),
+    expect.stringMatching(/^untrusted certificate: .* unknown authority; the client needs the certificate of its CA$/),
   ],
   [
     "name that is not in the certificate",

@@ -83,7 +83,7 @@ describe.each<EtcdVersion>(["3.4", "3.5"])("Debian's etcdctl %s", (version) => {
 describe("a client is rejected, and the reason is logged", () => {
   it.each<[string, () => { client: TestCertificate | undefined; settings?: Partial<TlsSettings> }, RegExp]>([
     ["without a certificate", () => ({ client: undefined }), /client didn't provide a certificate/],
-    ["of another CA", () => ({ client: new TestCa(dir.path, "other").issue("eve") }), /unknown CA/],
+    ["of another CA", () => ({ client: new TestCa(dir.path, "other").issue("eve") }), /unknown authority/],
     ["with one that has expired", () => ({ client: ca.issue("old", { expired: true }) }), /has expired/],
     ["with one for servers", () => ({ client: ca.issue("srv", { usage: "serverAuth" }) }), /incompatible key usage/],
     [

@@ -200,7 +200,8 @@ it("waits for a service that does not run yet, and says so every 10 s", async ()
   writeFolder(dir.path, { "sys/class/dmi/id/sys_vendor": GCP.vendor });
   // The port of an outgoing connection belongs to this test, and refuses others until the service runs on it.
   await using target = await listen(() => undefined);
-  const holder = connect(target.port, "127.0.0.1");
+  // Without a local address, the kernel shares the port with connections to other targets.
+  const holder = connect({ port: target.port, host: "127.0.0.1", localAddress: "127.0.0.1" });
   await once(holder, "connect");
   const port = holder.localPort ?? 0;
   const lines: string[] = [];

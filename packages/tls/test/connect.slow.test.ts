@@ -109,7 +109,7 @@ it("ends a connection whose client wants to change its certificate", async () =>
 });
 
 it.each([
-  ["of another CA", () => new TestCa(dir.path, "stranger").issue("eve"), "unknown CA"],
+  ["of another CA", () => new TestCa(dir.path, "stranger").issue("eve"), "unknown authority"],
   ["that is for servers", () => ca.issue("web", { usage: "serverAuth" }), "incompatible key usage"],
   ["that has expired", () => ca.issue("late", { expired: true }), "has expired"],
   ["that is missing", () => undefined, "peer did not return a certificate"],
