@@ -51,15 +51,13 @@ export async function withDependencies(folders: readonly string[], known = new S
   return known;
 }
 
-export const readManifest = async (directory: string): Promise<Manifest> => ({
-  ...(JSON.parse(await readFile(join(directory, "package.json"), "utf8")) as Manifest),
-  version: VERSION,
-});
+export const readManifest = async (directory: string): Promise<Manifest> =>
+  JSON.parse(await readFile(join(directory, "package.json"), "utf8")) as Manifest;
 
 /** Reads a library of the workspace. */
 export async function readLibrary(folder: string): Promise<Library> {
   const directory = join(ROOT, "packages", folder);
-  const manifest = await readManifest(directory);
+  const manifest = { ...(await readManifest(directory)), version: VERSION };
   const sources = Object.entries(manifest.exports)
     .filter(isForAll)
     .map(([path, source]) => [path, join(directory, source)] as const);
