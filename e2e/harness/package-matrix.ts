@@ -39,7 +39,9 @@ export async function install(
     if (source === "git URL") specs.push(`git+file://${await repositoryOf(file, join(repositories, String(i)))}`);
     else specs.push(source === "tarball" ? file : `file:${file}`);
   }
-  await succeed([...MANAGERS[manager], ...specs], project);
+  // yarn caches a file by its path, and would install that of an earlier run.
+  const cache = manager === "yarn" ? ["--cache-folder", `${project}.cache`] : [];
+  await succeed([...MANAGERS[manager], ...cache, ...specs], project);
 }
 
 /** Makes a git repository of a package, unless there is one. */
