@@ -73,6 +73,8 @@ const ROTATION: readonly string[] = [
   "earlier",
   "earlier-mtls",
   "update",
+  "demo",
+  "mtls-vms",
 ];
 
 /** Returns the group that CI runs for this commit, chosen by the number of commits. */
