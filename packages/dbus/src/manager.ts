@@ -12,6 +12,7 @@ import {
   parseUnitName,
   type UnitFile,
   type UnitManager,
+  UnitManagerError,
   UnitManagerUnavailableError,
   UnitNotLoadedError,
   type UnitStatus,
@@ -20,6 +21,7 @@ import {
 import { isBusError } from "./errors.ts";
 import { readJournal } from "./journalctl.ts";
 import { namesOf, Ownership } from "./ownership.ts";
+import { prerequisitesOf, pullImage } from "./prepare.ts";
 import { Systemd } from "./systemd.ts";
 import { UnitFiles } from "./unit-files.ts";
 
@@ -85,6 +87,14 @@ export class SystemdUnitManager implements UnitManager {
         ? false
         : undefined;
     }
+  }
+
+  async prepare(unit: UnitFile, { signal }: JobOptions = {}): Promise<void> {
+    const needed = this.#address === SYSTEM_BUS && this.#root === "/" ? prerequisitesOf(unit) : undefined;
+    if (needed === undefined) return;
+    for (const [path, problem] of needed.paths)
+      if ((await this.hasPath(path)) === false) throw new UnitManagerError(problem);
+    await pullImage(unit.name, needed, signal);
   }
 
   async load(units: readonly UnitFile[]): Promise<void> {

@@ -1,5 +1,6 @@
 import { userInfo } from "node:os";
 import type { Digest } from "@keelson/oci";
+import { formatReference } from "@keelson/oci";
 import type { CredentialStore } from "./registry/auth-entry.ts";
 import { defaultCertificateDirectories } from "./registry/certificates.ts";
 import { type PullSecurity, RegistryClient } from "./registry/client.ts";
@@ -35,6 +36,22 @@ export interface MachineImages extends Disposable {
 export async function openMachineImages(options: MachineImagesOptions = {}): Promise<MachineImages> {
   const { environment = process.env, credentials, extraCredentials, registryDirectories, retry, ...others } = options;
   const { home = homeOf(environment), ...store } = others;
+  const client = await machineClient({ environment, home, credentials, extraCredentials, registryDirectories, retry });
+  return {
+    store: await openImageStore({ policy: await PolicyFile.load(defaultPolicyPaths(home)), ...store, client }),
+    [Symbol.dispose]: () => client[Symbol.dispose](),
+  };
+}
+
+async function machineClient(options: MachineImagesOptions): Promise<RegistryClient> {
+  const {
+    environment = process.env,
+    home = homeOf(environment),
+    credentials,
+    extraCredentials,
+    registryDirectories,
+    retry,
+  } = options;
   const config = await RegistryConfig.loadForPulls(
     registryDirectories ?? REGISTRY_CONFIG_DIRECTORIES,
     registryDirectories === undefined ? defaultRegistriesConfPaths(home, environment) : undefined,
@@ -44,7 +61,7 @@ export async function openMachineImages(options: MachineImagesOptions = {}): Pro
     ...(credentials ?? defaultCredentialPaths(home, environment)),
     ...(credentialHelpers === undefined ? {} : { credentialHelpers }),
   });
-  const client = new RegistryClient({
+  return new RegistryClient({
     credentials: {
       find: async (...wanted) => (await extraCredentials?.find(...wanted)) ?? (await stored.find(...wanted)),
     },
@@ -52,10 +69,15 @@ export async function openMachineImages(options: MachineImagesOptions = {}): Pro
     certificateDirectories: defaultCertificateDirectories(home),
     retry,
   });
-  return {
-    store: await openImageStore({ policy: await PolicyFile.load(defaultPolicyPaths(home)), ...store, client }),
-    [Symbol.dispose]: () => client[Symbol.dispose](),
-  };
+}
+
+/** Returns the name of an image with the digest that its tag has now, by the registry settings of this machine. @throws RegistryError */
+export async function resolveDigest(name: string, signal?: AbortSignal): Promise<string> {
+  using client = await machineClient({});
+  return await client.byName(name, async (reference) => {
+    const digest = await client.anywhere(reference, {}, (endpoint) => client.digestOf(reference, endpoint, signal));
+    return `${formatReference(reference)}@${digest}`;
+  });
 }
 
 function homeOf(environment: NodeJS.ProcessEnv): string | undefined {

@@ -6,6 +6,7 @@ export { deviceSettings, parseDevice, parseDeviceRule } from "./core/devices.ts"
 export { NAME_ANNOTATION } from "./core/names.ts";
 export { NETWORK_NAME, type NetworkConfig, parseNetworkConfig } from "./core/network-config.ts";
 export { parseRunArguments } from "./core/run-arguments.ts";
+export { parseSecret } from "./core/secret.ts";
 export { script } from "./core/start-files.ts";
 export { UNIT_POD, type UnitSetting } from "./core/unit-names.ts";
 export {
@@ -19,5 +20,6 @@ export {
   refuse,
   sanitizeName,
 } from "./core/values.ts";
+export { parseVariablesFile } from "./core/variables-file.ts";
 export { canShare, VOLUME_DIRECTORY } from "./core/volumes.ts";
 export { RequestError } from "./errors.ts";

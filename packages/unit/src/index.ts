@@ -1,3 +1,4 @@
+export { runtimeArguments, type StartCommand, startCommands } from "./container-commands.ts";
 export {
   formatUnit,
   parseUnit,
@@ -55,6 +56,7 @@ export {
   metadataMatches,
   type ParsedRequirements,
   parseRequirements,
+  REPLICA_SECTION,
   type Requirements,
 } from "./requirements.ts";
 export { expandSpecifiers, type SpecifierHost, unescapeName } from "./specifiers.ts";

@@ -85,6 +85,14 @@ export interface UnitManager extends AsyncDisposable {
   load(units: readonly UnitFile[]): Promise<void>;
   /** Reports whether a path exists on the machine of the units. Absent, or undefined, if the manager cannot find that out. */
   hasPath?(path: string): Promise<boolean | undefined>;
+  /**
+   * Pulls the image of a unit's container and checks what its start needs, while an earlier version of the unit may still run. Absent if the
+   * manager runs no containers.
+   *
+   * @throws UnitManagerError with the reason why the unit could not start
+   */
+  prepare?(unit: UnitFile, options?: JobOptions): Promise<void>;
+
   /** Unloads units: deletes their files and resets their failed states. Does not stop running units; stop them first. */
   unload(names: readonly UnitName[]): Promise<void>;
   /**

@@ -1,3 +1,4 @@
+import { publishedPorts } from "./container-commands.ts";
 import { unfoldValue } from "./document.ts";
 import { RequirementsError } from "./errors.ts";
 import { globMatches, matchGlob } from "./glob.ts";
@@ -8,6 +9,8 @@ import { serviceVolumes } from "./volumes.ts";
 
 /** Section with fleet's settings. */
 export const FLEET_SECTION = "X-Fleet";
+/** Section that marks a unit as a replica of a service. `fleetctl deploy` writes it. */
+export const REPLICA_SECTION = "X-Service";
 
 /** Scheduling requirements of a unit. Source: fleet job/job.go; Documentation/unit-files-and-scheduling.md. */
 export interface Requirements {
@@ -31,6 +34,10 @@ export interface Requirements {
   readonly mountPoints?: readonly string[];
   /** False with `Pin=false`: the unit's data is shared or may be lost, so it has no `volumes`. */
   readonly isPinned?: false;
+  /** Ports of its machine that the unit occupies, as `[IP:]PORT/PROTOCOL`. Absent without any. */
+  readonly ports?: readonly string[];
+  /** The service of which the unit is a replica. */
+  readonly service?: string;
 }
 
 /** Result of {@link parseRequirements}. */
@@ -84,6 +91,12 @@ export function parseRequirements(options: readonly UnitOption[], unit?: UnitNam
   const minAvailable = parseMinAvailable(values.get("MinAvailable")?.at(-1) ?? "", global, warnings);
   const isPinned = parsePin(values.get("Pin")?.at(-1) ?? "", warnings);
   const { volumes, mountPoints } = serviceVolumes(options, unit);
+  const ofReplica = (key: string) =>
+    options.filter(({ section, name }) => section === REPLICA_SECTION && name === key).map(({ value }) => value);
+  const ports = [...publishedPorts(options), ...ofReplica("HostPort")]
+    .map((port) => expandFleetSpecifiers(port, unit))
+    .filter((port) => /^(?:[^%$]+:)?[1-9]\d*\/\w+$/.test(port));
+  const isReplica = unit !== undefined && ofReplica("FleetRevision").length > 0;
   return {
     requirements: {
       ...(machineId !== undefined && machineId !== "" ? { machineId } : {}),
@@ -96,6 +109,8 @@ export function parseRequirements(options: readonly UnitOption[], unit?: UnitNam
       ...(volumes.length > 0 && isPinned && !global ? { volumes } : {}),
       ...(mountPoints.length > 0 ? { mountPoints } : {}),
       ...(isPinned ? {} : { isPinned }),
+      ...(ports.length > 0 ? { ports } : {}),
+      ...(isReplica ? { service: unit.prefix } : {}),
     },
     warnings,
   };

@@ -1,6 +1,7 @@
+import { type StartCommand, withoutEnv } from "./container-commands.ts";
 import { unfoldValue } from "./document.ts";
 import { UnitValueError } from "./errors.ts";
-import { type ExecCommand, parseExec } from "./exec.ts";
+import { parseExec } from "./exec.ts";
 import type { UnitNameInfo } from "./name.ts";
 import type { UnitOption } from "./options.ts";
 import { expandSpecifiers } from "./specifiers.ts";
@@ -40,10 +41,10 @@ export function serviceVolumes(options: readonly UnitOption[], unit: UnitNameInf
         const names = splitWords(unfoldValue(value)).map(({ text }) => `${STATE_DIRECTORY}/${text.split(":")[0]}`);
         state = names.length === 0 ? [] : [...state, ...names];
       } else if (/^ExecStart(?:Pre)?$/.test(name) && /-v|--mount/.test(value)) {
-        mounted.push(...parseExec(unfoldValue(value)).flatMap(containerVolumes));
+        mounted.push(...parseExec(unfoldValue(value)).map(withoutEnv).flatMap(containerVolumes));
       } else if (name === "ExecStop" && value.includes("umount")) {
-        for (const { path, args } of parseExec(unfoldValue(value)))
-          if (programOf(path) === "umount") mountPoints.push(...args);
+        for (const { program, args } of parseExec(unfoldValue(value)).map(withoutEnv))
+          if (program === "umount") mountPoints.push(...args);
       }
     } catch (error) {
       if (!(error instanceof UnitValueError)) throw error;
@@ -65,14 +66,9 @@ export function serviceVolumes(options: readonly UnitOption[], unit: UnitNameInf
   };
 }
 
-const programOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
-
-function containerVolumes({ path, args }: Pick<ExecCommand, "path" | "args">): string[] {
-  // `env NAME=VALUE… PROGRAM`, as in the service of a container in a pod.
-  const at = programOf(path) === "env" ? args.findIndex((arg) => !/^\w+=/.test(arg)) : -1;
-  if (at !== -1) return containerVolumes({ path: args[at] ?? "", args: args.slice(at + 1) });
+function containerVolumes({ program: called, args }: StartCommand): string[] {
   // The service of a `.container` file passes the arguments of `rkt run` to rt-prepare.
-  const program = programOf(path) === "rt-prepare" ? "rkt" : programOf(path);
+  const program = called === "rt-prepare" ? "rkt" : called;
   const named = Object.hasOwn(NAMED_VOLUMES, program) ? NAMED_VOLUMES[program] : undefined;
   if (named === undefined) return [];
   return args.flatMap((arg, i) => {

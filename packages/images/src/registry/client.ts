@@ -143,6 +143,11 @@ export class RegistryClient implements Disposable {
     return { digest: found.digest, manifest: found.document, manifestBytes: found.bytes, endpoint };
   }
 
+  /** Returns the digest that a tag denotes: that of the index, if the image has one. @throws RegistryError, ContentError, ImageDocumentError */
+  async digestOf(reference: ImageReference, endpoint: Endpoint, signal?: AbortSignal): Promise<Digest> {
+    return (await this.#manifest(endpoint, endpoint.tag ?? reference.tag ?? "latest", undefined, signal)).digest;
+  }
+
   /** Fetches a small blob, such as a config. @throws RegistryError, ContentError */
   async readSmall(endpoint: Endpoint, descriptor: Descriptor, signal?: AbortSignal): Promise<Uint8Array> {
     if (descriptor.data !== undefined) {

@@ -77,6 +77,8 @@ pivot_root "$root" "$root/run/host/old-root"
 cd /
 umount -l /run/host/old-root
 rmdir /run/host/old-root
+# As systemd-nspawn does. systemd mounts the credentials of a unit in a namespace from which they must propagate.
+mount --make-rshared /
 init=$K_INIT
 exec /usr/bin/env -i container=other CREDENTIALS_DIRECTORY=/run/host/credentials PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$init" "$@"
 `;

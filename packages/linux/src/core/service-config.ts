@@ -49,6 +49,8 @@ export interface ServiceConfig extends RestartSettings {
   readonly sendSighup: boolean;
   readonly environment: readonly (readonly [string, string])[];
   readonly environmentFiles: readonly { readonly path: string; readonly optional: boolean }[];
+  /** `LoadCredential=ID:PATH`. */
+  readonly credentials: readonly { readonly id: string; readonly path: string }[];
   readonly passEnvironment: readonly string[];
   readonly unsetEnvironment: readonly string[];
   readonly workingDirectory?: { readonly path: string; readonly optional: boolean };
@@ -140,6 +142,11 @@ class ServiceReader {
         this.#setting("Environment", () => parseEnvironment(value).map(([n, v]) => [n, this.#expand(v)] as const)),
       ),
       environmentFiles: this.#values("EnvironmentFile").map((value) => this.#path("EnvironmentFile", value)),
+      credentials: this.#values("LoadCredential").flatMap((value) => {
+        // Others name credentials of the machine, which this manager does not have. systemd skips missing ones, too.
+        const [, id, path] = /^(?!\.\.?:)([^:/]+):([/%].*)$/s.exec(value) ?? [];
+        return id === undefined || path === undefined ? [] : { id, path: this.#path("LoadCredential", path).path };
+      }),
       passEnvironment: this.#words("PassEnvironment").filter(isVariableName),
       unsetEnvironment: this.#words("UnsetEnvironment"),
       workingDirectory,

@@ -11,7 +11,7 @@ const HONOURED: Readonly<Record<string, ReadonlySet<string>>> = {
     Type RemainAfterExit ExecStartPre ExecStart ExecStartPost ExecStop ExecStopPost
     Restart RestartSec SuccessExitStatus RestartPreventExitStatus RestartForceExitStatus StartLimitInterval StartLimitBurst
     TimeoutSec TimeoutStartSec TimeoutStopSec KillMode KillSignal FinalKillSignal SendSIGKILL SendSIGHUP
-    Environment EnvironmentFile PassEnvironment UnsetEnvironment WorkingDirectory StandardOutput StandardError`),
+    Environment EnvironmentFile LoadCredential PassEnvironment UnsetEnvironment WorkingDirectory StandardOutput StandardError`),
 };
 
 /** Settings that are ignored without a warning: descriptions, and the order of the boot. */

@@ -1,7 +1,18 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, constants, openSync, readFileSync, statSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from "node:fs";
 import { homedir, userInfo } from "node:os";
-import { delimiter } from "node:path";
+import { delimiter, join } from "node:path";
 import { findOnPath } from "@keelson/host/search-path";
 import { type ExecCommand, expandVariables, parseEnvironmentFile, UnitSyntaxError } from "@keelson/unit";
 import { EXIT_EXEC } from "../core/exit.ts";
@@ -20,6 +31,8 @@ export interface SpawnFailure {
 export interface SpawnContext {
   /** Prefix of PATH. */
   readonly binDirectory: string;
+  /** Gets the credentials of the unit. */
+  readonly credentialsDirectory: string;
   readonly hostEnvironment: Readonly<Record<string, string | undefined>>;
   /** Variables such as INVOCATION_ID, MAINPID and SERVICE_RESULT. */
   readonly variables: Readonly<Record<string, string>>;
@@ -34,6 +47,7 @@ export function spawnCommand(
   let environment: Map<string, string>;
   try {
     environment = buildEnvironment(config, context);
+    if (config.credentials.length > 0) environment.set("CREDENTIALS_DIRECTORY", linkCredentials(config, context));
   } catch (error) {
     return { reason: error instanceof Error ? error.message : String(error) };
   }
@@ -92,6 +106,18 @@ function buildEnvironment(config: ServiceConfig, context: SpawnContext): Map<str
   }
   for (const [name, value] of Object.entries(context.variables)) environment.set(name, value);
   return environment;
+}
+
+/** Units run as the manager's user, so links to the files suffice. Returns their directory. */
+function linkCredentials({ credentials }: ServiceConfig, { credentialsDirectory }: SpawnContext): string {
+  mkdirSync(credentialsDirectory, { recursive: true, mode: 0o700 });
+  for (const { id, path } of credentials) {
+    const link = join(credentialsDirectory, id);
+    rmSync(`${link}:new`, { force: true });
+    symlinkSync(realpathSync(path), `${link}:new`);
+    renameSync(`${link}:new`, link);
+  }
+  return credentialsDirectory;
 }
 
 function readEnvironmentFile(path: string, optional: boolean): (readonly [string, string])[] {

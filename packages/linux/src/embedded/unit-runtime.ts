@@ -169,6 +169,7 @@ export class UnitRuntime {
   #spawn(role: Role, command: Parameters<typeof spawnCommand>[1]): void {
     const child = spawnCommand(this.#config, command, {
       binDirectory: join(this.#env.directory, "bin"),
+      credentialsDirectory: join(this.#env.directory, "credentials", this.#name),
       hostEnvironment: this.#env.hostEnvironment,
       variables: this.#variables(),
     });

@@ -9,6 +9,8 @@ export interface RunUnitManagerOptions extends EmbeddedUnitManagerOptions {
   readonly logger?: Logger;
   /** Stops the manager, like SIGTERM. */
   readonly signal?: AbortSignal;
+  /** Opens what else runs in this process, once the directory is locked. */
+  readonly alongside?: () => Promise<Disposable>;
 }
 
 /**
@@ -23,6 +25,7 @@ export async function runUnitManager(options: RunUnitManagerOptions): Promise<vo
     const manager = await EmbeddedUnitManager.open(options);
     try {
       await using server = await serveUnitManager(manager, options.socketPath, { logger: log });
+      using _ = await options.alongside?.();
       log.debug("unit manager ready", { socket: server.socketPath });
       const ended = options.signal === undefined ? stop.signal : AbortSignal.any([stop.signal, options.signal]);
       if (!ended.aborted) await once(ended, "abort");

@@ -12,6 +12,8 @@ export interface QuadletContainer {
    * machines with those releases.
    */
   readonly recentFlags?: readonly string[];
+  /** Paths of the machine that the file names relative to itself. */
+  readonly relativePaths?: readonly string[];
   /** Name of the app in its pod, derived from the file name. */
   readonly app: string;
   /** Whether the service gets its own network namespace: not with `Network=host`, `none`, or in a pod. */

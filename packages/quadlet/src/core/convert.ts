@@ -32,6 +32,7 @@ export interface Converted {
   readonly others: readonly QuadletLine[];
   readonly references: readonly string[];
   readonly warnings: readonly QuadletWarning[];
+  readonly relativePaths?: readonly string[];
   readonly pod?: QuadletPodReference;
   render(unit: readonly UnitSetting[], others: readonly QuadletLine[]): string;
 }
@@ -117,6 +118,7 @@ function convertContainer(input: QuadletInput, context: FileContext): Converted 
       ({ key, text }) => !/^(Volume|Mount)$/.test(key) || container.warnings.some((each) => each.text === text),
     ),
     pod: own.pod,
+    relativePaths: container.relativePaths,
     render: (unit, others) => renderContainer(name, { ...container, unit, others }),
   };
 }

@@ -19,6 +19,8 @@ export class Draft {
   readonly recent: string[] = [];
   /** Paths of the machine that must be mounted before the start. */
   readonly paths: string[] = [];
+  /** Those that the file names relative to itself, as it writes them. */
+  readonly relativePaths: string[] = [];
   /** Settings of [Unit] and of [Service]. */
   readonly unit: UnitSetting[] = [];
   readonly service: UnitSetting[] = [];
@@ -88,6 +90,7 @@ export class Draft {
   machinePath(path: string): string {
     const resolved = resolvePath(this.directory, path);
     this.paths.push(resolved);
+    if (!/^(?:\/|%[^%]|\$\{)/.test(path)) this.relativePaths.push(path);
     return resolved;
   }
 

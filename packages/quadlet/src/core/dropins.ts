@@ -40,7 +40,7 @@ export function selectDropins(
   const found = new Map<string, QuadletInput>();
   for (const directory of directories) {
     for (const wanted of dropinDirectories(name)) {
-      for (const dropin of dropins.get(`${directory}/${wanted}`) ?? []) {
+      for (const dropin of dropins.get(directory === "" ? wanted : `${directory}/${wanted}`) ?? []) {
         const key = dropin.path.slice(dropin.path.lastIndexOf("/") + 1);
         if (!found.has(key)) found.set(key, dropin);
       }

@@ -17,6 +17,8 @@ export interface QuadletService {
   readonly text: string;
   /** Path of the file. */
   readonly source: string;
+  /** Paths of the machine that the file names relative to itself. */
+  readonly relativePaths?: readonly string[];
 }
 
 /** A message about a Quadlet file. It begins with the position, which may be in a drop-in. */
@@ -103,6 +105,7 @@ export function convertQuadletFiles(
       name: source.service,
       text: file.render(unit, translateDependencies(file.others, serviceOf)),
       source: source.input.path,
+      relativePaths: file.relativePaths,
     };
   });
   const links = converted.flatMap(({ source, file }) =>

@@ -128,6 +128,7 @@ function readContainer(draft: Draft, name: string, file: string): Omit<QuadletCo
     hasOwnNetwork: network === "own",
     ...(recentFlags.length === 0 ? {} : { recentFlags }),
     unit: [requiresMounts([VOLUME_DIRECTORY, ...draft.paths]), ...draft.unit],
+    ...(draft.relativePaths.length === 0 ? {} : { relativePaths: draft.relativePaths }),
     settings: draft.service,
     warnings: draft.warnings,
     pod,

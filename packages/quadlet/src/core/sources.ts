@@ -17,7 +17,7 @@ export interface Source {
   readonly position: number;
 }
 
-const directoryOf = (path: string) => path.slice(0, path.lastIndexOf("/"));
+const directoryOf = (path: string) => path.slice(0, Math.max(0, path.lastIndexOf("/")));
 const nameOf = (path: string) => path.slice(path.lastIndexOf("/") + 1);
 const typeOf = (path: string) => path.slice(path.lastIndexOf(".") + 1);
 
