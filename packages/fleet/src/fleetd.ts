@@ -13,6 +13,7 @@ import { Engine } from "./engine/engine.ts";
 import { Metrics, meterStore } from "./metrics.ts";
 import { Registry } from "./registry/registry.ts";
 import { RegistryWriter } from "./registry/writer.ts";
+import { LazyServices, type OpenServices } from "./services-port.ts";
 import type { FleetStore } from "./store.ts";
 
 /** Options of {@link Fleetd.start}. */
@@ -44,6 +45,8 @@ export interface FleetdOptions {
   /** Maximum number of items in a page of the API. Default 100. */
   readonly tokenLimit?: number;
   readonly launchProof?: "memory" | "invocation";
+  /** Called once the cluster has services. Default: this fleetd runs none. */
+  readonly openServices?: OpenServices;
 }
 
 /** Options that {@link Fleetd.reconfigure} can change. */
@@ -56,6 +59,7 @@ type Settings = FleetdOptions & { readonly random: Random };
 interface Daemons {
   readonly agent: Agent;
   readonly engine: Engine;
+  readonly services: LazyServices | undefined;
   readonly stop: AbortController;
   readonly runs: Promise<unknown>;
   readonly standby: string | undefined;
@@ -118,6 +122,7 @@ export class Fleetd {
       problem: () =>
         late.fleetd === undefined ? "starting" : (late.fleetd.#daemons.standby ?? late.fleetd.agent.problem),
       standby: () => late.fleetd && late.fleetd.#daemons.standby,
+      services: () => late.fleetd && late.fleetd.#daemons.services,
     });
     const urls = await listenAll(api, options.listen);
     late.fleetd = new Fleetd(options, registry, api, metrics, urls);
@@ -184,19 +189,29 @@ export class Fleetd {
     const ttl = ttlMs === undefined ? {} : { ttlMs };
     const proof = launchProof === undefined ? {} : { launchProof };
     const shared = { store, registry, clock, random, logger, ...ttl };
-    const agent = new Agent({ ...shared, manager, memory, machine: identity, ...proof });
+    const { standby, hasEngine = true, openServices } = options;
+    const stop = new AbortController();
+    const context = {
+      ...shared,
+      signal: stop.signal,
+      manager,
+      machineId: machine.id,
+      hasEngine,
+      ttlMs: ttlMs ?? 4_000,
+    };
+    const services = openServices && new LazyServices(registry, () => openServices({ ...context, agent }));
+    const agent: Agent = new Agent({ ...shared, manager, memory, machine: identity, ...proof, hooks: services });
     const engine = new Engine({
       ...shared,
       machineId: machine.id,
       metrics: this.#metrics,
     });
-    const stop = new AbortController();
-    const { standby, hasEngine = true } = options;
     const parts = standby === undefined ? [agent.run(stop.signal)] : [];
     if (hasEngine && standby === undefined) parts.push(engine.run(stop.signal));
+    if (services !== undefined && standby === undefined) parts.push(services.run(stop.signal));
     const runs = Promise.all(parts);
     runs.catch(this.#fail);
-    return { agent, engine, stop, runs, standby };
+    return { agent, engine, services, stop, runs, standby };
   }
 }
 

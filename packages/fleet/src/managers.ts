@@ -40,6 +40,7 @@ export async function runEmbeddedManager(options: {
   readonly socketPath: string;
   readonly machineId?: string;
   readonly hostname?: string;
+  readonly alongside?: () => Promise<Disposable>;
   readonly logger: Logger;
 }): Promise<void> {
   const { runUnitManager } = await import("@keelson/linux");

@@ -1,18 +1,23 @@
 import type { Session } from "@keelson/coordination";
 import { SystemRandom } from "@keelson/log/system";
 import type { Clock, Logger, MachineId, Random } from "@keelson/types";
-import { VERSION } from "@keelson/types";
-import type { UnitManager, UnitStatus } from "@keelson/unit";
-import type { Refusal, Unit, WantedUnit } from "../core/agent/model.ts";
-import { hasStarted } from "../core/agent/step.ts";
+import { type UnitName, VERSION } from "@keelson/types";
+import type { UnitManager } from "@keelson/unit";
+import type { Unit, WantedUnit } from "../core/agent/model.ts";
+import { isSettled } from "../core/agent/step.ts";
+import { SERVICES_METADATA } from "../core/model.ts";
 import { globalsOn } from "../core/reconcile.ts";
+import { PROXY_STATE } from "../registry/keys.ts";
 import type { MachineRecord } from "../registry/records.ts";
+import { lastChangeOf } from "../registry/records.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { FleetStore } from "../store.ts";
 import { onAbort } from "../time.ts";
+import type { UnitHooks } from "./hooks.ts";
 import { StatePublisher } from "./publisher.ts";
 import type { AgentMemoryStore } from "./record.ts";
 import { Registration } from "./registration.ts";
+import { stateOf } from "./state.ts";
 import { Units } from "./units.ts";
 
 /** A machine's description of itself. */
@@ -46,6 +51,8 @@ export interface AgentOptions {
   readonly machine: MachineIdentity;
   /** Time without a renewal after which the machine counts as dead. Default 4 s. */
   readonly ttlMs?: number;
+  /** Set if the machine runs the replicas of services. */
+  readonly hooks?: UnitHooks;
 }
 
 /** How an agent leaves the cluster. */
@@ -54,18 +61,6 @@ export interface LeaveOptions {
   readonly drain?: boolean;
   /** Without `drain`: time for which the units stay assigned to this machine until its fleetd returns. Default 30 s. */
   readonly graceMs?: number;
-}
-
-/** State of a unit that the unit manager refused to load. */
-const NOT_LOADED = { loadState: "not-found", activeState: "inactive", subState: "dead", isLaunched: false } as const;
-
-function problemOf({ hash, reason }: Refusal): { readonly hash: string; readonly problem: string } {
-  return { hash, problem: reason };
-}
-
-/** Reports whether a unit is down. One that was refused may have been started since, as a requirement of another unit. */
-function isDown({ activeState }: UnitStatus): boolean {
-  return activeState === "inactive" || activeState === "failed";
 }
 
 /** Keeps a machine registered, runs the units that the registry assigns to it, and publishes their states. */
@@ -99,7 +94,12 @@ export class Agent {
       clock,
       random,
       logger,
-      onChange: (unit) => this.#publish(unit),
+      hooks: options.hooks,
+      onChange: (unit) => {
+        const isGone = unit.loaded === undefined && unit.wanted === undefined;
+        if (isGone || unit.status !== undefined) options.hooks?.onStatus(unit.name, isGone ? undefined : unit.status);
+        this.#publish(unit);
+      },
       onReady: () => this.#forgetLeftovers(),
     });
   }
@@ -138,7 +138,7 @@ export class Agent {
     const record: MachineRecord = {
       id,
       publicIp,
-      metadata,
+      metadata: this.#options.hooks === undefined ? metadata : { ...metadata, [SERVICES_METADATA]: "1" },
       version: VERSION,
       instance: remembered.instance,
       ...(apiUrl === undefined ? {} : { apiUrl }),
@@ -164,6 +164,18 @@ export class Agent {
     await Promise.all([this.#registration.run(signal), this.#publisher.run(signal), this.#keep(signal)]);
   }
 
+  /** Publishes the state of a unit again, after a change of its health. */
+  republish(name: UnitName): void {
+    const unit = this.#units.get(name);
+    if (unit !== undefined) this.#publish(unit);
+  }
+
+  /** Publishes the state of the machine's proxy. */
+  publishProxyState(value: string): void {
+    const { registry, machine } = this.#options;
+    this.#publisher.setKey(registry.keys.state(PROXY_STATE, machine.id), value);
+  }
+
   /** Leaves the cluster. Call it after {@link run} has returned. */
   async leave({ drain = false, graceMs = 30_000 }: LeaveOptions = {}): Promise<void> {
     if (drain) await this.#units.drain();
@@ -174,6 +186,7 @@ export class Agent {
   async #keep(signal: AbortSignal): Promise<void> {
     // A machine whose id another one uses must not run the units of that one.
     await Promise.all([this.#options.registry.loaded(signal), this.#registered.promise]);
+    await this.#options.hooks?.loaded();
     if (signal.aborted) return;
     await this.#units.run(signal);
   }
@@ -205,24 +218,26 @@ export class Agent {
       if (isHere && desired !== "inactive") wanted.set(name, { hash, raw, state: desired });
     }
     this.#units.setWanted(wanted);
+    // A replica whose unit file was changed and changed back has a new revision to confirm.
+    for (const { name, requirements } of view.unitsFor(id))
+      if (requirements.service !== undefined) this.republish(name);
   }
 
   #publish(unit: Unit): void {
-    const { name, loaded, status, refusal } = unit;
-    const { id } = this.#options.machine;
-    if (loaded === undefined) {
-      const state = refusal === undefined ? undefined : { ...NOT_LOADED, machineId: id, ...problemOf(refusal) };
-      return this.#publisher.set(name, id, state);
-    }
-    if (status === undefined) return;
-    this.#publisher.set(name, id, {
-      loadState: status.loadState,
-      activeState: status.activeState,
-      subState: status.subState,
-      machineId: id,
-      hash: loaded,
-      isLaunched: hasStarted(unit),
-      ...(refusal?.hash === loaded && isDown(status) ? problemOf(refusal) : {}),
-    });
+    const { name, loaded, status } = unit;
+    const { machine, registry, hooks } = this.#options;
+    if (loaded !== undefined && status === undefined) return;
+    const state = stateOf(unit, machine.id, hooks?.healthOf(name));
+    const record = registry.view.unit(name);
+    const isObserved =
+      record?.requirements.service !== undefined &&
+      record.hash === loaded &&
+      record.target === machine.id &&
+      isSettled(unit);
+    this.#publisher.set(
+      name,
+      machine.id,
+      state && isObserved ? { ...state, observedRevision: lastChangeOf(record) } : state,
+    );
   }
 }

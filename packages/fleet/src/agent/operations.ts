@@ -3,6 +3,7 @@ import { type UnitManager, UnitNotLoadedError } from "@keelson/unit";
 import { dependentsOf } from "../core/agent/dependents.ts";
 import type { Answer, Operation, Unit } from "../core/agent/model.ts";
 import { isRunning } from "../core/agent/step.ts";
+import type { UnitHooks } from "./hooks.ts";
 import { LoadBatcher } from "./load-batcher.ts";
 import { explainError, explainResult, isRefusal } from "./refusal.ts";
 
@@ -17,6 +18,7 @@ export interface OperationsOptions {
   readonly logger: Logger;
   /** Returns the volumes that must exist before a unit starts. Default: none. */
   readonly createdVolumes?: (name: UnitName) => readonly string[];
+  readonly hooks?: UnitHooks;
 }
 
 /** Carries out the operations that `stepUnit` requests. */
@@ -55,18 +57,29 @@ export class Operations {
   }
 
   async #perform(name: UnitName, operation: OwnOperation, signal: AbortSignal): Promise<Answer> {
-    const { manager, clock, random, logger } = this.#options;
+    const { manager, clock, random, logger, hooks } = this.#options;
     switch (operation.do) {
+      case "prepare": {
+        const file = { name, content: operation.raw };
+        await hooks?.prepare(file, signal);
+        // Otherwise nothing is gained, and the start does the same.
+        const status = this.#units.get(name)?.status;
+        if (status !== undefined && isRunning(status)) await manager.prepare?.(file, { signal });
+        break;
+      }
       case "find-dependents":
         return { type: "dependents", running: await this.#runningDependents(name) };
       case "stop":
-        await ignoreNotLoaded(manager.stop(name));
+        await this.stop(name, signal);
         break;
       case "unload":
         await ignoreNotLoaded(manager.unload([name]));
         break;
       case "load":
         await this.#loader.load({ name, content: operation.raw });
+        break;
+      case "install":
+        await hooks?.install({ name, content: operation.raw }, signal);
         break;
       case "start": {
         await this.#requireVolumes(name);
@@ -79,6 +92,13 @@ export class Operations {
         break;
     }
     return { type: "done" };
+  }
+
+  /** Stops a unit after its connections have been drained. */
+  async stop(name: UnitName, signal?: AbortSignal): Promise<void> {
+    const { manager, hooks } = this.#options;
+    const stop = () => ignoreNotLoaded(manager.stop(name));
+    await (hooks === undefined ? stop() : hooks.drainAnd(name, stop, signal));
   }
 
   /** Refuses a start that would create an empty volume in place of one that is lost. */

@@ -53,9 +53,13 @@ export class StatePublisher {
 
   /** Sets the state of a unit; undefined deletes it. */
   set(name: UnitName, machineId: string, state: StateRecord | undefined): void {
-    const key = this.#options.keys.state(name, machineId);
-    if (state === undefined) this.#wanted.delete(key);
-    else this.#wanted.set(key, formatState(state));
+    this.setKey(this.#options.keys.state(name, machineId), state && formatState(state));
+  }
+
+  /** Sets any key that is to end with the machine's lease; undefined deletes it. */
+  setKey(key: string, value: string | undefined): void {
+    if (value === undefined) this.#wanted.delete(key);
+    else this.#wanted.set(key, value);
     this.#changed.raise();
   }
 

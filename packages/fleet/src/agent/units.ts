@@ -78,6 +78,10 @@ export class Units {
     await aborted(signal);
   }
 
+  get(name: UnitName): Unit | undefined {
+    return this.#units.get(name);
+  }
+
   /** Sets the units that should be on this machine. */
   setWanted(wanted: ReadonlyMap<UnitName, WantedUnit>): void {
     const names = new Set([...this.#units.keys(), ...wanted.keys()]);
@@ -112,7 +116,7 @@ export class Units {
     await Promise.all(
       loaded.map(async ({ name }) => {
         try {
-          await manager.stop(name);
+          await this.#operations.stop(name);
           await manager.unload([name]);
         } catch (error) {
           logger.error("unit could not be stopped", { unit: name, error: formatErrorChain(error) });

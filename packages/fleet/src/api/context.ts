@@ -4,6 +4,7 @@ import type { UnitManager } from "@keelson/unit";
 import type { Metrics } from "../metrics.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { RegistryWriter } from "../registry/writer.ts";
+import type { LazyServices } from "../services-port.ts";
 import type { ApiRequest, Rights } from "./http.ts";
 import type { ApiTls } from "./tls.ts";
 
@@ -27,6 +28,8 @@ export interface ApiContext {
   readonly problem: () => string | undefined;
   /** Returns why the agent does not run. The API serves the cluster all the same. */
   readonly standby?: () => string | undefined;
+  /** Default: this fleetd runs no services. */
+  readonly services?: () => LazyServices | undefined;
 }
 
 /** Decides who may make which call, and serves calls that are not fleet's on the same sockets. */

@@ -17,7 +17,9 @@ export function getCordon(context: ApiContext, request: ApiRequest, name: string
     .filter((one) => one.state.machineId === id && !names.has(one.name))
     .filter((one) => view.unit(one.name)?.requirements.global !== true)
     .map((one) => ({ name: one.name, isUp: false, hasBudget: false }));
-  const entity: CordonEntity = { machineID: id, by: view.cordonsOf(id), units: [...scheduled, ...stopping] };
+  const leavers = [...scheduled, ...stopping];
+  const units = context.services?.()?.opened?.explainDrain(id, leavers) ?? leavers;
+  const entity: CordonEntity = { machineID: id, by: view.cordonsOf(id), units };
   sendJson(request.response, 200, entity);
 }
 

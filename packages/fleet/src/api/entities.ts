@@ -2,8 +2,9 @@ import type { MachineId } from "@keelson/types";
 import type { UnitOption } from "@keelson/unit";
 import type { Leaver } from "../core/drain.ts";
 import type { DesiredState } from "../core/model.ts";
+import { SERVICES_METADATA } from "../core/model.ts";
 import type { Cordons, MachineEntry } from "../registry/machine-table.ts";
-import type { StateRecord, UnitRecord } from "../registry/records.ts";
+import type { HealthReport, MachineRecord, StateRecord, UnitRecord } from "../registry/records.ts";
 import type { RegistryView } from "../registry/view.ts";
 
 /** A unit in the API. Source: fleet schema/v1.json. */
@@ -17,7 +18,7 @@ export interface UnitEntity {
   readonly hiddenHash?: string;
 }
 
-export interface UnitStateEntity {
+export interface UnitStateEntity extends HealthReport {
   readonly hash: string;
   readonly machineID: string;
   readonly name: string;
@@ -26,6 +27,8 @@ export interface UnitStateEntity {
   readonly systemdSubState: string;
   /** Why the unit manager refuses to load or start the unit. */
   readonly problem?: string;
+  /** Set if `problem` is about a unit file that was to replace the loaded one. */
+  readonly refusedHash?: string;
 }
 
 export interface MachineEntity {
@@ -115,14 +118,27 @@ export function stateEntity(name: string, state: StateRecord): UnitStateEntity {
     systemdLoadState: state.loadState,
     systemdSubState: state.subState,
     problem: state.problem,
+    refusedHash: state.refusedHash,
+    health: state.health,
+    healthReason: state.healthReason,
+    lastExit: state.lastExit,
   };
+}
+
+/** Returns the metadata of a machine that its operator has set. */
+export function shownMetadata(
+  { id, metadata }: Pick<MachineRecord, "id" | "metadata">,
+  view: RegistryView,
+): Record<string, string> {
+  const { [SERVICES_METADATA]: _, ...shown } = view.metadata(id, metadata);
+  return shown;
 }
 
 export function machineEntity({ record }: MachineEntry, view: RegistryView): MachineEntity {
   const cordon = view.cordonsOf(record.id);
   return {
     id: record.id,
-    metadata: view.metadata(record.id, record.metadata),
+    metadata: shownMetadata(record, view),
     primaryIP: record.publicIp,
     name: record.name,
     ...(Object.keys(cordon).length === 0 ? {} : { cordon }),

@@ -48,9 +48,13 @@ export function sendError(response: ServerResponse, status: number, message: str
 }
 
 /** Reads a JSON body. @throws ApiError 413 or 400 */
-export async function readJson(request: IncomingMessage, complain: (problem: string) => string): Promise<unknown> {
-  const body = await readAll(request, BODY_BYTES_MAX);
-  if (body === undefined) throw new ApiError(413, `request body is larger than ${BODY_BYTES_MAX} bytes`);
+export async function readJson(
+  request: IncomingMessage,
+  complain: (problem: string) => string,
+  bytesMax: number = BODY_BYTES_MAX,
+): Promise<unknown> {
+  const body = await readAll(request, bytesMax);
+  if (body === undefined) throw new ApiError(413, `request body is larger than ${bytesMax} bytes`);
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(body);
     if (text.trim() === "") throw new SyntaxError("EOF");

@@ -1,4 +1,5 @@
 import { ApiError } from "../errors.ts";
+import type { ServiceCall } from "../services-port.ts";
 import { demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import { deleteCordon, getCordon, putCordon } from "./cordon.ts";
@@ -7,6 +8,7 @@ import { type ApiRequest, type FleetAction, sendJson } from "./http.ts";
 import { listMachines, patchMachines } from "./machines.ts";
 import { unitJournal, unitStatus } from "./owner.ts";
 import { placeUnit } from "./place.ts";
+import { serviceHandler } from "./services.ts";
 import { getState, listStates } from "./states.ts";
 import { deleteUnit, getUnit, listUnits, putUnit, whyUnit } from "./units.ts";
 import { unitVolumes } from "./volumes.ts";
@@ -14,7 +16,7 @@ import { unitVolumes } from "./volumes.ts";
 type Handler = (context: ApiContext, request: ApiRequest, name: string) => void | Promise<void>;
 
 interface Route {
-  /** `:name` stands for the name of a unit, or the id of a machine. */
+  /** `:name` stands for the name of a unit, service or secret, or the id of a machine. */
   readonly path: string;
   /** Each with the least that a client needs for it. */
   readonly methods: Readonly<Record<string, readonly [FleetAction, Handler]>>;
@@ -24,6 +26,13 @@ interface Route {
 
 const only = (methods: string) => ({ status: 405, message: `only ${methods} supported against this resource` });
 const describe: Handler = (_, { raw, response }) => sendJson(response, 200, discovery(raw.headers.host ?? "localhost"));
+
+function ofServices(path: string, calls: Readonly<Record<string, readonly [FleetAction, ServiceCall]>>): Route {
+  const methods = Object.entries(calls).map(
+    ([method, [action, call]]) => [method, [action, serviceHandler(call)]] as const,
+  );
+  return { path, methods: Object.fromEntries(methods), refusal: only(Object.keys(calls).join(" and ")) };
+}
 
 /** All calls below `/fleet/v1`. */
 export const ROUTES: readonly Route[] = [
@@ -55,6 +64,18 @@ export const ROUTES: readonly Route[] = [
   { path: "/units/:name/journal", methods: { GET: ["logs", unitJournal] }, refusal: only("GET") },
   { path: "/state", methods: { GET: ["status", listStates] }, refusal: only("GET") },
   { path: "/state/:name", methods: { GET: ["status", getState] }, refusal: only("GET") },
+  ofServices("/services", { GET: ["status", "listServices"], POST: ["unit-write", "deploy"] }),
+  ofServices("/services/:name", { GET: ["status", "getService"], DELETE: ["unit-write", "destroyService"] }),
+  ofServices("/services/:name/scale", { PUT: ["unit-run", "scale"] }),
+  ofServices("/services/:name/rollback", { POST: ["unit-run", "rollback"] }),
+  ofServices("/services/:name/restart", { POST: ["unit-run", "restart"] }),
+  ofServices("/services/:name/failure-log", { GET: ["logs", "failureLog"] }),
+  ofServices("/secrets", { GET: ["status", "listSecrets"] }),
+  ofServices("/secrets/:name", { PUT: ["unit-write", "setSecret"], DELETE: ["unit-write", "removeSecret"] }),
+  ofServices("/cluster-key", { PUT: ["unit-write", "importKey"] }),
+  ofServices("/cluster-key/export", { POST: ["unit-write", "exportKey"] }),
+  ofServices("/cluster-key/rotate", { POST: ["unit-write", "rekey"] }),
+  ofServices("/ingress", { GET: ["status", "getIngress"], PUT: ["unit-write", "setIngress"] }),
 ];
 
 const PATTERNS = ROUTES.map((one) => [new RegExp(`^${one.path.replace(":name", "([^/]+)")}$`), one] as const);

@@ -66,7 +66,7 @@ export function whyUnit({ registry }: ApiContext, { response }: ApiRequest, name
     ...(unit.why !== undefined && isSlowWhy(unit.why) ? { isSlow: true } : {}),
     machines: (explain(view.cluster(), name) ?? []).map(({ machineId: id, ...rest }) => {
       const state = view.states(name).get(id);
-      const problem = state?.hash === unit.hash ? state.problem : undefined;
+      const problem = (state?.refusedHash ?? state?.hash) === unit.hash ? state?.problem : undefined;
       return {
         id,
         ...rest,
@@ -83,6 +83,7 @@ export async function deleteUnit({ registry, writer }: ApiContext, request: ApiR
   const unit = registry.view.unit(name);
   // Only an instance can be created again without its text.
   if (unit !== undefined && templateOf(registry.view, name)?.hash !== unit.hash) demand(request, "unit-write");
+  refuseReplica(unit?.requirements.service, name);
   if (!(await writer.destroyUnit(name))) throw new ApiError(404, "unit does not exist");
   sendJson(request.response, 204);
 }
@@ -115,6 +116,7 @@ export async function putUnit(context: ApiContext, request: ApiRequest, name: st
       checkOptions(options);
       checkRequirements(parseRequirements(options, info).requirements);
     });
+    refuseReplica(unit?.requirements.service ?? parseRequirements(options, info).requirements.service, name);
     await writer.putUnit(name, options, desiredState);
     sendJson(request.response, 201);
     return;
@@ -142,6 +144,14 @@ function allowedText(
   if (template !== undefined && isTextOf(template, options)) return template.options;
   if (options.length > 0 || unit === undefined) demand(request, "unit-write");
   return options;
+}
+
+function refuseReplica(service: string | undefined, name: string): void {
+  if (service !== undefined)
+    throw new ApiError(
+      409,
+      `${name} is a replica of the service ${service}: use fleetctl deploy, scale or destroy ${service}`,
+    );
 }
 
 interface UnitBody {

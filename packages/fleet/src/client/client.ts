@@ -38,7 +38,7 @@ export interface FleetClientOptions {
   readonly keepAlive?: boolean;
 }
 
-type Method = "GET" | "PUT" | "DELETE";
+type Method = "GET" | "PUT" | "POST" | "DELETE";
 /** `host` differs from that of the URL for a link-local address, which has its interface. */
 type Target = { readonly socketPath: string } | { readonly base: URL; readonly host: string };
 
@@ -154,6 +154,11 @@ export class FleetClient {
     } finally {
       response.body.destroy();
     }
+  }
+
+  /** Makes any call, and returns the JSON of its response. `path` is that below `/fleet/v1/`. */
+  call(method: Method, path: string, body?: unknown): Promise<unknown> {
+    return this.#json(method, path, body);
   }
 
   async #list<T>(path: string, field: string, filter: Readonly<Record<string, string>>): Promise<T[]> {

@@ -2,8 +2,9 @@ import { assert, type MachineId, type UnitName } from "@keelson/types";
 import { metadataMatches } from "@keelson/unit";
 import type { Group } from "./group.ts";
 import { firstOf } from "./links.ts";
-import { type ClusterView, compareText, type Job } from "./model.ts";
+import { type ClusterView, compareText, type Job, SERVICES_METADATA } from "./model.ts";
 import { describeHome, Homes } from "./pins.ts";
+import { portRefusal } from "./ports.ts";
 import type { Relations } from "./relations.ts";
 import { Slot } from "./slot.ts";
 import type { Steps } from "./steps.ts";
@@ -76,6 +77,8 @@ export class Board {
     if (lost !== undefined) return `required peer Unit(${lost}) is not scheduled locally`;
     const enemy = this.conflictOn(job.name, slot);
     if (enemy !== undefined) return `found conflict with locally-scheduled Unit(${enemy})`;
+    const port = portRefusal(job, slot, this.relations);
+    if (port !== undefined) return port;
     const foe = this.#enemyAmongPeers(job);
     if (foe !== undefined) return `unresolvable requirements: Unit(${job.name}) conflicts with its peer Unit(${foe})`;
     const replacer = this.replacerOn(job.name, slot);
@@ -107,6 +110,7 @@ export class Board {
       slot.machine.cordon !== undefined ||
       this.machineRefusal(job, slot) !== undefined ||
       this.homeRefusal(job, slot) !== undefined ||
+      portRefusal(job, slot, this.relations) !== undefined ||
       slot.conflicts.hasOneAgainst(job.name) ||
       slot.conflicts.hasTargetOf(job.name) ||
       slot.replaces.hasOneAgainst(job.name)
@@ -119,6 +123,8 @@ export class Board {
     if (machineId !== undefined && machineId !== machine.id && machineId !== machine.id.slice(0, 8)) {
       return `agent ID ${JSON.stringify(machine.id)} does not match required ${JSON.stringify(machineId)}`;
     }
+    if (job.requirements.service !== undefined && machine.metadata[SERVICES_METADATA] === undefined)
+      return "its fleetd is too old for services";
     if (machineMetadata.size > 0 && !metadataMatches(machineMetadata, machine.metadata)) {
       return "local Machine metadata insufficient";
     }

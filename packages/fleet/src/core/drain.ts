@@ -1,4 +1,5 @@
 import type { MachineId, UnitName } from "@keelson/types";
+import type { Requirements } from "@keelson/unit";
 import type { Board } from "./board.ts";
 import { byAge, type Cause, type ClusterView, type Job } from "./model.ts";
 import { Homes } from "./pins.ts";
@@ -11,6 +12,8 @@ interface Service {
   readonly jobs: Job[];
   up: number;
 }
+
+const isAvailable = (job: Job): boolean => job.isUp === true && job.isUnhealthy !== true;
 
 /** Counts the units that are up against their MinAvailable=. */
 class Budgets {
@@ -26,7 +29,7 @@ class Budgets {
 
   /** Returns the budget that these units would break if they stopped together. */
   blocker(leaving: readonly Job[]): string | undefined {
-    const up = leaving.filter((job) => job.isUp === true);
+    const up = leaving.filter(isAvailable);
     for (const [service, { length }] of Map.groupBy(up, (job) => this.#serviceOf(job))) {
       const min = minimumOf(service);
       if (service.up - length < min)
@@ -36,7 +39,7 @@ class Budgets {
   }
 
   spend(leaving: readonly Job[]): void {
-    for (const job of leaving) if (job.isUp === true) this.#serviceOf(job).up--;
+    for (const job of leaving) if (isAvailable(job)) this.#serviceOf(job).up--;
   }
 
   hasOne(job: Job): boolean {
@@ -62,15 +65,22 @@ function groupsOf(here: readonly Job[], { peers }: Relations): Job[][] {
   return [...Map.groupBy(here.toSorted(byAge), ({ name }) => peers.component(name)).values()];
 }
 
+/** Reports whether a unit is a replica that can run on another machine. */
+export function isMovableReplica({ service, volumes, machineId }: Requirements): boolean {
+  return service !== undefined && volumes === undefined && machineId === undefined;
+}
+
 /** Takes units off machines that are being drained, as far as their budgets allow. Global units stay. */
 export function dropDrained(board: Board, evictions: Map<UnitName, Cause>): void {
   const { singles } = board.relations;
   const slots = [...board.slots.values()].filter(({ machine, units }) => machine.cordon === "drain" && units.size > 0);
   if (slots.length === 0) return;
-  const budgets = new Budgets(singles.values(), (job) => job.isUp === true && board.slotOf(job.name) !== undefined);
+  const budgets = new Budgets(singles.values(), (job) => isAvailable(job) && board.slotOf(job.name) !== undefined);
   for (const { machine, units } of slots) {
     const here = [...units].flatMap((name) => singles.get(name) ?? []);
     for (const group of groupsOf(here, board.relations)) {
+      // The deployment controller evicts these, once a surge replica is ready.
+      if (group.some(({ requirements }) => isMovableReplica(requirements))) continue;
       if (budgets.blocker(group) !== undefined) continue;
       budgets.spend(group);
       for (const { name } of group) {
@@ -96,7 +106,7 @@ export interface Leaver {
 export function leaversOf(view: ClusterView, machineId: MachineId): Leaver[] {
   const relations = finish(Relations.of(view.jobs));
   const jobs = [...relations.singles.values()];
-  const budgets = new Budgets(jobs, (job) => job.isUp === true);
+  const budgets = new Budgets(jobs, isAvailable);
   const homes = new Homes(view, relations);
   const here = jobs.filter(({ target }) => target === machineId);
   return groupsOf(here, relations).flatMap((group) => {
@@ -104,7 +114,7 @@ export function leaversOf(view: ClusterView, machineId: MachineId): Leaver[] {
     return group.map((job) => ({
       name: job.name,
       isUp: job.isUp === true,
-      hasBudget: budgets.hasOne(job),
+      hasBudget: job.requirements.service !== undefined || budgets.hasOne(job),
       ...(blocker === undefined ? {} : { blocker }),
       ...(homes.of(job) === undefined ? {} : { isPinned: true as const }),
     }));

@@ -18,10 +18,15 @@ export interface Job {
   readonly target?: MachineId;
   /** Whether it is started, and active on its machine. */
   readonly isUp?: boolean;
+  /** Whether it is up but fails its health checks, so that it does not count for a budget. */
+  readonly isUnhealthy?: boolean;
 }
 
 /** `cordon`: the machine gets no further units. `drain`: its units also leave. */
 export type Cordon = "cordon" | "drain";
+
+/** Metadata of machines that can run services. Each replica requires it, so engines of earlier releases place replicas correctly. */
+export const SERVICES_METADATA = "fleet.services";
 
 /** A live machine: its key is in the store. */
 export interface Machine {

@@ -16,7 +16,7 @@ export const describeHome = ({ machineId, volume }: Home): string => `volume ${v
 /**
  * Knows the machines that have the local volumes of units. A unit with such volumes runs:
  *
- * 1. where it is scheduled;
+ * 1. where it is scheduled, unless it is a replica with a pin: an engine of an earlier release may have moved it;
  * 2. else where its pin is, which is where it was scheduled last;
  * 3. else, unless it has `MachineID=`, where another unit has one of its volumes. Units in `Conflicts=` have copies of their own.
  *
@@ -71,6 +71,8 @@ export class Homes {
     if (job.requirements.isPinned === false) return stored === undefined ? undefined : null;
     const volumes = this.volumesOf(job);
     if (volumes.length === 0) return undefined;
+    if (job.requirements.service !== undefined && (this.#own(job)?.machineId ?? machineId) !== machineId)
+      return undefined;
     // Volumes of earlier unit files stay on the machine.
     const old = stored?.machineId === machineId ? stored : { volumes: [], created: [] };
     const isUp = job.isUp === true && job.target === machineId;
@@ -82,9 +84,10 @@ export class Homes {
     const volumes = this.volumesOf(job);
     const [first] = volumes;
     if (first === undefined) return undefined;
-    if (job.target !== undefined) return { machineId: job.target, volume: first };
     const pin = this.#pins.get(job.name);
     const own = volumes.find((path) => pin?.volumes.includes(path));
+    const hasPinFirst = own !== undefined && job.requirements.service !== undefined;
+    if (job.target !== undefined && !hasPinFirst) return { machineId: job.target, volume: first };
     if (pin !== undefined && own !== undefined) return { machineId: pin.machineId, volume: own };
     if (job.requirements.machineId !== undefined) return undefined;
     for (const volume of volumes) {

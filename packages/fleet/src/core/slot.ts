@@ -1,6 +1,6 @@
 import type { UnitName } from "@keelson/types";
 import { Presence } from "./links.ts";
-import type { Machine } from "./model.ts";
+import type { Job, Machine } from "./model.ts";
 import type { Relations } from "./relations.ts";
 
 /** A machine and the units on it. */
@@ -12,9 +12,14 @@ export class Slot {
   readonly globals = new Set<UnitName>();
   readonly conflicts: Presence;
   readonly replaces: Presence;
+  /** The ordinary units here that occupy ports. */
+  readonly portUsers = new Set<Job>();
+  readonly #replicas = new Map<string, number>();
+  readonly #jobs: Relations["singles"];
 
   constructor(machine: Machine, relations: Relations) {
     this.machine = machine;
+    this.#jobs = relations.singles;
     this.conflicts = new Presence(relations.conflicts);
     this.replaces = new Presence(relations.replaces);
   }
@@ -30,14 +35,31 @@ export class Slot {
 
   add(name: UnitName): void {
     this.units.add(name);
+    this.#count(name, 1);
     this.conflicts.add(name);
     this.replaces.add(name);
   }
 
   remove(name: UnitName): void {
     this.units.delete(name);
+    this.#count(name, -1);
     this.conflicts.remove(name);
     this.replaces.remove(name);
+  }
+
+  /** Returns the number of a service's replicas here, without the surge replica, which will leave. */
+  replicasOf(service: string | undefined): number {
+    return service === undefined ? 0 : (this.#replicas.get(service) ?? 0);
+  }
+
+  #count(name: UnitName, change: 1 | -1): void {
+    const job = this.#jobs.get(name);
+    if (job === undefined) return;
+    const { service, ports } = job.requirements;
+    if (service !== undefined && name !== `${service}@0.service`)
+      this.#replicas.set(service, this.replicasOf(service) + change);
+    if (change === -1) this.portUsers.delete(job);
+    else if (ports !== undefined) this.portUsers.add(job);
   }
 
   addGlobal(name: UnitName): void {

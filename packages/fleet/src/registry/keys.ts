@@ -3,6 +3,9 @@ import type { MachineId, UnitName } from "@keelson/types";
 /** Default prefix of fleet's keys. Source: fleet registry/registry.go, DefaultKeyPrefix. */
 export const DEFAULT_KEY_PREFIX = "/_coreos.com/fleet/";
 
+/** Stands for the unit in the key `states/<n>/<machine>` of a machine's proxy. It is no unit name, and earlier releases ignore the value. */
+export const PROXY_STATE = "proxy";
+
 /** The names of fleet's keys below a prefix; README.md lists them. Source: fleet's package `registry`. */
 export class Keys {
   /** Always ends in `/`. */

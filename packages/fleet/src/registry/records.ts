@@ -45,8 +45,25 @@ export interface MachineRecord {
   readonly name?: string;
 }
 
+const HEALTHS = ["starting", "healthy", "unhealthy", "draining"] as const;
+/** Result of a unit's health checks. A replica is ready, and receives traffic, while it is `healthy`. */
+export type Health = (typeof HEALTHS)[number];
+
+/** The part of a state that health checks add. */
+export interface HealthReport {
+  /** Undefined for a unit without checks. */
+  readonly health?: Health;
+  /** Why the last check failed, or what a replica waits for. */
+  readonly healthReason?: string;
+  /** How a replica exited last. Cleared once it has been ready for a while. */
+  readonly lastExit?: string;
+}
+
+/** Returns the revision of the last change of a unit's file or machine. */
+export const lastChangeOf = (unit: UnitRecord): Revision => Math.max(unit.modRevision, unit.targetRevision);
+
 /** Value of `states/<n>/<machine>`: state of a unit in the unit manager of a machine. */
-export interface StateRecord {
+export interface StateRecord extends HealthReport {
   readonly loadState: string;
   readonly activeState: string;
   readonly subState: string;
@@ -56,6 +73,10 @@ export interface StateRecord {
   readonly isLaunched: boolean;
   /** Why the unit manager refuses to load or start the unit. */
   readonly problem?: string;
+  /** Set if `problem` is about another unit file than `hash`, which therefore has not been replaced. */
+  readonly refusedHash?: string;
+  /** The {@link lastChangeOf} a replica that its agent has carried out, like `observedGeneration` in Kubernetes. */
+  readonly observedRevision?: Revision;
 }
 
 /** End of a `job/<n>/why` of a unit that takes the engine long to place. Engines and APIs of all versions write and read it. */
@@ -135,7 +156,12 @@ export function formatState(state: StateRecord): string {
     machineState: { ID: state.machineId },
     unitHash: state.hash,
     launched: state.isLaunched,
-    ...(state.problem === undefined ? {} : { problem: state.problem }),
+    problem: state.problem,
+    refusedHash: state.refusedHash,
+    health: state.health,
+    healthReason: state.healthReason,
+    lastExit: state.lastExit,
+    observedRevision: state.observedRevision,
   });
 }
 
@@ -150,7 +176,12 @@ export function parseState(text: string): StateRecord | undefined {
     machineId: machine["ID"],
     hash: textOf(json["unitHash"]),
     isLaunched: json["launched"] === true,
-    ...(typeof json["problem"] === "string" ? { problem: json["problem"] } : {}),
+    problem: textOf(json["problem"]) || undefined,
+    refusedHash: textOf(json["refusedHash"]) || undefined,
+    health: HEALTHS.find((health) => health === json["health"]),
+    healthReason: textOf(json["healthReason"]) || undefined,
+    lastExit: textOf(json["lastExit"]) || undefined,
+    observedRevision: Number(json["observedRevision"]) || undefined,
   };
 }
 

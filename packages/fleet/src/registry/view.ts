@@ -1,8 +1,10 @@
 import type { Entry } from "@keelson/coordination";
 import type { MachineId, Revision, UnitName } from "@keelson/types";
+import { parseJsonObject } from "@keelson/types";
 import { isUnitName, parseRequirements, parseUnitName } from "@keelson/unit";
 import type { ClusterView, Job, Machine, Pin } from "../core/model.ts";
 import type { Keys } from "./keys.ts";
+import { PROXY_STATE } from "./keys.ts";
 import { type Cordons, type MachineEntry, MachineTable } from "./machine-table.ts";
 import {
   type MachineRecord,
@@ -18,7 +20,7 @@ import { StateTable, type UnitState } from "./state-table.ts";
 import { UnitFiles } from "./unit-files.ts";
 import { UnitPlaces } from "./unit-places.ts";
 
-/** Part of the view that a change affects. `schedule`: the input of the scheduler; `states`: the states of units on machines. */
+/** Part of the view that a change affects. `schedule`: the input of the scheduler; `states`: the states of units on machines, and the records of services. */
 export type Topic = "schedule" | "states";
 
 interface Parts {
@@ -39,6 +41,8 @@ export class RegistryView {
   readonly #places = new UnitPlaces();
   readonly #pins = new Map<UnitName, Pin>();
   readonly #pinRevisions = new Map<UnitName, Revision>();
+  readonly #serviceEntries = new Map<string, Map<string, Entry>>();
+  readonly #engines = new Map<string, MachineId>();
   readonly #unitNames = new SortedKeys();
 
   constructor(keys: Keys) {
@@ -147,6 +151,25 @@ export class RegistryView {
     return this.#machines.metadata(id, announced);
   }
 
+  /** Whether the cluster has ever had a service, a secret or settings for them. */
+  get hasServices(): boolean {
+    return this.#serviceEntries.size > 0;
+  }
+
+  /** Returns the keys `services/<kind>/<name>` by name, or for {@link PROXY_STATE} the states of proxies by machine. `@keelson/services` parses them. */
+  serviceEntries(kind: string): ReadonlyMap<string, Entry> {
+    return this.#serviceEntries.get(kind) ?? new Map();
+  }
+
+  /** Returns the machines whose engines take part in the election. */
+  engines(): MachineId[] {
+    return [...this.#engines.values()];
+  }
+
+  pin(name: UnitName): Pin | undefined {
+    return this.#pins.get(name);
+  }
+
   /** Returns the mod revisions of the pins, by unit. */
   pinRevisions(): ReadonlyMap<UnitName, Revision> {
     return new Map(this.#pinRevisions);
@@ -154,7 +177,10 @@ export class RegistryView {
 
   /** Returns the volumes of a unit with which it, or another unit, has been active on a machine. */
   createdVolumes(name: UnitName, machine: MachineId): string[] {
+    // An engine of an earlier release knows no pins, and may have moved a replica away from its volumes.
+    const own = this.#units.get(name)?.requirements.service === undefined ? undefined : this.#pins.get(name);
     const isCreated = (path: string) =>
+      own?.created.includes(path) === true ||
       this.#pins.values().some((pin) => pin.machineId === machine && pin.created.includes(path));
     return this.#units.get(name)?.requirements.volumes?.filter(isCreated) ?? [];
   }
@@ -181,13 +207,17 @@ export class RegistryView {
 
   #clusterOf(units: Iterable<UnitRecord>, machines: readonly MachineRecord[]): ClusterView {
     const jobs: Job[] = [];
-    for (const unit of units) jobs.push(this.#isUp(unit) ? { ...jobOf(unit), isUp: true } : jobOf(unit));
+    for (const unit of units) jobs.push(this.#jobWithState(unit));
     return { jobs, machines: machines.map((machine) => this.#machineOf(machine)) };
   }
 
-  #isUp({ name, hash, desired, target }: UnitRecord): boolean {
+  #jobWithState(unit: UnitRecord): Job {
+    const { name, hash, desired, target, requirements } = unit;
     const state = desired === "launched" && target !== undefined ? this.#states.of(name).get(target) : undefined;
-    return state?.hash === hash && (state.activeState === "active" || state.activeState === "reloading");
+    if (state?.hash !== hash || (state.activeState !== "active" && state.activeState !== "reloading"))
+      return jobOf(unit);
+    const isUnhealthy = requirements.service === undefined ? state.health === "unhealthy" : state.health !== "healthy";
+    return { ...jobOf(unit), isUp: true, isUnhealthy };
   }
 
   #machineOf({ id, metadata }: MachineRecord): Machine {
@@ -197,7 +227,8 @@ export class RegistryView {
   }
 
   clear(): void {
-    for (const part of [this.#parts, this.#units, this.#unitNames, this.#files]) part.clear();
+    for (const part of [this.#parts, this.#units, this.#unitNames, this.#files, this.#serviceEntries, this.#engines])
+      part.clear();
     for (const part of [this.#states, this.#machines, this.#places, this.#pins, this.#pinRevisions]) part.clear();
   }
 
@@ -208,6 +239,16 @@ export class RegistryView {
     if (kind === "job" && leaf !== undefined) return this.#applyJob(name, leaf, entry);
     if (kind === "unit" && leaf === undefined) return this.#applyBlob(name, entry);
     if (kind === "pins" && leaf === undefined) return this.#applyPin(name, entry);
+    if ((kind === "services" || (kind === "states" && name === PROXY_STATE)) && leaf !== undefined) {
+      const entries = this.#serviceEntries.getOrInsertComputed(name, () => new Map());
+      if (entry === undefined) entries.delete(leaf);
+      else entries.set(leaf, entry);
+      return "states";
+    }
+    if (key.startsWith(this.#keys.engineElection)) {
+      if (entry === undefined) this.#engines.delete(key);
+      else this.#engines.set(key, String(parseJsonObject(entry.value)?.["MachineID"]));
+    }
     if (kind === "states" && leaf !== undefined) {
       const state = entry === undefined ? undefined : parseState(entry.value);
       // A worker can write only keys with its own id, and must not report for another machine by their value.

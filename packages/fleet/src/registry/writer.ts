@@ -3,13 +3,25 @@ import type { MachineId, UnitName } from "@keelson/types";
 import { formatOptions, hashOptions, type UnitOption } from "@keelson/unit";
 import type { Cordon, DesiredState, Pin } from "../core/model.ts";
 import { ContentionError } from "../errors.ts";
+import type { Keys } from "./keys.ts";
 import type { CordonOwner } from "./machine-table.ts";
 import { formatJobObject, formatPin, formatUnitBlob, type UnitRecord } from "./records.ts";
 import type { Registry } from "./registry.ts";
 
 const TRIES_MAX = 8;
 
-type Attempt<T> =
+/** Returns the writes that give a unit its unit file. */
+export function unitFileWrites(keys: Keys, name: UnitName, options: readonly UnitOption[]): Write[] {
+  const hash = hashOptions(options);
+  return [
+    // Written even if it exists: the new revision refuses a concurrent transaction that deletes the file as unused.
+    { type: "put", key: keys.unit(hash), value: formatUnitBlob(formatOptions(options)) },
+    { type: "put", key: keys.jobObject(name), value: formatJobObject({ name, hash }) },
+  ];
+}
+
+/** A result without a write, or a transaction with its result. */
+export type Attempt<T> =
   | { readonly done: T }
   | { readonly conditions: Condition[]; readonly writes: Write[]; readonly then: T };
 
@@ -28,14 +40,10 @@ export class RegistryWriter {
   putUnit(name: UnitName, options: readonly UnitOption[], desired: DesiredState | undefined): Promise<void> {
     const hash = hashOptions(options);
     const { keys, view } = this.#registry;
-    return this.#attempt(() => {
+    return this.attempt(() => {
       const unit = view.unit(name);
       const conditions: Condition[] = [{ key: keys.jobObject(name), modRevision: unit?.modRevision ?? 0 }];
-      // Written even if it exists: the new revision refuses a concurrent transaction that deletes the file as unused.
-      const writes: Write[] = [
-        { type: "put", key: keys.unit(hash), value: formatUnitBlob(formatOptions(options)) },
-        { type: "put", key: keys.jobObject(name), value: formatJobObject({ name, hash }) },
-      ];
+      const writes = unitFileWrites(keys, name, options);
       const state = desired ?? (unit === undefined ? "inactive" : undefined);
       if (state !== undefined) writes.push({ type: "put", key: keys.targetState(name), value: state });
       if (unit !== undefined && unit.hash !== hash) this.#release(unit, conditions, writes);
@@ -46,7 +54,7 @@ export class RegistryWriter {
   /** Changes the desired state of a unit. Returns false when there is no such unit. */
   setDesired(name: UnitName, desired: DesiredState): Promise<boolean> {
     const { keys, view } = this.#registry;
-    return this.#attempt<boolean>(() => {
+    return this.attempt<boolean>(() => {
       const unit = view.unit(name);
       if (unit === undefined) return { done: false };
       return {
@@ -69,7 +77,7 @@ export class RegistryWriter {
     pins: ReadonlyMap<UnitName, Pin> = new Map(),
   ): Promise<boolean> {
     const { keys, view } = this.#registry;
-    return this.#attempt<boolean>(() => {
+    return this.attempt<boolean>(() => {
       const unit = view.unit(name);
       if (unit?.desired !== "inactive" || unit.target !== undefined) return { done: false };
       return {
@@ -90,7 +98,7 @@ export class RegistryWriter {
   /** Destroys a unit, and its unit file when no other unit uses it. Returns false when there is no such unit. */
   destroyUnit(name: UnitName): Promise<boolean> {
     const { keys, view } = this.#registry;
-    return this.#attempt<boolean>(() => {
+    return this.attempt<boolean>(() => {
       const unit = view.unit(name);
       if (unit === undefined) return { done: false };
       const conditions: Condition[] = [{ key: keys.jobObject(name), modRevision: unit.modRevision }];
@@ -103,7 +111,7 @@ export class RegistryWriter {
   /** Sets metadata of machines, which need not be registered. An empty value hides an announced one. */
   async setMetadata(changes: readonly { machineId: MachineId; key: string; value: string }[]): Promise<void> {
     for (const { machineId, key, value } of changes) {
-      await this.#attempt(() => ({
+      await this.attempt(() => ({
         conditions: [],
         writes: [{ type: "put", key: this.#registry.keys.machineMetadata(machineId, key), value }],
         then: undefined,
@@ -115,7 +123,7 @@ export class RegistryWriter {
   setCordon(machineId: MachineId, owner: CordonOwner, cordon: Cordon | undefined): Promise<void> {
     const key = this.#registry.keys.machineCordon(machineId, owner);
     const write: Write = cordon === undefined ? { type: "delete", key } : { type: "put", key, value: cordon };
-    return this.#attempt(() => ({ conditions: [], writes: [write], then: undefined }));
+    return this.attempt(() => ({ conditions: [], writes: [write], then: undefined }));
   }
 
   #release(unit: UnitRecord, conditions: Condition[], writes: Write[]): void {
@@ -125,13 +133,14 @@ export class RegistryWriter {
     writes.push({ type: "delete", key: keys.unit(unit.hash) });
   }
 
-  async #attempt<T>(prepare: () => Attempt<T>): Promise<T> {
+  /** Commits a transaction, and prepares it again while its conditions fail. @throws ContentionError */
+  async attempt<T>(prepare: () => Attempt<T> | Promise<Attempt<T>>): Promise<T> {
     for (let tries = 0; tries < TRIES_MAX; tries++) {
-      const attempt = prepare();
+      const attempt = await prepare();
       if ("done" in attempt) return attempt.done;
       const { isCommitted, revision } = await this.#registry.store.commit(attempt.conditions, attempt.writes);
       if (isCommitted) {
-        if (!(await this.#registry.waitFor(revision, 1_000))) await this.#registry.sync();
+        if (attempt.writes.length > 0 && !(await this.#registry.waitFor(revision, 1_000))) await this.#registry.sync();
         return attempt.then;
       }
       await this.#registry.sync();

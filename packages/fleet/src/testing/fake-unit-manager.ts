@@ -34,6 +34,7 @@ export class FakeUnitManager implements UnitManager {
   readonly #listeners = new Set<(status: UnitStatus) => void>();
   readonly #clock: Clock;
   #nextPid = 100;
+  #invocations = 99;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -72,7 +73,7 @@ export class FakeUnitManager implements UnitManager {
     if (unit.content.includes("ExecStart=dependency")) return "dependency";
     if (this.queueMs > 0) await this.#pause(this.queueMs);
     unit.activeState = "activating";
-    unit.invocation = this.#nextPid;
+    unit.invocation = ++this.#invocations;
     this.#notify(name);
     if (unit.content.includes("ExecStart=hang")) {
       await new Promise((_, reject) => {

@@ -9,6 +9,7 @@ import { Engine } from "../engine/engine.ts";
 import type { Metrics } from "../metrics.ts";
 import { Registry } from "../registry/registry.ts";
 import { RegistryWriter } from "../registry/writer.ts";
+import { LazyServices, type OpenServices } from "../services-port.ts";
 import { BusyClock } from "./busy-clock.ts";
 import { FakeUnitManager } from "./fake-unit-manager.ts";
 
@@ -24,6 +25,7 @@ export interface SimMachineOptions {
   readonly unitsPerCommit?: number;
   /** One-way delay to the store; each call returns another one. Default 1 ms. */
   readonly latencyMs?: () => number;
+  readonly openServices?: OpenServices;
 }
 
 /** fleetd on a simulated machine: engine and agent on one registry. The unit manager outlives it. */
@@ -39,6 +41,7 @@ export class SimMachine {
   readonly #memory: MemoryAgentMemory;
   #stop = new AbortController();
   #isUp = true;
+  #services: LazyServices | undefined;
   #runs: Promise<unknown> = Promise.resolve();
 
   constructor(fleet: SimFleet, id: string, options: SimMachineOptions) {
@@ -110,7 +113,20 @@ export class SimMachine {
     const registry = new Registry({ store, clock, random, logger });
     const { id, manager } = this;
     const machine = { id, publicIp: `10.0.0.${this.#fleet.machines.length + 1}`, metadata };
-    const agent = new Agent({ store, registry, manager, memory: this.#memory, clock, random, logger, machine });
+    const { openServices, hasEngine = true } = this.#options;
+    const context = {
+      registry,
+      manager,
+      clock,
+      random,
+      logger,
+      machineId: id,
+      hasEngine,
+      ttlMs: 4_000,
+      signal: this.#stop.signal,
+    };
+    this.#services = openServices && new LazyServices(registry, () => openServices({ ...context, agent }));
+    const agent: Agent = new Agent({ ...context, store, memory: this.#memory, machine, hooks: this.#services });
     const engine = new Engine({
       store,
       registry,
@@ -128,6 +144,7 @@ export class SimMachine {
     const { signal } = this.#stop;
     const parts = [this.registry.run(signal), this.agent.run(signal)];
     if (this.#options.hasEngine ?? true) parts.push(this.engine.run(signal));
+    if (this.#services !== undefined) parts.push(this.#services.run(signal));
     this.#runs = Promise.all(parts);
     this.#runs.catch((error: unknown) => this.#fleet.failures.push(error));
   }
@@ -141,16 +158,16 @@ export class SimFleet implements AsyncDisposable {
   readonly machines: SimMachine[] = [];
   /** Errors that a part of fleet has thrown. There must not be any. */
   readonly failures: unknown[] = [];
-  readonly #registry: Registry;
+  readonly registry: Registry;
   readonly writer: RegistryWriter;
   readonly #stop = new AbortController();
 
   constructor(random: Random = new Prng(1)) {
     this.random = random;
     const store = new MemoryStore(this.etcd, { latencyMs: 1 });
-    this.#registry = new Registry({ store, clock: this.clock, random, logger: silentLogger });
-    this.writer = new RegistryWriter(this.#registry);
-    this.#registry.run(this.#stop.signal).catch((error: unknown) => this.failures.push(error));
+    this.registry = new Registry({ store, clock: this.clock, random, logger: silentLogger });
+    this.writer = new RegistryWriter(this.registry);
+    this.registry.run(this.#stop.signal).catch((error: unknown) => this.failures.push(error));
   }
 
   /** Adds a machine and starts it. */

@@ -60,11 +60,15 @@ export interface Work {
 
 /** What takes time. A unit has one at a time, and each ends with one {@link Answer}. */
 export type Operation =
+  /** Fetches what a unit file needs to start. An earlier version keeps running meanwhile, and also if this fails. */
+  | { readonly do: "prepare"; readonly raw: string }
   /** Finds the running units that systemd will stop together with this one. */
   | { readonly do: "find-dependents" }
   | { readonly do: "stop" }
   | { readonly do: "unload" }
   | { readonly do: "load"; readonly raw: string }
+  /** Writes the files of a replica. Not part of `start`: after a crash meanwhile, the unit must count as not started. */
+  | { readonly do: "install"; readonly raw: string }
   /**
    * Waits until none of these units is being replaced or loaded. A start job would otherwise cancel their stop, or be refused because they are
    * missing.

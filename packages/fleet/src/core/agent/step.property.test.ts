@@ -114,6 +114,9 @@ class Machine {
             stopped.hasEnded = true;
         }
         break;
+      case "prepare":
+      case "install":
+        return { type: "done" };
       case "find-dependents": {
         const isUp = (other: Name) => this.#operations.get(other)?.do === "start" || isRunning(this.#statusOf(other));
         this.#missed.set(

@@ -113,8 +113,8 @@ function plan(unit: Unit): Step {
   const { wanted, refusal } = unit;
   const task = planUnit(wanted, unit.loaded, isLaunched(unit));
   if (task === undefined) {
-    // The refusal of a start no longer matters when the unit should not run.
-    const isOver = refusal !== undefined && wanted?.state !== "launched";
+    // The refusal of a start no longer matters when that unit file should not run.
+    const isOver = refusal !== undefined && (wanted?.state !== "launched" || refusal.hash !== wanted.hash);
     const isChanged = isOver || unit.failures > 0;
     const settled = isChanged ? { ...unit, failures: 0, refusal: isOver ? undefined : refusal } : unit;
     // Dependents are left only if the answer to the start was lost.
@@ -123,8 +123,9 @@ function plan(unit: Unit): Step {
   }
   const next = task.steps.flatMap((step): PlannedOperation[] => {
     if (step === "stop" && wanted !== undefined) return ["find-dependents", "stop"];
-    return step === "start" ? ["await", "start"] : [step];
+    return step === "start" ? ["install", "await", "start"] : [step];
   });
+  if (next.includes("load") && next.includes("start")) next.unshift("prepare");
   const begun = proceed(unit, { target: wanted, next, isInterrupted: false });
   return { ...begun, effects: [{ do: "log", ...task }, ...begun.effects] };
 }
@@ -142,7 +143,7 @@ function proceed(unit: Unit, work: Omit<Work, "now">, effects: readonly Effect[]
 
 function operationOf(name: PlannedOperation, unit: UnitName, target: WantedUnit | undefined): Operation {
   const raw = target?.raw ?? "";
-  if (name === "load" || name === "start") return { do: name, raw };
+  if (name === "prepare" || name === "load" || name === "install" || name === "start") return { do: name, raw };
   if (name === "await") return { do: name, units: unitsIn({ name: unit, raw }, REQUIREMENTS) };
   return { do: name };
 }
@@ -186,6 +187,8 @@ function finishOperation(unit: Unit, work: Work, answer: Answer): Step {
     }
     case "pause":
       return finish(unit, [{ do: "list" }]);
+    case "prepare":
+    case "install":
     case "await":
     case "find-dependents":
     case "start":

@@ -1,0 +1,13 @@
+// For `@keelson/services` and fleetd. These names may change with the code that uses them.
+export type { UnitHooks } from "./agent/hooks.ts";
+export { containerHealth } from "./agent/state.ts";
+export { shownMetadata } from "./api/entities.ts";
+export { requireJson } from "./api/http.ts";
+export { isMovableReplica, type Leaver } from "./core/drain.ts";
+export { SERVICES_METADATA } from "./core/model.ts";
+export { PROXY_STATE } from "./registry/keys.ts";
+export { formatPin, type Health, type HealthReport, lastChangeOf } from "./registry/records.ts";
+export { unitFileWrites } from "./registry/writer.ts";
+export { removeServices } from "./remove-services.ts";
+export type { OpenServices, ServiceCall, Services, ServicesContext } from "./services-port.ts";
+export { Signal } from "./time.ts";

@@ -1,0 +1,118 @@
+import type { Clock, Logger, MachineId, Random, UnitName } from "@keelson/types";
+import type { UnitFile, UnitManager, UnitStatus } from "@keelson/unit";
+import type { Agent } from "./agent/agent.ts";
+import type { UnitHooks } from "./agent/hooks.ts";
+import type { ApiRequest } from "./api/http.ts";
+import type { Leaver } from "./core/drain.ts";
+import type { HealthReport } from "./registry/records.ts";
+import type { Registry } from "./registry/registry.ts";
+import { aborted } from "./time.ts";
+
+/** What services need of the fleetd that runs them. */
+export interface ServicesContext {
+  readonly registry: Registry;
+  readonly manager: UnitManager;
+  readonly agent: Pick<Agent, "republish" | "publishProxyState" | "isReady">;
+  readonly machineId: MachineId;
+  readonly hasEngine: boolean;
+  readonly ttlMs: number;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Aborts when this fleetd stops. */
+  readonly signal: AbortSignal;
+}
+
+/** Calls of the API that services answer. `ROUTES` has their paths and rights. */
+export type ServiceCall =
+  | "listServices"
+  | "deploy"
+  | "getService"
+  | "destroyService"
+  | "scale"
+  | "rollback"
+  | "restart"
+  | "failureLog"
+  | "listSecrets"
+  | "setSecret"
+  | "removeSecret"
+  | "exportKey"
+  | "importKey"
+  | "rekey"
+  | "getIngress"
+  | "setIngress";
+
+/** The part of fleetd that `@keelson/services` implements. */
+export interface Services {
+  readonly hooks: Omit<UnitHooks, "loaded">;
+  run(signal: AbortSignal): Promise<void>;
+  /** Returns the body of the response. @throws ApiError */
+  call(call: ServiceCall, request: ApiRequest, name: string): Promise<unknown>;
+  /** Adds what the drain of a machine waits for, as far as services are concerned. */
+  explainDrain(machineId: MachineId, leavers: readonly Leaver[]): Leaver[];
+}
+
+export type OpenServices = (context: ServicesContext) => Promise<Services>;
+
+/** Opens the services when the cluster gets its first one, so that other clusters do not spend memory on their code. */
+export class LazyServices implements UnitHooks {
+  readonly #registry: Registry;
+  readonly #open: () => Promise<Services>;
+  readonly #requested = Promise.withResolvers<void>();
+  #opening: Promise<Services> | undefined;
+  #services: Services | undefined;
+
+  constructor(registry: Registry, open: () => Promise<Services>) {
+    this.#registry = registry;
+    this.#open = open;
+  }
+
+  /** Undefined while the cluster has no services. */
+  get opened(): Services | undefined {
+    return this.#services;
+  }
+
+  open(): Promise<Services> {
+    this.#requested.resolve();
+    this.#opening ??= this.#open().then((services) => (this.#services = services));
+    return this.#opening;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const look = () => this.#registry.view.hasServices && this.#requested.resolve();
+    using _ = this.#registry.subscribe(look);
+    look();
+    await Promise.race([this.#requested.promise, aborted(signal)]);
+    if (signal.aborted) return;
+    const services = await this.open().catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+    });
+    await services?.run(signal);
+  }
+
+  async loaded(): Promise<void> {
+    // `run` reports a failure.
+    if (this.#registry.view.hasServices) await this.open().catch(() => {});
+  }
+
+  async prepare(unit: UnitFile, signal: AbortSignal): Promise<void> {
+    await this.loaded();
+    await this.#services?.hooks.prepare(unit, signal);
+  }
+
+  async install(unit: UnitFile, signal: AbortSignal): Promise<void> {
+    await this.#services?.hooks.install(unit, signal);
+  }
+
+  async drainAnd(name: UnitName, stop: () => Promise<unknown>, signal?: AbortSignal): Promise<void> {
+    await (this.#services === undefined ? stop() : this.#services.hooks.drainAnd(name, stop, signal));
+  }
+
+  onStatus(name: UnitName, status: UnitStatus | undefined): void {
+    this.#services?.hooks.onStatus(name, status);
+  }
+
+  healthOf(name: UnitName): HealthReport | undefined {
+    return this.#services?.hooks.healthOf(name);
+  }
+}
