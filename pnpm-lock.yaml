@@ -27,6 +27,9 @@ catalogs:
     '@types/ws':
       specifier: 8.18.2
       version: 8.18.2
+    age-encryption:
+      specifier: 0.3.1
+      version: 0.3.1
     axe-core:
       specifier: 4.14.1
       version: 4.14.1
@@ -281,9 +284,24 @@ importers:
       '@keelson/fleet':
         specifier: workspace:*
         version: link:../../packages/fleet
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../../packages/host
+      '@keelson/images':
+        specifier: workspace:*
+        version: link:../../packages/images
+      '@keelson/pods':
+        specifier: workspace:*
+        version: link:../../packages/pods
       '@keelson/quadlet':
         specifier: workspace:*
         version: link:../../packages/quadlet
+      '@keelson/services':
+        specifier: workspace:*
+        version: link:../../packages/services
+      '@keelson/trust':
+        specifier: workspace:*
+        version: link:../../packages/trust
       '@keelson/types':
         specifier: workspace:*
         version: link:../../packages/types
@@ -294,12 +312,15 @@ importers:
         specifier: 'catalog:'
         version: 15.1.0
     devDependencies:
+      '@keelson/linux':
+        specifier: workspace:*
+        version: link:../../packages/linux
       '@keelson/log':
         specifier: workspace:*
         version: link:../../packages/log
-      '@keelson/pods':
+      '@keelson/proxy':
         specifier: workspace:*
-        version: link:../../packages/pods
+        version: link:../../packages/proxy
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../../packages/testkit
@@ -339,6 +360,12 @@ importers:
       '@keelson/log':
         specifier: workspace:*
         version: link:../../packages/log
+      '@keelson/proxy':
+        specifier: workspace:*
+        version: link:../../packages/proxy
+      '@keelson/services':
+        specifier: workspace:*
+        version: link:../../packages/services
       '@keelson/types':
         specifier: workspace:*
         version: link:../../packages/types
@@ -428,6 +455,12 @@ importers:
       '@keelson/oci':
         specifier: workspace:*
         version: link:../../packages/oci
+      '@keelson/proxy':
+        specifier: workspace:*
+        version: link:../../packages/proxy
+      '@keelson/services':
+        specifier: workspace:*
+        version: link:../../packages/services
       '@keelson/types':
         specifier: workspace:*
         version: link:../../packages/types
@@ -698,6 +731,9 @@ importers:
       '@keelson/ostree':
         specifier: workspace:*
         version: link:../packages/ostree
+      '@keelson/services':
+        specifier: workspace:*
+        version: link:../packages/services
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../packages/testkit
@@ -1643,6 +1679,28 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
 
+  packages/proxy:
+    dependencies:
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+    devDependencies:
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      '@keelson/tls':
+        specifier: workspace:*
+        version: link:../tls
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
   packages/quadlet:
     dependencies:
       '@keelson/cli':
@@ -1711,6 +1769,46 @@ importers:
         specifier: workspace:*
         version: link:../quadlet
     devDependencies:
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/services:
+    dependencies:
+      '@keelson/coordination':
+        specifier: workspace:*
+        version: link:../coordination
+      '@keelson/fleet':
+        specifier: workspace:*
+        version: link:../fleet
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/proxy':
+        specifier: workspace:*
+        version: link:../proxy
+      '@keelson/tls':
+        specifier: workspace:*
+        version: link:../tls
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+      '@keelson/unit':
+        specifier: workspace:*
+        version: link:../unit
+      age-encryption:
+        specifier: 'catalog:'
+        version: 0.3.1
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    devDependencies:
+      '@keelson/log':
+        specifier: workspace:*
+        version: link:../log
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../testkit
@@ -2253,6 +2351,30 @@ packages:
       '@emnapi/core': ^1.7.1 || 2.0.0-beta.2 || 2.0.0-beta.3
       '@emnapi/runtime': ^1.7.1 || 2.0.0-beta.2 || 2.0.0-beta.3
 
+  '@noble/ciphers@2.5.0':
+    resolution: {integrity: sha512-8GB6VZwFrAex77/Mu3UBHhoTKxod8lc0yXxoGyhhyp9uXDLBVE4LoIQCJyOcQInmU7s7GcT0jqa3Vm7aTu7Xww==}
+    engines: {node: '>= 20.19.0'}
+
+  '@noble/curves@2.0.1':
+    resolution: {integrity: sha512-vs1Az2OOTBiP4q0pwjW5aF0xp9n4MxVrmkFBxc6EKZc6ddYx5gaZiAsZoq0uRRXWbi3AT/sBqn05eRPtn1JCPw==}
+    engines: {node: '>= 20.19.0'}
+
+  '@noble/curves@2.5.1':
+    resolution: {integrity: sha512-1FShlPp+nntgIrpGmAShGLiF/hOJGFV7oP99Wckc1VQEXnt9NURZQqXwdAe9f/1lC3tbYs30ca3tiGI/Kg0wdQ==}
+    engines: {node: '>= 20.19.0'}
+
+  '@noble/hashes@2.0.1':
+    resolution: {integrity: sha512-XlOlEbQcE9fmuXxrVTXCTlG2nlRXa9Rj3rr5Ue/+tX+nmkgbX720YHh0VR3hBF9xDvwnb8D2shVGOwNx+ulArw==}
+    engines: {node: '>= 20.19.0'}
+
+  '@noble/hashes@2.5.1':
+    resolution: {integrity: sha512-mhnBGOEFngMqupzVZ3fN0kiDrb5SMM9mXnG3FE4FlUSR+wRlaUr1P5GGvTc7aaiZfW5ZtDwPMILuy7IyNpIE4g==}
+    engines: {node: '>= 20.19.0'}
+
+  '@noble/post-quantum@0.5.4':
+    resolution: {integrity: sha512-leww0zzIirrvwaYMPI9fj6aRIlA/c6Y0/lifQQ1YOOyHEr0MNH3yYpjXeiVG+tWdPps4XxGclFWX2INPO3Yo5w==}
+    engines: {node: '>= 20.19.0'}
+
   '@nornagon/put@0.0.8':
     resolution: {integrity: sha512-ugvXJjwF5ldtUpa7D95kruNJ41yFQDEKyF5CW4TgKJnh+W/zmlBzXXeKTyqIgwMFrkePN2JqOBqcF0M0oOunow==}
     engines: {node: '>=0.3.0'}
@@ -2774,6 +2896,9 @@ packages:
   '@rolldown/pluginutils@1.1.1':
     resolution: {integrity: sha512-glFIJDvLNDtJhT9qrMFWLPbvS+skxgt4L0K8Ei2YtnhPysAJnsI7nyxSJxKj4ADeKX0OLjC4ntRkwpLOoS3rwA==}
 
+  '@scure/base@2.4.0':
+    resolution: {integrity: sha512-thZ1TuJwFwBblOhgsjDKvvGirBxNp+wSvY/DR6tJBJOTDhdAAcHJ8Vbr2eFnqaxeca4+t0i9KBf+uHYGWwZORg==}
+
   '@shikijs/engine-oniguruma@3.23.0':
     resolution: {integrity: sha512-1nWINwKXxKKLqPibT5f4pAFLej9oZzQTsby8942OTlsJzOBZ0MWKiwzMsd+jhzu8YPCHAswGnnN1YtQfirL35g==}
 
@@ -2994,6 +3119,9 @@ packages:
   abstract-level@3.1.1:
     resolution: {integrity: sha512-CW2gKbJFTuX1feMvOrvsVMmijAOgI9kg2Ie9Dq3gOcMt/dVVoVmqNlLcEUCT13NxHFMEajcUcVBIplbyDroDiw==}
     engines: {node: '>=18'}
+
+  age-encryption@0.3.1:
+    resolution: {integrity: sha512-bYgd7lxM7tEANmb9bXf7xTFB3Qpq+JGKinVSdFh5MV+t2fJJZSTdKhWkvXTFJQGysZd+K9Dt3F+n+4DKazXlnQ==}
 
   ansi-regex@5.0.1:
     resolution: {integrity: sha512-quJQXlTSUGL2LH9SUXo8VwsY4soanhgo6LNSm84E1LBcE8s3O0wpdiRzyR9z/ZZJMlMWv37qOOb9pdJlMUEKFQ==}
@@ -3937,6 +4065,25 @@ snapshots:
       '@tybys/wasm-util': 0.10.5
     optional: true
 
+  '@noble/ciphers@2.5.0': {}
+
+  '@noble/curves@2.0.1':
+    dependencies:
+      '@noble/hashes': 2.0.1
+
+  '@noble/curves@2.5.1':
+    dependencies:
+      '@noble/hashes': 2.5.1
+
+  '@noble/hashes@2.0.1': {}
+
+  '@noble/hashes@2.5.1': {}
+
+  '@noble/post-quantum@0.5.4':
+    dependencies:
+      '@noble/curves': 2.0.1
+      '@noble/hashes': 2.0.1
+
   '@nornagon/put@0.0.8': {}
 
   '@oxc-parser/binding-android-arm-eabi@0.162.0':
@@ -4212,6 +4359,8 @@ snapshots:
 
   '@rolldown/pluginutils@1.1.1': {}
 
+  '@scure/base@2.4.0': {}
+
   '@shikijs/engine-oniguruma@3.23.0':
     dependencies:
       '@shikijs/types': 3.23.0
@@ -4369,6 +4518,14 @@ snapshots:
       level-transcoder: 1.0.1
       maybe-combine-errors: 1.0.0
       module-error: 1.0.2
+
+  age-encryption@0.3.1:
+    dependencies:
+      '@noble/ciphers': 2.5.0
+      '@noble/curves': 2.5.1
+      '@noble/hashes': 2.5.1
+      '@noble/post-quantum': 0.5.4
+      '@scure/base': 2.4.0
 
   ansi-regex@5.0.1: {}
 

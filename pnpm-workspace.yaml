@@ -28,6 +28,7 @@ catalog:
   "@grpc/grpc-js": 1.14.7
   "@types/node": ^26.0.0
   "@types/ws": 8.18.2
+  age-encryption: 0.3.1
   axe-core: 4.14.1
   classic-level: 3.0.0
   commander: 15.1.0

@@ -53,8 +53,14 @@ export const PACKAGES: readonly Package[] = [
     name: "keelson-fleet",
     programs: { fleetd: "places systemd units on the machines of a cluster" },
     files: {
-      ...unitsOfImage("fleetd.service", "fleetd.service.d/10-mtls.conf"),
-      ...ofImage("usr/lib/tmpfiles.d/keelson-trust.conf"),
+      ...unitsOfImage(
+        "fleet-dns.service",
+        "fleet-network.service",
+        "fleet-proxy.service",
+        "fleetd.service",
+        "fleetd.service.d/10-mtls.conf",
+      ),
+      ...ofImage("usr/lib/keelson/fleet-network", "usr/lib/tmpfiles.d/keelson-trust.conf"),
     },
     enabled: ["fleetd.service"],
     optional: [],

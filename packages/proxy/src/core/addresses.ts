@@ -1,0 +1,25 @@
+/** Returns an IPv4 address, or that of a subnet, as a number. */
+export function ipv4Number(text: string): number {
+  return text.split(/[./]/, 4).reduce((sum, part) => sum * 256 + Number(part), 0);
+}
+
+/** Returns the address at an offset from another one, or from the start of a subnet. */
+export function addressAt(base: string, offset: number): string {
+  const value = ipv4Number(base) + offset;
+  return [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join(".");
+}
+
+/** Reports whether two IPv4 subnets share an address. */
+export function subnetsOverlap(a: string, b: string): boolean {
+  const size = 2 ** (32 - Math.min(...[a, b].map((subnet) => Number(subnet.split("/")[1] ?? 32))));
+  return Math.floor(ipv4Number(a) / size) === Math.floor(ipv4Number(b) / size);
+}
+
+/** Returns the address at which the proxy and the name server listen. */
+export const gatewayOf = (range: string): string => addressAt(range, 1);
+
+/** Number of services in a range. Its first /16 is not used for them. */
+export const SERVICE_SUBNETS = 15 * 256;
+
+/** Returns the address of the Nth service of a range. */
+export const serviceAddress = (range: string, n: number): string => addressAt(range, (256 + n) * 256);

@@ -1,0 +1,116 @@
+import { DOMAIN, type Endpoint, isHttp, type ProxiedService, type Route, type RouteId } from "./table.ts";
+
+/** A backend of HAProxy. */
+export interface Backend {
+  readonly name: string;
+  readonly settings: readonly string[];
+  readonly servers: readonly Server[];
+}
+
+/** A slot of a backend. Servers are never added at run time, since `add server` refuses `tcp-ut`. */
+export interface Server {
+  readonly name: string;
+  readonly options: string;
+  /** Undefined while it gets no traffic. */
+  readonly endpoint: Endpoint | undefined;
+  /** `maint` would end the requests under way on a server with `shutdown-sessions`. */
+  readonly off: "drain" | "maint";
+  /** False if connections keep their own port. */
+  readonly hasPort: boolean;
+}
+
+/** The kernel answers this check, so a busy proxy does not count as dead. */
+const MACHINE_CHECK = "check no-check-ssl inter 1s fastinter 100ms fall 3 rise 1";
+/** The first refused connection takes a crashed replica out, so that its retry already goes elsewhere. */
+const REPLICA_CHECK = "check inter 1s downinter 250ms fall 3 rise 1 observe layer4 error-limit 1 on-error mark-down";
+
+/** Returns the options of a connection to another proxy. Its server name is `HOPS-PORT-ROUTE.fleet.internal`. */
+export function peerTls(directory: string, route: string, hasPort = true): string {
+  const sni = `var(sess.hops,0),concat(${hasPort ? "-,sess.port,-" : "-0-"}),concat(${route}.${DOMAIN})`;
+  return `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required sni '${sni}'`;
+}
+
+/** Returns the backend with the replicas of a route on this machine. */
+export const localBackend = (service: string, id: RouteId): string => `at-${service}-${id}`;
+
+/**
+ * Returns the backends of a service. For each route:
+ *
+ * - `to-` has the machines of the ready replicas.
+ * - `get-` has the same for requests that may be sent twice. It gives up a silent connection early, which would also hit a slow reader of a body.
+ * - `at-` has the replicas on this machine, and the other machines as backups.
+ */
+export function backendsOf(service: ProxiedService, directory: string): Backend[] {
+  const { name, routes, slots } = service;
+  return routes.flatMap((route, position): Backend[] => {
+    const own = `${name}-${route.id}`;
+    const track = (i: number) => `track to-${name}-${routes[0]?.id}/r${i}`;
+    const peers = (prefix: string, options: (i: number) => string) =>
+      slots.map(
+        ({ peer, local }, i): Server => ({
+          name: `${prefix}${i}`,
+          options: `${peerTls(directory, own, route.id === "all")} ${options(i)}`,
+          endpoint: prefix === "p" && local !== undefined ? undefined : peer,
+          off: "drain",
+          hasPort: true,
+        }),
+      );
+    const mode = isHttp(route.id) ? ["mode http", "http-reuse always"] : [];
+    const to = peers("r", (i) => `${position === 0 ? MACHINE_CHECK : track(i)} on-marked-down shutdown-sessions`);
+    const backups = peers("p", (i) => `backup ${track(i)} on-marked-down shutdown-sessions`);
+    const retries = ["retry-on conn-failure empty-response 502 503", "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
+    return [
+      { name: `to-${own}`, settings: mode, servers: to },
+      ...(isHttp(route.id)
+        ? [
+            {
+              name: `get-${own}`,
+              settings: [...mode, ...retries],
+              servers: peers("r", (i) => `tcp-ut 2500ms ${track(i)}`),
+            },
+          ]
+        : []),
+      {
+        name: localBackend(name, route.id),
+        settings: [...mode, ...localSettings(service, route)],
+        servers: [...replicas(service, route), ...backups],
+      },
+    ];
+  });
+}
+
+function localSettings({ healthPath }: ProxiedService, { id }: Route): string[] {
+  const check = ["option httpchk", `http-check send meth GET uri ${healthPath} ver HTTP/1.1 hdr host localhost`];
+  return [
+    "option allbackups",
+    "timeout connect 5s",
+    ...(id === "all" ? ["tcp-request content set-dst-port var(sess.port)"] : []),
+    ...(id === "h0" && healthPath !== undefined ? check : []),
+  ];
+}
+
+function replicas({ name, routes, slots }: ProxiedService, { id }: Route): Server[] {
+  const first = routes[0]?.id ?? id;
+  return slots.map(({ local }, i) => {
+    const port = local?.ports[id];
+    // A connection to a closed port says nothing about the replica.
+    const ofAll = first === id ? "" : `track ${localBackend(name, first)}/r${i}`;
+    return {
+      name: `r${i}`,
+      // Idle connections are closed before the application does that, which could cross a request.
+      options: id === "all" ? ofAll : `${REPLICA_CHECK} pool-purge-delay 400ms`,
+      endpoint: local && port !== undefined ? { address: local.address, port } : undefined,
+      off: "maint",
+      hasPort: id !== "all",
+    };
+  });
+}
+
+/** Returns a backend as a section of the configuration. */
+export function formatBackend({ name, settings, servers }: Backend): string {
+  const lines = servers.map(({ name: server, options, endpoint, hasPort }) => {
+    const { address, port } = endpoint ?? { address: "127.0.0.1", port: 1 };
+    return `server ${server} ${address}${hasPort ? `:${port}` : ""} ${options}${endpoint === undefined ? " disabled" : ""}`;
+  });
+  return `backend ${name}\n${[...settings, ...lines].map((line) => `  ${line}\n`).join("")}`;
+}

@@ -1,0 +1,194 @@
+import { gatewayOf } from "./addresses.ts";
+import { peerTls } from "./backends.ts";
+import { HOPS_MAX, isHttp, NAMES_PORT, PEER_PORT, type ProxyKeys, READY_PATH, routeOf, type Table } from "./table.ts";
+
+/** What the configuration needs to know of the machine. */
+export interface HaproxyHost {
+  readonly directory: string;
+  /** The workers run as this user, in an empty root directory. Default: as the master. */
+  readonly user?: string;
+  readonly threads: number;
+  readonly hasIpv6: boolean;
+  /** Ports of the ingress that other programs use. */
+  readonly takenPorts: readonly number[];
+}
+
+const IS_HTTP = "{ var(sess.route) -m reg .-h[0-9]+$ }";
+const IS_REPLICA = "{ var(sess.route) -m reg .-r[0-9]+$ }";
+const IS_REPEATABLE = "{ method GET HEAD } !{ req.hdr(upgrade) -m found }";
+/** After a reload, an idle connection is closed by its next response, so that no request crosses the close. */
+const HTTP_OPTIONS = "  option idle-close-on-response\n  option http-ignore-probes\n";
+const HTTPS_PORT = 443;
+
+/** Returns the ports that the ingress needs. */
+export function ingressPorts({ ingress }: Table, keys: ProxyKeys): number[] {
+  return [...webPorts({ ingress }, keys), ...(ingress?.listeners ?? []).map(({ port }) => port)];
+}
+
+function webPorts({ ingress }: Pick<Table, "ingress">, { certificates }: ProxyKeys): number[] {
+  if (ingress === undefined || ingress.hosts.length === 0) return [];
+  return Object.keys(certificates).length === 0 ? [80] : [80, HTTPS_PORT];
+}
+
+function bind({ hasIpv6 }: HaproxyHost, port: number, options = ""): string {
+  return `  bind :${port} ${options}\n${hasIpv6 ? `  bind :::${port} v6only ${options}\n` : ""}`;
+}
+
+/** Returns the configuration without the backends of services, for HAProxy 2.6 and later. */
+export function formatFrontends(table: Table, keys: ProxyKeys, host: HaproxyHost): string {
+  return [
+    defaults(host),
+    names(table, host),
+    peers(host),
+    HANDOVER,
+    web(table, keys, host),
+    listeners(table, host),
+  ].join("");
+}
+
+/**
+ * The connect timeout includes the TLS handshake, and must be long. After a reload each request needs a handshake until the pools have filled. If
+ * a busy proxy gave those up and retried them, its pools would never fill. Checks, not this timeout, end connections to a dead machine.
+ */
+function defaults({ directory, user, threads }: HaproxyHost): string {
+  return `global
+${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directory}/empty\n`}  nbthread ${threads}
+  maxconn 20000
+  no strict-limits
+  noreuseport
+  mworker-max-reloads 50
+  tune.bufsize 32768
+  ssl-default-bind-options ssl-min-ver TLSv1.3
+  ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
+  log stderr format short daemon info
+defaults
+  log global
+  option dontlog-normal
+  option dontlognull
+  log-format "request failed: %ft %b/%s state %ts retries %rc times %Tw/%Tc/%Tt"
+  timeout connect 30s
+  timeout check 5s
+  timeout client 24d
+  timeout server 24d
+  timeout tunnel 24d
+  timeout http-request 1m
+  timeout http-keep-alive 15m
+  option tcpka
+  clitcpka-idle 30s
+  clitcpka-intvl 10s
+  srvtcpka-idle 30s
+  srvtcpka-intvl 10s
+  option redispatch 1
+  retries 3
+  balance roundrobin
+`;
+}
+
+function names({ range }: Table, { directory }: HaproxyHost): string {
+  const isAllowed = (caller: string) => `{ dst,ipmask(24),concat(${caller}),map(${directory}/callers.map) -m found }`;
+  return `frontend names
+${HTTP_OPTIONS}  bind ${gatewayOf(range)}:${NAMES_PORT}
+  tcp-request session set-var(sess.port) dst_port
+  tcp-request session set-var(sess.route) dst,concat(:0),map(${directory}/routes.map)
+  tcp-request session set-var(sess.route) dst,concat(:,sess.port),map(${directory}/routes.map)
+  tcp-request session set-var(sess.project) src,map_ip(${directory}/subnets.map,default)
+  tcp-request session reject unless { src ${range} } || ${isAllowed(":,sess.project")} || ${isAllowed(":*")}
+  tcp-request content switch-mode http if ${IS_HTTP}
+  use_backend current-worker if { stopping } ${IS_HTTP}
+  use_backend replica-machines if ${IS_REPLICA}
+  use_backend get-%[var(sess.route)] if ${IS_HTTP} ${IS_REPEATABLE}
+  use_backend to-%[var(sess.route)]
+backend replica-machines
+  tcp-request content set-dst var(sess.route),map(${directory}/machines.map)
+  server any 0.0.0.0:${PEER_PORT} ${peerTls(directory, ",sess.route,")} no-ssl-reuse
+`;
+}
+
+function peers(host: HaproxyHost): string {
+  const { directory } = host;
+  const container = `var(sess.route),map(${directory}/containers.map)`;
+  return `frontend peers
+${HTTP_OPTIONS}${bind(host, PEER_PORT, `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required`)}\
+  tcp-request session set-var(sess.hops) ssl_fc_sni,field(1,-),add(1)
+  tcp-request session set-var(sess.port) ssl_fc_sni,field(2,-)
+  tcp-request session set-var(sess.route) ssl_fc_sni,field(1,.),field(3,-,0)
+  tcp-request content reject if { var(sess.hops) -m int gt ${HOPS_MAX + 1} }
+  tcp-request content switch-mode http if ${IS_HTTP}
+  use_backend current-worker if { stopping } ${IS_HTTP}
+  use_backend replica-containers if { ${container} -m found }
+  use_backend at-%[var(sess.route)]
+backend replica-containers
+  tcp-request content set-dst ${container}
+  tcp-request content set-dst-port var(sess.port)
+  server any 0.0.0.0
+`;
+}
+
+/** A worker from before a reload takes no commands, so its table is stale. It passes the last request of each connection to the current one. */
+const HANDOVER = `backend current-worker
+  mode http
+  option http-server-close
+  http-request set-header x-fleet-route %[var(sess.route)]%[var(txn.route)]
+  server own abns@fleet-proxy
+frontend old-workers
+  mode http
+  bind abns@fleet-proxy
+  http-request set-var(txn.route) req.hdr(x-fleet-route)
+  http-request del-header x-fleet-route
+  use_backend get-%[var(txn.route)] if ${IS_REPEATABLE}
+  use_backend to-%[var(txn.route)]
+`;
+
+function web(table: Table, keys: ProxyKeys, host: HaproxyHost): string {
+  const { directory, takenPorts } = host;
+  const ports = webPorts(table, keys).filter((port) => !takenPorts.includes(port));
+  if (ports.length === 0) return "";
+  const tls = `ssl crt-list ${directory}/certificates.list strict-sni alpn h2,http/1.1 ssl-min-ver TLSv1.2`;
+  const setting = (name: string) => `str(${name}),map(${directory}/ingress.map)`;
+  const route = (name: string) => `var(${name}),concat(,txn.path,/),map_beg(${directory}/hosts.map)`;
+  const hasCertificate = (name: string) => `{ var(${name}),map(${directory}/https.map) -m found }`;
+  const redirect = (name: string) =>
+    `  http-request redirect scheme https code 308 if ${hasCertificate(name)} !{ req.hdr(x-forwarded-proto) https } !{ ssl_fc }\n`;
+  return `frontend ingress
+  mode http
+${HTTP_OPTIONS}  maxconn 8000
+  timeout client 5m
+${ports.map((port) => bind(host, port, port === HTTPS_PORT ? tls : "")).join("")}\
+  acl trusted src,map_ip(${directory}/trusted.map) -m found
+  http-request return status 200 if { path ${READY_PATH} } { ${setting("ready")} -m found }
+  http-request set-log-level silent if { path ${READY_PATH} }
+  http-request return status 503 if { path ${READY_PATH} }
+  http-request return status 200 content-type text/plain lf-string "%[path,field(-1,/)].%[${setting("thumbprint")}]" if { path_reg ^/[.]well-known/acme-challenge/[-_A-Za-z0-9]+$ } { ${setting("thumbprint")} -m found }
+  http-request del-header x-forwarded- -m beg unless trusted
+  http-request del-header forwarded unless trusted
+  http-request set-header x-real-ip %[src] unless trusted
+  http-request add-header x-forwarded-for %[src]
+  http-request set-header x-forwarded-proto %[ssl_fc,iif(https,http)] unless { req.hdr(x-forwarded-proto) -m found }
+  http-request set-var(txn.host) req.hdr(host),field(1,:),field(1,/),rtrim(.),lower
+  http-request set-var(txn.domain) var(txn.host),field(2,.,0)
+  http-request set-var(txn.wildcard) str(*.),concat(,txn.domain)
+  http-request set-var(txn.path) path
+  http-request set-var(txn.route) ${route("txn.wildcard")}
+  http-request set-var(txn.route) ${route("txn.host")}
+  http-request return status 404 content-type text/plain string "no service has this host and path\\n" unless { var(txn.route) -m found }
+${ports.includes(HTTPS_PORT) ? redirect("txn.host") + redirect("txn.wildcard") : ""}\
+  use_backend current-worker if { stopping }
+  use_backend get-%[var(txn.route)] if ${IS_REPEATABLE}
+  use_backend to-%[var(txn.route)]
+`;
+}
+
+function listeners({ ingress, services }: Table, host: HaproxyHost): string {
+  const sections = (ingress?.listeners ?? []).map(({ port, service: name, target }) => {
+    const service = services.find((one) => one.name === name);
+    const route = service && routeOf(service, target);
+    if (route === undefined || host.takenPorts.includes(port)) return "";
+    return `frontend listen-${port}
+  maxconn 8000
+${isHttp(route.id) ? `  mode http\n${HTTP_OPTIONS}` : ""}${bind(host, port)}  tcp-request session set-var(sess.port) int(${target})
+  tcp-request session set-var(sess.route) str(${name}-${route.id})
+${isHttp(route.id) ? "  use_backend current-worker if { stopping }\n" : ""}  default_backend to-${name}-${route.id}
+`;
+  });
+  return sections.join("");
+}

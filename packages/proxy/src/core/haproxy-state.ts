@@ -1,0 +1,109 @@
+import { addressAt } from "./addresses.ts";
+import { type Backend, backendsOf, formatBackend } from "./backends.ts";
+import { formatFrontends, type HaproxyHost } from "./frontends.ts";
+import { checkTable } from "./syntax.ts";
+import type { ProxyKeys, Table } from "./table.ts";
+
+/** A table in HAProxy's terms. */
+export interface HaproxyState {
+  readonly directory: string;
+  readonly frontends: string;
+  readonly backends: readonly Backend[];
+  /** Entries by the name of their file. */
+  readonly maps: Readonly<Record<string, ReadonlyMap<string, string>>>;
+  /** Contents by the name of their file. */
+  readonly keyFiles: Readonly<Record<string, string>>;
+}
+
+/** @throws AssertionError for an invalid table */
+export function haproxyState(table: Table, keys: ProxyKeys, host: HaproxyHost): HaproxyState {
+  checkTable(table, keys);
+  const { directory } = host;
+  const certificates = Object.entries(keys.certificates);
+  return {
+    directory,
+    frontends: formatFrontends(table, keys, host),
+    backends: table.services.flatMap((service) => backendsOf(service, directory)),
+    maps: mapsOf(table, keys),
+    keyFiles: {
+      "proxy.pem": keys.own,
+      "trusted.pem": keys.trusted,
+      ...Object.fromEntries(certificates.map(([, pem], i) => [`host-${i}.pem`, pem])),
+      "certificates.list": certificates.map(([name], i) => `${directory}/host-${i}.pem ${name}\n`).join(""),
+    },
+  };
+}
+
+function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): HaproxyState["maps"] {
+  const [routes, machines, containers] = [
+    new Map<string, string>(),
+    new Map<string, string>(),
+    new Map<string, string>(),
+  ];
+  for (const { name, address, slots, routes: own } of services) {
+    for (const { id, ports } of own) for (const port of ports) routes.set(`${address}:${port}`, `${name}-${id}`);
+    for (const [i, { direct }] of slots.entries()) {
+      if (direct === undefined || i === 0 || i > 255) continue;
+      routes.set(`${addressAt(address, i)}:0`, `${name}-r${i}`);
+      machines.set(`${name}-r${i}`, direct.machine);
+      if (direct.container !== undefined) containers.set(`${name}-r${i}`, direct.container);
+    }
+  }
+  const flags = (names: readonly string[]) => new Map(names.map((name) => [name, "yes"]));
+  const settings = flags(ingress?.isReady === true ? ["ready"] : []);
+  if (ingress?.thumbprint !== undefined) settings.set("thumbprint", ingress.thumbprint);
+  return {
+    "machines.map": machines,
+    "containers.map": containers,
+    "routes.map": routes,
+    "subnets.map": new Map(Object.entries(subnets)),
+    "callers.map": flags(services.flatMap(({ address, callers }) => callers.map((caller) => `${address}:${caller}`))),
+    "hosts.map": new Map(ingress?.hosts.map(({ host, prefix, service }) => [`${host}${prefix}/`, `${service}-h0`])),
+    "https.map": flags(Object.keys(keys.certificates)),
+    "trusted.map": flags(ingress?.trusted ?? []),
+    "ingress.map": settings,
+  };
+}
+
+/** Returns the files by name, the configuration last. They have the whole state, so that HAProxy can start without fleetd. */
+export function haproxyFiles({ frontends, backends, maps, keyFiles }: HaproxyState): Map<string, string> {
+  const lines = (map: ReadonlyMap<string, string>) => [...map].map(([key, value]) => `${key} ${value}\n`).join("");
+  return new Map([
+    ...Object.entries(keyFiles),
+    ...Object.entries(maps).map(([name, map]) => [name, lines(map)] as const),
+    ["haproxy.cfg", frontends + backends.map(formatBackend).join("")],
+  ]);
+}
+
+/** Returns the commands that turn one state into another; undefined if that needs a reload. Servers are enabled before others are disabled. */
+export function haproxyCommands(before: HaproxyState, after: HaproxyState): string[] | undefined {
+  const shapeOf = ({ frontends, keyFiles, backends }: HaproxyState) =>
+    JSON.stringify([
+      frontends,
+      keyFiles,
+      backends.map(({ name, settings, servers }) => [name, settings, servers.length]),
+    ]);
+  if (shapeOf(before) !== shapeOf(after)) return undefined;
+  const [first, last]: [string[], string[]] = [[], []];
+  for (const [b, { name: backend, servers }] of after.backends.entries()) {
+    for (const [s, { name, endpoint, options, off, hasPort }] of servers.entries()) {
+      const old = before.backends[b]?.servers[s]?.endpoint;
+      if (old?.address === endpoint?.address && old?.port === endpoint?.port) continue;
+      const set = `set server ${backend}/${name}`;
+      if (endpoint === undefined) last.push(`${set} state ${off}`);
+      else {
+        first.push(`${set} addr ${endpoint.address}${hasPort ? ` port ${endpoint.port}` : ""}`, `${set} state ready`);
+        // The checks so far were of another address.
+        if (/(?:^| )check /.test(options)) first.push(`${set} health up`);
+      }
+    }
+  }
+  for (const [name, map] of Object.entries(after.maps)) {
+    const [path, old = new Map<string, string>()] = [`${after.directory}/${name}`, before.maps[name]];
+    if (!after.frontends.includes(path)) continue;
+    for (const [key, value] of map)
+      if (old.get(key) !== value) first.push(`${old.has(key) ? "set" : "add"} map ${path} ${key} ${value}`);
+    for (const key of old.keys()) if (!map.has(key)) last.push(`del map ${path} ${key}`);
+  }
+  return [...first, ...last];
+}

@@ -1,0 +1,15 @@
+export { addressAt, ipv4Number, SERVICE_SUBNETS, serviceAddress, subnetsOverlap } from "./addresses.ts";
+export { SYNTAX } from "./syntax.ts";
+export {
+  DNS_PORT,
+  DOMAIN,
+  type Endpoint,
+  type Ingress,
+  isHttp,
+  type ProxiedService,
+  type ProxyKeys,
+  type Route,
+  type RouteId,
+  type Slot,
+  type Table,
+} from "./table.ts";

@@ -1,0 +1,65 @@
+import { addressAt, gatewayOf, SERVICE_SUBNETS, serviceAddress } from "./addresses.ts";
+import { checkTable } from "./syntax.ts";
+import { DNS_PORT, DOMAIN, NAMES_PORT, type Table } from "./table.ts";
+
+/** Returns the files of the name server and of the script `fleet-network`, by name. @throws AssertionError for an invalid table */
+export function nameFiles(table: Table, directory: string): Map<string, string> {
+  checkTable(table);
+  const gateway = gatewayOf(table.range);
+  const settings = [
+    `listen-address=${gateway}`,
+    `port=${DNS_PORT}`,
+    "bind-interfaces",
+    "no-hosts",
+    `addn-hosts=${directory}/hosts`,
+    `local=/${DOMAIN}/`,
+    "local-ttl=30",
+    "dns-forward-max=1000",
+    "cache-size=2000",
+  ];
+  return new Map([
+    ["address", `${gateway}\n`],
+    ["dnsmasq.conf", settings.map((line) => `${line}\n`).join("")],
+    ["rules.nft", packetFilter(table.range)],
+    ["hosts", hostsOf(table)],
+  ]);
+}
+
+function hostsOf({ services }: Table): string {
+  const lines = services.flatMap(({ address, names, slots, routes }) => {
+    if (names.length === 0) return [];
+    const replicas = routes.some(({ id }) => id === "all") ? [...slots.keys()].slice(1, 256) : [];
+    const full = names.filter((name) => name.endsWith(DOMAIN));
+    return [
+      [address, ...names],
+      ...replicas.map((i) => [addressAt(address, i), ...full.map((name) => `${i}.${name}`)]),
+    ];
+  });
+  return lines.map((words) => `${words.join(" ")}\n`).join("");
+}
+
+/**
+ * Returns the rules that lead to the proxy. They never change, so no conntrack entry is ever stale. Their priority is before that of the CNI
+ * plugins, whose published ports match all local addresses. Only the proxy and published ports lead into the bridge of a project.
+ */
+function packetFilter(range: string): string {
+  const gateway = gatewayOf(range);
+  const services = `${serviceAddress(range, 0)}-${addressAt(serviceAddress(range, SERVICE_SUBNETS), -1)}`;
+  return `table ip fleet
+delete table ip fleet
+table ip fleet {
+  chain names {
+    ip daddr ${gateway} meta l4proto { tcp, udp } th dport 53 dnat to ${gateway}:${DNS_PORT}
+    ip daddr ${services} meta l4proto tcp dnat to ${gateway}:${NAMES_PORT}
+  }
+  chain containers { type nat hook prerouting priority -110; iifname "rkt*" jump names; }
+  chain units { type nat hook output priority -110; jump names; }
+  chain others {
+    type filter hook input priority -10
+    ip daddr ${range} iifname != "lo" iifname != "rkt*" drop
+    ip daddr ${services} meta l4proto udp ct state new reject
+  }
+  chain projects { type filter hook forward priority -10; oifname "rktp*" ct state new ct status ! dnat drop; }
+}
+`;
+}

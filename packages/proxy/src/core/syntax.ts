@@ -1,0 +1,44 @@
+import { assert } from "@keelson/types";
+import type { ProxyKeys, Table } from "./table.ts";
+
+const OCTET = "(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)";
+const IPV4 = `${OCTET}(?:\\.${OCTET}){3}`;
+const IPV6 = "[0-9a-fA-F]{0,4}(?::[0-9a-fA-F]{0,4}){2,7}";
+const LABEL = "[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?";
+
+/** The texts that a table may contain. None has a blank, a quote, a backslash, `#`, `$` or `;`, so each is one word in a file and in a command. */
+export const SYNTAX = {
+  /** Short enough to fit into one label of a TLS server name, together with a port and a route. */
+  name: /^[a-z0-9](?:[a-z0-9_-]{0,46}[a-z0-9])?$/,
+  host: new RegExp(`^(?=.{1,253}$)(?:\\*\\.)?${LABEL}(?:\\.${LABEL})*$`),
+  prefix: /^(?=.{0,255}$)(?:\/[\w.~%+:@=-]+)*$/,
+  healthPath: /^\/[\w.~%+:@=&?,/-]{0,254}$/,
+  address: new RegExp(`^(?:${IPV4}|${IPV6})$`),
+  subnet: new RegExp(`^(?:${IPV4}|${IPV6})(?:/\\d{1,3})?$`),
+  thumbprint: /^[\w-]{43}$/,
+} as const;
+
+/** The last defence: callers validate their input, and name its place. @throws AssertionError for a text that could change the meaning of a file */
+export function checkTable({ range, services, subnets, ingress }: Table, keys?: ProxyKeys): void {
+  const check = (kind: keyof typeof SYNTAX, ...texts: readonly (string | undefined)[]) => {
+    for (const text of texts)
+      assert(text === undefined || SYNTAX[kind].test(text), `a ${kind} of the proxy's table is valid`, { text });
+  };
+  check("subnet", range, ...Object.keys(subnets), ...(ingress?.trusted ?? []));
+  check("name", ...Object.values(subnets));
+  check("host", ...Object.keys(keys?.certificates ?? {}));
+  check("thumbprint", ingress?.thumbprint);
+  for (const { host, prefix, service } of ingress?.hosts ?? []) {
+    check("host", host);
+    check("prefix", prefix);
+    check("name", service);
+  }
+  for (const { name, address, names, callers, healthPath, slots } of services) {
+    check("name", name, ...callers.filter((caller) => caller !== "*"));
+    check("host", ...names);
+    check("healthPath", healthPath);
+    check("address", address);
+    for (const { peer, local, direct } of slots)
+      check("address", peer?.address, local?.address, direct?.machine, direct?.container);
+  }
+}

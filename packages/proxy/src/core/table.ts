@@ -1,0 +1,89 @@
+/** Everything that the proxy of one machine needs. Traffic depends on nothing else. */
+export interface Table {
+  /** The /12 with the addresses of services. */
+  readonly range: string;
+  readonly services: readonly ProxiedService[];
+  /** Projects by the subnets of their bridges on this machine. */
+  readonly subnets: Readonly<Record<string, string>>;
+  /** Undefined unless this is an ingress machine. */
+  readonly ingress?: Ingress;
+}
+
+/** Certificates and keys, in PEM. */
+export interface ProxyKeys {
+  /** Certificate and key that all proxies of the cluster present to each other. */
+  readonly own: string;
+  readonly trusted: string;
+  /** Chain and key for the ingress, by host name. */
+  readonly certificates: Readonly<Record<string, string>>;
+}
+
+export interface ProxiedService {
+  readonly name: string;
+  /** First address of its /24. Replica N has the address N in it. */
+  readonly address: string;
+  /** Host names, with and without a domain. */
+  readonly names: readonly string[];
+  /** Projects that may call it; `*` for all. */
+  readonly callers: readonly string[];
+  /** Checked on the first HTTP route. */
+  readonly healthPath?: string;
+  readonly routes: readonly Route[];
+  /** By the number of the replica. More slots need a reload, other contents do not. */
+  readonly slots: readonly Slot[];
+}
+
+/**
+ * `hN` is the Nth HTTP port of a service, `tN` its Nth TCP port, and `all` stands for all other ports. So replicas of two revisions share a
+ * route even if their port numbers differ.
+ */
+export type RouteId = `h${number}` | `t${number}` | "all";
+
+export interface Route {
+  readonly id: RouteId;
+  /** Ports at which the name answers; 0 for `all`. */
+  readonly ports: readonly number[];
+}
+
+export interface Endpoint {
+  readonly address: string;
+  readonly port: number;
+}
+
+export interface Slot {
+  /** The proxy of the replica's machine, while the replica is ready. */
+  readonly peer?: Endpoint & { readonly machineId: string };
+  /** Set while the replica is ready on this machine. */
+  readonly local?: { readonly address: string; readonly ports: Readonly<Partial<Record<RouteId, number>>> };
+  /** Where the replica's own name leads, ready or not: the address of its machine, and there that of its container. */
+  readonly direct?: { readonly machine: string; readonly container?: string };
+}
+
+export interface Ingress {
+  /** `host` may begin with `*.`. `prefix` is empty or a path without a slash at its end. */
+  readonly hosts: readonly { readonly host: string; readonly prefix: string; readonly service: string }[];
+  readonly listeners: readonly { readonly port: number; readonly service: string; readonly target: number }[];
+  /** Networks of load balancers, whose forwarding headers are kept. */
+  readonly trusted: readonly string[];
+  /** Of the ACME account, with which each machine answers all HTTP-01 challenges. */
+  readonly thumbprint?: string;
+  /** Whether {@link READY_PATH} answers 200. */
+  readonly isReady: boolean;
+}
+
+export const DOMAIN = "fleet.internal";
+export const READY_PATH = "/.fleet/ready";
+/** TLS between the proxies of machines. */
+export const PEER_PORT = 49154;
+/** The packet filter leads connections to services, and DNS queries, to these ports of the range's first address. */
+export const NAMES_PORT = 49155;
+export const DNS_PORT = 49156;
+/** Number of times that a machine without a ready replica passes a request on. */
+export const HOPS_MAX = 2;
+
+export const isHttp = (id: RouteId): boolean => id.startsWith("h");
+
+/** Returns the route of a service's port. */
+export function routeOf({ routes }: ProxiedService, port: number): Route | undefined {
+  return routes.find(({ ports }) => ports.includes(port)) ?? routes.find(({ id }) => id === "all");
+}

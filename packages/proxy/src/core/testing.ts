@@ -1,0 +1,62 @@
+import fc from "fast-check";
+import { serviceAddress } from "./addresses.ts";
+import { SYNTAX } from "./syntax.ts";
+import type { Route, Table } from "./table.ts";
+
+const RANGE = "240.0.0.0/12";
+const ROUTES: readonly Route[] = [
+  { id: "h0", ports: [80, 8080] },
+  { id: "h1", ports: [9000] },
+  { id: "t0", ports: [5432] },
+  { id: "all", ports: [0] },
+];
+
+const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined });
+const valid = (kind: keyof typeof SYNTAX) =>
+  fc
+    .stringMatching(new RegExp(SYNTAX[kind].source.replace(/\(\?=[^)]*\)/, "")))
+    .filter((text) => SYNTAX[kind].test(text));
+const address = fc.oneof(fc.ipV4(), fc.constant("fd00::1"));
+const port = fc.integer({ min: 1_024, max: 49_000 });
+
+const service = fc.record({
+  name: fc.oneof(valid("name"), fc.constantFrom("if", "a", "a-h0", "a-r1", "0")),
+  names: fc.array(valid("host"), { maxLength: 2 }),
+  callers: fc.array(fc.oneof(valid("name"), fc.constant("*")), { maxLength: 2 }),
+  healthPath: optional(valid("healthPath")),
+  routes: fc.subarray([...ROUTES]),
+  slots: fc.array(
+    fc.record({
+      peer: optional(fc.record({ machineId: fc.string(), address, port })),
+      local: optional(
+        fc.record({ address: fc.ipV4(), ports: fc.record({ h0: port, t0: optional(port), all: fc.constant(0) }) }),
+      ),
+      direct: optional(fc.record({ machine: address, container: optional(fc.ipV4()) })),
+    }),
+    { minLength: 4, maxLength: 4 },
+  ),
+});
+
+/** Tables with any texts that {@link SYNTAX} allows. */
+export const tables: fc.Arbitrary<Table> = fc
+  .uniqueArray(service, { selector: ({ name }) => name, minLength: 1, maxLength: 3 })
+  .chain((services) => {
+    const name = fc.constantFrom(...services.map((one) => one.name));
+    return fc.record({
+      range: fc.constant(RANGE),
+      services: fc.constant(services.map((one, i) => ({ ...one, address: serviceAddress(RANGE, i) }))),
+      subnets: fc.record({ "172.16.64.0/24": valid("name") }),
+      ingress: optional(
+        fc.record({
+          hosts: fc.array(fc.record({ host: valid("host"), prefix: valid("prefix"), service: name }), { maxLength: 3 }),
+          listeners: fc.uniqueArray(fc.record({ port, service: name, target: fc.constantFrom(80, 5432, 25) }), {
+            selector: (one) => one.port,
+            maxLength: 2,
+          }),
+          trusted: fc.subarray(["10.0.0.0/8", "192.0.2.1", "fd00::/8"]),
+          thumbprint: optional(valid("thumbprint")),
+          isReady: fc.boolean(),
+        }),
+      ),
+    });
+  });

@@ -1,0 +1,65 @@
+import { once } from "node:events";
+import { type IncomingMessage, request, type ServerResponse } from "node:http";
+import { connect, type Socket } from "node:net";
+import { pipeline } from "node:stream/promises";
+import type { Endpoint } from "../core/table.ts";
+
+/** A server that may get a request. */
+export interface Upstream extends Endpoint {
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Called before the connection is opened. The result is disposed of when the request has ended; undefined skips the server. */
+  readonly acquire?: () => Disposable | undefined;
+}
+
+const REPEATABLE = ["GET", "HEAD"];
+
+/** Sends a request to the first server that accepts a connection. A GET or HEAD also goes to the next one if that fails later. Never rejects. */
+export async function forward(
+  incoming: IncomingMessage,
+  response: ServerResponse,
+  upstreams: readonly Upstream[],
+): Promise<void> {
+  const { method = "GET", url: path, headers } = incoming;
+  const isRepeatable = REPEATABLE.includes(method) && !("content-length" in headers || "transfer-encoding" in headers);
+  let socket: Socket | undefined;
+  response.once("close", () => socket?.destroy());
+  for (const [i, upstream] of upstreams.entries()) {
+    using lease = upstream.acquire?.();
+    if (response.destroyed || (upstream.acquire !== undefined && lease === undefined)) continue;
+    let isSent = false;
+    try {
+      const own = connect(upstream.port, upstream.address);
+      socket = own;
+      await once(own, "connect", { signal: AbortSignal.timeout(2_000) });
+      const outgoing = request({
+        method,
+        path,
+        headers: { ...headers, ...upstream.headers, connection: "close" },
+        createConnection: () => own,
+      });
+      outgoing.on("error", () => {}); // reported by `once` or by the body
+      isSent = true;
+      if (isRepeatable) outgoing.end();
+      else incoming.pipe(outgoing);
+      const [answer] = (await once(outgoing, "response")) as [IncomingMessage];
+      const {
+        statusCode = 502,
+        headers: { connection: _, ...rest },
+      } = answer;
+      if (isRepeatable && [502, 503].includes(statusCode) && i < upstreams.length - 1) continue;
+      return await pipeline(answer, response.writeHead(statusCode, rest));
+    } catch {
+      if (response.headersSent) return void response.destroy();
+      if (isSent && !isRepeatable) return void response.writeHead(502).end("the replica closed the connection\n");
+    } finally {
+      socket?.destroy();
+    }
+  }
+  response.writeHead(503).end("no replica is ready\n");
+}
+
+/** Returns the items from position `turn` on, and then those before it. */
+export function rotated<T>(items: readonly T[], turn: number): T[] {
+  const at = turn % Math.max(1, items.length);
+  return [...items.slice(at), ...items.slice(0, at)];
+}

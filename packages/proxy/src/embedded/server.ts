@@ -1,0 +1,102 @@
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { json } from "node:stream/consumers";
+import { listenOnSocket } from "@keelson/host/socket";
+import { HOPS_MAX, type ProxiedService, READY_PATH, type Table } from "../core/table.ts";
+import { forward, rotated, type Upstream } from "./balancer.ts";
+
+export { forward, rotated } from "./balancer.ts";
+
+const HOPS = "x-fleet-hops";
+const SERVICE = "x-fleet-service";
+
+/**
+ * The proxy of a machine without systemd, in the process of its unit manager. It serves the first HTTP port of each service on loopback, at
+ * `NAME.localhost` and at the hosts of the ingress, without TLS and WebSockets.
+ */
+export class EmbeddedProxyServer implements Disposable {
+  readonly #runtimeDirectory: string;
+  readonly #control = createServer((request, response) => {
+    this.#answer(request).then(
+      (body) => response.end(JSON.stringify(body)),
+      () => response.writeHead(400).end(),
+    );
+  });
+  readonly #traffic = createServer({ keepAliveTimeout: 900_000 }, (request, response) =>
+    this.#serve(request, response),
+  );
+  /** Requests under way, by `SERVICE/SLOT`. */
+  readonly #sessions = new Map<string, number>();
+  readonly #turns = new Map<string, number>();
+  #table: Table | undefined;
+
+  private constructor(runtimeDirectory: string) {
+    this.#runtimeDirectory = runtimeDirectory;
+  }
+
+  /** Listens for fleetd. The port for traffic opens with the first table. `runtimeDirectory` is `%t` of the units. */
+  static async open(socketPath: string, runtimeDirectory: string): Promise<EmbeddedProxyServer> {
+    const server = new EmbeddedProxyServer(runtimeDirectory);
+    await listenOnSocket(server.#control, socketPath, { mode: 0o600 });
+    return server;
+  }
+
+  [Symbol.dispose](): void {
+    for (const server of [this.#control, this.#traffic]) server.close().closeAllConnections();
+  }
+
+  async #answer(request: IncomingMessage): Promise<unknown> {
+    if (request.url === "/directory") return this.#runtimeDirectory;
+    if (request.method === "GET") return this.#sessions.get(request.url?.slice("/sessions/".length) ?? "") ?? 0;
+    this.#table = (await json(request)) as Table;
+    if (!this.#traffic.listening) await once(this.#traffic.listen(0, "127.0.0.1"), "listening");
+    return (this.#traffic.address() as AddressInfo).port;
+  }
+
+  #serve(request: IncomingMessage, response: ServerResponse): void {
+    if (request.url === READY_PATH)
+      return void response.writeHead(this.#table?.ingress?.isReady === true ? 200 : 503).end();
+    const service = this.#serviceOf(request);
+    if (service === undefined) return void response.writeHead(404).end("no service has this host and path\n");
+    const hops = Number(request.headers[HOPS] ?? 0);
+    const client = { "x-forwarded-for": request.socket.remoteAddress ?? "", "x-forwarded-proto": "http" };
+    const headers = { ...(hops === 0 ? client : {}), [HOPS]: String(hops + 1), [SERVICE]: service.name };
+    const key = `${service.name} ${hops === 0}`;
+    const turn = (this.#turns.get(key) ?? 0) + 1;
+    this.#turns.set(key, turn);
+    const peers = service.slots.flatMap(({ peer, local }) =>
+      peer === undefined || (hops > 0 && local !== undefined) ? [] : { ...peer, headers },
+    );
+    void forward(request, response, [
+      ...(hops === 0 ? [] : rotated(this.#replicas(service), turn)),
+      ...(hops <= HOPS_MAX ? rotated(peers, turn) : []),
+    ]);
+  }
+
+  #replicas({ name, slots }: ProxiedService): Upstream[] {
+    return slots.flatMap(({ local }, i) => {
+      const port = local?.ports["h0"];
+      const count = (change: number) =>
+        void this.#sessions.set(`${name}/${i}`, (this.#sessions.get(`${name}/${i}`) ?? 0) + change);
+      const acquire = () => {
+        // It may have been drained while the request tried others.
+        if (this.#table?.services.find((one) => one.name === name)?.slots[i]?.local === undefined) return undefined;
+        count(1);
+        return { [Symbol.dispose]: () => count(-1) };
+      };
+      return local === undefined || port === undefined ? [] : { address: local.address, port, acquire };
+    });
+  }
+
+  #serviceOf({ headers, url = "" }: IncomingMessage): ProxiedService | undefined {
+    const host = (headers.host ?? "").replace(/\.?(?::\d+)?$/, "").toLowerCase();
+    const matches = (this.#table?.ingress?.hosts ?? [])
+      .filter(({ prefix }) => `${url.split("?")[0]}/`.startsWith(`${prefix}/`))
+      .toSorted((a, b) => b.prefix.length - a.prefix.length);
+    const rule =
+      matches.find((one) => one.host === host) ?? matches.find((one) => one.host === host.replace(/^[^.]*/, "*"));
+    const name = headers[SERVICE] ?? rule?.service ?? /^(.*)\.localhost$/.exec(host)?.[1];
+    return this.#table?.services.find((service) => service.name === name);
+  }
+}

@@ -1,0 +1,146 @@
+import { mkdir } from "node:fs/promises";
+import { connect } from "node:net";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
+import { replaceFile } from "@keelson/host/files";
+import { pathExists, readOptional } from "@keelson/host/optional";
+import { localBackend } from "./core/backends.ts";
+import { ingressPorts } from "./core/frontends.ts";
+import { type HaproxyState, haproxyCommands, haproxyFiles, haproxyState } from "./core/haproxy-state.ts";
+import { PEER_PORT, type ProxyKeys, type RouteId, type Table } from "./core/table.ts";
+import { ConfigDirectory } from "./directory.ts";
+import { type Proxy, ProxyError, type ProxyStatus } from "./port.ts";
+import { listeningPorts } from "./proc-net.ts";
+
+export interface HaproxyOptions {
+  /** Gets `haproxy.cfg`. The master listens on `master.sock` there. */
+  readonly directory: string;
+  readonly user?: string;
+  /** Starts HAProxy in master-worker mode, unless it runs. */
+  readonly start: () => Promise<void>;
+  /** /proc/net as HAProxy sees it. */
+  readonly procNet?: string;
+}
+
+const ANSWER_MS = 20_000;
+const RELOAD_MS = 60_000;
+const POLL_MS = 25;
+const COMMANDS_PER_LINE = 20;
+/** What `set server addr` answers. All other commands answer only with errors. */
+const ADDRESS_CHANGED = /^(?:.*changed from|no need to change|nothing changed).*$/gm;
+
+/** Runs HAProxy by its files and its master socket. Changes of replicas need no reload. */
+export class Haproxy implements Proxy {
+  readonly #options: HaproxyOptions;
+  readonly #directory: ConfigDirectory;
+  #applied: HaproxyState | undefined;
+
+  constructor(options: HaproxyOptions) {
+    this.#options = options;
+    this.#directory = new ConfigDirectory(options.directory, 0o700);
+  }
+
+  async apply(table: Table, keys: ProxyKeys): Promise<ProxyStatus> {
+    const { directory, user, procNet = "/proc/net" } = this.#options;
+    const isRunning = (await this.#processes()).workers.length > 0;
+    const ports = ingressPorts(table, keys);
+    const bound = isRunning ? ((await readOptional(join(directory, "ports"))) ?? "").split(" ").map(Number) : [];
+    const added = ports.filter((port) => !bound.includes(port));
+    const listening = added.length === 0 ? new Set() : await listeningPorts(procNet);
+    const takenPorts = added.filter((port) => listening.has(port));
+    const threads = Math.min(8, Math.ceil(availableParallelism() / 4));
+    const state = haproxyState(table, keys, {
+      directory,
+      user,
+      threads,
+      takenPorts,
+      hasIpv6: await pathExists(`${procNet}/tcp6`),
+    });
+    const commands = this.#applied && haproxyCommands(this.#applied, state);
+    if (commands?.length === 0 && isRunning) return { peerPort: PEER_PORT, takenPorts };
+    this.#applied = undefined;
+    await this.#directory.write(haproxyFiles(state));
+    if (isRunning && commands !== undefined) await this.#send(commands);
+    else if (!isRunning || (await this.#directory.isPending())) {
+      // Recorded first: after a crash of fleetd, a port of this proxy must not count as taken.
+      const record = (own: readonly number[]) =>
+        replaceFile(join(directory, "ports"), own.join(" "), { durable: false });
+      await record(ports.filter((port) => !takenPorts.includes(port)));
+      await this.#load(isRunning).catch(async (error: unknown) => {
+        await record(bound);
+        throw error;
+      });
+    }
+    await this.#directory.confirm();
+    this.#applied = state;
+    return { peerPort: PEER_PORT, takenPorts };
+  }
+
+  async sessions(service: string, slot: number, routes: readonly RouteId[]): Promise<number> {
+    // Workers from before a reload still have connections.
+    const { workers } = await this.#processes(true);
+    const commands = workers.flatMap((pid) =>
+      routes.map((id) => `@!${pid} show stat ${localBackend(service, id)} 4 -1`),
+    );
+    const rows = (await this.#ask(commands)).split("\n").map((line) => line.split(","));
+    // The columns begin with backend, server, queued, most queued and current sessions.
+    return rows.reduce((sum, row) => sum + (row[1] === `r${slot}` ? Number(row[4]) : 0), 0);
+  }
+
+  async #send(commands: readonly string[]): Promise<void> {
+    const errors = (await this.#ask(commands.map((command) => `@1 ${command}`))).replaceAll(ADDRESS_CHANGED, "").trim();
+    if (errors !== "") throw new ProxyError(`HAProxy refused a command: ${errors.slice(0, 200)}`);
+  }
+
+  /** Starts or reloads HAProxy, and waits for the new worker. */
+  async #load(isRunning: boolean): Promise<void> {
+    if (!isRunning) {
+      await mkdir(join(this.#options.directory, "empty"), { recursive: true });
+      await this.#options.start();
+    }
+    // Also after a start: systemd may have been restarting it with the earlier files.
+    const before = await this.#until(({ workers }) => workers.length > 0);
+    // The master closes the connection when it executes itself.
+    await this.#ask(["reload"]).catch(() => {});
+    const after = await this.#until(({ workers, reloads }) => workers.length > 0 && reloads !== before.reloads);
+    if (after.workers[0] === before.workers[0])
+      throw new ProxyError("HAProxy refused its configuration (see: journalctl -u fleet-proxy)");
+  }
+
+  async #until(isDone: (found: Processes) => boolean): Promise<Processes> {
+    for (const endMs = performance.now() + RELOAD_MS; performance.now() < endMs; await delay(POLL_MS)) {
+      const found = await this.#processes();
+      if (isDone(found)) return found;
+    }
+    throw new ProxyError("HAProxy does not answer (see: journalctl -u fleet-proxy)");
+  }
+
+  async #processes(isRequired = false): Promise<Processes> {
+    const asked = this.#ask(["show proc"]);
+    const list = await (isRequired ? asked : asked.catch(() => ""));
+    const workers = [...list.matchAll(/^(\d+) +worker/gm)].map(([, pid = ""]) => pid);
+    if (isRequired && workers.length === 0) throw new ProxyError("HAProxy has no worker");
+    return { workers, reloads: /^\d+ +master +(\d+)/m.exec(list)?.[1] };
+  }
+
+  async #ask(commands: readonly string[]): Promise<string> {
+    let answers = "";
+    for (let i = 0; i < commands.length; i += COMMANDS_PER_LINE) {
+      const socket = connect(join(this.#options.directory, "master.sock"));
+      socket.setTimeout(ANSWER_MS, () => socket.destroy(new Error("timeout")));
+      socket.write(`${[...commands.slice(i, i + COMMANDS_PER_LINE), "quit"].join("; ")}\n`);
+      answers += await text(socket).catch((cause: unknown) => {
+        throw new ProxyError("HAProxy does not answer", {}, { cause });
+      });
+    }
+    return answers;
+  }
+}
+
+interface Processes {
+  /** Process ids, the current worker first. */
+  readonly workers: readonly string[];
+  readonly reloads: string | undefined;
+}

@@ -1,0 +1,22 @@
+import { CoreError } from "@keelson/types";
+import type { ProxyKeys, RouteId, Table } from "./core/table.ts";
+
+/** The proxy does not run, or has not taken a table. */
+export class ProxyError extends CoreError<"ERR_PROXY"> {
+  readonly code = "ERR_PROXY";
+}
+
+export interface ProxyStatus {
+  /** The port for the proxies of other machines. */
+  readonly peerPort: number;
+  /** Ports of the ingress that are not bound, since other programs use them. */
+  readonly takenPorts: readonly number[];
+}
+
+/** The proxy of a machine. It runs in another process, and keeps its last table while fleetd is down. */
+export interface Proxy {
+  /** Starts the proxy if needed, and resolves when new requests follow the table. Calls must not overlap. @throws ProxyError */
+  apply(table: Table, keys: ProxyKeys): Promise<ProxyStatus>;
+  /** Returns the number of HTTP requests and TCP connections that a replica on this machine has on some routes. @throws ProxyError */
+  sessions(service: string, slot: number, routes: readonly RouteId[]): Promise<number>;
+}

@@ -1,0 +1,23 @@
+import { readOptional } from "@keelson/host/optional";
+
+async function rowsOf(path: string): Promise<string[][]> {
+  return ((await readOptional(path)) ?? "")
+    .trim()
+    .split("\n")
+    .slice(1)
+    .map((line) => line.trim().split(/\s+/));
+}
+
+/** Returns the TCP ports on which programs listen. `net` is a directory such as /proc/net. */
+export async function listeningPorts(net: string): Promise<Set<number>> {
+  const rows = [...(await rowsOf(`${net}/tcp`)), ...(await rowsOf(`${net}/tcp6`))];
+  return new Set(rows.filter((row) => row[3] === "0A").map((row) => Number.parseInt(row[1]?.slice(-4) ?? "", 16)));
+}
+
+/** Returns the IPv4 routes of this machine, without default routes and the halves of them that VPNs add. */
+export async function machineRoutes(): Promise<{ readonly device: string; readonly subnet: string }[]> {
+  return (await rowsOf("/proc/net/route")).flatMap(([device = "", destination = "", , , , , , mask = ""]) => {
+    const bits = Number.parseInt(mask, 16).toString(2).replaceAll("0", "").length;
+    return bits < 2 ? [] : { device, subnet: `${Buffer.from(destination, "hex").reverse().join(".")}/${bits}` };
+  });
+}

@@ -1,0 +1,351 @@
+import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
+import { createServer, type IncomingMessage, type RequestOptions, request, type ServerResponse } from "node:http";
+import { connect as connectHttp2 } from "node:http2";
+import { type AddressInfo, connect, type Socket } from "node:net";
+import { text } from "node:stream/consumers";
+import { connect as connectTls } from "node:tls";
+import { run } from "@keelson/host/command";
+import { debianTree, tempDir } from "@keelson/testkit";
+import fc from "fast-check";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { haproxyFiles, haproxyState } from "../src/core/haproxy-state.ts";
+import { nameFiles } from "../src/core/names.ts";
+import type { Ingress, ProxiedService, Table } from "../src/core/table.ts";
+import { tables } from "../src/core/testing.ts";
+import { Haproxy } from "../src/haproxy.ts";
+import { EMPTY, embeddedLab, haproxyLab, inTree, KEYS, type Lab, type LabMachine, selfSigned } from "./lab.ts";
+
+const ADDRESS = "240.1.1.0";
+
+/** Starts a replica that answers with its name. It keeps the responses to /slow, and echoes after an upgrade. */
+async function startReplica(machine: LabMachine, name: string) {
+  const [held, seen, sockets] = [[] as ServerResponse[], [] as IncomingMessage[], new Set<Socket>()];
+  const state = { healthStatus: 200 };
+  const http = createServer((incoming, response) => {
+    if (incoming.url === "/up") return void response.writeHead(state.healthStatus).end();
+    seen.push(incoming.resume());
+    if (incoming.url === "/slow") held.push(response);
+    else if (incoming.url === `/crash-${name}`) incoming.socket.destroy();
+    else response.end(name);
+  });
+  http.on("upgrade", (_, socket) =>
+    socket
+      .on("error", () => {})
+      .pipe(socket)
+      .write("HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n"),
+  );
+  const server = (await machine.listen(0)).on(
+    "connection",
+    (socket) => sockets.add(socket) && http.emit("connection", socket),
+  );
+  const stop = () => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  };
+  onTestFinished(stop);
+  return { machine, port: (server.address() as AddressInfo).port, held, seen, state, stop };
+}
+type Replica = Awaited<ReturnType<typeof startReplica>>;
+
+function serviceOn(
+  here: LabMachine,
+  replicas: readonly (Replica | undefined)[],
+  name = "web",
+  address = ADDRESS,
+): ProxiedService {
+  const slots = [undefined, ...replicas, undefined, undefined, undefined].slice(0, 4).map((replica) => {
+    if (replica === undefined) return {};
+    const local = replica.machine === here ? { address: "127.0.0.1", ports: { h0: replica.port, all: 0 } } : undefined;
+    return {
+      peer: replica.machine.peer,
+      local,
+      direct: { machine: replica.machine.peer.address, container: local?.address },
+    };
+  });
+  return {
+    name,
+    address,
+    names: [name],
+    callers: ["default"],
+    healthPath: "/up",
+    routes: [
+      { id: "h0", ports: [8080] },
+      { id: "all", ports: [0] },
+    ],
+    slots,
+  };
+}
+
+function tableOn(here: LabMachine, replicas: readonly (Replica | undefined)[], ingress: Partial<Ingress> = {}): Table {
+  const hosts = [{ host: "shop.example", prefix: "", service: "web" }];
+  return {
+    ...EMPTY,
+    services: [serviceOn(here, replicas)],
+    ingress: { hosts, listeners: [], trusted: [], isReady: true, ...ingress },
+  };
+}
+
+/** Returns the body of a response with status 200, else the status or `closed`. */
+async function send(socket: Socket | Promise<Socket>, options: RequestOptions = {}): Promise<string> {
+  try {
+    const connection = await socket;
+    const outgoing = request({ headers: { host: "shop.example" }, ...options, createConnection: () => connection });
+    const [response] = (await once(outgoing.end(options.method === "POST" ? "body" : undefined), "response")) as [
+      IncomingMessage,
+    ];
+    const body = await text(response);
+    return response.statusCode === 200 ? body : String(response.statusCode);
+  } catch {
+    return "closed";
+  }
+}
+
+const ask = (machine: LabMachine, options?: RequestOptions) => send(machine.connect(machine.ingressPort), options);
+
+/** Returns the distinct answers to several requests. */
+async function answers(machine: LabMachine, options?: RequestOptions): Promise<string[]> {
+  const found = new Set<string>();
+  for (let i = 0; i < 8; i++) found.add(await ask(machine, options));
+  return [...found].sort();
+}
+
+/** Starts replica 1 on the first machine and replica 2 on the second. */
+async function deploy([m1, m2]: Lab) {
+  const [a, b] = [await startReplica(m1, "a"), await startReplica(m2, "b")];
+  for (const machine of [m2, m1]) await machine.proxy.apply(tableOn(machine, [a, b]), KEYS);
+  await expect.poll(() => answers(m2)).toEqual(["a", "b"]);
+  return { m1, m2, a, b };
+}
+
+function useLab(open: (parts: AsyncDisposableStack) => Promise<Lab>): () => Lab {
+  const parts = new AsyncDisposableStack();
+  let lab: Lab;
+  beforeAll(async () => void (lab = await open(parts)));
+  afterAll(() => parts.disposeAsync());
+  return () => lab;
+}
+
+/** What every implementation of the port `Proxy` does. */
+function proxyContract(lab: () => Lab): void {
+  it("balances over the machines, and replaces a client's X-Forwarded-For", async () => {
+    const { m1, b } = await deploy(lab());
+    expect(
+      await answers(m1, { method: "POST", headers: { host: "Shop.Example.:80", "x-forwarded-for": "192.0.2.1" } }),
+    ).toEqual(["a", "b"]);
+    expect(b.seen.at(-1)?.headers).toMatchObject({ "x-forwarded-for": "127.0.0.1", "x-forwarded-proto": "http" });
+  });
+
+  it("counts the requests of a draining replica, and serves callers with an old table elsewhere", async () => {
+    const { m1, m2, a, b } = await deploy(lab());
+    await m1.proxy.apply(tableOn(m1, [a, b]), KEYS);
+    const slow = [ask(m1, { path: "/slow" }), ask(m1, { path: "/slow" })];
+    await expect.poll(() => [a.held.length, b.held.length]).toEqual([1, 1]);
+    await m2.proxy.apply(tableOn(m2, [a]), KEYS);
+    expect(await answers(m1, { method: "POST" })).toEqual(["a"]);
+    expect(await m2.proxy.sessions("web", 2, ["h0", "all"])).toBe(1);
+    for (const response of [...a.held, ...b.held]) response.end("late");
+    expect(await Promise.all(slow)).toEqual(["late", "late"]);
+    await expect.poll(() => m2.proxy.sessions("web", 2, ["h0", "all"])).toBe(0);
+  });
+
+  it("loses no POST to a replica that has crashed, without a new table", async () => {
+    const { m1, b } = await deploy(lab());
+    b.stop();
+    expect(await answers(m1, { method: "POST" })).toEqual(["a"]);
+  });
+
+  it("repeats a GET that a replica drops, but never a POST", async () => {
+    const { m1, a, b } = await deploy(lab());
+    expect(await answers(m1, { path: "/crash-b" })).toEqual(["a"]);
+    expect(await answers(m1, { method: "POST", path: "/crash-b" })).toContain("502");
+    expect([...a.seen, ...b.seen].filter(({ method }) => method === "POST")).toHaveLength(8);
+  });
+
+  it("ends a request that two machines pass to each other", async () => {
+    const { m1, m2, a, b } = await deploy(lab());
+    await m1.proxy.apply(tableOn(m1, [undefined, b]), KEYS);
+    await m2.proxy.apply(tableOn(m2, [a]), KEYS);
+    expect(await ask(m1, { method: "POST" })).toMatch(/^50[23]$/);
+  });
+
+  it("routes by the longest prefix of whole segments, and by wildcards", async () => {
+    const { m1, a } = await deploy(lab());
+    const api = serviceOn(m1, [await startReplica(m1, "api")], "my_api-h0", "240.1.2.0");
+    const hosts = [
+      { host: "shop.example", prefix: "", service: "web" },
+      { host: "shop.example", prefix: "/api", service: api.name },
+      { host: "*.example", prefix: "", service: api.name },
+    ];
+    for (const count of [1, 3])
+      await m1.proxy.apply(
+        { ...tableOn(m1, [a], { hosts: hosts.slice(0, count) }), services: [serviceOn(m1, [a]), api] },
+        KEYS,
+      );
+    const at = (host: string, path: string) => ask(m1, { path, headers: { host } });
+    expect(
+      await Promise.all(["/api", "/api/x", "/api?x", "/apix", "/"].map((path) => at("shop.example", path))),
+    ).toEqual(["api", "api", "api", "a", "a"]);
+    expect(await Promise.all(["x.example", "x.y.example", "example"].map((host) => at(host, "/")))).toEqual([
+      "api",
+      "404",
+      "404",
+    ]);
+  });
+
+  it("fails /.fleet/ready on a cordoned machine, and serves on", async () => {
+    const { m1, a } = await deploy(lab());
+    expect(await ask(m1, { path: "/.fleet/ready" })).toBe("");
+    await m1.proxy.apply(tableOn(m1, [a], { isReady: false }), KEYS);
+    expect([await ask(m1, { path: "/.fleet/ready" }), await ask(m1)]).toEqual(["503", "a"]);
+  });
+}
+
+describe("the embedded proxy", () => proxyContract(useLab(embeddedLab)));
+
+for (const suite of ["bookworm", "trixie"] as const) {
+  const tree =
+    process.getuid?.() === 0
+      ? await debianTree(["base-files", "dnsmasq-base", "haproxy", "nftables"], suite)
+      : ({ ok: false, reason: "network namespaces need root" } as const);
+  if (!tree.ok) process.stdout.write(`skipped: HAProxy of ${suite}: ${tree.reason}\n`);
+  const root = tree.ok ? tree.dir : "";
+
+  describe.skipIf(!tree.ok)(`HAProxy of ${suite}`, () => {
+    const lab = useLab((parts) => haproxyLab(parts, root));
+    const reloads = async ({ options }: LabMachine) =>
+      /master +(\d+)/.exec(await text(connect(`${options?.directory}/master.sock`).end("show proc\n")))?.[1];
+
+    it("accepts the files of every valid table, as dnsmasq does", async () => {
+      await using directory = await tempDir("proxy");
+      const { pem } = selfSigned("any.example");
+      const property = fc.asyncProperty(tables, fc.boolean(), async (table, hasTls) => {
+        const certificates = Object.fromEntries(
+          hasTls ? (table.ingress?.hosts ?? []).map(({ host }) => [host, pem]) : [],
+        );
+        const state = haproxyState(
+          table,
+          { ...KEYS, certificates },
+          { directory: directory.path, threads: 1, hasIpv6: true, takenPorts: [] },
+        );
+        for (const [name, content] of [...haproxyFiles(state), ...nameFiles(table, directory.path)])
+          await writeFile(directory.join(name), content);
+        await run(inTree(root, directory.path, "haproxy", "-c", "-dW", "-f", directory.join("haproxy.cfg")));
+      });
+      await fc.assert(property, { numRuns: 40, endOnFailure: true });
+      await run(inTree(root, directory.path, "dnsmasq", "--test", `--conf-file=${directory.join("dnsmasq.conf")}`));
+    });
+
+    proxyContract(lab);
+
+    it("carries HTTP, any TCP port, and the names of replicas, for the projects that may call", async () => {
+      const { m1, b } = await deploy(lab());
+      const table = { ...tableOn(m1, [undefined, b]), subnets: { "10.9.0.0/24": "blog" } };
+      await m1.proxy.apply(table, KEYS);
+      const call = (from?: string) =>
+        Promise.all(
+          [
+            m1.connect(8080, ADDRESS, from),
+            m1.connect(b.port, ADDRESS, from),
+            m1.connect(b.port, "240.1.1.2", from),
+          ].map((socket) => send(socket)),
+        );
+      expect(await call()).toEqual(["b", "b", "b"]);
+      expect(await call("10.9.0.1")).toEqual(["closed", "closed", "closed"]);
+      await m1.proxy.apply(
+        { ...table, services: table.services.map((service) => ({ ...service, callers: ["blog"] })) },
+        KEYS,
+      );
+      expect(await call("10.9.0.1")).toEqual(["b", "b", "b"]);
+    });
+
+    it("takes an unhealthy replica out and in again by itself", async () => {
+      const { m1, b } = await deploy(lab());
+      b.state.healthStatus = 500;
+      await expect.poll(() => answers(m1)).toEqual(["a"]);
+      b.state.healthStatus = 200;
+      await expect.poll(() => answers(m1)).toEqual(["a", "b"]);
+    });
+
+    it("reloads neither for other replicas nor for another fleetd", async () => {
+      const before = await reloads((await deploy(lab())).m1);
+      const { m1, a, b } = await deploy(lab());
+      if (m1.options !== undefined) await new Haproxy(m1.options).apply(tableOn(m1, [a, b]), KEYS);
+      expect(await reloads(m1)).toBe(before);
+    });
+
+    it("keeps upgraded and idle connections through a reload, and counts them", async () => {
+      const { m1, m2, a, b } = await deploy(lab());
+      await m1.proxy.apply(tableOn(m1, [a]), KEYS);
+      const [socket, idle] = [await m1.connect(80), await m1.connect(8080, ADDRESS)];
+      const exchange = async (to: Socket, data: string) => to.write(data) && String(await once(to, "data"));
+      const post = "POST / HTTP/1.1\r\nHost: shop.example\r\nContent-Length: 0\r\n\r\n";
+      expect(
+        await exchange(socket, "GET / HTTP/1.1\r\nHost: shop.example\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n"),
+      ).toContain(" 101 ");
+      expect(await exchange(idle, post)).toMatch(/a$/);
+      const listeners = [
+        { port: 2525, service: "web", target: b.port },
+        { port: 2526, service: "web", target: 8080 },
+      ];
+      await m2.proxy.apply(tableOn(m2, [undefined, b]), KEYS);
+      for (const first of [a, undefined]) await m1.proxy.apply(tableOn(m1, [first, b], { listeners }), KEYS);
+      expect([await send(m1.connect(2525)), await send(m1.connect(2526))]).toEqual(["b", "b"]);
+      expect(await exchange(socket, "ping")).toBe("ping");
+      expect(await exchange(idle, post)).toMatch(/b$/);
+      expect(await m1.proxy.sessions("web", 1, ["h0"])).toBe(1);
+      for (const each of [socket, idle]) each.destroy();
+    });
+
+    it("reports a port that is taken, and binds it once it is free", async () => {
+      const { m1, a } = await deploy(lab());
+      const other = await m1.listen(2000);
+      const apply = async () =>
+        (await m1.proxy.apply(tableOn(m1, [a], { listeners: [{ port: 2000, service: "web", target: 8080 }] }), KEYS))
+          .takenPorts;
+      expect([await apply(), await ask(m1)]).toEqual([[2000], "a"]);
+      other.close();
+      expect([await apply(), await apply(), await send(m1.connect(2000))]).toEqual([[], [], "a"]);
+    });
+
+    it("serves HTTP/2 over TLS, redirects to it, and answers ACME's challenges", async () => {
+      const { m1, a } = await deploy(lab());
+      const { pem, certificate: ca } = selfSigned("shop.example");
+      const thumbprint = "t".repeat(43);
+      await m1.proxy.apply(tableOn(m1, [a], { thumbprint, trusted: ["10.9.0.0/24"] }), {
+        ...KEYS,
+        certificates: { "shop.example": pem },
+      });
+      const socket = await m1.connect(443);
+      const session = connectHttp2("https://shop.example", {
+        createConnection: () => connectTls({ socket, ca, servername: "shop.example", ALPNProtocols: ["h2"] }),
+      });
+      expect(await text(session.request({ ":path": "/x" }))).toBe("a");
+      session.close();
+      expect(a.seen.at(-1)).toMatchObject({ url: "/x", headers: { "x-forwarded-proto": "https" } });
+      expect(await ask(m1, { path: "/.well-known/acme-challenge/token" })).toBe(`token.${thumbprint}`);
+      const headers = { host: "shop.example", "x-forwarded-proto": "https", "x-forwarded-for": "192.0.2.1" };
+      expect([await ask(m1, { headers }), await send(m1.connect(80, "10.9.0.1"), { headers })]).toEqual(["308", "a"]);
+      expect(a.seen.at(-1)?.headers["x-forwarded-for"]).toBe("192.0.2.1, 10.9.0.1");
+    });
+
+    it("serves other machines only with the cluster's key", async () => {
+      const { m1 } = await deploy(lab());
+      const call = async (pem?: string) =>
+        await send(
+          connectTls({
+            socket: await m1.connect(49154, "10.9.0.2"),
+            servername: "0-0-web-h0.fleet.internal",
+            ca: KEYS.trusted,
+            cert: pem,
+            key: pem,
+          }),
+        );
+      expect([await call(KEYS.own), await call(), await call(selfSigned("*.fleet.internal").pem)]).toEqual([
+        "b",
+        "closed",
+        "closed",
+      ]);
+    });
+  });
+}
