@@ -7,6 +7,7 @@ const SIMULATIONS: Record<string, { folder: string; test: string }> = {
   raft: { folder: "packages/raft", test: "" },
   locksmith: { folder: "packages/locksmith", test: "no two machines" },
   fleet: { folder: "packages/fleet", test: "fleet-chaos" },
+  services: { folder: "packages/services", test: "services-chaos" },
   update: { folder: "packages/update", test: "update-crashes" },
   trust: { folder: "packages/trust", test: "trust-crashes" },
 };

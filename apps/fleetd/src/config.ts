@@ -38,6 +38,8 @@ export interface Config {
   readonly drainOnStop: boolean;
   readonly manager: ManagerChoice;
   readonly memoryPath: string;
+  /** Has what must survive a reboot. */
+  readonly stateDirectory: string;
   readonly listen: readonly string[];
   readonly apiTls: ApiTls;
   /** Set on a machine that can be part of a cluster with mTLS. */
@@ -132,6 +134,11 @@ function configOf(
     drainOnStop: settings.bool("drain_on_stop"),
     manager: managerChoice(settings, env["XDG_RUNTIME_DIR"]),
     memoryPath: join(dirname(join(settings.string("units_directory"), ".")), "agent.json"),
+    stateDirectory:
+      settings.string("state_directory") ||
+      (settings.string("unit_manager") === "systemd"
+        ? "/var/lib/fleet"
+        : dirname(settings.string("unit_manager_socket"))),
     listen,
     apiTls: tls,
     ...(trust.directory === "" ? {} : { trust }),

@@ -17,6 +17,7 @@ import {
   type OpenedManager,
   type UnitRecord,
 } from "@keelson/fleet";
+import { shownMetadata } from "@keelson/fleet/internal";
 import { Semaphore } from "@keelson/locksmith";
 import { SystemClock } from "@keelson/log/system";
 import type { MachineId } from "@keelson/types";
@@ -84,7 +85,7 @@ class FleetSource implements ConsoleSource {
     const nameOf = (id: MachineId) => names.get(id) ?? id;
     const factsOf = ({ id, publicIp, metadata }: MachineRecord) => [
       ...(publicIp === "" ? [] : [publicIp]),
-      ...Object.entries(view.metadata(id, metadata)).map((pair) => pair.join("=")),
+      ...Object.entries(shownMetadata({ id, metadata }, view)).map((pair) => pair.join("=")),
     ];
     const roles = this.#roles.next();
     const addresses = Map.groupBy(records, ({ publicIp }) => publicIp);
@@ -151,6 +152,7 @@ class FleetSource implements ConsoleSource {
       active: state.activeState,
       sub: state.subState,
       problem: state.problem,
+      health: state.health,
     }));
   }
 }

@@ -51,6 +51,11 @@ export const SETTINGS = {
     fallback: "/run/fleet/units/",
     help: "directory of the unit files; fleetd keeps its state beside it",
   },
+  state_directory: {
+    kind: "string",
+    fallback: "",
+    help: "directory of the machine's key for secrets (default: /var/lib/fleet, or that of the embedded manager's socket)",
+  },
   systemd_user: { kind: "bool", fallback: "false", help: "use the calling user's systemd" },
   listen: {
     kind: "list",

@@ -151,6 +151,15 @@ export class AdminServer implements AsyncDisposable {
     return this.#parts.agent.machine.state;
   }
 
+  /** The keys of the CAs, if this is a server, and the ids of removed machines. */
+  get membership(): { readonly caKeys: string[]; readonly removed: string[] } {
+    const keys = [...(this.#parts.agent.machine.view?.keys.values() ?? [])];
+    return {
+      caKeys: this.state.caKeys.map(({ key }) => key),
+      removed: keys.flatMap(({ revokedMs, machineId }) => (revokedMs === undefined ? [] : (machineId ?? []))),
+    };
+  }
+
   /** Why fleet's agent and engine must not run here. */
   get standby(): string | undefined {
     return cloneProblem(this.#parts.agent.machine);

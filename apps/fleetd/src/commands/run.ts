@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConsoleServer } from "@keelson/console";
 import { EtcdClient } from "@keelson/etcd-client";
 import { EtcdStore, FileAgentMemory, Fleetd, openManager, VERSION } from "@keelson/fleet";
+import { removeServices } from "@keelson/fleet/internal";
 import { ServiceNotifier } from "@keelson/linux/notify";
 import { setProcessName } from "@keelson/linux/process-name";
 import { createLogger, SystemClock, terminationSignal } from "@keelson/log";
@@ -13,6 +14,7 @@ import type { FleetSourceOptions } from "../console.ts";
 import { publishAddresses, withFirstAddress } from "../environment-file.ts";
 import { LiveSettings } from "../live-settings.ts";
 import { adoptable, openAdminServer, withMtls } from "../mtls.ts";
+import { servicesOf } from "../services.ts";
 
 /** Time after which an unfinished shutdown that leaves the units running exits with 1. */
 const SHUTDOWN_MAX_MS = 60_000;
@@ -53,7 +55,10 @@ export async function runFleetd(
   const { manager, launchProof } = await openManager(config.manager, logger);
   await using _ = manager;
   // Other machines run its units now.
-  if (admin?.state.isRemoved === true) await removeUnits(manager, logger);
+  if (admin?.state.isRemoved === true) {
+    await removeUnits(manager, logger);
+    await removeServices();
+  }
   const restart = Promise.withResolvers<string>();
   void admin?.restart.then(restart.resolve);
   const { machine, listen, hasEngine, standby } = admin === undefined ? config : withMtls(config, admin);
@@ -74,6 +79,7 @@ export async function runFleetd(
     hasEngine,
     standby,
     tokenLimit: config.tokenLimit,
+    openServices: servicesOf(config, admin),
   });
   const settings = new LiveSettings(fleetd, config, reload, logger, admin);
   await using page = await openPage(config, {

@@ -1,5 +1,8 @@
+import { resolve } from "node:path";
 import { runEmbeddedManager } from "@keelson/fleet";
 import { createLogger } from "@keelson/log";
+import { EmbeddedProxyServer } from "@keelson/proxy/embedded";
+import { proxySocketOf } from "../services.ts";
 
 /** Flags of `fleetd unit-manager`. */
 export interface UnitManagerFlags {
@@ -22,6 +25,7 @@ export async function runUnitManagerCommand(flags: UnitManagerFlags): Promise<nu
       logger,
       machineId,
       hostname,
+      alongside: () => EmbeddedProxyServer.open(proxySocketOf(socketPath), resolve(directory, "run")),
     });
   } finally {
     clearInterval(alive);

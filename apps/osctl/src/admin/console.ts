@@ -65,8 +65,8 @@ class AdminSource implements ConsoleSource {
     const placed = Map.groupBy(states, ({ name }) => name);
     const placesOf = ({ name: unit, desiredState: desired, machineID }: (typeof units)[number]): UnitState[] =>
       placed.get(unit)?.map((one) => {
-        const { systemdActiveState: active, systemdSubState: sub, problem } = one;
-        return { unit, desired, machine: this.#nameOf(one.machineID), active, sub, problem };
+        const { systemdActiveState: active, systemdSubState: sub, problem, health } = one;
+        return { unit, desired, machine: this.#nameOf(one.machineID), active, sub, problem, health };
       }) ?? [{ unit, desired, machine: machineID && this.#nameOf(machineID) }];
     return {
       name: client.profile.known.name,

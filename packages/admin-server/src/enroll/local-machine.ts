@@ -1,6 +1,7 @@
 import { open, readFile, realpath, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
+import { removeServices } from "@keelson/fleet/internal";
 import { machineAddress } from "@keelson/host/address";
 import { fileLocker } from "@keelson/host/file-lock";
 import { makeDirectories, replaceFile, syncPath } from "@keelson/host/files";
@@ -88,6 +89,7 @@ export class LocalMachine implements AsyncDisposable {
     await this.#whileStopped(async () => {
       // First: without its certificates, etcd would serve the cluster's data to all local users.
       if (this.etcd.isManaged) await setDataAside(this.etcd);
+      await removeServices();
       await rm(this.#joinFile, { force: true });
       for (const directory of [this.layout.member, this.layout.trust]) {
         for (const name of await listOptional(directory)) await rm(join(directory, name), { recursive: true });

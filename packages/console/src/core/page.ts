@@ -173,7 +173,7 @@ function pageUnits({ machines, units }: ClusterState): PageUnit[] {
 const WAITING: Label = { text: "waits for a machine", tone: "busy" };
 
 function unitStatus(
-  { desired, machine, active, sub, mayRun, problem }: UnitState,
+  { desired, machine, active, sub, mayRun, problem, health }: UnitState,
   home: MachineState["state"] | undefined,
 ): Label {
   if (machine === undefined) return desired === "inactive" ? { text: "not wanted", tone: "off" } : WAITING;
@@ -184,6 +184,8 @@ function unitStatus(
   if (active === undefined) return { text: "starting", tone: "busy" };
   const text = sub === undefined || sub === active ? active : `${active} (${sub})`;
   if (active === "failed") return { text, tone: "bad" };
+  if (active === "active" && health !== undefined && health !== "healthy")
+    return { text: `active (${health})`, tone: health === "unhealthy" ? "bad" : "busy" };
   if (active === "active") return { text, tone: "good" };
   return { text, tone: active === "inactive" ? "off" : "busy" };
 }

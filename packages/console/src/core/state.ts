@@ -42,6 +42,8 @@ export interface UnitState {
   /** systemd's states of the unit on that machine. Undefined until its unit manager has reported them. */
   readonly active?: string | undefined;
   readonly sub?: string | undefined;
+  /** `starting`, `healthy`, `unhealthy` or `draining`. Undefined without health checks. */
+  readonly health?: string | undefined;
   /** The cluster does not hear from the machine, on which the unit ran and may still run, besides a copy on another machine. */
   readonly mayRun?: boolean | undefined;
   /** Why the machine refuses to load or start the unit. */

@@ -15,6 +15,8 @@ export type EtcdNeed =
   | { readonly do: "read" | "write"; readonly key: string; readonly end: string };
 
 const FLEET = "/_coreos.com/fleet/";
+/** The encrypted files and secrets of services. A worker can decrypt only those that it is granted. */
+const FLEET_FILES = "/_coreos.com/fleet-data/files/";
 /** The reboot lock and the denied versions, which all machines share. */
 const UPDATES = "coreos.com/updateengine/";
 /** `etcdctl endpoint health` reads this key, which nobody writes. */
@@ -35,7 +37,7 @@ function actionOf({ key: ownKey, machineId }: Identity, need: EtcdNeed): readonl
   if (isBelow(UPDATES)) return [need.do === "read" ? "status" : "lock"];
   if (need.do === "read") {
     if (key === HEALTH && end === "") return ["status"];
-    return [isBelow(FLEET) || isBelow(TRUST_PREFIX) ? "unit-texts" : "etcd-read"];
+    return [[FLEET, FLEET_FILES, TRUST_PREFIX].some(isBelow) ? "unit-texts" : "etcd-read"];
   }
   if (end !== "") return ["etcd-write"];
   if (key === SEEN_PREFIX + ownKey) return ["trust-report", true];

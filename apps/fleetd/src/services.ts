@@ -1,0 +1,19 @@
+import type { AdminServer } from "@keelson/admin-server";
+import type { OpenServices } from "@keelson/fleet/internal";
+import type { Config } from "./config.ts";
+
+/** Returns the socket of the proxy that runs in the process of an embedded unit manager. */
+export const proxySocketOf = (managerSocket: string): string => `${managerSocket}.p`;
+
+/** Returns what loads the services once the cluster has one. Undefined under a user's systemd, which cannot run the proxy. */
+export function servicesOf(
+  { manager, stateDirectory }: Config,
+  admin: AdminServer | undefined,
+): OpenServices | undefined {
+  if (manager.kind === "systemd" && manager.busAddress !== undefined) return undefined;
+  const proxySocket = manager.kind === "embedded" ? proxySocketOf(manager.socketPath) : undefined;
+  return async (context) => {
+    const { openServices } = await import("@keelson/services");
+    return await openServices(context, { stateDirectory, proxySocket, membership: () => admin?.membership });
+  };
+}

@@ -1,0 +1,39 @@
+import type { Table } from "@keelson/proxy/core";
+import type { UnitName } from "@keelson/types";
+import type { Readiness } from "../core/readiness.ts";
+import type { FileEntries, Runtime } from "../core/schemas.ts";
+import type { LocalReplica } from "../core/table.ts";
+
+export type Address = Pick<LocalReplica, "address" | "autoPort">;
+
+/** A replica whose files are on this machine. */
+export interface Installed extends Address {
+  /** Of its unit file. */
+  readonly hash: string;
+  readonly runtime: Runtime;
+  readiness: Readiness;
+}
+
+/** What the next fleetd needs in order to leave the traffic as it is. A reboot deletes it. */
+export interface AgentState {
+  readonly replicas: Record<UnitName, Installed>;
+  /** Projects by the subnets of their bridges. */
+  readonly subnets: Record<string, string>;
+  table?: Table;
+  peerPort?: number;
+}
+
+/** The machine, as far as replicas need it besides its unit manager and its proxy. */
+export interface ReplicaHost {
+  readonly state: AgentState;
+  saveState(): Promise<void>;
+  /** Returns where a replica is to listen. No other replica gets the same. */
+  allocate(unit: UnitName, runtime: Runtime): Promise<Address>;
+  /** Replaces the files and variables of a stopped replica. */
+  install(unit: UnitName, address: Address, files: FileEntries): Promise<void>;
+  /** Sets the credentials with which a replica's image is pulled. */
+  setRegistryAuth(unit: UnitName, auth: Uint8Array | undefined): Promise<void>;
+  remove(unit: UnitName): Promise<void>;
+  /** Checks a port, or a path on it. Returns the problem, if any. Never rejects. */
+  probe(address: string, port: number, path: string | undefined): Promise<string | undefined>;
+}

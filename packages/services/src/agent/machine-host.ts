@@ -1,0 +1,175 @@
+import { randomInt } from "node:crypto";
+import { once } from "node:events";
+import { chmod, mkdir, rm, writeFile } from "node:fs/promises";
+import { get, type IncomingMessage } from "node:http";
+import { createServer } from "node:net";
+import { dirname, join } from "node:path";
+import { replaceFile } from "@keelson/host/files";
+import { listOptional, readOptional } from "@keelson/host/optional";
+import { probeTcp } from "@keelson/host/tcp";
+import { machineRoutes } from "@keelson/proxy";
+import { addressAt, subnetsOverlap } from "@keelson/proxy/core";
+import { parseJsonObject, type UnitName } from "@keelson/types";
+import { ServiceError } from "../core/errors.ts";
+import { ADDRESS_VARIABLE, projectNetwork } from "../core/names.ts";
+import type { FileEntries, Runtime } from "../core/schemas.ts";
+import type { Address, AgentState, ReplicaHost } from "./host.ts";
+
+const PROBE_MS = 5_000;
+/** Ports for `Port=auto`: below those of Kubernetes' NodePorts and of outgoing connections. */
+const AUTO_PORTS = [20_000, 30_000] as const;
+/** Subnets for the bridges of projects. The second pool is for machines that route the first. */
+const SUBNETS = ["172.16", "10.87"].flatMap((pool) => Array.from({ length: 192 }, (_, i) => `${pool}.${64 + i}.0/24`));
+
+/** {@link ReplicaHost} on the files of a machine. */
+export class MachineHost implements ReplicaHost {
+  readonly state: AgentState;
+  /** `%t` of the units. */
+  readonly #directory: string;
+  readonly #range: () => string;
+  readonly #allocated = new Map<UnitName, Address>();
+  #saved = "";
+
+  private constructor(directory: string, state: AgentState, range: () => string) {
+    this.#directory = directory;
+    this.state = state;
+    this.#range = range;
+    for (const [unit, { address, autoPort }] of Object.entries(state.replicas))
+      this.#allocated.set(unit, { address, autoPort });
+  }
+
+  /** Reads the state of the previous fleetd, and deletes what it left of units that are no longer `loaded`. */
+  static async open(directory: string, loaded: ReadonlySet<UnitName>, range: () => string): Promise<MachineHost> {
+    const saved = parseJsonObject((await readOptional(join(directory, "fleet/services.json"))) ?? "");
+    const state: AgentState = { replicas: {}, subnets: {}, ...saved };
+    for (const unit of Object.keys(state.replicas)) if (!loaded.has(unit)) delete state.replicas[unit];
+    const host = new MachineHost(directory, state, range);
+    await mkdir(join(directory, "fleet"), { recursive: true });
+    await mkdir(host.#pathOf(""), { recursive: true, mode: 0o700 });
+    for (const name of await listOptional(host.#pathOf("")))
+      if (!loaded.has(name.replace(/\.pull$/, ""))) await host.remove(name);
+    return host;
+  }
+
+  async saveState(): Promise<void> {
+    const text = JSON.stringify(this.state);
+    if (text !== this.#saved)
+      await replaceFile(join(this.#directory, "fleet/services.json"), text, { mode: 0o600, durable: false });
+    this.#saved = text;
+  }
+
+  async allocate(unit: UnitName, { network, project, ports }: Runtime): Promise<Address> {
+    const subnet = network === "bridge" ? await this.#subnetOf(project) : undefined;
+    const autoPort = ports.some(({ port }) => port === 0) ? await this.#freePort() : undefined;
+    // Also another one than the replica had, to which the kernel and the proxy may still hold connections.
+    const used = new Set(this.#allocated.values().map((other) => other.address));
+    const first = randomInt(253);
+    const candidates =
+      subnet === undefined ? [] : Array.from({ length: 253 }, (_, i) => addressAt(subnet, 2 + ((first + i) % 253)));
+    const address = subnet === undefined ? "127.0.0.1" : candidates.find((one) => !used.has(one));
+    if (address === undefined)
+      throw new ServiceError(`this machine has no free address for another container of the project ${project}`);
+    this.#allocated.set(unit, { address, autoPort });
+    return { address, autoPort };
+  }
+
+  async install(unit: UnitName, { address, autoPort }: Address, files: FileEntries): Promise<void> {
+    const root = this.#pathOf(unit);
+    await rm(root, { recursive: true, force: true });
+    await mkdir(root);
+    for (const { path, data, isExecutable } of files) {
+      const target = join(root, path);
+      await mkdir(data === undefined ? target : dirname(target), { recursive: true });
+      if (data !== undefined) await writeFile(target, Buffer.from(data, "base64"));
+      // For any user of the container. On the machine only root enters the directory above.
+      await chmod(target, data === undefined || isExecutable === true ? 0o755 : 0o644);
+    }
+    await writeFile(
+      join(root, "variables"),
+      `${ADDRESS_VARIABLE}=${address}\n${autoPort === undefined ? "" : `PORT=${autoPort}\n`}`,
+    );
+  }
+
+  async setRegistryAuth(unit: UnitName, auth: Uint8Array | undefined): Promise<void> {
+    const root = this.#pathOf(`${unit}.pull`);
+    if (auth === undefined) return await rm(root, { recursive: true, force: true });
+    await mkdir(root, { recursive: true });
+    await replaceFile(join(root, "auth.json"), auth, { mode: 0o600, durable: false });
+    await replaceFile(join(root, "variables"), `REGISTRY_AUTH_FILE=${join(root, "auth.json")}\n`, { durable: false });
+  }
+
+  async remove(unit: UnitName): Promise<void> {
+    this.#allocated.delete(unit);
+    for (const name of [unit, `${unit}.pull`]) await rm(this.#pathOf(name), { recursive: true, force: true });
+  }
+
+  async probe(host: string, port: number, path: string | undefined): Promise<string | undefined> {
+    const closed = `nothing listens on port ${port}${host === "127.0.0.1" ? "" : " of the container's address"}`;
+    if (path === undefined) return (await probeTcp(`tcp://${host}:${port}`, PROBE_MS)) === "open" ? undefined : closed;
+    const request = get({
+      host,
+      port,
+      path,
+      agent: false,
+      headers: { host: "localhost" },
+      signal: AbortSignal.timeout(PROBE_MS),
+    });
+    request.on("error", () => {}); // also after the response has begun
+    try {
+      const [response] = (await once(request, "response")) as [IncomingMessage];
+      const { statusCode = 0 } = response.resume();
+      return statusCode >= 200 && statusCode < 400 ? undefined : `GET ${path} answers ${statusCode}`;
+    } catch (error) {
+      return (error as NodeJS.ErrnoException).code === "ECONNREFUSED" ? closed : `GET ${path} gets no HTTP response`;
+    }
+  }
+
+  #pathOf(name: string): string {
+    return join(this.#directory, "fleet/files", name);
+  }
+
+  async #freePort(): Promise<number> {
+    for (let attempt = 0; attempt < 100; attempt++) {
+      const port = randomInt(...AUTO_PORTS);
+      const server = createServer().listen(port);
+      const isFree = await once(server, "listening").then(
+        () => true,
+        () => false,
+      );
+      server.close();
+      if (isFree && !this.#allocated.values().some(({ autoPort }) => autoPort === port)) return port;
+    }
+    throw new ServiceError("this machine has no free port for Port=auto");
+  }
+
+  /** Returns the subnet of a project's bridge, and defines its network for rkt. */
+  async #subnetOf(project: string): Promise<string> {
+    const routed = (await machineRoutes())
+      .filter(({ device }) => !device.startsWith("rktp"))
+      .map(({ subnet }) => subnet);
+    const { subnets } = this.state;
+    const isFree = (one: string) =>
+      subnets[one] === undefined && ![...routed, this.#range()].some((other) => subnetsOverlap(one, other));
+    const subnet = SUBNETS.find((one) => subnets[one] === project) ?? SUBNETS.find(isFree);
+    if (subnet === undefined) throw new ServiceError(`this machine has no free subnet for the project ${project}`);
+    subnets[subnet] = project;
+    const name = projectNetwork(project);
+    const ipam = { type: "host-local", dataDir: "/run/rkt/ipam", ranges: [[{ subnet }]] };
+    const plugins = [
+      {
+        type: "bridge",
+        bridge: `rktp${SUBNETS.indexOf(subnet)}`,
+        isGateway: true,
+        isDefaultGateway: true,
+        ipMasq: true,
+        hairpinMode: true,
+        ipam,
+      },
+      { type: "portmap", capabilities: { portMappings: true }, snat: true },
+    ];
+    const path = join(this.#directory, "rkt/net.d", `${name}.conflist`);
+    await mkdir(dirname(path), { recursive: true });
+    await replaceFile(path, `${JSON.stringify({ cniVersion: "0.4.0", name, plugins })}\n`, { durable: false });
+    return subnet;
+  }
+}

@@ -1,0 +1,112 @@
+import type { ServicesContext } from "@keelson/fleet/internal";
+import type { Proxy } from "@keelson/proxy";
+import type { ProxyKeys, Table } from "@keelson/proxy/core";
+import { formatErrorChain } from "@keelson/types";
+import type { Collections } from "../core/schemas.ts";
+import { tableOf } from "../core/table.ts";
+import type { ServiceView } from "../core/view.ts";
+import { reconcileLoop } from "../loop.ts";
+import type { ReplicaHost } from "./host.ts";
+
+export interface ProxySyncOptions extends ServicesContext {
+  readonly view: ServiceView;
+  readonly host: ReplicaHost;
+  readonly proxy: Proxy;
+  /** Returns the keys for this machine, with their epoch. */
+  readonly keys: (isIngress: boolean) => Promise<ProxyKeys & { readonly epoch: number }>;
+  readonly recipient: string;
+  readonly isEmbedded: boolean;
+}
+
+/** Interval at which an unchanged table is applied again, which repairs a stopped proxy and binds ports that have become free. */
+const REPEAT_MS = 3_000;
+/** Time for load balancers to notice that a machine is no longer ready. A drain waits for it. */
+const DEREGISTRATION_MS = 10_000;
+
+/** Keeps the table of this machine's proxy up to date, and publishes the proxy's state. */
+export class ProxySync {
+  readonly #options: ProxySyncOptions;
+  #running: Promise<unknown> = Promise.resolve();
+  #next: Promise<void> | undefined;
+  #applied = { text: "", atMs: 0 };
+  #state: Collections["proxy"];
+  #announcedUntilMs = 0;
+
+  constructor(options: ProxySyncOptions) {
+    this.#options = options;
+    this.#state = { recipient: options.recipient, isEmbedded: options.isEmbedded, isAnnounced: false };
+  }
+
+  run(signal: AbortSignal): Promise<void> {
+    return reconcileLoop(this.#options, "update of the proxy", signal, async () => {
+      // Before, the states of this machine's replicas are not known.
+      if (!this.#options.agent.isReady) return 100;
+      // A dry run must not make the other machines load their services.
+      if (this.#options.view.fleet.hasServices) await this.sync();
+      return REPEAT_MS;
+    });
+  }
+
+  /** Resolves when the proxy has a table that was made after this call. Calls during an update share the next one. */
+  sync(): Promise<void> {
+    if (this.#next === undefined) {
+      this.#next = this.#running.then(() => {
+        this.#next = undefined;
+        return this.#update();
+      });
+      this.#running = this.#next.catch(() => {});
+    }
+    return this.#next;
+  }
+
+  async #update(): Promise<void> {
+    const { host, agent, clock } = this.#options;
+    try {
+      // First: the next fleetd must know the addresses that the proxy may have.
+      await host.saveState();
+      await this.#apply();
+      await host.saveState();
+    } catch (error) {
+      this.#applied.text = "";
+      this.#state = { ...this.#state, problem: formatErrorChain(error).slice(0, 500) };
+      throw error;
+    } finally {
+      const isAnnounced = clock.monotonicMs() < this.#announcedUntilMs;
+      if (agent.isReady)
+        agent.publishProxyState(JSON.stringify({ ...this.#state, peerPort: host.state.peerPort, isAnnounced }));
+    }
+  }
+
+  async #apply(): Promise<void> {
+    const { view, host, proxy, clock, machineId } = this.#options;
+    if (host.state.table === undefined && view.fleet.serviceEntries("service").size === 0) return;
+    const keys = await this.#options.keys(view.ingressMachines.includes(machineId));
+    const table = this.#table();
+    const text = JSON.stringify([table, keys]);
+    if (text === this.#applied.text && clock.monotonicMs() - this.#applied.atMs < REPEAT_MS) return;
+    const { peerPort, takenPorts } = await proxy.apply(table, keys);
+    this.#applied = { text, atMs: clock.monotonicMs() };
+    const isServing = ({ ingress }: Partial<Table> = {}) =>
+      ingress !== undefined && ingress.hosts.length > 0 && !takenPorts.includes(80);
+    if ([table, host.state.table].some((one) => isServing(one) && one?.ingress?.isReady === true))
+      this.#announcedUntilMs = clock.monotonicMs() + DEREGISTRATION_MS;
+    Object.assign(host.state, { table, peerPort });
+    const problem =
+      takenPorts.length === 0 ? undefined : `another program uses port ${takenPorts.join(", ")} of the ingress`;
+    this.#state = {
+      ...this.#state,
+      epoch: keys.epoch,
+      problem,
+      thumbprint: isServing(table) ? table.ingress?.thumbprint : undefined,
+    };
+  }
+
+  #table(): Table {
+    const { view, host, machineId } = this.#options;
+    const { peerPort, subnets, table: previous } = host.state;
+    const replicas = Object.entries(host.state.replicas).map(
+      ([unit, one]) => [unit, { ...one, isReady: one.readiness.health === "healthy" }] as const,
+    );
+    return tableOf(view, { machineId, peerPort, subnets: { ...subnets }, previous, replicas: new Map(replicas) });
+  }
+}

@@ -1,0 +1,245 @@
+import { StoreUnavailableError } from "@keelson/coordination";
+import type { HealthReport, Services, ServicesContext } from "@keelson/fleet/internal";
+import type { Proxy } from "@keelson/proxy";
+import { isHttp } from "@keelson/proxy/core";
+import { formatErrorChain, sleep, type UnitName } from "@keelson/types";
+import { hashOptions, parseOptions, REPLICA_SECTION, type UnitFile, type UnitStatus } from "@keelson/unit";
+import { NoKeyError } from "../core/errors.ts";
+import { parseReplicaUnit, routesOf } from "../core/names.ts";
+import { noteCheck, noteStatus, type Readiness, STOPPED } from "../core/readiness.ts";
+import { replicaInfo } from "../core/replica-unit.ts";
+import { type FileEntries, REGISTRY_AUTH, type Runtime } from "../core/schemas.ts";
+import { secretFiles } from "../core/secret-files.ts";
+import type { ServiceView } from "../core/view.ts";
+import type { Contents } from "../secrets/contents.ts";
+import { FailureLogs } from "./failure-logs.ts";
+import type { Installed, ReplicaHost } from "./host.ts";
+
+export interface ReplicasOptions extends ServicesContext {
+  readonly view: ServiceView;
+  readonly host: ReplicaHost;
+  readonly proxy: Proxy;
+  readonly contents: Pick<Contents, "read" | "readFiles">;
+  /** See `ProxySync.sync`. */
+  readonly sync: () => Promise<void>;
+}
+
+/** Intervals of the checks: in the first seconds, later, and of a mere port once it has answered. */
+const [STARTING_MS, CHECK_MS, PORT_MS] = [200, 1_000, 3_000];
+const STARTING_CHECKS = 50;
+const DRAIN_POLL_MS = 50;
+const KEY_POLL_MS = 200;
+
+type Hooks = Services["hooks"];
+
+/** The replicas on this machine: their files, their health, and the draining of their connections. */
+export class Replicas implements Hooks {
+  readonly #options: ReplicasOptions;
+  readonly #installed: Record<UnitName, Installed>;
+  readonly #logs: FailureLogs;
+  /** Decrypted files between `prepare` and the start. */
+  readonly #prepared = new Map<UnitName, { readonly hash: string; readonly files: FileEntries }>();
+  readonly #waiting = new Map<UnitName, string>();
+  /** Healthy replicas that the proxy may not have yet, with the reason if it failed. Other machines must not hear of them before. */
+  readonly #unrouted = new WeakMap<Installed, string | undefined>();
+  readonly #checked = new WeakSet<Installed>();
+  #removals: Promise<unknown> = Promise.resolve();
+
+  constructor(options: ReplicasOptions) {
+    this.#options = options;
+    this.#installed = options.host.state.replicas;
+    this.#logs = new FailureLogs(options.manager);
+    // The agent repeats a drain that the previous fleetd did not finish, if it is still due.
+    for (const one of Object.values(this.#installed))
+      if (one.readiness.health !== "healthy")
+        one.readiness = { ...STOPPED, isStarted: true, earlierId: one.readiness.earlierId };
+  }
+
+  async prepare(unit: UnitFile, signal: AbortSignal): Promise<void> {
+    const { view, host, contents, sync } = this.#options;
+    const { name } = unit;
+    const { hash, runtime } = parse(unit);
+    if (runtime === undefined) return;
+    const patiently = <T>(what: string, read: () => Promise<T>) => this.#withKey(name, what, read, signal);
+    const files: FileEntries = [];
+    for (const file of runtime.files)
+      files.push(...(await patiently(file.name, () => contents.readFiles(file.content))));
+    for (const secret of runtime.secrets)
+      files.push(
+        ...secretFiles(secret.name, await patiently(`the secret ${secret.name}`, () => contents.read(secret.content))),
+      );
+    await patiently("the proxy", sync);
+    await this.#removals;
+    this.#prepared.set(name, { hash, files });
+    if (!runtime.isContainer) return;
+    await patiently(`the secret ${REGISTRY_AUTH}`, async () => {
+      const auth = view.get("secret", REGISTRY_AUTH);
+      await host.setRegistryAuth(name, auth && (await contents.read(auth.content)));
+    });
+  }
+
+  async install(unit: UnitFile, signal: AbortSignal): Promise<void> {
+    const { host, manager, sync } = this.#options;
+    const { name } = unit;
+    const { hash, runtime } = parse(unit);
+    if (runtime === undefined) return this.onStatus(name, undefined);
+    let replica = this.#installed[name];
+    if (replica?.hash !== hash) {
+      if (this.#prepared.get(name)?.hash !== hash) await this.prepare(unit, signal);
+      // Recorded first: after a crash, half of the files must not pass for those of the earlier revision.
+      delete this.#installed[name];
+      if (replica !== undefined) await sync();
+      const address = await host.allocate(name, runtime);
+      await host.install(name, address, this.#prepared.get(name)?.files ?? []);
+      replica = { ...address, hash, runtime, readiness: STOPPED };
+      await this.#logs.noteStart(name);
+    }
+    this.#prepared.delete(name);
+    const status = await manager.status(name);
+    if (replica.readiness.health !== "healthy")
+      this.#installed[name] = {
+        ...replica,
+        readiness: { ...STOPPED, isStarted: true, earlierId: status.invocationId },
+      };
+    await this.#withKey(name, "the proxy", sync, signal);
+    // It still runs if its drain was interrupted.
+    this.onStatus(name, await manager.status(name));
+  }
+
+  async drainAnd(name: UnitName, stop: () => Promise<unknown>, signal?: AbortSignal): Promise<void> {
+    const replica = this.#installed[name];
+    if (replica === undefined) return void (await stop());
+    if (hasFailed(replica)) await this.#logs.keep(name);
+    this.#set(name, replica, { ...replica.readiness, health: "draining", healthReason: undefined });
+    let isStopped = false;
+    try {
+      await this.#drain(name, replica.runtime, signal).catch((error: unknown) => {
+        this.#options.logger.warn("connections were not drained", { unit: name, error: formatErrorChain(error) });
+      });
+      signal?.throwIfAborted();
+      await stop();
+      isStopped = true;
+    } finally {
+      this.#set(name, replica, { ...STOPPED, isStarted: !isStopped, earlierId: replica.readiness.invocationId });
+    }
+  }
+
+  onStatus(name: UnitName, status: UnitStatus | undefined): void {
+    const { host, logger } = this.#options;
+    const replica = this.#installed[name];
+    if (status === undefined) {
+      if (!this.#prepared.delete(name) && replica === undefined) return;
+      delete this.#installed[name];
+      this.#removals = this.#removals
+        .then(() => host.remove(name))
+        .catch((error: unknown) => logger.error("files of a replica were not deleted", { unit: name, error }));
+    } else if (replica !== undefined) {
+      this.#set(name, replica, noteStatus(replica.readiness, status));
+      if (replica.readiness.isUp && !this.#checked.has(replica)) void this.#check(name, replica);
+    }
+  }
+
+  healthOf(name: UnitName): HealthReport | undefined {
+    const [replica, waiting] = [this.#installed[name], this.#waiting.get(name)];
+    if (replica === undefined) return waiting === undefined ? undefined : { health: "starting", healthReason: waiting };
+    const { health, healthReason, lastExit } = replica.readiness;
+    if (health === "healthy" && this.#unrouted.has(replica))
+      return { health: "starting", healthReason: this.#unrouted.get(replica), lastExit };
+    return { health, healthReason: waiting ?? healthReason, lastExit };
+  }
+
+  /** Returns the last output of a replica of some revision that has failed. */
+  async failureLog(name: UnitName, revision: number): Promise<readonly string[]> {
+    const loaded = replicaInfo(parseOptions((await this.#options.manager.content(name)) ?? ""));
+    const isThere = loaded?.revision === revision && this.#installed[name]?.readiness.health !== "draining";
+    const lines = isThere ? await this.#logs.current(name) : [];
+    return lines.length > 0 ? lines : this.#logs.kept(name);
+  }
+
+  /** Repeats an action while a key or etcd is missing, which is no failure of the revision. */
+  async #withKey<T>(name: UnitName, what: string, action: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    const { agent, clock } = this.#options;
+    try {
+      for (let attempt = 1; ; attempt++) {
+        try {
+          return await action();
+        } catch (error) {
+          if (!(error instanceof NoKeyError) && !(error instanceof StoreUnavailableError)) throw error;
+          // A grant usually follows the unit at once.
+          if (attempt > 10) this.#waiting.set(name, `it waits for ${what}: ${error.message}`);
+          agent.republish(name);
+        }
+        await sleep(clock, KEY_POLL_MS, signal);
+        signal.throwIfAborted();
+      }
+    } finally {
+      this.#waiting.delete(name);
+    }
+  }
+
+  #set(name: UnitName, replica: Installed, readiness: Readiness): void {
+    const before = replica.readiness;
+    replica.readiness = readiness;
+    if (before.health !== "healthy" && readiness.health === "healthy") this.#unrouted.set(replica, undefined);
+    // The loop of the proxy reports an error, and repeats the update.
+    if (before.health === "healthy" && readiness.health !== "healthy") this.#options.sync().catch(() => {});
+    if ((["health", "healthReason", "lastExit"] as const).some((key) => before[key] !== readiness[key]))
+      this.#options.agent.republish(name);
+  }
+
+  /** Checks a replica while it is up. */
+  async #check(name: UnitName, replica: Installed): Promise<void> {
+    const { host, clock, agent, signal, sync } = this.#options;
+    const { healthPath } = replica.runtime;
+    const port = routesOf(replica.runtime, replica.autoPort).find(({ id }) =>
+      healthPath === undefined ? id !== "all" : id === "h0",
+    )?.port;
+    const isDue = () => this.#installed[name] === replica && replica.readiness.isUp && !signal.aborted;
+    this.#checked.add(replica);
+    for (let count = 0; isDue(); count++) {
+      const { invocationId } = replica.readiness;
+      const problem = port === undefined ? undefined : await host.probe(replica.address, port, healthPath);
+      if (!isDue() || invocationId !== replica.readiness.invocationId) continue;
+      this.#set(name, replica, noteCheck(replica.readiness, problem, clock.wallMs()));
+      if (this.#unrouted.has(replica)) {
+        await sync().then(
+          () => this.#unrouted.delete(replica),
+          (error: unknown) => this.#unrouted.set(replica, formatErrorChain(error)),
+        );
+        agent.republish(name);
+      }
+      const steadyMs = problem === undefined && healthPath === undefined ? PORT_MS : CHECK_MS;
+      await sleep(
+        clock,
+        replica.readiness.health !== "healthy" && count < STARTING_CHECKS ? STARTING_MS : steadyMs,
+        signal,
+      );
+    }
+    this.#checked.delete(replica);
+  }
+
+  /** Waits until this machine's proxy has no session with a replica. All traffic passes through it, so no other machine has to know yet. */
+  async #drain(name: UnitName, runtime: Runtime, signal: AbortSignal | undefined): Promise<void> {
+    const { host, proxy, clock, sync } = this.#options;
+    const { service = "", index = 0 } = parseReplicaUnit(name) ?? {};
+    await sync();
+    // The TCP clients of the last replica have nowhere else to go.
+    const hasOthers =
+      host.state.table?.services.find((one) => one.name === service)?.slots.some(({ peer }) => peer !== undefined) ===
+      true;
+    const routes = routesOf(runtime).flatMap(({ id }) => (hasOthers || isHttp(id) ? id : []));
+    const endMs = clock.monotonicMs() + runtime.drainMs;
+    while (routes.length > 0 && clock.monotonicMs() < endMs && signal?.aborted !== true) {
+      await sleep(clock, DRAIN_POLL_MS, signal);
+      if ((await proxy.sessions(service, index, routes)) === 0) return;
+    }
+  }
+}
+
+const hasFailed = ({ readiness }: Installed): boolean =>
+  readiness.isStarted && (readiness.health !== "healthy" || readiness.lastExit !== undefined);
+
+function parse({ content }: UnitFile): { readonly hash: string; readonly runtime: Runtime | undefined } {
+  const options = content.includes(`[${REPLICA_SECTION}]`) ? parseOptions(content) : [];
+  return { hash: hashOptions(options), runtime: replicaInfo(options)?.runtime };
+}

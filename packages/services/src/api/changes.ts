@@ -1,0 +1,223 @@
+import type { Write } from "@keelson/coordination";
+import { ApiError } from "@keelson/fleet";
+import { rangeProblem } from "@keelson/proxy";
+import type * as z from "zod";
+import { isReadable } from "../core/certificates.ts";
+import { type Change, type Proposal, refusal } from "../core/deploy/change.ts";
+import { checkServers } from "../core/deploy/checks.ts";
+import { type PlanOptions, planDeploy } from "../core/deploy/plan.ts";
+import { ServiceError } from "../core/errors.ts";
+import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, type ServiceRecord } from "../core/schemas.ts";
+import { certificateProblem } from "../ingress/certificate.ts";
+import type { Parts } from "../parts.ts";
+import { readRevision } from "../revisions.ts";
+import type { Draft } from "../secrets/contents.ts";
+import { keyWarnings } from "./describe.ts";
+import type { ChangeEntity, ChangesEntity } from "./entities.ts";
+
+/** What a request changes. */
+export interface Proposed {
+  readonly proposals: readonly Proposal[];
+  /** Stored before the transaction, and only if that is valid. */
+  readonly drafts?: readonly Draft[];
+  readonly write?: Write;
+}
+
+/** Changes services in one transaction. `propose` runs again when something has changed meanwhile. */
+export async function commitChanges(
+  parts: Parts,
+  propose: () => Promise<Proposed>,
+  options: Omit<PlanOptions, "nowMs"> & { readonly isDryRun?: boolean } = {},
+): Promise<ChangesEntity> {
+  const { view, writer, clock, keyring } = parts;
+  const changes = await writer.attempt(async () => {
+    const serial = view.unchanged("cluster", "serial");
+    const { proposals, drafts = [], write } = await propose();
+    const { conditions, writes, changes: planned } = planDeploy(view, proposals, { ...options, nowMs: clock.wallMs() });
+    if (write !== undefined) writes.push(write);
+    // Also without a write, the conditions prove that this machine's view is current.
+    if (options.isDryRun === true || writes.length === 0)
+      return { conditions: [serial, ...conditions], writes: [], then: planned };
+    // Without the key there is no controller.
+    await keyring.require();
+    for (const draft of drafts) await draft.save();
+    return { conditions: [serial, ...conditions], writes: [...writes, view.putSingle("serial", {})], then: planned };
+  });
+  return {
+    changes: changes.map((change) => changeEntity(parts, change)),
+    warnings: parts.isEmbedded ? [] : keyWarnings(view),
+  };
+}
+
+function changeEntity({ isEmbedded }: Parts, { kind, cause, record }: Change): ChangeEntity {
+  const { name, generation, wanted, good, takeover } = record;
+  const { runtime, settings, noSurge } = wanted;
+  const unsupported = {
+    "Listen=": settings.listeners.length > 0,
+    "Certificate=": settings.certificate !== undefined,
+    "Alias=": settings.aliases.length > 0,
+    "AllowFrom=": settings.allowFrom.length > 0,
+    "a Port= other than the first with /http":
+      runtime.ports.length > (runtime.ports.some(({ isHttp }) => isHttp) ? 1 : 0),
+  };
+  const notes = [
+    ...(takeover.length > 0 ? [`takes over ${takeover.map(({ unit }) => unit).join(", ")}`] : []),
+    ...(kind === "revision" && good !== undefined && noSurge !== undefined
+      ? [`no surge replica, since ${noSurge}`]
+      : []),
+    ...Object.entries(isEmbedded ? unsupported : {}).flatMap(([key, isUsed]) =>
+      isUsed ? `${key} has no effect without systemd` : [],
+    ),
+  ];
+  return { name, kind, generation, revision: wanted.revision, cause, notes: kind === "unchanged" ? [] : notes };
+}
+
+/** `POST /services`. */
+export async function deploy(
+  parts: Parts,
+  { services, ...options }: z.infer<typeof DeployRequest>,
+): Promise<ChangesEntity> {
+  const { view, isEmbedded } = parts;
+  checkServers(view);
+  const problem =
+    isEmbedded || view.all("service").size > 0 ? undefined : await rangeProblem(options.range ?? view.range);
+  if (problem !== undefined) throw new ServiceError(problem);
+  const propose = async (isTrial: boolean): Promise<Proposed> => {
+    const drafts: Draft[] = [];
+    const proposals: Proposal[] = [];
+    for (const definition of services)
+      proposals.push(await proposalOf(parts, definition, isTrial ? undefined : drafts));
+    return { proposals, drafts };
+  };
+  // The ids of files need the cluster key, which neither bad input nor a dry run may create.
+  if (view.single("keyring") === undefined) {
+    const trial = await commitChanges(parts, () => propose(true), { ...options, isDryRun: true });
+    if (options.isDryRun) return trial;
+  }
+  return await commitChanges(parts, () => propose(false), options);
+}
+
+async function proposalOf(parts: Parts, definition: Definition, drafts: Draft[] | undefined): Promise<Proposal> {
+  const { view, contents, clock, isEmbedded } = parts;
+  const { name, runtime, settings, image } = definition;
+  if (isEmbedded && runtime.isContainer)
+    throw refusal(definition, "", "containers need machines with systemd: keelson cluster up --container");
+  const files: Proposal["runtime"]["files"] = [];
+  for (const file of runtime.files) {
+    const bytes = file.entries.reduce((sum, { data = "" }) => sum + Buffer.byteLength(data, "base64"), 0);
+    if (bytes > CONTENT_BYTES_MAX)
+      throw refusal(definition, "", `${file.name} is larger than ${CONTENT_BYTES_MAX} bytes`);
+    if (drafts === undefined) continue;
+    const draft = await contents.draft(file.entries);
+    drafts.push(draft);
+    files.push({ name: file.name, content: draft.id });
+  }
+  if (settings.certificate !== undefined && settings.certificate !== "none") {
+    const setting = `Certificate=${settings.certificate}`;
+    const text = (await contents.read(secretContent(parts, definition, settings.certificate, setting))).toString();
+    const problem = certificateProblem(
+      text,
+      settings.hosts.map(({ host }) => host),
+      clock.wallMs(),
+    );
+    if (problem !== undefined) throw refusal(definition, setting, problem);
+  }
+  const secrets = runtime.secrets.map((secret) => ({
+    name: secret,
+    content: secretContent(parts, definition, secret),
+  }));
+  const replicas = settings.replicas ?? view.get("service", name)?.wanted.settings.replicas ?? 1;
+  return { ...definition, image, runtime: { ...runtime, files, secrets }, settings: { ...settings, replicas } };
+}
+
+function secretContent(
+  { view }: Parts,
+  user: Pick<Proposal, "name" | "places">,
+  name: string,
+  setting = `the secret ${name}`,
+): string {
+  const content = view.get("secret", name)?.content;
+  if (content !== undefined && isReadable(view, content)) return content;
+  throw refusal(
+    user,
+    setting,
+    `${content === undefined ? "does not exist" : "was lost with its key"}: fleetctl secret set ${name} < FILE`,
+  );
+}
+
+/** @throws ApiError 404 */
+export function existing({ view }: Parts, name: string): ServiceRecord {
+  const record = view.get("service", name);
+  if (record === undefined) throw new ApiError(404, `service ${name} does not exist`);
+  return record;
+}
+
+/** Returns a stored revision with the present settings; by default the wanted one. */
+export async function storedProposal(parts: Parts, name: string, revision?: number): Promise<Proposal> {
+  const { wanted, history, phase } = existing(parts, name);
+  if (phase === "destroying") throw new ServiceError(`${name} is being destroyed`);
+  const number = revision ?? wanted.revision;
+  const { options, runtime = wanted.runtime } = await readRevision(parts.registry.store, parts.view, name, number);
+  return {
+    name,
+    options,
+    runtime,
+    settings: wanted.settings,
+    image: history.find((entry) => entry.revision === number)?.image,
+  };
+}
+
+/** `PUT /services/<name>/scale`. */
+export function scale(parts: Parts, name: string, replicas: number): Promise<ChangesEntity> {
+  return commitChanges(parts, async () => {
+    const proposal = await storedProposal(parts, name);
+    if (proposal.runtime.isGlobal) throw new ServiceError(`${name} is global, and has one replica on each machine`);
+    return { proposals: [{ ...proposal, settings: { ...proposal.settings, replicas } }] };
+  });
+}
+
+/** `POST /services/<name>/rollback`: deploys an earlier revision with today's secrets. */
+export function rollback(parts: Parts, name: string, revision: number): Promise<ChangesEntity> {
+  return commitChanges(parts, async () => {
+    const proposal = await storedProposal(parts, name, revision);
+    const secrets = proposal.runtime.secrets.map((secret) => ({
+      ...secret,
+      content: secretContent(parts, proposal, secret.name),
+    }));
+    return {
+      proposals: [
+        {
+          ...proposal,
+          runtime: { ...proposal.runtime, secrets },
+          after: [],
+          cause: `rollback to revision ${revision}`,
+        },
+      ],
+    };
+  });
+}
+
+/** `POST /services/<name>/restart`. */
+export function restart(parts: Parts, name: string): Promise<ChangesEntity> {
+  return commitChanges(parts, async () => ({
+    proposals: [{ ...(await storedProposal(parts, name)), isRestart: true, cause: "restart" }],
+  }));
+}
+
+/** `DELETE /services/<name>`. The controller removes the replicas, and then the record. Volumes and their pins stay. */
+export async function destroy(parts: Parts, name: string): Promise<void> {
+  const { view, writer, keyring } = parts;
+  await writer.attempt(async () => {
+    const record = existing(parts, name);
+    const conditions = [view.unchanged("service", name)];
+    await keyring.require();
+    return {
+      conditions,
+      writes: [
+        view.put("service", name, { ...record, generation: record.generation + 1, phase: "destroying" }),
+        view.putSingle("serial", {}),
+      ],
+      then: undefined,
+    };
+  });
+}

@@ -1,0 +1,115 @@
+import type { Leaver } from "@keelson/fleet/internal";
+import type { MachineId } from "@keelson/types";
+import { acmeHosts, certificateContents } from "../core/certificates.ts";
+import { hostNames, parseReplicaUnit, routesOf, SURGE, specsOf } from "../core/names.ts";
+import { observe } from "../core/rollout/observe.ts";
+import { positionsOf } from "../core/rollout/replace.ts";
+import type { ServiceRecord } from "../core/schemas.ts";
+import type { ServiceView } from "../core/view.ts";
+import type { Parts } from "../parts.ts";
+import { NO_CLUSTER_KEY } from "../secrets/keyring.ts";
+import type { CertificateEntity, ServiceEntity } from "./entities.ts";
+
+/** Returns the state of services. */
+export function serviceEntities({ view, machineId }: Parts, records: Iterable<ServiceRecord>): ServiceEntity[] {
+  const certificates = certificateEntities(view);
+  const secure = new Set([...certificateContents(view).keys(), ...certificates.map(({ host }) => host)]);
+  const ofProxies = [...view.all("proxy")].flatMap(([id, { problem }]) =>
+    problem === undefined ? [] : `the proxy of ${view.nameOf(id)}: ${problem}`,
+  );
+  const warnings = [...keyWarnings(view), ...ofProxies];
+  return Array.from(records, (record) => {
+    const { name, address, generation, requested, phase, wanted, failure, history } = record;
+    const seen = observe(view, record);
+    const nameOf = (id: MachineId | undefined) => id && view.nameOf(id);
+    return {
+      name,
+      address,
+      generation,
+      requested,
+      phase,
+      revision: wanted.revision,
+      goodRevision: record.good?.revision,
+      image: history.find(({ revision }) => revision === wanted.revision)?.image,
+      wanted: specsOf(record).length === 0 ? 0 : positionsOf(seen).length,
+      ready: seen.replicas.filter(({ index, condition }) => index !== SURGE && condition === "ready").length,
+      replicas: seen.replicas.map(({ unit, index, revision, condition, reason, machineId: id }) => ({
+        unit,
+        index,
+        revision,
+        condition,
+        reason,
+        machine: nameOf(id),
+      })),
+      stopping: seen.stopping,
+      waitsFor: seen.dependency?.name,
+      failure: failure && { ...failure, machine: nameOf(failure.machineId) },
+      endpoints: endpointsOf(view, record, machineId, secure),
+      certificates: certificates.filter(({ host }) => wanted.settings.hosts.some((rule) => rule.host === host)),
+      warnings,
+      history: history.map(({ hash: _hash, contents: _contents, ...entry }) => entry),
+    };
+  });
+}
+
+function endpointsOf(
+  view: ServiceView,
+  { name, wanted }: ServiceRecord,
+  machineId: MachineId,
+  secure: ReadonlySet<string>,
+): string[] {
+  const routes = routesOf(wanted.runtime);
+  const proxy = view.get("proxy", machineId);
+  if (proxy?.isEmbedded === true)
+    return routes.some(({ id }) => id === "h0") && proxy.peerPort !== undefined
+      ? [`http://${name}.localhost:${proxy.peerPort}`]
+      : [];
+  const [own = name] = hostNames(name, wanted);
+  return [
+    ...routes.flatMap(({ id, exposed }) => (id !== "all" ? `${own}:${exposed}` : routes.length === 1 ? own : [])),
+    ...wanted.settings.hosts.map(({ host, prefix }) => `${secure.has(host) ? "https" : "http"}://${host}${prefix}`),
+    ...wanted.settings.listeners.map(({ port }) => `*:${port}`),
+  ];
+}
+
+/** Returns the state of the certificates from ACME. */
+export function certificateEntities(view: ServiceView): CertificateEntity[] {
+  const isOn = view.single("ingress")?.acme !== undefined;
+  return acmeHosts(view).flatMap((host) => {
+    const { issued, error } = view.get("certificate", host) ?? {};
+    if (isOn) return { host, untilMs: issued?.untilMs, error: error?.message, retryMs: error?.retryMs };
+    return issued === undefined ? [] : { host, untilMs: issued.untilMs, error: "ACME is turned off" };
+  });
+}
+
+/** Returns what an operator must do so that secrets can be read, now and after a restore. */
+export function keyWarnings(view: ServiceView): string[] {
+  const keyring = view.single("keyring");
+  const proxies = [...view.all("proxy").values()];
+  if (keyring === undefined) return [];
+  const isHeld = [...view.all("holder")].some(
+    ([id, { recipient }]) => keyring.holders.includes(recipient) && view.fleet.machine(id) !== undefined,
+  );
+  if (!isHeld) return [NO_CLUSTER_KEY];
+  const isSaved = keyring.recovery.length > 0 || keyring.exported === keyring.keys[0]?.id;
+  if (isSaved || (proxies.length > 0 && proxies.every(({ isEmbedded }) => isEmbedded))) return [];
+  return ["a snapshot of etcd restores services only with the present cluster key: fleetctl secret export-key > FILE"];
+}
+
+/** Names what keeps replicas on a machine, and adds the ingress while load balancers may still use it. */
+export function explainDrain(view: ServiceView, machineId: MachineId, leavers: readonly Leaver[]): Leaver[] {
+  const explained = leavers.map((leaver) => {
+    const record = view.get("service", parseReplicaUnit(leaver.name)?.service ?? "");
+    const { replicas = [] } = record === undefined ? {} : observe(view, record);
+    if (!replicas.some(({ unit, mustMove }) => unit === leaver.name && mustMove)) return leaver;
+    if (record?.phase === "paused")
+      return { ...leaver, blocker: `the deploy of ${record.name} is paused: deploy or roll it back` };
+    // One that is merely starting is progress.
+    const stuck = replicas.find(({ index, condition, failure }) =>
+      condition === "unschedulable" ? index !== SURGE : condition !== "ready" && failure !== undefined,
+    );
+    return stuck === undefined ? leaver : { ...leaver, blocker: `${stuck.unit} is not ready: ${stuck.reason}` };
+  });
+  const isAnnounced = view.get("proxy", machineId)?.isAnnounced === true;
+  return isAnnounced ? [...explained, { name: "ingress", isUp: false, hasBudget: true }] : explained;
+}

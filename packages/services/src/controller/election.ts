@@ -1,0 +1,43 @@
+import { type Condition, LeaseGoneError, type Session, StoreUnavailableError, type Write } from "@keelson/coordination";
+import type { ServicesContext } from "@keelson/fleet/internal";
+import { Backoff } from "@keelson/types";
+
+/** One term of a controller. */
+export interface Term {
+  /** Aborts when the term ends. */
+  readonly signal: AbortSignal;
+  /** Writes unless the controller was deposed or a condition fails. Afterwards the registry's view has the result. */
+  commit(conditions: readonly Condition[], writes: readonly Write[]): Promise<boolean>;
+}
+
+/** Campaigns, leads, and campaigns again, until the signal aborts. The election is not the engine's, which an earlier release may win. */
+export async function whileElected(
+  context: ServicesContext,
+  stop: AbortSignal,
+  lead: (term: Term) => Promise<unknown>,
+): Promise<void> {
+  const { registry, clock, random, logger, machineId, ttlMs } = context;
+  const { store, keys } = registry;
+  const backoff = new Backoff({ clock, random, minMs: 200, maxMs: 2_000 });
+  while (!stop.aborted) {
+    let session: Session | undefined;
+    try {
+      session = await store.openSession(ttlMs);
+      const mandate = await store.campaign(session, `${keys.prefix}lease/controller`, machineId, stop);
+      await registry.sync();
+      backoff.reset();
+      logger.info("deployment controller became leader", { machineId });
+      const commit: Term["commit"] = async (conditions, writes) => {
+        const { isCommitted, revision } = await store.commit([mandate, ...conditions], writes);
+        if (!(await registry.waitFor(revision, 1_000))) await registry.sync();
+        return isCommitted;
+      };
+      await lead({ signal: AbortSignal.any([stop, session.lost]), commit });
+    } catch (error) {
+      if (!stop.aborted && !(error instanceof StoreUnavailableError) && !(error instanceof LeaseGoneError)) throw error;
+    } finally {
+      await session?.close({ revoke: true });
+    }
+    await backoff.wait(stop);
+  }
+}

@@ -1,0 +1,123 @@
+import type { Condition, Write } from "@keelson/coordination";
+import { type ServicesContext, unitFileWrites } from "@keelson/fleet/internal";
+import { forEachParallel } from "@keelson/types";
+import { replicaOptions } from "../core/replica-unit.ts";
+import type { Action, Observation, Timers } from "../core/rollout/model.ts";
+import { observe } from "../core/rollout/observe.ts";
+import { stepService } from "../core/rollout/step.ts";
+import type { RevisionRecord } from "../core/schemas.ts";
+import type { ServiceView } from "../core/view.ts";
+import { reconcileLoop } from "../loop.ts";
+import { readRevision } from "../revisions.ts";
+import type { Term } from "./election.ts";
+
+/** Each takes up to four of a transaction's 128 writes. The next round does the rest. */
+const ACTIONS_MAX = 30;
+const COMMITS_MAX = 8;
+/** Interval of the rounds while a timer matters, and otherwise. */
+const [BUSY_MS, IDLE_MS] = [500, 60_000];
+
+/** Carries out the steps of `stepService` during one term. */
+export class Rollouts {
+  readonly #context: ServicesContext;
+  readonly #view: ServiceView;
+  readonly #term: Term;
+  /** By service: the times since which facts have held. */
+  readonly #since = new Map<string, Map<string, number>>();
+
+  constructor(context: ServicesContext, view: ServiceView, term: Term) {
+    this.#context = context;
+    this.#view = view;
+    this.#term = term;
+  }
+
+  run(): Promise<void> {
+    return reconcileLoop(this.#context, "deploy step", this.#term.signal, async () => {
+      const errors: unknown[] = [];
+      // One service must not hold up the others.
+      await forEachParallel([...this.#view.all("service").keys()], COMMITS_MAX, (name) =>
+        this.#step(name).catch((error: unknown) => void errors.push(error)),
+      );
+      if (errors.length > 0) throw errors[0];
+      return this.#since.size > 0 ? BUSY_MS : IDLE_MS;
+    });
+  }
+
+  async #step(name: string): Promise<void> {
+    const view = this.#view;
+    const before = view.get("service", name);
+    if (before === undefined) return;
+    const seen = observe(view, before);
+    const { record, actions: all } = stepService(seen, this.#timers(seen));
+    if (record === before && all.length === 0) return;
+    const actions = all.slice(0, ACTIONS_MAX);
+    // Each step rewrites the record, so one whose request arrives late, or that saw an old view, is refused.
+    const conditions = [view.unchanged("service", name), ...actions.flatMap((action) => this.#conditions(action))];
+    const writes: Write[] = [view.put("service", name, record)];
+    if (record === undefined) writes.push({ type: "deletePrefix", prefix: view.dataKey(`revisions/${name}/`) });
+    const number = actions.find((action) => action.do === "put")?.revision;
+    const revision =
+      number === undefined ? { options: [] } : await readRevision(this.#context.registry.store, view, name, number);
+    writes.push(...actions.flatMap((action) => this.#writes(action, revision)));
+    // Replicas share a unit file, and etcd refuses a key twice.
+    const distinct = new Map(writes.map((write) => ["key" in write ? write.key : write.prefix, write]));
+    if (!(await this.#term.commit(conditions, [...distinct.values()]))) return;
+    this.#context.logger.info("deployment controller changed service", {
+      service: name,
+      phase: record?.phase ?? "destroyed",
+      revision: record?.wanted.revision,
+      actions: actions.map((action) => `${action.do} ${action.unit}`).join(", "),
+      failure: record?.failure === before.failure ? undefined : record?.failure,
+    });
+  }
+
+  #timers({ record, replicas }: Observation): Timers {
+    const { name, phase, wanted } = record;
+    if (phase !== "deploying" && phase !== "reverting" && phase !== "failed") {
+      this.#since.delete(name);
+      return { idleMs: 0, readyMs: 0 };
+    }
+    const nowMs = this.#context.clock.monotonicMs();
+    const idle = [
+      this.#view.unchanged("service", name).modRevision,
+      ...replicas.map(({ changedAt }) => changedAt),
+    ].join();
+    const ready = replicas
+      .filter((one) => one.condition === "ready" && one.revision === wanted.revision)
+      .map(({ unit, changedAt }) => `${unit} ${changedAt}`);
+    const since = new Map([idle, ...ready].map((fact) => [fact, this.#since.get(name)?.get(fact) ?? nowMs]));
+    this.#since.set(name, since);
+    const [idleMs = 0, ...readyMs] = since.values().map((startMs) => nowMs - startMs);
+    return { idleMs, readyMs: Math.max(0, ...readyMs) };
+  }
+
+  #conditions({ unit }: Action): Condition[] {
+    const { keys, fleet } = this.#view;
+    const { modRevision = 0, targetRevision = 0 } = fleet.unit(unit) ?? {};
+    return [
+      { key: keys.jobObject(unit), modRevision },
+      { key: keys.target(unit), modRevision: targetRevision },
+    ];
+  }
+
+  #writes(action: Action, revision: RevisionRecord): Write[] {
+    const { keys } = this.#view;
+    const { unit } = action;
+    const unschedule: Write = { type: "delete", key: keys.target(unit) };
+    switch (action.do) {
+      case "put":
+        return [
+          ...unitFileWrites(keys, unit, replicaOptions(revision, action.revision, action.boundTo)),
+          { type: "put", key: keys.targetState(unit), value: "launched" },
+          // The engine's reason was about the earlier unit file.
+          action.isRescheduled === true ? unschedule : { type: "delete", key: keys.why(unit) },
+        ];
+      case "evict":
+        return [unschedule];
+      case "remove":
+        return [{ type: "deletePrefix", prefix: keys.job(unit) }];
+      case "set-desired":
+        return [{ type: "put", key: keys.targetState(unit), value: action.desired }];
+    }
+  }
+}

@@ -1,0 +1,159 @@
+import { SERVICE_SUBNETS, serviceAddress } from "@keelson/proxy/core";
+import { crc32 } from "@keelson/types";
+import { FLEET_SECTION, hashOptions, parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
+import { ServiceError } from "../errors.ts";
+import { contentsOf, replicaUnit } from "../names.ts";
+import { replicaOptions } from "../replica-unit.ts";
+import { type HistoryEntry, type Runtime, type ServiceRecord, Settings, type Spec } from "../schemas.ts";
+
+const REVISIONS_KEPT = 10;
+
+/** What a service is to become. */
+export interface Proposal {
+  readonly name: string;
+  readonly options: readonly UnitOption[];
+  readonly runtime: Runtime;
+  readonly settings: Settings;
+  readonly image: string | undefined;
+  /** For the history. Default: what has changed. */
+  readonly cause?: string;
+  /** Makes a revision even if nothing has changed. */
+  readonly isRestart?: boolean;
+  readonly after?: readonly string[];
+  /** See `Definition.places`. */
+  readonly places?: Readonly<Record<string, string>>;
+}
+
+export interface Change {
+  readonly proposal: Proposal;
+  /** `underway`: an earlier command has asked for the same. `settings`: no replica is replaced. */
+  readonly kind: "unchanged" | "underway" | "settings" | "revision";
+  readonly record: ServiceRecord;
+  readonly cause: string;
+}
+
+/** Returns an error that begins with the place of a setting, such as `Host=shop.example`, or without one with the file. */
+export function refusal(
+  { name, places = {} }: Pick<Proposal, "name" | "places">,
+  setting: string,
+  text: string,
+): ServiceError {
+  return new ServiceError(`${places[setting] ?? places[""] ?? name}: ${setting === "" ? "" : `${setting} `}${text}`);
+}
+
+/** Returns the first free address from a hash of the name, so a service that is created again usually gets its old one. */
+export function freeAddress(name: string, range: string, taken: ReadonlySet<string>): string {
+  const first = crc32(0, new TextEncoder().encode(name));
+  for (let i = 0; i < SERVICE_SUBNETS; i++) {
+    const address = serviceAddress(range, (first + i) % SERVICE_SUBNETS);
+    if (!taken.has(address)) return address;
+  }
+  throw new ServiceError(`a cluster has at most ${SERVICE_SUBNETS} services`);
+}
+
+/** Returns the record after a change by a user. */
+export function changeOf(
+  old: ServiceRecord | undefined,
+  proposal: Proposal,
+  given: { address: string; mayRevert: boolean; nowMs: number },
+): Change {
+  const { name, options, runtime, settings, image } = proposal;
+  const hash = hashOptions(replicaOptions({ options: [...options], runtime }, 0));
+  const last = old?.history.find(({ revision }) => revision === old.wanted.revision);
+  const isUsable = old !== undefined && (old.phase === "deploying" || old.wanted.revision === old.good?.revision);
+  const isSame = isUsable && last?.hash === hash && proposal.isRestart !== true;
+  const changed = old === undefined ? [] : changedSettings(old.wanted.settings, settings);
+  if (isSame && changed.length === 0 && ["deploying", "deployed", "reverted"].includes(old.phase))
+    return { proposal, kind: old.phase === "deploying" ? "underway" : "unchanged", record: old, cause: last.cause };
+
+  const revision = isSame ? old.wanted.revision : (old?.history.at(-1)?.revision ?? 0) + 1;
+  const causes = [...(isSame ? [] : changedContents(old?.wanted, last, proposal)), ...changed];
+  const cause = proposal.cause ?? (causes.join(", ") || "deployed again");
+  const entry: HistoryEntry = { revision, createdMs: given.nowMs, cause, image, hash, contents: contentsOf(runtime) };
+  const good = old?.phase === "destroying" ? undefined : old?.good;
+  const history = [...(old?.history ?? []), ...(isSame ? [] : [entry])];
+  const record: ServiceRecord = {
+    name,
+    address: given.address,
+    generation: (old?.generation ?? 0) + 1,
+    requested: revision,
+    phase: "deploying",
+    wanted: specOf(proposal, revision),
+    good,
+    proven: old?.proven,
+    mayRevert: given.mayRevert,
+    isReverted: false,
+    after: old?.after ?? [],
+    takeover: old?.takeover ?? [],
+    history: history.filter((one, i) => i >= history.length - REVISIONS_KEPT || one.revision === good?.revision),
+  };
+  return { proposal, kind: isSame ? "settings" : "revision", record, cause };
+}
+
+/** Returns the requirements of a replica. */
+export function requirementsOf({ name, options }: Pick<Proposal, "name" | "options">, index = 1) {
+  return parseRequirements(options, parseUnitName(replicaUnit(name, index))).requirements;
+}
+
+function specOf(proposal: Proposal, revision: number): Spec {
+  const { runtime, settings } = proposal;
+  const { volumes, machineMetadata } = requirementsOf(proposal);
+  const metadata = Object.fromEntries([...machineMetadata].map(([key, values]) => [key, [...values]]));
+  return {
+    revision,
+    runtime,
+    settings,
+    hasVolumes: volumes !== undefined,
+    noSurge: whyNoSurge(proposal),
+    machineMetadata: metadata,
+  };
+}
+
+function whyNoSurge({ name, options, runtime, settings }: Proposal): string | undefined {
+  const { volumes, ports } = requirementsOf({ name, options });
+  if (settings.surge === false) return "it has Surge=false";
+  if (runtime.isGlobal) return "it is global";
+  if (volumes !== undefined) return "a local volume pins it";
+  if (ports !== undefined) return "it publishes a port";
+  if (settings.surge === true) return undefined;
+  if (runtime.ports.length === 0) return "it has no Port=";
+  const shared = requirementsOf({ name, options: options.filter(({ section }) => section !== FLEET_SECTION) }).volumes;
+  return shared !== undefined && settings.replicas === 1
+    ? "two replicas would write to its volume (see Surge=true)"
+    : undefined;
+}
+
+const KEYS: Readonly<Record<keyof Settings, string>> = {
+  replicas: "Replicas",
+  hosts: "Host",
+  certificate: "Certificate",
+  listeners: "Listen",
+  aliases: "Alias",
+  allowFrom: "AllowFrom",
+  surge: "Surge",
+  timeoutMs: "TimeoutStartSec",
+};
+
+function changedSettings(before: Settings, after: Settings): string[] {
+  return Settings.keyof().options.flatMap((key) => {
+    if (JSON.stringify(before[key]) === JSON.stringify(after[key])) return [];
+    return key === "replicas" ? `from ${before.replicas} to ${after.replicas} replicas` : `${KEYS[key]}= changed`;
+  });
+}
+
+function changedContents(
+  before: Spec | undefined,
+  last: HistoryEntry | undefined,
+  { runtime, image }: Proposal,
+): string[] {
+  const ofImage =
+    image === undefined || image === last?.image ? [] : [`image ${image.replace(/(@sha256:\w{12})\w+/, "$1")}`];
+  if (before === undefined) return ["created", ...ofImage];
+  const known = contentsOf(before.runtime);
+  const files = runtime.files.filter(({ content }) => !known.includes(content)).map(({ name }) => `${name} changed`);
+  const secrets = runtime.secrets
+    .filter(({ content }) => !known.includes(content))
+    .map(({ name }) => `secret ${name} changed`);
+  const all = [...ofImage, ...files, ...secrets];
+  return all.length > 0 ? all : [last?.outcome === "failed" ? "deployed again" : "unit file changed"];
+}

@@ -1,0 +1,123 @@
+import { SERVICES_METADATA } from "@keelson/fleet/internal";
+import { DNS_PORT, ipv4Number } from "@keelson/proxy/core";
+import { CoreError, formatErrorChain } from "@keelson/types";
+import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
+import { ServiceError } from "../errors.ts";
+import { hostNames, routesOf, serviceName, specsOf } from "../names.ts";
+import { replicaOptions } from "../replica-unit.ts";
+import type { ServiceRecord, Spec } from "../schemas.ts";
+import type { ServiceView } from "../view.ts";
+import { type Change, refusal, requirementsOf } from "./change.ts";
+
+/** The first of fleet's own ports. */
+const API_PORT = 49153;
+
+/** An engine of an earlier release knows no pins, and its etcd lets no worker read files. @throws ServiceError */
+export function checkServers(view: ServiceView): void {
+  const old = view.fleet.engines().filter((id) => {
+    const record = view.fleet.machine(id)?.record;
+    return record !== undefined && record.metadata[SERVICES_METADATA] === undefined;
+  });
+  if (old.length > 0)
+    throw new ServiceError(
+      `services need this release on all servers: upgrade ${old
+        .map((id) => view.nameOf(id))
+        .sort()
+        .join(", ")}`,
+    );
+}
+
+/** @throws ServiceError */
+export function checkRange(view: ServiceView, range: string): void {
+  if (range === view.range) return;
+  if (!range.endsWith("/12") || ipv4Number(range) % 2 ** 20 !== 0 || /^(?:0|127|22[4-9]|23\d|255)\./.test(range))
+    throw new ServiceError(`--service-range ${range} is not a unicast /12, such as 10.240.0.0/12`);
+  if (view.all("service").size > 0)
+    throw new ServiceError(`the service range is ${view.range}, and cannot change while there are services`);
+}
+
+/** Checks one service by itself. @throws ServiceError */
+export function checkService(view: ServiceView, { proposal, record, kind }: Change): void {
+  const { name, runtime, settings } = proposal;
+  const refuse = (setting: string, text: string): never => {
+    throw refusal(proposal, setting, text);
+  };
+  const requirements = requirementsOf(proposal);
+  try {
+    checkOptions(replicaOptions({ options: [...proposal.options], runtime }, record.requested));
+    checkRequirements(requirements);
+  } catch (error) {
+    if (!(error instanceof CoreError)) throw error;
+    refuse("", formatErrorChain(error));
+  }
+  if (proposal.options.some(({ section }) => section === REPLICA_SECTION))
+    refuse("", `the section [${REPLICA_SECTION}] is written by fleet: remove it`);
+  if (requirements.global || requirements.machineOf.length > 0 || requirements.replaces.length > 0)
+    refuse("", "a replica cannot have Global=, MachineOf= or Replaces=");
+  if (!name.startsWith(serviceName(runtime.project, ""))) refuse("", "the name of a service begins with its project");
+  if (hostNames(name, record.wanted).includes("localhost")) refuse("", "no service can have the name localhost");
+  const old = view.get("service", name)?.wanted.runtime ?? runtime;
+  if (old.project !== runtime.project)
+    refuse("", `${name} is a service of the project ${old.project}: choose another name`);
+  if (old.isGlobal !== runtime.isGlobal) refuse("Global=", `cannot change: first run fleetctl destroy ${name}`);
+  if (runtime.isGlobal && requirements.machineId !== undefined) refuse("MachineID=", "cannot be used with Global=");
+
+  const routes = routesOf(runtime);
+  if (!routes.some(({ id }) => id === "h0")) {
+    if (settings.hosts.length > 0) refuse("Host=", "needs an HTTP port, such as Port=8080/http");
+    if (runtime.healthPath !== undefined) refuse("HealthPath=", "needs an HTTP port, such as Port=8080/http");
+  }
+  for (const { port, target } of settings.listeners) {
+    if (!routes.some(({ id, exposed }) => id === "all" || exposed === target))
+      refuse(`Listen=${port}`, `needs Port=${target}`);
+    if (port >= API_PORT && port <= DNS_PORT) refuse(`Listen=${port}`, "is a port of fleet");
+    if (runtime.network === "host" && runtime.ports.some((one) => one.port === port))
+      refuse(`Listen=${port}`, "is the port of the replicas themselves: choose another one");
+  }
+  if (kind !== "revision" || proposal.places === undefined) return;
+  const machines = view.machinesFor(record.wanted);
+  if (machines.length === 0) refuse("MachineMetadata=", "fits no machine (see: fleetctl list-machines)");
+  if (!machines.some((id) => id.startsWith(requirements.machineId ?? "")))
+    refuse("MachineID=", "fits no machine (see: fleetctl list-machines)");
+}
+
+/** Returns what only one service can have, each with the setting that asks for it. */
+function claimsOf(name: string, spec: Spec): [claim: string, setting: string][] {
+  const { hosts, listeners, aliases } = spec.settings;
+  const ofName = (host: string) =>
+    aliases.filter((alias) => alias === host.split(".")[0]).map((alias) => `Alias=${alias}`)[0] ?? "";
+  return [
+    ...hostNames(name, spec).map((host): [string, string] => [`the name ${host}`, ofName(host)]),
+    ...hosts.map(({ host, prefix }): [string, string] => [`the host ${host}${prefix}`, `Host=${host}${prefix}`]),
+    ...listeners.map(({ port }): [string, string] => [`port ${port}`, `Listen=${port}`]),
+  ];
+}
+
+/** Checks the changed services against each other and against the rest. @throws ServiceError */
+export function checkCluster(records: ReadonlyMap<string, ServiceRecord>, changes: readonly Change[]): void {
+  const changed = new Set(changes.map(({ record }) => record.name));
+  const owners = new Map<string, string>();
+  const all = [...records.values()].filter(({ phase }) => phase !== "destroying");
+  for (const record of all.filter(({ name }) => !changed.has(name)))
+    for (const [claim] of specsOf(record).flatMap((spec) => claimsOf(record.name, spec)))
+      owners.set(claim, record.name);
+  const isWebPort = ({ port }: { readonly port: number }) => port === 80 || port === 443;
+  const withHost = all.find(({ wanted }) => wanted.settings.hosts.length > 0);
+  const onWebPort = all.find(({ wanted }) => wanted.settings.listeners.some(isWebPort));
+  for (const { proposal, record } of changes) {
+    for (const [claim, setting] of claimsOf(record.name, record.wanted)) {
+      const owner = owners.getOrInsert(claim, record.name);
+      if (owner !== record.name)
+        throw refusal(proposal, setting, `conflicts with the service ${owner}, which has ${claim}`);
+    }
+    const listener = proposal.settings.listeners.find(isWebPort);
+    if (listener !== undefined && withHost !== undefined)
+      throw refusal(proposal, `Listen=${listener.port}`, `is a port of the ingress, since ${withHost.name} has Host=`);
+    if (proposal.settings.hosts.length > 0 && onWebPort !== undefined)
+      throw refusal(proposal, "Host=", `needs ports 80 and 443, but ${onWebPort.name} has one in Listen=`);
+    const awaited = new Set(record.after);
+    for (const name of awaited) for (const next of records.get(name)?.after ?? []) awaited.add(next);
+    if (awaited.has(record.name))
+      throw refusal(proposal, "After=", `has a cycle among ${[...awaited].sort().join(", ")}`);
+  }
+}

@@ -1,0 +1,75 @@
+import { type Condition, TXN_OPS_MAX, type Write } from "@keelson/coordination";
+import { ServiceError } from "../errors.ts";
+import type { ServiceView } from "../view.ts";
+import { type Change, changeOf, freeAddress, type Proposal, refusal } from "./change.ts";
+import { checkCluster, checkRange, checkService } from "./checks.ts";
+import { planTakeover, refuseTwin } from "./takeover.ts";
+
+/** Below etcd's default limit of a request. */
+const TRANSACTION_BYTES_MAX = 1_400_000;
+
+export interface PlanOptions {
+  readonly nowMs: number;
+  readonly mayRevert?: boolean;
+  readonly range?: string;
+}
+
+export interface DeployPlan {
+  readonly changes: readonly Change[];
+  readonly conditions: Condition[];
+  readonly writes: Write[];
+}
+
+/** Returns the one transaction that starts the deploys of several services. The controller does the rest. @throws ServiceError */
+export function planDeploy(
+  view: ServiceView,
+  proposals: readonly Proposal[],
+  { nowMs, mayRevert = true, range = view.range }: PlanOptions,
+): DeployPlan {
+  checkRange(view, range);
+  const records = view.all("service");
+  const taken = new Set(records.values().map(({ address }) => address));
+  const writes: Write[] = range === view.range ? [] : [view.putSingle("range", { subnet: range })];
+  const drafts = proposals.map((proposal, i) => {
+    const { name } = proposal;
+    if (proposals.findIndex((other) => other.name === name) !== i)
+      throw refusal(proposal, "", `another file also defines the service ${name}`);
+    const address = records.get(name)?.address ?? freeAddress(name, range, taken);
+    const change = changeOf(records.get(name), proposal, { address, mayRevert, nowMs });
+    taken.add(address);
+    records.set(name, change.record);
+    return change;
+  });
+  const expired: Write[] = [];
+  const changes = drafts.map((change): Change => {
+    const { proposal, kind } = change;
+    if (kind === "unchanged" || kind === "underway") return change;
+    checkService(view, change);
+    const { name, options, runtime, after = change.record.after } = proposal;
+    const record = { ...change.record, after: after.filter((other) => records.get(other)?.phase === "deploying") };
+    if (record.good === undefined && record.takeover.length === 0) {
+      refuseTwin(view, proposal);
+      const planned = planTakeover(view, proposal);
+      record.takeover = planned.takeover;
+      writes.push(...planned.writes);
+    }
+    records.set(name, record);
+    writes.push(view.put("service", name, record));
+    if (kind === "revision")
+      writes.push({
+        type: "put",
+        key: view.dataKey(`revisions/${name}/${record.requested}`),
+        value: JSON.stringify({ options, runtime }),
+      });
+    for (const { revision } of view.get("service", name)?.history ?? [])
+      if (!record.history.some((kept) => kept.revision === revision))
+        expired.push({ type: "delete", key: view.dataKey(`revisions/${name}/${revision}`) });
+    return { ...change, record };
+  });
+  checkCluster(records, changes);
+  writes.push(...expired);
+  // The caller may add two writes.
+  if (writes.length > TXN_OPS_MAX - 2 || JSON.stringify(writes).length > TRANSACTION_BYTES_MAX)
+    throw new ServiceError(`${proposals.length} services are too many for one transaction: deploy them in two steps`);
+  return { changes, writes, conditions: proposals.map(({ name }) => view.unchanged("service", name)) };
+}

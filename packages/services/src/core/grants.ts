@@ -1,0 +1,54 @@
+import type { MachineId } from "@keelson/types";
+import { certificateContents } from "./certificates.ts";
+import { contentsOf } from "./names.ts";
+import { replicaInfo } from "./replica-unit.ts";
+import { REGISTRY_AUTH } from "./schemas.ts";
+import type { ServiceView } from "./view.ts";
+
+export const grantName = (machineId: MachineId, content: string): string => `${machineId}.${content}`;
+
+/** Returns the grants that should exist, by name. Key holders need none. */
+export function wantedGrants(view: ServiceView): Map<string, { readonly recipient: string; readonly content: string }> {
+  const grants = new Map<string, { recipient: string; content: string }>();
+  const holders = view.single("keyring")?.holders ?? [];
+  const registryAuth = view.get("secret", REGISTRY_AUTH)?.content;
+  const { ingressMachines } = view;
+  for (const [machineId, { recipient }] of view.all("proxy")) {
+    if (holders.includes(recipient)) continue;
+    const runtimes = [...view.fleet.unitsFor(machineId)].flatMap(({ options }) => replicaInfo(options)?.runtime ?? []);
+    const contents = [
+      ...(view.single("proxy-keys")?.keys ?? []).map(({ content }) => content),
+      ...runtimes.flatMap(contentsOf),
+      ...(registryAuth !== undefined && runtimes.some(({ isContainer }) => isContainer) ? [registryAuth] : []),
+      ...(ingressMachines.includes(machineId) ? certificateContents(view).values() : []),
+    ];
+    for (const content of contents) grants.set(grantName(machineId, content), { recipient, content });
+  }
+  return grants;
+}
+
+/** Returns the contents to which no record refers. */
+export function unusedContents(view: ServiceView): string[] {
+  const used = new Set([
+    ...view
+      .all("service")
+      .values()
+      .flatMap(({ history }) => history.flatMap(({ contents }) => contents)),
+    ...[...view.fleet.eachUnit()].flatMap(({ options }) => replicaInfo(options)?.runtime ?? []).flatMap(contentsOf),
+    ...view
+      .all("secret")
+      .values()
+      .map(({ content }) => content),
+    ...view
+      .all("certificate")
+      .values()
+      .map(({ issued }) => issued?.content),
+    ...(view.single("proxy-keys")?.keys ?? []).map(({ content }) => content),
+    view.single("acme-account")?.content,
+  ]);
+  // A record of a later release may refer to any.
+  const isComplete = (["service", "secret"] as const).every(
+    (kind) => view.all(kind).size === view.fleet.serviceEntries(kind).size,
+  );
+  return isComplete ? [...view.all("content").keys()].filter((id) => !used.has(id)) : [];
+}

@@ -1,0 +1,64 @@
+import { DOMAIN, type RouteId } from "@keelson/proxy/core";
+import type { Runtime, ServiceRecord, Spec } from "./schemas.ts";
+
+export const DEFAULT_PROJECT = "default";
+export const DEFAULT_RANGE = "240.0.0.0/12";
+/** Number of the surge replica. */
+export const SURGE = 0;
+
+/** The directory of a replica's files and secrets, as a unit file names it. It is in memory. */
+export const REPLICA_DIRECTORY = "%t/fleet/files/%n";
+/** The variable with the address of a replica's container. */
+export const ADDRESS_VARIABLE = "FLEET_ADDRESS";
+
+export const replicaUnit = (service: string, index: number): string => `${service}@${index}.service`;
+
+/** Returns undefined for a name that no replica can have. */
+export function parseReplicaUnit(unit: string): { readonly service: string; readonly index: number } | undefined {
+  const [, service, index] = /^([^@]+)@(0|[1-9]\d{0,3})\.service$/.exec(unit) ?? [];
+  return service === undefined ? undefined : { service, index: Number(index) };
+}
+
+/** Returns the name in the cluster of what a project calls `name`. */
+export const serviceName = (project: string, name: string): string =>
+  project === DEFAULT_PROJECT ? name : `${project}-${name}`;
+
+/** Returns the name of a service within its project. */
+export const nameInProject = (project: string, service: string): string =>
+  service.slice(serviceName(project, "").length);
+
+/** Returns the CNI network of a project. `rt-resolv` derives the search domain from it. */
+export const projectNetwork = (project: string): string => `fleet.${project}`;
+
+/** Returns the specs that may have replicas, the good one first. Their names, hosts and ports all work until a deploy has ended. */
+export function specsOf({ good, wanted, isReverted }: ServiceRecord): Spec[] {
+  if (good !== undefined) return [good, wanted];
+  return isReverted ? [] : [wanted];
+}
+
+/** Returns the host names of a service, the one to show first. */
+export function hostNames(service: string, { runtime: { project }, settings }: Spec): string[] {
+  const own = [nameInProject(project, service), ...settings.aliases];
+  const inCluster = project === DEFAULT_PROJECT ? own : [service];
+  return [
+    ...inCluster.map((name) => `${name}.${DOMAIN}`),
+    ...own.map((name) => `${name}.${project}.${DOMAIN}`),
+    ...inCluster,
+  ];
+}
+
+/** Returns the routes of a revision. `port` is that of the replica, and `exposed` that of the name. */
+export function routesOf({ ports, network }: Runtime, autoPort = 0): { id: RouteId; port: number; exposed: number }[] {
+  const declared = ports.map(({ port, isHttp }, i) => {
+    const position = ports.slice(0, i).filter((other) => other.isHttp === isHttp).length;
+    return { id: `${isHttp ? "h" : "t"}${position}` as const, port: port || autoPort, exposed: port || 80 };
+  });
+  return network === "bridge" ? [...declared, { id: "all", port: 0, exposed: 0 }] : declared;
+}
+
+/** Returns the id of the cluster key under which a content is encrypted. */
+export const keyIdOf = (content: string): string => content.slice(0, 8);
+
+/** Returns the ids of the files and secrets of a revision. */
+export const contentsOf = ({ files, secrets }: Runtime): string[] =>
+  [...files, ...secrets].map(({ content }) => content);

@@ -1,0 +1,69 @@
+import { containerHealth, type HealthReport } from "@keelson/fleet/internal";
+import { signalName, type UnitStatus } from "@keelson/unit";
+
+/** Number of failed checks that take a replica out of traffic. */
+const FAILURES_MAX = 3;
+/** Time for which a replica must be ready until its last exit is forgotten. */
+const RECOVERED_MS = 10_000;
+
+/** The health of a replica on its machine. */
+export interface Readiness extends HealthReport {
+  /** Whether the unit is active, and the health checks of its container pass. Only then is its port checked. */
+  readonly isUp: boolean;
+  /** Whether the agent has started the unit and not stopped it since. */
+  readonly isStarted: boolean;
+  readonly invocationId?: string;
+  /** The invocation before the agent's start, whose end is no failure. */
+  readonly earlierId?: string;
+  readonly failures: number;
+  readonly readySinceMs?: number;
+}
+
+export const STOPPED: Readiness = { health: "starting", isUp: false, isStarted: false, failures: 0 };
+
+/** Handles a status of the unit manager. */
+export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
+  if (!state.isStarted || state.health === "draining") return state;
+  const { activeState, subState, invocationId } = status;
+  const isActive = activeState === "active" || activeState === "reloading";
+  if (!isActive && state.invocationId === undefined && (invocationId ?? state.earlierId) === state.earlierId)
+    return state;
+  const hasEnded = activeState === "failed" || activeState === "inactive" || subState.startsWith("auto-restart");
+  const isRestarted = state.invocationId !== undefined && invocationId !== state.invocationId;
+  const ofContainer = containerHealth(status) ?? "healthy";
+  const isUp = isActive && ofContainer === "healthy";
+  const lastExit = hasEnded ? describeExit(status) : isRestarted ? (state.lastExit ?? "has restarted") : state.lastExit;
+  const next = { ...state, isUp, lastExit, invocationId: invocationId ?? state.invocationId };
+  if (isUp && !isRestarted) return next;
+  const health = lastExit === undefined && state.health === "starting" ? "starting" : "unhealthy";
+  const healthReason = ofContainer === "healthy" ? undefined : "the health check of its container has not passed";
+  return { ...next, health, healthReason, readySinceMs: undefined };
+}
+
+/** Handles the result of a check of the replica's port. `problem` is undefined if it passed. */
+export function noteCheck(state: Readiness, problem: string | undefined, nowMs: number): Readiness {
+  if (!state.isUp || state.health === "draining") return state;
+  if (problem === undefined) {
+    const { readySinceMs = nowMs } = state;
+    const lastExit = Math.abs(nowMs - readySinceMs) < RECOVERED_MS ? state.lastExit : undefined;
+    return { ...state, health: "healthy", healthReason: undefined, failures: 0, readySinceMs, lastExit };
+  }
+  const failures = Math.min(state.failures + 1, FAILURES_MAX);
+  if (state.health === "healthy" && failures < FAILURES_MAX) return { ...state, failures };
+  return {
+    ...state,
+    failures,
+    health: state.health === "starting" ? "starting" : "unhealthy",
+    healthReason: problem,
+    readySinceMs: undefined,
+  };
+}
+
+function describeExit({ result = "success", execMainStatus }: UnitStatus): string {
+  if (result === "oom-kill") return "ran out of memory";
+  if (result === "timeout") return "did not start in time";
+  if (execMainStatus === undefined || (execMainStatus === 0 && result !== "success")) return "failed to start";
+  return result === "signal" || result === "core-dump"
+    ? `was killed by signal ${signalName(execMainStatus)}`
+    : `exited with status ${execMainStatus}`;
+}

@@ -1,0 +1,87 @@
+import { SERVICES_METADATA } from "@keelson/fleet/internal";
+import { FLEET_SECTION, REPLICA_SECTION, type UnitOption } from "@keelson/unit";
+import { REPLICA_DIRECTORY } from "./names.ts";
+import { type RevisionRecord, Runtime } from "./schemas.ts";
+
+/** What the section [X-Service] of a unit file states. */
+export interface ReplicaInfo {
+  readonly revision: number;
+  readonly runtime: Runtime;
+}
+
+type Pair = readonly [name: string, value: string | number | boolean];
+
+const inSection = (section: string, pairs: readonly Pair[]): UnitOption[] =>
+  pairs.map(([name, value]) => ({ section, name, value: String(value) }));
+
+/** Returns the unit file of a revision's replicas. One of a global service has its `machineId`. */
+export function replicaOptions(
+  { options, runtime }: RevisionRecord,
+  revision: number,
+  machineId?: string,
+): readonly UnitOption[] {
+  if (runtime === undefined) return options;
+  const hostPorts = runtime.network === "host" ? runtime.ports.filter(({ port }) => port > 0) : [];
+  const ofContainer: Pair[] = [
+    ["Environment", `RKT_SECRETS_DIRECTORY=${REPLICA_DIRECTORY}/secrets`],
+    ["EnvironmentFile", `-${REPLICA_DIRECTORY}.pull/variables`],
+  ];
+  return [
+    // Defaults, which the user's settings override. At a shutdown the proxy stops after the replicas.
+    ...inSection("Unit", [
+      ["StartLimitIntervalSec", 0],
+      ["After", "fleet-proxy.service"],
+    ]),
+    ...inSection("Service", [["Restart", "always"], ["RestartSec", 1], ...(runtime.isContainer ? ofContainer : [])]),
+    ...options,
+    ...inSection("Service", [["EnvironmentFile", `${REPLICA_DIRECTORY}/variables`]]),
+    ...inSection(FLEET_SECTION, [["MachineMetadata", `${SERVICES_METADATA}=1`]]),
+    ...(machineId === undefined
+      ? []
+      : inSection(FLEET_SECTION, [
+          ["MachineID", machineId],
+          ["Pin", false],
+        ])),
+    ...inSection(REPLICA_SECTION, [
+      ["FleetRevision", revision],
+      ["Project", runtime.project],
+      ["Container", runtime.isContainer],
+      ["Global", runtime.isGlobal],
+      ["Network", runtime.network],
+      ["HealthPath", runtime.healthPath ?? ""],
+      ["DrainMSec", runtime.drainMs],
+      ...runtime.ports.map(({ port, isHttp }): Pair => ["Port", `${port}/${isHttp ? "http" : "tcp"}`]),
+      ...hostPorts.map(({ port }): Pair => ["HostPort", `${port}/tcp`]),
+      ...runtime.files.map(
+        ({ name, content }): Pair => ["File", `${content} ${name.replaceAll(/[^\w./@+-]/g, "_") || "_"}`],
+      ),
+      ...runtime.secrets.map(({ name, content }): Pair => ["Secret", `${content} ${name}`]),
+    ]),
+  ];
+}
+
+const parsed = new WeakMap<readonly UnitOption[], ReplicaInfo | undefined>();
+
+/** Returns undefined for a unit that is no replica. */
+export function replicaInfo(options: readonly UnitOption[]): ReplicaInfo | undefined {
+  return parsed.getOrInsertComputed(options, () => {
+    const all = (key: string) =>
+      options.filter(({ section, name }) => section === REPLICA_SECTION && name === key).map(({ value }) => value);
+    const one = (key: string) => all(key)[0];
+    const references = (key: string) =>
+      all(key).map((value) => ({ content: value.split(" ")[0], name: value.split(" ")[1] }));
+    if (one("FleetRevision") === undefined) return undefined;
+    const { data: runtime } = Runtime.safeParse({
+      project: one("Project"),
+      isContainer: one("Container") === "true",
+      isGlobal: one("Global") === "true",
+      network: one("Network"),
+      healthPath: one("HealthPath") || undefined,
+      drainMs: Number(one("DrainMSec")),
+      ports: all("Port").map((value) => ({ port: Number.parseInt(value, 10), isHttp: value.endsWith("/http") })),
+      files: references("File"),
+      secrets: references("Secret"),
+    });
+    return runtime && { revision: Number(one("FleetRevision")), runtime };
+  });
+}

@@ -1,0 +1,65 @@
+import type { MachineId, Revision, UnitName } from "@keelson/types";
+import type { ServiceRecord } from "../schemas.ts";
+
+export interface Replica {
+  readonly unit: UnitName;
+  readonly index: number;
+  /** Of the unit file in the registry. 0 for a unit that is being taken over. */
+  readonly revision: number;
+  readonly machineId: MachineId | undefined;
+  /** `MachineID=`. */
+  readonly boundTo: MachineId | undefined;
+  /** `unknown`: it may serve, but its machine has not confirmed that. `down`: it is not ready, or about to be replaced. */
+  readonly condition: "ready" | "unknown" | "down" | "unschedulable";
+  /** Why it is not ready. */
+  readonly reason: string | undefined;
+  /** Set if it has exited, or its machine refuses it. */
+  readonly failure: string | undefined;
+  /** Whether a drain waits for the controller to take it off its machine. */
+  readonly mustMove: boolean;
+  readonly hasVolumes: boolean;
+  /** The last change of its unit file or machine. */
+  readonly changedAt: Revision;
+}
+
+/** All that the controller reads about one service. */
+export interface Observation {
+  readonly record: ServiceRecord;
+  /** Sorted by number. */
+  readonly replicas: readonly Replica[];
+  /** Removed replicas that still run somewhere. */
+  readonly stopping: readonly UnitName[];
+  /** The units of the takeover that have no replica's name. */
+  readonly predecessors: readonly { readonly unit: UnitName; readonly desired: string; readonly isStopped: boolean }[];
+  /** Live machines with the required metadata. Only for a global service and during a drain. */
+  readonly machines: readonly MachineId[];
+  /** A service in `after` whose deploy has not succeeded. */
+  readonly dependency: { readonly name: string; readonly hasFailed: boolean } | undefined;
+}
+
+/** Durations by the clock of the present controller. The next one starts them again. */
+export interface Timers {
+  /** Since the last change of the record or of a replica's unit. */
+  readonly idleMs: number;
+  /** The longest time for which a replica of the wanted revision has been ready. */
+  readonly readyMs: number;
+}
+
+export type Action =
+  /** Creates or replaces a replica. With `isRescheduled` the engine chooses its machine again. */
+  | {
+      readonly do: "put";
+      readonly unit: UnitName;
+      readonly revision: number;
+      readonly boundTo?: MachineId;
+      readonly isRescheduled?: boolean;
+    }
+  | { readonly do: "evict" | "remove"; readonly unit: UnitName }
+  | { readonly do: "set-desired"; readonly unit: UnitName; readonly desired: string };
+
+/** Written in one transaction. */
+export interface Step {
+  readonly actions: readonly Action[];
+  /** The same object if it has not changed; undefined to delete it. */
+  readonly record: ServiceRecord | undefined;
+}

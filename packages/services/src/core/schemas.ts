@@ -1,0 +1,232 @@
+// The records in etcd and the bodies of requests. Their texts reach the proxy's configuration, so each has its syntax.
+import { SYNTAX } from "@keelson/proxy/core";
+import * as z from "zod";
+
+export const REPLICAS_MAX = 255;
+/** Maximum size of a secret, and of all files of a service. */
+export const CONTENT_BYTES_MAX = 1 << 20;
+export const FILES_MAX = 1_000;
+/** Maximum number of services in one transaction of etcd. */
+export const DEPLOY_SERVICES_MAX = 40;
+/** Maximum number of ports of a service. Each has its own backends in every proxy. */
+export const PORTS_MAX = 16;
+/** Maximum length of the other lists of a service. */
+export const LIST_MAX = 200;
+export const SECRET_NAME = /^[A-Za-z0-9_][\w.-]{0,127}$/;
+/** The secret with the credentials for pulls, in the format of containers-auth.json(5). */
+export const REGISTRY_AUTH = "registry-auth";
+
+const name = z.string().regex(SYNTAX.name);
+const secretName = z.string().regex(SECRET_NAME);
+const port = z.int().min(1).max(65_535);
+const list = <T extends z.ZodType>(item: T) => z.array(item).max(LIST_MAX);
+/** The id of a cluster key, and an HMAC of the content under that key. */
+const contentId = z.string().regex(/^[0-9a-f]{8}-[0-9a-f]{32}$/);
+const recipient = z.string().regex(/^age1[0-9a-z]{58}$/);
+const options = z.array(z.object({ section: z.string(), name: z.string(), value: z.string() }));
+const subnet = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]).refine((text) => SYNTAX.subnet.test(text));
+
+/** What a replica's agent needs. It is part of the unit file, so a change is a new revision. */
+export const Runtime = z.object({
+  project: name,
+  isContainer: z.boolean(),
+  isGlobal: z.boolean(),
+  /** `host` is also that of units without a container. */
+  network: z.enum(["bridge", "host", "none"]),
+  /** Port 0 stands for `auto`. */
+  ports: z.array(z.object({ port: z.int().min(0).max(65_535), isHttp: z.boolean() })).max(PORTS_MAX),
+  healthPath: z.string().regex(SYNTAX.healthPath).optional(),
+  drainMs: z.int().min(0).max(86_400_000),
+  files: list(z.object({ name: z.string(), content: contentId })),
+  secrets: list(z.object({ name: secretName, content: contentId })),
+});
+export type Runtime = z.infer<typeof Runtime>;
+
+/** What changes without a restart. */
+export const Settings = z.object({
+  replicas: z.int().min(0).max(REPLICAS_MAX),
+  hosts: list(z.object({ host: z.string().regex(SYNTAX.host), prefix: z.string().regex(SYNTAX.prefix) })),
+  /** A secret, or `none`. Default: by ACME, if that is configured. */
+  certificate: secretName.optional(),
+  listeners: list(z.object({ port, target: port })),
+  aliases: list(name),
+  allowFrom: list(z.union([name, z.literal("*")])),
+  surge: z.boolean().optional(),
+  /** Time for a replica to become ready. */
+  timeoutMs: z.int().min(1),
+});
+export type Settings = z.infer<typeof Settings>;
+
+const Spec = z.object({
+  revision: z.int().min(1),
+  runtime: Runtime,
+  settings: Settings,
+  hasVolumes: z.boolean(),
+  /** Why a deploy starts no surge replica. */
+  noSurge: z.string().optional(),
+  machineMetadata: z.record(z.string(), z.array(z.string())),
+});
+export type Spec = z.infer<typeof Spec>;
+
+const Failure = z.object({ reason: z.string(), unit: z.string().optional(), machineId: z.string().optional() });
+export type Failure = z.infer<typeof Failure>;
+
+const HistoryEntry = z.object({
+  revision: z.int(),
+  createdMs: z.number(),
+  cause: z.string(),
+  image: z.string().optional(),
+  /** Of the unit file without its revision number. */
+  hash: z.string(),
+  contents: z.array(contentId),
+  /** Undefined while it is being deployed, and after it was superseded. */
+  outcome: z.enum(["deployed", "failed"]).optional(),
+});
+export type HistoryEntry = z.infer<typeof HistoryEntry>;
+
+/** `services/service/<name>`. */
+export const ServiceRecord = z.object({
+  name,
+  address: z.ipv4(),
+  /** Grows with each change by a user. */
+  generation: z.int(),
+  /** The revision that this change asked for. */
+  requested: z.int(),
+  /** `failed`: there is nothing to return to, or that does not become ready either. `paused`: failed with `--no-revert`. */
+  phase: z.enum(["deploying", "deployed", "reverting", "reverted", "failed", "paused", "destroying"]),
+  wanted: Spec,
+  /** The last one that was deployed completely. */
+  good: Spec.optional(),
+  /** The last revision of which a replica has stayed ready. */
+  proven: z.int().optional(),
+  mayRevert: z.boolean(),
+  isReverted: z.boolean(),
+  failure: Failure.optional(),
+  /** Services whose deploys must end first. */
+  after: z.array(name),
+  /** Units of `fleetctl start` that the first revision replaces. One with a replica's name `isInPlace`, and its file is revision 0. */
+  takeover: z.array(
+    z.object({ unit: z.string(), desired: z.string(), machineId: z.string().optional(), isInPlace: z.boolean() }),
+  ),
+  /** The oldest first. */
+  history: z.array(HistoryEntry),
+});
+export type ServiceRecord = z.infer<typeof ServiceRecord>;
+
+/** `revisions/<name>/<n>` below the data prefix. Revision 0 has no `runtime`. */
+export const RevisionRecord = z.object({ options, runtime: Runtime.optional() });
+export type RevisionRecord = z.infer<typeof RevisionRecord>;
+
+/** The records below `services/` that exist once for each name. */
+export const COLLECTIONS = {
+  service: ServiceRecord,
+  secret: z.object({ content: contentId, updatedMs: z.number() }),
+  /** Lists `files/<id>` of the data prefix. */
+  content: z.object({}),
+  /** By `<machine>.<content>`: the file key of a content, encrypted to a machine. */
+  grant: z.object({ recipient, key: z.string() }),
+  /** By machine. Workers cannot write it, unlike their states. */
+  holder: z.object({ recipient }),
+  /** By host name: the state of ACME. */
+  certificate: z.object({
+    issued: z.object({ content: contentId, directory: z.string(), fromMs: z.number(), untilMs: z.number() }).optional(),
+    error: z
+      .object({ message: z.string(), count: z.int(), retryMs: z.number(), ingressRevision: z.number() })
+      .optional(),
+  }),
+  /** By machine, from `states/proxy/<machine>`. */
+  proxy: z.object({
+    recipient,
+    peerPort: port.optional(),
+    isEmbedded: z.boolean(),
+    /** The `epoch` of the proxy keys in use. */
+    epoch: z.int().optional(),
+    /** Set while the ingress answers challenges for this ACME account. */
+    thumbprint: z.string().optional(),
+    /** Whether load balancers may still send requests to this machine. */
+    isAnnounced: z.boolean(),
+    problem: z.string().optional(),
+  }),
+} as const;
+export type Collections = { [Kind in keyof typeof COLLECTIONS]: z.infer<(typeof COLLECTIONS)[Kind]> };
+
+const Acme = z.object({
+  directory: z.url({ protocol: /^https$/ }),
+  email: z.email().optional(),
+  ca: z.string().max(65_536).optional(),
+});
+
+/** The records `services/cluster/<name>`. */
+export const SINGLETONS = {
+  /** Each transaction that depends on several records rewrites it, and is conditional on it. */
+  serial: z.object({}),
+  range: z.object({ subnet: z.cidrv4() }),
+  keyring: z.object({
+    /** The newest first. `isExposed`: a machine that was removed has had it. */
+    keys: z.array(z.object({ id: z.string(), isExposed: z.boolean() })),
+    holders: z.array(recipient),
+    /** Derived from the keys of the CA. */
+    recovery: z.array(recipient),
+    /** The keys, as an age file for all these recipients. */
+    file: z.string(),
+    /** The newest key at the last export. */
+    exported: z.string().optional(),
+  }),
+  "proxy-keys": z.object({
+    epoch: z.int(),
+    /** All are trusted; the oldest first. */
+    keys: z.array(z.object({ certificate: z.string(), content: contentId })),
+    /** The content of the key that proxies present. */
+    active: contentId,
+    /** Number of machines that had been removed when the newest key was made. */
+    removals: z.int(),
+  }),
+  /** Without `machines` the key holders are the ingress machines. */
+  ingress: z.object({ machines: z.array(z.string()), trusted: list(subnet), acme: Acme.optional() }),
+  "acme-account": z.object({ content: contentId, thumbprint: z.string().regex(SYNTAX.thumbprint) }),
+} as const;
+export type Singletons = { [Name in keyof typeof SINGLETONS]: z.infer<(typeof SINGLETONS)[Name]> };
+
+/** Files in the directory of a replica. One without `data` is a directory. */
+export const FileEntries = z
+  .array(
+    z.object({
+      path: z
+        .string()
+        .regex(/^(?:files|secrets)(?:\/(?!\.\.?(?:\/|$))[^/]+)+$/)
+        .max(1_024),
+      isExecutable: z.boolean().optional(),
+      data: z.base64().optional(),
+    }),
+  )
+  .max(2 * FILES_MAX);
+export type FileEntries = z.infer<typeof FileEntries>;
+
+/** A service as a client sends it. */
+export const Definition = z.object({
+  name,
+  /** The unit file, without the keys of services in [X-Fleet]. */
+  options,
+  image: z.string().max(1_024).optional(),
+  runtime: Runtime.extend({
+    files: list(z.object({ name: z.string().max(300), entries: FileEntries })),
+    secrets: list(secretName),
+  }),
+  /** Without `replicas` an existing service keeps its number. */
+  settings: Settings.partial({ replicas: true }),
+  after: list(name),
+  /** File and line of settings, such as `web.container:7` for `Host=shop.example`, and for the empty text the file. */
+  places: z.record(z.string(), z.string()),
+});
+export type Definition = z.infer<typeof Definition>;
+
+export const DeployRequest = z.object({
+  services: z.array(Definition).min(1).max(DEPLOY_SERVICES_MAX),
+  isDryRun: z.boolean().default(false),
+  mayRevert: z.boolean().default(true),
+  range: z.cidrv4().optional(),
+});
+
+/** A missing field stays as it is. */
+export const IngressRequest = SINGLETONS.ingress.extend({ acme: Acme.nullable() }).partial();
+export type IngressRequest = z.infer<typeof IngressRequest>;

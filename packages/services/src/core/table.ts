@@ -1,0 +1,163 @@
+import { type Ingress, type ProxiedService, type Route, type Slot, SYNTAX, type Table } from "@keelson/proxy/core";
+import type { MachineId, UnitName } from "@keelson/types";
+import { hostNames, parseReplicaUnit, replicaUnit, routesOf, specsOf } from "./names.ts";
+import { instancesOf } from "./rollout/observe.ts";
+import type { Runtime, ServiceRecord } from "./schemas.ts";
+import type { ServiceView } from "./view.ts";
+
+/** A replica on this machine. */
+export interface LocalReplica {
+  readonly runtime: Runtime;
+  readonly address: string;
+  /** The port of `Port=auto`. */
+  readonly autoPort?: number;
+  readonly isReady: boolean;
+}
+
+/** What only this machine knows. */
+export interface LocalState {
+  readonly machineId: MachineId;
+  readonly peerPort: number | undefined;
+  readonly replicas: ReadonlyMap<UnitName, LocalReplica>;
+  readonly subnets: Table["subnets"];
+  readonly previous: Table | undefined;
+}
+
+/** Returns the table of this machine's proxy. */
+export function tableOf(view: ServiceView, local: LocalState): Table {
+  const records = [...view.all("service").values()].filter((record) => specsOf(record).length > 0);
+  const previous = new Map(local.previous?.services.map((service) => [service.name, service]));
+  // In /etc/hosts such a name would hide the machine.
+  const machineNames = new Set(view.fleet.machines().map(({ record }) => record.name));
+  const services = records.map((record) => {
+    const service = serviceOf(view, record, local, previous.get(record.name));
+    return {
+      ...service,
+      names: service.routes.length === 0 ? [] : service.names.filter((name) => !machineNames.has(name)),
+    };
+  });
+  const isIngress = view.ingressMachines.includes(local.machineId);
+  return {
+    range: view.range,
+    services,
+    subnets: local.subnets,
+    ingress: isIngress ? ingressOf(view, records, local.machineId) : undefined,
+  };
+}
+
+function serviceOf(
+  view: ServiceView,
+  record: ServiceRecord,
+  local: LocalState,
+  previous: ProxiedService | undefined,
+): ProxiedService {
+  const { name, address } = record;
+  const specs = specsOf(record);
+  const indexes = [...instancesOf(view, name)].map((unit) =>
+    unit.requirements.service === undefined ? 0 : (parseReplicaUnit(unit.name)?.index ?? 0),
+  );
+  // A power of two that never shrinks, since each change is a reload.
+  const length = Math.max(
+    4,
+    previous?.slots.length ?? 0,
+    2 ** Math.ceil(Math.log2(Math.max(record.wanted.settings.replicas, ...indexes) + 1)),
+  );
+  const units = Array.from({ length }, (_, i) => replicaUnit(name, i));
+  const runtimes = [
+    ...specs.map(({ runtime }) => runtime),
+    ...units.flatMap((unit) => local.replicas.get(unit)?.runtime ?? []),
+  ];
+  const healthPaths = new Set(runtimes.map(({ healthPath }) => healthPath));
+  const byId = Map.groupBy(
+    runtimes.flatMap((runtime) => routesOf(runtime)),
+    ({ id }) => id,
+  );
+  const routes = [...byId].map(
+    ([id, same]): Route => ({ id, ports: [...new Set(same.map(({ exposed }) => exposed))] }),
+  );
+  const rank = ({ id }: Route) => (id === "all" ? "z" : id);
+  return {
+    name,
+    address,
+    names: [...new Set(specs.flatMap((spec) => hostNames(name, spec)))],
+    callers: [...new Set(specs.flatMap(({ runtime, settings }) => [runtime.project, ...settings.allowFrom]))],
+    // One path serves all replicas. While revisions disagree, the proxy checks only the port.
+    healthPath: healthPaths.size === 1 ? [...healthPaths][0] : undefined,
+    routes: routes.sort((a, b) => (rank(a) < rank(b) ? -1 : 1)),
+    slots: units.map((unit, i) => slotOf(view, unit, local, previous?.slots[i], byId.has("all"))),
+  };
+}
+
+function slotOf(
+  view: ServiceView,
+  name: UnitName,
+  local: LocalState,
+  previous: Slot | undefined,
+  hasOwnName: boolean,
+): Slot {
+  const here = local.replicas.get(name);
+  const target = view.fleet.unit(name)?.target;
+  const machine = target === undefined ? undefined : (addressOf(view, target) ?? previous?.direct?.machine);
+  const direct =
+    hasOwnName && machine !== undefined
+      ? { machine, container: here?.runtime.network === "bridge" ? here.address : undefined }
+      : undefined;
+  if (here?.isReady !== true) return { peer: remotePeer(view, name, local.machineId, previous?.peer), direct };
+  const ports = Object.fromEntries(routesOf(here.runtime, here.autoPort).map(({ id, port }) => [id, port]));
+  const peer =
+    local.peerPort === undefined
+      ? undefined
+      : { machineId: local.machineId, address: "127.0.0.1", port: local.peerPort };
+  return { peer, local: { address: here.address, ports }, direct };
+}
+
+/**
+ * A missing state removes nothing: an expired lease may only mean that a fleetd is down, and the proxy finds dead machines by its own checks. A slot
+ * changes when its machine reports that the replica is not ready or has left, or when the replica is ready elsewhere.
+ */
+function remotePeer(view: ServiceView, name: UnitName, self: MachineId, previous: Slot["peer"]): Slot["peer"] {
+  const unit = view.fleet.unit(name);
+  if (unit?.requirements.service === undefined) return undefined;
+  const { target: machineId } = unit;
+  const states = view.fleet.states(name);
+  if (machineId !== undefined && machineId !== self && states.get(machineId)?.health === "healthy") {
+    const [address, port] = [addressOf(view, machineId), view.get("proxy", machineId)?.peerPort];
+    if (address !== undefined && port !== undefined) return { machineId, address, port };
+  }
+  if (previous === undefined || previous.machineId === self) return undefined;
+  const state = states.get(previous.machineId);
+  if (state !== undefined) return state.health === "healthy" ? previous : undefined;
+  const hasLeft = machineId !== previous.machineId && view.get("proxy", previous.machineId) !== undefined;
+  return hasLeft ? undefined : previous;
+}
+
+/** A machine announces its own address, which must not break the configuration of others. */
+function addressOf(view: ServiceView, id: MachineId): string | undefined {
+  if (view.get("proxy", id)?.isEmbedded === true) return "127.0.0.1";
+  const address = view.fleet.machine(id)?.record.publicIp ?? "";
+  return SYNTAX.address.test(address) && (!address.includes(":") || URL.canParse(`tcp://[${address}]`))
+    ? address
+    : undefined;
+}
+
+function ingressOf(view: ServiceView, records: readonly ServiceRecord[], machineId: MachineId): Ingress {
+  // A host or port that moves to another service stays with the first one until its deploy has ended.
+  const specs = (["good", "wanted"] as const).flatMap((which) =>
+    records.flatMap(({ name: service, [which]: spec }) => (spec === undefined ? [] : { service, ...spec.settings })),
+  );
+  const hosts = new Map<string, Ingress["hosts"][number]>();
+  const listeners = new Map<number, Ingress["listeners"][number]>();
+  for (const spec of specs) {
+    for (const rule of spec.hosts) hosts.getOrInsert(rule.host + rule.prefix, { ...rule, service: spec.service });
+    for (const listener of spec.listeners) listeners.getOrInsert(listener.port, { ...listener, service: spec.service });
+  }
+  if (hosts.size > 0) for (const port of [80, 443]) listeners.delete(port);
+  const { trusted = [], acme } = view.single("ingress") ?? {};
+  return {
+    hosts: [...hosts.values()],
+    listeners: [...listeners.values()].sort((a, b) => a.port - b.port),
+    trusted,
+    thumbprint: acme && view.single("acme-account")?.thumbprint,
+    isReady: Object.keys(view.fleet.cordonsOf(machineId)).length === 0,
+  };
+}

@@ -1,0 +1,15 @@
+// For programs that turn files into the definitions of services.
+export { SYNTAX } from "@keelson/proxy/core";
+export { ADDRESS_VARIABLE, DEFAULT_PROJECT, projectNetwork, REPLICA_DIRECTORY, serviceName } from "./core/names.ts";
+export {
+  CONTENT_BYTES_MAX,
+  DEPLOY_SERVICES_MAX,
+  type Definition,
+  FILES_MAX,
+  type FileEntries,
+  LIST_MAX,
+  PORTS_MAX,
+  REPLICAS_MAX,
+  SECRET_NAME,
+} from "./core/schemas.ts";
+export { secretFiles } from "./core/secret-files.ts";

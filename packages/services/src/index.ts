@@ -1,0 +1,125 @@
+import { join } from "node:path";
+import { RegistryWriter } from "@keelson/fleet";
+import type { Services, ServicesContext } from "@keelson/fleet/internal";
+import { makeDirectories, replaceFile } from "@keelson/host/files";
+import { readOptional } from "@keelson/host/optional";
+import { EmbeddedProxy, SystemProxy } from "@keelson/proxy";
+import { Backoff, formatErrorChain } from "@keelson/types";
+import { MachineHost } from "./agent/machine-host.ts";
+import { proxyKeyReader } from "./agent/proxy-keys.ts";
+import { ProxySync } from "./agent/proxy-sync.ts";
+import { Replicas } from "./agent/replicas.ts";
+import { explainDrain } from "./api/describe.ts";
+import { serviceApi } from "./api/handlers.ts";
+import { maintainCertificates } from "./controller/certificates.ts";
+import { whileElected } from "./controller/election.ts";
+import { maintainKeys } from "./controller/keys.ts";
+import { Rollouts } from "./controller/rollouts.ts";
+import { ServiceView } from "./core/view.ts";
+import { reconcileLoop } from "./loop.ts";
+import type { Parts } from "./parts.ts";
+import { type AgeKey, formatKeys, newKey, parseKeys } from "./secrets/age.ts";
+import { Contents } from "./secrets/contents.ts";
+import { Keyring, type Membership } from "./secrets/keyring.ts";
+
+export interface ServicesOptions {
+  /** Gets the machine's key, which must survive reboots. */
+  readonly stateDirectory: string;
+  /** The socket of an embedded proxy. Default: HAProxy under systemd. */
+  readonly proxySocket?: string;
+  /** Returns undefined in a cluster without mTLS. */
+  readonly membership?: () => Membership | undefined;
+}
+
+/** Opens the services of one fleetd. Waits for the unit manager. */
+export async function openServices(
+  context: ServicesContext,
+  { stateDirectory, proxySocket, membership = () => undefined }: ServicesOptions,
+): Promise<Services> {
+  const { registry, manager, machineId, hasEngine } = context;
+  const [view, writer] = [new ServiceView(registry), new RegistryWriter(registry)];
+  const proxy = proxySocket === undefined ? new SystemProxy() : new EmbeddedProxy(proxySocket);
+  const isEmbedded = proxy instanceof EmbeddedProxy;
+  const host = await retrying(context, async () => {
+    const loaded = new Set((await manager.list()).map(({ name }) => name));
+    return await MachineHost.open(isEmbedded ? await proxy.runtimeDirectory() : "/run", loaded, () => view.range);
+  });
+  const { identity, save } = await machineKey(stateDirectory);
+  const keyring = new Keyring({
+    view,
+    writer,
+    machineId,
+    identity,
+    isHolder: hasEngine,
+    membership,
+    saveIdentity: save,
+  });
+  const contents = new Contents({ view, store: registry.store, writer, keyring, machineId, identity });
+  const parts: Parts = { ...context, view, writer, keyring, contents, membership, isEmbedded };
+  const proxySync = new ProxySync({
+    ...parts,
+    host,
+    proxy,
+    keys: proxyKeyReader(parts),
+    recipient: identity.recipient,
+  });
+  const replicas = new Replicas({ ...parts, host, proxy, sync: () => proxySync.sync() });
+  return {
+    hooks: replicas,
+    call: serviceApi(parts, replicas),
+    explainDrain: (id, leavers) => explainDrain(view, id, leavers),
+    run: async (signal) => void (await Promise.all([proxySync.run(signal), hasEngine && holdKey(parts, signal)])),
+  };
+}
+
+/** Registers as a key holder, and stands for the controller while this machine has the cluster key. */
+async function holdKey(parts: Parts, signal: AbortSignal): Promise<void> {
+  const { view, keyring } = parts;
+  const hasKey = Promise.withResolvers<void>();
+  const registering = reconcileLoop(parts, "registration as key holder", signal, async () => {
+    if (view.single("keyring") !== undefined) await keyring.register();
+    if ((await keyring.keys()).length > 0) hasKey.resolve();
+    return 2_000;
+  });
+  await Promise.race([hasKey.promise, registering]);
+  await whileElected(parts, signal, async (term) => {
+    // A `rekey` may have dropped this machine while it was away. Another controller will share the key again.
+    if ((await keyring.keys()).length === 0) return;
+    await Promise.all([
+      new Rollouts(parts, view, term).run(),
+      maintainKeys(parts, term),
+      maintainCertificates(parts, term),
+    ]);
+  });
+  await registering;
+}
+
+/** Reads the machine's key, or makes one. A full disk keeps the machine only from becoming a key holder: `save` rejects until the key is durable. */
+async function machineKey(directory: string): Promise<{ identity: AgeKey; save: () => Promise<void> }> {
+  const path = join(directory, "machine.key");
+  const [stored] = await parseKeys((await readOptional(path)) ?? "");
+  const identity = stored ?? (await newKey());
+  let saving = stored && Promise.resolve();
+  const write = async () => {
+    await makeDirectories(directory);
+    await replaceFile(path, formatKeys([identity]), { mode: 0o600 });
+  };
+  const save = () =>
+    (saving ??= write().catch((error: unknown) => {
+      saving = undefined;
+      throw error;
+    }));
+  await save().catch(() => {});
+  return { identity, save };
+}
+
+async function retrying<T>({ clock, random, logger, signal }: ServicesContext, action: () => Promise<T>): Promise<T> {
+  for (const backoff = new Backoff({ clock, random, minMs: 200, maxMs: 5_000 }); ; await backoff.wait(signal)) {
+    signal.throwIfAborted();
+    try {
+      return await action();
+    } catch (error) {
+      logger.warn("services cannot start, retrying", { error: formatErrorChain(error) });
+    }
+  }
+}

@@ -1,0 +1,16 @@
+import type { RegistryWriter } from "@keelson/fleet";
+import type { ServicesContext } from "@keelson/fleet/internal";
+import type { ServiceView } from "./core/view.ts";
+import type { Contents } from "./secrets/contents.ts";
+import type { Keyring, Membership } from "./secrets/keyring.ts";
+
+/** What the controller and the API share. */
+export interface Parts extends ServicesContext {
+  readonly view: ServiceView;
+  readonly writer: RegistryWriter;
+  readonly keyring: Keyring;
+  readonly contents: Contents;
+  readonly membership: () => Membership | undefined;
+  /** Whether this machine has the embedded unit manager and proxy. */
+  readonly isEmbedded: boolean;
+}

@@ -1,0 +1,207 @@
+import type { Services, ServicesContext } from "@keelson/fleet/internal";
+import { SimFleet, type SimMachine } from "@keelson/fleet/sim";
+import type { Proxy } from "@keelson/proxy";
+import type { Table } from "@keelson/proxy/core";
+import { Prng } from "@keelson/testkit";
+import { sleep } from "@keelson/types";
+import { parseOptions, type UnitManager } from "@keelson/unit";
+import type { AgentState, ReplicaHost } from "../agent/host.ts";
+import { ProxySync } from "../agent/proxy-sync.ts";
+import { Replicas } from "../agent/replicas.ts";
+import { whileElected } from "../controller/election.ts";
+import { Rollouts } from "../controller/rollouts.ts";
+import type { Proposal } from "../core/deploy/change.ts";
+import { planDeploy } from "../core/deploy/plan.ts";
+import type { Runtime, ServiceRecord, Settings } from "../core/schemas.ts";
+import { ServiceView } from "../core/view.ts";
+
+/** What a machine loses with its power, but not with its fleetd. */
+interface Boot {
+  state: string;
+  table?: Table;
+}
+
+/** `unready` never listens, and `unpullable` has no image. See `FakeUnitManager` for the others. */
+export type Behaviour = "run" | "fail" | "restart" | "hang" | "reject" | "unready" | "unpullable";
+
+export interface SimService
+  extends Partial<Settings>,
+    Partial<Pick<Proposal, "name" | "after">>,
+    Partial<Pick<Runtime, "isGlobal">> {
+  readonly version: number;
+  readonly behaviour?: Behaviour;
+  /** Further lines of the unit file. */
+  readonly text?: string;
+}
+
+export function proposalOf({
+  name = "web",
+  version,
+  behaviour = "run",
+  text = "",
+  after,
+  isGlobal = false,
+  ...settings
+}: SimService): Proposal {
+  const command = behaviour === "unpullable" ? "fail unpullable" : behaviour;
+  return {
+    name,
+    options: parseOptions(`[Service]\nExecStart=${command} v${version}\n${text}\n`),
+    runtime: {
+      project: "default",
+      isContainer: false,
+      isGlobal,
+      network: "host",
+      ports: [{ port: 0, isHttp: true }],
+      drainMs: 2_000,
+      files: [],
+      secrets: [],
+    },
+    settings: { replicas: 3, hosts: [], listeners: [], aliases: [], allowFrom: [], timeoutMs: 8_000, ...settings },
+    image: undefined,
+    after,
+  };
+}
+
+/** Machines with the real engine, agent and controller. Store, unit manager, proxy and files are simulated, and nothing is encrypted. */
+export class SimServices implements AsyncDisposable {
+  readonly fleet: SimFleet;
+  readonly view: ServiceView;
+  /** Called after each effect of a fleetd. Returns true to kill it there. */
+  onEffect: (machine: SimMachine, effect: string) => boolean = () => false;
+  /** Called before a machine's proxy gets another table. */
+  onTable: (machine: SimMachine, before: Table | undefined, after: Table) => void = () => {};
+  /** The machine whose controller was elected last. */
+  leader: SimMachine | undefined;
+  readonly #rng: Prng;
+  readonly #boots = new WeakMap<UnitManager, Boot>();
+
+  constructor(machines = 3, rng = new Prng(1)) {
+    this.#rng = rng;
+    this.fleet = new SimFleet(rng);
+    this.view = new ServiceView(this.fleet.registry);
+    for (let i = 1; i <= machines; i++) {
+      const latencyMs = () => (rng.chance(0.02) ? rng.between(50, 400) : rng.between(1, 5));
+      const machine: SimMachine = this.fleet.add(`m${i}`, {
+        hasEngine: i <= 3,
+        latencyMs,
+        openServices: async (context) => this.#open(machine, context),
+      });
+    }
+  }
+
+  /** Starts deploys, as the API does. */
+  async deploy(services: readonly SimService[], mayRevert = true): Promise<void> {
+    await this.fleet.writer.attempt(() => ({
+      ...planDeploy(this.view, services.map(proposalOf), { nowMs: 0, mayRevert }),
+      then: undefined,
+    }));
+  }
+
+  /** Deploys, and returns the record of the first service when its deploy has ended. */
+  async complete(...services: readonly SimService[]): Promise<ServiceRecord | undefined> {
+    await this.fleet.drive(this.deploy(services));
+    const record = () => this.view.get("service", services[0]?.name ?? "web");
+    await this.fleet.until(
+      "the deploy has ended",
+      () => !["deploying", "reverting"].includes(record()?.phase ?? ""),
+      600_000,
+    );
+    await this.fleet.run(3_000);
+    return record();
+  }
+
+  /** Returns the table of a machine's proxy; undefined while it has no power. */
+  tableOf({ manager }: SimMachine): Table | undefined {
+    return this.#boots.get(manager)?.table;
+  }
+
+  /** Returns the replicas of `web` that run and get traffic, such as `web@1 on m2`. */
+  serving(): string[] {
+    return this.fleet.machines.flatMap((machine) => {
+      const slots = this.tableOf(machine)?.services.find(({ name }) => name === "web")?.slots ?? [];
+      return slots.flatMap(({ local }, i) =>
+        local !== undefined && machine.manager.pid(`web@${i}.service`) !== undefined ? `web@${i} on ${machine.id}` : [],
+      );
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.fleet[Symbol.asyncDispose]();
+  }
+
+  #open(machine: SimMachine, context: ServicesContext): Services {
+    const { manager, clock, signal, registry, hasEngine } = context;
+    const boot = this.#boots.getOrInsert(manager, { state: '{"replicas":{},"subnets":{}}' });
+    /** A killed fleetd does nothing more. */
+    const effect = async <T>(name: string, act: () => T | Promise<T>): Promise<T> => {
+      if (signal.aborted) await new Promise(() => {});
+      const result = await act();
+      if (!signal.aborted && this.onEffect(machine, name)) machine.killFleetd();
+      if (signal.aborted) await new Promise(() => {});
+      return result;
+    };
+    manager.prepare = async ({ content }) => {
+      await effect("pull", () => sleep(clock, this.#rng.below(1_000)));
+      if (content.includes("unpullable")) throw new Error("the image cannot be pulled");
+    };
+    const state = JSON.parse(boot.state) as AgentState;
+    const host: ReplicaHost = {
+      state,
+      async saveState() {
+        const text = JSON.stringify(state);
+        if (text !== boot.state) await effect("save", () => (boot.state = text));
+      },
+      allocate: async (unit) => ({ address: unit, autoPort: 20_000 }),
+      install: () => effect("install", () => {}),
+      setRegistryAuth: async () => {},
+      remove: async () => {},
+      probe: async (unit) =>
+        machine.manager.pid(unit) === undefined || (await manager.content(unit))?.includes("unready")
+          ? "nothing listens"
+          : undefined,
+    };
+    const proxy: Proxy = {
+      apply: (table) =>
+        effect("table", () => {
+          this.onTable(machine, boot.table, table);
+          boot.table = table;
+          return { peerPort: 49154, takenPorts: [] };
+        }),
+      sessions: async () => this.#rng.below(3),
+    };
+    const view = new ServiceView(registry);
+    const keys = async () => ({ epoch: 1, own: "", trusted: "", certificates: {} });
+    const sync = new ProxySync({
+      ...context,
+      view,
+      host,
+      proxy,
+      keys,
+      recipient: `age1${"q".repeat(58)}`,
+      isEmbedded: false,
+    });
+    const contents = { read: async () => Buffer.alloc(0), readFiles: async () => [] };
+    const replicas = new Replicas({ ...context, view, host, proxy, contents, sync: () => sync.sync() });
+    const control = () =>
+      whileElected(context, signal, (term) => {
+        this.leader = machine;
+        return new Rollouts(context, view, {
+          signal: term.signal,
+          commit: (...args) => effect("commit", () => term.commit(...args)),
+        }).run();
+      });
+    return {
+      hooks: {
+        prepare: (...args) => replicas.prepare(...args),
+        install: (...args) => effect("load", () => {}).then(() => replicas.install(...args)),
+        drainAnd: (name, stop, interrupt) => replicas.drainAnd(name, () => effect("stop", stop), interrupt),
+        onStatus: (...args) => replicas.onStatus(...args),
+        healthOf: (name) => replicas.healthOf(name),
+      },
+      run: async () => void (await Promise.all([sync.run(signal), hasEngine && control()])),
+      call: async () => undefined,
+      explainDrain: (_, leavers) => [...leavers],
+    };
+  }
+}

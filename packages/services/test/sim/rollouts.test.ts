@@ -1,0 +1,171 @@
+import { expect, it, onTestFinished } from "vitest";
+import { SimServices } from "../../src/testing/sim-services.ts";
+
+const VOLUME = "StateDirectory=data";
+
+async function start(machines = 3) {
+  const sim = new SimServices(machines);
+  onTestFinished(() => sim[Symbol.asyncDispose]());
+  const { fleet } = sim;
+  await fleet.run(1_000);
+  const pids = () =>
+    fleet.machines.flatMap(({ id, manager }) => manager.running().map((unit) => `${unit} ${id} ${manager.pid(unit)}`));
+  const homeOf = (unit: string) => fleet.machines.find(({ manager }) => manager.running().includes(unit));
+  const drain = async (id = "", cordon: "drain" | undefined = "drain") => {
+    await fleet.drive(fleet.writer.setCordon(id, "operator", cordon));
+    await fleet.run(20_000);
+  };
+  /** Returns the fewest replicas that have served since. */
+  const watch = () => {
+    let fewest = Number.POSITIVE_INFINITY;
+    sim.onEffect = () => (fewest = Math.min(fewest, sim.serving().length)) < 0;
+    return () => fewest;
+  };
+  return { sim, fleet, pids, homeOf, drain, watch };
+}
+
+it("spreads replicas over machines that have other loads, and writes nothing at rest", async () => {
+  const { sim, fleet } = await start();
+  for (const name of ["a", "b", "c"]) await fleet.submit(`${name}.service`, "[X-Fleet]\nMachineID=m1");
+  await sim.complete({ version: 1 });
+  expect(sim.serving().map((one) => one.slice(-2))).toEqual(["m1", "m2", "m3"]);
+  const { revision } = fleet.etcd;
+  await fleet.run(200_000);
+  expect(fleet.etcd.revision).toBe(revision);
+});
+
+it.each([
+  ["fail", "failed to start"],
+  ["restart", "failed to start"],
+  ["reject", "was refused: unit web@0.service was refused"],
+  ["hang", "was not ready within 8s"],
+  ["unready", "was not ready within 8s: nothing listens"],
+] as const)("touches no replica when the surge replica behaves as %s", async (behaviour, reason) => {
+  const { sim, pids } = await start();
+  await sim.complete({ version: 1 });
+  const before = pids();
+  expect(await sim.complete({ version: 2, behaviour, replicas: 1 })).toMatchObject({
+    phase: "reverted",
+    failure: { unit: "web@0.service", reason },
+  });
+  expect(pids()).toEqual(before);
+});
+
+it("keeps a pinned replica running when its new image cannot be pulled", async () => {
+  const { sim, pids } = await start();
+  await sim.complete({ version: 1, replicas: 1, text: VOLUME });
+  const before = pids();
+  const record = await sim.complete({ version: 2, replicas: 1, text: VOLUME, behaviour: "unpullable" });
+  expect([record?.phase, record?.failure?.reason, pids()]).toEqual([
+    "reverted",
+    "was refused: the image cannot be pulled",
+    before,
+  ]);
+});
+
+it.each([
+  [25, "", 23],
+  [3, "[X-Fleet]\nConflicts=web@*", 2],
+  [2, "[X-Fleet]\nConflicts=web@*", 2],
+])("replaces %i replicas with %j while %i serve", async (replicas, text, fewest) => {
+  const { sim, watch } = await start();
+  await sim.complete({ version: 1, replicas, text });
+  const seen = watch();
+  expect((await sim.complete({ version: 2, replicas, text }))?.phase).toBe("deployed");
+  expect(seen()).toBe(fewest);
+});
+
+it.each([
+  [3, "", 1],
+  [2, "[X-Fleet]\nConflicts=web@*", 1],
+  [1, "", 0],
+])("drains the only replica of %i machines with %j while %i serves", async (machines, text, fewest) => {
+  const { sim, fleet, homeOf, drain, watch } = await start(machines);
+  await sim.complete({ version: 1, replicas: 1, text });
+  const [home, seen] = [homeOf("web@1.service"), watch()];
+  await drain(home?.id);
+  expect(home?.manager.running()).toEqual([]);
+  await fleet.drive(fleet.writer.setCordon(home?.id ?? "", "operator", undefined));
+  await fleet.run(10_000);
+  expect([seen(), Object.values(fleet.where()).flat()]).toEqual([fewest, ["web@1.service"]]);
+});
+
+it("runs a global service on each machine, also on a new one, and deploys it while one is drained", async () => {
+  const { sim, fleet, drain } = await start(4);
+  fleet.machines[3]?.kill();
+  await fleet.run(10_000);
+  await sim.complete({ version: 1, isGlobal: true });
+  fleet.machines[3]?.startFleetd();
+  await drain("m1");
+  expect((await sim.complete({ version: 2, isGlobal: true }))?.phase).toBe("deployed");
+  expect(sim.serving()).toEqual(["web@2 on m2", "web@3 on m3", "web@4 on m4"]);
+});
+
+it("leaves a service alone when one that it depends on fails", async () => {
+  const { sim, pids } = await start();
+  await sim.complete({ version: 1, after: ["db"] }, { name: "db", version: 1 });
+  const before = pids();
+  const record = await sim.complete({ version: 2, after: ["db"] }, { name: "db", version: 2, behaviour: "fail" });
+  expect([record?.failure?.reason, pids()]).toEqual(["the deploy of db has failed", before]);
+});
+
+it("pauses without a revert, and completes the next deploy", async () => {
+  const { sim, fleet } = await start();
+  expect((await sim.complete({ version: 1, behaviour: "fail" }))?.phase).toBe("failed");
+  await sim.complete({ version: 2 });
+  await fleet.drive(sim.deploy([{ version: 3, behaviour: "unready" }], false));
+  await fleet.run(60_000);
+  expect([sim.view.get("service", "web")?.phase, fleet.hosts("web@0.service").length]).toEqual(["paused", 1]);
+  expect((await sim.complete({ version: 2 }))?.phase).toBe("deployed");
+});
+
+it("scales to zero and back without a revision", async () => {
+  const { sim } = await start();
+  for (const replicas of [3, 0, 2]) {
+    expect(await sim.complete({ version: 1, replicas })).toMatchObject({ phase: "deployed", requested: 1 });
+    expect(sim.serving()).toHaveLength(replicas);
+  }
+});
+
+it("takes over a unit on its volume, never beside it, and returns to it after a failure", async () => {
+  const { sim, fleet } = await start();
+  await fleet.submit("web.service", `${VOLUME}\n[X-Fleet]\nMachineID=m3`);
+  await fleet.run(1_000);
+  sim.onEffect = () => fleet.where()["m3"]?.length === 2 && fleet.failures.push(new Error("both run")) < 0;
+  await expect(sim.complete({ version: 1, replicas: 1, text: "StateDirectory=other" })).rejects.toThrow(
+    "would not have its volume /var/lib/data",
+  );
+  expect((await sim.complete({ version: 1, replicas: 1, text: VOLUME, behaviour: "unready" }))?.phase).toBe("reverted");
+  expect(fleet.where()).toEqual({ m1: [], m2: [], m3: ["web.service"] });
+  await sim.complete({ version: 2, replicas: 1, text: VOLUME });
+  expect([fleet.where(), sim.view.fleet.unit("web.service")]).toEqual([
+    { m1: [], m2: [], m3: ["web@1.service"] },
+    undefined,
+  ]);
+});
+
+it("takes over the instances of a template in place, and restores them after a failure", async () => {
+  const { sim, fleet } = await start();
+  for (const i of [1, 2, 3]) await fleet.submit(`web@${i}.service`);
+  await fleet.run(1_000);
+  const texts = () => sim.view.fleet.units().map(({ raw }) => raw);
+  const before = [fleet.where(), texts()];
+  await sim.complete({ version: 1, surge: false, behaviour: "fail" });
+  expect([fleet.where(), texts()]).toEqual(before);
+  await sim.complete({ version: 2 });
+  expect([fleet.where(), sim.serving().length]).toEqual([before[0], 3]);
+});
+
+it("returns a replica to its volume after an engine without pins has moved it", async () => {
+  const { sim, fleet, homeOf } = await start();
+  await sim.complete({ version: 1, replicas: 1, text: VOLUME });
+  const home = homeOf("web@1.service");
+  const other = fleet.machines.find((machine) => machine !== home);
+  Object.assign(other?.manager ?? {}, { hasPath: async () => false });
+  fleet.etcd.commit([], [{ type: "put", key: sim.view.keys.target("web@1.service"), value: other?.id ?? "" }]);
+  await fleet.run(10_000);
+  expect([fleet.hosts("web@1.service"), other?.manager.calls.includes("start web@1.service")]).toEqual([
+    [home?.id],
+    false,
+  ]);
+});
