@@ -29,6 +29,7 @@ process.exitCode = await runProgram(argv, await withCluster("fleetctl", process.
       onError: (message) => void process.stderr.write(`WARNING: ${message}\n`),
     });
   },
+  input: () => (process.stdin.isTTY ? undefined : process.stdin),
   sleep: (ms) => sleep(ms, undefined, { signal: interrupted.signal }).catch(() => {}),
   nowMs: () => performance.now(),
   signal: interrupted.signal,

@@ -3,15 +3,20 @@ import { type Command, Option } from "commander";
 import { cat, journal, status, why } from "./commands/inspect.ts";
 import { destroy, load, move, restart, start, stop, submit, unload } from "./commands/lifecycle.ts";
 import {
+  list,
   listMachines,
   listUnitFiles,
   listUnits,
   MACHINE_COLUMNS,
   MACHINE_FIELDS,
+  SERVICE_FIELDS,
+  STATE_COLUMNS,
   STATE_FIELDS,
   UNIT_FIELDS,
 } from "./commands/lists.ts";
 import { cordon, drain, uncordon } from "./commands/machines.ts";
+import { destroyService, refuseService, serviceJournal, serviceStatus, unitsOrServices } from "./commands/services.ts";
+import { follow } from "./deploy/follow.ts";
 import { CommandError, type Context } from "./io.ts";
 
 /** Values of flags by the names that commander gives them. */
@@ -21,7 +26,7 @@ export type Flags = Readonly<Record<string, string | boolean | undefined>>;
 export type Action = (context: Context, args: readonly string[], flags: Flags) => Promise<number>;
 
 /** Adds a command to the program: its name with arguments, a summary, the text of its help, and the action. */
-export type Add = (usage: string, summary: string, text: string, action: Action) => Command;
+export type Add = (usage: string, summary: string, text: string, action: Action, parent?: Command) => Command;
 
 /** Adds the commands that work with units and machines, with their flags and help. */
 export function addCommands(add: Add): void {
@@ -46,6 +51,16 @@ function addLists(add: Add): void {
       .option("-o, --output <form>", "text or json", "text");
   shape(
     add(
+      "list-services",
+      "list the services of the cluster",
+      "Lists the services with their ready replicas.\n\nExample:\n  fleetctl list-services --fields=service,image --full",
+      (c, _, f) => list(c, flagsOf(f), SERVICE_FIELDS, () => c.services.services()),
+    ),
+    "service,ready,revision,state,endpoints",
+    SERVICE_FIELDS,
+  );
+  shape(
+    add(
       "list-machines",
       "list the machines of the cluster",
       "Lists the machines that are alive.\n\nExample:\n  fleetctl list-machines --fields=machine,metadata --full",
@@ -61,7 +76,7 @@ function addLists(add: Add): void {
       "Lists the loaded units with the state that each machine reports.\n\nExample:\n  fleetctl list-units --no-legend | awk '{print $1, $3}'",
       (c, _, f) => listUnits(c, flagsOf(f)),
     ),
-    "unit,machine,active,sub",
+    STATE_COLUMNS,
     STATE_FIELDS,
   );
   shape(
@@ -112,7 +127,7 @@ function addLifecycle(add: Add): void {
       add(
         `start ${UNITS}`,
         "start units",
-        "Starts units, submitting and scheduling them first where needed, and waits until they are active.\n\nExamples:\n  fleetctl start web@{1..3}.service\n  fleetctl start --replace --block-attempts 10 web.service\n  fleetctl start web@{1..3}.container",
+        "Starts units, submitting and scheduling them first where needed, and waits until they are active. --replace replaces the instances of a template one at a time; for a new version without downtime see deploy.\n\nExamples:\n  fleetctl start web@{1..3}.service\n  fleetctl start --replace --block-attempts 10 web.service\n  fleetctl start web@{1..3}.container",
         (c, a, f) => start(c, a, { ...creation(f), ...blocking(f) }),
       ),
     ),
@@ -122,7 +137,7 @@ function addLifecycle(add: Add): void {
       `stop ${UNITS}`,
       "stop units; they stay on their machines",
       "Stops units, which stay loaded on their machines.\n\nExample:\n  fleetctl stop web@1.service",
-      (c, a, f) => stop(c, a, blocking(f)),
+      (c, a, f) => unitsOrServices(c, a, (units) => stop(c, units, blocking(f)), refuseService),
     ),
   );
   blocks(
@@ -130,23 +145,35 @@ function addLifecycle(add: Add): void {
       `unload ${UNITS}`,
       "stop units and unschedule them",
       "Stops units and unschedules them; they stay in the cluster.\n\nExample:\n  fleetctl unload web@1.service",
-      (c, a, f) => unload(c, a, blocking(f)),
+      (c, a, f) => unitsOrServices(c, a, (units) => unload(c, units, blocking(f)), refuseService),
     ),
   );
   blocks(
     add(
       `destroy ${UNITS}`,
       "stop units and remove them from the cluster",
-      "Stops units and removes them from the cluster; waits until they have stopped.\n\nExample:\n  fleetctl destroy web@1.service",
-      (c, a, f) => destroy(c, a, blocking(f)),
+      "Stops units or services and removes them from the cluster; waits until they have stopped.\n\nExample:\n  fleetctl destroy web@1.service",
+      (c, a, f) =>
+        unitsOrServices(
+          c,
+          a,
+          (units) => destroy(c, units, blocking(f)),
+          (one) => destroyService(c, one, blocking(f)),
+        ),
     ),
   );
   blocks(
     add(
       `restart ${UNITS}`,
       "stop and start units, one at a time",
-      "Stops and starts loaded units, one at a time.\n\nExample:\n  fleetctl restart web@1.service",
-      (c, a, f) => restart(c, a, blocking(f)),
+      "Stops and starts loaded units, one at a time. A service is restarted as in a deploy.\n\nExample:\n  fleetctl restart web@1.service",
+      (c, a, f) =>
+        unitsOrServices(
+          c,
+          a,
+          (units) => restart(c, units, blocking(f)),
+          async ({ name }) => await follow(c, await c.services.restart(name), blocking(f)),
+        ),
     ),
   );
   blocks(
@@ -204,8 +231,14 @@ function addInspection(add: Add): void {
   add(
     `status ${UNITS}`,
     "show the state of a unit",
-    "Shows the state and the last output of a unit, for a global unit from every machine.\n\nExample:\n  fleetctl status web.service",
-    (c, a, f) => status(c, a, { ...output(f), ...machine(f) }),
+    "Shows the state and the last output of a unit, for a global unit from every machine. For a service it shows the replicas and the last deploy.\n\nExample:\n  fleetctl status web.service",
+    (c, a, f) =>
+      unitsOrServices(
+        c,
+        a,
+        (units) => status(c, units, { ...output(f), ...machine(f) }),
+        (one) => serviceStatus(c, one, output(f)),
+      ),
   )
     .option("--machine <id>", "only on this machine, by name, id or prefix")
     .option("-o, --output <form>", "text or json", "text")
@@ -213,14 +246,21 @@ function addInspection(add: Add): void {
   add(
     `journal ${UNITS}`,
     "print the journal of a unit",
-    "Prints the journal of a unit from its machine.\n\nExample:\n  fleetctl journal -f --lines 100 web.service",
-    (c, a, f) =>
-      journal(c, a, {
+    "Prints the journal of a unit from its machine, or of all replicas of a service.\n\nExample:\n  fleetctl journal -f --lines 100 web.service",
+    (c, a, f) => {
+      const flags = {
         lines: linesOf(f["lines"]),
         follow: f["follow"] === true,
         output: String(f["output"] ?? "short"),
         ...machine(f),
-      }),
+      };
+      return unitsOrServices(
+        c,
+        a,
+        (units) => journal(c, units, flags),
+        (one) => serviceJournal(c, one, flags),
+      );
+    },
   )
     .option("--lines <n>", "number of lines to print", "10")
     .option("-f, --follow", "print new lines as they are written")
@@ -232,7 +272,20 @@ function addInspection(add: Add): void {
     `why ${UNITS}`,
     "explain where a unit runs, or why it does not",
     "Explains for each machine why a unit runs there or not.\n\nExample:\n  fleetctl why web.service",
-    (c, a, f) => why(c, a, output(f)),
+    (c, a, f) =>
+      unitsOrServices(
+        c,
+        a,
+        (units) => why(c, units, output(f)),
+        (one) =>
+          one.replicas.length === 0
+            ? serviceStatus(c, one, output(f))
+            : why(
+                c,
+                one.replicas.map(({ unit }) => unit),
+                output(f),
+              ),
+      ),
   ).option("-o, --output <form>", "text or json", "text");
 }
 

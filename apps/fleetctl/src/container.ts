@@ -16,6 +16,8 @@ export interface ContainerUnits {
   /** Services of its pod, of volumes that are mounted, and of containers that it requires. Each is before those that it needs itself. */
   readonly needed: readonly ContainerUnit[];
   readonly warnings: readonly string[];
+  /** Paths that these files name relative to themselves. */
+  readonly relativePaths: readonly { readonly source: string; readonly path: string }[];
 }
 
 /** A service with its settings. */
@@ -31,7 +33,7 @@ interface Service extends QuadletService {
  *
  * @throws CommandError with the line of the error; UnitSyntaxError when the service is too large
  */
-export async function readContainer(io: Io, path: string): Promise<ContainerUnits> {
+export async function readContainer(io: Pick<Io, "quadletFiles">, path: string): Promise<ContainerUnits> {
   // Loaded only here, because most commands do not need it.
   const { convertQuadletFiles } = await import("@keelson/quadlet");
   const source = normalize(path);
@@ -49,6 +51,9 @@ export async function readContainer(io: Io, path: string): Promise<ContainerUnit
   return {
     options: fleetOptions(own, used, isEverywhere),
     needed: others.map((unit) => ({ name: unit.name, options: fleetOptions(unit, used, isEverywhere) })),
+    relativePaths: used.flatMap((unit) =>
+      (unit.relativePaths ?? []).map((one) => ({ source: unit.source, path: one })),
+    ),
     warnings: warnings.filter((each) => used.some((unit) => unit.source === each.path)).map(({ message }) => message),
   };
 }

@@ -11,10 +11,12 @@ import {
   type UnitOption,
   UnitSyntaxError,
 } from "@keelson/unit";
-import { type ContainerUnit, explainQuadletFile, readContainer } from "./container.ts";
+import { type ContainerUnit, type ContainerUnits, explainQuadletFile, readContainer } from "./container.ts";
 import { CommandError, type Context, type Io } from "./io.ts";
-import { isContainerFile, unitName, withType } from "./names.ts";
-import { waitForState } from "./wait.ts";
+import { isContainerFile, isGlobal, unitName, withType } from "./names.ts";
+import { checkRelativePaths } from "./relative-paths.ts";
+import type { Replacement } from "./rolling-replace.ts";
+import { type Blocking, waitForState } from "./wait.ts";
 
 /** Options of submit, load and start. */
 export interface CreateOptions {
@@ -33,39 +35,64 @@ const REPLACEABLE: Readonly<Record<string, readonly DesiredState[]>> = {
 /**
  * Creates the units that are not in the registry yet: from their file, the template in the registry, or the template's
  * file in the same directory, in this order. A `.container` file or template describes the service of the same name.
- * Source: fleet fleetctl.go, lazyCreateUnits. Returns the units that `.container` files need. @throws CommandError
+ * Source: fleet fleetctl.go, lazyCreateUnits. Returns the units that `.container` files need, and the started units that the caller has to
+ * replace. @throws CommandError
  */
 export async function createUnits(
   context: Context,
   args: readonly string[],
   command: "submit" | "load" | "start",
-  options: CreateOptions,
-): Promise<ContainerUnit[]> {
+  options: CreateOptions & Partial<Blocking>,
+): Promise<{ readonly needed: ContainerUnit[]; readonly replacements: Replacement[] }> {
   const created: string[] = [];
   const needed: ContainerUnit[] = [];
-  for (const arg of args) {
-    const path = withType(arg);
-    const name = unitName(arg);
-    try {
+  const replacements: Replacement[] = [];
+  const deployed = new Map<string, Promise<unknown>>();
+  const isDeployed = async (name: string) =>
+    (await deployed.getOrInsertComputed(name, () => context.services.service(name))) !== undefined;
+  try {
+    // All files first, so that an error in one changes nothing.
+    const sources = new Map<string, { unit: UnitEntity | undefined; source: Source; isWritten: boolean }>();
+    for (const arg of args) {
+      const [path, name] = [withType(arg), unitName(arg)];
+      if (sources.has(name)) continue;
       const unit = await context.client.unit(name);
-      const source = unit === undefined ? await newSource(context, path, name) : await localSource(context, path, name);
-      for (const other of source?.needed ?? []) {
+      const service = name.replace(/(?:@.*)?\.service$/, "");
+      if (unit === undefined && service !== name && (await isDeployed(service)))
+        throw new CommandError(`${service} is a service: use fleetctl deploy or scale`);
+      const template = sources.get(parseUnitName(name).template ?? "");
+      const source =
+        unit === undefined
+          ? await newSource(context, path, name, template?.isWritten === true ? template.source : undefined)
+          : await localSource(context, path, name);
+      if (source === undefined) continue;
+      const isWritten = unit === undefined || mayReplace(context, unit, source, command, options);
+      if (isWritten) {
+        warn(context, name, source.options, options.strict);
+        await checkRelativePaths(context.io, source.relativePaths ?? []);
+      }
+      sources.set(name, { unit, source, isWritten });
+    }
+    for (const [name, { unit, source, isWritten }] of sources) {
+      for (const other of source.needed ?? []) {
         await provide(context, other, command, options);
         needed.push(other);
       }
-      if (unit !== undefined) {
-        if (!mayReplace(context, unit, source, command, options)) continue;
-      }
-      if (source === undefined) continue;
-      warn(context, name, source.options, options.strict);
-      await context.client.createUnit(name, source.options, unit === undefined ? "inactive" : undefined);
+      if (!isWritten) continue;
+      const isRolling =
+        options.isBlocking === true &&
+        unit?.desiredState === "launched" &&
+        unit.machineID !== undefined &&
+        !isGlobal({ name, options: source.options });
+      if (isRolling) replacements.push({ unit, options: source.options });
+      else await context.client.createUnit(name, source.options, unit === undefined ? "inactive" : undefined);
       if (unit === undefined) created.push(name);
-    } catch (error) {
-      throw new CommandError(`Error creating units: ${formatErrorChain(error)}`);
     }
+  } catch (error) {
+    throw new CommandError(`Error creating units: ${formatErrorChain(error)}`);
   }
   await waitForState(context, created, "inactive", command, { isBlocking: true, attempts: 5 });
-  return needed;
+  return { needed, replacements };
 }
 
 interface Source {
@@ -74,6 +101,7 @@ interface Source {
   readonly what: string;
   /** Units that a `.container` file needs on its machine. */
   readonly needed?: readonly ContainerUnit[];
+  readonly relativePaths?: ContainerUnits["relativePaths"];
 }
 
 /** Submits a unit that a `.container` file needs, or replaces it. */
@@ -102,7 +130,8 @@ async function localSource({ io }: Context, path: string, name: string, isNew = 
   return { ...(await parse(io, template, templatePath, isNew)), what: `local template unit file ${templatePath}` };
 }
 
-async function newSource(context: Context, path: string, name: string): Promise<Source> {
+/** `given` is the template if the same command submits it. */
+async function newSource(context: Context, path: string, name: string, given?: Source): Promise<Source> {
   const text = await context.io.readFile(path);
   if (text !== undefined) return { ...(await parse(context.io, text, path, true)), what: path };
   const info = parseUnitName(name);
@@ -110,7 +139,7 @@ async function newSource(context: Context, path: string, name: string): Promise<
     const problem = await explainQuadletFile(context.io, path.replace(/\.service$/, ""));
     throw new CommandError(problem ?? `unable to find Unit(${name}) in Registry or on filesystem`);
   }
-  const template = await context.client.unit(info.template);
+  const template = given ?? (await context.client.unit(info.template));
   if (template !== undefined) return { options: template.options, what: info.template };
   const found = await localSource(context, path, name, true);
   if (found !== undefined) return found;

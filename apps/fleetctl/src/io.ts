@@ -1,5 +1,7 @@
+import type { Readable } from "node:stream";
 import type { FleetClient } from "@keelson/fleet/client";
 import type { QuadletInput } from "@keelson/quadlet";
+import type { ServicesClient } from "@keelson/services/client";
 
 /** The environment of a command. */
 export interface Io {
@@ -13,6 +15,8 @@ export interface Io {
   readFile(path: string): Promise<string | undefined>;
   /** Returns the Quadlet files in a directory, such as `web.container`, and their drop-ins. */
   quadletFiles(directory: string): Promise<readonly QuadletInput[]>;
+  /** Standard input; undefined if it is a terminal. */
+  readonly input?: () => Readable | undefined;
   sleep(ms: number): Promise<void>;
   nowMs(): number;
   /** Aborts when the user interrupts. */
@@ -23,6 +27,7 @@ export interface Io {
 export interface Context {
   readonly io: Io;
   readonly client: FleetClient;
+  readonly services: ServicesClient;
 }
 
 /** Stops a command with a line on standard error. */

@@ -1,10 +1,12 @@
 import { addStandardCommands, commanderLine, runCommander, UnknownCommandError } from "@keelson/cli";
 import { DEFAULT_ENDPOINT, FleetClient } from "@keelson/fleet/client";
+import { ServicesClient } from "@keelson/services/client";
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { Command, Option } from "commander";
 import { modernize } from "./argv.ts";
-import { type Action, addCommands, type Flags } from "./commands.ts";
+import { type Add, addCommands, type Flags } from "./commands.ts";
 import { CommandError, type Context, type Io } from "./io.ts";
+import { addServiceCommands } from "./service-commands.ts";
 
 /** Flags of fleet's SSH tunnels and etcd driver, accepted for older scripts and ignored. */
 const IGNORED = [
@@ -73,7 +75,7 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
   // As in fleet, an empty variable has no effect.
   const from = (variable: string, fallback: string) => env[variable] || fallback;
   const program = new Command("fleetctl")
-    .description("Runs systemd units on a cluster of machines.")
+    .description("Deploys services and runs systemd units on a cluster of machines.")
     .addOption(
       new Option("--endpoint <url>", "address of fleetd: unix:///path, http://host:port or https://host:port").default(
         from("FLEETCTL_ENDPOINT", DEFAULT_ENDPOINT),
@@ -101,19 +103,20 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
     .helpCommand("help [command]", "show how a command is used")
     .addHelpText(
       "after",
-      "\nExit codes: 0 success, 1 failure; status: 3 for a unit that is not active; why: 4 for a unit that waits for a machine.\n",
+      "\nExit codes: 0 success, 1 failure; status: 3 for a unit that is not active; why: 4 for a unit that waits for a machine;\ndeploy: 1 if it was refused or reverted, 3 if it failed and no good revision serves.\n",
     );
   for (const flag of IGNORED) program.addOption(new Option(`--${flag}`).hideHelp());
 
-  const add = (usage: string, summary: string, text: string, action: Action): Command => {
+  const add: Add = (usage, summary, text, action, parent = program) => {
     const [name = "", args = ""] = usage.split(/ (.*)/s);
-    const command = program.command(name).summary(summary).description(text).exitOverride();
+    const command = parent.command(name).summary(summary).description(text).exitOverride();
     if (args !== "") command.argument(args);
     return command.action(async (...params: unknown[]) => {
       const given = args === "" ? [] : [params[0] ?? []].flat();
       result.exitCode = await action(connect(program.opts(), io), given.map(String), command.opts());
     });
   };
+  addServiceCommands(add, program);
   addCommands(add);
   const queries = Object.fromEntries(COMMANDS_OF_UNITS.map((name) => [name, UNIT_NAMES]));
   addStandardCommands(program, { versionFlags: "-v, --version", queries });
@@ -131,7 +134,13 @@ function connect(flags: Flags, io: Io): Context {
   const seconds = Number(flags["requestTimeout"]);
   if (!(seconds > 0))
     throw new CommandError(`--request-timeout is not a number of seconds: ${String(flags["requestTimeout"])}`);
-  return { io, client: new FleetClient({ endpoint, timeoutMs: 1_000 * seconds, tls: tlsOf(flags) }) };
+  const options = { endpoint, timeoutMs: 1_000 * seconds, tls: tlsOf(flags) };
+  // A deploy is polled for minutes.
+  return {
+    io,
+    client: new FleetClient(options),
+    services: new ServicesClient(new FleetClient({ ...options, keepAlive: true })),
+  };
 }
 
 function tlsOf(flags: Flags): { readonly [name in "caFile" | "certFile" | "keyFile"]?: string } {

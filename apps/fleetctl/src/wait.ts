@@ -145,8 +145,9 @@ async function poll(context: Context, name: string, check: Check, what: string, 
       const machine = namedLegend(refusal.machineID, await client.machines().catch(ifUnanswered([])));
       throw new CommandError(`Error waiting for units: ${machine} refuses unit ${name}: ${refusal.problem}`);
     }
-    const reason = state === undefined ? await reasonFor(client, unit) : "";
-    if (reason !== shown && io.isWatched) io.err(`Waiting for ${name}: ${reason}`);
+    const reason = state === undefined ? await reasonFor(client, unit) : (state.healthReason ?? "");
+    if (reason !== shown && reason !== "" && (io.isWatched || state !== undefined))
+      io.err(`Waiting for ${name}: ${reason}`);
     shown = reason;
     if (io.nowMs() >= deadlineMs) {
       throw new CommandError(
@@ -183,7 +184,7 @@ async function stateOf(client: FleetClient, unit: UnitEntity | undefined): Promi
 function refusalOf(unit: UnitEntity | undefined, state: UnitStateEntity | undefined): UnitStateEntity | undefined {
   if (unit === undefined || unit.desiredState === "inactive" || state?.problem === undefined) return undefined;
   // A state with another hash belongs to an earlier version of the unit file.
-  return state.hash === hashOfUnit(unit) ? state : undefined;
+  return (state.refusedHash ?? state.hash) === hashOfUnit(unit) ? state : undefined;
 }
 
 /** Reports whether only a change of the unit file can end a refusal. */

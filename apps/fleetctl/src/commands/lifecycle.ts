@@ -1,8 +1,10 @@
 import { type DesiredState, moveUnit, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
 import { formatErrorChain } from "@keelson/types";
+import { parseRequirements, parseUnitName } from "@keelson/unit";
 import { type CreateOptions, createUnits } from "../create.ts";
 import { CommandError, type Context } from "../io.ts";
 import { isGlobal, unitName } from "../names.ts";
+import { replaceInTurn } from "../rolling-replace.ts";
 import { type Blocking, waitForActive, waitForGone, waitForState } from "../wait.ts";
 import { waitForGlobal, waitForGlobalStop } from "../wait-global.ts";
 import { warnOfUnsetVariables } from "../warn-unset.ts";
@@ -42,7 +44,8 @@ export async function start(
   await waitForState(context, names, "launched", "start", options);
   await waitForActive(context, names, options);
   await Promise.all(globals.map((name) => waitForGlobal(context, name, "launched", options)));
-  if (options.isBlocking) await warnOfUnsetVariables(context, [...names, ...globals]);
+  if (options.isBlocking)
+    await warnOfUnsetVariables(context, options.replace ? args.map(unitName) : [...names, ...globals]);
   return 0;
 }
 
@@ -51,6 +54,7 @@ export async function stop(context: Context, args: readonly string[], blocking: 
   const { io } = context;
   const units = await findUnits(context, args);
   if (units === undefined) return 0;
+  refuseReplicas(units);
   const stopping: string[] = [];
   const stopped: string[] = [];
   const globals = units.filter(isGlobal);
@@ -86,6 +90,7 @@ export async function unload(context: Context, args: readonly string[], blocking
   const { io } = context;
   const units = await findUnits(context, args);
   if (units === undefined) return 0;
+  refuseReplicas(units);
   const waiting: string[] = [];
   const globals = units.filter(isGlobal);
   for (const unit of units) {
@@ -175,6 +180,15 @@ export async function move(
   return 0;
 }
 
+/** A replica with volumes may be stopped, so that they can be copied for `move`. */
+function refuseReplicas(units: readonly UnitEntity[]): void {
+  for (const { name, options } of units) {
+    const { service, volumes } = parseRequirements(options, parseUnitName(name)).requirements;
+    if (service !== undefined && volumes === undefined)
+      throw new CommandError(`${name} is a replica of the service ${service}: use fleetctl scale or destroy`);
+  }
+}
+
 function nothing({ io }: Context): number {
   io.err("No units given");
   return 0;
@@ -214,15 +228,17 @@ async function activate(
   command: "load" | "start",
   options: CreateOptions & Blocking,
 ): Promise<Activated> {
-  const needed = await createUnits(context, args, command, options);
+  const { needed, replacements } = await createUnits(context, args, command, options);
+  const others = args.filter((arg) => !replacements.some(({ unit }) => unit.name === unitName(arg)));
   const [state, failure] =
     command === "load" ? (["loaded", "Error loading units"] as const) : (["launched", "Error starting units"] as const);
-  if (command === "start") await stopFailed(context, args, options);
+  if (command === "start") await stopFailed(context, others, options);
   await raise(context, needed.filter(isGlobal), state);
-  const activated = await setAll(context, args, state, command, failure);
+  const activated = await setAll(context, others, state, command, failure);
   // Last, so that the engine places all of them together, on a machine where each can run.
   const peers = needed.filter((unit) => !isGlobal(unit));
   await raise(context, peers, state);
+  await replaceInTurn(context, replacements, options);
   return activated;
 }
 

@@ -1,5 +1,6 @@
 import { tabTable } from "@keelson/cli";
 import { ApiError, hashOfUnit, type MachineEntity, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
+import type { ServiceEntity } from "@keelson/services/client";
 import { formatErrorChain } from "@keelson/types";
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
@@ -31,6 +32,8 @@ export const MACHINE_FIELDS: Fields<MachineEntity> = {
 /** The columns of upstream's fleetctl. */
 export const MACHINE_COLUMNS = "machine,ip,metadata";
 
+export const STATE_COLUMNS = "unit,machine,active,sub";
+
 export const STATE_FIELDS: Fields<UnitStateEntity> = {
   unit: (state) => state.name,
   machine: (state, isFull, machines) =>
@@ -38,6 +41,7 @@ export const STATE_FIELDS: Fields<UnitStateEntity> = {
   load: (state) => orDash(state.systemdLoadState),
   active: (state) => orDash(state.systemdActiveState),
   sub: (state) => orDash(state.systemdSubState),
+  health: (state) => orDash(state.health),
   hash: (state, isFull) => shortHash(state.hash, isFull),
 };
 
@@ -55,6 +59,16 @@ export const UNIT_FIELDS: Fields<UnitEntity> = {
   tmachine: target,
   desc: (unit) => orDash(descriptionOf(unit)),
   global: (unit) => String(isGlobal(unit)),
+};
+
+export const SERVICE_FIELDS: Fields<ServiceEntity> = {
+  service: ({ name }) => name,
+  ready: ({ ready, wanted }) => `${ready}/${wanted}`,
+  revision: ({ revision }) => String(revision),
+  state: ({ phase }) => phase,
+  endpoints: ({ endpoints }) => orDash(endpoints.join(",")),
+  image: ({ image }, isFull) => orDash(isFull ? image : image?.split("@")[0]),
+  address: ({ address }) => address,
 };
 
 /** `fleetctl list-machines`: people also get the names and cordons of the machines. Scripts, which ask for columns or no legend, get upstream's table. */
@@ -79,9 +93,12 @@ export async function listMachines({ io, client }: Context, flags: ListFlags): P
   }
 }
 
-/** `fleetctl list-units`: one line for each unit and machine that has it. */
+/** `fleetctl list-units`: one line for each unit and machine that has it. People also get the health of units that have checks. */
 export async function listUnits(context: Context, flags: ListFlags): Promise<number> {
-  return await list(context, flags, STATE_FIELDS, () => context.client.states());
+  const isForPeople = flags.legend && flags.fields === STATE_COLUMNS;
+  const more = (states: readonly UnitStateEntity[]) =>
+    isForPeople && states.some(({ health }) => health !== undefined) ? ["health"] : [];
+  return await list(context, flags, STATE_FIELDS, () => context.client.states(), more);
 }
 
 /** Runs `fleetctl list-unit-files`. */
@@ -92,16 +109,18 @@ export async function listUnitFiles(context: Context, flags: ListFlags): Promise
   return await list(context, flags, UNIT_FIELDS, () => context.client.units());
 }
 
-async function list<T>(
+/** Prints a list with the flags of the list commands. `more` returns further columns. */
+export async function list<T>(
   { io, client }: Context,
   flags: ListFlags,
   fields: Fields<T>,
   fetch: () => Promise<T[]>,
+  more: (items: readonly T[]) => string[] = () => [],
 ): Promise<number> {
   const columns = columnsOf(flags, fields);
   try {
     const [items, machines] = await Promise.all([fetch(), client.machines().catch(ifUnanswered([]))]);
-    print(io, items, columns, fields, flags, machines);
+    print(io, items, [...columns, ...more(items)], fields, flags, machines);
     return 0;
   } catch (error) {
     throw new CommandError(`Error retrieving list of units from repository: ${formatErrorChain(error)}`);

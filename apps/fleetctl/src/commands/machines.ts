@@ -81,9 +81,11 @@ async function waitForEmpty(
     for (const { name } of left) {
       const isPinned = first.some((unit) => unit.name === name && unit.isPinned === true);
       io.out(
-        isPinned
-          ? `Unit ${name} has stopped until uncordon: its volumes are on this machine\n`
-          : `Unit ${name} has left\n`,
+        name === "ingress"
+          ? "Load balancers have had time to see that /.fleet/ready fails\n"
+          : isPinned
+            ? `Unit ${name} has stopped until uncordon: its volumes are on this machine\n`
+            : `Unit ${name} has left\n`,
       );
     }
     before = units;

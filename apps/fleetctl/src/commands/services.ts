@@ -1,0 +1,160 @@
+import { formatAgo, spacedTable } from "@keelson/cli";
+import { ApiError } from "@keelson/fleet/client";
+import type { ServiceEntity } from "@keelson/services/client";
+import { describeFailure, type Following, follow } from "../deploy/follow.ts";
+import { ifUnanswered } from "../if-unanswered.ts";
+import { CommandError, type Context } from "../io.ts";
+import { unitName } from "../names.ts";
+import { POLL_MAX_MS, patiently } from "../wait.ts";
+import { describeCertificate } from "./ingress.ts";
+import { EXIT_NOT_ACTIVE, journal } from "./inspect.ts";
+
+/** Returns the name of the service that an argument such as `web` or `app/web@.container` may mean. */
+const serviceOf = (arg: string): string => unitName(arg).replace(/@?\.service$/, "");
+
+/** Runs a command that takes units and services. A unit of the same name comes first. Returns the highest exit code. */
+export async function unitsOrServices(
+  { client, services }: Context,
+  args: readonly string[],
+  ofUnits: (args: readonly string[]) => Promise<number>,
+  ofService: (service: ServiceEntity) => Promise<number> | number,
+): Promise<number> {
+  const units: string[] = [];
+  const found: ServiceEntity[] = [];
+  // The command for units reports a fleetd that does not answer.
+  const all = args.some((arg) => !/[@.]/.test(serviceOf(arg))) ? await services.services().catch(ifUnanswered([])) : [];
+  for (const arg of args) {
+    const service = all.find(({ name }) => name === serviceOf(arg));
+    if (service === undefined || (await client.unit(unitName(arg))) !== undefined) units.push(arg);
+    else found.push(service);
+  }
+  const codes = found.length === 0 || units.length > 0 ? [await ofUnits(units)] : [];
+  for (const service of found) codes.push(await ofService(service));
+  return Math.max(...codes);
+}
+
+export function refuseService({ name }: ServiceEntity): never {
+  throw new CommandError(`${name} is a service: use fleetctl scale ${name}=0, or destroy`);
+}
+
+async function existing({ services }: Context, arg: string): Promise<ServiceEntity> {
+  const service = await services.service(serviceOf(arg));
+  if (service === undefined)
+    throw new CommandError(`there is no service ${serviceOf(arg)} (see: fleetctl list-services)`);
+  return service;
+}
+
+/** Runs `fleetctl history`. */
+export async function history(context: Context, name: string, isJson: boolean): Promise<number> {
+  const { history: entries, goodRevision, requested, phase } = await existing(context, name);
+  const rows = entries.map(({ revision, createdMs, cause, outcome }) => {
+    const state = revision === goodRevision ? "current" : (outcome ?? (revision === requested ? phase : "superseded"));
+    return [String(revision), formatAgo(Date.now() - createdMs), state, cause];
+  });
+  context.io.out(
+    isJson
+      ? `${JSON.stringify(entries, null, 2)}\n`
+      : spacedTable([["REVISION", "CREATED", "STATE", "CHANGE"], ...rows]),
+  );
+  return 0;
+}
+
+/** Runs `fleetctl rollback`. During a deploy the default is the good revision. */
+export async function rollback(
+  context: Context,
+  [arg = "", given, ...more]: readonly string[],
+  following: Following,
+): Promise<number> {
+  if (more.length > 0 || (given !== undefined && !/^[1-9]\d{0,8}$/.test(given)))
+    throw new CommandError("One service, and at most the number of a revision, must be provided");
+  const { name, history: entries, revision: current } = await existing(context, arg);
+  const revision =
+    given === undefined
+      ? entries.findLast((entry) => entry.outcome === "deployed" && entry.revision < current)?.revision
+      : Number(given);
+  if (revision === undefined)
+    throw new CommandError(`${name} has no earlier revision that was deployed (see: fleetctl history ${name})`);
+  return await follow(context, await context.services.rollback(name, revision), following);
+}
+
+/** Runs `fleetctl scale`. */
+export async function scale(context: Context, args: readonly string[], following: Following): Promise<number> {
+  const wanted = new Map<string, number>();
+  for (const arg of args) {
+    const [, name, count] = /^(.+)=(\d+)$/.exec(arg) ?? [];
+    if (name === undefined || Number(count) > 255)
+      throw new CommandError(`${arg} is not SERVICE=REPLICAS with 0 to 255 replicas, such as web=3`);
+    wanted.set((await existing(context, name)).name, Number(count));
+  }
+  const changes = [];
+  for (const [name, count] of wanted) changes.push(...(await context.services.scale(name, count)).changes);
+  return await follow(context, { changes, warnings: [] }, following);
+}
+
+/** Runs `fleetctl destroy` for a service. */
+export async function destroyService(
+  { services, io }: Context,
+  { name }: ServiceEntity,
+  { isBlocking }: Following,
+): Promise<number> {
+  await services.destroy(name);
+  while (
+    isBlocking &&
+    (await patiently(io, Number.POSITIVE_INFINITY, () => services.service(name)))?.phase === "destroying"
+  ) {
+    io.signal.throwIfAborted();
+    await io.sleep(POLL_MAX_MS);
+  }
+  io.out(`Destroyed ${name}\n`);
+  return 0;
+}
+
+/** Runs `fleetctl status` for a service. */
+export function serviceStatus(
+  { io }: Context,
+  service: ServiceEntity,
+  { output }: { readonly output: string },
+): number {
+  const { name, ready, wanted, revision, phase, image, endpoints, waitsFor, replicas } = service;
+  const facts = [
+    ["State", `${phase}, revision ${revision}${waitsFor === undefined ? "" : `, waiting for ${waitsFor}`}`],
+    ["Ready", `${ready} of ${wanted}`],
+    ["Image", image],
+    ["Endpoints", endpoints.join(", ")],
+    ["Failure", service.failure && describeFailure(service)],
+    ...service.certificates.map((certificate) => ["TLS", describeCertificate(certificate)]),
+    ...service.warnings.map((warning) => ["Warning", warning]),
+  ];
+  const lines = facts.map(([label = "", value]) => (value ? `${label.padStart(10)}: ${value}\n` : ""));
+  const rows = replicas.map((one) => [
+    one.unit,
+    one.machine ?? "-",
+    String(one.revision),
+    one.condition === "ready" ? "ready" : (one.reason ?? "not ready"),
+  ]);
+  io.out(
+    output === "json"
+      ? `${JSON.stringify(service, null, 2)}\n`
+      : `● ${name}\n${lines.join("")}\n${spacedTable([["REPLICA", "MACHINE", "REVISION", "STATE"], ...rows])}`,
+  );
+  return ready < wanted ? EXIT_NOT_ACTIVE : 0;
+}
+
+/** Runs `fleetctl journal` for all replicas of a service. One that cannot be reached does not hide the others. */
+export async function serviceJournal(
+  context: Context,
+  { name, replicas }: ServiceEntity,
+  flags: Parameters<typeof journal>[2],
+): Promise<number> {
+  const { io } = context;
+  if (replicas.length === 0) throw new CommandError(`${name} has no replica`);
+  const print = (unit: string) => {
+    const out = (line: string) => io.out(`${unit.replace(/\.service$/, "")} | ${line}`);
+    return journal({ ...context, io: { ...io, out } }, [unit], flags).catch((error: unknown) => {
+      if (!(error instanceof ApiError) && !(error instanceof CommandError)) throw error;
+      io.err(error.message);
+      return 1;
+    });
+  };
+  return Math.max(...(await Promise.all(replicas.map(({ unit }) => print(unit)))));
+}

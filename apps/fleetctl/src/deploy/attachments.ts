@@ -1,0 +1,127 @@
+import { readdirSync, readFileSync, type Stats, statSync } from "node:fs";
+import { basename, dirname, join, normalize } from "node:path";
+import { decodeText } from "@keelson/cli";
+import type { Entry } from "@keelson/quadlet/internal";
+import {
+  CONTENT_BYTES_MAX,
+  type Definition,
+  FILES_MAX,
+  type FileEntries,
+  REPLICA_DIRECTORY,
+  SECRET_NAME,
+} from "@keelson/services/definition";
+import { parseEnvironmentFile } from "@keelson/unit";
+import type { ServiceFile } from "./service-file.ts";
+
+/** Reports whether a path is relative to its unit file. */
+export const isRelative = (path: string): boolean => path !== "" && !/^(?:\/|%[^%]|\$)/.test(path);
+
+/** The files and secrets that travel with a service. A file that cannot be sent becomes an error of the setting that names it. */
+export class Attachments {
+  readonly files: Definition["runtime"]["files"] = [];
+  readonly secrets = new Set<string>();
+  readonly #file: ServiceFile;
+  #bytes = 0;
+  #count = 0;
+
+  constructor(file: ServiceFile) {
+    this.#file = file;
+  }
+
+  /** Returns the path of a file beside the unit file. */
+  locate(path: string): string {
+    return join(dirname(this.#file.path), path.replaceAll("%%", "%"));
+  }
+
+  stat(path: string): Stats | undefined {
+    try {
+      return statSync(this.locate(path));
+    } catch {
+      return undefined; // reading it reports the reason
+    }
+  }
+
+  /** Adds a file or a directory, optionally with another content. Returns its path on the machines. */
+  send(entry: Entry, path: string, text?: string): string {
+    const usual = `files/${basename(path)
+      .replaceAll(/[^\w.-]|^\./g, "_")
+      .slice(-100)}`;
+    const root = this.files.some((file) => file.entries[0]?.path === usual) ? `${usual}+${this.files.length}` : usual;
+    const entries =
+      text === undefined
+        ? this.attempt(entry, () => this.#tree(this.locate(path), root))
+        : [{ path: root, data: Buffer.from(text).toString("base64") }];
+    this.add(path, entries ?? []);
+    return `${REPLICA_DIRECTORY}/${root}`;
+  }
+
+  add(path: string, entries: FileEntries): void {
+    this.files.push({ name: normalize(path).slice(-200), entries });
+  }
+
+  /** Notes a secret of the cluster, and returns its path on the machines. */
+  useSecret(entry: Entry, name: string): string {
+    if (!SECRET_NAME.test(name))
+      this.#file.refuse(entry, "does not name a secret: use at most 128 letters, digits and _ . -");
+    this.secrets.add(name);
+    this.#file.places[`the secret ${name}`] = this.#file.placeOf(entry);
+    return `${REPLICA_DIRECTORY}/secrets/${name}/data`;
+  }
+
+  readText(path: string): string {
+    return decodeText(this.#read(this.locate(path)), this.locate(path)).replaceAll("\r\n", "\n");
+  }
+
+  attempt<T>(entry: Entry, read: () => T): T | undefined {
+    try {
+      return read();
+    } catch (error) {
+      const { code, path, message } = error as NodeJS.ErrnoException;
+      return this.#file.refuse(entry, `cannot be sent: ${code === "ENOENT" ? `${path} does not exist` : message}`);
+    }
+  }
+
+  /** Follows symbolic links, whose targets the machines lack. */
+  #tree(source: string, path: string): FileEntries {
+    if (++this.#count > FILES_MAX) throw new Error(`a service has at most ${FILES_MAX} files; put more into its image`);
+    const found = statSync(source);
+    if (!found.isDirectory())
+      return [{ path, isExecutable: (found.mode & 0o100) !== 0, data: this.#read(source).toString("base64") }];
+    return [
+      { path },
+      ...readdirSync(source)
+        .sort()
+        .flatMap((name) => this.#tree(join(source, name), `${path}/${name}`)),
+    ];
+  }
+
+  #read(source: string): Buffer {
+    const found = statSync(source);
+    if (!found.isFile()) throw new Error(`${source} is not a regular file`);
+    this.#bytes += found.size;
+    if (this.#bytes > CONTENT_BYTES_MAX)
+      throw new Error("the files of a service have at most 1 MiB; put more into its image or a volume");
+    return readFileSync(source);
+  }
+}
+
+/** Attaches what `EnvironmentFile=` and `LoadCredential=` of [Service] name. */
+export function attachServiceFiles(file: ServiceFile, attachments: Attachments): void {
+  for (const entry of file.values("Service", "EnvironmentFile")) {
+    const path = entry.value.replace(/^-/, "");
+    if (!isRelative(path)) continue;
+    const isSkipped = path !== entry.value && attachments.stat(path) === undefined;
+    const send = () => {
+      const text = attachments.readText(path);
+      parseEnvironmentFile(text);
+      return attachments.send(entry, path, text);
+    };
+    file.edit(entry, isSkipped ? undefined : attachments.attempt(entry, send));
+  }
+  for (const entry of file.values("Service", "LoadCredential")) {
+    const [id = "", source] = entry.value.split(/:(.*)/s);
+    if (source !== undefined && !isRelative(source)) continue;
+    const isFile = source !== undefined && (source.includes("/") || attachments.stat(source) !== undefined);
+    file.edit(entry, `${id}:${isFile ? attachments.send(entry, source) : attachments.useSecret(entry, source ?? id)}`);
+  }
+}

@@ -1,0 +1,167 @@
+import { basename } from "node:path";
+import { ADDRESS_VARIABLE, type Definition, SYNTAX, serviceName } from "@keelson/services/definition";
+import { CoreError } from "@keelson/types";
+import { parseOptions } from "@keelson/unit";
+import { type ContainerUnit, readContainer } from "../container.ts";
+import { CommandError, type Io } from "../io.ts";
+import { Attachments, attachServiceFiles } from "./attachments.ts";
+import { attachMounts, attachVariables } from "./container-files.ts";
+import { joinProject } from "./container-network.ts";
+import { Images, type ImagesOptions } from "./image.ts";
+import { ServiceFile } from "./service-file.ts";
+import { NAME_RULE, type ServiceKeys, takeServiceKeys } from "./service-keys.ts";
+
+export interface ReadOptions extends Pick<ImagesOptions, "image" | "isResolving"> {
+  /** Names of the cluster's services. */
+  readonly existing: readonly string[];
+}
+
+/** What the files of one deploy share. */
+interface Batch {
+  readonly services: ReadonlySet<string>;
+  readonly images: Images;
+  readonly writers: Map<string, string>;
+  /** The global units that mount the devices of `.volume` files. */
+  readonly needed: ContainerUnit[];
+}
+
+/** Turns files into the definitions of services, and prints their warnings. @throws CommandError with all errors of all files */
+export async function readDefinitions(
+  io: Io,
+  paths: readonly string[],
+  options: ReadOptions,
+): Promise<{ definitions: Definition[]; needed: ContainerUnit[] }> {
+  const listings = new Map<string, ReturnType<Io["quadletFiles"]>>();
+  const cached: Io = {
+    ...io,
+    quadletFiles: (directory) => listings.getOrInsertComputed(directory, () => io.quadletFiles(directory)),
+  };
+  const files = await Promise.all(paths.map((path) => ServiceFile.read(cached, path)));
+  const heads = files.map((file) => {
+    const keys = takeServiceKeys(file);
+    return { file, keys, name: nameOf(file, keys) };
+  });
+  const images = new Images({ ...options, isOnlyFile: files.length === 1, signal: io.signal });
+  const batch: Batch = {
+    services: new Set([...options.existing, ...heads.map(({ name }) => name)]),
+    images,
+    writers: new Map(),
+    needed: [],
+  };
+  const definitions: Definition[] = [];
+  for (const { file, keys, name } of heads) {
+    try {
+      definitions.push(await define(file, name, keys, batch));
+    } catch (error) {
+      if (!(error instanceof CoreError) && !(error instanceof CommandError)) throw error;
+      file.errors.push(
+        error.message.includes(file.path) ? file.relocate(error.message) : `${file.path}: ${error.message}`,
+      );
+    }
+  }
+  for (const warning of files.flatMap(({ warnings }) => warnings)) io.err(`WARNING: ${warning}`);
+  const errors = files.flatMap((file) => file.errors);
+  if (errors.length > 0) throw new CommandError(errors.join("\n"));
+  if (options.image !== undefined && !images.isReplaced)
+    throw new CommandError(`no file has an image of the repository of --image ${options.image}`);
+  return { definitions, needed: batch.needed };
+}
+
+function nameOf(file: ServiceFile, { runtime }: ServiceKeys): string {
+  const own = file.values("Container", "ServiceName").at(-1)?.value ?? basename(file.path).replace(/@?\.\w+$/, "");
+  const name = serviceName(runtime.project, own);
+  if (!SYNTAX.name.test(name) || !SYNTAX.name.test(own))
+    file.errors.push(`${file.path}: ${name} cannot be the name of a service, which has ${NAME_RULE}: rename the file`);
+  return name;
+}
+
+async function define(
+  file: ServiceFile,
+  name: string,
+  { runtime, settings }: ServiceKeys,
+  batch: Batch,
+): Promise<Definition> {
+  const attachments = new Attachments(file);
+  const after = takeDependencies(file, runtime.project, batch.services).filter((other) => other !== name);
+  for (const entry of file.entries("Install")) file.edit(entry, undefined);
+  const type = file.values("Service", "Type").at(-1);
+  if (type?.value === "oneshot")
+    file.refuse(type, "cannot be used in a service, whose replicas keep running: use fleetctl start");
+  attachServiceFiles(file, attachments);
+  const { network, aliases } = file.isContainer
+    ? joinProject(file, runtime.project)
+    : { network: "host" as const, aliases: [] };
+  if (file.isContainer) {
+    attachVariables(file, attachments);
+    attachMounts(file, attachments, name, batch.writers);
+    if (runtime.ports.some(({ port }) => port === 0)) file.add("Container", "Environment", "PORT=${PORT}");
+  } else if (file.values("Service", "ExecStart").length === 0)
+    file.errors.push(`${file.path}: [Service] needs ExecStart=; a file with [Container] must be named NAME.container`);
+  const image = file.isContainer ? await batch.images.pin(file) : undefined;
+  return {
+    name,
+    options: file.isContainer && file.errors.length === 0 ? await convert(file, batch) : parseOptions(file.text),
+    image,
+    runtime: {
+      ...runtime,
+      isContainer: file.isContainer,
+      network,
+      files: attachments.files,
+      secrets: [...attachments.secrets],
+    },
+    settings: { ...settings, aliases: [...new Set([...settings.aliases, ...aliases])] },
+    after,
+    places: file.places,
+  };
+}
+
+/** Returns the services that the file depends on, and removes them from it: systemd would look for them on the replica's machine. */
+function takeDependencies(file: ServiceFile, project: string, services: ReadonlySet<string>): string[] {
+  const after = new Set<string>();
+  for (const entry of file.entries(
+    "Unit",
+    "After",
+    "Requires",
+    "Requisite",
+    "BindsTo",
+    "Wants",
+    "PartOf",
+    "Upholds",
+    "Before",
+  )) {
+    const isRequired = /^(?:Requi|BindsTo)/.test(entry.key);
+    const words = entry.value.split(/\s+/);
+    const kept = words.filter((word) => {
+      const own = /^([^@]+)(?:@.*)?\.(?:service|container)$/.exec(word)?.[1] ?? "";
+      const service = [serviceName(project, own), own].find((name) => services.has(name));
+      if (service !== undefined && (isRequired || entry.key === "After")) {
+        after.add(service);
+        file.places["After="] = file.placeOf(entry);
+      }
+      const isContainer =
+        word.endsWith(".container") || file.siblings.some(({ path }) => basename(path) === `${own}.container`);
+      if (service === undefined && isRequired && isContainer)
+        file.refuse(entry, `needs the service ${own}: deploy ${own}.container, too`);
+      const isNetwork = file.siblings.some(
+        ({ path }) => path.endsWith(".network") && basename(path) === word.replace(/-network\.service$/, ".network"),
+      );
+      return service === undefined && !isNetwork;
+    });
+    if (kept.length < words.length) file.edit(entry, kept.join(" ") || undefined);
+  }
+  return [...after];
+}
+
+async function convert(file: ServiceFile, batch: Batch): Promise<Definition["options"]> {
+  // Its drop-ins are already part of it.
+  const others = file.siblings.filter(({ path }) => !/\.container$|container\.d\/[^/]+$/.test(path));
+  const quadletFiles = async () => [{ path: file.path, text: file.text }, ...others];
+  const { options, needed, warnings, relativePaths } = await readContainer({ quadletFiles }, file.path);
+  const isOurs = (warning: string) =>
+    warning.includes(`\${${ADDRESS_VARIABLE}}`) || (warning.includes("${PORT}") && file.text.includes("PORT=${PORT}"));
+  file.warnings.push(...warnings.filter((warning) => !isOurs(warning)).map((warning) => file.relocate(warning)));
+  for (const { path } of relativePaths)
+    file.errors.push(`${file.path}: ${path} cannot be sent: name it in Volume= or EnvironmentFile=`);
+  batch.needed.push(...needed);
+  return [...options];
+}

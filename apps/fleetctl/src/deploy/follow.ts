@@ -1,0 +1,118 @@
+import type { ChangeEntity, ChangesEntity, ServiceEntity } from "@keelson/services/client";
+import { ifUnanswered } from "../if-unanswered.ts";
+import { CommandError, type Context } from "../io.ts";
+import { POLL_MAX_MS, patiently } from "../wait.ts";
+
+export interface Following {
+  readonly isBlocking: boolean;
+}
+
+/** Exit code of a deploy that failed while no good revision serves. */
+const EXIT_DOWN = 3;
+/** A reason is printed once it has lasted this long, since every replica is briefly not ready. */
+const REASON_MS = 3_000;
+
+const short = (unit: string): string => unit.replace(/\.service$/, "");
+
+/** Prints what a request has started, and then the progress until each deploy has ended. Returns the exit code. */
+export async function follow(
+  context: Context,
+  { changes, warnings }: ChangesEntity,
+  { isBlocking }: Following,
+): Promise<number> {
+  const { io } = context;
+  for (const warning of warnings) io.err(`WARNING: ${warning}`);
+  for (const { name, kind, revision, cause, notes } of changes) {
+    const first = {
+      unchanged: "unchanged",
+      underway: `revision ${revision} is already being deployed`,
+      settings: cause,
+      revision: `revision ${revision}: ${cause}`,
+    }[kind];
+    for (const line of [first, ...notes]) io.out(`${name}: ${line}\n`);
+  }
+  const started = isBlocking ? changes.filter(({ kind }) => kind !== "unchanged") : [];
+  return Math.max(
+    0,
+    ...(await Promise.all(
+      started.map((change) => followOne(context, change, POLL_MAX_MS * Math.ceil(started.length / 5))),
+    )),
+  );
+}
+
+export function describeFailure({ requested, goodRevision, failure }: ServiceEntity): string {
+  const where =
+    failure?.unit === undefined
+      ? ""
+      : `${short(failure.unit)}${failure.machine === undefined ? "" : ` on ${failure.machine}`} `;
+  return `${requested === goodRevision ? "the change" : `revision ${requested}`} failed: ${where}${failure?.reason}`;
+}
+
+async function followOne(
+  { io, services }: Context,
+  { name, generation, revision }: ChangeEntity,
+  pollMs: number,
+): Promise<number> {
+  const startMs = io.nowMs();
+  const elapsed = () => `${Math.round((io.nowMs() - startMs) / 1_000)} s`;
+  const printed = new Set<string>();
+  let sinceMs = new Map<string, number>();
+  let hasFailed = false;
+  for (; !io.signal.aborted; await io.sleep(pollMs)) {
+    const service = await patiently(io, Number.POSITIVE_INFINITY, () => services.service(name));
+    if (
+      service === undefined ||
+      service.phase === "destroying" ||
+      (service.generation > generation && service.requested !== revision)
+    ) {
+      io.err(`${name}: revision ${revision} was superseded by another command`);
+      return 1;
+    }
+    const lines = progressOf(service);
+    sinceMs = new Map(lines.map(({ text }) => [text, sinceMs.get(text) ?? io.nowMs()]));
+    for (const { text, afterMs } of lines) {
+      if (printed.has(text) || io.nowMs() - (sinceMs.get(text) ?? 0) < afterMs) continue;
+      printed.add(text);
+      io.out(`${name}: ${text} (${elapsed()})\n`);
+    }
+    if (service.failure !== undefined && !hasFailed) {
+      hasFailed = true;
+      const hint = `its log is on that machine: journalctl -u ${service.failure.unit}`;
+      const log = await services.failureLog(service).catch(ifUnanswered([hint]));
+      io.err([`${name}: ${describeFailure(service)}`, ...log].join("\n  "));
+    }
+    const { phase, ready, wanted, endpoints, stopping } = service;
+    if (phase === "deploying" || phase === "reverting" || stopping.length > 0) continue;
+    for (const warning of service.warnings.filter((text) => text.startsWith("the proxy")))
+      io.err(`WARNING: ${warning}`);
+    if (phase !== "deployed") {
+      io.err(`${name}: ${outcomeOf(service)}`);
+      return phase === "reverted" || (phase === "paused" && ready > 0) ? 1 : EXIT_DOWN;
+    }
+    io.out(
+      `${name}: ${ready} of ${wanted} ready (${elapsed()})${endpoints.length === 0 ? "" : `: ${endpoints.join(", ")}`}\n`,
+    );
+    return 0;
+  }
+  throw new CommandError(`interrupted; the cluster completes the deploy (see: fleetctl status ${name})`, 130);
+}
+
+function progressOf({ phase, replicas, revision, waitsFor }: ServiceEntity): { text: string; afterMs: number }[] {
+  if (phase !== "deploying" && phase !== "deployed") return [];
+  if (waitsFor !== undefined) return [{ text: `waiting for ${waitsFor}`, afterMs: 0 }];
+  return replicas.flatMap(({ unit, index, condition, machine, reason, revision: own }) => {
+    const label = index === 0 ? "surge replica" : short(unit);
+    if (condition === "ready") return own === revision ? { text: `${label} is ready on ${machine}`, afterMs: 0 } : [];
+    if (index === 0 && condition === "unschedulable")
+      return { text: "no surge replica, since it fits no machine", afterMs: 0 };
+    return reason === undefined ? [] : { text: `${label} is not ready: ${reason}`, afterMs: REASON_MS };
+  });
+}
+
+function outcomeOf({ name, phase, goodRevision, ready, wanted }: ServiceEntity): string {
+  if (phase === "reverted")
+    return goodRevision === undefined ? "the earlier units are started again" : `revision ${goodRevision} serves`;
+  if (phase === "paused")
+    return `the deploy is paused with ${ready} of ${wanted} ready: deploy again, or fleetctl rollback ${name}`;
+  return `${ready} of ${wanted} ready; ${goodRevision === undefined ? "there is no earlier revision" : `revision ${goodRevision} is not ready either`} (see: fleetctl status ${name})`;
+}

@@ -1,0 +1,245 @@
+// fleetctl against a fleetd with services and the embedded unit manager, in one process.
+import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { dirname } from "node:path";
+import { Readable } from "node:stream";
+import { setTimeout as delay } from "node:timers/promises";
+import { decodeText } from "@keelson/cli";
+import { Fleetd, MemoryAgentMemory, MemoryEtcd, MemoryStore } from "@keelson/fleet/testing";
+import { run } from "@keelson/host/command";
+import { ignoreMissing } from "@keelson/host/optional";
+import { EmbeddedUnitManager } from "@keelson/linux";
+import { SystemClock } from "@keelson/log/system";
+import { EmbeddedProxyServer } from "@keelson/proxy/embedded";
+import { readQuadletFiles } from "@keelson/quadlet";
+import { openServices } from "@keelson/services";
+import { eventually, type TempDir, tempDir, upstreamPackage } from "@keelson/testkit";
+import { silentLogger } from "@keelson/types";
+import { formatOptions } from "@keelson/unit";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { readDefinitions } from "../src/deploy/definitions.ts";
+import type { Io } from "../src/io.ts";
+import { runProgram } from "../src/program.ts";
+
+const age = await upstreamPackage("age", "bookworm");
+if (!age.ok) process.stdout.write(`skipped: Debian's age: ${age.reason}\n`);
+
+const UNIT = "[Service]\nExecStart=/bin/sleep 1000\n";
+const CONTAINER = "[Container]\nImage=localhost/web:1\n";
+const clock = new SystemClock();
+const etcd = new MemoryEtcd(clock);
+let directory: TempDir;
+let machine: AsyncDisposableStack | undefined;
+let [endpoint, machines] = ["", 0];
+
+/** Starts a machine with a new id and a new disk, in place of the previous one. */
+async function replaceMachine(): Promise<void> {
+  await machine?.disposeAsync();
+  machine = new AsyncDisposableStack();
+  const id = `m${++machines}`;
+  const [stateDirectory, proxySocket] = [directory.join(id), directory.join(`${id}.sock`)];
+  const manager = machine.use(await EmbeddedUnitManager.open({ directory: stateDirectory }));
+  machine.use(await EmbeddedProxyServer.open(proxySocket, `${stateDirectory}/run`));
+  const fleetd = await Fleetd.start({
+    store: new MemoryStore(etcd),
+    manager,
+    memory: new MemoryAgentMemory(id),
+    clock,
+    logger: silentLogger,
+    machine: { id },
+    ttlMs: 60_000,
+    listen: ["http://127.0.0.1:0"],
+    openServices: (context) => openServices(context, { stateDirectory, proxySocket }),
+  });
+  machine.defer(() => fleetd.stop({ drain: true }));
+  [endpoint = ""] = fleetd.urls;
+  await eventually(() => fleetd.engine.isLeader && fleetd.agent.isReady);
+}
+
+async function write(files: Readonly<Record<string, string | Uint8Array>>): Promise<void> {
+  for (const [name, content] of Object.entries(files)) {
+    await mkdir(dirname(name), { recursive: true });
+    await writeFile(name, content);
+  }
+}
+
+function ioOf(output: string[], input = ""): Io {
+  return {
+    out: (text) => void output.push(text),
+    err: (line) => void output.push(`${line}\n`),
+    isWatched: false,
+    readFile: (path) => readFile(path).then((bytes) => decodeText(bytes, path), ignoreMissing),
+    quadletFiles: (path) => readQuadletFiles([path], { isRecursive: false, onError: () => {} }),
+    input: () => Readable.from([Buffer.from(input)]),
+    sleep: (ms) => delay(ms / 5),
+    nowMs: () => performance.now(),
+    signal: new AbortController().signal,
+  };
+}
+
+/** Returns the exit code and all output, such as `1: …`. */
+async function fleetctl(line: string, input?: string): Promise<string> {
+  const output: string[] = [];
+  return `${await runProgram(line.split(" "), { FLEETCTL_ENDPOINT: endpoint }, ioOf(output, input))}: ${output.join("")}`;
+}
+
+beforeAll(async () => {
+  directory = await tempDir("deploy");
+  process.chdir(directory.path);
+  await replaceMachine();
+});
+afterAll(async () => {
+  await machine?.disposeAsync();
+  process.chdir("/");
+  await directory[Symbol.asyncDispose]();
+});
+
+describe("bad input changes nothing and names its place", () => {
+  const fleet = (lines: string) => `${UNIT}[X-Fleet]\n${lines}\n`;
+  const many = (count: number, line: (i: number) => string) => Array.from({ length: count }, (_, i) => line(i + 1));
+  beforeAll(() =>
+    write({
+      "other.service": `${fleet("Port=80/http\nHost=a.example\nListen=25:80")}[Unit]\nAfter=bad.service\n`,
+      big: Buffer.alloc((1 << 20) + 1),
+      "export.env": "A=1\nexport PASSWORD=hidden\n",
+      ...Object.fromEntries(many(1_001, (i) => `tree/${i}`).map((name) => [name, ""])),
+    }),
+  );
+
+  it.each([
+    [fleet("Replica=3\nProt=80"), /4: Replica=3 has an unknown key; did you mean Replicas\?\nbad.service:5: Prot=80/],
+    [fleet("Replicas=256"), /4: Replicas=256 is not a number from 0 to 255/],
+    [fleet("Replicas=2 # two"), /4: .* a comment needs a line of its own/],
+    [`${UNIT}Replicas=2`, /3: Replicas=2 belongs in the section \[X-Fleet\]/],
+    [`${UNIT}[x-fleet]\nReplicas=2`, /3: \[x-fleet\] is spelled/],
+    [fleet("Port=53/udp"), /4: .* for UDP use PublishPort=/],
+    [fleet(many(17, (i) => `Port=${i}`).join("\n")), /20: Port=17 is one too many/],
+    [fleet("Host=b.example"), /4: Host= needs an HTTP port/],
+    [fleet("Port=80/http\nHost=https://b.example"), /5: .* without scheme and port/],
+    [fleet("Port=80/http\nHost=A.example."), /5: Host=a.example conflicts with the service other/],
+    [fleet("Port=80/http\nHealthPath=/up \\\n  server evil"), /5: HealthPath=.* is not a path/],
+    [fleet("Port=81\nListen=25:81"), /5: Listen=25 conflicts with the service other/],
+    [fleet("Alias=other"), /4: Alias=other conflicts/],
+    [fleet("Port=80/http\nCertificate=tls"), /5: Certificate=tls does not exist/],
+    [fleet("MachineOf=db.service"), /4: .* cannot be used in a service/],
+    [fleet("MachineMetadata=disk=ssd"), /4: MachineMetadata= fits no machine/],
+    [`${UNIT}[Unit]\nAfter=other.service`, /8: After= has a cycle among bad, other/],
+    [`${UNIT}LoadCredential=token`, /3: the secret token does not exist: fleetctl secret set token/],
+    [`${UNIT}EnvironmentFile=none.env`, /3: .* none.env does not exist/],
+    [`${UNIT}LoadCredential=a:./big`, /3: .* at most 1 MiB/],
+    [`${CONTAINER}Volume=./tree:/a:ro`, /3: .* at most 1000 files/],
+    [`${CONTAINER}Volume=./none.conf:/a`, /3: .* none.conf does not exist/],
+    [`${CONTAINER}EnvironmentFile=export.env`, /3: .* export.env:2 is not NAME=VALUE(?!.*hidden)/],
+    [`[X-Fleet]\nReplicas=2\n${CONTAINER}Imgae=x`, /5: Imgae=/],
+    [`${CONTAINER}Pod=a.pod`, /3: .* use fleetctl start/],
+  ])("%j", async (text, message) => {
+    const [{ revision }, name] = [etcd, text.includes("[Container]") ? "bad.container" : "bad.service"];
+    await write({ [name]: text });
+    expect(await fleetctl(`deploy other.service ${name}`)).toMatch(
+      new RegExp(`^1: (?:Error: )?(?:bad|other)\\.\\w+:${message.source}`),
+    );
+    expect(etcd.revision).toBe(revision);
+  });
+
+  it("and neither does a dry run", async () => {
+    const { revision } = etcd;
+    expect(await fleetctl("deploy --dry-run other.service")).toMatch(
+      /^0: other: revision 1: created\n.*nothing was changed/s,
+    );
+    expect(etcd.revision).toBe(revision);
+  });
+});
+
+describe("a .container file", () => {
+  const read = async (path: string) =>
+    (await readDefinitions(ioOf([]), [path], { existing: ["db"], image: undefined, isResolving: true })).definitions[0];
+  const TEXT = `[Unit]\nRequires=db.service\n${CONTAINER}ContainerName=front\nNetwork=app.network\nEnvironment=B=own\nEnvironmentFile=app.env\n[X-Fleet]\nPort=8080/HTTP, 9000\nHost=Bücher.example/api/\n`;
+
+  it("gives the same service with a BOM and CRLF, and keeps variables out of the unit", async () => {
+    await write({ "app.container": TEXT, "app.env": "A=hidden\nB=2\n" });
+    const plain = await read("app.container");
+    await write({ "app.container": `\uFEFF${TEXT.replaceAll("\n", "\r\n")}`, "app.env": "\uFEFFA=hidden\r\nB=2" });
+    expect(await read("app.container")).toEqual(plain);
+    expect(plain).toMatchObject({
+      after: ["db"],
+      settings: { aliases: ["front"], hosts: [{ host: "xn--bcher-kva.example", prefix: "/api" }] },
+    });
+    expect(formatOptions(plain?.options ?? [])).toContain("target=A");
+    expect(formatOptions(plain?.options ?? [])).not.toMatch(/hidden|db\.service|target=B/);
+  });
+
+  it("has its drop-ins, whose errors name them", async () => {
+    await write({ "app.container.d/10.conf": "[X-Fleet]\nReplicas=4\n" });
+    expect((await read("app.container"))?.settings.replicas).toBe(4);
+    await write({ "app.container.d/20.conf": "[Container]\nUser=\nMemory=lots\n" });
+    await expect(read("app.container")).rejects.toThrow(/^app.container.d\/20.conf:3: Memory=/);
+  });
+});
+
+// Each test goes on with the cluster of the previous one.
+describe("a service with a secret", () => {
+  const shows = (value: string) =>
+    expect.poll(() => fleetctl("journal --output cat show")).toContain(`show@1 | is ${value}`);
+
+  it("gets it, and returns to the old value when the new one fails", async () => {
+    await write({
+      "show.service": `[Service]\nLoadCredential=token\nExecStart=/bin/sh -ec 'v=$$(cat $$CREDENTIALS_DIRECTORY/token); echo is $$v; test $$v != bad; exec sleep 1000'\n`,
+    });
+    expect(await fleetctl("secret set token", "first-value")).toBe("0: secret token is set\n");
+    expect(await fleetctl("deploy show.service")).toMatch(/^0: .*1 of 1 ready/s);
+    expect(await fleetctl("secret set token", "bad")).toMatch(
+      /^1: .*show@1 on m1 exited with status 1.*is bad.*revision 1 serves/s,
+    );
+    expect(await fleetctl("secret list")).toContain("an earlier value is still used by show");
+    expect(await fleetctl("secret set token", "first-value")).toBe("0: secret token is set\n");
+    expect(await fleetctl("deploy show.service")).toBe("0: show: unchanged\n");
+  });
+
+  it.each([
+    "secret rm token",
+    "stop show",
+    "stop show@1",
+    "destroy show@1",
+    "start show.service",
+    "rollback show",
+    "rollback show 9",
+    "scale show=x",
+  ])("refuses %s", async (line) => {
+    const { revision } = etcd;
+    expect(await fleetctl(line)).toMatch(/^1: .*show/);
+    expect(etcd.revision).toBe(revision);
+  });
+
+  it.skipIf(!age.ok)("has it in etcd only as a file that Debian's age opens", async () => {
+    await write({ "cluster.key": (await fleetctl("secret export-key")).slice(3) });
+    const { entries } = etcd.read([{ prefix: "" }]);
+    expect(entries.map(({ value }) => value).join()).not.toMatch(/first-value|AGE-SECRET-KEY|PRIVATE KEY/);
+    const files = entries.filter(({ key }) => key.includes("-data/files/"));
+    const opened = await Promise.all(
+      files.map(({ value }) =>
+        run([age.ok ? age.binary("age") : "", "--decrypt", "--identity=cluster.key"], { input: value }),
+      ),
+    );
+    expect(opened.map(({ stdout }) => stdout)).toContain("first-value");
+  });
+
+  it("waits on a new machine until the present key is imported", async () => {
+    await write({ "old.key": (await fleetctl("secret export-key")).slice(3) });
+    await fleetctl("secret rekey");
+    await write({ "new.key": (await fleetctl("secret export-key")).slice(3).replaceAll("\n", "\r\n") });
+    await replaceMachine();
+    await expect.poll(() => fleetctl("status show")).toMatch(/^3: .*import-key.*it waits for the secret token/s);
+    expect(await fleetctl("secret import-key old.key")).toMatch(/^1: .*lacks the key/);
+    expect(await fleetctl("secret import-key new.key")).toMatch(/^0: /);
+    await shows("first-value");
+  });
+
+  it("names the secrets to set again when the key is lost", async () => {
+    await replaceMachine();
+    expect(await fleetctl("secret rekey")).toMatch(/^1: .*--forget/);
+    expect(await fleetctl("secret rekey --forget")).toMatch(/token .* its key is lost/);
+    await fleetctl("secret set --no-block token", "again");
+    await shows("again");
+    expect(await fleetctl("destroy show")).toBe("0: Destroyed show\n");
+    expect(etcd.read([{ prefix: "" }]).entries.filter(({ key }) => key.includes("show"))).toEqual([]);
+  });
+});
