@@ -89,14 +89,23 @@ export function pageHint({ page }: Pick<ClusterInfo, "page">): string {
   return `Watch the cluster in a browser, and cut the power of a machine there:\n\n  ${page}\n\n`;
 }
 
+/** Returns where the web application of the demo answers; an empty string if there is none. */
+export function webHint(url: string | undefined): string {
+  return url === undefined ? "" : `A web application with three replicas answers at ${url}\n`;
+}
+
 /** Returns the next commands to try. */
-export function nextCommands(info: ClusterInfo, view: ClusterView): string {
+export function nextCommands(info: ClusterInfo, view: ClusterView, webUrl?: string): string {
   const isDefault = info.name === "default";
   const name = isDefault ? "" : ` --name ${info.name}`;
   const tool = `${isDefault ? "" : `KEELSON_CLUSTER=${info.name} `}${PROGRAM}`;
-  return `${pageHint(info)}${updateCommands(info, view, name)}Try, ${IS_BUNDLE ? "" : "from the repository "}in another terminal:
+  const deploys =
+    webUrl === undefined
+      ? []
+      : ["v2", "broken"].map((version) => `  ${tool} fleetctl deploy examples/web/${version}/web.service\n`);
+  return `${webHint(webUrl)}${pageHint(info)}${updateCommands(info, view, name)}Try, ${IS_BUNDLE ? "" : "from the repository "}in another terminal:
 
-  ${tool} fleetctl list-units
+${deploys.join("")}  ${tool} fleetctl list-units
   ${tool} etcdctl endpoint status -w table${info.variables === undefined ? "" : `\n  ${tool} osctl status`}
   ${PROGRAM} kill${name} m1        # its units move to the others
   ${PROGRAM} restart${name} m1     # it comes back and rejoins

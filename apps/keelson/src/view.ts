@@ -34,6 +34,7 @@ export interface UnitView {
   readonly sub: string;
   /** Why the machine refuses the unit. */
   readonly problem?: string;
+  readonly health?: string;
 }
 
 /** State of a copy on a machine that is cut off. fleet does not know it, and may have started the unit on another machine. */
@@ -174,7 +175,7 @@ function knownRows(
       if (home !== undefined && home.state !== "running") return { ...row, active: "lost", sub: "-" };
       const { problem } = state;
       const why = problem === undefined ? {} : { problem };
-      return { ...row, active: state.systemdActiveState, sub: state.systemdSubState, ...why };
+      return { ...row, active: state.systemdActiveState, sub: state.systemdSubState, health: state.health, ...why };
     });
   });
 }

@@ -14,9 +14,9 @@ import {
 import { Command, InvalidArgumentError, Option } from "commander";
 import type { Io } from "../io.ts";
 import { showChanges } from "../live-view.ts";
-import { commandOf } from "../programs.ts";
+import { commandOf, IS_BUNDLE } from "../programs.ts";
 import type { Kind } from "../providers.ts";
-import { demoRuns, nextCommands, openSession, pageHint } from "../session.ts";
+import { demoRuns, nextCommands, openSession, pageHint, webHint } from "../session.ts";
 import { SystemWatch } from "../system-watch.ts";
 import { look, render } from "../view.ts";
 import { watchOfClient, watchTimes } from "./steer.ts";
@@ -28,6 +28,8 @@ interface UpOptions {
   readonly vm?: boolean;
   readonly mtls?: boolean;
   readonly demo?: boolean;
+  /** Set by `start`: a cluster of processes in a clone also gets `examples/web`. */
+  readonly web?: boolean;
   readonly foreground?: boolean;
   readonly once?: boolean;
 }
@@ -74,6 +76,7 @@ export function startCommand(defaultName: string, io: Io): Command {
     )
     .setOptionValue("foreground", true)
     .setOptionValue("demo", true)
+    .setOptionValue("web", true)
     .hook("preAction", (command) => void command.setOptionValue("mtls", command.opts<UpOptions>().vm));
 }
 
@@ -109,12 +112,14 @@ async function inForeground(opts: UpOptions, io: Io): Promise<void> {
       print,
       onDown: () => end.abort(new Error("ended by keelson cluster down")),
     });
+    const hasWeb = opts.web === true && kindOf(opts) === "process" && !IS_BUNDLE;
+    using web = hasWeb ? await (await import("../web-demo.ts")).startWebDemo(host, end.signal) : undefined;
     using watch = watchOfHost(host);
     // Loaded here only: other commands start faster without it.
     await using _ = await (await import("../console.ts")).openConsole(host, watch);
     const view = await look(host.info(), watch);
-    io.out(`\n${render(view)}\n${nextCommands(host.info(), view)}`);
-    if (opts.once !== true) await liveView(host, watch, end.signal, io);
+    io.out(`\n${render(view)}\n${nextCommands(host.info(), view, web?.url)}`);
+    if (opts.once !== true) await liveView(host, watch, end.signal, io, web?.url);
   } catch (error) {
     if (!end.signal.aborted) throw error;
     if (end.signal.reason instanceof Error) print(end.signal.reason.message);
@@ -135,7 +140,13 @@ function watchOfHost(host: ClusterHost): SystemWatch {
 }
 
 /** Shows the status after each change; the first one is on the screen already. */
-async function liveView(host: ClusterHost, watch: SystemWatch, signal: AbortSignal, io: Io): Promise<void> {
+async function liveView(
+  host: ClusterHost,
+  watch: SystemWatch,
+  signal: AbortSignal,
+  io: Io,
+  webUrl?: string,
+): Promise<void> {
   const isTerminal = process.stdout.isTTY === true;
   const hint = "\nCtrl-C stops the cluster.\n";
   io.out(hint);
@@ -143,8 +154,8 @@ async function liveView(host: ClusterHost, watch: SystemWatch, signal: AbortSign
     look: () => look(host.info(), watch),
     format: (view) => (isTerminal ? render(view) : `\n${render(view)}`),
     below: (view) => [
-      `\n${nextCommands(host.info(), view)}${hint}`,
-      `\n${pageHint(host.info())}${hint.trimStart()}`,
+      `\n${nextCommands(host.info(), view, webUrl)}${hint}`,
+      `\n${webHint(webUrl)}${pageHint(host.info())}${hint.trimStart()}`,
       hint,
     ],
     io,
