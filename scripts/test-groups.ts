@@ -22,7 +22,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "drain-kubernetes": { files: e2e("drain-vms.long"), only: "Kubernetes:" },
   // The last release without certificates for machines.
   earlier: { files: e2e("earlier-image.long", "mtls-adoption.slow"), env: { KEELSON_EARLIER: "7635437b" } },
-  "earlier-mtls": { files: e2e("earlier-mtls.long"), env: { KEELSON_EARLIER: "ef9aa324" } },
+  "earlier-mtls": { files: e2e("earlier-mtls.long", "services-upgrade.long"), env: { KEELSON_EARLIER: "ef9aa324" } },
   etcd: {
     files: [
       "apps/etcd/test/faults.slow.test.ts",
@@ -55,6 +55,9 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
   "rollback-bios": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "bios" } },
   "rollback-uefi": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "uefi" } },
+  "services-keys": { files: e2e("services-keys.long") },
+  "services-month": { files: e2e("services-month.long") },
+  "services-vms": { files: e2e("services-vms.long") },
   update: { files: e2e("update-story.long", "machines-page.slow") },
 };
 

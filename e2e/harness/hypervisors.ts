@@ -99,6 +99,12 @@ export class Containers implements Hypervisor {
     return this.#planOf(name).peerAddress;
   }
 
+  /** Pulls the cable of a machine, or plugs it in. Others notice nothing but silence. */
+  async setCable(name: string, isPlugged: boolean): Promise<void> {
+    const { hub, machines } = this.#network.plan;
+    await run(["ip", "-n", hub, "link", "set", `h${machines.indexOf(this.#planOf(name))}`, isPlugged ? "up" : "down"]);
+  }
+
   /** Changes the addresses of a machine's card: `add` or `del`. */
   async changeAddress(name: string, verb: "add" | "del", address: string, card = "eth1"): Promise<void> {
     const { netns } = this.#planOf(name);

@@ -58,6 +58,21 @@ export class ShopImages implements AsyncDisposable {
     return images;
   }
 
+  /** Pushes the database, and releases of the web application in docs/guides/deploy.md, each with its name as the tag. */
+  static async pushReplicas(registry: TestRegistry, releases: readonly string[]): Promise<void> {
+    await using images = new ShopImages(registry, await tempDir("shop"));
+    const pushWeb = async () => {
+      const [layers, entrypoint] = [await images.#webLayers("all", {}), ["/usr/bin/node", "/app/replica.mjs"]];
+      await images.#pushLayers(
+        layers,
+        Object.fromEntries(
+          releases.map((tag) => [`shop/web:${tag}`, { entrypoint, user: "nonroot", env: [`RELEASE=${tag}`] }]),
+        ),
+      );
+    };
+    await Promise.all([images.#pushDatabase(), pushWeb()]);
+  }
+
   /** As Docker Official Images are: a Dockerfile with a user and a volume. */
   async #pushDatabase(): Promise<void> {
     const context = this.#work.join("db");
@@ -78,11 +93,17 @@ export class ShopImages implements AsyncDisposable {
       "--absolute-names",
       "--transform=s,^\\.$,/,S;s,^\\./,/,S",
     ]);
-    await this.#pushLayers("shop/cache:8", [layer], { entrypoint: ["/usr/bin/valkey-server"], user: "65532" });
+    await this.#pushLayers([layer], { "shop/cache:8": { entrypoint: ["/usr/bin/valkey-server"], user: "65532" } });
   }
 
   /** As distroless images are: no shell, no package manager, and a user without a name for it. Pushes `release` of the web server as web:1. */
   async pushWeb(release: string, files: Readonly<Record<string, string>> = {}): Promise<void> {
+    await this.#pushLayers(await this.#webLayers(release, files), {
+      "shop/web:1": { entrypoint: ["/usr/bin/node", "/app/server.mjs"], user: "nonroot", env: [`RELEASE=${release}`] },
+    });
+  }
+
+  async #webLayers(release: string, files: Readonly<Record<string, string>>): Promise<string[]> {
     const base = this.#work.join("web.tar");
     await this.#pack("web", base, ["--exclude=./usr/bin/*awk"]);
     const app = this.#work.join(`app-${release}`);
@@ -91,11 +112,7 @@ export class ShopImages implements AsyncDisposable {
     await writeFile(join(app, "etc/passwd"), PASSWD);
     for (const [name, text] of Object.entries(files)) await writeFile(join(app, "app", name), text);
     await must("tar", ["-cf", `${app}.tar`, "-C", app, "."], "/");
-    await this.#pushLayers("shop/web:1", [base, `${app}.tar`], {
-      entrypoint: ["/usr/bin/node", "/app/server.mjs"],
-      user: "nonroot",
-      env: [`RELEASE=${release}`],
-    });
+    return [base, `${app}.tar`];
   }
 
   /** Writes the packages of an image to a tar file, and returns its path. */
@@ -108,22 +125,28 @@ export class ShopImages implements AsyncDisposable {
   }
 
   async #pushLayers(
-    name: string,
     layers: readonly string[],
-    config: { readonly entrypoint: readonly string[]; readonly user: string; readonly env?: readonly string[] },
+    configs: Readonly<
+      Record<
+        string,
+        { readonly entrypoint: readonly string[]; readonly user: string; readonly env?: readonly string[] }
+      >
+    >,
   ): Promise<void> {
     await using work = await tempDir("layout");
     const umoci = (...args: string[]) => must("umoci", args, work.path);
     await umoci("init", "--layout", "layout");
     await umoci("new", "--image", "layout:latest");
     for (const layer of layers) await umoci("raw", "add-layer", "--image", "layout:latest", layer);
-    const settings = [
-      ...config.entrypoint.map((word) => `--config.entrypoint=${word}`),
-      ...(config.env ?? []).map((variable) => `--config.env=${variable}`),
-      `--config.user=${config.user}`,
-    ];
-    await umoci("config", "--image", "layout:latest", ...settings);
-    await this.#registry.copy(`oci:${work.join("layout")}:latest`, name);
+    for (const [name, config] of Object.entries(configs)) {
+      const settings = [
+        ...config.entrypoint.map((word) => `--config.entrypoint=${word}`),
+        ...(config.env ?? []).map((variable) => `--config.env=${variable}`),
+        `--config.user=${config.user}`,
+      ];
+      await umoci("config", "--image", "layout:latest", ...settings);
+      await this.#registry.copy(`oci:${work.join("layout")}:latest`, name);
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -2,6 +2,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } 
 import { DebianServers, SERVERS, whyNoServers } from "../harness/debian-servers.ts";
 import { whyNotFull } from "../harness/kinds.ts";
 import { blockWith, readBlocks } from "../harness/manual.ts";
+import { webFile } from "../harness/service-site.ts";
 
 const reason = whyNoServers();
 if (reason !== undefined) process.stdout.write(`skipped: Debian servers that join by token: ${reason}\n`);
@@ -64,6 +65,29 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
     await eventually("m1", `curl -sf http://${address}:8080/hostname`).not.toBe("");
   });
 
+  it("run a service by name and through the ingress, and no proxy before", async () => {
+    await on("m1", "! pgrep haproxy");
+    const file = webFile(
+      "Secret=page,target=/www/index.html",
+      "Replicas=3\nPort=8080/http\nHost=shop.example",
+      "docker.io/library/busybox:1",
+    );
+    await on(
+      "m1",
+      `echo '${file}' > shop.container; printf one | fleetctl secret set page; fleetctl deploy --no-resolve-image shop.container`,
+    );
+    const inContainer =
+      "rkt exec $(basename /run/fleet/units/shop@* .service) /bin/busybox wget -qO- http://shop:8080/";
+    for (const name of ["m1", "m2"])
+      expect(
+        await on(
+          name,
+          `${inContainer}; curl -s --noproxy '*' http://shop:8080/; curl -s -H 'Host: shop.example' http://127.0.0.1/`,
+        ),
+      ).toBe("oneoneone");
+    await on("m1", "fleetctl destroy shop");
+  });
+
   it.each(["m1", "m2"])("give a user of %s without root nothing", async (name) => {
     const asNobody = "cd /; setpriv --reuid=65534 --regid=65534 --clear-groups env HOME=/tmp";
     expect(await on(name, `${asNobody} osctl --version`)).toContain("osctl version");
@@ -76,7 +100,15 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
       ...["http", "https"].flatMap((scheme) =>
         ["2379/version", "2380/version", "49153/fleet/v1/units"].map((at) => `curl -sfk ${scheme}://127.0.0.1:${at}`),
       ),
-      ...[TRUST, `${TRUST}-etcd`, "/var/lib/keelson/etcd", "/etc/keelson/join.env"].map((path) => `test -r ${path}`),
+      ...[
+        TRUST,
+        `${TRUST}-etcd`,
+        "/var/lib/keelson/etcd",
+        "/etc/keelson/join.env",
+        "/var/lib/fleet/machine.key",
+        "/run/fleet/files",
+        "/run/fleet/proxy",
+      ].map((path) => `test -r ${path}`),
     ])
       await refusal(name, `${asNobody} ${command}`);
   });
@@ -166,7 +198,7 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
   it("leave no keys when the packages are purged", async () => {
     await on(
       "m1",
-      "apt-get purge -y 'keelson-*'; test ! -e /var/lib/keelson; test ! -e /etc/keelson; ! getent group etcd",
+      "apt-get purge -y 'keelson-*'; test ! -e /var/lib/keelson; test ! -e /etc/keelson; ! getent group etcd fleet-proxy | grep . && ! pgrep dnsmasq",
     );
   });
 });

@@ -7,7 +7,8 @@ identifier() { pg_controldata "$PGDATA" | sed -n 's/^Database system identifier:
 
 backup=/tmp/backup.sql
 # Without the backup server it is unknown whether there is a backup, so the container fails and systemd tries again.
-status=$(curl --silent --show-error --retry 5 --retry-connrefused --output "$backup" --write-out '%{http_code}' "$BACKUP_URL")
+status=404
+[ -z "${BACKUP_URL:-}" ] || status=$(curl --silent --show-error --retry 5 --retry-connrefused --output "$backup" --write-out '%{http_code}' "$BACKUP_URL")
 case $status in
   200) read -r _ owner <"$backup" ;;
   404) owner= ;;

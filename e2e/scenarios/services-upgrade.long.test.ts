@@ -1,0 +1,81 @@
+import type { ContainerMachine } from "@keelson/cluster/container";
+import { run } from "@keelson/host/command";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { EARLIER, earlierClone } from "../harness/earlier.ts";
+import { whyNot } from "../harness/kinds.ts";
+import type { MtlsSite } from "../harness/mtls-site.ts";
+import { webImage, whyNoRegistry } from "../harness/registry.ts";
+import { ServiceSite, webFile } from "../harness/service-site.ts";
+
+const reason =
+  whyNot("container") ??
+  whyNoRegistry() ??
+  (EARLIER === undefined ? "npm run test:long -- earlier-mtls runs it" : undefined);
+if (reason !== undefined) process.stdout.write(`skipped: services after an upgrade: ${reason}\n`);
+
+const NAMES = ["m1", "m2", "m3"];
+/** The files of Keelson's packages and of their new dependencies. The image is upgraded as a Debian server is, since a reboot would end the units. */
+const UPGRADE = `cd "$1"; tar -c usr/lib/keelson usr/lib/rkt usr/lib/sysusers.d/keelson.conf usr/lib/systemd/system/fleet* | tar -xC "$0"
+  tar -c usr/bin usr/sbin usr/lib/iproute2 usr/lib/x86_64-linux-gnu | tar -xC "$0" --skip-old-files`;
+
+// Each test goes on with the cluster of the previous one.
+describe.skipIf(reason !== undefined)("a cluster of a release without services", { timeout: 900_000 }, () => {
+  const parts = new AsyncDisposableStack();
+  let cluster: ServiceSite;
+  let site: MtlsSite;
+  const database = (more = "") => ({ "db.container": webFile(`Volume=data:/www\n${more}`) });
+
+  beforeAll(async () => {
+    const clone = await earlierClone(EARLIER ?? "");
+    cluster = await ServiceSite.create(parts, NAMES);
+    site = cluster.site;
+    cluster.containers.earlier = clone;
+    const { variables } = site;
+    site.variables = { PATH: `${clone}/bin:${process.env["PATH"]}` };
+    await Promise.all([cluster.registry.push("web:1", webImage("empty")), cluster.start(NAMES)]);
+    await cluster.write({ ...database(), "client@.container": webFile("", "Conflicts=client@*") });
+    await site.sh(
+      "fleetctl start db.container client@1.container client@2.container client@3.container; fleetctl move db m3",
+    );
+    await expect
+      .poll(() => site.on("m3", "rkt exec db /bin/sh -c 'echo orders | tee /www/index.html'"))
+      .toBe("orders\n");
+    site.variables = variables;
+  }, 1_500_000);
+  afterAll(async () => await parts.disposeAsync());
+  afterEach(async ({ task }) => {
+    if (task.result?.state === "fail") await site?.keepEvidence("services-upgrade");
+  });
+
+  it("keeps the processes of its units while it is upgraded machine by machine, and deploys nothing before the last", async () => {
+    const before = await cluster.invocations(NAMES);
+    for (const name of NAMES) {
+      expect(await cluster.failure("fleetctl deploy db.container")).toMatch(/^1: .*upgrade/);
+      await run(
+        ["sh", "-ec", UPGRADE, `/proc/${(site.machine(name) as ContainerMachine).pid}/root`, cluster.containers.rootfs],
+        { timeoutMs: 300_000 },
+      );
+      await site.on(name, "systemd-sysusers; systemctl daemon-reload; systemctl restart etcd fleetd");
+      await site.eventually("osctl status; etcdctl endpoint health --cluster");
+    }
+    expect([before.length, await cluster.invocations(NAMES)]).toEqual([4, before]);
+  });
+
+  it("returns to a unit whose takeover fails, and then takes it over with its volume", async () => {
+    await cluster.write(database("Exec=/bin/busybox false"));
+    expect(await cluster.failure("fleetctl deploy db.container")).toMatch(
+      /^1: .*takes over db.service.*the earlier units are started again/s,
+    );
+    await site.eventually("fleetctl status db.service");
+    await cluster.write(database());
+    expect(await site.sh("fleetctl deploy db.container")).toContain("db@1 is ready on m3");
+    expect(await site.sh("fleetctl list-unit-files")).not.toContain("db.service");
+    // This container has run since before the upgrade.
+    expect(
+      await site.on(
+        "m1",
+        "rkt exec $(basename /run/fleet/units/client@* .service) /bin/busybox wget -qO- http://db:8080/",
+      ),
+    ).toBe("orders\n");
+  });
+});
