@@ -3,7 +3,7 @@ export type { UnitHooks } from "./agent/hooks.ts";
 export { containerHealth } from "./agent/state.ts";
 export { shownMetadata } from "./api/entities.ts";
 export { requireJson } from "./api/http.ts";
-export { isMovableReplica, type Leaver } from "./core/drain.ts";
+export { isMovable, isMovableReplica, type Leaver } from "./core/drain.ts";
 export { SERVICES_METADATA } from "./core/model.ts";
 export { PROXY_STATE } from "./registry/keys.ts";
 export { formatPin, type Health, type HealthReport, lastChangeOf } from "./registry/records.ts";

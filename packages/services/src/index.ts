@@ -9,7 +9,7 @@ import { MachineHost } from "./agent/machine-host.ts";
 import { proxyKeyReader } from "./agent/proxy-keys.ts";
 import { ProxySync } from "./agent/proxy-sync.ts";
 import { Replicas } from "./agent/replicas.ts";
-import { explainDrain } from "./api/describe.ts";
+import { explainDrain } from "./api/drain.ts";
 import { serviceApi } from "./api/handlers.ts";
 import { maintainCertificates } from "./controller/certificates.ts";
 import { whileElected } from "./controller/election.ts";
@@ -68,7 +68,9 @@ export async function openServices(
     hooks: replicas,
     call: serviceApi(parts, replicas),
     explainDrain: (id, leavers) => explainDrain(view, id, leavers),
-    run: async (signal) => void (await Promise.all([proxySync.run(signal), hasEngine && holdKey(parts, signal)])),
+    async run(signal) {
+      await Promise.all([proxySync.run(signal), hasEngine && holdKey(parts, signal)]);
+    },
   };
 }
 

@@ -65,9 +65,13 @@ function groupsOf(here: readonly Job[], { peers }: Relations): Job[][] {
   return [...Map.groupBy(here.toSorted(byAge), ({ name }) => peers.component(name)).values()];
 }
 
+/** Reports whether a unit is tied to no machine. */
+export const isMovable = ({ volumes, machineId }: Requirements): boolean =>
+  volumes === undefined && machineId === undefined;
+
 /** Reports whether a unit is a replica that can run on another machine. */
-export function isMovableReplica({ service, volumes, machineId }: Requirements): boolean {
-  return service !== undefined && volumes === undefined && machineId === undefined;
+export function isMovableReplica(requirements: Requirements): boolean {
+  return requirements.service !== undefined && isMovable(requirements);
 }
 
 /** Takes units off machines that are being drained, as far as their budgets allow. Global units stay. */
@@ -78,9 +82,12 @@ export function dropDrained(board: Board, evictions: Map<UnitName, Cause>): void
   const budgets = new Budgets(singles.values(), (job) => isAvailable(job) && board.slotOf(job.name) !== undefined);
   for (const { machine, units } of slots) {
     const here = [...units].flatMap((name) => singles.get(name) ?? []);
+    const hasReplicas = here.some(({ requirements }) => isMovableReplica(requirements));
     for (const group of groupsOf(here, board.relations)) {
       // The deployment controller evicts these, once a surge replica is ready.
       if (group.some(({ requirements }) => isMovableReplica(requirements))) continue;
+      // A surge replica may need the database of this machine to become ready.
+      if (hasReplicas && group.some(({ requirements }) => !isMovable(requirements))) continue;
       if (budgets.blocker(group) !== undefined) continue;
       budgets.spend(group);
       for (const { name } of group) {

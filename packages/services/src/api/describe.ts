@@ -1,7 +1,6 @@
-import type { Leaver } from "@keelson/fleet/internal";
 import type { MachineId } from "@keelson/types";
 import { acmeHosts, certificateContents } from "../core/certificates.ts";
-import { hostNames, parseReplicaUnit, routesOf, SURGE, specsOf } from "../core/names.ts";
+import { hostNames, routesOf, SURGE, specsOf } from "../core/names.ts";
 import { observe } from "../core/rollout/observe.ts";
 import { positionsOf } from "../core/rollout/replace.ts";
 import type { ServiceRecord } from "../core/schemas.ts";
@@ -94,22 +93,4 @@ export function keyWarnings(view: ServiceView): string[] {
   const isSaved = keyring.recovery.length > 0 || keyring.exported === keyring.keys[0]?.id;
   if (isSaved || (proxies.length > 0 && proxies.every(({ isEmbedded }) => isEmbedded))) return [];
   return ["a snapshot of etcd restores services only with the present cluster key: fleetctl secret export-key > FILE"];
-}
-
-/** Names what keeps replicas on a machine, and adds the ingress while load balancers may still use it. */
-export function explainDrain(view: ServiceView, machineId: MachineId, leavers: readonly Leaver[]): Leaver[] {
-  const explained = leavers.map((leaver) => {
-    const record = view.get("service", parseReplicaUnit(leaver.name)?.service ?? "");
-    const { replicas = [] } = record === undefined ? {} : observe(view, record);
-    if (!replicas.some(({ unit, mustMove }) => unit === leaver.name && mustMove)) return leaver;
-    if (record?.phase === "paused")
-      return { ...leaver, blocker: `the deploy of ${record.name} is paused: deploy or roll it back` };
-    // One that is merely starting is progress.
-    const stuck = replicas.find(({ index, condition, failure }) =>
-      condition === "unschedulable" ? index !== SURGE : condition !== "ready" && failure !== undefined,
-    );
-    return stuck === undefined ? leaver : { ...leaver, blocker: `${stuck.unit} is not ready: ${stuck.reason}` };
-  });
-  const isAnnounced = view.get("proxy", machineId)?.isAnnounced === true;
-  return isAnnounced ? [...explained, { name: "ingress", isUp: false, hasBudget: true }] : explained;
 }

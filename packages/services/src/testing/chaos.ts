@@ -31,8 +31,10 @@ export async function chaosRun({ rng, trace }: SeedRun): Promise<string[]> {
   const { fleet, view } = sim;
   const { clock, machines } = fleet;
   const happened: string[] = [];
-  const note = (type: string, details: object = {}) =>
-    void (happened.push(type), trace.add({ type, atMs: clock.monotonicMs(), ...details }));
+  const note = (type: string, details: object = {}) => {
+    happened.push(type);
+    trace.add({ type, atMs: clock.monotonicMs(), ...details });
+  };
   const settings = { replicas: rng.pick([1, 1, 2, 3, 3, 5]), surge: rng.chance(0.75) };
   await fleet.until("all machines are registered", () => view.fleet.machines().length === machines.length);
   await sim.complete({ version: 0, ...settings });

@@ -199,7 +199,9 @@ export class SimServices implements AsyncDisposable {
         onStatus: (...args) => replicas.onStatus(...args),
         healthOf: (name) => replicas.healthOf(name),
       },
-      run: async () => void (await Promise.all([sync.run(signal), hasEngine && control()])),
+      async run() {
+        await Promise.all([sync.run(signal), hasEngine && control()]);
+      },
       call: async () => undefined,
       explainDrain: (_, leavers) => [...leavers],
     };

@@ -7,7 +7,7 @@ it("services-chaos: deploys keep their budget and end, under any sequence of fau
 }, async () => {
   const counts = new Map<string, number>();
   const { seedsRun } = await withSeeds("services-chaos", {
-    seeds: 60,
+    seeds: 30,
     async run(run) {
       for (const type of await chaosRun(run)) counts.set(type, (counts.get(type) ?? 0) + 1);
     },

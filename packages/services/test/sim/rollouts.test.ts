@@ -90,6 +90,15 @@ it.each([
   expect([seen(), Object.values(fleet.where()).flat()]).toEqual([fewest, ["web@1.service"]]);
 });
 
+it("stops the database of a drained machine only after the replicas that may need it have moved", async () => {
+  const { sim, fleet, homeOf } = await start();
+  await sim.complete({ version: 1 }, { name: "db", version: 1, replicas: 1, text: VOLUME });
+  const home = homeOf("db@1.service");
+  await fleet.drive(fleet.writer.setCordon(home?.id ?? "", "operator", "drain"));
+  await fleet.until("the database is evicted", () => sim.view.fleet.unit("db@1.service")?.target === undefined);
+  expect(sim.serving().filter((one) => !one.endsWith(home?.id ?? "")).length).toBeGreaterThanOrEqual(3);
+});
+
 it("runs a global service on each machine, also on a new one, and deploys it while one is drained", async () => {
   const { sim, fleet, drain } = await start(4);
   fleet.machines[3]?.kill();
