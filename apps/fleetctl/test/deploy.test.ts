@@ -167,6 +167,14 @@ describe("a .container file", () => {
     expect(formatOptions(plain?.options ?? [])).not.toMatch(/hidden|db\.service|target=B/);
   });
 
+  it("may have capitals in its name, and that name in a path", async () => {
+    await write({
+      "myApp.container": `[Unit]\nAfter=DB.service\n${CONTAINER}EnvironmentFile=./%N.env\n`,
+      "myApp.env": "A=1",
+    });
+    expect(await read("myApp.container")).toMatchObject({ name: "myapp", after: ["db"] });
+  });
+
   it("has its drop-ins, whose errors name them", async () => {
     await write({ "app.container.d/10.conf": "[X-Fleet]\nReplicas=4\n" });
     expect((await read("app.container"))?.settings.replicas).toBe(4);

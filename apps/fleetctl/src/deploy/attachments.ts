@@ -30,7 +30,12 @@ export class Attachments {
 
   /** Returns the path of a file beside the unit file. */
   locate(path: string): string {
-    return join(dirname(this.#file.path), path.replaceAll("%%", "%"));
+    const { stem } = this.#file;
+    const specifiers: Record<string, string> = { "%%": "%", "%n": `${stem}.service`, "%N": stem, "%p": stem };
+    return join(
+      dirname(this.#file.path),
+      path.replaceAll(/%./g, (found) => specifiers[found] ?? found),
+    );
   }
 
   stat(path: string): Stats | undefined {

@@ -15,8 +15,8 @@ export function joinProject(
     file.refuse(entry, `${USE_START}, or remove it and call services by their names`);
   for (const entry of values("DNS")) file.warn(entry, "keeps this container from resolving the names of services");
   for (const entry of values("PodmanArgs"))
-    if (/--(?:net|network|pod|ip|secret)(?:[= ]|$)/.test(entry.value))
-      file.refuse(entry, "has a flag that a service needs as a key, such as Network= or Secret=");
+    if (/--(?:net|network|network-alias|pod|ip|secret)(?:[= ]|$)/.test(entry.value))
+      file.refuse(entry, "has a flag that a service needs as a key, such as Network=, NetworkAlias= or Secret=");
   let network: Definition["runtime"]["network"] = "bridge";
   const names = values("ContainerName", "NetworkAlias");
   for (const entry of names) file.edit(entry, undefined);
@@ -34,7 +34,7 @@ export function joinProject(
       );
       file.edit(entry, undefined);
       // podman's default name, by which others in that network call it.
-      const usual = values("ContainerName").length === 0 ? [`systemd-${basename(file.path, ".container")}`] : [];
+      const usual = values("ContainerName").length === 0 ? [`systemd-${file.stem.toLowerCase()}`] : [];
       const given = [...entry.value.matchAll(/alias=([^,]+)/g)].map(([, alias = ""]) => alias);
       names.push(...[...usual.filter((one) => SYNTAX.name.test(one)), ...given].map((value) => ({ ...entry, value })));
     }

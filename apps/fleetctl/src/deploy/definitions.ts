@@ -68,7 +68,7 @@ export async function readDefinitions(
 }
 
 function nameOf(file: ServiceFile, { runtime }: ServiceKeys): string {
-  const own = file.values("Container", "ServiceName").at(-1)?.value ?? basename(file.path).replace(/@?\.\w+$/, "");
+  const own = file.stem.toLowerCase();
   const name = serviceName(runtime.project, own);
   if (!SYNTAX.name.test(name) || !SYNTAX.name.test(own))
     file.errors.push(`${file.path}: ${name} cannot be the name of a service, which has ${NAME_RULE}: rename the file`);
@@ -133,7 +133,9 @@ function takeDependencies(file: ServiceFile, project: string, services: Readonly
     const words = entry.value.split(/\s+/);
     const kept = words.filter((word) => {
       const own = /^([^@]+)(?:@.*)?\.(?:service|container)$/.exec(word)?.[1] ?? "";
-      const service = [serviceName(project, own), own].find((name) => services.has(name));
+      const service = [serviceName(project, own), own]
+        .map((name) => name.toLowerCase())
+        .find((name) => services.has(name));
       if (service !== undefined && (isRequired || entry.key === "After")) {
         after.add(service);
         file.places["After="] = file.placeOf(entry);

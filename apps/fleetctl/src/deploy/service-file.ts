@@ -52,6 +52,11 @@ export class ServiceFile {
     return new ServiceFile(path, merged ?? { text, locate: (line) => ({ path, line }) }, siblings);
   }
 
+  /** The name of its unit, without `@` and type. */
+  get stem(): string {
+    return this.values("Container", "ServiceName").at(-1)?.value ?? basename(this.path).replace(/@?\.\w+$/, "");
+  }
+
   /** The names of the sections. */
   get sections(): { readonly name: string; readonly line: number }[] {
     return this.#nodes.filter((node) => node.type === "section");

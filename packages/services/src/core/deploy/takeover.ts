@@ -73,7 +73,8 @@ export function refuseTwin({ fleet }: ServiceView, proposal: Proposal): void {
     const shared = requirements.volumes?.find((path) => volumes.includes(path));
     const isTwin =
       other !== proposal.name &&
-      (other === own || (requirements.service !== undefined && other.endsWith(`-${own}`) && own !== proposal.name));
+      (other.toLowerCase() === own ||
+        (requirements.service !== undefined && other.endsWith(`-${own}`) && own !== proposal.name));
     if (isTwin && shared !== undefined && desired === "launched")
       throw refusal(
         proposal,
