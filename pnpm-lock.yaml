@@ -1806,9 +1806,6 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
     devDependencies:
-      '@keelson/log':
-        specifier: workspace:*
-        version: link:../log
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../testkit

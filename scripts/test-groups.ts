@@ -78,6 +78,14 @@ const ROTATION: readonly string[] = [
   "update",
   "demo",
   "mtls-vms",
+  "power-cuts",
+  "contract",
+  "rollback-bios",
+  "rollback-uefi",
+  "kubernetes",
+  "drain-fleet",
+  "services-month",
+  "services-keys",
 ];
 
 /** Returns the group that CI runs for this commit, chosen by the number of commits. */

@@ -95,10 +95,10 @@ describe.skipIf(!pebble.ok)("services on servers and workers", { timeout: 900_00
 
     expect(await filesWithSecret("m4", "/run/fleet")).toContain("/run/fleet/files/vault@1.service/");
     for (const name of NAMES) {
-      expect(
-        await filesWithSecret(name, `/var /etc /tmp /proc/[0-9]*/cmdline ${name === "m4" ? "" : "/run"}`),
+      expect([
         name,
-      ).toBe("");
+        await filesWithSecret(name, `/var /etc /tmp /proc/[0-9]*/cmdline ${name === "m4" ? "" : "/run"}`),
+      ]).toEqual([name, ""]);
       await site.on(name, `! journalctl --all -o export | grep -a ${PATTERNS}`);
     }
     await site.on(
@@ -243,7 +243,7 @@ describe.skipIf(!pebble.ok)("services on servers and workers", { timeout: 900_00
     const resolve = [80, 443].map((port) => `--resolve ${HOST}:${port}:${addressOf("m4")}`).join(" ");
     expect(
       await site.eventually(`curl -sfL --noproxy '*' --cacert ca.crt ${resolve} -w '%{http_version}' http://${HOST}/`),
-    ).toBe("hello\n2");
+    ).toBe("hello\n2\n");
   });
 
   it("rotates its keys under load when a server is removed, and names the secrets to change", async () => {

@@ -9,7 +9,10 @@ it("the application of npm start answers through the commands of the README", as
   await using parts = new AsyncDisposableStack();
   const options = { cwd: ROOT, env: { ...process.env, KEELSON_CLUSTER: `demo-${process.pid}` }, timeoutMs: 300_000 };
   const cluster = parts.use(startProcess(process.execPath, ["scripts/start.ts"], options));
-  parts.defer(async () => void (cluster.kill("SIGINT"), await cluster.waitForExit(120_000)));
+  parts.defer(async () => {
+    cluster.kill("SIGINT");
+    await cluster.waitForExit(120_000);
+  });
   const [, url = ""] = await cluster.waitForLine(/three replicas answers at (\S+)\/$/, 300_000);
   const probe = await LoadProbe.onHost(parts, new Timeline());
   const results: string[] = [];

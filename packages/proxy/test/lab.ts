@@ -78,7 +78,7 @@ export function inTree(tree: string, directory: string, ...argv: readonly string
 export async function haproxyLab(parts: AsyncDisposableStack, tree: string): Promise<Lab> {
   const directory = parts.use(await tempDir("proxy"));
   const holder = async () => {
-    const argv = ["--net", process.execPath, join(import.meta.dirname, "namespace-process.ts")];
+    const argv = ["--net", process.execPath, join(import.meta.dirname, "namespace-child.ts")];
     const child = parts.use(spawn("unshare", argv, { stdio: ["ignore", "inherit", "inherit", "ipc"] }));
     await once(child, "message");
     return child;
@@ -122,7 +122,7 @@ export async function haproxyLab(parts: AsyncDisposableStack, tree: string): Pro
       options,
       peer: { machineId: `m${n}`, address, port: 49154 },
       ingressPort: 80,
-      connect: (port, host = "127.0.0.1", localAddress = undefined) => ask({ port, host, localAddress }),
+      connect: (port, host = "127.0.0.1", localAddress?) => ask({ port, host, localAddress }),
       listen: (port) => ask({ port, host: "127.0.0.1", isServer: true }),
     };
   };

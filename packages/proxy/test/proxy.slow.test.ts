@@ -201,7 +201,9 @@ function proxyContract(lab: () => Lab): void {
   });
 }
 
-describe("the embedded proxy", () => proxyContract(useLab(embeddedLab)));
+describe("the embedded proxy", () => {
+  proxyContract(useLab(embeddedLab));
+});
 
 for (const suite of ["bookworm", "trixie"] as const) {
   const tree =

@@ -16,13 +16,14 @@ const valid = (kind: keyof typeof SYNTAX) =>
   fc
     .stringMatching(new RegExp(SYNTAX[kind].source.replace(/\(\?=[^)]*\)/, "")))
     .filter((text) => SYNTAX[kind].test(text));
+const [validName, host, prefix, thumbprint] = [valid("name"), valid("host"), valid("prefix"), valid("thumbprint")];
 const address = fc.oneof(fc.ipV4(), fc.constant("fd00::1"));
 const port = fc.integer({ min: 1_024, max: 49_000 });
 
 const service = fc.record({
-  name: fc.oneof(valid("name"), fc.constantFrom("if", "a", "a-h0", "a-r1", "0")),
-  names: fc.array(valid("host"), { maxLength: 2 }),
-  callers: fc.array(fc.oneof(valid("name"), fc.constant("*")), { maxLength: 2 }),
+  name: fc.oneof(validName, fc.constantFrom("if", "a", "a-h0", "a-r1", "0")),
+  names: fc.array(host, { maxLength: 2 }),
+  callers: fc.array(fc.oneof(validName, fc.constant("*")), { maxLength: 2 }),
   healthPath: optional(valid("healthPath")),
   routes: fc.subarray([...ROUTES]),
   slots: fc.array(
@@ -45,16 +46,16 @@ export const tables: fc.Arbitrary<Table> = fc
     return fc.record({
       range: fc.constant(RANGE),
       services: fc.constant(services.map((one, i) => ({ ...one, address: serviceAddress(RANGE, i) }))),
-      subnets: fc.record({ "172.16.64.0/24": valid("name") }),
+      subnets: fc.record({ "172.16.64.0/24": validName }),
       ingress: optional(
         fc.record({
-          hosts: fc.array(fc.record({ host: valid("host"), prefix: valid("prefix"), service: name }), { maxLength: 3 }),
+          hosts: fc.array(fc.record({ host, prefix, service: name }), { maxLength: 3 }),
           listeners: fc.uniqueArray(fc.record({ port, service: name, target: fc.constantFrom(80, 5432, 25) }), {
             selector: (one) => one.port,
             maxLength: 2,
           }),
           trusted: fc.subarray(["10.0.0.0/8", "192.0.2.1", "fd00::/8"]),
-          thumbprint: optional(valid("thumbprint")),
+          thumbprint: optional(thumbprint),
           isReady: fc.boolean(),
         }),
       ),

@@ -108,7 +108,10 @@ export class Replicas implements Hooks {
 
   async drainAnd(name: UnitName, stop: () => Promise<unknown>, signal?: AbortSignal): Promise<void> {
     const replica = this.#installed[name];
-    if (replica === undefined) return void (await stop());
+    if (replica === undefined) {
+      await stop();
+      return;
+    }
     if (hasFailed(replica)) await this.#logs.keep(name);
     this.#set(name, replica, { ...replica.readiness, health: "draining", healthReason: undefined });
     let isStopped = false;
