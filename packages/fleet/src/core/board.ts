@@ -123,7 +123,7 @@ export class Board {
     if (machineId !== undefined && machineId !== machine.id && machineId !== machine.id.slice(0, 8)) {
       return `agent ID ${JSON.stringify(machine.id)} does not match required ${JSON.stringify(machineId)}`;
     }
-    if (job.requirements.service !== undefined && machine.metadata[SERVICES_METADATA] === undefined)
+    if (machineMetadata.has(SERVICES_METADATA) && machine.metadata[SERVICES_METADATA] === undefined)
       return "its fleetd is too old for services";
     if (machineMetadata.size > 0 && !metadataMatches(machineMetadata, machine.metadata)) {
       return "local Machine metadata insufficient";

@@ -4,6 +4,7 @@ import type { Slot } from "./slot.ts";
 
 /** Returns why a unit cannot have its ports on a machine. Units that are only loaded, and those that it replaces, occupy none. */
 export function portRefusal(job: Job, slot: Slot, { globals, replaces }: Relations): string | undefined {
+  if (slot.portUsers.size + slot.globals.size === 0) return undefined;
   const { ports, global } = job.requirements;
   if (ports === undefined || global || job.desired !== "launched") return undefined;
   for (const other of [...slot.portUsers, ...globals.filter(({ name }) => slot.globals.has(name))]) {
