@@ -146,22 +146,31 @@ export class Systemd {
   }
 
   /** Returns the statuses of units in the order of `names`. Unknown units have the load state `not-found`. */
-  async statuses(names: readonly string[]): Promise<UnitStatus[]> {
+  async statuses(names: readonly string[], attempts = 3): Promise<UnitStatus[]> {
     if (names.length === 0) return [];
     const [rows] = await this.#manager<[readonly (readonly unknown[])[]]>("ListUnitsByNames", "as", [[...names]]);
     const byName = new Map(rows.map((row) => [String(row[0]), row] as const));
     return await Promise.all(
       names.map(async (name) => {
         const row = byName.get(name);
-        return {
+        const status: UnitStatus = {
           name,
           loadState: (row?.[2] ?? "not-found") as LoadState,
           activeState: (row?.[3] ?? "inactive") as UnitStatus["activeState"],
           subState: typeof row?.[4] === "string" ? row[4] : "dead",
           ...(row === undefined ? {} : await this.#details(name)),
         };
+        if (attempts === 1 || !(await this.#hasStartedSince(status))) return status;
+        return (await this.statuses([name], attempts - 1))[0] ?? status;
       }),
     );
+  }
+
+  /** The details are read after the state. Those of a new invocation with the earlier state would report it as ended. */
+  async #hasStartedSince({ name, activeState, subState, invocationId }: UnitStatus): Promise<boolean> {
+    const hasEnded = activeState === "failed" || activeState === "inactive" || subState.startsWith("auto-restart");
+    if (!hasEnded || invocationId === undefined) return false;
+    return (await this.#property(unitPath(name), UNIT, "SubState")) !== subState;
   }
 
   async #details(name: string): Promise<Partial<UnitStatus>> {

@@ -36,6 +36,22 @@ describe.skipIf(problem !== undefined)("SystemdUnitManager", () => {
     expect(await sh("ls -A /run/fleet/units; ls /run/systemd/system/linked.service 2>&1 >/dev/null | wc -l")).toBe("1");
   });
 
+  it("never reports a new invocation with the state of the one that failed before it", async () => {
+    const name = "again.service";
+    await manager.load([{ name, content: `[Unit]\nStartLimitIntervalSec=0\n${SLEEPER}` }]);
+    await manager.start(name);
+    for (let round = 0; round < 5; round++) {
+      await sh(`systemctl kill -s KILL ${name}`);
+      await expect.poll(() => manager.status(name)).toMatchObject({ activeState: "failed" });
+      const { invocationId } = await manager.status(name);
+      const watch = async () => {
+        for (let now = await manager.status(name); now.activeState === "failed"; now = await manager.status(name))
+          expect(now.invocationId).toBe(invocationId);
+      };
+      await Promise.all([watch(), watch(), watch(), manager.start(name)]);
+    }
+  });
+
   it("enables units with [Install], and disables them again", async () => {
     const content = `${SLEEPER}[Install]\nWantedBy=basic.target\nAlias=other-name.service\n`;
     await manager.load([{ name: "enabled.service", content }]);
