@@ -12,7 +12,7 @@ import { finish, MB } from "./finish.ts";
 
 const part = "services";
 const NAMES = ["m1", "m2", "m3"];
-const ROUNDS = 5;
+const ROUNDS = 15;
 /** V8 gives memory back after about this time at rest. */
 const IDLE_MS = 75_000;
 const TLS = "ssl crt /run/fleet/proxy/proxy.pem ca-file /run/fleet/proxy/trusted.pem verify required";
@@ -79,7 +79,7 @@ async function requests(cluster: ServiceSite): Promise<Figure[]> {
         wrk.binary("wrk"),
         "-t1",
         `-c${connections}`,
-        "-d2s",
+        "-d1s",
         `http://${target}/`,
       ],
       { env: wrk.env },

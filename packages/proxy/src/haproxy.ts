@@ -46,7 +46,8 @@ export class Haproxy implements Proxy {
     const { directory, user, procNet = "/proc/net" } = this.#options;
     const isRunning = (await this.#processes()).workers.length > 0;
     const ports = ingressPorts(table, keys);
-    const bound = isRunning ? ((await readOptional(join(directory, "ports"))) ?? "").split(" ").map(Number) : [];
+    // Also if the master does not answer: it may be reloading or restarting.
+    const bound = ((await readOptional(join(directory, "ports"))) ?? "").split(" ").map(Number);
     const added = ports.filter((port) => !bound.includes(port));
     const listening = added.length === 0 ? new Set() : await listeningPorts(procNet);
     const takenPorts = added.filter((port) => listening.has(port));
@@ -69,7 +70,7 @@ export class Haproxy implements Proxy {
         replaceFile(join(directory, "ports"), own.join(" "), { durable: false });
       await record(ports.filter((port) => !takenPorts.includes(port)));
       await this.#load(isRunning).catch(async (error: unknown) => {
-        await record(bound);
+        await record(isRunning ? bound : []);
         throw error;
       });
     }

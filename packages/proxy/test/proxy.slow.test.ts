@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { writeFile } from "node:fs/promises";
+import { rename, writeFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type RequestOptions, request, type ServerResponse } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, connect, type Socket } from "node:net";
@@ -308,6 +308,15 @@ for (const suite of ["bookworm", "trixie"] as const) {
       expect([await apply(), await ask(m1)]).toEqual([[2000], "a"]);
       other.close();
       expect([await apply(), await apply(), await send(m1.connect(2000))]).toEqual([[], [], "a"]);
+    });
+
+    it("keeps its own ports while the master does not answer, as during a reload by hand", async () => {
+      const { m1, a, b } = await deploy(lab());
+      const directory = m1.options?.directory ?? "";
+      const [socket, hidden] = [`${directory}/master.sock`, `${directory}/hidden.sock`];
+      await rename(socket, hidden);
+      const proxy = new Haproxy({ ...m1.options, directory, start: () => rename(hidden, socket) });
+      expect((await proxy.apply(tableOn(m1, [a, b]), KEYS)).takenPorts).toEqual([]);
     });
 
     it("serves HTTP/2 over TLS, redirects to it, and answers ACME's challenges", async () => {

@@ -55,7 +55,8 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
           hasPort: true,
         }),
       );
-    const mode = isHttp(route.id) ? ["mode http", "http-reuse always"] : [];
+    // Otherwise each proxy holds back a server-sent event for 200 ms.
+    const mode = isHttp(route.id) ? ["mode http", "option http-no-delay", "http-reuse always"] : [];
     const to = peers("r", (i) => `${position === 0 ? MACHINE_CHECK : track(i)} on-marked-down shutdown-sessions`);
     const backups = peers("p", (i) => `backup ${track(i)} on-marked-down shutdown-sessions`);
     const retries = ["retry-on conn-failure empty-response 502 503", "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];

@@ -57,7 +57,6 @@ ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directo
   no strict-limits
   noreuseport
   mworker-max-reloads 50
-  tune.bufsize 32768
   ssl-default-bind-options ssl-min-ver TLSv1.3
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
   log stderr format short daemon info
@@ -128,6 +127,7 @@ backend replica-containers
 const HANDOVER = `backend current-worker
   mode http
   option http-server-close
+  option http-no-delay
   http-request set-header x-fleet-route %[var(sess.route)]%[var(txn.route)]
   server own abns@fleet-proxy
 frontend old-workers
