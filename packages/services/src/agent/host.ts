@@ -12,6 +12,8 @@ export interface Installed extends Address {
   readonly hash: string;
   readonly runtime: Runtime;
   readiness: Readiness;
+  /** Set while it is healthy but the proxy may not have it yet. Other machines must not hear of it before. */
+  unrouted?: { readonly reason?: string };
 }
 
 /** What the next fleetd needs in order to leave the traffic as it is. A reboot deletes it. */

@@ -40,8 +40,6 @@ export class Replicas implements Hooks {
   /** Decrypted files between `prepare` and the start. */
   readonly #prepared = new Map<UnitName, { readonly hash: string; readonly files: FileEntries }>();
   readonly #waiting = new Map<UnitName, string>();
-  /** Healthy replicas that the proxy may not have yet, with the reason if it failed. Other machines must not hear of them before. */
-  readonly #unrouted = new WeakMap<Installed, string | undefined>();
   readonly #checked = new WeakSet<Installed>();
   #removals: Promise<unknown> = Promise.resolve();
 
@@ -146,8 +144,8 @@ export class Replicas implements Hooks {
     const [replica, waiting] = [this.#installed[name], this.#waiting.get(name)];
     if (replica === undefined) return waiting === undefined ? undefined : { health: "starting", healthReason: waiting };
     const { health, healthReason, lastExit } = replica.readiness;
-    if (health === "healthy" && this.#unrouted.has(replica))
-      return { health: "starting", healthReason: this.#unrouted.get(replica), lastExit };
+    if (health === "healthy" && replica.unrouted !== undefined)
+      return { health: "starting", healthReason: replica.unrouted.reason, lastExit };
     return { health, healthReason: waiting ?? healthReason, lastExit };
   }
 
@@ -183,7 +181,7 @@ export class Replicas implements Hooks {
   #set(name: UnitName, replica: Installed, readiness: Readiness): void {
     const before = replica.readiness;
     replica.readiness = readiness;
-    if (before.health !== "healthy" && readiness.health === "healthy") this.#unrouted.set(replica, undefined);
+    if (before.health !== "healthy" && readiness.health === "healthy") replica.unrouted = {};
     // The loop of the proxy reports an error, and repeats the update.
     if (before.health === "healthy" && readiness.health !== "healthy") this.#options.sync().catch(() => {});
     if ((["health", "healthReason", "lastExit"] as const).some((key) => before[key] !== readiness[key]))
@@ -204,11 +202,15 @@ export class Replicas implements Hooks {
       const problem = port === undefined ? undefined : await host.probe(replica.address, port, healthPath);
       if (!isDue() || invocationId !== replica.readiness.invocationId) continue;
       this.#set(name, replica, noteCheck(replica.readiness, problem, clock.wallMs()));
-      if (this.#unrouted.has(replica)) {
-        await sync().then(
-          () => this.#unrouted.delete(replica),
-          (error: unknown) => this.#unrouted.set(replica, formatErrorChain(error)),
-        );
+      if (replica.unrouted !== undefined) {
+        try {
+          await sync();
+          replica.unrouted = undefined;
+          // Saves that, or the next fleetd would take the replica out of the other proxies.
+          await sync();
+        } catch (error) {
+          replica.unrouted = { reason: formatErrorChain(error) };
+        }
         agent.republish(name);
       }
       const steadyMs = problem === undefined && healthPath === undefined ? PORT_MS : CHECK_MS;
