@@ -64,6 +64,8 @@ export async function chaosRun({ rng, trace }: SeedRun): Promise<string[]> {
       .filter((i) => !localSlots(after).includes(i))
       .map((i) => `web@${i} on ${machine.id}`);
     if (leaving.length === 0) return;
+    // Its agent may hear of the engine's decision before this view does.
+    if (view.fleet.machine(machine.id) === undefined) lose(machine);
     const left = sim.serving().filter((one) => !leaving.includes(one));
     note(lost.size === 0 ? "replica drained" : "replica drained after a loss", { leaving, left });
     const floor = size - (settings.surge ? 0 : 1) - lost.size;
