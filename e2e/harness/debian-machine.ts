@@ -14,10 +14,13 @@ const INSTALLED = ["curl", "dbus", "iproute2", "netbase", "openssl", "passwd", "
 const CACHED = [
   "containernetworking-plugins",
   "crun",
+  "dnsmasq-base",
   "etcd-client",
   "etcd-server",
+  "haproxy",
   "iptables",
   "libatomic1",
+  "nftables",
   "procps",
   "zstd",
 ];
