@@ -28,5 +28,5 @@ it("the application of npm start answers through the commands of the README", as
     ),
   );
   expect(failures).toEqual([]);
-  expect(Object.keys(answers)).toEqual(expect.arrayContaining([1, 2, 3].map((n) => `version 2 from web@${n}`)));
+  expect(Object.keys(answers)).toEqual(expect.arrayContaining([1, 2, 3].map((n) => `version 2 from demo@${n}`)));
 });

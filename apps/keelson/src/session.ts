@@ -102,7 +102,7 @@ export function nextCommands(info: ClusterInfo, view: ClusterView, webUrl?: stri
   const deploys =
     webUrl === undefined
       ? []
-      : ["v2", "broken"].map((version) => `  ${tool} fleetctl deploy examples/web/${version}/web.service\n`);
+      : ["v2", "broken"].map((version) => `  ${tool} fleetctl deploy examples/web/${version}/demo.service\n`);
   return `${webHint(webUrl)}${pageHint(info)}${updateCommands(info, view, name)}Try, ${IS_BUNDLE ? "" : "from the repository "}in another terminal:
 
 ${deploys.join("")}  ${tool} fleetctl list-units

@@ -18,7 +18,7 @@ export interface WebDemo extends Disposable {
 
 /** Deploys `examples/web`, and serves it at one URL, as a load balancer in front of the machines would. */
 export async function startWebDemo(host: ClusterHost, signal: AbortSignal): Promise<WebDemo> {
-  const file = fileURLToPath(new URL("../../../examples/web/web.service", import.meta.url));
+  const file = fileURLToPath(new URL("../../../examples/web/demo.service", import.meta.url));
   const [first = { fleetUrl: "" }] = host.info().machines;
   const [node, main] = commandOf("fleetctl");
   await run([node, main, `--endpoint=${first.fleetUrl}`, "--request-timeout=60", "deploy", "--no-block", file], {
@@ -26,10 +26,10 @@ export async function startWebDemo(host: ClusterHost, signal: AbortSignal): Prom
     timeoutMs: READY_TIMEOUT_MS,
   });
   const isReady = async () => {
-    const service = await new ServicesClient(fleetOf(first)).service("web");
+    const service = await new ServicesClient(fleetOf(first)).service("demo");
     return service !== undefined && service.ready === service.wanted;
   };
-  await waitFor("the replicas of web", isReady, { timeoutMs: READY_TIMEOUT_MS, signal, everyMs: 100 });
+  await waitFor("the replicas of demo", isReady, { timeoutMs: READY_TIMEOUT_MS, signal, everyMs: 100 });
 
   /** The ports of the machines' proxies, which change with each power-on. */
   const ports = new Map<string, number>();
@@ -48,7 +48,7 @@ export async function startWebDemo(host: ClusterHost, signal: AbortSignal): Prom
   const server = createServer({ keepAliveTimeout: 900_000 }, (request, response) => {
     const upstreams = running()
       .flatMap(({ name }) => ports.get(name) ?? [])
-      .map((port) => ({ address: "127.0.0.1", port, headers: { host: "web.localhost" } }));
+      .map((port) => ({ address: "127.0.0.1", port, headers: { host: "demo.localhost" } }));
     void forward(request, response, rotated(upstreams, turn++));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
