@@ -19,6 +19,7 @@ const LEFT_OUT: readonly (readonly [command: RegExp, reason: string])[] = [
   [/^(\S+=\S+ )*npm run (-s )?(bench|sim)/, "runs for minutes, or until a seed fails"],
   [/^npm (run pack|install)/, "packages.long.test.ts packs and installs the libraries"],
   [/^npm run docs/, "api-pages.long.test.ts makes the pages"],
+  [/web\/broken/, "is meant to fail: web-demo.slow.test.ts"],
   [/^npx/, "repository-package.long.test.ts installs the repository into a project"],
   [/^npm run dist/, "install.long.test.ts makes and installs the packages"],
   [
