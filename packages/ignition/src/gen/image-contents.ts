@@ -5,40 +5,41 @@ arptables-save arptables-translate awk b2sum badblocks base32 base64 basename ba
 blkdiscard blkid blkzone blockdev bridge busctl captoinfo cat catatonit cfdisk chattr chcon chcpu chgrp chmem chmod
 choom chown chroot chrt cksum clear clear_console comm cp crid crun crun-wasm cryptsetup csplit curl cut dash date
 dbus-cleanup-sockets dbus-daemon dbus-monitor dbus-run-session dbus-send dbus-update-activation-environment dbus-uuidgen
-dd depmod df dir dircolors dirname dmesg dmsetup dmstats dnsdomainname domainname du dump.erofs dumpe2fs e2freefrag
-e2fsck e2image e2label e2mmpstatus e2undo e4crypt e4defrag ebtables ebtables-nft ebtables-nft-restore ebtables-nft-save
-ebtables-restore ebtables-save ebtables-translate echo egrep env etcd etcdctl etcdutl expand expr factor faillock
-fallocate false fdisk fgrep filefrag find findfs findmnt fleetctl fleetd flock fmt fold free fsck fsck.erofs fsck.ext2
-fsck.ext3 fsck.ext4 fsck.fat fsck.msdos fsck.vfat fsck.xfs fsfreeze fstrim getconf getent getopt getty grep groups
-gunzip gzexe gzip halt hardlink head hostid hostname hostnamectl i386 iconv iconvconfig id ignition infocmp infotocap
-init insmod install installkernel integritysetup ionice ip ip6tables ip6tables-apply ip6tables-legacy
-ip6tables-legacy-restore ip6tables-legacy-save ip6tables-nft ip6tables-nft-restore ip6tables-nft-save ip6tables-restore
-ip6tables-restore-translate ip6tables-save ip6tables-translate ipcmk ipcrm ipcs iptables iptables-apply iptables-legacy
-iptables-legacy-restore iptables-legacy-save iptables-nft iptables-nft-restore iptables-nft-save iptables-restore
-iptables-restore-translate iptables-save iptables-translate iptables-xml ischroot iscsi-iname iscsi_discovery iscsiadm
-iscsid isosize join journalctl kill kmod ld.so ldattach ldconfig ldd link linux32 linux64 ln locale localedef
-locksmithctl locksmithd logger loginctl logname losetup ls lsattr lsblk lscpu lsipc lslocks lslogins lsmem lsmod lsns
-mawk mcookie md5sum mdadm mdmon mkdir mkdosfs mke2fs mkfifo mkfs mkfs.erofs mkfs.ext2 mkfs.ext3 mkfs.ext4 mkfs.fat
-mkfs.msdos mkfs.vfat mkfs.xfs mkhomedir_helper mklost+found mknod mkswap mktemp modinfo modprobe more mount mount.nfs
-mount.nfs4 mountpoint mv namei nawk networkctl nfnl_osf nfsconf nfsstat nft nice nisdomainname nl nohup nproc nsenter
-numfmt od osctl pager pam-auth-update pam_getenv pam_namespace_helper pam_timestamp_check partx paste pathchk pgrep
-pidwait pinky pivot_root pkill pldd pmap poweroff pr printenv printf prlimit ps ptx pwd pwdx pwhistory_helper rbash
-readlink readprofile realpath reboot remove-shell rename.ul renice reset resize2fs resolvconf resolvectl rev rgrep rkt
-rm rmdir rmmod rmt rmt-tar rpc.statd rpcbind rpcdebug rpcinfo rtcwake run-parts run0 runcon runlevel runuser savelog scp
-script scriptlive scriptreplay sed select-editor sensible-browser sensible-editor sensible-pager sensible-terminal seq
-setarch setpriv setsid setterm sfdisk sh sha1sum sha224sum sha256sum sha384sum sha512sum showmount shred shuf shutdown
-skill slabtop sleep sm-notify snice sort split ss ssh-keygen sshd start-statd stat stdbuf stty su sudo sudoedit sulogin
-sum swaplabel swapoff swapon switch_root sync sysctl systemctl systemd-ac-power systemd-analyze systemd-ask-password
-systemd-cat systemd-cgls systemd-cgtop systemd-confext systemd-creds systemd-cryptsetup systemd-delta
-systemd-detect-virt systemd-escape systemd-firstboot systemd-hwdb systemd-id128 systemd-inhibit systemd-machine-id-setup
-systemd-mount systemd-notify systemd-path systemd-run systemd-socket-activate systemd-stdio-bridge systemd-sysext
-systemd-sysusers systemd-tmpfiles systemd-tty-ask-password-agent systemd-umount systemd-vpick tabs tac tail tar tarcat
-taskset tc tee telinit tempfile test tic timedatectl timeout tload toe top touch tput tr true truncate tset tsort tty
-tune2fs tzselect uclampset udevadm umount umount.nfs umount.nfs4 uname uncompress unexpand uniq unix_chkpwd unix_update
-unlink unshare update-ca-certificates update-shells updated uptime users varlinkctl vdir veritysetup vmstat w wall watch
-wc wcurl wdctl whereis which which.debianutils who whoami wipefs x86_64 xargs xfs_admin xfs_bmap xfs_db xfs_freeze
-xfs_growfs xfs_info xfs_io xfs_property xfs_quota xfs_repair xfs_spaceman xtables-legacy-multi xtables-monitor
-xtables-nft-multi yes ypdomainname zcat zcmp zdiff zdump zegrep zfgrep zforce zgrep zic zless zmore znew zramctl
+dd depmod df dir dircolors dirname dmesg dmsetup dmstats dnsdomainname dnsmasq domainname du dump.erofs dumpe2fs
+e2freefrag e2fsck e2image e2label e2mmpstatus e2undo e4crypt e4defrag ebtables ebtables-nft ebtables-nft-restore
+ebtables-nft-save ebtables-restore ebtables-save ebtables-translate echo egrep env etcd etcdctl etcdutl expand expr
+factor faillock fallocate false fdisk fgrep filefrag find findfs findmnt fleetctl fleetd flock fmt fold free fsck
+fsck.erofs fsck.ext2 fsck.ext3 fsck.ext4 fsck.fat fsck.msdos fsck.vfat fsck.xfs fsfreeze fstrim getconf getent getopt
+getty grep groups gunzip gzexe gzip halog halt haproxy hardlink head hostid hostname hostnamectl i386 iconv iconvconfig
+id ignition infocmp infotocap init insmod install installkernel integritysetup ionice ip ip6tables ip6tables-apply
+ip6tables-legacy ip6tables-legacy-restore ip6tables-legacy-save ip6tables-nft ip6tables-nft-restore ip6tables-nft-save
+ip6tables-restore ip6tables-restore-translate ip6tables-save ip6tables-translate ipcmk ipcrm ipcs iptables
+iptables-apply iptables-legacy iptables-legacy-restore iptables-legacy-save iptables-nft iptables-nft-restore
+iptables-nft-save iptables-restore iptables-restore-translate iptables-save iptables-translate iptables-xml ischroot
+iscsi-iname iscsi_discovery iscsiadm iscsid isosize join journalctl kill kmod ld.so ldattach ldconfig ldd link linux32
+linux64 ln locale localedef locksmithctl locksmithd logger loginctl logname losetup ls lsattr lsblk lscpu lsipc lslocks
+lslogins lsmem lsmod lsns mawk mcookie md5sum mdadm mdmon mkdir mkdosfs mke2fs mkfifo mkfs mkfs.erofs mkfs.ext2
+mkfs.ext3 mkfs.ext4 mkfs.fat mkfs.msdos mkfs.vfat mkfs.xfs mkhomedir_helper mklost+found mknod mkswap mktemp modinfo
+modprobe more mount mount.nfs mount.nfs4 mountpoint mv namei nawk networkctl nfnl_osf nfsconf nfsstat nft nice
+nisdomainname nl nohup nproc nsenter numfmt od osctl pager pam-auth-update pam_getenv pam_namespace_helper
+pam_timestamp_check partx paste pathchk pgrep pidwait pinky pivot_root pkill pldd pmap poweroff pr printenv printf
+prlimit ps ptx pwd pwdx pwhistory_helper rbash readlink readprofile realpath reboot remove-shell rename.ul renice reset
+resize2fs resolvconf resolvectl rev rgrep rkt rm rmdir rmmod rmt rmt-tar rpc.statd rpcbind rpcdebug rpcinfo rtcwake
+run-parts run0 runcon runlevel runuser savelog scp script scriptlive scriptreplay sed select-editor sensible-browser
+sensible-editor sensible-pager sensible-terminal seq setarch setpriv setsid setterm sfdisk sh sha1sum sha224sum
+sha256sum sha384sum sha512sum showmount shred shuf shutdown skill slabtop sleep sm-notify snice sort split ss ssh-keygen
+sshd start-statd stat stdbuf stty su sudo sudoedit sulogin sum swaplabel swapoff swapon switch_root sync sysctl
+systemctl systemd-ac-power systemd-analyze systemd-ask-password systemd-cat systemd-cgls systemd-cgtop systemd-confext
+systemd-creds systemd-cryptsetup systemd-delta systemd-detect-virt systemd-escape systemd-firstboot systemd-hwdb
+systemd-id128 systemd-inhibit systemd-machine-id-setup systemd-mount systemd-notify systemd-path systemd-run
+systemd-socket-activate systemd-stdio-bridge systemd-sysext systemd-sysusers systemd-tmpfiles
+systemd-tty-ask-password-agent systemd-umount systemd-vpick tabs tac tail tar tarcat taskset tc tee telinit tempfile
+test tic timedatectl timeout tload toe top touch tput tr true truncate tset tsort tty tune2fs tzselect uclampset udevadm
+umount umount.nfs umount.nfs4 uname uncompress unexpand uniq unix_chkpwd unix_update unlink unshare
+update-ca-certificates update-shells updated uptime users varlinkctl vdir veritysetup vmstat w wall watch wc wcurl wdctl
+whereis which which.debianutils who whoami wipefs x86_64 xargs xfs_admin xfs_bmap xfs_db xfs_freeze xfs_growfs xfs_info
+xfs_io xfs_property xfs_quota xfs_repair xfs_spaceman xtables-legacy-multi xtables-monitor xtables-nft-multi yes
+ypdomainname zcat zcmp zdiff zdump zegrep zfgrep zforce zgrep zic zless zmore znew zramctl
 `;
 export const UNITS = `
 apt-daily-upgrade.timer apt-daily.timer autovt@.service basic.target blockdev@.target bluetooth.target
@@ -48,27 +49,28 @@ dbus-org.freedesktop.hostname1.service dbus-org.freedesktop.locale1.service dbus
 dbus-org.freedesktop.network1.service dbus-org.freedesktop.resolve1.service dbus-org.freedesktop.timedate1.service
 dbus-org.freedesktop.timesync1.service dbus.service dbus.socket debug-shell.service default.target dpkg-db-backup.timer
 e2scrub@.service e2scrub_all.service e2scrub_all.timer e2scrub_fail@.service e2scrub_reap.service emergency.service
-emergency.target etcd.service exit.target factory-reset.target final.target first-boot-complete.target fleetd.service
-fstrim.service fstrim.timer getty-pre.target getty-static.service getty.target getty@.service graphical.target
-halt.target hibernate.target hwclock.service hybrid-sleep.target initrd-cleanup.service initrd-fs.target
-initrd-parse-etc.service initrd-root-device.target initrd-root-fs.target initrd-switch-root.service
-initrd-switch-root.target initrd-udevadm-cleanup-db.service initrd-usr-fs.target initrd.target integritysetup-pre.target
-integritysetup.target iscsid.service iscsid.socket keelson-admin.service keelson-apply-undo.service
-keelson-boot-report.service keelson-configure.service keelson-configure.target keelson-debug.service
-keelson-esp-check.service keelson-first-boot-done.service keelson-first-boot.service keelson-grow.service
-keelson-hello.service keelson-hostname.service keelson-journal.service keelson-power-button@.service
-keelson-trial-deadline.service keelson-trial-deadline.timer kexec.target kmod-static-nodes.service kmod.service
-kubelet.service ldconfig.service local-fs-pre.target local-fs.target mdadm-grow-continue@.service
-mdadm-last-resort@.service mdadm-last-resort@.timer mdmon@.service modprobe@.service multi-user.target
-network-online.target network-pre.target network.target nfs-client.target nfs-common.service nfs-utils.service
-nftables.service nss-lookup.target nss-user-lookup.target open-iscsi.service pam_namespace.service paths.target
-portmap.service poweroff.target printer.target procps.service quotaon-root.service quotaon@.service rc-local.service
-reboot.target remote-cryptsetup.target remote-fs-pre.target remote-fs.target remote-veritysetup.target rescue-ssh.target
-rescue.service rescue.target rkt-auto-update.service rkt-auto-update.timer rkt-gc.service rkt-gc.timer rkt-resolv.path
-rkt-resolv.service rkt-units.service rpc-statd-notify.service rpc-statd.service rpcbind.service rpcbind.socket
-rpcbind.target runlevel0.target runlevel1.target runlevel2.target runlevel3.target runlevel4.target runlevel5.target
-runlevel6.target serial-getty@.service shutdown.target sigpwr.target sleep.target slices.target smartcard.target
-sockets.target soft-reboot.target sound.target ssh.service sshd.service storage-target-mode.target sudo.service
+emergency.target etcd.service exit.target factory-reset.target final.target first-boot-complete.target fleet-dns.service
+fleet-network.service fleet-proxy.service fleetd.service fstrim.service fstrim.timer getty-pre.target
+getty-static.service getty.target getty@.service graphical.target halt.target haproxy.service hibernate.target
+hwclock.service hybrid-sleep.target initrd-cleanup.service initrd-fs.target initrd-parse-etc.service
+initrd-root-device.target initrd-root-fs.target initrd-switch-root.service initrd-switch-root.target
+initrd-udevadm-cleanup-db.service initrd-usr-fs.target initrd.target integritysetup-pre.target integritysetup.target
+iscsid.service iscsid.socket keelson-admin.service keelson-apply-undo.service keelson-boot-report.service
+keelson-configure.service keelson-configure.target keelson-debug.service keelson-esp-check.service
+keelson-first-boot-done.service keelson-first-boot.service keelson-grow.service keelson-hello.service
+keelson-hostname.service keelson-journal.service keelson-power-button@.service keelson-trial-deadline.service
+keelson-trial-deadline.timer kexec.target kmod-static-nodes.service kmod.service kubelet.service ldconfig.service
+local-fs-pre.target local-fs.target mdadm-grow-continue@.service mdadm-last-resort@.service mdadm-last-resort@.timer
+mdmon@.service modprobe@.service multi-user.target network-online.target network-pre.target network.target
+nfs-client.target nfs-common.service nfs-utils.service nftables.service nss-lookup.target nss-user-lookup.target
+open-iscsi.service pam_namespace.service paths.target portmap.service poweroff.target printer.target procps.service
+quotaon-root.service quotaon@.service rc-local.service reboot.target remote-cryptsetup.target remote-fs-pre.target
+remote-fs.target remote-veritysetup.target rescue-ssh.target rescue.service rescue.target rkt-auto-update.service
+rkt-auto-update.timer rkt-gc.service rkt-gc.timer rkt-resolv.path rkt-resolv.service rkt-units.service
+rpc-statd-notify.service rpc-statd.service rpcbind.service rpcbind.socket rpcbind.target runlevel0.target
+runlevel1.target runlevel2.target runlevel3.target runlevel4.target runlevel5.target runlevel6.target
+serial-getty@.service shutdown.target sigpwr.target sleep.target slices.target smartcard.target sockets.target
+soft-reboot.target sound.target ssh.service sshd.service storage-target-mode.target sudo.service
 suspend-then-hibernate.target suspend.target swap.target sysinit.target syslog.socket system-update-cleanup.service
 system-update-pre.target system-update.target systemd-ask-password-console.path systemd-ask-password-console.service
 systemd-ask-password-wall.path systemd-ask-password-wall.service systemd-backlight@.service
