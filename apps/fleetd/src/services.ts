@@ -3,7 +3,7 @@ import type { OpenServices } from "@keelson/fleet/internal";
 import type { Config } from "./config.ts";
 
 /** Returns the socket of the proxy that runs in the process of an embedded unit manager. */
-export const proxySocketOf = (managerSocket: string): string => `${managerSocket}.p`;
+export const proxySocketOf = (managerSocket: string): string => `${managerSocket.replace(/\.sock$/, "")}.p.sock`;
 
 /** Returns what loads the services once the cluster has one. Undefined under a user's systemd, which cannot run the proxy. */
 export function servicesOf(
