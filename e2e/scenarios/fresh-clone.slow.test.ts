@@ -42,7 +42,9 @@ if (registry.code !== 0) process.stdout.write("skipped: the commands of a fresh 
 /** Returns the environment of a user's shell, with the programs of the clone on the path as the pages say. */
 function environmentIn(clone: string): Record<string, string | undefined> {
   const outside = (process.env["PATH"] ?? "").split(":").filter((folder) => !folder.startsWith(ROOT));
-  const own = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|VITEST|INIT_CWD)/.test(name));
+  const own = Object.entries(process.env).filter(
+    ([name]) => !/^(npm_|NODE_(?!EXTRA_CA_CERTS)|VITEST|INIT_CWD)/.test(name),
+  );
   return {
     ...Object.fromEntries(own),
     PATH: [join(clone, "bin"), ...outside].join(":"),
