@@ -39,6 +39,9 @@ catalogs:
     commander:
       specifier: 15.1.0
       version: 15.1.0
+    croner:
+      specifier: 11.2.0
+      version: 11.2.0
     dbus-next:
       specifier: 0.10.2
       version: 0.10.2
@@ -281,6 +284,9 @@ importers:
       '@keelson/cli':
         specifier: workspace:*
         version: link:../../packages/cli
+      '@keelson/compose':
+        specifier: workspace:*
+        version: link:../../packages/compose
       '@keelson/fleet':
         specifier: workspace:*
         version: link:../../packages/fleet
@@ -550,6 +556,9 @@ importers:
       '@keelson/ostree':
         specifier: workspace:*
         version: link:../../packages/ostree
+      '@keelson/services':
+        specifier: workspace:*
+        version: link:../../packages/services
       '@keelson/trust':
         specifier: workspace:*
         version: link:../../packages/trust
@@ -998,6 +1007,28 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 15.1.0
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/compose:
+    dependencies:
+      '@keelson/cli':
+        specifier: workspace:*
+        version: link:../cli
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+      '@keelson/unit':
+        specifier: workspace:*
+        version: link:../unit
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
+    devDependencies:
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
@@ -1802,6 +1833,9 @@ importers:
       age-encryption:
         specifier: 'catalog:'
         version: 0.3.1
+      croner:
+        specifier: 'catalog:'
+        version: 11.2.0
       zod:
         specifier: 'catalog:'
         version: 4.6.7
@@ -3186,6 +3220,10 @@ packages:
   commander@15.1.0:
     resolution: {integrity: sha512-cgnQ88TRrWcC7pVq46RzJVRMktu3W2RcbnoidnfBsl1bmDCBwJS/udcIZpKoCrbAYYaCqsz1yZCVIgbIaU3ddQ==}
     engines: {node: '>=22.12.0'}
+
+  croner@11.2.0:
+    resolution: {integrity: sha512-+Aq6/3KuXdJLKVS7sjykUMyqgfIOogCJwcaqhB/6QU/toTrOnEWNhr5EPblhms5Wx+rlOr63N9m7al6lQR0NrQ==}
+    engines: {node: '>=18.0'}
 
   dbus-next@0.10.2:
     resolution: {integrity: sha512-kLNQoadPstLgKKGIXKrnRsMgtAK/o+ix3ZmcfTfvBHzghiO9yHXpoKImGnB50EXwnfSFaSAullW/7UrSkAISSQ==}
@@ -4577,6 +4615,8 @@ snapshots:
   color-name@1.1.4: {}
 
   commander@15.1.0: {}
+
+  croner@11.2.0: {}
 
   dbus-next@0.10.2:
     dependencies:

@@ -32,6 +32,7 @@ catalog:
   axe-core: 4.14.1
   classic-level: 3.0.0
   commander: 15.1.0
+  croner: 11.2.0
   dbus-next: 0.10.2
   esbuild: 0.28.2
   etcd3: 1.1.2

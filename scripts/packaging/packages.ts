@@ -55,12 +55,17 @@ export const PACKAGES: readonly Package[] = [
     files: {
       ...unitsOfImage(
         "fleet-dns.service",
+        "fleet-fence@.service",
         "fleet-network.service",
         "fleet-proxy.service",
         "fleetd.service",
         "fleetd.service.d/10-mtls.conf",
       ),
-      ...ofImage("usr/lib/keelson/fleet-network", "usr/lib/tmpfiles.d/keelson-trust.conf"),
+      ...ofImage(
+        "usr/lib/keelson/fleet-fence",
+        "usr/lib/keelson/fleet-network",
+        "usr/lib/tmpfiles.d/keelson-trust.conf",
+      ),
     },
     enabled: ["fleetd.service"],
     optional: [],

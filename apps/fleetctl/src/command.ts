@@ -30,6 +30,7 @@ process.exitCode = await runProgram(argv, await withCluster("fleetctl", process.
     });
   },
   input: () => (process.stdin.isTTY ? undefined : process.stdin),
+  streams: process,
   sleep: (ms) => sleep(ms, undefined, { signal: interrupted.signal }).catch(() => {}),
   nowMs: () => performance.now(),
   signal: interrupted.signal,

@@ -1,6 +1,8 @@
+import { JOURNAL_LINES_MAX } from "@keelson/fleet/client";
 import { parseGoDuration } from "@keelson/types";
 import { type Command, Option } from "commander";
-import { cat, journal, status, why } from "./commands/inspect.ts";
+import { cat, status, why } from "./commands/inspect.ts";
+import { journal } from "./commands/journal.ts";
 import { destroy, load, move, restart, start, stop, submit, unload } from "./commands/lifecycle.ts";
 import {
   list,
@@ -15,9 +17,11 @@ import {
   UNIT_FIELDS,
 } from "./commands/lists.ts";
 import { cordon, drain, uncordon } from "./commands/machines.ts";
-import { destroyService, refuseService, serviceJournal, serviceStatus, unitsOrServices } from "./commands/services.ts";
+import { destroyService, refuseService, serviceStatus, unitsOrServices } from "./commands/services.ts";
 import { follow } from "./deploy/follow.ts";
 import { CommandError, type Context } from "./io.ts";
+import { isComposeFile } from "./names.ts";
+import { SINCE_HELP } from "./since.ts";
 
 /** Values of flags by the names that commander gives them. */
 export type Flags = Readonly<Record<string, string | boolean | undefined>>;
@@ -152,15 +156,21 @@ function addLifecycle(add: Add): void {
     add(
       `destroy ${UNITS}`,
       "stop units and remove them from the cluster",
-      "Stops units or services and removes them from the cluster; waits until they have stopped.\n\nExample:\n  fleetctl destroy web@1.service",
-      (c, a, f) =>
-        unitsOrServices(
-          c,
-          a,
-          (units) => destroy(c, units, blocking(f)),
-          (one) => destroyService(c, one, blocking(f)),
-        ),
-    ),
+      "Stops units, services or the services of a Compose file, and removes them from the cluster; waits until they have stopped.\n\nExample:\n  fleetctl destroy web@1.service",
+      async (c, a, f) =>
+        a.length > 0 && a.every(isComposeFile)
+          ? await (await import("./commands/deploy.ts")).destroyProject(
+              c,
+              { paths: a, name: f["projectName"]?.toString() },
+              blocking(f),
+            )
+          : await unitsOrServices(
+              c,
+              a,
+              (units) => destroy(c, units, blocking(f)),
+              (one) => destroyService(c, one, blocking(f)),
+            ),
+    ).option("-p, --project-name <name>", "name of the Compose project"),
   );
   blocks(
     add(
@@ -208,7 +218,7 @@ function addMaintenance(add: Add): void {
   add(
     "uncordon [machine...]",
     "let a machine take units again",
-    "Lets a machine take units again. Units that have moved do not come back.\n\nExample:\n  fleetctl uncordon m2",
+    "Lets a machine take units again. Units that have moved do not come back, but the spread of services is restored.\n\nExample:\n  fleetctl uncordon m2",
     (c, a, f) => uncordon(c, a, f["force"] === true),
   ).option("--force", "also remove the cordon of an update");
 }
@@ -246,25 +256,22 @@ function addInspection(add: Add): void {
   add(
     `journal ${UNITS}`,
     "print the journal of a unit",
-    "Prints the journal of a unit from its machine, or of all replicas of a service.\n\nExample:\n  fleetctl journal -f --lines 100 web.service",
-    (c, a, f) => {
-      const flags = {
-        lines: linesOf(f["lines"]),
+    "Prints the journal of units, or of all replicas of services, from their present and former machines, in the order of time.\n\nExamples:\n  fleetctl journal -f --lines 100 web.service\n  fleetctl journal --since 2h --grep error 'shop-*'",
+    (c, a, f) =>
+      journal(c, a, {
+        lines: linesOf(f["lines"] ?? (f["since"] === undefined ? 10 : JOURNAL_LINES_MAX)),
         follow: f["follow"] === true,
         output: String(f["output"] ?? "short"),
+        since: f["since"]?.toString(),
+        grep: f["grep"]?.toString(),
         ...machine(f),
-      };
-      return unitsOrServices(
-        c,
-        a,
-        (units) => journal(c, units, flags),
-        (one) => serviceJournal(c, one, flags),
-      );
-    },
+      }),
   )
-    .option("--lines <n>", "number of lines to print", "10")
+    .option("-n, --lines <n>", "number of lines to print (default: 10; with --since, up to 10000 of each machine)")
+    .option("--since <time>", SINCE_HELP)
+    .option("-g, --grep <pattern>", "only lines that match a regular expression")
     .option("-f, --follow", "print new lines as they are written")
-    .option("--machine <id>", "machine of a global unit, by name, id or prefix")
+    .option("--machine <id>", "only from this machine, by name, id or prefix")
     .addOption(new Option("--ssh-port <n>").hideHelp())
     .addOption(new Option("--sudo").hideHelp())
     .option("--output <form>", "short, or cat for messages without time and host", "short");

@@ -17,6 +17,8 @@ export interface Io {
   quadletFiles(directory: string): Promise<readonly QuadletInput[]>;
   /** Standard input; undefined if it is a terminal. */
   readonly input?: () => Readable | undefined;
+  /** For bytes and terminals. */
+  readonly streams?: Pick<NodeJS.Process, "stdin" | "stdout" | "stderr">;
   sleep(ms: number): Promise<void>;
   nowMs(): number;
   /** Aborts when the user interrupts. */
@@ -28,6 +30,7 @@ export interface Context {
   readonly io: Io;
   readonly client: FleetClient;
   readonly services: ServicesClient;
+  readonly env: Readonly<Record<string, string | undefined>>;
 }
 
 /** Stops a command with a line on standard error. */

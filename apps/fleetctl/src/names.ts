@@ -18,6 +18,8 @@ export function isContainerFile(path: string): boolean {
   return CONTAINER.test(path);
 }
 
+export const isComposeFile = (path: string): boolean => /\.ya?ml$/i.test(path);
+
 /** Appends `.service` to a path without a unit type. */
 export function withType(arg: string): string {
   return TYPES.test(arg) ? arg : `${arg}.service`;

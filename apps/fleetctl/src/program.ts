@@ -103,7 +103,7 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
     .helpCommand("help [command]", "show how a command is used")
     .addHelpText(
       "after",
-      "\nExit codes: 0 success, 1 failure; status: 3 for a unit that is not active; why: 4 for a unit that waits for a machine;\ndeploy: 1 if it was refused or reverted, 3 if it failed and no good revision serves.\n",
+      "\nExit codes: 0 success, 1 failure; status: 3 for a unit that is not active; why: 4 for a unit that waits for a machine;\ndeploy: 1 if it was refused or reverted, 3 if it failed and no good revision serves; run, exec: that of the command.\n",
     );
   for (const flag of IGNORED) program.addOption(new Option(`--${flag}`).hideHelp());
 
@@ -113,7 +113,7 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
     if (args !== "") command.argument(args);
     return command.action(async (...params: unknown[]) => {
       const given = args === "" ? [] : [params[0] ?? []].flat();
-      result.exitCode = await action(connect(program.opts(), io), given.map(String), command.opts());
+      result.exitCode = await action({ ...connect(program.opts(), io), env }, given.map(String), command.opts());
     });
   };
   addServiceCommands(add, program);
@@ -124,7 +124,7 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
 }
 
 /** Creates the client of fleetd from the global flags. @throws {CommandError} for an invalid flag */
-function connect(flags: Flags, io: Io): Context {
+function connect(flags: Flags, io: Io): Omit<Context, "env"> {
   if (flags["driver"] !== "API") {
     throw new CommandError("only the driver API is supported: fleetctl talks to fleetd, and fleetd to etcd");
   }

@@ -1,10 +1,15 @@
 import { type Command, Option } from "commander";
+import { events } from "./commands/events.ts";
+import { exec } from "./commands/exec.ts";
 import { ingress } from "./commands/ingress.ts";
+import { runJob } from "./commands/jobs.ts";
 import { exportKey, importKey, listSecrets, rekey, removeSecrets, setSecret } from "./commands/secrets.ts";
 import { history, rollback, scale } from "./commands/services.ts";
 import type { Add, Flags } from "./commands.ts";
+import { SINCE_HELP } from "./since.ts";
 
 const text = (value: Flags[string]) => (typeof value === "string" ? value : undefined);
+const repeated = (value: string, earlier?: string) => (earlier === undefined ? value : `${earlier},${value}`);
 const blocking = (flags: Flags) => ({ isBlocking: flags["block"] !== false });
 const blocks = (command: Command) =>
   command.option("--no-block", "return without waiting; the cluster completes the deploy");
@@ -17,7 +22,7 @@ export function addServiceCommands(add: Add, program: Command): void {
     add(
       "deploy <files...>",
       "deploy services without downtime",
-      "Makes a service of each .container or .service file, or replaces its replicas one at a time. A revision that does not become ready is reverted. Files with relative paths are sent along.\n\nExamples:\n  fleetctl deploy db.container web.container\n  fleetctl deploy --image registry.example/shop/web:2 web.container",
+      "Makes a service of each .container or .service file and of each service in a Compose file, or replaces its replicas one at a time. A revision that does not become ready is reverted. Files with relative paths are sent along.\n\nExamples:\n  fleetctl deploy compose.yaml compose.prod.yaml\n  fleetctl deploy db.container web.container\n  fleetctl deploy --image registry.example/shop/web:2 web.container",
       // Loaded only here, because most commands do not need it.
       async (c, a, f) =>
         await (await import("./commands/deploy.ts")).deploy(c, a, {
@@ -27,10 +32,25 @@ export function addServiceCommands(add: Add, program: Command): void {
           isResolving: f["resolveImage"] !== false,
           image: text(f["image"]),
           range: text(f["serviceRange"]),
+          compose: {
+            name: text(f["projectName"]),
+            profiles: text(f["profile"])?.split(","),
+            envFiles: text(f["envFile"])?.split(","),
+          },
+          isPruning: f["prune"] === true,
+          isPrinting: f["print"] === true,
         }),
     )
       .option("--dry-run", "check the files and print what would change")
       .option("--image <ref>", "replace Image= of the only file, or of those with the same repository")
+      .option(
+        "-p, --project-name <name>",
+        "name of the Compose project (default: that in the file, or of its directory)",
+      )
+      .option("--profile <name>", "also deploy the services of this Compose profile", repeated)
+      .option("--env-file <path>", "variables for the Compose file (default: .env)", repeated)
+      .option("--prune", "destroy the services of the project that the Compose file no longer has")
+      .option("--print", "only print the .container files of a Compose file")
       .option("--no-revert", "leave a failed replica in place, to examine it")
       .option("--no-resolve-image", "do not ask the registry for the digest of a tag")
       .option(
@@ -42,7 +62,7 @@ export function addServiceCommands(add: Add, program: Command): void {
     add(
       "history <service>",
       "list the revisions of a service",
-      "Lists the last ten revisions of a service.\n\nExample:\n  fleetctl history web",
+      "Lists the last ten revisions of a service, and the last runs of a job.\n\nExample:\n  fleetctl history web",
       (c, [name = ""], f) => history(c, name, f["output"] === "json"),
     ),
   );
@@ -61,6 +81,39 @@ export function addServiceCommands(add: Add, program: Command): void {
       "Changes the number of replicas, until a file with Replicas= is deployed.\n\nExample:\n  fleetctl scale web=5 worker=0",
       (c, a, f) => scale(c, a, blocking(f)),
     ),
+  );
+  add(
+    "run <job>",
+    "run a job now",
+    "Runs a service with Type=oneshot, prints its output, and exits with its status.\n\nExample:\n  fleetctl run backup",
+    (c, [name = ""], f) => runJob(c, name, blocking(f)),
+  ).option("--no-block", "return without waiting");
+  add(
+    "exec <service-and-command...>",
+    "run a command in a replica",
+    "Runs a command in a replica of a service, or in a unit, with its variables, and exits with its status. Standard input is passed on. On a terminal the command gets one. It needs the role admin.\n\nExamples:\n  fleetctl exec db -- psql -U postgres\n  fleetctl exec web@2 -- sh -c 'cat > /tmp/notes' < notes",
+    (c, a, f) =>
+      exec(c, a, {
+        user: text(f["user"]),
+        machine: text(f["machine"]),
+        hasTerminal: f["tty"] === undefined ? undefined : f["tty"] === true,
+      }),
+  )
+    .option("-u, --user <user>", "user in the container")
+    .option("--machine <id>", "machine of the replica, by name, id or prefix")
+    .option("-t, --tty", "give the command a terminal")
+    .option("-T, --no-tty", "give it none")
+    .addOption(new Option("-i, --interactive").hideHelp());
+  prints(
+    add(
+      "events [names...]",
+      "list what has happened in the cluster",
+      "Lists the last 1,000 events: deploys, runs of jobs, units that move or fail, machines that come and go. Names of services, units or machines select some.\n\nExamples:\n  fleetctl events --since 8h\n  fleetctl events -f web",
+      (c, a, f) =>
+        events(c, a, { since: text(f["since"]), isFollowing: f["follow"] === true, isJson: f["output"] === "json" }),
+    )
+      .option("-f, --follow", "print new events as they happen")
+      .option("--since <time>", SINCE_HELP),
   );
   addSecrets(
     add,

@@ -1,10 +1,11 @@
 import { readFileSync } from "node:fs";
-import { hostname } from "node:os";
+import { availableParallelism, hostname, totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import { decodeText, flagOfSetting, Settings, type SettingTexts } from "@keelson/cli";
 import { ConfigError, type ManagerChoice } from "@keelson/fleet";
 import { machineAddress } from "@keelson/host/address";
 import { CoreError } from "@keelson/types";
+import { parseReservation, type Resources } from "@keelson/unit";
 import { type ApiTls, apiTls, isLoopback, plainAddresses } from "./api-tls.ts";
 import { readablePath, readFile } from "./read-file.ts";
 import { parseConfFile, parseEnvironment, parseMetadata, SETTINGS, type SettingName } from "./settings.ts";
@@ -24,6 +25,7 @@ export interface Config {
     readonly requestTimeoutMs: number;
   };
   readonly machine: {
+    readonly capacity?: Resources;
     readonly id: string;
     readonly publicIp: string;
     readonly metadata: Readonly<Record<string, string>>;
@@ -126,6 +128,7 @@ function configOf(
       publicIp: settings.string("public_ip") || machineAddress(),
       metadata: parseMetadata(settings.list("metadata")),
       name: settings.string("name") || hostname(),
+      capacity: capacityOf(settings.string("capacity")),
       ...(advertised === "" ? {} : { apiUrl: httpUrl(advertised, "advertise_url") }),
     },
     isAddressFound: settings.string("public_ip") === "",
@@ -197,6 +200,18 @@ function httpUrl(text: string, setting: SettingName): string {
   const isSecure = url?.protocol === "https:" && setting === "advertise_url";
   if ((isSecure || url?.protocol === "http:") && url.pathname === "/") return url.origin;
   throw new ConfigError(`--${flagOfSetting(setting)} is not http://host:port: ${JSON.stringify(text)}`);
+}
+
+function capacityOf(text: string): Resources {
+  const {
+    memoryBytes = Math.floor(0.9 * totalmem()),
+    cpuMillis = 1_000 * availableParallelism(),
+    ports,
+    invalid,
+  } = parseReservation(text);
+  if (ports.length + invalid.length > 0)
+    throw new ConfigError(`--capacity is not memory=SIZE,cpu=NUMBER: ${JSON.stringify(text)}`);
+  return { memoryBytes, cpuMillis };
 }
 
 /** The web page shows logs without a password or encryption, so only this machine may reach it. */

@@ -17,9 +17,11 @@ import {
   type OpenedManager,
   type UnitRecord,
 } from "@keelson/fleet";
+import { DEFAULT_ENDPOINT } from "@keelson/fleet/client";
 import { shownMetadata } from "@keelson/fleet/internal";
 import { Semaphore } from "@keelson/locksmith";
 import { SystemClock } from "@keelson/log/system";
+import { ServiceWatch } from "@keelson/services/watch";
 import type { MachineId } from "@keelson/types";
 import { LostMachines } from "./lost-machines.ts";
 import { machineNames } from "./machine-names.ts";
@@ -32,7 +34,7 @@ const STATUS_TIMEOUT_MS = 2_000;
 const byName = new Intl.Collator("en", { numeric: true });
 
 export interface FleetSourceOptions {
-  readonly fleetd: Pick<Fleetd, "registry" | "agent">;
+  readonly fleetd: Pick<Fleetd, "registry" | "agent" | "urls">;
   readonly manager: Pick<OpenedManager["manager"], "journal">;
   readonly machineId: MachineId;
   readonly etcd: EtcdClient;
@@ -52,6 +54,7 @@ export async function openConsole(address: string, options: FleetSourceOptions):
 
 /** Reads the cluster from the registry that this fleetd follows. */
 class FleetSource implements ConsoleSource {
+  readonly services: ServiceWatch;
   readonly #options: FleetSourceOptions;
   readonly #roles: Latest<ReadonlyMap<string, string>>;
   readonly #lockHolders: Latest<readonly MachineId[]>;
@@ -62,6 +65,14 @@ class FleetSource implements ConsoleSource {
 
   constructor(options: FleetSourceOptions) {
     const semaphore = new Semaphore({ store: new EtcdStore(options.etcd) });
+    const {
+      fleetd: { urls },
+      tls,
+    } = options;
+    // The address of a socket that systemd has passed is not known.
+    const endpoint =
+      urls.find((url) => url.startsWith("unix:")) ?? urls.find((url) => url.startsWith("http")) ?? DEFAULT_ENDPOINT;
+    this.services = new ServiceWatch(() => new FleetClient({ endpoint, tls }));
     this.#options = options;
     this.#roles = new Latest(() => rolesOf(options.etcd));
     this.#lockHolders = new Latest(async () => (await semaphore.status()).holders.map(({ id }) => id));

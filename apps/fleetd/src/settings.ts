@@ -28,6 +28,11 @@ export const SETTINGS = {
     help: "IP address to publish (default: that of the interface with the default route)",
   },
   metadata: { kind: "list", fallback: "", help: "metadata for MachineMetadata= of units, as k=v,k=v" },
+  capacity: {
+    kind: "string",
+    fallback: "",
+    help: "what units can reserve, as memory=8G,cpu=4 (default: nine tenths of the memory, and all CPUs)",
+  },
   agent_ttl: {
     kind: "duration",
     fallback: "4s",

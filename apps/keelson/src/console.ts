@@ -11,7 +11,9 @@ import {
   rejoin,
   type UnitState,
 } from "@keelson/console";
+import type { FleetClient } from "@keelson/fleet/client";
 import { SystemClock } from "@keelson/log/system";
+import { ServiceWatch } from "@keelson/services/watch";
 import { probeRebootLock } from "./etcd-probe.ts";
 import type { SystemWatch } from "./system-watch.ts";
 import { type ClusterView, fleetOf, look, MAY_RUN, type MachineView } from "./view.ts";
@@ -43,6 +45,8 @@ export class HostSource implements ConsoleSource {
   readonly #watch: SystemWatch | undefined;
   /** Read beside the rest, because the answer takes seconds without a quorum. */
   readonly #lockHolders = new Latest(() => probeRebootLock(this.#host.info().machines));
+  readonly services = new ServiceWatch(() => this.#fleet());
+  #asked: string | undefined;
   #units: readonly UnitState[] = [];
 
   constructor(host: SteeredHost, watch?: SystemWatch) {
@@ -92,13 +96,12 @@ export class HostSource implements ConsoleSource {
     const home = machine ?? this.#units.find((known) => known.unit === unit)?.machine;
     if (machines.some(({ name, state }) => name === home && state !== "running"))
       throw new Error(`the log of ${unit} is on ${home}, which does not run`);
-    const asked = machines.find(({ state }) => state === "running");
-    if (asked === undefined) throw new Error("no machine runs");
+
     const options = {
       lines: LOG_LINES,
       ...(machine === undefined ? {} : { machineID: this.#host.machine(machine).spec.machineId }),
     };
-    return (await Array.fromAsync(fleetOf(asked).journal(unit, options))).join("\n");
+    return (await Array.fromAsync(this.#fleet().journal(unit, options))).join("\n");
   }
 
   async act(action: Action, name: string): Promise<void> {
@@ -114,6 +117,15 @@ export class HostSource implements ConsoleSource {
     if (!isCutOff(host.sides, name)) return;
     const sides = rejoin(host.sides, name);
     await (sides.length === 0 ? host.heal() : host.partition(sides));
+  }
+
+  #fleet(): FleetClient {
+    const running = this.#connectedFirst(this.#host.info()).machines.filter(({ state }) => state === "running");
+    // Stays with one machine: that which has just started again does not answer yet.
+    const asked = running.find(({ name }) => name === this.#asked && !isCutOff(this.#host.sides, name)) ?? running[0];
+    if (asked === undefined) throw new Error("no machine runs");
+    this.#asked = asked.name;
+    return fleetOf(asked);
   }
 
   /** Sorts machines that are cut off to the end: their fleetd answers with an outdated state. */

@@ -1,5 +1,6 @@
 import { run } from "@keelson/host/command";
-import { asRoot, readUnit, type UnitSettings } from "./system.ts";
+import { asRoot } from "@keelson/host/stream-command";
+import { readUnit, type UnitSettings } from "./system.ts";
 
 /** The machine's etcd.service, which differs between Keelson OS and the Debian package. */
 export interface EtcdUnit extends UnitSettings {

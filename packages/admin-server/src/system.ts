@@ -3,27 +3,11 @@ import { parseEnv } from "node:util";
 import { run } from "@keelson/host/command";
 import { readOptional } from "@keelson/host/optional";
 import { readBootId } from "@keelson/host/proc";
+import { asRoot } from "@keelson/host/stream-command";
 import { parseEnvironment, parseEnvironmentFile } from "@keelson/unit";
 
 /** Longer than systemd's own limits for stopping and starting a unit of the image. */
 const UNIT_MS = 150_000;
-
-/**
- * Returns the command line that runs a command outside of fleetd's sandbox, as a transient unit with all rights of root.
- * @param description what the journal calls it. The command line may have passwords.
- */
-export function asRoot(description: string, argv: readonly string[], unit?: string): [string, ...string[]] {
-  const flags = ["--quiet", "--collect", "--wait", "--pipe", "--uid=root"];
-  return [
-    "systemd-run",
-    ...flags,
-    `--description=${description}`,
-    ...(unit === undefined ? [] : [`--unit=${unit}`]),
-    "--",
-    // systemd expands variables in arguments, and only from version 254 can that be turned off.
-    ...argv.map((word) => word.replaceAll("$", () => "$$")),
-  ];
-}
 
 /** Runs systemctl and returns its output. @throws CommandError */
 export async function systemctl(...words: readonly string[]): Promise<string> {

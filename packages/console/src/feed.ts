@@ -1,7 +1,9 @@
 import { type Clock, formatErrorChain, sleep } from "@keelson/types";
 import { changesOf, type Seen } from "./core/activity.ts";
 import { pageOf } from "./core/page.ts";
+import { pageServices } from "./core/services.ts";
 import type { ConsoleSource } from "./source.ts";
+import { isReadOnly, type ServiceSource } from "./source.ts";
 
 /** A change of the cluster that the page lists. */
 interface Change {
@@ -27,6 +29,8 @@ export class Feed implements Disposable {
   readonly #options: FeedOptions;
   readonly #watchers = new Set<(text: string) => void>();
   readonly #changes: Change[] = [];
+  readonly #startMs: number;
+  #services: Awaited<ReturnType<ServiceSource["look"]>> = { services: [], events: [] };
   #seen: Seen | undefined;
   #text: string | undefined;
   #wake = new AbortController();
@@ -34,6 +38,7 @@ export class Feed implements Disposable {
 
   constructor(options: FeedOptions) {
     this.#options = options;
+    this.#startMs = options.clock.wallMs();
     void this.#run();
   }
 
@@ -74,11 +79,34 @@ export class Feed implements Disposable {
 
   async #read(): Promise<object> {
     const { source, clock } = this.#options;
-    const state = await source.look();
-    const { seen, lines } = changesOf(this.#seen, state);
+    const [state, found] = await Promise.all([
+      source.look(),
+      source.services?.look(this.#watchers.size > 0).catch(() => undefined),
+    ]);
+    this.#services = found ?? this.#services;
+    const names = new Set(this.#services.services.map(({ name }) => name));
+    const isReplica = (unit: string) => names.has(unit.split("@")[0] ?? "");
+    const { seen, lines } = changesOf(this.#seen, state, isReplica);
     this.#seen = seen;
     this.#changes.unshift(...lines.map((text) => ({ atMs: clock.wallMs(), text })).toReversed());
     this.#changes.splice(CHANGES_MAX);
-    return { ...pageOf(state, source.act !== undefined), changes: this.#changes };
+    // Of the other events, this feed has seen those since its start itself.
+    const events = this.#services.events.filter(({ kind, name, atMs, isWarning }) =>
+      kind === "unit" && isReplica(name) ? isWarning : atMs < this.#startMs || (kind !== "unit" && kind !== "machine"),
+    );
+    const changes = [
+      ...this.#changes,
+      ...events.map(({ atMs, name, message }) => ({ atMs, text: `${name} ${message}` })).toReversed(),
+    ];
+    const page = pageOf(state, source.act !== undefined);
+    const { services, labels } = pageServices(this.#services.services, !isReadOnly(source));
+    if (found === undefined && services.length > 0)
+      labels.unshift({ text: "services: no answer, shown as they were", tone: "bad" });
+    return {
+      ...page,
+      labels: [...labels, ...page.labels],
+      services,
+      changes: changes.sort((a, b) => b.atMs - a.atMs).slice(0, CHANGES_MAX),
+    };
   }
 }

@@ -9,6 +9,9 @@ const DISMISSED = readFileSync(new URL("./page/dismissed.mjs", import.meta.url),
 const MACHINES = readFileSync(new URL("./page/machines.mjs", import.meta.url), "utf8");
 const MAP = readFileSync(new URL("./page/map.mjs", import.meta.url), "utf8");
 const MAP_LAYOUT = readFileSync(new URL("./page/map-layout.mjs", import.meta.url), "utf8");
+const SERVICES = readFileSync(new URL("./page/services.mjs", import.meta.url), "utf8");
+const SERVICES_CSS = readFileSync(new URL("./page/services.css", import.meta.url), "utf8");
+const GRAPH = readFileSync(new URL("./page/graph.mjs", import.meta.url), "utf8");
 const LOG = readFileSync(new URL("./page/log.mjs", import.meta.url), "utf8");
 const SERVER = readFileSync(new URL("./page/server.mjs", import.meta.url), "utf8");
 
@@ -29,6 +32,9 @@ export const FILES: ReadonlyMap<string, StaticFile> = new Map([
   ["/machines.mjs", script(MACHINES)],
   ["/map.mjs", script(MAP)],
   ["/map-layout.mjs", script(MAP_LAYOUT)],
+  ["/services.mjs", script(SERVICES)],
+  ["/services.css", { type: "text/css", text: SERVICES_CSS }],
+  ["/graph.mjs", script(GRAPH)],
   ["/log.mjs", script(LOG)],
   ["/server.mjs", script(SERVER)],
 ]);

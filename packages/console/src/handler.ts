@@ -1,11 +1,13 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, formatErrorChain, sleep } from "@keelson/types";
+import type { ServiceAction } from "./core/services.ts";
 import type { Action, UnitAction } from "./core/state.ts";
 import { Feed } from "./feed.ts";
 import { FILES } from "./files.ts";
 import { checkHost, checkOrigin, checkToken } from "./guard.ts";
 import type { ConsoleSource } from "./source.ts";
+import { isReadOnly } from "./source.ts";
 
 export interface HandlerOptions {
   readonly source: ConsoleSource;
@@ -26,6 +28,7 @@ const HEADERS = {
 };
 
 const ACTIONS: readonly Action[] = ["kill", "cut-off", "restore"];
+const SERVICE_ACTIONS: readonly ServiceAction[] = ["scale", "rollback", "run"];
 const UNIT_ACTIONS: readonly UnitAction[] = ["start", "stop", "restart", "move"];
 
 /** Answers the requests of the page: its files, its content as a stream, logs as streams, and actions. */
@@ -66,6 +69,8 @@ export class Handler implements Disposable {
         return await this.#act(response, query);
       case "POST /control":
         return await this.#control(response, query);
+      case "POST /service":
+        return await this.#change(response, query);
       default:
         return reply(response, 404, "not found");
     }
@@ -81,7 +86,9 @@ export class Handler implements Disposable {
   async #sendLog(response: ServerResponse, query: URLSearchParams): Promise<void> {
     const { source, clock, everyMs } = this.#options;
     const [machine, log, unit] = ["machine", "log", "unit"].map((name) => query.get(name) ?? undefined);
+    const ofService = query.has("service") ? source.services?.openLog(query.get("service") ?? "") : undefined;
     const read = async () => {
+      if (ofService !== undefined) return { text: await ofService() };
       if (unit !== undefined) return { text: await source.unitLog(unit, machine) };
       return { text: await source.machineLog(machine ?? "", log ?? "") };
     };
@@ -104,6 +111,18 @@ export class Handler implements Disposable {
     if (source.act === undefined) return reply(response, 403, "this page is read-only");
     if (action === undefined) return reply(response, 400, `action is not one of ${ACTIONS.join(", ")}`);
     await replyAfter(response, async () => await source.act?.(action, query.get("machine") ?? ""));
+  }
+
+  async #change(response: ServerResponse, query: URLSearchParams): Promise<void> {
+    const { source } = this.#options;
+    const [action, number] = [SERVICE_ACTIONS.find((name) => name === query.get("action")), query.get("number") ?? ""];
+    if (isReadOnly(source) || source.services === undefined) return reply(response, 403, "this page is read-only");
+    if (action === undefined || !/^\d{1,9}$/.test(number))
+      return reply(response, 400, `it needs a number, and one of the actions ${SERVICE_ACTIONS.join(", ")}`);
+    await replyAfter(
+      response,
+      async () => await source.services?.change(action, query.get("service") ?? "", Number(number)),
+    );
   }
 
   async #control(response: ServerResponse, query: URLSearchParams): Promise<void> {

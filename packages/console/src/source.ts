@@ -1,7 +1,31 @@
+import type { ServiceAction, ServiceState } from "./core/services.ts";
 import type { Action, ClusterState, UnitAction } from "./core/state.ts";
+
+/** Source of a cluster's services and of the events that it has stored. */
+export interface ServiceSource {
+  /** Without `isWatched` no page is open, and the traffic is not needed. */
+  look(isWatched: boolean): Promise<{
+    readonly services: readonly ServiceState[];
+    readonly events: readonly {
+      readonly atMs: number;
+      readonly kind: string;
+      readonly name: string;
+      readonly message: string;
+      readonly isWarning: boolean;
+    }[];
+  }>;
+  /** Returns the function that reads the newest lines of all replicas. */
+  openLog(service: string): () => Promise<string>;
+  /** `number` is that of the replicas, or the revision. Only called if the {@link ConsoleSource} has `act` or `control`. */
+  change(action: ServiceAction, service: string, number: number): Promise<void>;
+}
+
+export const isReadOnly = (source: ConsoleSource): boolean => source.act === undefined && source.control === undefined;
 
 /** Source of the page's content. */
 export interface ConsoleSource {
+  /** Default: the page shows no services. */
+  readonly services?: ServiceSource;
   /** Reads the state of the cluster. */
   look(): Promise<ClusterState>;
   /** Returns the newest lines of a machine's log. */

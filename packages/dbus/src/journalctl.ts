@@ -1,9 +1,11 @@
 import { spawn } from "node:child_process";
 import { linesOf } from "@keelson/host/lines";
-import { type JournalOptions, UnitManagerError } from "@keelson/unit";
+import { parseJsonObject } from "@keelson/types";
+import { type JournalEntry, type JournalOptions, type JournalQuery, UnitManagerError } from "@keelson/unit";
 
 /** Maximum number of earlier lines per call. */
 const LINES_MAX = 10_000;
+const OUTPUT_LENGTH_MAX = 32 << 20;
 const STDERR_LENGTH_MAX = 2000;
 
 /** Reads a unit's journal through journalctl(1), since the file format is internal to systemd. */
@@ -12,7 +14,6 @@ export async function* readJournal(
   name: string,
   { lines, follow = false, signal }: JournalOptions,
 ): AsyncIterable<string> {
-  const [file, ...prefix] = journalctl;
   const args = [
     `--unit=${name}`,
     "--output=short",
@@ -21,7 +22,65 @@ export async function* readJournal(
     `--lines=${Math.min(Math.max(lines, 0), LINES_MAX)}`,
   ];
   if (follow) args.push("--follow");
-  const child = spawn(file, [...prefix, ...args], {
+  yield* outputLines([...journalctl, ...args], name, signal);
+}
+
+/** See `UnitManager.search`. */
+export async function searchJournal(
+  journalctl: readonly [string, ...string[]],
+  { units, lines, sinceMs, grep }: JournalQuery,
+  signal?: AbortSignal,
+): Promise<JournalEntry[]> {
+  const args = [
+    ...[
+      "--quiet",
+      "--no-pager",
+      "--all",
+      "--reverse",
+      "--output=json",
+      "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,UNIT,_SYSTEMD_UNIT,_PID,_HOSTNAME",
+    ],
+    ...units.map((unit) => `--unit=${unit}`),
+    ...(sinceMs === undefined ? [] : [`--since=@${Math.max(0, Math.floor(sinceMs / 1_000))}`]),
+    ...(grep === undefined ? [] : [`--grep=${grep}`]),
+  ];
+  const entries: JournalEntry[] = [];
+  let length = 0;
+  try {
+    for await (const line of lines === 0 ? [] : outputLines([...journalctl, ...args], units.join(), signal)) {
+      const fields = parseJsonObject(line) ?? {};
+      // A text with control characters is a list of bytes.
+      const field = (name: string) => Buffer.from((fields[name] ?? "") as string).toString();
+      const atMs = Number(fields["__REALTIME_TIMESTAMP"]) / 1_000;
+      if (!(atMs >= (sinceMs ?? 0))) continue;
+      const [isManager, source] = [
+        field("_PID") === "1",
+        `${field("_HOSTNAME")} ${field("SYSLOG_IDENTIFIER")}[${field("_PID")}]`,
+      ];
+      entries.push({
+        atMs,
+        unit: field(isManager ? "UNIT" : "_SYSTEMD_UNIT"),
+        source,
+        isManager,
+        text: field("MESSAGE"),
+      });
+      length += line.length;
+      if (entries.length >= Math.min(lines, LINES_MAX) || length > OUTPUT_LENGTH_MAX) break;
+    }
+  } catch (error) {
+    // journalctl fails without a message if no entry matches, and with this one if no unit does.
+    if (!/status 1: (?:$|Failed to add filter for units)/.test((error as Error).message)) throw error;
+  }
+  signal?.throwIfAborted();
+  return entries.reverse();
+}
+
+async function* outputLines(
+  [file, ...args]: readonly [string, ...string[]],
+  name: string,
+  signal: AbortSignal | undefined,
+): AsyncIterable<string> {
+  const child = spawn(file, args, {
     stdio: ["ignore", "pipe", "pipe"],
     detached: true, // its own group, so that children of a wrapper such as nsenter are killed, too
   });

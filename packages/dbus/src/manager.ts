@@ -7,7 +7,9 @@ import {
   isTemplate,
   type JobOptions,
   type JobResult,
+  type JournalEntry,
   type JournalOptions,
+  type JournalQuery,
   parseUnit,
   parseUnitName,
   type UnitFile,
@@ -19,7 +21,7 @@ import {
   unitTakenError,
 } from "@keelson/unit";
 import { isBusError } from "./errors.ts";
-import { readJournal } from "./journalctl.ts";
+import { readJournal, searchJournal } from "./journalctl.ts";
 import { namesOf, Ownership } from "./ownership.ts";
 import { prerequisitesOf, pullImage } from "./prepare.ts";
 import { Systemd } from "./systemd.ts";
@@ -90,7 +92,7 @@ export class SystemdUnitManager implements UnitManager {
   }
 
   async prepare(unit: UnitFile, { signal }: JobOptions = {}): Promise<void> {
-    const needed = this.#address === SYSTEM_BUS && this.#root === "/" ? prerequisitesOf(unit) : undefined;
+    const needed = this.isSystem ? prerequisitesOf(unit) : undefined;
     if (needed === undefined) return;
     for (const [path, problem] of needed.paths)
       if ((await this.hasPath(path)) === false) throw new UnitManagerError(problem);
@@ -187,6 +189,14 @@ export class SystemdUnitManager implements UnitManager {
   async *journal(name: string, options: JournalOptions): AsyncIterable<string> {
     this.#checkLoaded(name);
     yield* readJournal(this.#journalctl, name, options);
+  }
+
+  search(query: JournalQuery, signal?: AbortSignal): Promise<JournalEntry[]> {
+    return searchJournal(this.#journalctl, query, signal);
+  }
+
+  get isSystem(): boolean {
+    return this.#address === SYSTEM_BUS && this.#root === "/";
   }
 
   /** Closes the connection. Units keep running. */

@@ -9,7 +9,7 @@ import type { ApiAccess } from "./api/context.ts";
 import { ApiServer } from "./api/server.ts";
 import { type ApiTls, apiTls } from "./api/tls.ts";
 import { Engine } from "./engine/engine.ts";
-
+import { EventRecorder } from "./events/recorder.ts";
 import { Metrics, meterStore } from "./metrics.ts";
 import { Registry } from "./registry/registry.ts";
 import { RegistryWriter } from "./registry/writer.ts";
@@ -47,6 +47,8 @@ export interface FleetdOptions {
   readonly launchProof?: "memory" | "invocation";
   /** Called once the cluster has services. Default: this fleetd runs none. */
   readonly openServices?: OpenServices;
+  /** Whether the engine stores the events of the cluster while it leads. Default false. */
+  readonly recordsEvents?: boolean;
 }
 
 /** Options that {@link Fleetd.reconfigure} can change. */
@@ -209,6 +211,8 @@ export class Fleetd {
     const parts = standby === undefined ? [agent.run(stop.signal)] : [];
     if (hasEngine && standby === undefined) parts.push(engine.run(stop.signal));
     if (services !== undefined && standby === undefined) parts.push(services.run(stop.signal));
+    if (hasEngine && standby === undefined && options.recordsEvents === true)
+      parts.push(new EventRecorder({ ...shared, engine, services }).run(stop.signal));
     const runs = Promise.all(parts);
     runs.catch(this.#fail);
     return { agent, engine, services, stop, runs, standby };

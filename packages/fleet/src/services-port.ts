@@ -4,6 +4,7 @@ import type { Agent } from "./agent/agent.ts";
 import type { UnitHooks } from "./agent/hooks.ts";
 import type { ApiRequest } from "./api/http.ts";
 import type { Leaver } from "./core/drain.ts";
+import type { Fact } from "./core/events.ts";
 import type { HealthReport } from "./registry/records.ts";
 import type { Registry } from "./registry/registry.ts";
 import { aborted } from "./time.ts";
@@ -33,6 +34,10 @@ export type ServiceCall =
   | "rollback"
   | "restart"
   | "failureLog"
+  | "startRun"
+  | "localRun"
+  | "traffic"
+  | "replicaTargets"
   | "listSecrets"
   | "setSecret"
   | "removeSecret"
@@ -48,6 +53,9 @@ export interface Services {
   run(signal: AbortSignal): Promise<void>;
   /** Returns the body of the response. @throws ApiError */
   call(call: ServiceCall, request: ApiRequest, name: string): Promise<unknown>;
+  facts(): Iterable<Fact>;
+  /** Returns the metrics of this machine's proxy, and with `hasCluster` those of all services. */
+  metrics(hasCluster: boolean): string;
   /** Adds what the drain of a machine waits for, as far as services are concerned. */
   explainDrain(machineId: MachineId, leavers: readonly Leaver[]): Leaver[];
 }

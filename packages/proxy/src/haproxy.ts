@@ -11,7 +11,8 @@ import { ingressPorts } from "./core/frontends.ts";
 import { type HaproxyState, haproxyCommands, haproxyFiles, haproxyState } from "./core/haproxy-state.ts";
 import { PEER_PORT, type ProxyKeys, type RouteId, type Table } from "./core/table.ts";
 import { ConfigDirectory } from "./directory.ts";
-import { type Proxy, ProxyError, type ProxyStatus } from "./port.ts";
+import { parseTraffic } from "./haproxy-stats.ts";
+import { type Proxy, ProxyError, type ProxyStatus, type Traffic } from "./port.ts";
 import { listeningPorts } from "./proc-net.ts";
 
 export interface HaproxyOptions {
@@ -88,6 +89,10 @@ export class Haproxy implements Proxy {
     const rows = (await this.#ask(commands)).split("\n").map((line) => line.split(","));
     // The columns begin with backend, server, queued, most queued and current sessions.
     return rows.reduce((sum, row) => sum + (row[1] === `r${slot}` ? Number(row[4]) : 0), 0);
+  }
+
+  async traffic(): Promise<ReadonlyMap<string, Traffic>> {
+    return parseTraffic(await this.#ask(["@1 show stat -1 2 -1"]));
   }
 
   async #send(commands: readonly string[]): Promise<void> {

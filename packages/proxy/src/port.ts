@@ -13,10 +13,22 @@ export interface ProxyStatus {
   readonly takenPorts: readonly number[];
 }
 
+/** What callers on one machine, and clients of its ingress, have sent to a service. */
+export interface Traffic {
+  /** HTTP requests and TCP connections. */
+  readonly requests: number;
+  /** Those with a status of 500 or more, or that reached no replica. */
+  readonly errors: number;
+  /** Moving average of the time until the headers of a response. Undefined without HTTP. */
+  readonly latencyMs?: number;
+}
+
 /** The proxy of a machine. It runs in another process, and keeps its last table while fleetd is down. */
 export interface Proxy {
   /** Starts the proxy if needed, and resolves when new requests follow the table. Calls must not overlap. @throws ProxyError */
   apply(table: Table, keys: ProxyKeys): Promise<ProxyStatus>;
   /** Returns the number of HTTP requests and TCP connections that a replica on this machine has on some routes. @throws ProxyError */
   sessions(service: string, slot: number, routes: readonly RouteId[]): Promise<number>;
+  /** Returns the traffic since the last start or reload, by service. @throws ProxyError */
+  traffic(): Promise<ReadonlyMap<string, Traffic>>;
 }

@@ -6,7 +6,7 @@ import { nameFiles } from "./core/names.ts";
 import type { ProxyKeys, RouteId, Table } from "./core/table.ts";
 import { ConfigDirectory } from "./directory.ts";
 import { Haproxy } from "./haproxy.ts";
-import { type Proxy, ProxyError, type ProxyStatus } from "./port.ts";
+import { type Proxy, ProxyError, type ProxyStatus, type Traffic } from "./port.ts";
 import { machineRoutes } from "./proc-net.ts";
 
 /** Minimum interval between two checks of what other programs may have removed. */
@@ -50,6 +50,10 @@ export class SystemProxy implements Proxy {
 
   sessions(service: string, slot: number, routes: readonly RouteId[]): Promise<number> {
     return this.#haproxy.sessions(service, slot, routes);
+  }
+
+  traffic(): Promise<ReadonlyMap<string, Traffic>> {
+    return this.#haproxy.traffic();
   }
 
   /** A firewall's `nft flush ruleset` removes the rules, and configuration management rewrites /etc/hosts. */

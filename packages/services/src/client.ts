@@ -1,7 +1,15 @@
 // For programs that talk to fleetd: nothing of the daemon is loaded.
 import { ApiError, type FleetClient } from "@keelson/fleet/client";
 import type * as z from "zod";
-import type { ChangesEntity, IngressEntity, SecretsEntity, ServiceEntity } from "./api/entities.ts";
+import type { AgentState } from "./agent/host.ts";
+import type {
+  ChangesEntity,
+  IngressEntity,
+  RunEntity,
+  SecretsEntity,
+  ServiceEntity,
+  TrafficEntity,
+} from "./api/entities.ts";
 import type { DeployRequest, IngressRequest } from "./core/schemas.ts";
 
 export type * from "./api/entities.ts";
@@ -58,6 +66,24 @@ export class ServicesClient {
     });
     return (await this.#call<{ lines: string[] }>("GET", `${at("services", name)}/failure-log?${query.toString()}`))
       .lines;
+  }
+
+  /** Has a job run now, and returns the number of the run. */
+  async run(name: string): Promise<number> {
+    return (await this.#call<{ number: number }>("POST", `${at("services", name)}/runs`, {})).number;
+  }
+
+  /** Returns when a run started, by the clock of its machine's journal; undefined if that machine has not started it. */
+  async startOf(name: string, { number, createdMs, machineId = "" }: RunEntity): Promise<number | undefined> {
+    const found = await this.#call<Partial<AgentState["runs"][string]>>(
+      "GET",
+      `${at("services", name)}/local-run?machineID=${machineId}`,
+    );
+    return found.number === number && found.createdMs === createdMs ? found.startedMs : undefined;
+  }
+
+  traffic(machineId: string, afterMs: number): Promise<TrafficEntity> {
+    return this.#call("GET", `traffic?machineID=${encodeURIComponent(machineId)}&afterMs=${afterMs}`);
   }
 
   secrets(): Promise<SecretsEntity> {

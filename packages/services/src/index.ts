@@ -13,10 +13,14 @@ import { explainDrain } from "./api/drain.ts";
 import { serviceApi } from "./api/handlers.ts";
 import { maintainCertificates } from "./controller/certificates.ts";
 import { whileElected } from "./controller/election.ts";
+import { expireHolds } from "./controller/holds.ts";
 import { maintainKeys } from "./controller/keys.ts";
 import { Rollouts } from "./controller/rollouts.ts";
 import { ServiceView } from "./core/view.ts";
 import { reconcileLoop } from "./loop.ts";
+import { serviceFacts } from "./monitoring/facts.ts";
+import { serviceMetrics } from "./monitoring/metrics.ts";
+import { TrafficLog } from "./monitoring/traffic-log.ts";
 import type { Parts } from "./parts.ts";
 import { type AgeKey, formatKeys, newKey, parseKeys } from "./secrets/age.ts";
 import { Contents } from "./secrets/contents.ts";
@@ -64,12 +68,15 @@ export async function openServices(
     recipient: identity.recipient,
   });
   const replicas = new Replicas({ ...parts, host, proxy, sync: () => proxySync.sync() });
+  const traffic = new TrafficLog(proxy, context.clock);
   return {
     hooks: replicas,
-    call: serviceApi(parts, replicas),
+    call: serviceApi(parts, { replicas, host, traffic }),
+    facts: () => serviceFacts(view),
+    metrics: (hasCluster) => traffic.metrics() + (hasCluster ? serviceMetrics(parts) : ""),
     explainDrain: (id, leavers) => explainDrain(view, id, leavers),
     async run(signal) {
-      await Promise.all([proxySync.run(signal), hasEngine && holdKey(parts, signal)]);
+      await Promise.all([proxySync.run(signal), traffic.run(signal), hasEngine && holdKey(parts, signal)]);
     },
   };
 }
@@ -89,6 +96,7 @@ async function holdKey(parts: Parts, signal: AbortSignal): Promise<void> {
     if ((await keyring.keys()).length === 0) return;
     await Promise.all([
       new Rollouts(parts, view, term).run(),
+      expireHolds(parts, view, term),
       maintainKeys(parts, term),
       maintainCertificates(parts, term),
     ]);

@@ -75,7 +75,13 @@ export {
   type TestCertificate,
 } from "./test-ca.ts";
 export { renderEvent, Trace, type TraceEvent } from "./trace.ts";
-export { type CondaPrograms, corednsProgram, goProgram, kubernetesPrograms } from "./upstream/conda-programs.ts";
+export {
+  type CondaPrograms,
+  condaProgram,
+  corednsProgram,
+  goProgram,
+  kubernetesPrograms,
+} from "./upstream/conda-programs.ts";
 export { type DebianTree, debianTree } from "./upstream/debian-tree.ts";
 export { commandOf, upstreamEtcdctlCommands } from "./upstream/etcdctl-commands.ts";
 export {

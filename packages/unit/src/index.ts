@@ -43,7 +43,9 @@ export type {
   ActiveState,
   JobOptions,
   JobResult,
+  JournalEntry,
   JournalOptions,
+  JournalQuery,
   LoadState,
   UnitFile,
   UnitManager,
@@ -59,6 +61,7 @@ export {
   REPLICA_SECTION,
   type Requirements,
 } from "./requirements.ts";
+export { parseReservation, parseSize, type Reservation, type Resources } from "./reserve.ts";
 export { expandSpecifiers, type SpecifierHost, unescapeName } from "./specifiers.ts";
 export { parseBoolean, parseSignal, parseTimeSpan, SIGNALS, signalName } from "./values.ts";
 export { quoteWord, splitWords, type Word } from "./words.ts";

@@ -70,6 +70,32 @@ export interface JournalOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Options of {@link UnitManager.search}. */
+export interface JournalQuery {
+  /** Names of units. `*` stands for any text. */
+  readonly units: readonly string[];
+  /** Number of matching entries to return, counted from the newest; 0 to 10,000. */
+  readonly lines: number;
+  /** Leaves out earlier entries. In milliseconds since 1970. */
+  readonly sinceMs?: number;
+  /** A regular expression for the text. Without capitals it ignores case, as in journalctl. */
+  readonly grep?: string;
+}
+
+/** A line of a unit's output, or of its manager about it. */
+export interface JournalEntry {
+  /** Milliseconds since 1970. */
+  readonly atMs: number;
+  /** The unit that it is from or about. */
+  readonly unit: UnitName;
+  /** Such as `host nginx[12]`. */
+  readonly source: string;
+  /** Whether the unit manager wrote it. */
+  readonly isManager: boolean;
+  /** Without the line end. */
+  readonly text: string;
+}
+
 /**
  * A service manager for the fleet agent.
  *
@@ -112,6 +138,12 @@ export interface UnitManager extends AsyncDisposable {
   subscribe(fn: (status: UnitStatus) => void): Disposable;
   /** Yields the lines of a unit's output, oldest first, without line ends. */
   journal(name: UnitName, options: JournalOptions): AsyncIterable<string>;
+  /** Returns entries of the journal, oldest first, also of units that are no longer loaded. Absent if the manager keeps none of those. */
+  search?(query: JournalQuery, signal?: AbortSignal): Promise<JournalEntry[]>;
+
+  /** Whether units run outside of this process's sandbox, so that `systemd-run` is needed to enter them. */
+  readonly isSystem?: boolean;
+
   /** Closes the connection. Units keep running if the manager is a separate process, such as systemd. */
   [Symbol.asyncDispose](): Promise<void>;
 }

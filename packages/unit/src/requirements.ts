@@ -4,6 +4,7 @@ import { RequirementsError } from "./errors.ts";
 import { globMatches, matchGlob } from "./glob.ts";
 import type { UnitNameInfo } from "./name.ts";
 import type { UnitOption } from "./options.ts";
+import { parseReservation, parseSize, type Reservation, type Resources } from "./reserve.ts";
 import { splitBlanks } from "./text.ts";
 import { serviceVolumes } from "./volumes.ts";
 
@@ -38,6 +39,12 @@ export interface Requirements {
   readonly ports?: readonly string[];
   /** The service of which the unit is a replica. */
   readonly service?: string;
+  /** Set if that service is a job, and the unit one of its runs. */
+  readonly isRun?: true;
+  /** What the unit needs of its machine's capacity: `Reserve=`, or for a replica its memory limit. Absent if that is nothing. */
+  readonly reserve?: Resources;
+  /** The key of the metadata over whose values the replicas of a service are spread. */
+  readonly spread?: string;
 }
 
 /** Result of {@link parseRequirements}. */
@@ -57,6 +64,7 @@ const KNOWN = new Set([
   "Global",
   "MinAvailable",
   "Pin",
+  "Reserve",
   "X-ConditionMachineID",
   "X-ConditionMachineBootID",
   "X-ConditionMachineOf",
@@ -90,13 +98,18 @@ export function parseRequirements(options: readonly UnitOption[], unit?: UnitNam
   const global = isTruthy(values.get("Global")?.at(-1));
   const minAvailable = parseMinAvailable(values.get("MinAvailable")?.at(-1) ?? "", global, warnings);
   const isPinned = parsePin(values.get("Pin")?.at(-1) ?? "", warnings);
-  const { volumes, mountPoints } = serviceVolumes(options, unit);
+  const { volumes: directories, mountPoints } = serviceVolumes(options, unit);
+  const reservation = readReservation(all("Reserve"), global, warnings);
   const ofReplica = (key: string) =>
     options.filter(({ section, name }) => section === REPLICA_SECTION && name === key).map(({ value }) => value);
-  const ports = [...publishedPorts(options), ...ofReplica("HostPort")]
+  // With AtMostOnce= a directory is shared storage, unless it is where named volumes and state directories are.
+  const volumes = directories.filter((path) => ofReplica("FenceMSec").length === 0 || !/^\/(?!var\/lib\/)/.test(path));
+  const ports = [...publishedPorts(options), ...ofReplica("HostPort"), ...reservation.ports]
     .map((port) => expandFleetSpecifiers(port, unit))
     .filter((port) => /^(?:[^%$]+:)?[1-9]\d*\/\w+$/.test(port));
   const isReplica = unit !== undefined && ofReplica("FleetRevision").length > 0;
+  const { memoryBytes = isReplica ? memoryLimit(options) : 0, cpuMillis = 0 } = reservation;
+  const [spread] = ofReplica("Spread");
   return {
     requirements: {
       ...(machineId !== undefined && machineId !== "" ? { machineId } : {}),
@@ -111,6 +124,9 @@ export function parseRequirements(options: readonly UnitOption[], unit?: UnitNam
       ...(isPinned ? {} : { isPinned }),
       ...(ports.length > 0 ? { ports } : {}),
       ...(isReplica ? { service: unit.prefix } : {}),
+      ...(isReplica && ofReplica("Job").length > 0 ? { isRun: true } : {}),
+      ...(memoryBytes + cpuMillis > 0 ? { reserve: { memoryBytes, cpuMillis } } : {}),
+      ...(spread === undefined ? {} : { spread }),
     },
     warnings,
   };
@@ -203,6 +219,21 @@ function parseMinAvailable(text: string, isGlobal: boolean, warnings: string[]):
   else if (value <= 100) return { percent: value };
   else warnings.push(`MinAvailable=${text} has no effect: expected a number such as 2, or a share such as 50%`);
   return undefined;
+}
+
+function readReservation(values: readonly string[], isGlobal: boolean, warnings: string[]): Reservation {
+  const text = values.slice(values.lastIndexOf("") + 1).join(" ");
+  if (isGlobal && text !== "") warnings.push(`Reserve=${text} has no effect on a global unit: use fleetctl deploy`);
+  const reservation = parseReservation(isGlobal ? "" : text);
+  for (const word of reservation.invalid)
+    warnings.push(`Reserve=${word} has no effect: expected words such as memory=512M cpu=0.5 port=53/udp`);
+  return reservation;
+}
+
+function memoryLimit(options: readonly UnitOption[]): number {
+  return (
+    parseSize(options.findLast(({ section, name }) => section === "Service" && name === "MemoryMax")?.value ?? "") ?? 0
+  );
 }
 
 function parsePin(text: string, warnings: string[]): boolean {

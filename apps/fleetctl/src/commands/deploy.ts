@@ -1,15 +1,23 @@
+import { basename } from "node:path";
+import { nameOf, type Project, type ProjectOptions } from "@keelson/compose";
 import { hashOfUnit } from "@keelson/fleet/client";
-import { DEPLOY_SERVICES_MAX } from "@keelson/services/definition";
+import { DEPLOY_SERVICES_MAX, serviceName } from "@keelson/services/definition";
 import { hashOptions } from "@keelson/unit";
-import { type ReadOptions, readDefinitions } from "../deploy/definitions.ts";
+import { isProjectPath, projectFiles, readProject } from "../deploy/compose.ts";
+import { type ReadOptions, readDefinitions, reportProblems } from "../deploy/definitions.ts";
 import { type Following, follow } from "../deploy/follow.ts";
-import { CommandError, type Context } from "../io.ts";
+import type { ServiceFile } from "../deploy/service-file.ts";
+import { CommandError, type Context, type Io } from "../io.ts";
 import { waitForGlobal } from "../wait-global.ts";
+import { destroyService } from "./services.ts";
 
 export interface DeployFlags extends Following, Omit<ReadOptions, "existing"> {
   readonly isDryRun: boolean;
   readonly mayRevert: boolean;
   readonly range: string | undefined;
+  readonly compose: Omit<ProjectOptions, "paths">;
+  readonly isPruning: boolean;
+  readonly isPrinting: boolean;
 }
 
 /** Runs `fleetctl deploy`. One request starts the deploy; the cluster completes it also without this process. */
@@ -17,13 +25,32 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   const { io, client, services } = context;
   const { isDryRun, mayRevert, range, image } = flags;
   // `fleetctl deploy *` names these, too. Containers find them by themselves.
-  const paths = [...new Set(args)].filter((path) => !/\.(?:volume|network|image)$/.test(path));
-  if (paths.length === 0 || paths.length > DEPLOY_SERVICES_MAX)
-    throw new CommandError(`a deploy has 1 to ${DEPLOY_SERVICES_MAX} .container or .service files`);
+  const paths = [...new Set(args)].filter((path) => !/\.(?:volume|network|image)$/.test(path) && !isProjectPath(path));
+  const project = args.some(isProjectPath)
+    ? readProject(context, { ...flags.compose, paths: args.filter(isProjectPath) })
+    : undefined;
+  if (project === undefined && [flags.isPruning, flags.isPrinting, ...Object.values(flags.compose)].some(Boolean))
+    throw new CommandError("-p, --profile, --env-file, --prune and --print need a Compose file");
+  const count = paths.length + (project?.services.size ?? 0);
+  if (count === 0 || count > DEPLOY_SERVICES_MAX)
+    throw new CommandError(`a deploy has 1 to ${DEPLOY_SERVICES_MAX} services`);
+  const generated = project === undefined ? [] : await projectFiles(context, project);
+  if (flags.isPrinting) return printFiles(io, generated);
   if (image !== undefined && !/^[\w.:/@[\]-]+$/.test(image))
     throw new CommandError(`--image ${JSON.stringify(image)} is not the name of an image`);
-  const existing = (await services.services()).map(({ name }) => name);
-  const { definitions, needed } = await readDefinitions(io, paths, { ...flags, existing });
+  const before = await services.services();
+  const existing = before.map(({ name }) => name);
+  const { definitions, needed } = await readDefinitions(io, paths, { ...flags, existing, generated });
+  const orphans =
+    project === undefined
+      ? []
+      : before.filter(
+          (one) =>
+            one.project === project.name &&
+            ![...namesOf(project), ...definitions.map(({ name }) => name)].includes(one.name),
+        );
+  for (const { name } of flags.isPruning && !isDryRun ? [] : orphans)
+    io.err(`WARNING: ${name} is not in the Compose file: --prune destroys it`);
   const request = { services: definitions, mayRevert, range };
   if (isDryRun || needed.length > 0) {
     const planned = await services.deploy({ ...request, isDryRun: true });
@@ -42,5 +69,32 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     await client.createUnit(name, options, "launched");
     await waitForGlobal(context, name, "launched", { isBlocking: true, attempts: 0 });
   }
-  return await follow(context, await services.deploy(request), flags);
+  const exitCode = await follow(context, await services.deploy(request), flags);
+  // A revision that was reverted may still need them.
+  if (exitCode === 0 && flags.isPruning) for (const orphan of orphans) await destroyService(context, orphan, flags);
+  return exitCode;
+}
+
+function printFiles(io: Io, files: readonly ServiceFile[]): number {
+  reportProblems(io, files);
+  const texts = new Map(
+    files.flatMap((file) => [...file.siblings, file]).map(({ path, text }) => [basename(path), text]),
+  );
+  for (const [name, text] of texts) io.out(`# ${name}\n${text.trim()}\n\n`);
+  return 0;
+}
+
+/** Returns the names that the services of a project have in the cluster, whatever their profiles. */
+const namesOf = ({ name, root }: Project): string[] =>
+  [...(root.peek("services")?.fields.keys() ?? [])].map((key) => serviceName(name, nameOf(key)));
+
+/** Runs `fleetctl destroy` for Compose files. Volumes stay. */
+export async function destroyProject(context: Context, options: ProjectOptions, following: Following): Promise<number> {
+  const project = readProject(context, { ...options, profiles: ["*"] });
+  const found = (await context.services.services()).filter(
+    (one) => one.project === project.name && namesOf(project).includes(one.name),
+  );
+  if (found.length === 0) context.io.err(`the project ${project.name} has no service of this file`);
+  await Promise.all(found.map((service) => destroyService(context, service, following)));
+  return 0;
 }

@@ -82,18 +82,13 @@ async function showStatus(
   for await (const line of client.journal(unit.name, { lines: 10, machineID: found.machineID })) io.out(`${line}\n`);
 }
 
-/** Runs `fleetctl journal`. */
-export async function journal(
+/** Prints the journal of a unit from the machine on which it is loaded. */
+export async function presentJournal(
   context: Context,
-  args: readonly string[],
+  name: string,
   flags: { readonly lines: number; readonly follow: boolean; readonly output: string; readonly machine?: string },
 ): Promise<number> {
-  if (flags.output !== "short" && flags.output !== "cat") {
-    throw new CommandError(`unknown output ${JSON.stringify(flags.output)}: short or cat`);
-  }
-  const [arg] = args;
-  if (arg === undefined || args.length !== 1) throw new CommandError("One unit file must be provided.");
-  const unit = await existing(context, unitName(arg));
+  const unit = await existing(context, name);
   const [machineID, ...others] = await machinesOf(context, unit, flags.machine);
   if (machineID === undefined) throw new CommandError(`Unit ${unit.name} does not appear to be running.`);
   if (others.length > 0) {

@@ -54,11 +54,15 @@ export async function stop(context: Context, args: readonly string[], blocking: 
   const { io } = context;
   const units = await findUnits(context, args);
   if (units === undefined) return 0;
-  refuseReplicas(units);
+  refuseReplicas(units.filter((unit) => !isRun(unit)));
   const stopping: string[] = [];
   const stopped: string[] = [];
   const globals = units.filter(isGlobal);
-  for (const unit of units) {
+  // The controller then removes the unit of a run.
+  const runs = units.filter(isRun).map(({ name }) => name);
+  for (const name of runs) await context.client.setDesiredState(name, "inactive");
+  if (runs.length > 0) await waitForGone(context, runs, blocking);
+  for (const unit of units.filter((one) => !isRun(one))) {
     const current = unit.currentState ?? "inactive";
     if (!isGlobal(unit) && current === "inactive") {
       throw new CommandError(`Unable to stop unit ${unit.name} in state inactive`);
@@ -179,6 +183,9 @@ export async function move(
   if (state === "launched") await waitForActive(context, [name], blocking);
   return 0;
 }
+
+const isRun = ({ name, options }: UnitEntity): boolean =>
+  parseRequirements(options, parseUnitName(name)).requirements.isRun === true;
 
 /** A replica with volumes may be stopped, so that they can be copied for `move`. */
 function refuseReplicas(units: readonly UnitEntity[]): void {

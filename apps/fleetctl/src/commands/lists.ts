@@ -4,6 +4,7 @@ import type { ServiceEntity } from "@keelson/services/client";
 import { formatErrorChain } from "@keelson/types";
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
+import { hasLastRunFailed } from "../job-text.ts";
 import { formatMetadata, machineIdLegend, machineLegend } from "../legend.ts";
 import { descriptionOf, isGlobal } from "../names.ts";
 
@@ -63,9 +64,9 @@ export const UNIT_FIELDS: Fields<UnitEntity> = {
 
 export const SERVICE_FIELDS: Fields<ServiceEntity> = {
   service: ({ name }) => name,
-  ready: ({ ready, wanted }) => `${ready}/${wanted}`,
+  ready: ({ ready, wanted, job }) => (job === undefined ? `${ready}/${wanted}` : "job"),
   revision: ({ revision }) => String(revision),
-  state: ({ phase }) => phase,
+  state: ({ phase, job }) => (phase === "deployed" && hasLastRunFailed(job) ? "run-failed" : phase),
   endpoints: ({ endpoints }) => orDash(endpoints.join(",")),
   image: ({ image }, isFull) => orDash(isFull ? image : image?.split("@")[0]),
   address: ({ address }) => address,

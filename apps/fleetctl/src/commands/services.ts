@@ -1,13 +1,13 @@
 import { formatAgo, spacedTable } from "@keelson/cli";
-import { ApiError } from "@keelson/fleet/client";
 import type { ServiceEntity } from "@keelson/services/client";
 import { describeFailure, type Following, follow } from "../deploy/follow.ts";
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
+import { describeSchedule, hasLastRunFailed, runsTable } from "../job-text.ts";
 import { unitName } from "../names.ts";
 import { POLL_MAX_MS, patiently } from "../wait.ts";
 import { describeCertificate } from "./ingress.ts";
-import { EXIT_NOT_ACTIVE, journal } from "./inspect.ts";
+import { EXIT_NOT_ACTIVE } from "./inspect.ts";
 
 /** Returns the name of the service that an argument such as `web` or `app/web@.container` may mean. */
 const serviceOf = (arg: string): string => unitName(arg).replace(/@?\.service$/, "");
@@ -37,24 +37,33 @@ export function refuseService({ name }: ServiceEntity): never {
   throw new CommandError(`${name} is a service: use fleetctl scale ${name}=0, or destroy`);
 }
 
-async function existing({ services }: Context, arg: string): Promise<ServiceEntity> {
+export async function existingService({ services }: Context, arg: string): Promise<ServiceEntity> {
   const service = await services.service(serviceOf(arg));
-  if (service === undefined)
-    throw new CommandError(`there is no service ${serviceOf(arg)} (see: fleetctl list-services)`);
-  return service;
+  if (service !== undefined) return service;
+  const inProjects = (await services.services()).flatMap(({ name, project }) =>
+    name === `${project}-${serviceOf(arg)}` ? name : [],
+  );
+  throw new CommandError(
+    `there is no service ${serviceOf(arg)}${inProjects.length === 0 ? " (see: fleetctl list-services)" : `: did you mean ${inProjects.join(" or ")}?`}`,
+  );
 }
 
 /** Runs `fleetctl history`. */
 export async function history(context: Context, name: string, isJson: boolean): Promise<number> {
-  const { history: entries, goodRevision, requested, phase } = await existing(context, name);
+  const { history: entries, goodRevision, requested, phase, job } = await existingService(context, name);
   const rows = entries.map(({ revision, createdMs, cause, outcome }) => {
     const state = revision === goodRevision ? "current" : (outcome ?? (revision === requested ? phase : "superseded"));
     return [String(revision), formatAgo(Date.now() - createdMs), state, cause];
   });
   context.io.out(
     isJson
-      ? `${JSON.stringify(entries, null, 2)}\n`
-      : spacedTable([["REVISION", "CREATED", "STATE", "CHANGE"], ...rows]),
+      ? `${JSON.stringify(
+          entries.map((entry) => ({ ...entry, runs: job?.runs.filter((run) => run.revision === entry.revision) })),
+          null,
+          2,
+        )}\n`
+      : spacedTable([["REVISION", "CREATED", "STATE", "CHANGE"], ...rows]) +
+          (job === undefined ? "" : `\n${runsTable(job)}`),
   );
   return 0;
 }
@@ -67,7 +76,7 @@ export async function rollback(
 ): Promise<number> {
   if (more.length > 0 || (given !== undefined && !/^[1-9]\d{0,8}$/.test(given)))
     throw new CommandError("One service, and at most the number of a revision, must be provided");
-  const { name, history: entries, revision: current } = await existing(context, arg);
+  const { name, history: entries, revision: current } = await existingService(context, arg);
   const revision =
     given === undefined
       ? entries.findLast((entry) => entry.outcome === "deployed" && entry.revision < current)?.revision
@@ -84,7 +93,7 @@ export async function scale(context: Context, args: readonly string[], following
     const [, name, count] = /^(.+)=(\d+)$/.exec(arg) ?? [];
     if (name === undefined || Number(count) > 255)
       throw new CommandError(`${arg} is not SERVICE=REPLICAS with 0 to 255 replicas, such as web=3`);
-    wanted.set((await existing(context, name)).name, Number(count));
+    wanted.set((await existingService(context, name)).name, Number(count));
   }
   const changes = [];
   for (const [name, count] of wanted) changes.push(...(await context.services.scale(name, count)).changes);
@@ -115,10 +124,10 @@ export function serviceStatus(
   service: ServiceEntity,
   { output }: { readonly output: string },
 ): number {
-  const { name, ready, wanted, revision, phase, image, endpoints, waitsFor, replicas } = service;
+  const { name, ready, wanted, revision, phase, image, endpoints, waitsFor, replicas, job } = service;
   const facts = [
     ["State", `${phase}, revision ${revision}${waitsFor === undefined ? "" : `, waiting for ${waitsFor}`}`],
-    ["Ready", `${ready} of ${wanted}`],
+    job === undefined ? ["Ready", `${ready} of ${wanted}`] : ["Schedule", describeSchedule(job)],
     ["Image", image],
     ["Endpoints", endpoints.join(", ")],
     ["Failure", service.failure && describeFailure(service)],
@@ -132,29 +141,8 @@ export function serviceStatus(
     String(one.revision),
     one.condition === "ready" ? "ready" : (one.reason ?? "not ready"),
   ]);
-  io.out(
-    output === "json"
-      ? `${JSON.stringify(service, null, 2)}\n`
-      : `● ${name}\n${lines.join("")}\n${spacedTable([["REPLICA", "MACHINE", "REVISION", "STATE"], ...rows])}`,
-  );
-  return ready < wanted ? EXIT_NOT_ACTIVE : 0;
-}
-
-/** Runs `fleetctl journal` for all replicas of a service. One that cannot be reached does not hide the others. */
-export async function serviceJournal(
-  context: Context,
-  { name, replicas }: ServiceEntity,
-  flags: Parameters<typeof journal>[2],
-): Promise<number> {
-  const { io } = context;
-  if (replicas.length === 0) throw new CommandError(`${name} has no replica`);
-  const print = (unit: string) => {
-    const out = (line: string) => io.out(`${unit.replace(/\.service$/, "")} | ${line}`);
-    return journal({ ...context, io: { ...io, out } }, [unit], flags).catch((error: unknown) => {
-      if (!(error instanceof ApiError) && !(error instanceof CommandError)) throw error;
-      io.err(error.message);
-      return 1;
-    });
-  };
-  return Math.max(...(await Promise.all(replicas.map(({ unit }) => print(unit)))));
+  const table =
+    job === undefined ? spacedTable([["REPLICA", "MACHINE", "REVISION", "STATE"], ...rows]) : runsTable(job);
+  io.out(output === "json" ? `${JSON.stringify(service, null, 2)}\n` : `● ${name}\n${lines.join("")}\n${table}`);
+  return ready < wanted || hasLastRunFailed(job) ? EXIT_NOT_ACTIVE : 0;
 }

@@ -16,6 +16,11 @@ import type { ServiceFile } from "./service-file.ts";
 /** Reports whether a path is relative to its unit file. */
 export const isRelative = (path: string): boolean => path !== "" && !/^(?:\/|%[^%]|\$)/.test(path);
 
+export function whyNotSent(error: unknown): string {
+  const { code, path, message } = error as NodeJS.ErrnoException;
+  return `cannot be sent: ${code === "ENOENT" ? `${path} does not exist: create it` : message}`;
+}
+
 /** The files and secrets that travel with a service. A file that cannot be sent becomes an error of the setting that names it. */
 export class Attachments {
   readonly files: Definition["runtime"]["files"] = [];
@@ -48,15 +53,20 @@ export class Attachments {
 
   /** Adds a file or a directory, optionally with another content. Returns its path on the machines. */
   send(entry: Entry, path: string, text?: string): string {
+    return this.attempt(entry, () => this.sendTree(path, text)) ?? REPLICA_DIRECTORY;
+  }
+
+  /** The same, for a caller that reports errors itself. */
+  sendTree(path: string, text?: string): string {
     const usual = `files/${basename(path)
       .replaceAll(/[^\w.-]|^\./g, "_")
       .slice(-100)}`;
     const root = this.files.some((file) => file.entries[0]?.path === usual) ? `${usual}+${this.files.length}` : usual;
     const entries =
       text === undefined
-        ? this.attempt(entry, () => this.#tree(this.locate(path), root))
+        ? this.#tree(this.locate(path), root)
         : [{ path: root, data: Buffer.from(text).toString("base64") }];
-    this.add(path, entries ?? []);
+    this.add(path, entries);
     return `${REPLICA_DIRECTORY}/${root}`;
   }
 
@@ -74,15 +84,14 @@ export class Attachments {
   }
 
   readText(path: string): string {
-    return decodeText(this.#read(this.locate(path)), this.locate(path)).replaceAll("\r\n", "\n");
+    return decodeText(this.read(this.locate(path)), this.locate(path)).replaceAll("\r\n", "\n");
   }
 
   attempt<T>(entry: Entry, read: () => T): T | undefined {
     try {
       return read();
     } catch (error) {
-      const { code, path, message } = error as NodeJS.ErrnoException;
-      return this.#file.refuse(entry, `cannot be sent: ${code === "ENOENT" ? `${path} does not exist` : message}`);
+      return this.#file.refuse(entry, whyNotSent(error));
     }
   }
 
@@ -91,7 +100,7 @@ export class Attachments {
     if (++this.#count > FILES_MAX) throw new Error(`a service has at most ${FILES_MAX} files; put more into its image`);
     const found = statSync(source);
     if (!found.isDirectory())
-      return [{ path, isExecutable: (found.mode & 0o100) !== 0, data: this.#read(source).toString("base64") }];
+      return [{ path, isExecutable: (found.mode & 0o100) !== 0, data: this.read(source).toString("base64") }];
     return [
       { path },
       ...readdirSync(source)
@@ -100,7 +109,7 @@ export class Attachments {
     ];
   }
 
-  #read(source: string): Buffer {
+  read(source: string): Buffer {
     const found = statSync(source);
     if (!found.isFile()) throw new Error(`${source} is not a regular file`);
     this.#bytes += found.size;

@@ -13,7 +13,8 @@ export function attachVariables(file: ServiceFile, attachments: Attachments): vo
   const defined = new Set(section.words("Environment").map(({ value }) => value.split("=")[0]));
   for (const entry of section.words("Secret")) {
     const secret = attachments.attempt(entry, () => parseSecret("Secret", entry.value));
-    if (secret !== undefined) attachments.useSecret(entry, secret.name);
+    if (secret !== undefined && !file.translated?.secrets.some(({ name }) => name === secret.name))
+      attachments.useSecret(entry, secret.name);
     if (secret?.type === "env") defined.add(secret.target);
   }
   const active = new Set(section.all("EnvironmentFile").map(({ line }) => line));
@@ -69,7 +70,10 @@ export function attachMounts(
   /** Returns the new source, which is a volume unless it is read-only. */
   const attach = (entry: Entry, path: string, isReadOnly: boolean): { source: string; isVolume: boolean } => {
     const found = attachments.stat(path);
-    if (isReadOnly || (found === undefined ? extname(path) !== "" : !found.isDirectory())) {
+    if (
+      isReadOnly ||
+      (found === undefined ? extname(path) !== "" || file.translated !== undefined : !found.isDirectory())
+    ) {
       if (!isReadOnly && found !== undefined)
         file.warn(entry, "is mounted read-only, since each deploy replaces the file");
       return { source: attachments.send(entry, path), isVolume: false };

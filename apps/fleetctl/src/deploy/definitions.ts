@@ -5,6 +5,7 @@ import { parseOptions } from "@keelson/unit";
 import { type ContainerUnit, readContainer } from "../container.ts";
 import { CommandError, type Io } from "../io.ts";
 import { Attachments, attachServiceFiles } from "./attachments.ts";
+import { attachTranslated } from "./compose.ts";
 import { attachMounts, attachVariables } from "./container-files.ts";
 import { joinProject } from "./container-network.ts";
 import { Images, type ImagesOptions } from "./image.ts";
@@ -14,7 +15,12 @@ import { NAME_RULE, type ServiceKeys, takeServiceKeys } from "./service-keys.ts"
 export interface ReadOptions extends Pick<ImagesOptions, "image" | "isResolving"> {
   /** Names of the cluster's services. */
   readonly existing: readonly string[];
+  /** The files of a Compose project. */
+  readonly generated?: readonly ServiceFile[];
 }
+
+/** See `Settings.graceMs`. */
+const GRACE_MS = 60_000;
 
 /** What the files of one deploy share. */
 interface Batch {
@@ -36,7 +42,10 @@ export async function readDefinitions(
     ...io,
     quadletFiles: (directory) => listings.getOrInsertComputed(directory, () => io.quadletFiles(directory)),
   };
-  const files = await Promise.all(paths.map((path) => ServiceFile.read(cached, path)));
+  const files = [
+    ...(options.generated ?? []),
+    ...(await Promise.all(paths.map((path) => ServiceFile.read(cached, path)))),
+  ];
   const heads = files.map((file) => {
     const keys = takeServiceKeys(file);
     return { file, keys, name: nameOf(file, keys) };
@@ -55,23 +64,32 @@ export async function readDefinitions(
     } catch (error) {
       if (!(error instanceof CoreError) && !(error instanceof CommandError)) throw error;
       file.errors.push(
-        error.message.includes(file.path) ? file.relocate(error.message) : `${file.path}: ${error.message}`,
+        error.message.includes(file.path) ? file.relocate(error.message) : `${file.places[""]}: ${error.message}`,
       );
     }
   }
-  for (const warning of files.flatMap(({ warnings }) => warnings)) io.err(`WARNING: ${warning}`);
-  const errors = files.flatMap((file) => file.errors);
-  if (errors.length > 0) throw new CommandError(errors.join("\n"));
+  reportProblems(io, files);
   if (options.image !== undefined && !images.isReplaced)
     throw new CommandError(`no file has an image of the repository of --image ${options.image}`);
   return { definitions, needed: batch.needed };
+}
+
+/** Prints the warnings of some files, in the order of their lines. @throws CommandError with their errors */
+export function reportProblems(io: Io, files: readonly ServiceFile[]): void {
+  const sorted = (messages: string[]) =>
+    [...new Set(messages)].sort(new Intl.Collator("en", { numeric: true }).compare);
+  for (const warning of sorted(files.flatMap(({ warnings }) => warnings))) io.err(`WARNING: ${warning}`);
+  const errors = sorted(files.flatMap((file) => file.errors));
+  if (errors.length > 0) throw new CommandError(errors.join("\n"));
 }
 
 function nameOf(file: ServiceFile, { runtime }: ServiceKeys): string {
   const own = file.stem.toLowerCase();
   const name = serviceName(runtime.project, own);
   if (!SYNTAX.name.test(name) || !SYNTAX.name.test(own))
-    file.errors.push(`${file.path}: ${name} cannot be the name of a service, which has ${NAME_RULE}: rename the file`);
+    file.errors.push(
+      `${file.places[""]}: ${name} cannot be the name of a service, which has ${NAME_RULE}: rename it, or its project`,
+    );
   return name;
 }
 
@@ -84,9 +102,8 @@ async function define(
   const attachments = new Attachments(file);
   const after = takeDependencies(file, runtime.project, batch.services).filter((other) => other !== name);
   for (const entry of file.entries("Install")) file.edit(entry, undefined);
-  const type = file.values("Service", "Type").at(-1);
-  if (type?.value === "oneshot")
-    file.refuse(type, "cannot be used in a service, whose replicas keep running: use fleetctl start");
+  if (runtime.isJob) prepareJob(file);
+  if (file.translated !== undefined) attachTranslated(file, file.translated, attachments);
   attachServiceFiles(file, attachments);
   const { network, aliases } = file.isContainer
     ? joinProject(file, runtime.project)
@@ -100,7 +117,10 @@ async function define(
   const image = file.isContainer ? await batch.images.pin(file) : undefined;
   return {
     name,
-    options: file.isContainer && file.errors.length === 0 ? await convert(file, batch) : parseOptions(file.text),
+    options:
+      file.isContainer && (file.errors.length === 0 || (file.translated !== undefined && image !== undefined))
+        ? await convert(file, batch)
+        : parseOptions(file.text),
     image,
     runtime: {
       ...runtime,
@@ -109,10 +129,27 @@ async function define(
       files: attachments.files,
       secrets: [...attachments.secrets],
     },
-    settings: { ...settings, aliases: [...new Set([...settings.aliases, ...aliases])] },
+    settings: {
+      ...settings,
+      aliases: [...new Set([...settings.aliases, ...aliases])],
+      graceMs: file.translated && GRACE_MS,
+    },
     after,
     places: file.places,
   };
+}
+
+function prepareJob(file: ServiceFile): void {
+  const restart = file.values("Service", "Restart").at(-1);
+  if (restart?.value === "always" || restart?.value === "on-success")
+    file.refuse(restart, "cannot be used in a job: write Restart=on-failure, or Schedule=");
+  // A run that hangs must not skip the ticks of all later days.
+  if (file.entries("Service", "TimeoutStartSec", "TimeoutSec").length === 0)
+    file.add("Service", "TimeoutStartSec", "1d");
+  // The unit of a container takes the status after SIGTERM for a success.
+  if (file.isContainer)
+    for (const { value } of [{ value: "" }, ...file.values("Service", "SuccessExitStatus")])
+      file.add("Service", "SuccessExitStatus", value);
 }
 
 /** Returns the services that the file depends on, and removes them from it: systemd would look for them on the replica's machine. */
@@ -163,7 +200,7 @@ async function convert(file: ServiceFile, batch: Batch): Promise<Definition["opt
     warning.includes(`\${${ADDRESS_VARIABLE}}`) || (warning.includes("${PORT}") && file.text.includes("PORT=${PORT}"));
   file.warnings.push(...warnings.filter((warning) => !isOurs(warning)).map((warning) => file.relocate(warning)));
   for (const { path } of relativePaths)
-    file.errors.push(`${file.path}: ${path} cannot be sent: name it in Volume= or EnvironmentFile=`);
+    file.errors.push(`${file.places[""]}: ${path} cannot be sent: name it in Volume= or EnvironmentFile=`);
   batch.needed.push(...needed);
   return [...options];
 }

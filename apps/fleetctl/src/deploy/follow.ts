@@ -1,6 +1,7 @@
 import type { ChangeEntity, ChangesEntity, ServiceEntity } from "@keelson/services/client";
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
+import { describeSchedule } from "../job-text.ts";
 import { POLL_MAX_MS, patiently } from "../wait.ts";
 
 export interface Following {
@@ -11,6 +12,8 @@ export interface Following {
 const EXIT_DOWN = 3;
 /** A reason is printed once it has lasted this long, since every replica is briefly not ready. */
 const REASON_MS = 3_000;
+
+const JOB_HINT = "; a task that ends needs Type=oneshot, in a Compose file deploy: {mode: replicated-job}";
 
 const short = (unit: string): string => unit.replace(/\.service$/, "");
 
@@ -32,12 +35,18 @@ export async function follow(
     for (const line of [first, ...notes]) io.out(`${name}: ${line}\n`);
   }
   const started = isBlocking ? changes.filter(({ kind }) => kind !== "unchanged") : [];
-  return Math.max(
-    0,
-    ...(await Promise.all(
-      started.map((change) => followOne(context, change, POLL_MAX_MS * Math.ceil(started.length / 5))),
-    )),
-  );
+  const ask = async (name: string) =>
+    started.length > 1 ? await context.services.services() : [(await context.services.service(name)) ?? []].flat();
+  // All share one request.
+  let asked: Promise<ServiceEntity[]> | undefined;
+  const next = async (name: string) => {
+    asked ??= io
+      .sleep(POLL_MAX_MS)
+      .then(() => patiently(io, Number.POSITIVE_INFINITY, () => ask(name)))
+      .finally(() => (asked = undefined));
+    return (await asked).find((service) => service.name === name);
+  };
+  return Math.max(0, ...(await Promise.all(started.map((change) => followOne(context, change, next)))));
 }
 
 export function describeFailure({ requested, goodRevision, failure }: ServiceEntity): string {
@@ -45,21 +54,21 @@ export function describeFailure({ requested, goodRevision, failure }: ServiceEnt
     failure?.unit === undefined
       ? ""
       : `${short(failure.unit)}${failure.machine === undefined ? "" : ` on ${failure.machine}`} `;
-  return `${requested === goodRevision ? "the change" : `revision ${requested}`} failed: ${where}${failure?.reason}`;
+  return `${requested === goodRevision ? "the change" : `revision ${requested}`} failed: ${where}${failure?.reason}${failure?.reason === "exited with status 0" ? JOB_HINT : ""}`;
 }
 
 async function followOne(
   { io, services }: Context,
   { name, generation, revision }: ChangeEntity,
-  pollMs: number,
+  next: (name: string) => Promise<ServiceEntity | undefined>,
 ): Promise<number> {
   const startMs = io.nowMs();
   const elapsed = () => `${Math.round((io.nowMs() - startMs) / 1_000)} s`;
   const printed = new Set<string>();
   let sinceMs = new Map<string, number>();
   let hasFailed = false;
-  for (; !io.signal.aborted; await io.sleep(pollMs)) {
-    const service = await patiently(io, Number.POSITIVE_INFINITY, () => services.service(name));
+  while (!io.signal.aborted) {
+    const service = await next(name);
     if (
       service === undefined ||
       service.phase === "destroying" ||
@@ -81,25 +90,39 @@ async function followOne(
       const log = await services.failureLog(service).catch(ifUnanswered([hint]));
       io.err([`${name}: ${describeFailure(service)}`, ...log].join("\n  "));
     }
-    const { phase, ready, wanted, endpoints, stopping } = service;
-    if (phase === "deploying" || phase === "reverting" || stopping.length > 0) continue;
+    const { phase, ready, wanted, endpoints, stopping, job } = service;
+    if (phase === "deploying" || phase === "reverting" || (stopping.length > 0 && job === undefined)) continue;
     for (const warning of service.warnings.filter((text) => text.startsWith("the proxy")))
       io.err(`WARNING: ${warning}`);
     if (phase !== "deployed") {
       io.err(`${name}: ${outcomeOf(service)}`);
-      return phase === "reverted" || (phase === "paused" && ready > 0) ? 1 : EXIT_DOWN;
+      return job !== undefined || phase === "reverted" || (phase === "paused" && ready > 0) ? 1 : EXIT_DOWN;
     }
-    io.out(
-      `${name}: ${ready} of ${wanted} ready (${elapsed()})${endpoints.length === 0 ? "" : `: ${endpoints.join(", ")}`}\n`,
-    );
+    const run = job?.runs.findLast((one) => one.revision === revision);
+    const result =
+      job === undefined
+        ? `${ready} of ${wanted} ready`
+        : (describeSchedule(job) ??
+          `revision ${revision} ${run === undefined ? "has not run" : `has run on ${run.machine}`}`);
+    io.out(`${name}: ${result} (${elapsed()})${endpoints.length === 0 ? "" : `: ${endpoints.join(", ")}`}\n`);
     return 0;
   }
   throw new CommandError(`interrupted; the cluster completes the deploy (see: fleetctl status ${name})`, 130);
 }
 
-function progressOf({ phase, replicas, revision, waitsFor }: ServiceEntity): { text: string; afterMs: number }[] {
+function progressOf({ phase, replicas, revision, waitsFor, job }: ServiceEntity): { text: string; afterMs: number }[] {
   if (phase !== "deploying" && phase !== "deployed") return [];
   if (waitsFor !== undefined) return [{ text: `waiting for ${waitsFor}`, afterMs: 0 }];
+  const run = job?.runs.find(({ end }) => end === undefined);
+  if (job !== undefined)
+    return run === undefined
+      ? []
+      : [
+          {
+            text: `run ${run.number} ${run.machine === undefined ? `waits: ${replicas[0]?.reason ?? "it has no machine"}` : `is running on ${run.machine}`}`,
+            afterMs: REASON_MS,
+          },
+        ];
   return replicas.flatMap(({ unit, index, condition, machine, reason, revision: own }) => {
     const label = index === 0 ? "surge replica" : short(unit);
     if (condition === "ready") return own === revision ? { text: `${label} is ready on ${machine}`, afterMs: 0 } : [];
@@ -109,7 +132,8 @@ function progressOf({ phase, replicas, revision, waitsFor }: ServiceEntity): { t
   });
 }
 
-function outcomeOf({ name, phase, goodRevision, ready, wanted }: ServiceEntity): string {
+function outcomeOf({ name, phase, goodRevision, ready, wanted, job }: ServiceEntity): string {
+  if (job !== undefined) return "the next deploy runs it again";
   if (phase === "reverted")
     return goodRevision === undefined ? "the earlier units are started again" : `revision ${goodRevision} serves`;
   if (phase === "paused")

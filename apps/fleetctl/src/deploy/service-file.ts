@@ -1,4 +1,5 @@
 import { basename, dirname, normalize } from "node:path";
+import type { TranslatedService } from "@keelson/compose";
 import type { QuadletInput } from "@keelson/quadlet";
 import { collectSources, type Entry, entryOf, type MergedFile } from "@keelson/quadlet/internal";
 import { parseUnit, type UnitNode, UnitSyntaxError } from "@keelson/unit";
@@ -11,6 +12,8 @@ export class ServiceFile {
   readonly isContainer: boolean;
   /** The Quadlet files beside it. */
   readonly siblings: readonly QuadletInput[];
+  /** The service of a Compose file from which it was generated. */
+  readonly translated: TranslatedService | undefined;
   /** All are reported together. */
   readonly errors: string[] = [];
   readonly warnings: string[] = [];
@@ -21,11 +24,12 @@ export class ServiceFile {
   readonly #edits = new Map<number, string>();
   readonly #added: string[] = [];
 
-  private constructor(path: string, source: MergedFile, siblings: readonly QuadletInput[]) {
+  constructor(path: string, source: MergedFile, siblings: readonly QuadletInput[], translated?: TranslatedService) {
+    this.translated = translated;
     this.path = path;
     this.isContainer = isContainerFile(path);
     this.siblings = siblings;
-    this.places = { "": path };
+    this.places = { "": translated === undefined ? path : `${translated.place.path}:${translated.place.line}` };
     this.#source = source;
     try {
       // Quadlet ignores blanks after a backslash at the end of a line.
@@ -43,7 +47,7 @@ export class ServiceFile {
     const path = normalize(given);
     if (!/\.(?:container|service)$/.test(path))
       throw new CommandError(
-        `${given}: deploy takes .container and .service files; for pods, timers and other units use fleetctl start`,
+        `${given}: deploy takes Compose, .container and .service files; for pods, timers and other units use fleetctl start`,
       );
     const text = await io.readFile(path);
     if (text === undefined) throw new CommandError(`${given} does not exist`);

@@ -4,7 +4,10 @@ import type { Entry } from "@keelson/quadlet/internal";
 import {
   DEFAULT_PROJECT,
   type Definition,
+  FENCE_MS_MAX,
+  FENCE_MS_MIN,
   LIST_MAX,
+  METADATA_KEY,
   PORTS_MAX,
   REPLICAS_MAX,
   SECRET_NAME,
@@ -14,13 +17,19 @@ import { FLEET_SECTION, parseBoolean, parseRequirements, parseTimeSpan, UnitValu
 import type { ServiceFile } from "./service-file.ts";
 
 /** The keys of [X-Fleet] that only services have. */
-const OWN = "Replicas Global Port HealthPath Host Certificate Listen Project AllowFrom Alias Surge DrainSec".split(" ");
-const SHARED = ["MachineID", "MachineMetadata", "Conflicts", "Pin", "MinAvailable"];
+const OWN =
+  "Replicas Global Port HealthPath Host Certificate Listen Project AllowFrom Alias Surge DrainSec Schedule Spread AtMostOnce".split(
+    " ",
+  );
+const SHARED = ["MachineID", "MachineMetadata", "Conflicts", "Pin", "MinAvailable", "Reserve"];
 const DAY_MS = 86_400_000;
 export const NAME_RULE = "at most 48 lowercase letters, digits, - and _";
 
 export interface ServiceKeys {
-  readonly runtime: Pick<Definition["runtime"], "project" | "isGlobal" | "ports" | "healthPath" | "drainMs">;
+  readonly runtime: Pick<
+    Definition["runtime"],
+    "project" | "isGlobal" | "ports" | "healthPath" | "drainMs" | "isJob" | "spread" | "fenceMs"
+  >;
   readonly settings: Definition["settings"];
 }
 
@@ -86,6 +95,9 @@ export function takeServiceKeys(file: ServiceFile): ServiceKeys {
     ),
     healthPath: one("HealthPath", "a path such as /up; other characters need %XX", matching(SYNTAX.healthPath)),
     drainMs: one("DrainSec", duration, parseDuration) ?? 30_000,
+    isJob: file.values("Service", "Type").at(-1)?.value === "oneshot" || undefined,
+    spread: one("Spread", "a key of the machines' metadata, such as zone", matching(METADATA_KEY)),
+    fenceMs: one("AtMostOnce", "true, false, or a duration from 6s to 1h", parseFence) || undefined,
   };
   const settings = {
     replicas: one("Replicas", `a number from 0 to ${REPLICAS_MAX}`, (text) => integer(text, 0, REPLICAS_MAX)),
@@ -103,6 +115,11 @@ export function takeServiceKeys(file: ServiceFile): ServiceKeys {
       "the name of a project, or *",
       (text) => (text === "*" ? text : matching(SYNTAX.name)(text)),
       String,
+    ),
+    schedule: one(
+      "Schedule",
+      'the fields of cron and an optional time zone, such as "0 3 * * *" Europe/Berlin',
+      parseSchedule,
     ),
     surge: one("Surge", "true or false", parseBoolean),
     timeoutMs:
@@ -153,6 +170,24 @@ function integer(text: string, min: number, max: number): number | undefined {
 }
 
 const parseDuration: Parser<number> = (text) => Math.round(Math.min(parseTimeSpan(text), DAY_MS));
+
+/** Returns 0 for `false`. */
+function parseFence(text: string): number | undefined {
+  if (/^(?:[a-z]+|[01])$/i.test(text)) return parseBoolean(text) ? 15_000 : 0;
+  const ms = Math.round(parseTimeSpan(text));
+  return ms >= FENCE_MS_MIN && ms <= FENCE_MS_MAX ? ms : undefined;
+}
+
+/** fleetd checks the fields. Of six, the first is the second. */
+function parseSchedule(text: string): ServiceKeys["settings"]["schedule"] {
+  const words = text.replaceAll(/["']/g, " ").trim().split(/\s+/);
+  const hasZone = words.length > 1 && /^(?!(?:sun|mon|tue|wed|thu|fri|sat)(?![a-z]))[a-z]{2}/i.test(words.at(-1) ?? "");
+  const zone = (hasZone ? words.pop() : undefined) ?? "UTC";
+  const cron = words.join(" ").replace(/^(?=[a-z]+$)/, "@");
+  return text.length <= 100 && (cron.startsWith("@") || words.length === 5 || words.length === 6)
+    ? { cron, zone }
+    : undefined;
+}
 
 function parsePort(text: string): ServiceKeys["runtime"]["ports"][number] | undefined {
   const [, number = "", protocol] = /^(\w+)(?:\/(http|tcp))?$/.exec(text.toLowerCase()) ?? [];

@@ -79,6 +79,7 @@ export async function runFleetd(
     hasEngine,
     standby,
     tokenLimit: config.tokenLimit,
+    recordsEvents: true,
     openServices: servicesOf(config, admin),
   });
   const settings = new LiveSettings(fleetd, config, reload, logger, admin);

@@ -11,6 +11,7 @@ import {
 } from "@keelson/console";
 import { moveUnit, restartUnit } from "@keelson/fleet/client";
 import { SystemClock } from "@keelson/log/system";
+import { ServiceWatch } from "@keelson/services/watch";
 import { identityOf, whyForbidden } from "@keelson/trust";
 import type { Io } from "../io.ts";
 import { type Answer, askAll, openClient } from "./common.ts";
@@ -44,6 +45,7 @@ class AdminSource implements ConsoleSource {
   readonly #signal: AbortSignal;
   /** Since when machines have not answered. */
   readonly #lost = new Map<string, number>();
+  readonly services = new ServiceWatch(() => fleetOf(this.#client));
   readonly control?: (action: UnitAction, unit: string, machine: string) => Promise<void>;
 
   constructor(client: AdminClient, signal: AbortSignal) {

@@ -41,8 +41,11 @@ export class RoleAccess implements ApiAccess {
     if (path !== CERTIFICATE_PATH && !path.startsWith(ADMIN_PATH)) {
       if (method !== "GET" && typeof who === "object") {
         response.once(
-          "finish",
-          () => response.statusCode < 300 && this.#logChange(raw, who, { call: `${method} ${path}` }),
+          "close",
+          () =>
+            response.headersSent &&
+            response.statusCode < 300 &&
+            this.#logChange(raw, who, { call: `${method} ${path}` }),
         );
       }
       return false;

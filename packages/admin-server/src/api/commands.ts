@@ -1,15 +1,14 @@
-import { randomBytes } from "node:crypto";
 import type { LogLine, Output } from "@keelson/admin-client/calls";
 import { ApiError } from "@keelson/fleet";
 import { run } from "@keelson/host/command";
 import { linesOf } from "@keelson/host/lines";
+import { asRoot, outputAsRoot, outputOf } from "@keelson/host/stream-command";
 import { Trial } from "@keelson/ignition/trial";
 import { parseJsonObject } from "@keelson/types";
 import { isEtcdUnit, readEtcdUnit } from "../etcd-unit.ts";
-import { asRoot, systemctl } from "../system.ts";
+import { systemctl } from "../system.ts";
 import type { Call, Handlers } from "./call.ts";
 import { requireOs } from "./inspect.ts";
-import { outputOf } from "./output.ts";
 
 /** The calls that run a program, and answer with its output. */
 export const COMMANDS: Handlers<"logs" | "exec" | "read" | "list" | "apply" | "trial"> = {
@@ -50,14 +49,8 @@ export const COMMANDS: Handlers<"logs" | "exec" | "read" | "list" | "apply" | "t
 };
 
 /** Runs a command as a transient unit, which is stopped when the caller has gone. */
-async function* whileCalled({ who, input, signal }: Call, argv: readonly string[]): AsyncGenerator<Output> {
-  const unit = `keelson-exec-${randomBytes(4).toString("hex")}`;
-  try {
-    yield* encoded(outputOf(asRoot(`command of ${who?.name}`, argv, unit), { input, signal }));
-  } finally {
-    // The unit may have exited meanwhile.
-    if (signal.aborted) await run(["systemctl", "--no-block", "stop", unit], { check: false });
-  }
+function whileCalled({ who, input, signal }: Call, argv: readonly string[]): AsyncGenerator<Output> {
+  return encoded(outputAsRoot(`command of ${who?.name}`, argv, { input, signal }));
 }
 
 /** Returns the output of a program as the items of a call. */

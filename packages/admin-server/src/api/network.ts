@@ -3,10 +3,10 @@ import { dirname, join } from "node:path";
 import { CALLS } from "@keelson/admin-client/calls";
 import { run } from "@keelson/host/command";
 import { readKernelFile } from "@keelson/host/proc";
+import { asRoot } from "@keelson/host/stream-command";
 import { FILES } from "@keelson/trust";
 import { type ProcSocket, parseRoutes, parseSockets, unitOfCgroup } from "../core/proc.ts";
 import { ETCD_SOCKET } from "../layout.ts";
-import { asRoot } from "../system.ts";
 import type { Handlers } from "./call.ts";
 
 /** The calls about a machine's network. */

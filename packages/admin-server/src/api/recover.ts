@@ -7,9 +7,10 @@ import type { Output } from "@keelson/admin-client/calls";
 import { EtcdError } from "@keelson/etcd-client";
 import { ApiError } from "@keelson/fleet";
 import { run } from "@keelson/host/command";
+import { asRoot } from "@keelson/host/stream-command";
 import { readEtcdUnit, SET_DATA_ASIDE } from "../etcd-unit.ts";
 import { peerUrl } from "../layout.ts";
-import { asRoot, systemctl } from "../system.ts";
+import { systemctl } from "../system.ts";
 import type { Call, Handlers } from "./call.ts";
 import { memberState } from "./inspect.ts";
 

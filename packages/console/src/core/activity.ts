@@ -14,12 +14,19 @@ export interface Seen {
   readonly units: UnitsSeen;
 }
 
-/** Describes what has changed since `before`, one sentence a change. The first state is no change. */
-export function changesOf(before: Seen | undefined, state: ClusterState): { seen: Seen; lines: string[] } {
+/** Describes what has changed since `before`, one sentence a change. The first state is no change. Of replicas it describes only moves, since deploys replace them all the time. */
+export function changesOf(
+  before: Seen | undefined,
+  state: ClusterState,
+  isReplica: (unit: string) => boolean = () => false,
+): { seen: Seen; lines: string[] } {
   const homes = homesOf(state);
   const leader = leaderOf(state) ?? before?.leader;
-  const known = new Set(before?.state.units.map(({ unit }) => unit));
-  const units = unitChanges(before?.units, known, state);
+  const known = new Set(before?.state.units.flatMap(({ unit }) => (isReplica(unit) ? [] : unit)));
+  const units = unitChanges(before?.units, known, {
+    ...state,
+    units: state.units.filter(({ unit }) => !isReplica(unit)),
+  });
   if (before === undefined)
     return { seen: { state, homes, leader, returning: new Set(), units: units.seen }, lines: [] };
   const returning = returningMachines(before, state);
@@ -28,7 +35,7 @@ export function changesOf(before: Seen | undefined, state: ClusterState): { seen
     ...clusterLines(before.state, state),
     // The first known leader may have led for long.
     ...(before.leader === undefined || leader === before.leader ? [] : [`${leader} leads etcd`]),
-    ...unitLines(before.homes, homes),
+    ...unitLines(before.homes, new Map(homes.entries().filter(([unit]) => !isReplica(unit) || before.homes.has(unit)))),
     ...units.lines,
   ];
   const names = new Set(state.units.map(({ unit }) => unit));

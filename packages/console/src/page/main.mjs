@@ -5,8 +5,10 @@ import { closeLog, offerMachines } from "./log.mjs";
 import { drawMachines, drawUnits } from "./machines.mjs";
 import { drawMap } from "./map.mjs";
 import { notice, receive } from "./server.mjs";
+import { drawServices } from "./services.mjs";
 
-/** @typedef {{ readonly changes: readonly { readonly atMs: number, readonly text: string }[] }} Changes */
+/** @import { PageService } from "../core/services.ts" */
+/** @typedef {{ readonly services: readonly PageService[], readonly changes: readonly { readonly atMs: number, readonly text: string }[] }} Changes */
 
 /** @type {(Page & Changes) | { readonly problem: string } | undefined} */
 let last;
@@ -31,6 +33,7 @@ function draw(page) {
       setLabel(item, label);
     },
   );
+  drawServices(shown.services);
   drawMap(shown);
   const listed = shown.table?.flatMap((one) => machines.find((machine) => machine.name === one) ?? []);
   byId("machines").classList.toggle("table", listed !== undefined);

@@ -53,8 +53,8 @@ async function explain(source, path, url) {
 }
 
 /**
- * Controls a machine or a unit.
- * @param {"act" | "control"} path
+ * Controls a machine, a unit or a service.
+ * @param {"act" | "control" | "service"} path
  * @param {Record<string, string>} query
  */
 export async function act(path, query) {

@@ -2,7 +2,7 @@ import type { Session } from "@keelson/coordination";
 import { SystemRandom } from "@keelson/log/system";
 import type { Clock, Logger, MachineId, Random } from "@keelson/types";
 import { type UnitName, VERSION } from "@keelson/types";
-import type { UnitManager } from "@keelson/unit";
+import type { Resources, UnitManager } from "@keelson/unit";
 import type { Unit, WantedUnit } from "../core/agent/model.ts";
 import { isSettled } from "../core/agent/step.ts";
 import { SERVICES_METADATA } from "../core/model.ts";
@@ -29,6 +29,8 @@ export interface MachineIdentity {
   readonly apiUrl?: string;
   /** Host name, which fleetctl and the web page show beside the id. */
   readonly name?: string;
+  /** What units can reserve. Default: the machine takes no unit with `Reserve=`. */
+  readonly capacity?: Resources;
 }
 
 /** Options of {@link Agent}. */
@@ -134,7 +136,7 @@ export class Agent {
       if ((error as NodeJS.ErrnoException).code !== "ENOSPC") throw error;
       logger.error("agent's record cannot be written, and no unit can start until it can", { error });
     }
-    const { id, publicIp = "", metadata = {}, apiUrl, name } = machine;
+    const { id, publicIp = "", metadata = {}, apiUrl, name, capacity } = machine;
     const record: MachineRecord = {
       id,
       publicIp,
@@ -143,6 +145,7 @@ export class Agent {
       instance: remembered.instance,
       ...(apiUrl === undefined ? {} : { apiUrl }),
       name,
+      capacity,
     };
     this.#machine = record;
     this.#registration = new Registration({

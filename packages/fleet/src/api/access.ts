@@ -1,4 +1,4 @@
-import { hashOptions, isInstance, parseUnitName, type UnitOption } from "@keelson/unit";
+import { hashOptions, isInstance, parseUnitName, REPLICA_SECTION, type UnitOption } from "@keelson/unit";
 import { ApiError } from "../errors.ts";
 import type { UnitRecord } from "../registry/records.ts";
 import type { RegistryView } from "../registry/view.ts";
@@ -16,9 +16,12 @@ export function demand({ rights }: Pick<ApiRequest, "rights">, action: FleetActi
   if (why !== undefined) throw new ApiError(403, why);
 }
 
-/** Returns what every client may see of a unit file: where it may run. The rest may have passwords. */
+/** Returns what every client may see of a unit file: where it may run, and whether it is a replica. The rest may have passwords. */
 export function publicOptions(options: readonly UnitOption[]): UnitOption[] {
-  return options.filter(({ section }) => section === "X-Fleet");
+  return options.filter(
+    ({ section, name }) =>
+      section === "X-Fleet" || (section === REPLICA_SECTION && (name === "FleetRevision" || name === "Job")),
+  );
 }
 
 /** Returns the template of an instance that a client may create and destroy without bringing in text. */

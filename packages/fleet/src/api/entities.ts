@@ -144,3 +144,21 @@ export function machineEntity({ record }: MachineEntry, view: RegistryView): Mac
     ...(Object.keys(cordon).length === 0 ? {} : { cordon }),
   };
 }
+
+/** A line of the request to `/units/<n>/exec`. The first has `argv`, and the end of the request is that of the input. */
+export interface ExecInput {
+  readonly argv?: readonly string[];
+  readonly user?: string;
+  /** `$TERM`. With it the command gets a terminal. */
+  readonly term?: string;
+  readonly size?: readonly [rows: number, columns: number];
+  /** In base64, as the output. */
+  readonly stdin?: string;
+}
+
+/** A line of its response. The last has `exitCode`. */
+export interface ExecOutput {
+  readonly stdout?: string;
+  readonly stderr?: string;
+  readonly exitCode?: number;
+}

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { pipeline } from "node:stream/promises";
 import { HttpClient, type HttpRequest } from "@keelson/host/http";
 import type { MachineId } from "@keelson/types";
+import { formatErrorChain } from "@keelson/types";
 import { UnitNotLoadedError } from "@keelson/unit";
 import { ApiError } from "../errors.ts";
 import type { ApiContext } from "./context.ts";
@@ -28,10 +29,7 @@ export async function unitStatus(context: ApiContext, request: ApiRequest, name:
 
 /** `GET /units/<n>/journal?lines=&follow=`: the unit's output as text, from its machine. */
 export async function unitJournal(context: ApiContext, request: ApiRequest, name: string): Promise<void> {
-  const lines = Number(request.query.get("lines") ?? "10");
-  if (!Number.isInteger(lines) || lines < 0 || lines > LINES_MAX) {
-    throw new ApiError(400, `lines must be a whole number from 0 to ${LINES_MAX}`);
-  }
+  const lines = lineCount(request);
   const follow = ["1", "true"].includes(request.query.get("follow") ?? "");
   const machineId = ownerOf(context, request, name);
   if (machineId !== context.machineId) return await forward(context, request, machineId);
@@ -55,8 +53,43 @@ export async function unitJournal(context: ApiContext, request: ApiRequest, name
   response.end();
 }
 
+/** `GET /journal?unit=&machineID=&lines=&sinceMs=&grep=`: entries of one machine's journal, also of units that have left it. `NAME@*.service` is all replicas of a service. */
+export async function searchJournal(context: ApiContext, request: ApiRequest): Promise<void> {
+  const {
+    registry: { view },
+    manager,
+    clock,
+  } = context;
+  const { query, response, signal } = request;
+  const [units, lines, sinceMs] = [query.getAll("unit"), lineCount(request), Number(query.get("sinceMs"))];
+  const isKnown = (unit: string) =>
+    view.unit(unit) !== undefined ||
+    view.serviceEntries("service").has(/^(.*)@(?:\*|\d+)\.service$/.exec(unit)?.[1] ?? "");
+  if (units.length === 0 || !units.every(isKnown)) throw new ApiError(404, "unit does not exist");
+  if (!Number.isFinite(sinceMs)) throw new ApiError(400, "sinceMs must be a number");
+  const machineId = query.get("machineID") ?? context.machineId;
+  if (machineId !== context.machineId) return await forward(context, request, machineId);
+  if (manager.search === undefined) throw new ApiError(501, "this unit manager cannot search its journal");
+  // A search may take longer than a client waits for the headers.
+  response.writeHead(200, { "Content-Type": "application/json" }).flushHeaders();
+  const nowMs = clock.wallMs();
+  const found = await manager
+    .search({ units, lines, sinceMs: sinceMs || undefined, grep: query.get("grep") ?? undefined }, signal)
+    .then(
+      (entries) => ({ nowMs, entries }),
+      (error: unknown) => ({ error: { code: 400, message: formatErrorChain(error) } }),
+    );
+  response.end(`${JSON.stringify(found)}\n`);
+}
+
+function lineCount({ query }: ApiRequest): number {
+  const lines = Number(query.get("lines") ?? "10");
+  if (Number.isInteger(lines) && lines >= 0 && lines <= LINES_MAX) return lines;
+  throw new ApiError(400, `lines must be a whole number from 0 to ${LINES_MAX}`);
+}
+
 /** Returns the machine that the unit is on. */
-function ownerOf({ registry, machineId }: ApiContext, { query }: ApiRequest, name: string): MachineId {
+export function ownerOf({ registry, machineId }: ApiContext, { query }: ApiRequest, name: string): MachineId {
   const { view } = registry;
   const unit = view.unit(name);
   if (unit === undefined) throw new ApiError(404, "unit does not exist");
@@ -92,7 +125,8 @@ export async function forward({ registry, tls }: ApiContext, request: ApiRequest
   try {
     const answer = await client.send({
       url: at(apiUrl, `${pathname}${pinned(search, machineId)}`),
-      headers: { [FORWARDED]: "1" },
+      headers: { [FORWARDED]: "1", "Content-Type": "application/json" },
+      ...(request.method === "POST" ? { method: "POST", body: request.raw } : {}),
       signal: request.signal,
       bodyIdleMs: 0, // a journal that is followed
     });

@@ -4,9 +4,11 @@ import { demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import { deleteCordon, getCordon, putCordon } from "./cordon.ts";
 import { discovery } from "./discovery.ts";
+import { execInUnit } from "./exec.ts";
 import { type ApiRequest, type FleetAction, sendJson } from "./http.ts";
 import { listMachines, patchMachines } from "./machines.ts";
-import { unitJournal, unitStatus } from "./owner.ts";
+import { listEvents, machineTargets } from "./monitoring.ts";
+import { searchJournal, unitJournal, unitStatus } from "./owner.ts";
 import { placeUnit } from "./place.ts";
 import { serviceHandler } from "./services.ts";
 import { getState, listStates } from "./states.ts";
@@ -62,6 +64,10 @@ export const ROUTES: readonly Route[] = [
   { path: "/units/:name/why", methods: { GET: ["status", whyUnit] }, refusal: only("GET") },
   { path: "/units/:name/status", methods: { GET: ["status", unitStatus] }, refusal: only("GET") },
   { path: "/units/:name/journal", methods: { GET: ["logs", unitJournal] }, refusal: only("GET") },
+  { path: "/units/:name/exec", methods: { POST: ["machine-write", execInUnit] }, refusal: only("POST") },
+  { path: "/journal", methods: { GET: ["logs", searchJournal] }, refusal: only("GET") },
+  { path: "/events", methods: { GET: ["status", listEvents] }, refusal: only("GET") },
+  { path: "/prometheus/machines", methods: { GET: ["status", machineTargets] }, refusal: only("GET") },
   { path: "/state", methods: { GET: ["status", listStates] }, refusal: only("GET") },
   { path: "/state/:name", methods: { GET: ["status", getState] }, refusal: only("GET") },
   ofServices("/services", { GET: ["status", "listServices"], POST: ["unit-write", "deploy"] }),
@@ -70,6 +76,10 @@ export const ROUTES: readonly Route[] = [
   ofServices("/services/:name/rollback", { POST: ["unit-run", "rollback"] }),
   ofServices("/services/:name/restart", { POST: ["unit-run", "restart"] }),
   ofServices("/services/:name/failure-log", { GET: ["logs", "failureLog"] }),
+  ofServices("/services/:name/runs", { POST: ["unit-run", "startRun"] }),
+  ofServices("/services/:name/local-run", { GET: ["status", "localRun"] }),
+  ofServices("/traffic", { GET: ["status", "traffic"] }),
+  ofServices("/prometheus", { GET: ["status", "replicaTargets"] }),
   ofServices("/secrets", { GET: ["status", "listSecrets"] }),
   ofServices("/secrets/:name", { PUT: ["unit-write", "setSecret"], DELETE: ["unit-write", "removeSecret"] }),
   ofServices("/cluster-key", { PUT: ["unit-write", "importKey"] }),

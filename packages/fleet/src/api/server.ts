@@ -3,6 +3,7 @@ import { StoreUnavailableError } from "@keelson/coordination";
 import { formatErrorChain, VERSION } from "@keelson/types";
 import { METRICS_CONTENT_TYPE } from "@keelson/types/metrics";
 import { UnitManagerUnavailableError } from "@keelson/unit";
+import { clusterMetrics } from "../cluster-metrics.ts";
 import { ApiError, ContentionError } from "../errors.ts";
 import { ALL_RIGHTS, demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
@@ -12,6 +13,9 @@ import { ApiSockets } from "./sockets.ts";
 
 /** fleet's error while a machine is not in the cluster. */
 const NO_STORE = "fleet server unable to communicate with etcd";
+
+/** Time for the body of a request. */
+const BODY_MS = 300_000;
 
 /** fleet's HTTP API v1 with the additions that README.md lists. */
 export class ApiServer implements AsyncDisposable {
@@ -45,6 +49,8 @@ export class ApiServer implements AsyncDisposable {
   async #serve(raw: IncomingMessage, response: ServerResponse): Promise<void> {
     const gone = new AbortController();
     response.on("close", () => gone.abort()).on("error", () => gone.abort());
+    // The input of a command lasts as long as its output, so the limit holds only until the response begins.
+    using _ = this.#context.clock.after(BODY_MS, () => raw.complete || response.headersSent || raw.destroy());
     response.setHeader("Server", `fleetd/${VERSION}`);
     try {
       const url = new URL(raw.url ?? "/", "http://fleet");
@@ -69,7 +75,17 @@ export class ApiServer implements AsyncDisposable {
     const problem = this.#context.problem();
     if (path === "/metrics") {
       response.writeHead(200, { "Content-Type": METRICS_CONTENT_TYPE });
-      response.end(this.#context.metrics.render());
+      const {
+        metrics,
+        registry: { view },
+        machineId,
+        services,
+      } = this.#context;
+      // Only from servers, so that the series do not multiply with the machines, and not from one whose view may be outdated.
+      const hasCluster = problem === undefined && view.engines().includes(machineId);
+      response.end(
+        metrics.render() + (hasCluster ? clusterMetrics(view) : "") + (services?.()?.opened?.metrics(hasCluster) ?? ""),
+      );
     } else if (path === "/livez") sendJson(response, 200, { health: "true" });
     else if (path === "/health" || path === "/readyz") {
       const reason = problem ?? (this.#context.registry.revision === 0 ? "the registry has not been read yet" : "");

@@ -10,9 +10,10 @@ export function serviceHandler(call: ServiceCall) {
     // Commands for units ask these, too, which must not load the code of services.
     if (!context.registry.view.hasServices) {
       if (call === "listServices") return sendJson(request.response, 200, { services: [] });
-      if (call === "getService") throw new ApiError(404, `service ${name} does not exist`);
+      if (call === "replicaTargets") return sendJson(request.response, 200, []);
+      if (call === "getService" || call === "startRun") throw new ApiError(404, `service ${name} does not exist`);
     }
-    const machineId = call === "failureLog" ? request.query.get("machineID") : null;
+    const machineId = ["failureLog", "localRun", "traffic"].includes(call) ? request.query.get("machineID") : null;
     if (machineId !== null && machineId !== context.machineId) return await forward(context, request, machineId);
     const services = await context.services?.()?.open();
     if (services === undefined) throw new ApiError(501, "this fleetd does not run services");

@@ -43,7 +43,7 @@ export class ApiSockets implements AsyncDisposable {
   }
 
   async #bind(group: readonly ListenAddress[]): Promise<AddressInfo | undefined> {
-    const http = createHttpServer(this.#serve);
+    const http = createHttpServer({ requestTimeout: 0, headersTimeout: 60_000 }, this.#serve);
     const front = this.#frontOf(group, http);
     // With TLS, connections that have not proved anything have a limit of their own, and cannot use up this one.
     front.maxConnections = front === http ? CONNECTIONS_MAX : CONNECTIONS_MAX + 2 * UNPROVEN_MAX;

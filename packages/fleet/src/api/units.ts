@@ -117,6 +117,7 @@ export async function putUnit(context: ApiContext, request: ApiRequest, name: st
       checkRequirements(parseRequirements(options, info).requirements);
     });
     refuseReplica(unit?.requirements.service ?? parseRequirements(options, info).requirements.service, name);
+    refuseServiceKeys(options);
     await writer.putUnit(name, options, desiredState);
     sendJson(request.response, 201);
     return;
@@ -152,6 +153,12 @@ function refuseReplica(service: string | undefined, name: string): void {
       409,
       `${name} is a replica of the service ${service}: use fleetctl deploy, scale or destroy ${service}`,
     );
+}
+
+/** Other unknown keys only get a warning, but a unit must not run without these. */
+function refuseServiceKeys(options: readonly UnitOption[]): void {
+  const found = publicOptions(options).find(({ name }) => name === "AtMostOnce" || name === "Schedule");
+  if (found !== undefined) throw new ApiError(400, `${found.name}= needs a service: use fleetctl deploy`);
 }
 
 interface UnitBody {

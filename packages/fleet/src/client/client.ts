@@ -1,18 +1,22 @@
+import { Readable } from "node:stream";
 import { setTimeout } from "node:timers/promises";
 import { parseHostUrl } from "@keelson/host/host-url";
 import { HttpClient, type HttpRequest, type HttpResponse, readBody } from "@keelson/host/http";
 import { linesOf } from "@keelson/host/lines";
 import { TlsClient, type TlsClientOptions } from "@keelson/tls";
 import { isJsonObject, parseJsonObject, parseRetryAfter } from "@keelson/types";
-import type { UnitOption, UnitStatus } from "@keelson/unit";
+import type { JournalEntry, JournalQuery, UnitOption, UnitStatus } from "@keelson/unit";
 import type {
   CordonEntity,
+  ExecInput,
+  ExecOutput,
   MachineEntity,
   UnitEntity,
   UnitStateEntity,
   VolumesEntity,
   WhyEntity,
 } from "../api/entities.ts";
+import type { ClusterEvent } from "../core/events.ts";
 import type { DesiredState } from "../core/model.ts";
 import { ApiError, ConfigError } from "../errors.ts";
 import type { CordonOwner } from "../registry/machine-table.ts";
@@ -23,6 +27,8 @@ export const DEFAULT_ENDPOINT = "unix:///var/run/fleet.sock";
 /** Maximum number of attempts while etcd elects a leader. fleetd's response has the time of the next attempt. */
 const ATTEMPTS_MAX = 3;
 const RETRY_AFTER_MS_MAX = 5_000;
+/** Time for the search in a large journal. */
+const SEARCH_MS = 120_000;
 /** Maximum size of a response. A page of fleetd's lists has 100 units. */
 const BODY_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -143,13 +149,63 @@ export class FleetClient {
     if (options.follow === true) query.set("follow", "1");
     if (options.machineID !== undefined) query.set("machineID", options.machineID);
     const path = `${unitPath(name)}/journal?${query.toString()}`;
+    yield* this.#lines({ path, signal: options.signal });
+  }
+
+  /** Returns entries of one machine's journal, and the time of that machine before the search. */
+  async searchJournal(
+    machineID: string,
+    { units, ...rest }: JournalQuery,
+    signal?: AbortSignal,
+  ): Promise<{ nowMs: number; entries: JournalEntry[] }> {
+    const query = new URLSearchParams(units.map((unit): [string, string] => ["unit", unit]));
+    for (const [key, value] of Object.entries({ ...rest, machineID }))
+      if (value !== undefined) query.set(key, String(value));
+    const response = await this.#send({ path: `journal?${query.toString()}`, signal, bodyIdleMs: SEARCH_MS });
+    const text = await this.#read(response);
+    if (response.status !== 200) throw toError(response, text, this.endpoint);
+    const { error, ...found } = JSON.parse(text);
+    if (error !== undefined) throw new ApiError(error.code, error.message);
+    return found;
+  }
+
+  /** Returns the stored events, the oldest first. With `after` of an earlier answer, only the new ones. */
+  async events(after = 0): Promise<{ events: ClusterEvent[]; after: number }> {
+    return (await this.#json("GET", `events?after=${after}`)) as { events: ClusterEvent[]; after: number };
+  }
+
+  /** Runs a command in a unit, and yields its output and at last its exit code. */
+  async *exec(
+    name: string,
+    input: AsyncIterable<ExecInput>,
+    options: { machineID?: string; signal?: AbortSignal } = {},
+  ): AsyncIterable<ExecOutput> {
+    const body = Readable.from(input)
+      .map((line) => `${JSON.stringify(line)}\n`)
+      .on("error", () => {});
+    const path = `${unitPath(name)}/exec${onMachine(options.machineID)}`;
+    for await (const line of this.#lines({
+      method: "POST",
+      path,
+      body,
+      headers: { "Content-Type": "application/json" },
+      signal: options.signal,
+    })) {
+      const output: ExecOutput = JSON.parse(line);
+      yield output;
+      if (output.exitCode !== undefined) return;
+    }
+    throw this.#lost(undefined);
+  }
+
+  async *#lines(request: Omit<HttpRequest, "url"> & { readonly path: string }): AsyncIterable<string> {
     // A unit may print nothing for hours.
-    const response = await this.#send({ path, signal: options.signal, bodyIdleMs: 0 });
+    const response = await this.#send({ ...request, bodyIdleMs: 0 });
     if (response.status !== 200) throw toError(response, await this.#read(response), this.endpoint);
     try {
       yield* linesOf(response.body);
     } catch (cause) {
-      options.signal?.throwIfAborted();
+      request.signal?.throwIfAborted();
       throw this.#lost(cause);
     } finally {
       response.body.destroy();

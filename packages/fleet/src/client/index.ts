@@ -1,9 +1,19 @@
 // For programs that only talk to fleetd: nothing of the daemon is loaded.
 
 export { VERSION } from "@keelson/types";
-export type { CordonEntity, MachineEntity, UnitEntity, UnitStateEntity, WhyEntity } from "../api/entities.ts";
+export type {
+  CordonEntity,
+  ExecInput,
+  ExecOutput,
+  MachineEntity,
+  UnitEntity,
+  UnitStateEntity,
+  WhyEntity,
+} from "../api/entities.ts";
+export type { ClusterEvent } from "../core/events.ts";
 export { NO_DOCKER_ADVICE } from "../core/missing-unit.ts";
 export type { DesiredState } from "../core/model.ts";
 export { ApiError, ConfigError } from "../errors.ts";
 export { DEFAULT_ENDPOINT, FleetClient, type FleetClientOptions, parseEndpoint } from "./client.ts";
+export { ClusterJournal, formatEntry, JOURNAL_LINES_MAX, plainText } from "./journals.ts";
 export { hashOfUnit, moveUnit, restartUnit } from "./units.ts";

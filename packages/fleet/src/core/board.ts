@@ -77,8 +77,8 @@ export class Board {
     if (lost !== undefined) return `required peer Unit(${lost}) is not scheduled locally`;
     const enemy = this.conflictOn(job.name, slot);
     if (enemy !== undefined) return `found conflict with locally-scheduled Unit(${enemy})`;
-    const port = portRefusal(job, slot, this.relations);
-    if (port !== undefined) return port;
+    const lack = portRefusal(job, slot, this.relations) ?? slot.lacks(job.requirements.reserve);
+    if (lack !== undefined) return lack;
     const foe = this.#enemyAmongPeers(job);
     if (foe !== undefined) return `unresolvable requirements: Unit(${job.name}) conflicts with its peer Unit(${foe})`;
     const replacer = this.replacerOn(job.name, slot);
@@ -94,6 +94,7 @@ export class Board {
    * can take all.
    */
   refusedAt(group: Group, slot: Slot): number {
+    if (slot.lacks(group.reserve) !== undefined) return 0;
     const isNear = (peer: UnitName) => slot.has(peer) || group.names.has(peer);
     return group.jobs.findIndex(
       (job) =>
@@ -111,6 +112,7 @@ export class Board {
       this.machineRefusal(job, slot) !== undefined ||
       this.homeRefusal(job, slot) !== undefined ||
       portRefusal(job, slot, this.relations) !== undefined ||
+      slot.lacks(job.requirements.reserve) !== undefined ||
       slot.conflicts.hasOneAgainst(job.name) ||
       slot.conflicts.hasTargetOf(job.name) ||
       slot.replaces.hasOneAgainst(job.name)

@@ -74,6 +74,10 @@ export function isMovableReplica(requirements: Requirements): boolean {
   return requirements.service !== undefined && isMovable(requirements);
 }
 
+/** The deployment controller evicts a replica once a surge replica is ready, and lets the run of a job end. */
+const isLeftToController = ({ requirements }: Job): boolean =>
+  requirements.isRun === true || isMovableReplica(requirements);
+
 /** Takes units off machines that are being drained, as far as their budgets allow. Global units stay. */
 export function dropDrained(board: Board, evictions: Map<UnitName, Cause>): void {
   const { singles } = board.relations;
@@ -82,10 +86,9 @@ export function dropDrained(board: Board, evictions: Map<UnitName, Cause>): void
   const budgets = new Budgets(singles.values(), (job) => isAvailable(job) && board.slotOf(job.name) !== undefined);
   for (const { machine, units } of slots) {
     const here = [...units].flatMap((name) => singles.get(name) ?? []);
-    const hasReplicas = here.some(({ requirements }) => isMovableReplica(requirements));
+    const hasReplicas = here.some(isLeftToController);
     for (const group of groupsOf(here, board.relations)) {
-      // The deployment controller evicts these, once a surge replica is ready.
-      if (group.some(({ requirements }) => isMovableReplica(requirements))) continue;
+      if (group.some(isLeftToController)) continue;
       // A surge replica may need the database of this machine to become ready.
       if (hasReplicas && group.some(({ requirements }) => !isMovable(requirements))) continue;
       if (budgets.blocker(group) !== undefined) continue;

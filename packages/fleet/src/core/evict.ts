@@ -1,5 +1,6 @@
 import type { UnitName } from "@keelson/types";
 import type { Board } from "./board.ts";
+import { reservedBy, shortage } from "./capacity.ts";
 import { cascade } from "./cascade.ts";
 import { dropDrained } from "./drain.ts";
 import { byAge, type Cause, type ClusterView, type Job } from "./model.ts";
@@ -31,6 +32,7 @@ export function* keepOrEvict(view: ClusterView, board: Board): Steps<Evictions> 
   yield;
   yield* dropEnemies(stay, board, evictions);
   dropReplaced(board, evictions);
+  dropExcess(board, evictions);
   dropDrained(board, evictions);
   yield* board.settleGlobals();
   dropOrphans(stay, board, evictions);
@@ -87,6 +89,22 @@ function dropReplaced(board: Board, evictions: Evictions): void {
   for (const [name, slot, replacer] of replaced) {
     board.remove(name);
     evictions.set(name, unable(slot, `found replace with locally-scheduled Unit(${replacer})`));
+  }
+}
+
+/** Evicts what exceeds a machine's capacity, after a unit has grown or the machine has shrunk. The unit that changed last leaves first. */
+function dropExcess(board: Board, evictions: Evictions): void {
+  for (const slot of board.slots.values()) {
+    if (shortage(slot.reserved, reservedBy([]), slot.machine.capacity) === undefined) continue;
+    const jobs = [...slot.units].flatMap((name) => board.relations.singles.get(name) ?? []);
+    for (const { name } of jobs) board.remove(name);
+    for (const { name, requirements } of jobs.sort(
+      (a, b) => (a.changedAt ?? a.order) - (b.changedAt ?? b.order) || byAge(a, b),
+    )) {
+      const lack = slot.lacks(requirements.reserve);
+      if (lack === undefined) board.place(name, slot);
+      else evictions.set(name, unable(slot, lack));
+    }
   }
 }
 

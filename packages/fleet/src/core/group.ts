@@ -1,4 +1,6 @@
 import type { UnitName } from "@keelson/types";
+import type { Resources } from "@keelson/unit";
+import { reservedBy } from "./capacity.ts";
 import type { Job } from "./model.ts";
 import type { Relations } from "./relations.ts";
 
@@ -8,6 +10,7 @@ export class Group {
   readonly names: ReadonlySet<UnitName>;
   /** False when two of them exclude each other, so that no machine takes the group. */
   readonly isPeaceful: boolean;
+  readonly reserve: Resources;
   readonly #relations: Relations;
   #needed: ReadonlySet<UnitName> | undefined;
 
@@ -15,6 +18,7 @@ export class Group {
     this.jobs = jobs;
     this.names = new Set(jobs.map((job) => job.name));
     this.#relations = relations;
+    this.reserve = reservedBy(jobs);
     this.isPeaceful = jobs.length < 2 || !hasEnemies(this.names, relations);
   }
 

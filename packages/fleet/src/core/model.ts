@@ -1,5 +1,5 @@
 import type { MachineId, UnitName } from "@keelson/types";
-import type { Requirements } from "@keelson/unit";
+import type { Requirements, Resources } from "@keelson/unit";
 
 /** State that the operator wants for a unit. Source: fleet Documentation/states.md. */
 export type DesiredState = "inactive" | "loaded" | "launched";
@@ -20,6 +20,8 @@ export interface Job {
   readonly isUp?: boolean;
   /** Whether it is up but fails its health checks, so that it does not count for a budget. */
   readonly isUnhealthy?: boolean;
+  /** Revision of the last change of its file or machine. Of units that exceed a machine's capacity the last one leaves. Default: `order`. */
+  readonly changedAt?: number;
 }
 
 /** `cordon`: the machine gets no further units. `drain`: its units also leave. */
@@ -33,6 +35,8 @@ export interface Machine {
   readonly id: MachineId;
   readonly metadata: Readonly<Record<string, string>>;
   readonly cordon?: Cordon;
+  /** What units can reserve. Without it, the machine takes no unit that reserves something. */
+  readonly capacity?: Resources;
 }
 
 /** The machine that has the local volumes of a unit. It outlives the unit. */

@@ -4,6 +4,7 @@ import { cascade } from "./cascade.ts";
 import { Group } from "./group.ts";
 import { byAge, type Cause, type Job } from "./model.ts";
 import type { Slot } from "./slot.ts";
+import { spreadScore } from "./spread.ts";
 import type { Steps } from "./steps.ts";
 
 /** Number of comparisons of a unit with a machine after which the placer yields. */
@@ -11,7 +12,7 @@ const STEP_COMPARISONS = 256;
 
 /**
  * Finds a machine for every unit that has none, oldest units first. Of the machines that fit it takes the one with
- * the fewest replicas of the unit's service, then the fewest units, then the one with the first id. Units that are tied by MachineOf= are placed together if one
+ * the best `spreadScore`, then the fewest units, then the one with the first id. Units that are tied by MachineOf= are placed together if one
  * machine takes them all; otherwise each is placed with the peers that it needs, the unit with the most peers first.
  */
 export class Placer {
@@ -116,14 +117,17 @@ export class Placer {
 
   *#placeTogether(jobs: readonly Job[], slots: readonly Slot[]): Steps<boolean> {
     const group = new Group(jobs, this.#board.relations);
-    const service = jobs.find(({ requirements }) => requirements.service !== undefined)?.requirements.service;
+    const score = spreadScore(
+      this.#board,
+      jobs.find(({ requirements }) => requirements.service !== undefined)?.requirements,
+    );
     let best: Slot | undefined;
+    let bestScore = 0;
     for (const slot of group.isPeaceful ? slots : []) {
       // Machines are sorted by id, so only a smaller load is better.
-      if (best !== undefined && (slot.replicasOf(service) - best.replicasOf(service) || slot.load - best.load) >= 0)
-        continue;
+      if (best !== undefined && (score(slot) - bestScore || slot.load - best.load) >= 0) continue;
       const refusedAt = this.#board.refusedAt(group, slot);
-      if (refusedAt === -1) best = slot;
+      if (refusedAt === -1) [best, bestScore] = [slot, score(slot)];
       if (this.#isStepDone(refusedAt === -1 ? jobs.length : refusedAt + 1)) yield jobs[0]?.name;
     }
     if (best === undefined) return false;

@@ -6,7 +6,7 @@ import { globalsOn, reconcile } from "./reconcile.ts";
 import { apply } from "./testing/fixtures.ts";
 import { oracle } from "./testing/oracle.ts";
 
-const RUNS = Number(process.env["FLEET_RUNS"] ?? 1_200);
+const RUNS = Number(process.env["FLEET_RUNS"] ?? 2_400);
 const NAMES = Array.from({ length: 9 }, (_, i) => `u${i}.service`);
 const IDS = ["a", "b", "c", "d", "gone"];
 
@@ -36,7 +36,7 @@ const requirements = fc
     global,
   }));
 
-const view: fc.Arbitrary<ClusterView> = fc.record({
+const unreserved: fc.Arbitrary<ClusterView> = fc.record({
   jobs: fc
     .tuple(fc.subarray(NAMES), fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 9, maxLength: 9 }))
     .chain(([names, orders]) =>
@@ -71,6 +71,50 @@ const view: fc.Arbitrary<ClusterView> = fc.record({
       fc.tuple(...ids.map((id) => fc.constantFrom("1", "2", "3").map((rack): Machine => ({ id, metadata: { rack } })))),
     ),
   isSettled: fc.integer({ min: 0, max: 9 }).map((n) => n !== 0),
+});
+
+const resources = (max: number) => fc.record({ memoryBytes: fc.nat(max), cpuMillis: fc.nat(max) });
+const replica = fc.record({
+  reserve: rarely(resources(4)),
+  service: rarely(fc.constantFrom("web", "db")),
+  spread: rarely(fc.constant("rack")),
+  keepsRules: fc.nat(3).map((n) => n === 0),
+});
+const NO_RULES = { machineOf: [], conflicts: [], replaces: [], machineMetadata: new Map(), global: false };
+
+/** Most units lose their other rules, which would leave the machines nearly empty. */
+const reserved = fc
+  .tuple(
+    unreserved,
+    fc.array(replica, { minLength: 9, maxLength: 9 }),
+    fc.array(rarely(resources(9)), { minLength: 4, maxLength: 4 }),
+  )
+  .map(
+    ([v, replicas, capacities]): ClusterView => ({
+      ...v,
+      machines: v.machines.map((m, i) => ({ ...m, capacity: capacities[i] })),
+      jobs: v.jobs.map((one, i) => {
+        const { keepsRules, ...more } = replicas[i] ?? {};
+        return one.requirements.global
+          ? one
+          : { ...one, requirements: { ...(keepsRules === true ? one.requirements : NO_RULES), ...more } };
+      }),
+    }),
+  );
+const view = fc.oneof(unreserved, reserved);
+
+it(`reserves no machine beyond its capacity (${RUNS} random clusters)`, () => {
+  fc.assert(
+    fc.property(reserved, (v) => {
+      const { jobs } = apply(v, reconcile(v));
+      for (const { id, capacity } of v.machines) {
+        const here = jobs.filter(({ target }) => target === id).flatMap((one) => one.requirements.reserve ?? []);
+        for (const kind of ["memoryBytes", "cpuMillis"] as const)
+          expect(here.reduce((sum, one) => sum + one[kind], 0)).toBeLessThanOrEqual(capacity?.[kind] ?? 0);
+      }
+    }),
+    { numRuns: RUNS },
+  );
 });
 
 const targets = (v: ClusterView) =>

@@ -1,4 +1,6 @@
 import type { UnitName } from "@keelson/types";
+import type { Resources } from "@keelson/unit";
+import { shortage } from "./capacity.ts";
 import { Presence } from "./links.ts";
 import type { Job, Machine } from "./model.ts";
 import type { Relations } from "./relations.ts";
@@ -14,6 +16,7 @@ export class Slot {
   readonly replaces: Presence;
   /** The ordinary units here that occupy ports. */
   readonly portUsers = new Set<Job>();
+  readonly reserved = { memoryBytes: 0, cpuMillis: 0 };
   readonly #replicas = new Map<string, number>();
   readonly #jobs: Relations["singles"];
 
@@ -52,10 +55,17 @@ export class Slot {
     return service === undefined ? 0 : (this.#replicas.get(service) ?? 0);
   }
 
+  /** Returns what the machine lacks for a further reservation. */
+  lacks(needed: Resources | undefined): string | undefined {
+    return shortage(needed, this.reserved, this.machine.capacity);
+  }
+
   #count(name: UnitName, change: 1 | -1): void {
     const job = this.#jobs.get(name);
     if (job === undefined) return;
-    const { service, ports } = job.requirements;
+    const { service, ports, reserve } = job.requirements;
+    this.reserved.memoryBytes += change * (reserve?.memoryBytes ?? 0);
+    this.reserved.cpuMillis += change * (reserve?.cpuMillis ?? 0);
     if (service !== undefined && name !== `${service}@0.service`)
       this.#replicas.set(service, this.replicasOf(service) + change);
     if (change === -1) this.portUsers.delete(job);

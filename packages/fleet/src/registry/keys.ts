@@ -6,6 +6,9 @@ export const DEFAULT_KEY_PREFIX = "/_coreos.com/fleet/";
 /** Stands for the unit in the key `states/<n>/<machine>` of a machine's proxy. It is no unit name, and earlier releases ignore the value. */
 export const PROXY_STATE = "proxy";
 
+/** Precedes the unit in the key `states/<n>/<machine>` of a machine's hold on a replica with `AtMostOnce=`. Workers may write only such keys. */
+export const HOLD_PREFIX = "hold=";
+
 /** The names of fleet's keys below a prefix; README.md lists them. Source: fleet's package `registry`. */
 export class Keys {
   /** Always ends in `/`. */
@@ -57,6 +60,11 @@ export class Keys {
 
   machineCordon(id: MachineId, owner: string): string {
     return `${this.prefix}machines/${id}/cordon/${owner}`;
+  }
+
+  /** Returns a key below the data prefix, which has what is too large for the memory of every fleetd. */
+  data(path: string): string {
+    return `${this.prefix.slice(0, -1)}-data/${path}`;
   }
 
   get engineElection(): string {

@@ -1,5 +1,5 @@
 import { isJsonObject, type MachineId, parseJsonObject, type Revision, type UnitName } from "@keelson/types";
-import type { Requirements, UnitOption } from "@keelson/unit";
+import type { Requirements, Resources, UnitOption } from "@keelson/unit";
 import type { DesiredState, Pin } from "../core/model.ts";
 
 /** A unit with the contents of its keys. */
@@ -43,6 +43,8 @@ export interface MachineRecord {
   readonly apiUrl?: string;
   /** Host name, for people. Missing in records of 0.1.0. */
   readonly name?: string;
+  /** What units can reserve. Missing in records of earlier releases. */
+  readonly capacity?: Resources;
 }
 
 const HEALTHS = ["starting", "healthy", "unhealthy", "draining"] as const;
@@ -57,6 +59,10 @@ export interface HealthReport {
   readonly healthReason?: string;
   /** How a replica exited last. Cleared once it has been ready for a while. */
   readonly lastExit?: string;
+  /** Its status, as a shell reports it. Undefined for 0. */
+  readonly exitCode?: number;
+  /** The port of a replica with `Port=auto`. */
+  readonly autoPort?: number;
 }
 
 /** Returns the revision of the last change of a unit's file or machine. */
@@ -129,6 +135,7 @@ export function formatMachine(machine: MachineRecord): string {
     Instance: machine.instance,
     ...(machine.apiUrl === undefined ? {} : { ApiUrl: machine.apiUrl }),
     ...(machine.name === undefined ? {} : { Name: machine.name }),
+    Capacity: machine.capacity,
   });
 }
 
@@ -137,6 +144,7 @@ export function parseMachine(text: string): MachineRecord | undefined {
   if (json === undefined || typeof json["ID"] !== "string") return undefined;
   const metadata = isJsonObject(json["Metadata"]) ? json["Metadata"] : {};
   const { ApiUrl: apiUrl, Name: name } = json;
+  const { memoryBytes, cpuMillis } = isJsonObject(json["Capacity"]) ? json["Capacity"] : {};
   return {
     id: json["ID"],
     publicIp: textOf(json["PublicIP"]),
@@ -145,6 +153,9 @@ export function parseMachine(text: string): MachineRecord | undefined {
     instance: textOf(json["Instance"]),
     ...(typeof apiUrl === "string" ? { apiUrl } : {}),
     ...(typeof name === "string" ? { name } : {}),
+    ...(typeof memoryBytes === "number" && typeof cpuMillis === "number"
+      ? { capacity: { memoryBytes, cpuMillis } }
+      : {}),
   };
 }
 
@@ -161,6 +172,8 @@ export function formatState(state: StateRecord): string {
     health: state.health,
     healthReason: state.healthReason,
     lastExit: state.lastExit,
+    exitCode: state.exitCode,
+    autoPort: state.autoPort,
     observedRevision: state.observedRevision,
   });
 }
@@ -181,6 +194,8 @@ export function parseState(text: string): StateRecord | undefined {
     health: HEALTHS.find((health) => health === json["health"]),
     healthReason: textOf(json["healthReason"]) || undefined,
     lastExit: textOf(json["lastExit"]) || undefined,
+    exitCode: Number(json["exitCode"]) || undefined,
+    autoPort: Number(json["autoPort"]) || undefined,
     observedRevision: Number(json["observedRevision"]) || undefined,
   };
 }

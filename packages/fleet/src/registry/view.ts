@@ -4,9 +4,10 @@ import { parseJsonObject } from "@keelson/types";
 import { isUnitName, parseRequirements, parseUnitName } from "@keelson/unit";
 import type { ClusterView, Job, Machine, Pin } from "../core/model.ts";
 import type { Keys } from "./keys.ts";
-import { PROXY_STATE } from "./keys.ts";
+import { HOLD_PREFIX, PROXY_STATE } from "./keys.ts";
 import { type Cordons, type MachineEntry, MachineTable } from "./machine-table.ts";
 import {
+  lastChangeOf,
   type MachineRecord,
   parseDesired,
   parseJobObject,
@@ -43,6 +44,8 @@ export class RegistryView {
   readonly #pinRevisions = new Map<UnitName, Revision>();
   readonly #serviceEntries = new Map<string, Map<string, Entry>>();
   readonly #engines = new Map<string, MachineId>();
+  /** Of the machines that have left while this view existed. */
+  readonly #names = new Map<MachineId, string>();
   readonly #unitNames = new SortedKeys();
 
   constructor(keys: Keys) {
@@ -133,6 +136,11 @@ export class RegistryView {
     return this.#machines.get(id);
   }
 
+  /** Returns the name of a machine, for people. */
+  nameOf(id: MachineId): string {
+    return this.machine(id)?.record.name || this.#names.get(id) || id.slice(0, 8);
+  }
+
   /** Returns all machines, sorted by id. */
   machines(): MachineEntry[] {
     return [...this.machinesAfter("")];
@@ -220,10 +228,10 @@ export class RegistryView {
     return { ...jobOf(unit), isUp: true, isUnhealthy };
   }
 
-  #machineOf({ id, metadata }: MachineRecord): Machine {
+  #machineOf({ id, metadata, capacity }: MachineRecord): Machine {
     const cordons = Object.values(this.cordonsOf(id));
     const cordon = cordons.includes("drain") ? "drain" : cordons[0];
-    return { id, metadata: this.metadata(id, metadata), cordon };
+    return { id, metadata: this.metadata(id, metadata), cordon, capacity };
   }
 
   clear(): void {
@@ -239,12 +247,10 @@ export class RegistryView {
     if (kind === "job" && leaf !== undefined) return this.#applyJob(name, leaf, entry);
     if (kind === "unit" && leaf === undefined) return this.#applyBlob(name, entry);
     if (kind === "pins" && leaf === undefined) return this.#applyPin(name, entry);
-    if ((kind === "services" || (kind === "states" && name === PROXY_STATE)) && leaf !== undefined) {
-      const entries = this.#serviceEntries.getOrInsertComputed(name, () => new Map());
-      if (entry === undefined) entries.delete(leaf);
-      else entries.set(leaf, entry);
-      return "states";
-    }
+    if ((kind === "services" || (kind === "states" && name === PROXY_STATE)) && leaf !== undefined)
+      return this.#applyService(name, leaf, entry);
+    if (kind === "states" && name.startsWith(HOLD_PREFIX))
+      return this.#applyService("hold", `${name.slice(HOLD_PREFIX.length)}/${leaf}`, entry);
     if (key.startsWith(this.#keys.engineElection)) {
       if (entry === undefined) this.#engines.delete(key);
       else this.#engines.set(key, String(parseJsonObject(entry.value)?.["MachineID"]));
@@ -256,6 +262,7 @@ export class RegistryView {
       return "states";
     }
     if (kind !== "machines") return undefined;
+    if (leaf === "object" && entry === undefined) this.#names.set(name, this.nameOf(name));
     if (leaf === "object") this.#machines.set(name, entry);
     else if (leaf === "cordon" && more !== undefined) this.#machines.setCordon(name, more, entry?.value);
     else if (leaf === "metadata" && more !== undefined) {
@@ -276,6 +283,13 @@ export class RegistryView {
     }
     this.#assemble(name);
     return field === "why" ? "states" : "schedule";
+  }
+
+  #applyService(kind: string, name: string, entry: Entry | undefined): Topic {
+    const entries = this.#serviceEntries.getOrInsertComputed(kind, () => new Map());
+    if (entry === undefined) entries.delete(name);
+    else entries.set(name, entry);
+    return "states";
   }
 
   #applyPin(name: UnitName, entry: Entry | undefined): Topic {
@@ -330,6 +344,14 @@ export class RegistryView {
 }
 
 /** Converts a unit to the scheduler's input. */
-export function jobOf({ name, createRevision, desired, requirements, target }: UnitRecord): Job {
-  return { name, order: createRevision, desired, requirements, ...(target === undefined ? {} : { target }) };
+export function jobOf(unit: UnitRecord): Job {
+  const { name, createRevision, desired, requirements, target } = unit;
+  return {
+    name,
+    order: createRevision,
+    changedAt: lastChangeOf(unit),
+    desired,
+    requirements,
+    ...(target === undefined ? {} : { target }),
+  };
 }

@@ -112,7 +112,12 @@ export class SimMachine {
     const store = new MemoryStore(etcd, { latencyMs });
     const registry = new Registry({ store, clock, random, logger });
     const { id, manager } = this;
-    const machine = { id, publicIp: `10.0.0.${this.#fleet.machines.length + 1}`, metadata };
+    const machine = {
+      id,
+      publicIp: `10.0.0.${this.#fleet.machines.length + 1}`,
+      metadata,
+      capacity: { memoryBytes: 2 ** 32, cpuMillis: 4_000 },
+    };
     const { openServices, hasEngine = true } = this.#options;
     const context = {
       registry,

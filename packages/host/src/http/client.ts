@@ -1,5 +1,6 @@
 import { type ClientRequest, type IncomingHttpHeaders, type IncomingMessage, request as requestPlain } from "node:http";
 import type * as Https from "node:https";
+import type { Readable } from "node:stream";
 import { Agents, type DialOptions, type HttpClientOptions } from "./agents.ts";
 import { HttpError } from "./errors.ts";
 
@@ -11,7 +12,8 @@ export interface HttpRequest {
   /** Default GET. */
   readonly method?: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string | undefined;
+  /** A stream is sent while the response arrives, and only with POST. */
+  readonly body?: string | Readable | undefined;
   /** Whether the server's certificate must be valid. Default true. */
   readonly verifyTls?: boolean;
   /** The same as `idleMs` of the client, for the body only. 0 lets a server pause for any time, as in a log that is followed. */
@@ -97,7 +99,8 @@ export class HttpClient implements Disposable {
           resolve(this.send(request));
         else reject(new HttpError("unreachable", `${method} ${origin} failed`, { cause }));
       });
-      sent.end(body);
+      if (typeof body === "object") body.pipe(sent.on("error", () => {}));
+      else sent.end(body);
     });
   }
 

@@ -1,7 +1,10 @@
-import { closeSync, existsSync, fstatSync, openSync, readFileSync, renameSync, writeSync } from "node:fs";
+import { closeSync, existsSync, fstatSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from "node:fs";
+import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { parseJsonObject } from "@keelson/types";
+import { globMatches, type JournalEntry, type JournalQuery } from "@keelson/unit";
+import { fileStem } from "./file-stem.ts";
 
 /** A journal file is rotated at this size; one old file is kept, so a unit's journal takes at most twice as much. */
 export const JOURNAL_FILE_BYTES_MAX = 1024 * 1024;
@@ -86,15 +89,7 @@ export class JournalFile {
 
   /** Returns the stored lines, oldest first. Invalid lines are skipped. */
   read(): JournalLine[] {
-    const lines: JournalLine[] = [];
-    for (const path of [`${this.#path}.1`, this.#path]) {
-      if (!existsSync(path)) continue;
-      for (const text of readFileSync(path, "utf8").split("\n")) {
-        const line = text === "" ? undefined : parseLine(text);
-        if (line !== undefined) lines.push(line);
-      }
-    }
-    return lines;
+    return readLines(this.#path);
   }
 
   /** Whether someone listens. */
@@ -125,6 +120,41 @@ export class JournalFile {
       // Keep writing to the old file rather than to none.
     }
   }
+}
+
+/** Searches the journals in a directory. See `UnitManager.search`. */
+export function searchJournals(
+  directory: string,
+  hostname: string,
+  { units, lines, sinceMs = 0, grep = "" }: JournalQuery,
+): JournalEntry[] {
+  const pattern = new RegExp(grep, /[A-Z]/.test(grep) ? "" : "i");
+  const entries = readdirSync(directory).flatMap((file) => {
+    const stem = /^(.*)\.log$/.exec(file)?.[1] ?? "";
+    if (!units.some((unit) => fileStem(unit) === stem || globMatches(unit, stem))) return [];
+    return readLines(join(directory, file))
+      .filter(({ time, text }) => time >= sinceMs && pattern.test(text))
+      .map(({ time, ident, pid, stream, text }) => ({
+        atMs: time,
+        unit: stem,
+        source: `${hostname} ${ident}[${pid}]`,
+        isManager: stream === "manager",
+        text,
+      }));
+  });
+  return entries.sort((a, b) => a.atMs - b.atMs).slice(Math.max(0, entries.length - lines));
+}
+
+function readLines(newest: string): JournalLine[] {
+  const lines: JournalLine[] = [];
+  for (const path of [`${newest}.1`, newest]) {
+    if (!existsSync(path)) continue;
+    for (const text of readFileSync(path, "utf8").split("\n")) {
+      const line = text === "" ? undefined : parseLine(text);
+      if (line !== undefined) lines.push(line);
+    }
+  }
+  return lines;
 }
 
 function parseLine(text: string): JournalLine | undefined {

@@ -7,7 +7,9 @@ import {
   isTemplate,
   type JobOptions,
   type JobResult,
+  type JournalEntry,
   type JournalOptions,
+  type JournalQuery,
   parseUnit,
   parseUnitName,
   type SpecifierHost,
@@ -23,7 +25,7 @@ import { BadSettingError, parseService, type ServiceConfig } from "../core/servi
 import { unsupportedSettings } from "../core/supported.ts";
 import { fileStem } from "./file-stem.ts";
 import { dropInvalid } from "./invalid-settings.ts";
-import { formatJournalLine, JournalFile, type JournalLine } from "./journal-file.ts";
+import { formatJournalLine, JournalFile, type JournalLine, searchJournals } from "./journal-file.ts";
 import { killLeftovers, makeDirectories } from "./leftovers.ts";
 import { lockDirectory } from "./lock.ts";
 import { installNotifyShim } from "./notify.ts";
@@ -202,6 +204,10 @@ export class EmbeddedUnitManager implements UnitManager {
   subscribe(fn: (status: UnitStatus) => void): Disposable {
     this.#subscribers.add(fn);
     return { [Symbol.dispose]: () => void this.#subscribers.delete(fn) };
+  }
+
+  async search(query: JournalQuery): Promise<JournalEntry[]> {
+    return searchJournals(join(this.#directory, "journal"), this.#hostname, query);
   }
 
   async *journal(name: string, options: JournalOptions): AsyncIterable<string> {

@@ -5,7 +5,9 @@ import { type Logger, parseJsonObject, silentLogger } from "@keelson/types";
 import {
   type JobOptions,
   type JobResult,
+  type JournalEntry,
   type JournalOptions,
+  type JournalQuery,
   type UnitFile,
   type UnitManager,
   UnitManagerUnavailableError,
@@ -93,6 +95,10 @@ class SocketUnitManager implements UnitManager {
     this.#subscribers.add(fn);
     void this.#keepConnected();
     return { [Symbol.dispose]: () => void this.#subscribers.delete(fn) };
+  }
+
+  async search(query: JournalQuery, signal?: AbortSignal): Promise<JournalEntry[]> {
+    return (await this.#call({ method: "search", ...query }, signal)) as JournalEntry[];
   }
 
   async *journal(name: string, options: JournalOptions): AsyncIterable<string> {

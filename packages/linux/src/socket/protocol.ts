@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
 import { CoreError, type ErrorDetails, formatErrorChain, isJsonObject, parseJsonObject } from "@keelson/types";
 import {
+  type JournalQuery,
   RequirementsError,
   UnitManagerError,
   UnitManagerUnavailableError,
@@ -20,6 +21,7 @@ export type Request =
   | { readonly id: number; readonly method: "unload"; readonly names: readonly string[] }
   | { readonly id: number; readonly method: "start" | "stop" | "content" | "status"; readonly name: string }
   | { readonly id: number; readonly method: "list" | "subscribe" | "cancel" }
+  | ({ readonly id: number; readonly method: "search" } & JournalQuery)
   | {
       readonly id: number;
       readonly method: "journal";
@@ -85,7 +87,7 @@ export function parseRequest(text: string): Request | undefined {
   const value = parseJsonObject(text);
   if (value === undefined || typeof value["id"] !== "number") return undefined;
   const id = value["id"];
-  const { name, names, units, lines, follow } = value;
+  const { name, names, units, lines, follow, sinceMs, grep } = value;
   switch (value["method"]) {
     case "load":
       if (!Array.isArray(units) || !units.every(isUnitFile)) return undefined;
@@ -102,6 +104,16 @@ export function parseRequest(text: string): Request | undefined {
     case "subscribe":
     case "cancel":
       return { id, method: value["method"] };
+    case "search":
+      if (!Array.isArray(units) || typeof lines !== "number") return undefined;
+      return {
+        id,
+        method: "search",
+        units: units.map(String),
+        lines,
+        sinceMs: Number(sinceMs ?? 0),
+        grep: typeof grep === "string" ? grep : undefined,
+      };
     case "journal":
       if (typeof name !== "string" || typeof lines !== "number") return undefined;
       return { id, method: "journal", name, lines, follow: follow === true };

@@ -116,6 +116,8 @@ class ClientSession {
       case "subscribe":
         this.#subscription ??= this.#manager.subscribe((status) => this.#send({ status }));
         return undefined;
+      case "search":
+        return (await this.#manager.search?.(request, signal)) ?? [];
       case "journal":
         return await this.#journal(request, signal);
       case "cancel":

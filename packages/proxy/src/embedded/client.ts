@@ -1,6 +1,6 @@
 import { requestText } from "@keelson/host/http";
 import type { Table } from "../core/table.ts";
-import { type Proxy, ProxyError, type ProxyStatus } from "../port.ts";
+import { type Proxy, ProxyError, type ProxyStatus, type Traffic } from "../port.ts";
 
 /** fleetd's side of an `EmbeddedProxyServer`. */
 export class EmbeddedProxy implements Proxy {
@@ -18,6 +18,10 @@ export class EmbeddedProxy implements Proxy {
     return Number(await this.#call(`/sessions/${service}/${slot}`));
   }
 
+  async traffic(): Promise<ReadonlyMap<string, Traffic>> {
+    return new Map((await this.#call("/traffic")) as [string, Traffic][]);
+  }
+
   /** Returns `%t` of the unit manager in whose process the proxy runs. */
   async runtimeDirectory(): Promise<string> {
     return String(await this.#call("/directory"));
@@ -33,7 +37,7 @@ export class EmbeddedProxy implements Proxy {
             method,
             body,
             timeoutMs: 20_000,
-            bytesMax: 8_192,
+            bytesMax: 1 << 20,
           })
         ).body,
       );

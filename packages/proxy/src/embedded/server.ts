@@ -4,6 +4,7 @@ import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
 import { listenOnSocket } from "@keelson/host/socket";
 import { HOPS_MAX, type ProxiedService, READY_PATH, type Table } from "../core/table.ts";
+import type { Traffic } from "../port.ts";
 import { forward, rotated, type Upstream } from "./balancer.ts";
 
 export { forward, rotated } from "./balancer.ts";
@@ -29,6 +30,7 @@ export class EmbeddedProxyServer implements Disposable {
   /** Requests under way, by `SERVICE/SLOT`. */
   readonly #sessions = new Map<string, number>();
   readonly #turns = new Map<string, number>();
+  readonly #counted = new Map<string, Traffic>();
   #table: Table | undefined;
 
   private constructor(runtimeDirectory: string) {
@@ -48,6 +50,7 @@ export class EmbeddedProxyServer implements Disposable {
 
   async #answer(request: IncomingMessage): Promise<unknown> {
     if (request.url === "/directory") return this.#runtimeDirectory;
+    if (request.url === "/traffic") return [...this.#counted];
     if (request.method === "GET") return this.#sessions.get(request.url?.slice("/sessions/".length) ?? "") ?? 0;
     this.#table = (await json(request)) as Table;
     if (!this.#traffic.listening) await once(this.#traffic.listen(0, "127.0.0.1"), "listening");
@@ -60,6 +63,7 @@ export class EmbeddedProxyServer implements Disposable {
     const service = this.#serviceOf(request);
     if (service === undefined) return void response.writeHead(404).end("no service has this host and path\n");
     const hops = Number(request.headers[HOPS] ?? 0);
+    if (hops === 0) this.#count(service.name, response);
     const client = { "x-forwarded-for": request.socket.remoteAddress ?? "", "x-forwarded-proto": "http" };
     const headers = { ...(hops === 0 ? client : {}), [HOPS]: String(hops + 1), [SERVICE]: service.name };
     const key = `${service.name} ${hops === 0}`;
@@ -72,6 +76,19 @@ export class EmbeddedProxyServer implements Disposable {
       ...(hops === 0 ? [] : rotated(this.#replicas(service), turn)),
       ...(hops <= HOPS_MAX ? rotated(peers, turn) : []),
     ]);
+  }
+
+  #count(service: string, response: ServerResponse): void {
+    const startMs = performance.now();
+    response.once("finish", () => {
+      const tookMs = performance.now() - startMs;
+      const { requests = 0, errors = 0, latencyMs = tookMs } = this.#counted.get(service) ?? {};
+      this.#counted.set(service, {
+        requests: requests + 1,
+        errors: errors + Number(response.statusCode >= 500),
+        latencyMs: 0.9 * latencyMs + 0.1 * tookMs,
+      });
+    });
   }
 
   #replicas({ name, slots }: ProxiedService): Upstream[] {

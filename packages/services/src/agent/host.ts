@@ -18,6 +18,10 @@ export interface Installed extends Address {
 
 /** What the next fleetd needs in order to leave the traffic as it is. A reboot deletes it. */
 export interface AgentState {
+  /** Random, so it changes whenever this state is lost. */
+  readonly bootId: string;
+  /** The last run that this machine has started of each job. `startedMs` is by its own clock, like its journal. */
+  readonly runs: Record<UnitName, { readonly number: number; readonly createdMs: number; readonly startedMs: number }>;
   readonly replicas: Record<UnitName, Installed>;
   /** Projects by the subnets of their bridges. */
   readonly subnets: Record<string, string>;
@@ -36,6 +40,13 @@ export interface ReplicaHost {
   /** Sets the credentials with which a replica's image is pulled. */
   setRegistryAuth(unit: UnitName, auth: Uint8Array | undefined): Promise<void>;
   remove(unit: UnitName): Promise<void>;
+  /** Returns the time since the boot, which also advances while the machine is suspended. */
+  uptimeMs(): number;
+  /** Sets the uptimes at which the fence of a replica stops and kills it. Without any it cannot start. */
+  setDeadline(
+    unit: UnitName,
+    deadline: { readonly stopMs: number; readonly killMs: number } | undefined,
+  ): Promise<void>;
   /** Checks a port, or a path on it. Returns the problem, if any. Never rejects. */
   probe(address: string, port: number, path: string | undefined): Promise<string | undefined>;
 }

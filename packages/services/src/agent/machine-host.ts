@@ -1,8 +1,9 @@
-import { randomInt } from "node:crypto";
+import { randomInt, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { chmod, mkdir, rm, writeFile } from "node:fs/promises";
 import { get, type IncomingMessage } from "node:http";
 import { createServer } from "node:net";
+import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
 import { listOptional, readOptional } from "@keelson/host/optional";
@@ -29,6 +30,7 @@ export class MachineHost implements ReplicaHost {
   readonly #range: () => string;
   readonly #allocated = new Map<UnitName, Address>();
   #saved = "";
+  #saving = Promise.resolve();
 
   private constructor(directory: string, state: AgentState, range: () => string) {
     this.#directory = directory;
@@ -41,7 +43,7 @@ export class MachineHost implements ReplicaHost {
   /** Reads the state of the previous fleetd, and deletes what it left of units that are no longer `loaded`. */
   static async open(directory: string, loaded: ReadonlySet<UnitName>, range: () => string): Promise<MachineHost> {
     const saved = parseJsonObject((await readOptional(join(directory, "fleet/services.json"))) ?? "");
-    const state: AgentState = { replicas: {}, subnets: {}, ...saved };
+    const state: AgentState = { bootId: randomUUID(), runs: {}, replicas: {}, subnets: {}, ...saved };
     for (const unit of Object.keys(state.replicas)) if (!loaded.has(unit)) delete state.replicas[unit];
     const host = new MachineHost(directory, state, range);
     await mkdir(join(directory, "fleet"), { recursive: true });
@@ -51,7 +53,13 @@ export class MachineHost implements ReplicaHost {
     return host;
   }
 
-  async saveState(): Promise<void> {
+  /** One at a time, so that an earlier state never replaces a later one. */
+  saveState(): Promise<void> {
+    this.#saving = this.#saving.catch(() => {}).then(() => this.#save());
+    return this.#saving;
+  }
+
+  async #save(): Promise<void> {
     const text = JSON.stringify(this.state);
     if (text !== this.#saved)
       await replaceFile(join(this.#directory, "fleet/services.json"), text, { mode: 0o600, durable: false });
@@ -101,6 +109,20 @@ export class MachineHost implements ReplicaHost {
   async remove(unit: UnitName): Promise<void> {
     this.#allocated.delete(unit);
     for (const name of [unit, `${unit}.pull`]) await rm(this.#pathOf(name), { recursive: true, force: true });
+  }
+
+  uptimeMs(): number {
+    return 1_000 * uptime();
+  }
+
+  async setDeadline(...[unit, deadline]: Parameters<ReplicaHost["setDeadline"]>): Promise<void> {
+    const path = join(this.#directory, "fleet/fences", unit);
+    if (deadline === undefined) return await rm(path, { force: true });
+    await mkdir(dirname(path), { recursive: true });
+    // In hundredths of a second, as /proc/uptime has them.
+    await replaceFile(path, `${Math.floor(deadline.stopMs / 10)} ${Math.floor(deadline.killMs / 10)}\n`, {
+      durable: false,
+    });
   }
 
   async probe(host: string, port: number, path: string | undefined): Promise<string | undefined> {

@@ -34,7 +34,12 @@ export class ProxySync {
 
   constructor(options: ProxySyncOptions) {
     this.#options = options;
-    this.#state = { recipient: options.recipient, isEmbedded: options.isEmbedded, isAnnounced: false };
+    this.#state = {
+      bootId: options.host.state.bootId,
+      recipient: options.recipient,
+      isEmbedded: options.isEmbedded,
+      isAnnounced: false,
+    };
   }
 
   run(signal: AbortSignal): Promise<void> {

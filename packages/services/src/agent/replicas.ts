@@ -4,14 +4,15 @@ import type { Proxy } from "@keelson/proxy";
 import { isHttp } from "@keelson/proxy/core";
 import { formatErrorChain, sleep, type UnitName } from "@keelson/types";
 import { hashOptions, parseOptions, REPLICA_SECTION, type UnitFile, type UnitStatus } from "@keelson/unit";
-import { NoKeyError } from "../core/errors.ts";
+import { NoKeyError, NotYetError } from "../core/errors.ts";
 import { parseReplicaUnit, routesOf } from "../core/names.ts";
 import { noteCheck, noteStatus, type Readiness, STOPPED } from "../core/readiness.ts";
-import { replicaInfo } from "../core/replica-unit.ts";
+import { type ReplicaInfo, replicaInfo } from "../core/replica-unit.ts";
 import { type FileEntries, REGISTRY_AUTH, type Runtime } from "../core/schemas.ts";
 import { secretFiles } from "../core/secret-files.ts";
 import type { ServiceView } from "../core/view.ts";
 import type { Contents } from "../secrets/contents.ts";
+import { Admission } from "./admission.ts";
 import { FailureLogs } from "./failure-logs.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
 
@@ -37,6 +38,7 @@ export class Replicas implements Hooks {
   readonly #options: ReplicasOptions;
   readonly #installed: Record<UnitName, Installed>;
   readonly #logs: FailureLogs;
+  readonly #admission: Admission;
   /** Decrypted files between `prepare` and the start. */
   readonly #prepared = new Map<UnitName, { readonly hash: string; readonly files: FileEntries }>();
   readonly #waiting = new Map<UnitName, string>();
@@ -47,6 +49,7 @@ export class Replicas implements Hooks {
     this.#options = options;
     this.#installed = options.host.state.replicas;
     this.#logs = new FailureLogs(options.manager);
+    this.#admission = new Admission(options);
     // The agent repeats a drain that the previous fleetd did not finish, if it is still due.
     for (const one of Object.values(this.#installed))
       if (one.readiness.health !== "healthy")
@@ -58,7 +61,7 @@ export class Replicas implements Hooks {
     const { name } = unit;
     const { hash, runtime } = parse(unit);
     if (runtime === undefined) return;
-    const patiently = <T>(what: string, read: () => Promise<T>) => this.#withKey(name, what, read, signal);
+    const patiently = <T>(what: string, read: () => Promise<T>) => this.#patiently(name, what, read, signal);
     const files: FileEntries = [];
     for (const file of runtime.files)
       files.push(...(await patiently(file.name, () => contents.readFiles(file.content))));
@@ -79,8 +82,9 @@ export class Replicas implements Hooks {
   async install(unit: UnitFile, signal: AbortSignal): Promise<void> {
     const { host, manager, sync } = this.#options;
     const { name } = unit;
-    const { hash, runtime } = parse(unit);
+    const { hash, runtime, run } = parse(unit);
     if (runtime === undefined) return this.onStatus(name, undefined);
+    await this.#patiently(name, "its turn", () => this.#admission.admit(name, { runtime, run }), signal);
     let replica = this.#installed[name];
     if (replica?.hash !== hash) {
       if (this.#prepared.get(name)?.hash !== hash) await this.prepare(unit, signal);
@@ -99,7 +103,7 @@ export class Replicas implements Hooks {
         ...replica,
         readiness: { ...STOPPED, isStarted: true, earlierId: status.invocationId },
       };
-    await this.#withKey(name, "the proxy", sync, signal);
+    await this.#patiently(name, "the proxy", sync, signal);
     // It still runs if its drain was interrupted.
     this.onStatus(name, await manager.status(name));
   }
@@ -108,10 +112,11 @@ export class Replicas implements Hooks {
     const replica = this.#installed[name];
     if (replica === undefined) {
       await stop();
-      return;
+      return this.#admission.release(name);
     }
     if (hasFailed(replica)) await this.#logs.keep(name);
     this.#set(name, replica, { ...replica.readiness, health: "draining", healthReason: undefined });
+    this.#admission.cancelRestart(name);
     let isStopped = false;
     try {
       await this.#drain(name, replica.runtime, signal).catch((error: unknown) => {
@@ -120,6 +125,7 @@ export class Replicas implements Hooks {
       signal?.throwIfAborted();
       await stop();
       isStopped = true;
+      this.#admission.release(name);
     } finally {
       this.#set(name, replica, { ...STOPPED, isStarted: !isStopped, earlierId: replica.readiness.invocationId });
     }
@@ -143,10 +149,10 @@ export class Replicas implements Hooks {
   healthOf(name: UnitName): HealthReport | undefined {
     const [replica, waiting] = [this.#installed[name], this.#waiting.get(name)];
     if (replica === undefined) return waiting === undefined ? undefined : { health: "starting", healthReason: waiting };
-    const { health, healthReason, lastExit } = replica.readiness;
+    const { health, healthReason, lastExit, exitCode } = replica.readiness;
     if (health === "healthy" && replica.unrouted !== undefined)
       return { health: "starting", healthReason: replica.unrouted.reason, lastExit };
-    return { health, healthReason: waiting ?? healthReason, lastExit };
+    return { health, healthReason: waiting ?? healthReason, lastExit, exitCode, autoPort: replica.autoPort };
   }
 
   /** Returns the last output of a replica of some revision that has failed. */
@@ -157,15 +163,16 @@ export class Replicas implements Hooks {
     return lines.length > 0 ? lines : this.#logs.kept(name);
   }
 
-  /** Repeats an action while a key or etcd is missing, which is no failure of the revision. */
-  async #withKey<T>(name: UnitName, what: string, action: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  /** Repeats an action while a key, etcd or the admission is missing, which is no failure of the revision. */
+  async #patiently<T>(name: UnitName, what: string, action: () => Promise<T>, signal: AbortSignal): Promise<T> {
     const { agent, clock } = this.#options;
     try {
       for (let attempt = 1; ; attempt++) {
         try {
           return await action();
         } catch (error) {
-          if (!(error instanceof NoKeyError) && !(error instanceof StoreUnavailableError)) throw error;
+          if (!(error instanceof NoKeyError || error instanceof NotYetError || error instanceof StoreUnavailableError))
+            throw error;
           // A grant usually follows the unit at once.
           if (attempt > 10) this.#waiting.set(name, `it waits for ${what}: ${error.message}`);
           agent.republish(name);
@@ -244,7 +251,7 @@ export class Replicas implements Hooks {
 const hasFailed = ({ readiness }: Installed): boolean =>
   readiness.isStarted && (readiness.health !== "healthy" || readiness.lastExit !== undefined);
 
-function parse({ content }: UnitFile): { readonly hash: string; readonly runtime: Runtime | undefined } {
+function parse({ content }: UnitFile): { readonly hash: string } & Partial<ReplicaInfo> {
   const options = content.includes(`[${REPLICA_SECTION}]`) ? parseOptions(content) : [];
-  return { hash: hashOptions(options), runtime: replicaInfo(options)?.runtime };
+  return { hash: hashOptions(options), ...replicaInfo(options) };
 }

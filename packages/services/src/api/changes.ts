@@ -5,8 +5,9 @@ import type * as z from "zod";
 import { isReadable } from "../core/certificates.ts";
 import { type Change, type Proposal, refusal } from "../core/deploy/change.ts";
 import { checkServers } from "../core/deploy/checks.ts";
-import { type PlanOptions, planDeploy } from "../core/deploy/plan.ts";
+import { type PlanOptions, planDeploy, transactionsOf } from "../core/deploy/plan.ts";
 import { ServiceError } from "../core/errors.ts";
+import { activeRun, withRun } from "../core/jobs/runs.ts";
 import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, type ServiceRecord } from "../core/schemas.ts";
 import { certificateProblem } from "../ingress/certificate.ts";
 import type { Parts } from "../parts.ts";
@@ -27,7 +28,7 @@ export interface Proposed {
 export async function commitChanges(
   parts: Parts,
   propose: () => Promise<Proposed>,
-  options: Omit<PlanOptions, "nowMs"> & { readonly isDryRun?: boolean } = {},
+  options: Omit<PlanOptions, "nowMs"> = {},
 ): Promise<ChangesEntity> {
   const { view, writer, clock, keyring } = parts;
   const changes = await writer.attempt(async () => {
@@ -82,19 +83,23 @@ export async function deploy(
   const problem =
     isEmbedded || view.all("service").size > 0 ? undefined : await rangeProblem(options.range ?? view.range);
   if (problem !== undefined) throw new ServiceError(problem);
-  const propose = async (isTrial: boolean): Promise<Proposed> => {
+  const propose = async (batch: readonly Definition[], isTrial: boolean): Promise<Proposed> => {
     const drafts: Draft[] = [];
     const proposals: Proposal[] = [];
-    for (const definition of services)
-      proposals.push(await proposalOf(parts, definition, isTrial ? undefined : drafts));
+    for (const definition of batch) proposals.push(await proposalOf(parts, definition, isTrial ? undefined : drafts));
     return { proposals, drafts };
   };
   // The ids of files need the cluster key, which neither bad input nor a dry run may create.
-  if (view.single("keyring") === undefined) {
-    const trial = await commitChanges(parts, () => propose(true), { ...options, isDryRun: true });
-    if (options.isDryRun) return trial;
+  const isTrial = view.single("keyring") === undefined;
+  const checked = await commitChanges(parts, () => propose(services, isTrial), { ...options, isDryRun: true });
+  if (options.isDryRun) return checked;
+  let done: ChangesEntity = { changes: [], warnings: [] };
+  for (const batch of transactionsOf(services)) {
+    const started = done.changes.flatMap(({ name, kind }) => (kind === "unchanged" ? [] : name));
+    const { changes, warnings } = await commitChanges(parts, () => propose(batch, false), { ...options, started });
+    done = { changes: [...done.changes, ...changes], warnings };
   }
-  return await commitChanges(parts, () => propose(false), options);
+  return done;
 }
 
 async function proposalOf(parts: Parts, definition: Definition, drafts: Draft[] | undefined): Promise<Proposal> {
@@ -102,6 +107,8 @@ async function proposalOf(parts: Parts, definition: Definition, drafts: Draft[] 
   const { name, runtime, settings, image } = definition;
   if (isEmbedded && runtime.isContainer)
     throw refusal(definition, "", "containers need machines with systemd: keelson cluster up --container");
+  if (isEmbedded && runtime.fenceMs !== undefined)
+    throw refusal(definition, "AtMostOnce=", "needs machines with systemd: keelson cluster up --container");
   const files: Proposal["runtime"]["files"] = [];
   for (const file of runtime.files) {
     const bytes = file.entries.reduce((sum, { data = "" }) => sum + Buffer.byteLength(data, "base64"), 0);
@@ -199,9 +206,30 @@ export function rollback(parts: Parts, name: string, revision: number): Promise<
 
 /** `POST /services/<name>/restart`. */
 export function restart(parts: Parts, name: string): Promise<ChangesEntity> {
+  if (existing(parts, name).wanted.runtime.isJob) throw new ServiceError(`${name} is a job: use fleetctl run ${name}`);
   return commitChanges(parts, async () => ({
     proposals: [{ ...(await storedProposal(parts, name)), isRestart: true, cause: "restart" }],
   }));
+}
+
+/** `POST /services/<name>/runs`: has a job run now. */
+export async function startRun(parts: Parts, name: string): Promise<{ number: number }> {
+  const { view, writer, clock } = parts;
+  return await writer.attempt(() => {
+    const old = existing(parts, name);
+    if (!old.wanted.runtime.isJob)
+      throw new ServiceError(`${name} is no job, which has Type=oneshot: for a command in a replica use fleetctl exec`);
+    if (activeRun(old) !== undefined)
+      throw new ServiceError(`${name} is already running (see: fleetctl journal -f ${name})`);
+    if (old.phase === "deploying" || old.phase === "destroying")
+      throw new ServiceError(`${name} is ${old.phase} (see: fleetctl status ${name})`);
+    const record = withRun(old, { cause: "manual", createdMs: clock.wallMs() });
+    return {
+      conditions: [view.unchanged("service", name)],
+      writes: [view.put("service", name, record)],
+      then: { number: activeRun(record)?.number ?? 0 },
+    };
+  });
 }
 
 /** `DELETE /services/<name>`. The controller removes the replicas, and then the record. Volumes and their pins stay. */

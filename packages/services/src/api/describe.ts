@@ -1,13 +1,15 @@
 import type { MachineId } from "@keelson/types";
 import { acmeHosts, certificateContents } from "../core/certificates.ts";
-import { hostNames, routesOf, SURGE, specsOf } from "../core/names.ts";
+import { dueMsOf } from "../core/jobs/schedule.ts";
+import { hostNames, replicaUnit, routesOf, SURGE, specsOf } from "../core/names.ts";
+import type { Observation } from "../core/rollout/model.ts";
 import { observe } from "../core/rollout/observe.ts";
 import { positionsOf } from "../core/rollout/replace.ts";
 import type { ServiceRecord } from "../core/schemas.ts";
 import type { ServiceView } from "../core/view.ts";
 import type { Parts } from "../parts.ts";
 import { NO_CLUSTER_KEY } from "../secrets/keyring.ts";
-import type { CertificateEntity, ServiceEntity } from "./entities.ts";
+import type { CertificateEntity, JobEntity, ServiceEntity } from "./entities.ts";
 
 /** Returns the state of services. */
 export function serviceEntities({ view, machineId }: Parts, records: Iterable<ServiceRecord>): ServiceEntity[] {
@@ -27,11 +29,13 @@ export function serviceEntities({ view, machineId }: Parts, records: Iterable<Se
       generation,
       requested,
       phase,
+      project: wanted.runtime.project,
+      isGlobal: wanted.runtime.isGlobal,
+      job: wanted.runtime.isJob && jobEntity(view, record),
       revision: wanted.revision,
       goodRevision: record.good?.revision,
       image: history.find(({ revision }) => revision === wanted.revision)?.image,
-      wanted: specsOf(record).length === 0 ? 0 : positionsOf(seen).length,
-      ready: seen.replicas.filter(({ index, condition }) => index !== SURGE && condition === "ready").length,
+      ...countReplicas(seen),
       replicas: seen.replicas.map(({ unit, index, revision, condition, reason, machineId: id }) => ({
         unit,
         index,
@@ -43,12 +47,41 @@ export function serviceEntities({ view, machineId }: Parts, records: Iterable<Se
       stopping: seen.stopping,
       waitsFor: seen.dependency?.name,
       failure: failure && { ...failure, machine: nameOf(failure.machineId) },
-      endpoints: endpointsOf(view, record, machineId, secure),
+      endpoints: wanted.runtime.isJob ? [] : endpointsOf(view, record, machineId, secure),
       certificates: certificates.filter(({ host }) => wanted.settings.hosts.some((rule) => rule.host === host)),
       warnings,
       history: history.map(({ hash: _hash, contents: _contents, ...entry }) => entry),
     };
   });
+}
+
+function countReplicas(seen: Observation): Pick<ServiceEntity, "wanted" | "ready"> {
+  if (seen.record.wanted.runtime.isJob || specsOf(seen.record).length === 0) return { wanted: 0, ready: 0 };
+  return {
+    wanted: positionsOf(seen).length,
+    ready: seen.replicas.filter(({ index, condition }) => index !== SURGE && condition === "ready").length,
+  };
+}
+
+function jobEntity(view: ServiceView, record: ServiceRecord): JobEntity {
+  const { schedule } = record.wanted.settings;
+  return {
+    schedule: schedule && `${schedule.cron} ${schedule.zone}`,
+    nextMs: dueMsOf(record),
+    runs: (record.runs ?? []).map(({ claim, ...run }) => ({
+      ...run,
+      machineId: claim?.machineId,
+      machine: claim && view.nameOf(claim.machineId),
+    })),
+  };
+}
+
+/** Returns the first ports that the first replica has on its machine. */
+function publishedOf({ fleet }: ServiceView, name: string): string[] {
+  const unit = fleet.unit(replicaUnit(name, 1));
+  const address = fleet.machine(unit?.target ?? "")?.record.publicIp.replace(/.*:.*/, "[$&]");
+  const ports = address ? (unit?.requirements.ports ?? []) : [];
+  return ports.slice(0, 4).map((port) => (port.includes(":") ? port : `${address}:${port}`).replace("/tcp", ""));
 }
 
 function endpointsOf(
@@ -68,6 +101,7 @@ function endpointsOf(
     ...routes.flatMap(({ id, exposed }) => (id !== "all" ? `${own}:${exposed}` : routes.length === 1 ? own : [])),
     ...wanted.settings.hosts.map(({ host, prefix }) => `${secure.has(host) ? "https" : "http"}://${host}${prefix}`),
     ...wanted.settings.listeners.map(({ port }) => `*:${port}`),
+    ...(wanted.runtime.network === "bridge" ? publishedOf(view, name) : []),
   ];
 }
 

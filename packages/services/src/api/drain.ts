@@ -21,6 +21,7 @@ export function explainDrain(view: ServiceView, machineId: MachineId, leavers: r
 function replicaBlocker(view: ServiceView, name: UnitName): string | undefined {
   const record = view.get("service", parseReplicaUnit(name)?.service ?? "");
   if (record === undefined) return undefined;
+  if (record.wanted.runtime.isJob) return `the job ${record.name} is running (to end it: fleetctl stop ${name})`;
   const { replicas } = observe(view, record);
   if (!replicas.some(({ unit, mustMove }) => unit === name && mustMove)) return undefined;
   if (record.phase === "paused") return `the deploy of ${record.name} is paused: deploy or roll it back`;

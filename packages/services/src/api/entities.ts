@@ -1,5 +1,7 @@
 // The bodies of responses.
-import type { Failure, HistoryEntry, ServiceRecord } from "../core/schemas.ts";
+
+import type { Traffic } from "@keelson/proxy";
+import type { Failure, HistoryEntry, Run, ServiceRecord } from "../core/schemas.ts";
 
 export interface ReplicaEntity {
   readonly unit: string;
@@ -13,7 +15,34 @@ export interface ReplicaEntity {
   readonly reason?: string;
 }
 
+export interface RunEntity extends Omit<Run, "claim"> {
+  readonly machineId?: string;
+  /** Name of its machine. */
+  readonly machine?: string;
+}
+
+export interface JobEntity {
+  /** Such as `0 3 * * * UTC`. */
+  readonly schedule?: string;
+  /** Undefined while the job is scaled to 0. */
+  readonly nextMs?: number;
+  /** The oldest first. */
+  readonly runs: readonly RunEntity[];
+}
+
+export const TRAFFIC_STEP_MS = 5_000;
+
+/** What the proxy of one machine has counted, in intervals of `stepMs`. Intervals and services without traffic are left out. */
+export interface TrafficEntity {
+  readonly stepMs: number;
+  readonly samples: readonly { readonly atMs: number; readonly services: Readonly<Record<string, Traffic>> }[];
+}
+
 export interface ServiceEntity extends Pick<ServiceRecord, "name" | "address" | "generation" | "requested" | "phase"> {
+  readonly project: string;
+  readonly isGlobal: boolean;
+  /** Set for a job, of which no replica is wanted or ready. */
+  readonly job?: JobEntity;
   /** The revision that the replicas are to have. */
   readonly revision: number;
   readonly goodRevision?: number;

@@ -1,11 +1,15 @@
 import { ApiError, type ApiRequest, readJson } from "@keelson/fleet";
 import { requireJson, type ServiceCall, type Services } from "@keelson/fleet/internal";
 import * as z from "zod";
+import type { ReplicaHost } from "../agent/host.ts";
 import type { Replicas } from "../agent/replicas.ts";
 import { NoKeyError, ServiceError } from "../core/errors.ts";
+import { RUN, replicaUnit } from "../core/names.ts";
 import { DeployRequest, IngressRequest, Settings } from "../core/schemas.ts";
+import { replicaTargets } from "../monitoring/targets.ts";
+import type { TrafficLog } from "../monitoring/traffic-log.ts";
 import type { Parts } from "../parts.ts";
-import { deploy, destroy, existing, restart, rollback, scale } from "./changes.ts";
+import { deploy, destroy, existing, restart, rollback, scale, startRun } from "./changes.ts";
 import { certificateEntities, serviceEntities } from "./describe.ts";
 import type { IngressEntity } from "./entities.ts";
 import { listSecrets, removeSecret, setSecret } from "./secrets.ts";
@@ -22,7 +26,10 @@ async function bodyOf<T>({ raw }: ApiRequest, schema: z.ZodType<T>, bytesMax = 2
 }
 
 /** Returns the function that answers the calls of services. fleet has checked the client's rights. */
-export function serviceApi(parts: Parts, replicas: Pick<Replicas, "failureLog">): Services["call"] {
+export function serviceApi(
+  parts: Parts,
+  { replicas, host, traffic }: { replicas: Pick<Replicas, "failureLog">; host: ReplicaHost; traffic: TrafficLog },
+): Services["call"] {
   const { view, keyring } = parts;
   const Empty = z.object({});
   const handlers: Record<ServiceCall, (request: ApiRequest, name: string) => unknown> = {
@@ -38,6 +45,10 @@ export function serviceApi(parts: Parts, replicas: Pick<Replicas, "failureLog">)
     failureLog: async ({ query }) => ({
       lines: await replicas.failureLog(query.get("unit") ?? "", Number(query.get("revision"))),
     }),
+    startRun: (request, name) => bodyOf(request, Empty).then(() => startRun(parts, name)),
+    localRun: (_, name) => host.state.runs[replicaUnit(name, RUN)] ?? {},
+    traffic: ({ query }) => traffic.after(Number(query.get("afterMs"))),
+    replicaTargets: ({ query }) => replicaTargets(parts, query),
     listSecrets: () => listSecrets(parts),
     setSecret: async (request, name) =>
       await setSecret(

@@ -5,10 +5,10 @@ import { ServiceError } from "../core/errors.ts";
 import { keyIdOf, specsOf } from "../core/names.ts";
 import {
   CONTENT_BYTES_MAX,
-  DEPLOY_SERVICES_MAX,
   REGISTRY_AUTH,
   SECRET_NAME,
   type ServiceRecord,
+  TRANSACTION_SERVICES_MAX,
 } from "../core/schemas.ts";
 import type { ServiceView } from "../core/view.ts";
 import { certificateProblem } from "../ingress/certificate.ts";
@@ -81,7 +81,9 @@ export async function setSecret(parts: Parts, name: string, value: Buffer): Prom
         throw new ServiceError(`the secret ${name} is a certificate of the ingress, but the new value ${problem}`);
       const draft = await contents.draft(value);
       const due = outdatedUsers(view, name, draft.id).filter((user) => !changes.some((done) => done.name === user));
-      const stored = await Promise.all(due.slice(0, DEPLOY_SERVICES_MAX).map((user) => storedProposal(parts, user)));
+      const stored = await Promise.all(
+        due.slice(0, TRANSACTION_SERVICES_MAX).map((user) => storedProposal(parts, user)),
+      );
       const proposals = stored.map(({ runtime, ...rest }) => ({
         ...rest,
         runtime: {
@@ -97,7 +99,7 @@ export async function setSecret(parts: Parts, name: string, value: Buffer): Prom
       };
     });
     changes.push(...batch.changes);
-    if (batch.changes.length < DEPLOY_SERVICES_MAX) return { ...batch, changes };
+    if (batch.changes.length < TRANSACTION_SERVICES_MAX) return { ...batch, changes };
   }
 }
 

@@ -1,8 +1,13 @@
 import type { Condition, Write } from "@keelson/coordination";
 import { type ServicesContext, unitFileWrites } from "@keelson/fleet/internal";
 import { forEachParallel } from "@keelson/types";
+import { observeRun, type RunUnit } from "../core/jobs/observe.ts";
+import { activeRun } from "../core/jobs/runs.ts";
+import { dueMsOf } from "../core/jobs/schedule.ts";
+import { stepJob } from "../core/jobs/step.ts";
 import { replicaOptions } from "../core/replica-unit.ts";
 import type { Action, Observation, Timers } from "../core/rollout/model.ts";
+import { isSettled } from "../core/rollout/model.ts";
 import { observe } from "../core/rollout/observe.ts";
 import { stepService } from "../core/rollout/step.ts";
 import type { RevisionRecord } from "../core/schemas.ts";
@@ -10,18 +15,20 @@ import type { ServiceView } from "../core/view.ts";
 import { reconcileLoop } from "../loop.ts";
 import { readRevision } from "../revisions.ts";
 import type { Term } from "./election.ts";
+import { REBALANCE_MS, Rebalancer } from "./rebalancer.ts";
 
 /** Each takes up to four of a transaction's 128 writes. The next round does the rest. */
 const ACTIONS_MAX = 30;
 const COMMITS_MAX = 8;
-/** Interval of the rounds while a timer matters, and otherwise. */
-const [BUSY_MS, IDLE_MS] = [500, 60_000];
+/** Interval of the rounds while a timer matters. */
+const BUSY_MS = 500;
 
-/** Carries out the steps of `stepService` during one term. */
+/** Carries out the steps of `stepService` and `stepJob` during one term. */
 export class Rollouts {
   readonly #context: ServicesContext;
   readonly #view: ServiceView;
   readonly #term: Term;
+  readonly #rebalancer: Rebalancer;
   /** By service: the times since which facts have held. */
   readonly #since = new Map<string, Map<string, number>>();
 
@@ -29,17 +36,23 @@ export class Rollouts {
     this.#context = context;
     this.#view = view;
     this.#term = term;
+    this.#rebalancer = new Rebalancer(context);
   }
 
   run(): Promise<void> {
     return reconcileLoop(this.#context, "deploy step", this.#term.signal, async () => {
       const errors: unknown[] = [];
+      this.#rebalancer.look();
       // One service must not hold up the others.
       await forEachParallel([...this.#view.all("service").keys()], COMMITS_MAX, (name) =>
         this.#step(name).catch((error: unknown) => void errors.push(error)),
       );
       if (errors.length > 0) throw errors[0];
-      return this.#since.size > 0 ? BUSY_MS : IDLE_MS;
+      const ticks = [...this.#view.all("service").values()].flatMap((record) => dueMsOf(record) ?? []);
+      return Math.max(
+        0,
+        Math.min(this.#since.size > 0 ? BUSY_MS : REBALANCE_MS, Math.min(...ticks) - this.#context.clock.wallMs()),
+      );
     });
   }
 
@@ -47,8 +60,12 @@ export class Rollouts {
     const view = this.#view;
     const before = view.get("service", name);
     if (before === undefined) return;
-    const seen = observe(view, before);
-    const { record, actions: all } = stepService(seen, this.#timers(seen));
+    const seen = observe(view, before, this.#rebalancer.dueOf(name));
+    const unit = before.wanted.runtime.isJob && observeRun(view, name);
+    const timers = this.#timers(seen, unit);
+    const { record, actions: all } = before.wanted.runtime.isJob
+      ? stepJob(seen, unit, timers, this.#context.clock.wallMs())
+      : stepService(seen, timers);
     if (record === before && all.length === 0) return;
     const actions = all.slice(0, ACTIONS_MAX);
     // Each step rewrites the record, so one whose request arrives late, or that saw an old view, is refused.
@@ -71,15 +88,19 @@ export class Rollouts {
     });
   }
 
-  #timers({ record, replicas }: Observation): Timers {
+  #timers({ record, replicas }: Observation, runUnit: RunUnit | undefined): Timers {
     const { name, phase, wanted } = record;
-    if (phase !== "deploying" && phase !== "reverting" && phase !== "failed") {
+    const run = activeRun(record);
+    if (phase === "destroying" || (run === undefined && (isSettled(phase) || phase === "paused"))) {
       this.#since.delete(name);
       return { idleMs: 0, readyMs: 0 };
     }
     const nowMs = this.#context.clock.monotonicMs();
     const idle = [
-      this.#view.unchanged("service", name).modRevision,
+      // A skipped tick changes the record, but not its run.
+      run === undefined
+        ? this.#view.unchanged("service", name).modRevision
+        : [run.number, runUnit?.isRunning, runUnit?.bootId],
       ...replicas.map(({ changedAt }) => changedAt),
     ].join();
     const ready = replicas
@@ -107,7 +128,7 @@ export class Rollouts {
     switch (action.do) {
       case "put":
         return [
-          ...unitFileWrites(keys, unit, replicaOptions(revision, action.revision, action.boundTo)),
+          ...unitFileWrites(keys, unit, replicaOptions(revision, action.revision, action.boundTo, action.run)),
           { type: "put", key: keys.targetState(unit), value: "launched" },
           // The engine's reason was about the earlier unit file.
           action.isRescheduled === true ? unschedule : { type: "delete", key: keys.why(unit) },

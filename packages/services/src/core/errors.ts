@@ -9,3 +9,8 @@ export class ServiceError extends CoreError<"ERR_SERVICE"> {
 export class NoKeyError extends CoreError<"ERR_NO_KEY"> {
   readonly code = "ERR_NO_KEY";
 }
+
+/** A unit may not start on this machine yet. */
+export class NotYetError extends CoreError<"ERR_NOT_YET"> {
+  readonly code = "ERR_NOT_YET";
+}

@@ -6,6 +6,9 @@ export const DEFAULT_RANGE = "240.0.0.0/12";
 /** Number of the surge replica. */
 export const SURGE = 0;
 
+/** Number of the unit in which a job runs. All runs share it, and so its pin, pod and journal. */
+export const RUN = 1;
+
 /** The directory of a replica's files and secrets, as a unit file names it. It is in memory. */
 export const REPLICA_DIRECTORY = "%t/fleet/files/%n";
 /** The variable with the address of a replica's container. */

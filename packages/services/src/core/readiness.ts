@@ -33,7 +33,13 @@ export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
   const ofContainer = containerHealth(status) ?? "healthy";
   const isUp = isActive && ofContainer === "healthy";
   const lastExit = hasEnded ? describeExit(status) : isRestarted ? (state.lastExit ?? "has restarted") : state.lastExit;
-  const next = { ...state, isUp, lastExit, invocationId: invocationId ?? state.invocationId };
+  const next = {
+    ...state,
+    isUp,
+    lastExit,
+    exitCode: hasEnded ? exitCodeOf(status) : undefined,
+    invocationId: invocationId ?? state.invocationId,
+  };
   if (isUp && !isRestarted) return next;
   const health = lastExit === undefined && state.health === "starting" ? "starting" : "unhealthy";
   const healthReason = ofContainer === "healthy" ? undefined : "the health check of its container has not passed";
@@ -59,9 +65,13 @@ export function noteCheck(state: Readiness, problem: string | undefined, nowMs: 
   };
 }
 
+function exitCodeOf({ result, execMainStatus = 0 }: UnitStatus): number | undefined {
+  return (result === "signal" || result === "core-dump" ? 128 + execMainStatus : execMainStatus) || undefined;
+}
+
 function describeExit({ result = "success", execMainStatus }: UnitStatus): string {
   if (result === "oom-kill") return "ran out of memory";
-  if (result === "timeout") return "did not start in time";
+  if (result === "timeout") return "exceeded TimeoutStartSec=";
   if (execMainStatus === undefined || (execMainStatus === 0 && result !== "success")) return "failed to start";
   return result === "signal" || result === "core-dump"
     ? `was killed by signal ${signalName(execMainStatus)}`

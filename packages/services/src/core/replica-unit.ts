@@ -7,18 +7,23 @@ import { type RevisionRecord, Runtime } from "./schemas.ts";
 export interface ReplicaInfo {
   readonly revision: number;
   readonly runtime: Runtime;
+  /** The number of a job's run. */
+  readonly run: number | undefined;
 }
 
-type Pair = readonly [name: string, value: string | number | boolean];
+const FENCE_UNIT = "fleet-fence@%N.service";
+
+type Pair = readonly [name: string, value: string | number | boolean | undefined];
 
 const inSection = (section: string, pairs: readonly Pair[]): UnitOption[] =>
-  pairs.map(([name, value]) => ({ section, name, value: String(value) }));
+  pairs.flatMap(([name, value]) => (value === undefined ? [] : { section, name, value: String(value) }));
 
 /** Returns the unit file of a revision's replicas. One of a global service has its `machineId`. */
 export function replicaOptions(
   { options, runtime }: RevisionRecord,
   revision: number,
   machineId?: string,
+  run?: number,
 ): readonly UnitOption[] {
   if (runtime === undefined) return options;
   const hostPorts = runtime.network === "host" ? runtime.ports.filter(({ port }) => port > 0) : [];
@@ -29,11 +34,26 @@ export function replicaOptions(
   return [
     // Defaults, which the user's settings override. At a shutdown the proxy stops after the replicas.
     ...inSection("Unit", [
-      ["StartLimitIntervalSec", 0],
+      ["StartLimitIntervalSec", runtime.isJob ? "infinity" : 0],
       ["After", "fleet-proxy.service"],
     ]),
-    ...inSection("Service", [["Restart", "always"], ["RestartSec", 1], ...(runtime.isContainer ? ofContainer : [])]),
+    ...inSection("Service", [
+      ["Restart", runtime.isJob ? "no" : "always"],
+      ["RestartSec", runtime.isJob ? 5 : 1],
+      ...(runtime.isContainer ? ofContainer : []),
+    ]),
     ...options,
+    // Otherwise a run that has succeeded would look like one that has not started.
+    ...inSection("Service", runtime.isJob ? [["RemainAfterExit", "yes"]] : []),
+    ...inSection(
+      "Unit",
+      runtime.fenceMs === undefined
+        ? []
+        : [
+            ["BindsTo", FENCE_UNIT],
+            ["After", FENCE_UNIT],
+          ],
+    ),
     ...inSection("Service", [["EnvironmentFile", `${REPLICA_DIRECTORY}/variables`]]),
     ...inSection(FLEET_SECTION, [["MachineMetadata", `${SERVICES_METADATA}=1`]]),
     ...(machineId === undefined
@@ -50,6 +70,10 @@ export function replicaOptions(
       ["Network", runtime.network],
       ["HealthPath", runtime.healthPath ?? ""],
       ["DrainMSec", runtime.drainMs],
+      ["Job", runtime.isJob],
+      ["Run", run],
+      ["Spread", runtime.spread],
+      ["FenceMSec", runtime.fenceMs],
       ...runtime.ports.map(({ port, isHttp }): Pair => ["Port", `${port}/${isHttp ? "http" : "tcp"}`]),
       ...hostPorts.map(({ port }): Pair => ["HostPort", `${port}/tcp`]),
       ...runtime.files.map(
@@ -78,10 +102,13 @@ export function replicaInfo(options: readonly UnitOption[]): ReplicaInfo | undef
       network: one("Network"),
       healthPath: one("HealthPath") || undefined,
       drainMs: Number(one("DrainMSec")),
+      isJob: one("Job") === "true" || undefined,
+      spread: one("Spread"),
+      fenceMs: Number(one("FenceMSec")) || undefined,
       ports: all("Port").map((value) => ({ port: Number.parseInt(value, 10), isHttp: value.endsWith("/http") })),
       files: references("File"),
       secrets: references("Secret"),
     });
-    return runtime && { revision: Number(one("FleetRevision")), runtime };
+    return runtime && { revision: Number(one("FleetRevision")), runtime, run: Number(one("Run")) || undefined };
   });
 }

@@ -6,8 +6,11 @@ export const REPLICAS_MAX = 255;
 /** Maximum size of a secret, and of all files of a service. */
 export const CONTENT_BYTES_MAX = 1 << 20;
 export const FILES_MAX = 1_000;
-/** Maximum number of services in one transaction of etcd. */
-export const DEPLOY_SERVICES_MAX = 40;
+/** Maximum number of services in one deploy, and in one of its transactions. */
+export const [DEPLOY_SERVICES_MAX, TRANSACTION_SERVICES_MAX] = [1_000, 40];
+/** The range of `AtMostOnce=`. */
+export const [FENCE_MS_MIN, FENCE_MS_MAX] = [6_000, 3_600_000];
+export const METADATA_KEY = /^[\w.-]{1,200}$/;
 /** Maximum number of ports of a service. Each has its own backends in every proxy. */
 export const PORTS_MAX = 16;
 /** Maximum length of the other lists of a service. */
@@ -37,6 +40,11 @@ export const Runtime = z.object({
   ports: z.array(z.object({ port: z.int().min(0).max(65_535), isHttp: z.boolean() })).max(PORTS_MAX),
   healthPath: z.string().regex(SYNTAX.healthPath).optional(),
   drainMs: z.int().min(0).max(86_400_000),
+  /** `Type=oneshot`. */
+  isJob: z.literal(true).optional(),
+  spread: z.string().regex(METADATA_KEY).optional(),
+  /** `AtMostOnce=`: the longest time for which a replica runs without confirmation by etcd. */
+  fenceMs: z.int().min(FENCE_MS_MIN).max(FENCE_MS_MAX).optional(),
   files: list(z.object({ name: z.string(), content: contentId })),
   secrets: list(z.object({ name: secretName, content: contentId })),
 });
@@ -54,6 +62,9 @@ export const Settings = z.object({
   surge: z.boolean().optional(),
   /** Time for a replica to become ready. */
   timeoutMs: z.int().min(1),
+  schedule: z.object({ cron: z.string().max(200), zone: z.string().max(100) }).optional(),
+  /** Time for which replicas may exit during the first deploy. Compose files often rely on restarts until their database is up. */
+  graceMs: z.int().min(0).optional(),
 });
 export type Settings = z.infer<typeof Settings>;
 
@@ -62,6 +73,7 @@ const Spec = z.object({
   runtime: Runtime,
   settings: Settings,
   hasVolumes: z.boolean(),
+  reserve: z.object({ memoryBytes: z.number(), cpuMillis: z.number() }).optional(),
   /** Why a deploy starts no surge replica. */
   noSurge: z.string().optional(),
   machineMetadata: z.record(z.string(), z.array(z.string())),
@@ -83,6 +95,23 @@ const HistoryEntry = z.object({
   outcome: z.enum(["deployed", "failed"]).optional(),
 });
 export type HistoryEntry = z.infer<typeof HistoryEntry>;
+
+/** One run of a job. */
+const Run = z.object({
+  number: z.int(),
+  revision: z.int(),
+  cause: z.enum(["deploy", "schedule", "manual"]),
+  createdMs: z.number(),
+  /** The first of the schedule's times that it stands for. */
+  tickMs: z.number().optional(),
+  /** Number of ticks that fell into it. */
+  skipped: z.int().optional(),
+  /** The only machine that may start it, and only during this boot. Never changed once it is set. */
+  claim: z.object({ machineId: z.string(), bootId: z.string() }).optional(),
+  /** Without `failure` it has succeeded. */
+  end: z.object({ atMs: z.number(), failure: z.string().optional(), exitCode: z.int().optional() }).optional(),
+});
+export type Run = z.infer<typeof Run>;
 
 /** `services/service/<name>`. */
 export const ServiceRecord = z.object({
@@ -110,6 +139,10 @@ export const ServiceRecord = z.object({
   ),
   /** The oldest first. */
   history: z.array(HistoryEntry),
+  /** Of a job, the oldest first. Only the last one can be without an end. */
+  runs: z.array(Run).optional(),
+  /** The next time of a job's schedule after `fromMs`. */
+  tick: z.object({ fromMs: z.number(), dueMs: z.number() }).optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 
@@ -134,8 +167,11 @@ export const COLLECTIONS = {
       .object({ message: z.string(), count: z.int(), retryMs: z.number(), ingressRevision: z.number() })
       .optional(),
   }),
+  /** By `<unit>/<machine>`: that machine may be running a replica with `AtMostOnce=`. `targetRevision` is of the `target` that scheduled it there. */
+  hold: z.object({ fenceMs: z.number(), targetRevision: z.number() }),
   /** By machine, from `states/proxy/<machine>`. */
   proxy: z.object({
+    bootId: z.string().optional(),
     recipient,
     peerPort: port.optional(),
     isEmbedded: z.boolean(),

@@ -25,7 +25,9 @@ export interface LocalState {
 
 /** Returns the table of this machine's proxy. */
 export function tableOf(view: ServiceView, local: LocalState): Table {
-  const records = [...view.all("service").values()].filter((record) => specsOf(record).length > 0);
+  const records = [...view.all("service").values()].filter(
+    (record) => specsOf(record).length > 0 && !record.wanted.runtime.isJob,
+  );
   const previous = new Map(local.previous?.services.map((service) => [service.name, service]));
   // In /etc/hosts such a name would hide the machine.
   const machineNames = new Set(view.fleet.machines().map(({ record }) => record.name));

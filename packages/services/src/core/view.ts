@@ -1,6 +1,6 @@
 import type { Condition, Entry, Write } from "@keelson/coordination";
 import type { Keys, RegistryView } from "@keelson/fleet";
-import { SERVICES_METADATA } from "@keelson/fleet/internal";
+import { HOLD_PREFIX, SERVICES_METADATA } from "@keelson/fleet/internal";
 import { type MachineId, parseJsonObject } from "@keelson/types";
 import { metadataMatches } from "@keelson/unit";
 import type * as z from "zod";
@@ -59,30 +59,31 @@ export class ServiceView {
 
   /** Returns the name of a machine, for people. */
   nameOf(id: MachineId): string {
-    return this.fleet.machine(id)?.record.name || id.slice(0, 8);
+    return this.fleet.nameOf(id);
   }
 
   /** Returns the condition that a record is as in this view. */
   unchanged(kind: Kind, name: string): Extract<Condition, { modRevision: unknown }> {
-    return { key: this.#key(kind, name), modRevision: this.fleet.serviceEntries(kind).get(name)?.modRevision ?? 0 };
+    return { key: this.key(kind, name), modRevision: this.fleet.serviceEntries(kind).get(name)?.modRevision ?? 0 };
   }
 
   /** Returns the write of a record; undefined deletes it. */
   put<K extends keyof Collections>(kind: K, name: string, record: Collections[K] | undefined): Write {
-    const key = this.#key(kind, name);
+    const key = this.key(kind, name);
     return record === undefined ? { type: "delete", key } : { type: "put", key, value: JSON.stringify(record) };
   }
 
   putSingle<N extends keyof Singletons>(name: N, record: Singletons[N]): Write {
-    return { type: "put", key: this.#key("cluster", name), value: JSON.stringify(record) };
+    return { type: "put", key: this.key("cluster", name), value: JSON.stringify(record) };
   }
 
   /** Returns a key below the data prefix, which has what is too large for the memory of every fleetd. */
   dataKey(path: `files/${string}` | `revisions/${string}/${number | ""}`): string {
-    return `${this.keys.prefix.slice(0, -1)}-data/${path}`;
+    return this.keys.data(path);
   }
 
-  #key(kind: Kind, name: string): string {
+  key(kind: Kind, name: string): string {
+    if (kind === "hold") return `${this.keys.prefix}states/${HOLD_PREFIX}${name}`;
     return `${this.keys.prefix}services/${kind}/${name}`;
   }
 

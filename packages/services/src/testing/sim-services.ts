@@ -3,22 +3,26 @@ import { SimFleet, type SimMachine } from "@keelson/fleet/sim";
 import type { Proxy } from "@keelson/proxy";
 import type { Table } from "@keelson/proxy/core";
 import { Prng } from "@keelson/testkit";
-import { sleep } from "@keelson/types";
+import { type Clock, sleep } from "@keelson/types";
 import { parseOptions, type UnitManager } from "@keelson/unit";
 import type { AgentState, ReplicaHost } from "../agent/host.ts";
 import { ProxySync } from "../agent/proxy-sync.ts";
 import { Replicas } from "../agent/replicas.ts";
-import { whileElected } from "../controller/election.ts";
+import { type Term, whileElected } from "../controller/election.ts";
+import { expireHolds } from "../controller/holds.ts";
 import { Rollouts } from "../controller/rollouts.ts";
 import type { Proposal } from "../core/deploy/change.ts";
 import { planDeploy } from "../core/deploy/plan.ts";
 import type { Runtime, ServiceRecord, Settings } from "../core/schemas.ts";
 import { ServiceView } from "../core/view.ts";
+import { serviceFacts } from "../monitoring/facts.ts";
+import { SimFences } from "./sim-fences.ts";
 
 /** What a machine loses with its power, but not with its fleetd. */
 interface Boot {
   state: string;
   table?: Table;
+  readonly fences: SimFences;
 }
 
 /** `unready` never listens, and `unpullable` has no image. See `FakeUnitManager` for the others. */
@@ -27,7 +31,7 @@ export type Behaviour = "run" | "fail" | "restart" | "hang" | "reject" | "unread
 export interface SimService
   extends Partial<Settings>,
     Partial<Pick<Proposal, "name" | "after">>,
-    Partial<Pick<Runtime, "isGlobal">> {
+    Partial<Pick<Runtime, "isGlobal" | "isJob" | "spread" | "fenceMs">> {
   readonly version: number;
   readonly behaviour?: Behaviour;
   /** Further lines of the unit file. */
@@ -41,6 +45,9 @@ export function proposalOf({
   text = "",
   after,
   isGlobal = false,
+  isJob,
+  spread,
+  fenceMs,
   ...settings
 }: SimService): Proposal {
   const command = behaviour === "unpullable" ? "fail unpullable" : behaviour;
@@ -51,13 +58,24 @@ export function proposalOf({
       project: "default",
       isContainer: false,
       isGlobal,
+      isJob,
+      spread,
+      fenceMs,
       network: "host",
-      ports: [{ port: 0, isHttp: true }],
+      ports: isJob ? [] : [{ port: 0, isHttp: true }],
       drainMs: 2_000,
       files: [],
       secrets: [],
     },
-    settings: { replicas: 3, hosts: [], listeners: [], aliases: [], allowFrom: [], timeoutMs: 8_000, ...settings },
+    settings: {
+      replicas: isJob ? 1 : 3,
+      hosts: [],
+      listeners: [],
+      aliases: [],
+      allowFrom: [],
+      timeoutMs: 8_000,
+      ...settings,
+    },
     image: undefined,
     after,
   };
@@ -73,6 +91,11 @@ export class SimServices implements AsyncDisposable {
   onTable: (machine: SimMachine, before: Table | undefined, after: Table) => void = () => {};
   /** The machine whose controller was elected last. */
   leader: SimMachine | undefined;
+  /** Called before a unit gets a new process. */
+  onStart: (machine: SimMachine, unit: string, content: string) => void = () => {};
+  /** How far the wall clock of a machine's controller is ahead. */
+  readonly skewsMs = new Map<SimMachine, number>();
+  #bootCount = 0;
   readonly #rng: Prng;
   readonly #boots = new WeakMap<UnitManager, Boot>();
 
@@ -84,6 +107,7 @@ export class SimServices implements AsyncDisposable {
       const latencyMs = () => (rng.chance(0.02) ? rng.between(50, 400) : rng.between(1, 5));
       const machine: SimMachine = this.fleet.add(`m${i}`, {
         hasEngine: i <= 3,
+        metadata: { zone: i <= 3 ? "a" : "b" },
         latencyMs,
         openServices: async (context) => this.#open(machine, context),
       });
@@ -93,7 +117,7 @@ export class SimServices implements AsyncDisposable {
   /** Starts deploys, as the API does. */
   async deploy(services: readonly SimService[], mayRevert = true): Promise<void> {
     await this.fleet.writer.attempt(() => ({
-      ...planDeploy(this.view, services.map(proposalOf), { nowMs: 0, mayRevert }),
+      ...planDeploy(this.view, services.map(proposalOf), { nowMs: this.fleet.clock.wallMs(), mayRevert }),
       then: undefined,
     }));
   }
@@ -132,7 +156,15 @@ export class SimServices implements AsyncDisposable {
 
   #open(machine: SimMachine, context: ServicesContext): Services {
     const { manager, clock, signal, registry, hasEngine } = context;
-    const boot = this.#boots.getOrInsert(manager, { state: '{"replicas":{},"subnets":{}}' });
+    const boot = this.#boots.getOrInsertComputed(manager, () => ({
+      state: JSON.stringify({ bootId: String(++this.#bootCount), runs: {}, replicas: {}, subnets: {} }),
+      fences: new SimFences(
+        machine.manager,
+        clock,
+        this.#rng.pick([0.99, 0.99, 1, 1.01]),
+        (unit, content) => machine.manager === manager && this.onStart(machine, unit, content),
+      ),
+    }));
     /** A killed fleetd does nothing more. */
     const effect = async <T>(name: string, act: () => T | Promise<T>): Promise<T> => {
       if (signal.aborted) await new Promise(() => {});
@@ -156,6 +188,8 @@ export class SimServices implements AsyncDisposable {
       install: () => effect("install", () => {}),
       setRegistryAuth: async () => {},
       remove: async () => {},
+      uptimeMs: () => boot.fences.uptimeMs(),
+      setDeadline: (unit, deadline) => effect("deadline", () => boot.fences.set(unit, deadline?.killMs)),
       probe: async (unit) =>
         machine.manager.pid(unit) === undefined || (await manager.content(unit))?.includes("unready")
           ? "nothing listens"
@@ -168,6 +202,7 @@ export class SimServices implements AsyncDisposable {
           boot.table = table;
           return { peerPort: 49154, takenPorts: [] };
         }),
+      traffic: async () => new Map(),
       sessions: async () => this.#rng.below(3),
     };
     const view = new ServiceView(registry);
@@ -186,10 +221,20 @@ export class SimServices implements AsyncDisposable {
     const control = () =>
       whileElected(context, signal, (term) => {
         this.leader = machine;
-        return new Rollouts(context, view, {
+        const crashing: Term = {
           signal: term.signal,
           commit: (...args) => effect("commit", () => term.commit(...args)),
-        }).run();
+        };
+        const skewed: Clock = {
+          monotonicMs: () => clock.monotonicMs(),
+          after: (ms, fn) => clock.after(ms, fn),
+          every: (ms, fn) => clock.every(ms, fn),
+          wallMs: () => clock.wallMs() + (this.skewsMs.get(machine) ?? 0),
+        };
+        return Promise.all([
+          new Rollouts({ ...context, clock: skewed }, view, crashing).run(),
+          expireHolds(context, view, crashing),
+        ]);
       });
     return {
       hooks: {
@@ -202,6 +247,8 @@ export class SimServices implements AsyncDisposable {
       async run() {
         await Promise.all([sync.run(signal), hasEngine && control()]);
       },
+      facts: () => serviceFacts(view),
+      metrics: () => "",
       call: async () => undefined,
       explainDrain: (_, leavers) => [...leavers],
     };

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from "vitest";
+import { hasSucceeded } from "../../src/core/jobs/runs.ts";
 import { SimServices } from "../../src/testing/sim-services.ts";
 
 const VOLUME = "StateDirectory=data";
@@ -177,4 +178,83 @@ it("returns a replica to its volume after an engine without pins has moved it", 
     [home?.id],
     false,
   ]);
+});
+
+it("runs a migration once for each revision, and leaves the old version serving when it fails", async () => {
+  const { sim, pids } = await start();
+  const starts: string[] = [];
+  sim.onStart = (_, unit) => void starts.push(unit.replace(/@.*/, ""));
+  const deploy = (version: number, behaviour?: "fail") =>
+    sim.complete({ version, after: ["migrate"] }, { name: "migrate", isJob: true, version, behaviour });
+  await deploy(1);
+  const before = pids();
+  await deploy(1);
+  for (const _ of [1, 2])
+    expect(await deploy(2, "fail")).toMatchObject({
+      phase: "reverted",
+      failure: { reason: "the deploy of migrate has failed" },
+    });
+  expect([starts.join(), pids()]).toEqual(["migrate,web,web,web,migrate,migrate", before]);
+  expect((await deploy(3))?.phase).toBe("deployed");
+});
+
+const MINUTELY = { name: "backup", isJob: true, version: 1, schedule: { cron: "* * * * *", zone: "UTC" } } as const;
+
+it("makes one run of the ticks that an outage has missed", async () => {
+  const { sim, fleet } = await start();
+  await sim.complete(MINUTELY);
+  fleet.etcd.down();
+  await fleet.run(600_000 - (fleet.clock.wallMs() % 60_000));
+  fleet.etcd.up();
+  await fleet.run(50_000);
+  expect(sim.view.get("service", "backup")?.runs?.map(hasSucceeded)).toEqual([true]);
+});
+
+it("skips ticks during a run, lets a drain wait for it, and counts it as failed when its machine is lost", async () => {
+  const { sim, fleet, drain } = await start();
+  const runs = () => sim.view.get("service", "backup")?.runs;
+  await sim.complete({ ...MINUTELY, behaviour: "hang", text: VOLUME });
+  await fleet.until("two ticks are skipped", () => runs()?.[0]?.skipped === 2, 200_000);
+  await drain("m1");
+  expect(runs()?.map(({ claim, end }) => [claim?.machineId, end])).toEqual([["m1", undefined]]);
+  fleet.machines[0]?.kill();
+  await fleet.run(20_000);
+  expect(runs()?.[0]?.end?.failure).toBe("was lost with its machine");
+});
+
+it.each([
+  ["", 4],
+  ["[X-Fleet]\nReserve=memory=2G", 3],
+])("restores the spread over zones after a machine returns, and then rests (%j)", async (text, fewest) => {
+  const { sim, fleet, watch } = await start(4);
+  const inZoneB = () => sim.serving().filter((one) => one.endsWith("m4")).length;
+  await sim.complete({ version: 1, replicas: 4, spread: "zone", text });
+  expect(inZoneB()).toBe(2);
+  fleet.machines[3]?.kill();
+  await fleet.run(30_000);
+  fleet.machines[3]?.startFleetd();
+  const served = watch();
+  await fleet.run(280_000);
+  expect(inZoneB()).toBe(0);
+  await fleet.run(120_000);
+  expect([inZoneB(), sim.serving().length, served()]).toEqual([2, 4, fewest]);
+  const { revision } = fleet.etcd;
+  await fleet.run(700_000);
+  expect(fleet.etcd.revision).toBe(revision);
+});
+
+it("moves a replica whose reservation outgrows its machine, but keeps one with volumes running", async () => {
+  const { sim, fleet, pids } = await start();
+  const deploy = (version: number, memory: string, text = "") =>
+    sim.complete({ version, replicas: 1, text: `${text}\nMemoryMax=${memory}` });
+  await deploy(1, "1G");
+  await fleet.submit("a.service", "[X-Fleet]\nMachineID=m1\nReserve=memory=3G");
+  await deploy(2, "2G");
+  expect(sim.serving()).toEqual(["web@1 on m3"]);
+  await deploy(3, "2G", VOLUME);
+  await fleet.submit("b.service", `[X-Fleet]\nMachineID=${fleet.hosts("web@1.service")[0]}\nReserve=memory=2G`);
+  await fleet.run(1_000);
+  const before = pids();
+  expect((await deploy(4, "3G", VOLUME))?.failure?.reason).toContain("needs 3072M of memory, 2048M of 4096M are free");
+  expect(pids()).toEqual(before);
 });

@@ -45,3 +45,8 @@ export async function corednsProgram(): Promise<CondaPrograms> {
 export async function goProgram(): Promise<CondaPrograms> {
   return await condaPrograms("go-1.26", ["go-nocgo=1.26"]);
 }
+
+/** Returns a program that is alone in the package of its name. */
+export async function condaProgram(name: "docker-compose" | "nomad" | "prometheus"): Promise<CondaPrograms> {
+  return await condaPrograms(name, [name]);
+}

@@ -17,6 +17,7 @@ export type EtcdNeed =
 const FLEET = "/_coreos.com/fleet/";
 /** The encrypted files and secrets of services. A worker can decrypt only those that it is granted. */
 const FLEET_FILES = "/_coreos.com/fleet-data/files/";
+const FLEET_EVENTS = "/_coreos.com/fleet-data/events/";
 /** The reboot lock and the denied versions, which all machines share. */
 const UPDATES = "coreos.com/updateengine/";
 /** `etcdctl endpoint health` reads this key, which nobody writes. */
@@ -36,7 +37,7 @@ function actionOf({ key: ownKey, machineId }: Identity, need: EtcdNeed): readonl
   const isBelow = (prefix: string) => key.startsWith(prefix) && end !== "\0" && end <= `${prefix.slice(0, -1)}0`;
   if (isBelow(UPDATES)) return [need.do === "read" ? "status" : "lock"];
   if (need.do === "read") {
-    if (key === HEALTH && end === "") return ["status"];
+    if ((key === HEALTH && end === "") || isBelow(FLEET_EVENTS)) return ["status"];
     return [[FLEET, FLEET_FILES, TRUST_PREFIX].some(isBelow) ? "unit-texts" : "etcd-read"];
   }
   if (end !== "") return ["etcd-write"];

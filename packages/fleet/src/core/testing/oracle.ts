@@ -73,8 +73,14 @@ export function oracle(view: ClusterView): OraclePlan {
       (id === undefined || id === m || id === m.slice(0, 8)) && metadataMatches(machineMetadata, found?.metadata ?? {})
     );
   };
+  const holds = (m: string, jobs: readonly Job[]) =>
+    (["memoryBytes", "cpuMillis"] as const).every(
+      (kind) =>
+        jobs.reduce((sum, j) => sum + (j.requirements.reserve?.[kind] ?? 0), 0) <=
+        (machines.find((one) => one.id === m)?.capacity?.[kind] ?? 0),
+    );
   const fits = (j: Job, m: string, group: readonly Job[]) => {
-    if (!machineFits(j, m)) return false;
+    if (!machineFits(j, m) || !holds(m, [...here(m), ...group])) return false;
     const near = [...here(m), ...globalsHere(m), ...group];
     if (j.requirements.machineOf.some((p) => !near.some((n) => n.name === p))) return false;
     if (near.some((n) => enemies(j, n))) return false;
@@ -122,6 +128,14 @@ export function oracle(view: ClusterView): OraclePlan {
     evicted.set(j.name, "unable");
   }
   for (const m of machines) {
+    const staying: Job[] = [];
+    for (const j of here(m.id)) {
+      if (holds(m.id, [...staying, j])) staying.push(j);
+      else {
+        where.delete(j.name);
+        evicted.set(j.name, "unable");
+      }
+    }
     for (const g of globals) {
       const near = [...here(m.id), ...globalsHere(m.id)];
       const hasPeers = g.requirements.machineOf.every((p) => near.some((n) => n.name === p));
@@ -144,7 +158,15 @@ export function oracle(view: ClusterView): OraclePlan {
   const tryGroup = (group: readonly Job[], candidates: readonly string[]) => {
     const load = (m: string) => here(m).length + globalsHere(m).length;
     const able = candidates.filter((m) => group.every((j) => fits(j, m, group)));
-    const best = able.sort((a, b) => load(a) - load(b) || (a < b ? -1 : 1))[0];
+    const { service, spread } = group.find((j) => j.requirements.service !== undefined)?.requirements ?? {};
+    const onMachine = (m: string) =>
+      here(m).filter((j) => service !== undefined && j.requirements.service === service).length;
+    const zoneOf = (m: string) => machines.find((one) => one.id === m)?.metadata[spread ?? ""];
+    const inZone = (m: string) =>
+      machines.reduce((sum, { id }) => sum + (zoneOf(id) === zoneOf(m) ? onMachine(id) : 0), 0);
+    const best = able.sort(
+      (a, b) => inZone(a) - inZone(b) || onMachine(a) - onMachine(b) || load(a) - load(b) || (a < b ? -1 : 1),
+    )[0];
     if (best === undefined) return false;
     for (const j of group) where.set(j.name, best);
     for (const j of group) {

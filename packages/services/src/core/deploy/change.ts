@@ -2,6 +2,7 @@ import { SERVICE_SUBNETS, serviceAddress } from "@keelson/proxy/core";
 import { crc32 } from "@keelson/types";
 import { FLEET_SECTION, hashOptions, parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
 import { ServiceError } from "../errors.ts";
+import { nextTick } from "../jobs/schedule.ts";
 import { contentsOf, replicaUnit } from "../names.ts";
 import { replicaOptions } from "../replica-unit.ts";
 import { type HistoryEntry, type Runtime, type ServiceRecord, Settings, type Spec } from "../schemas.ts";
@@ -85,45 +86,68 @@ export function changeOf(
     isReverted: false,
     after: old?.after ?? [],
     takeover: old?.takeover ?? [],
-    history: history.filter((one, i) => i >= history.length - REVISIONS_KEPT || one.revision === good?.revision),
+    history: history.filter(
+      (one, i) =>
+        i >= history.length - REVISIONS_KEPT ||
+        one.revision === good?.revision ||
+        one.revision === old?.runs?.at(-1)?.revision,
+    ),
+    runs: old?.runs,
+    // A tick that is due stays due.
+    tick:
+      good?.settings.replicas === 1 &&
+      JSON.stringify(good.settings.schedule) === JSON.stringify(settings.schedule) &&
+      old?.tick !== undefined
+        ? old.tick
+        : nextTick(settings.schedule, Math.max(given.nowMs, old?.tick?.fromMs ?? 0)),
   };
   return { proposal, kind: isSame ? "settings" : "revision", record, cause };
 }
 
 /** Returns the requirements of a replica. */
-export function requirementsOf({ name, options }: Pick<Proposal, "name" | "options">, index = 1) {
-  return parseRequirements(options, parseUnitName(replicaUnit(name, index))).requirements;
+export function requirementsOf({ name, options, runtime }: Pick<Proposal, "name" | "options" | "runtime">, index = 1) {
+  return parseRequirements(
+    replicaOptions({ options: [...options], runtime }, 0),
+    parseUnitName(replicaUnit(name, index)),
+  ).requirements;
 }
 
 function specOf(proposal: Proposal, revision: number): Spec {
   const { runtime, settings } = proposal;
-  const { volumes, machineMetadata } = requirementsOf(proposal);
+  const { volumes, machineMetadata, reserve } = requirementsOf(proposal);
   const metadata = Object.fromEntries([...machineMetadata].map(([key, values]) => [key, [...values]]));
   return {
     revision,
     runtime,
     settings,
     hasVolumes: volumes !== undefined,
+    reserve,
     noSurge: whyNoSurge(proposal),
     machineMetadata: metadata,
   };
 }
 
 function whyNoSurge({ name, options, runtime, settings }: Proposal): string | undefined {
-  const { volumes, ports } = requirementsOf({ name, options });
+  const { volumes, ports } = requirementsOf({ name, options, runtime: { ...runtime, ports: [] } });
+  if (runtime.isJob) return undefined;
+  if (runtime.fenceMs !== undefined) return "it has AtMostOnce=";
   if (settings.surge === false) return "it has Surge=false";
   if (runtime.isGlobal) return "it is global";
   if (volumes !== undefined) return "a local volume pins it";
   if (ports !== undefined) return "it publishes a port";
   if (settings.surge === true) return undefined;
   if (runtime.ports.length === 0) return "it has no Port=";
-  const shared = requirementsOf({ name, options: options.filter(({ section }) => section !== FLEET_SECTION) }).volumes;
+  const shared = requirementsOf({
+    name,
+    runtime,
+    options: options.filter(({ section }) => section !== FLEET_SECTION),
+  }).volumes;
   return shared !== undefined && settings.replicas === 1
     ? "two replicas would write to its volume (see Surge=true)"
     : undefined;
 }
 
-const KEYS: Readonly<Record<keyof Settings, string>> = {
+const KEYS: Readonly<Record<Exclude<keyof Settings, "graceMs">, string>> = {
   replicas: "Replicas",
   hosts: "Host",
   certificate: "Certificate",
@@ -132,11 +156,12 @@ const KEYS: Readonly<Record<keyof Settings, string>> = {
   allowFrom: "AllowFrom",
   surge: "Surge",
   timeoutMs: "TimeoutStartSec",
+  schedule: "Schedule",
 };
 
 function changedSettings(before: Settings, after: Settings): string[] {
   return Settings.keyof().options.flatMap((key) => {
-    if (JSON.stringify(before[key]) === JSON.stringify(after[key])) return [];
+    if (key === "graceMs" || JSON.stringify(before[key]) === JSON.stringify(after[key])) return [];
     return key === "replicas" ? `from ${before.replicas} to ${after.replicas} replicas` : `${KEYS[key]}= changed`;
   });
 }

@@ -1,4 +1,4 @@
-import { SERVICES_METADATA } from "@keelson/fleet/internal";
+import { reservedBy, SERVICES_METADATA, shortage } from "@keelson/fleet/internal";
 import { DNS_PORT, ipv4Number } from "@keelson/proxy/core";
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
@@ -7,7 +7,7 @@ import { hostNames, routesOf, serviceName, specsOf } from "../names.ts";
 import { replicaOptions } from "../replica-unit.ts";
 import type { ServiceRecord, Spec } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
-import { type Change, refusal, requirementsOf } from "./change.ts";
+import { type Change, type Proposal, refusal, requirementsOf } from "./change.ts";
 
 /** The first of fleet's own ports. */
 const API_PORT = 49153;
@@ -62,6 +62,9 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
   if (old.isGlobal !== runtime.isGlobal) refuse("Global=", `cannot change: first run fleetctl destroy ${name}`);
   if (runtime.isGlobal && requirements.machineId !== undefined) refuse("MachineID=", "cannot be used with Global=");
 
+  if (old.isJob !== runtime.isJob && record.good !== undefined)
+    refuse("Type=", `cannot change between a job and a service: first run fleetctl destroy ${name}`);
+  checkJob(proposal, record);
   const routes = routesOf(runtime);
   if (!routes.some(({ id }) => id === "h0")) {
     if (settings.hosts.length > 0) refuse("Host=", "needs an HTTP port, such as Port=8080/http");
@@ -79,6 +82,31 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
   if (machines.length === 0) refuse("MachineMetadata=", "fits no machine (see: fleetctl list-machines)");
   if (!machines.some((id) => id.startsWith(requirements.machineId ?? "")))
     refuse("MachineID=", "fits no machine (see: fleetctl list-machines)");
+  const lacks = machines.map((id) =>
+    shortage(requirements.reserve, reservedBy([]), view.fleet.machine(id)?.record.capacity),
+  );
+  if (!lacks.includes(undefined))
+    refuse("Reserve=", `(by default the memory limit) fits no machine, even an empty one: ${lacks[0]}`);
+}
+
+function checkJob(proposal: Proposal, { tick }: ServiceRecord): void {
+  const { runtime, settings } = proposal;
+  if (settings.schedule !== undefined && !runtime.isJob)
+    throw refusal(proposal, "Schedule=", "needs Type=oneshot in [Service]");
+  if (settings.schedule !== undefined && tick === undefined)
+    throw refusal(
+      proposal,
+      "Schedule=",
+      'is invalid or never due: write the fields of cron and an optional time zone, such as "0 3 * * *" Europe/Berlin',
+    );
+  const unfit = {
+    "Replicas=": settings.replicas > 1,
+    "Global=": runtime.isGlobal,
+    "Port=": runtime.ports.length > 0,
+    "Listen=": settings.listeners.length > 0,
+  };
+  for (const [key, isUsed] of runtime.isJob ? Object.entries(unfit) : [])
+    if (isUsed) throw refusal(proposal, key, "cannot be used in a job, which runs on one machine and gets no traffic");
 }
 
 /** Returns what only one service can have, each with the setting that asks for it. */

@@ -1,5 +1,7 @@
 import { type Condition, TXN_OPS_MAX, type Write } from "@keelson/coordination";
 import { ServiceError } from "../errors.ts";
+import type { Definition } from "../schemas.ts";
+import { TRANSACTION_SERVICES_MAX } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
 import { type Change, changeOf, freeAddress, type Proposal, refusal } from "./change.ts";
 import { checkCluster, checkRange, checkService } from "./checks.ts";
@@ -12,6 +14,10 @@ export interface PlanOptions {
   readonly nowMs: number;
   readonly mayRevert?: boolean;
   readonly range?: string;
+  /** The services that earlier transactions of the same deploy have changed. */
+  readonly started?: readonly string[];
+  /** The plan is only checked, and need not fit into a transaction. */
+  readonly isDryRun?: boolean;
 }
 
 export interface DeployPlan {
@@ -24,7 +30,7 @@ export interface DeployPlan {
 export function planDeploy(
   view: ServiceView,
   proposals: readonly Proposal[],
-  { nowMs, mayRevert = true, range = view.range }: PlanOptions,
+  { nowMs, mayRevert = true, range = view.range, isDryRun = false, started = [] }: PlanOptions,
 ): DeployPlan {
   checkRange(view, range);
   const records = view.all("service");
@@ -46,7 +52,11 @@ export function planDeploy(
     if (kind === "unchanged" || kind === "underway") return change;
     checkService(view, change);
     const { name, options, runtime, after = change.record.after } = proposal;
-    const record = { ...change.record, after: after.filter((other) => records.get(other)?.phase === "deploying") };
+    // In a deploy of several transactions, an earlier service may have failed by now.
+    const record = {
+      ...change.record,
+      after: after.filter((other) => records.get(other)?.phase === "deploying" || started.includes(other)),
+    };
     if (record.good === undefined && record.takeover.length === 0) {
       refuseTwin(view, proposal);
       const planned = planTakeover(view, proposal);
@@ -68,8 +78,26 @@ export function planDeploy(
   });
   checkCluster(records, changes);
   writes.push(...expired);
+  if (isDryRun) return { changes, writes: [], conditions: [] };
   // The caller may add two writes.
   if (writes.length > TXN_OPS_MAX - 2 || JSON.stringify(writes).length > TRANSACTION_BYTES_MAX)
     throw new ServiceError(`${proposals.length} services are too many for one transaction: deploy them in two steps`);
   return { changes, writes, conditions: proposals.map(({ name }) => view.unchanged("service", name)) };
+}
+
+/** Splits a deploy into transactions. No service comes before one that it waits for. */
+export function transactionsOf(services: readonly Definition[]): (readonly Definition[])[] {
+  if (services.length <= TRANSACTION_SERVICES_MAX) return [services];
+  const left = new Map(services.map((service) => [service.name, service]));
+  const visit = (name: string): Definition[] => {
+    const service = left.get(name);
+    left.delete(name);
+    return service === undefined ? [] : [...service.after.flatMap(visit), service];
+  };
+  return [
+    ...Map.groupBy(
+      services.flatMap(({ name }) => visit(name)),
+      (_, i) => Math.floor(i / TRANSACTION_SERVICES_MAX),
+    ).values(),
+  ];
 }

@@ -23,6 +23,7 @@ export function planTakeover(
   const takeover = units.map((unit) => {
     const { desired, target, requirements } = unit;
     const index = parseReplicaUnit(unit.name)?.index;
+    if (runtime.isJob) throw refuse(unit, "a job replaces no unit: destroy it and its timer first");
     if (index === SURGE || (index !== undefined && runtime.isGlobal))
       throw refuse(unit, "a replica needs this name: destroy the unit first");
     const sidekick = [...fleet.eachUnit()].find((other) => other.requirements.machineOf.includes(unit.name));

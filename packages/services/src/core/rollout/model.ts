@@ -1,6 +1,9 @@
 import type { MachineId, Revision, UnitName } from "@keelson/types";
 import type { ServiceRecord } from "../schemas.ts";
 
+/** Reports whether a good revision is the wanted one, and no deploy is under way. */
+export const isSettled = (phase: ServiceRecord["phase"]): boolean => phase === "deployed" || phase === "reverted";
+
 export interface Replica {
   readonly unit: UnitName;
   readonly index: number;
@@ -15,9 +18,11 @@ export interface Replica {
   readonly reason: string | undefined;
   /** Set if it has exited, or its machine refuses it. */
   readonly failure: string | undefined;
-  /** Whether a drain waits for the controller to take it off its machine. */
+  /** Whether the controller is to take it off its machine, for a drain or to restore the spread. */
   readonly mustMove: boolean;
   readonly hasVolumes: boolean;
+  /** What its machine lacks for the reservation of the wanted revision. */
+  readonly lack: string | undefined;
   /** The last change of its unit file or machine. */
   readonly changedAt: Revision;
 }
@@ -33,6 +38,8 @@ export interface Observation {
   readonly predecessors: readonly { readonly unit: UnitName; readonly desired: string; readonly isStopped: boolean }[];
   /** Live machines with the required metadata. Only for a global service and during a drain. */
   readonly machines: readonly MachineId[];
+  /** False while a surge replica would take the place to which another replica is to move. */
+  readonly maySurge: boolean;
   /** A service in `after` whose deploy has not succeeded. */
   readonly dependency: { readonly name: string; readonly hasFailed: boolean } | undefined;
 }
@@ -52,6 +59,7 @@ export type Action =
       readonly unit: UnitName;
       readonly revision: number;
       readonly boundTo?: MachineId;
+      readonly run?: number;
       readonly isRescheduled?: boolean;
     }
   | { readonly do: "evict" | "remove"; readonly unit: UnitName }

@@ -1,10 +1,11 @@
 import type { StateRecord, UnitRecord } from "@keelson/fleet";
-import { isMovableReplica, lastChangeOf } from "@keelson/fleet/internal";
-import { parseReplicaUnit } from "../names.ts";
+import { isMovableReplica, lastChangeOf, type Misplaced, reservedBy, shortage } from "@keelson/fleet/internal";
+import { parseReplicaUnit, SURGE } from "../names.ts";
 import { replicaInfo } from "../replica-unit.ts";
-import type { ServiceRecord } from "../schemas.ts";
+import type { ServiceRecord, Spec } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
 import type { Observation, Replica } from "./model.ts";
+import { isSettled } from "./model.ts";
 
 /** Returns the instances of a template. */
 export function* instancesOf({ fleet }: ServiceView, prefix: string): Iterable<UnitRecord> {
@@ -14,8 +15,8 @@ export function* instancesOf({ fleet }: ServiceView, prefix: string): Iterable<U
   }
 }
 
-/** Reads the state of a service. */
-export function observe(view: ServiceView, record: ServiceRecord): Observation {
+/** Reads the state of a service. A `misplaced` replica moves only while all are ready. */
+export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Misplaced): Observation {
   const { fleet } = view;
   const { name, wanted, takeover } = record;
   const replicas: Replica[] = [];
@@ -23,7 +24,7 @@ export function observe(view: ServiceView, record: ServiceRecord): Observation {
     const index = parseReplicaUnit(unit.name)?.index;
     const isOurs =
       unit.requirements.service !== undefined || takeover.some((one) => one.unit === unit.name && one.isInPlace);
-    if (index !== undefined && isOurs) replicas.push(replicaOf(view, unit, index));
+    if (index !== undefined && isOurs) replicas.push(replicaOf(view, unit, index, wanted));
   }
   const stopping: string[] = [];
   for (const { name: unit } of fleet.statesAfter(`${name}@`)) {
@@ -42,17 +43,27 @@ export function observe(view: ServiceView, record: ServiceRecord): Observation {
     const phase = view.get("service", other)?.phase ?? "deployed";
     return phase === "deployed" ? [] : { name: other, hasFailed: phase !== "deploying" };
   });
+  const isCalm =
+    isSettled(record.phase) &&
+    replicas.every((one) => one.index === SURGE || (one.condition === "ready" && !one.mustMove));
+  const move = isCalm ? misplaced : undefined;
   return {
     record,
-    replicas: replicas.sort((a, b) => a.index - b.index),
+    replicas: replicas
+      .map((one) => (one.unit === move?.unit ? { ...one, mustMove: true } : one))
+      .sort((a, b) => a.index - b.index),
+    maySurge: move?.hasRoomForSurge !== false,
     stopping,
     predecessors,
-    machines: wanted.runtime.isGlobal || replicas.some(({ mustMove }) => mustMove) ? view.machinesFor(wanted) : [],
+    machines:
+      wanted.runtime.isGlobal || move !== undefined || replicas.some(({ mustMove }) => mustMove)
+        ? view.machinesFor(wanted)
+        : [],
     dependency: dependencies.find(({ hasFailed }) => hasFailed) ?? dependencies[0],
   };
 }
 
-function replicaOf({ fleet }: ServiceView, unit: UnitRecord, index: number): Replica {
+function replicaOf({ fleet }: ServiceView, unit: UnitRecord, index: number, wanted: Spec): Replica {
   const { name, target, requirements } = unit;
   // A worker may write a state for any unit, so only that of the unit's machine counts.
   const state = target === undefined ? undefined : fleet.states(name).get(target);
@@ -75,8 +86,20 @@ function replicaOf({ fleet }: ServiceView, unit: UnitRecord, index: number): Rep
       isMovableReplica(requirements) &&
       Object.values(fleet.cordonsOf(target)).includes("drain"),
     hasVolumes: requirements.volumes !== undefined,
+    lack: lackOf(fleet, unit, wanted),
     changedAt: lastChangeOf(unit),
   };
+}
+
+/** All replicas on a machine grow, so those with lower numbers count with the wanted reservation. */
+function lackOf(fleet: ServiceView["fleet"], unit: UnitRecord, { reserve, revision }: Spec): string | undefined {
+  const machine = reserve && fleet.machine(unit.target ?? "")?.record;
+  if (machine === undefined || replicaInfo(unit.options)?.revision === revision) return undefined;
+  const others = [...fleet.unitsFor(machine.id)].flatMap(({ name, requirements }) => {
+    const isGrowing = requirements.service === unit.requirements.service && name < unit.name;
+    return name === unit.name ? [] : { requirements: isGrowing ? { ...requirements, reserve } : requirements };
+  });
+  return shortage(reserve, reservedBy(others), machine.capacity);
 }
 
 function conditionOf(unit: UnitRecord, state: StateRecord | undefined): Replica["condition"] {

@@ -43,7 +43,8 @@ export const isSuspended = ({ boundTo, replica }: Position): boolean =>
  */
 export function replaceReplicas(seen: Observation, positions: readonly Position[], isProven: boolean): Action[] {
   const { record, replicas, machines } = seen;
-  const { revision, noSurge, hasVolumes } = record.wanted;
+  const { revision, hasVolumes } = record.wanted;
+  const maySurge = seen.maySurge && record.wanted.noSurge === undefined;
   const surge = replicas.find(({ index }) => index === SURGE);
   const isDue = (replica: Replica | undefined) =>
     replica !== undefined && (replica.revision !== revision || replica.mustMove);
@@ -52,12 +53,14 @@ export function replaceReplicas(seen: Observation, positions: readonly Position[
     if (replica?.revision === revision) return { do: "evict", unit };
     // A new volume may already be on another machine.
     const isRescheduled =
-      replica !== undefined && boundTo === undefined && (replica.mustMove || (hasVolumes && !replica.hasVolumes));
+      replica !== undefined &&
+      boundTo === undefined &&
+      (replica.mustMove || replica.lack !== undefined || (hasVolumes && !replica.hasVolumes));
     return { do: "put", unit, revision, boundTo, isRescheduled };
   };
 
   const size = positions.filter((position) => !isSuspended(position)).length;
-  const canSurge = noSurge === undefined && (surge?.condition !== "unschedulable" || isDue(surge));
+  const canSurge = maySurge && (surge?.condition !== "unschedulable" || isDue(surge));
   const minimum = size - Math.ceil(size / 10) + (canSurge ? 1 : 0);
   let ready = replicas.filter(({ condition }) => condition === "ready").length;
   /** Reports whether a replica may go while `floor` others stay ready, and counts it as gone. */
@@ -71,7 +74,7 @@ export function replaceReplicas(seen: Observation, positions: readonly Position[
   const actions: Action[] = [];
   const due = positions.filter(({ replica }) => isDue(replica));
   const isServing = ({ replica }: Position) => replica?.condition === "ready" || replica?.condition === "unknown";
-  const needsSurge = noSurge === undefined && due.some(isServing);
+  const needsSurge = maySurge && due.some(isServing);
   const isSurgePut = needsSurge && (surge === undefined || (isDue(surge) && take(surge, size)));
   if (isSurgePut) actions.push(put({ index: SURGE, replica: surge }));
 

@@ -2,6 +2,7 @@ import { formatDuration } from "@keelson/types";
 import { SURGE } from "../names.ts";
 import type { Failure, HistoryEntry, ServiceRecord } from "../schemas.ts";
 import type { Action, Observation, Step, Timers } from "./model.ts";
+import { isSettled } from "./model.ts";
 import { isSuspended, type Position, positionsOf, replaceReplicas } from "./replace.ts";
 
 /** Time for which the first replica of a revision must be ready before others get it, like `minReadySeconds` in Kubernetes. */
@@ -48,25 +49,29 @@ export function stepService(seen: Observation, timers: Timers): Step {
     position.replica?.revision === revision && (position.replica.condition === "ready" || isSuspended(position));
   const isComplete =
     positions.every(isDone) && replicas.length === positions.length && (isProven || positions.every(isSuspended));
-  if (actions.length > 0 || !isComplete || record.phase === "deployed" || record.phase === "reverted")
-    return act(record, actions);
+  if (actions.length > 0 || !isComplete || isSettled(record.phase)) return act(record, actions);
   if (record.isReverted) return act({ ...record, phase: "reverted" });
   if (seen.predecessors.length > 0)
     return act(
       record,
       seen.predecessors.map(({ unit }) => ({ do: "remove", unit })),
     );
-  return act({
+  return act(succeed(record));
+}
+
+export function succeed(record: ServiceRecord): ServiceRecord {
+  return {
     ...record,
     phase: "deployed",
     good: record.wanted,
     failure: undefined,
+    after: [],
     takeover: [],
     history: withOutcome(record, "deployed"),
-  });
+  };
 }
 
-const act = (record: ServiceRecord | undefined, actions: readonly Action[] = []): Step => ({ record, actions });
+export const act = (record: ServiceRecord | undefined, actions: readonly Action[] = []): Step => ({ record, actions });
 
 /** The loss of a machine is no failure: the engine moves the replica, which restarts the timeout. */
 function failureOf(
@@ -77,7 +82,16 @@ function failureOf(
   const { phase, wanted, good } = record;
   if (phase !== "deploying" && phase !== "reverting") return undefined;
   const own = replicas.filter(({ revision }) => revision === wanted.revision);
-  const failed = wanted.revision === good?.revision ? undefined : own.find(({ failure }) => failure !== undefined);
+  const cramped = replicas.find(
+    ({ lack, hasVolumes, boundTo }) => lack !== undefined && (hasVolumes || boundTo !== undefined),
+  );
+  if (cramped !== undefined && phase === "deploying")
+    return { reason: `${cramped.unit} cannot leave its machine, and ${cramped.lack}` };
+  const mayExit =
+    good === undefined
+      ? record.takeover.length === 0 && idleMs < (wanted.settings.graceMs ?? 0)
+      : wanted.revision === good.revision;
+  const failed = mayExit ? undefined : own.find(({ failure }) => failure !== undefined);
   if (failed?.failure !== undefined) return { unit: failed.unit, machineId: failed.machineId, reason: failed.failure };
 
   const suspended = new Set(positions.filter(isSuspended).map(({ replica }) => replica));
@@ -104,7 +118,7 @@ function failureOf(
 }
 
 /** The verdict and the return to the good revision are one write. */
-function fail(record: ServiceRecord, failure: Failure): ServiceRecord {
+export function fail(record: ServiceRecord, failure: Failure): ServiceRecord {
   if (record.isReverted) return { ...record, phase: "failed" };
   const failed = {
     ...record,
@@ -137,7 +151,7 @@ function undoTakeover({ record, replicas, stopping, predecessors }: Observation)
 }
 
 /** The record stays while replicas stop, since the proxies drain them by its routes. */
-function destroy({ record, replicas, stopping }: Observation): Step {
+export function destroy({ record, replicas, stopping }: Observation): Step {
   const own = replicas.filter(({ revision }) => revision > 0);
   return own.length + stopping.length === 0
     ? act(undefined)

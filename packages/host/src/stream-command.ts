@@ -1,6 +1,8 @@
 import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { PassThrough, Readable } from "node:stream";
+import { run } from "./command.ts";
 
 /** A piece of a program's output, or at last its exit code. */
 export type OutputPart = { readonly bytes: Buffer; readonly isError: boolean } | { readonly exitCode: number };
@@ -29,5 +31,37 @@ export async function* outputOf(
   } finally {
     child.on("error", () => {}).kill();
     for (const pipe of [child.stdout, child.stderr]) pipe.destroy();
+  }
+}
+
+/**
+ * Returns the command line that runs a command outside of fleetd's sandbox, as a transient unit with all rights of root.
+ * @param description what the journal calls it. The command line may have passwords.
+ */
+export function asRoot(description: string, argv: readonly string[], unit?: string): [string, ...string[]] {
+  const flags = ["--quiet", "--collect", "--wait", "--pipe", "--uid=root"];
+  return [
+    "systemd-run",
+    ...flags,
+    `--description=${description}`,
+    ...(unit === undefined ? [] : [`--unit=${unit}`]),
+    "--",
+    // systemd expands variables in arguments, and only from version 254 can that be turned off.
+    ...argv.map((word) => word.replaceAll("$", () => "$$")),
+  ];
+}
+
+/** Runs a command as a transient unit, which is stopped when the signal aborts. */
+export async function* outputAsRoot(
+  description: string,
+  argv: readonly string[],
+  options: Parameters<typeof outputOf>[1],
+): AsyncGenerator<OutputPart> {
+  const unit = `keelson-exec-${randomBytes(4).toString("hex")}`;
+  try {
+    yield* outputOf(asRoot(description, argv, unit), options);
+  } finally {
+    // The unit may have exited meanwhile.
+    if (options.signal.aborted) await run(["systemctl", "--no-block", "stop", unit], { check: false });
   }
 }

@@ -1,0 +1,67 @@
+import { once } from "node:events";
+import { PassThrough } from "node:stream";
+import type { ExecInput } from "@keelson/fleet/client";
+import type { ReplicaEntity } from "@keelson/services/client";
+import { CommandError, type Context } from "../io.ts";
+import { unitName } from "../names.ts";
+import { findMachine } from "./machines.ts";
+import { existingService } from "./services.ts";
+
+export interface ExecFlags {
+  readonly user: string | undefined;
+  readonly machine: string | undefined;
+  /** Default: whether standard input and output are terminals. */
+  readonly hasTerminal: boolean | undefined;
+}
+
+/** Runs `fleetctl exec`. */
+export async function exec(
+  context: Context,
+  [target = "", ...argv]: readonly string[],
+  flags: ExecFlags,
+): Promise<number> {
+  const { io, client, env } = context;
+  if (argv.length === 0 || io.streams === undefined)
+    throw new CommandError(`a command must be provided, such as: fleetctl exec ${target} -- sh`);
+  const machine = flags.machine === undefined ? undefined : findMachine(await client.machines(), flags.machine);
+  const unit = await unitOf(context, target, machine?.name);
+  const { stdin, stdout, stderr } = io.streams;
+  const hasTerminal = flags.hasTerminal ?? (stdin.isTTY && stdout.isTTY);
+  const input = new PassThrough({ objectMode: true });
+  const size = () => [stdout.rows, stdout.columns] as const;
+  input.write({
+    argv,
+    user: flags.user,
+    ...(hasTerminal ? { term: env["TERM"] ?? "xterm", size: size() } : {}),
+  } satisfies ExecInput);
+  if (hasTerminal) stdout.on("resize", () => input.writable && input.write({ size: size() }));
+  if (hasTerminal && stdin.isTTY) stdin.setRawMode(true);
+  stdin
+    .map((bytes: Buffer) => ({ stdin: bytes.toString("base64") }))
+    .on("error", () => input.end())
+    .pipe(input);
+  try {
+    for await (const output of client.exec(unit, input, { machineID: machine?.id, signal: io.signal })) {
+      if (output.exitCode !== undefined) return output.exitCode;
+      const [stream, text = ""] = output.stderr === undefined ? [stdout, output.stdout] : [stderr, output.stderr];
+      if (!stream.write(Buffer.from(text, "base64"))) await once(stream, "drain");
+    }
+    return 1;
+  } finally {
+    if (stdin.isRaw) stdin.setRawMode(false);
+    stdin.destroy();
+  }
+}
+
+/** Of a service it prefers a ready replica that is not the surge replica. */
+async function unitOf(context: Context, target: string, machine: string | undefined): Promise<string> {
+  if ((await context.client.unit(unitName(target))) !== undefined) return unitName(target);
+  const { name, replicas } = await existingService(context, target);
+  const rank = ({ condition, index }: ReplicaEntity) => (condition === "ready" ? 0 : 2) + (index === 0 ? 1 : 0);
+  const [best] = replicas
+    .filter((one) => one.machine !== undefined && one.machine === (machine ?? one.machine))
+    .sort((a, b) => rank(a) - rank(b));
+  if (best === undefined)
+    throw new CommandError(`${name} has no replica on ${machine ?? "a machine"} (see: fleetctl status ${name})`);
+  return best.unit;
+}

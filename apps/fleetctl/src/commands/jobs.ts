@@ -1,0 +1,56 @@
+import { ApiError, ClusterJournal, JOURNAL_LINES_MAX } from "@keelson/fleet/client";
+import type { RunEntity } from "@keelson/services/client";
+import type { Following } from "../deploy/follow.ts";
+import { CommandError, type Context } from "../io.ts";
+import { patiently } from "../wait.ts";
+import { existingService } from "./services.ts";
+
+const POLL_MS = 400;
+
+/** Runs `fleetctl run`. */
+export async function runJob(context: Context, arg: string, { isBlocking }: Following): Promise<number> {
+  const { io, client, services } = context;
+  const { name } = await existingService(context, arg);
+  const number = await services.run(name);
+  if (!isBlocking) {
+    io.out(`${name}: run ${number} is requested\n`);
+    return 0;
+  }
+  let journal: ClusterJournal | undefined;
+  const print = async (run: RunEntity) => {
+    const sinceMs = journal === undefined ? await services.startOf(name, run) : undefined;
+    if (sinceMs !== undefined)
+      journal = new ClusterJournal(
+        client,
+        { units: [`${name}@1.service`], lines: JOURNAL_LINES_MAX, sinceMs },
+        run.machineId,
+      );
+    const { entries = [], errors = new Map<string, Error>() } = (await journal?.next(io.signal)) ?? {};
+    for (const { text, isManager } of entries) if (!isManager) io.out(`${text}\n`);
+    for (const error of errors.values()) throw error;
+  };
+  let reported = "";
+  while (!io.signal.aborted) {
+    const run = (await patiently(io, Number.POSITIVE_INFINITY, () => services.service(name)))?.job?.runs.find(
+      (one) => one.number === number,
+    );
+    if (run === undefined) throw new CommandError(`${name} was destroyed`);
+    // Also after the end: the last lines reach the journal a moment later.
+    await io.sleep(POLL_MS);
+    try {
+      if (run.machineId !== undefined) await print(run);
+    } catch (error) {
+      if (io.signal.aborted) break;
+      if (!(error instanceof ApiError)) throw error;
+      if (error.message !== reported) io.err(`WARNING: lines of ${run.machine} are missing: ${error.message}`);
+      reported = error.message;
+    }
+    if (run.end === undefined) continue;
+    if (run.end.failure === undefined) return 0;
+    throw new CommandError(
+      `${name}: run ${number}${run.machine === undefined ? "" : ` on ${run.machine}`} ${run.end.failure}`,
+      run.end.exitCode,
+    );
+  }
+  throw new CommandError(`interrupted; the run goes on (to end it: fleetctl stop ${name}@1)`, 130);
+}

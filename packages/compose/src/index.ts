@@ -1,0 +1,4 @@
+export { type ComposeHost, loadProject, type Project, type ProjectOptions } from "./read/project.ts";
+export { ComposeError } from "./report.ts";
+export { formatLines, nameOf, type TranslatedService } from "./translate/output.ts";
+export { translateProject } from "./translate/project.ts";

@@ -1,0 +1,139 @@
+import type { Node } from "../node.ts";
+import type { Output } from "./output.ts";
+import { literal } from "./output.ts";
+
+/** Keys whose text, or each of whose items, is the value of a key of [Container]. */
+const KEYS = {
+  image: "Image",
+  user: "User",
+  working_dir: "WorkingDir",
+
+  stop_signal: "StopSignal",
+  shm_size: "ShmSize",
+  cap_add: "AddCapability",
+  cap_drop: "DropCapability",
+  group_add: "GroupAdd",
+  tmpfs: "Tmpfs",
+  dns_opt: "DNSOption",
+  userns_mode: "UserNS",
+};
+/** The same for flags of `PodmanArgs=`. */
+const FLAGS = {
+  security_opt: "security-opt",
+  device_cgroup_rules: "device-cgroup-rule",
+  cgroup: "cgroupns",
+  cpu_shares: "cpu-shares",
+  cpuset: "cpuset-cpus",
+  memswap_limit: "memory-swap",
+  oom_score_adj: "oom-score-adj",
+};
+const IGNORED = {
+  "labels label_file annotations": "no program reads them here; for Traefik's rules see Host in x-fleet",
+  logging: "the output goes to the journal (see: fleetctl journal)",
+  "tty stdin_open attach": "a replica has no terminal (see: fleetctl exec)",
+  "develop pull_refresh_after": "a new version is a deploy",
+  platform: "each machine pulls the image for its own CPU",
+  "domainname mac_address": "the network of the project sets it",
+  "cgroup_parent mem_swappiness oom_kill_disable blkio_config storage_opt cpu_count cpu_percent cpu_rt_runtime cpu_rt_period isolation":
+    "systemd manages the control group",
+};
+const REFUSED = {
+  volumes_from: "name the same volumes in both services",
+  gpus: "name the files of the GPU in devices",
+  "post_start pre_stop": "put the command into the entrypoint, or into a job",
+  "uts credential_spec provider models use_api_socket": "remove it",
+};
+
+/** Translates the keys that describe the container itself. */
+export function translateContainer(out: Output): void {
+  const { service } = out;
+  const [image, build, pull, runtime, grace] = ["image", "build", "pull_policy", "runtime", "stop_grace_period"].map(
+    (key) => service.get(key),
+  );
+  if (!image?.text) (build ?? service).refuse("needs image: build and push the image, and name it there");
+  else build?.warn("has no effect: run docker compose build --push before a deploy");
+  for (const [name, key] of Object.entries(KEYS))
+    for (const item of service.get(name)?.items ?? []) out.text(key, item);
+  for (const [name, flag] of Object.entries(FLAGS))
+    for (const item of service.get(name)?.items ?? []) out.flag(flag, item);
+  for (const [names, reason] of Object.entries(IGNORED)) service.ignore(names, reason);
+  for (const [names, remedy] of Object.entries(REFUSED))
+    for (const name of names.split(" ")) service.get(name)?.refuse(`is not supported: ${remedy}`);
+  for (const name of ["init", "read_only", "privileged"])
+    if (service.get(name)?.isTrue === true) out.flag(name.replace("_", "-"), service.get(name), "true");
+  for (const name of ["pid", "ipc"]) {
+    if (service.get(name)?.text.includes(":") === true)
+      service.get(name)?.refuse("cannot be that of another container, which may be on another machine: remove it");
+    else out.flag(name, service.get(name));
+  }
+  if (pull?.text === "never") out.text("Pull", pull);
+  else if (pull?.text !== "always")
+    pull?.warn("has no effect: each deploy asks the registry, unless it has --no-resolve-image");
+  if (!/^(?:|runc|crun)$/.test(runtime?.text ?? ""))
+    runtime?.refuse("is not supported: remove it, and name the files of a GPU in devices");
+  out.text("StopTimeout", grace, grace && String(Math.ceil(grace.durationMs / 1_000)));
+  for (const [name, node] of service.get("sysctls")?.fields ?? []) out.words("Sysctl", node, [`${name}=${node.text}`]);
+  for (const [name, node] of service.get("ulimits")?.fields ?? [])
+    out.text("Ulimit", node, `${name}=${joined(node, "soft", "hard")}`);
+  for (const node of service.get("devices")?.items ?? [])
+    out.words("AddDevice", node, [joined(node, "source", "target", "permissions")]);
+  const hostname = service.get("hostname");
+  // The templates of Swarm that systemd has specifiers for.
+  const specifiers: Readonly<Record<string, string>> = {
+    "Node.Hostname": "%H",
+    "Node.ID": "%m",
+    "Task.Slot": "%i",
+    "Service.Name": "%p",
+  };
+  if (hostname?.text)
+    out.add(
+      "Container",
+      "HostName",
+      literal(hostname.text).replaceAll(/\{\{ *\.(\w+\.\w+) *\}\}/g, (text, name: string) => specifiers[name] ?? text),
+      hostname,
+    );
+  translateCommand(out);
+  translateHealth(out);
+}
+
+/** Returns the short syntax of a value that may have a long one. */
+const joined = (node: Node, ...keys: string[]): string =>
+  node.value instanceof Map ? keys.flatMap((key) => node.get(key)?.text ?? []).join(":") : node.text;
+
+function translateCommand(out: Output): void {
+  const [entrypoint, command] = [out.service.get("entrypoint"), out.service.get("command")];
+  const words = [entrypoint, command].flatMap((node) => node?.items.map(({ text }) => text) ?? []);
+  if (entrypoint !== undefined) {
+    if (words[0] === "") words.shift();
+    if (words.length === 0) entrypoint.refuse("is empty, so command must name the program");
+    else out.text("Entrypoint", entrypoint, JSON.stringify([words.shift()]));
+  } else if (words.length === 0) command?.warn("has no effect, since it is empty: the command of the image runs");
+  out.words("Exec", command ?? entrypoint ?? out.service, words);
+}
+
+function translateHealth(out: Output): void {
+  const check = out.service.get("healthcheck");
+  if (check === undefined) return;
+  const [test, retries, interval, timeout, period] = ["test", "retries", "interval", "timeout", "start_period"].map(
+    (key) => check.get(key),
+  );
+  check.ignore("start_interval", "interval also holds during the start");
+  const words =
+    typeof test?.value === "string" ? ["CMD-SHELL", test.text] : (test?.items.map(({ text }) => text) ?? []);
+  if (check.get("disable")?.isTrue === true || words[0] === "NONE") return out.text("HealthCmd", check, "none");
+  if (out.last("Type") === "oneshot") return check.warn("has no effect in a job");
+  for (const [key, node] of Object.entries({
+    HealthInterval: interval,
+    HealthTimeout: timeout,
+    HealthStartPeriod: period,
+  }))
+    if (node !== undefined && node.durationMs > 0) out.text(key, node, `${Math.ceil(node.durationMs)}ms`);
+  if (retries?.text !== "0") out.text("HealthRetries", retries);
+  if (test === undefined || words.length === 0) return;
+  if (words[0] !== "CMD" && words[0] !== "CMD-SHELL") return test.refuse("must begin with CMD, CMD-SHELL or NONE");
+  out.text("HealthCmd", test, JSON.stringify(words));
+  out.text("Notify", test, "healthy");
+  // Until Docker would call the container unhealthy, and five minutes for the pull.
+  const checksMs = (period?.durationMs ?? 0) + (interval?.durationMs ?? 30_000) * (Number(retries?.text) || 3);
+  out.add("Service", "TimeoutStartSec", String(300 + Math.ceil(checksMs / 1_000)), check);
+}

@@ -1,0 +1,140 @@
+import { parseSize } from "@keelson/unit";
+import type { Node } from "../node.ts";
+import { nameOf, type Output } from "./output.ts";
+
+/** Ids of the cluster's machines, by name. */
+export type Machines = ReadonlyMap<string, string>;
+
+/** Translates `x-fleet`, which has keys of [X-Fleet], and `depends_on`, and decides whether the service is a job. */
+export function translateLifecycle(out: Output): void {
+  const { service, project } = out;
+  out.add("X-Fleet", "Project", project.name, service);
+  for (const [key, node] of service.get("x-fleet")?.fields ?? []) {
+    if (!/^\w+$/.test(key) || key === "Project")
+      node.refuse("is not a key of x-fleet; for the project use name: or -p");
+    else for (const item of node.items) out.add("X-Fleet", key, item.text, item);
+  }
+  for (const [name, node] of service.get("depends_on")?.fields ?? []) {
+    const [condition, isRequired] = [node.get("condition"), node.get("required")?.isTrue ?? true];
+    node.ignore("restart", "the name of a service outlasts its deploys");
+    if (!/^service_(?:started|healthy|completed_successfully)$/.test(condition?.text ?? ""))
+      condition?.refuse("must be service_started, service_healthy or service_completed_successfully");
+    if (project.services.has(name)) out.add("Unit", "After", `${nameOf(name)}.service`, node);
+    else if (isRequired)
+      project.report.refuse(node.origin, `depends_on names ${name}, which is not defined or needs --profile`);
+  }
+  const policy = service.get("deploy", "restart_policy");
+  const [short, long, delay] = [service.get("restart"), policy?.get("condition"), policy?.get("delay")];
+  const restart = long ?? short;
+  const isNever = /^(?:no|none|false)$/.test(restart?.text ?? "");
+  policy?.ignore("max_attempts window", "a replica always restarts, and a job has five attempts");
+  if (delay !== undefined) out.add("Service", "RestartSec", `${Math.ceil(delay.durationMs)}ms`, delay);
+  if (isJob(out, isNever ? restart : undefined)) {
+    out.add("Service", "Type", "oneshot", service);
+    if (restart?.text && !isNever) out.add("Service", "Restart", "on-failure", restart);
+  } else if (!/^(?:|always|any|unless-stopped)$/.test(restart?.text ?? ""))
+    restart?.warn("has no effect: a replica always restarts; a task that ends needs deploy: {mode: replicated-job}");
+}
+
+function isJob(out: Output, neverRestarts: Node | undefined): boolean {
+  const { service, project } = out;
+  const conditions = [...project.services.values()].flatMap(
+    (other) => other.peek("depends_on")?.peek(service.origin.key)?.peek("condition")?.text ?? [],
+  );
+  const mode = service.get("deploy", "mode")?.text;
+  if (
+    mode === "replicated-job" ||
+    out.last("Schedule") !== undefined ||
+    conditions.includes("service_completed_successfully")
+  )
+    return true;
+  const has = (...keys: string[]) => keys.some((key) => service.peek(key) !== undefined);
+  if (
+    neverRestarts === undefined ||
+    mode !== undefined ||
+    has("ports", "expose", "healthcheck") ||
+    !has("command", "entrypoint") ||
+    conditions.includes("service_healthy")
+  )
+    return false;
+  neverRestarts.warn(`makes ${out.name} a job, for whose end the deploy waits: remove it if the command keeps running`);
+  return true;
+}
+
+/** Translates Swarm's `deploy`, and the keys of a service with the same meaning. */
+export function translateDeploy(out: Output, machines: Machines): void {
+  const { service } = out;
+  const deploy = service.get("deploy") ?? service.with(null);
+  const set = (key: string, node: Node | undefined, value = node?.text) => {
+    if (node !== undefined && value && out.last(key) === undefined) out.add("X-Fleet", key, value, node);
+  };
+  const [mode, update, endpoint] = ["mode", "update_config", "endpoint_mode"].map((key) => deploy.get(key));
+  if (mode?.text === "global") set("Global", mode, "true");
+  else if (!/^replicated(?:-job)?$/.test(mode?.text ?? ""))
+    mode?.refuse("must be replicated, replicated-job or global");
+  for (const node of [deploy.get("replicas"), service.get("scale")]) set("Replicas", node);
+  const order = update?.get("order");
+  if (!/^(?:start|stop)-first$/.test(order?.text ?? "")) order?.refuse("must be start-first or stop-first");
+  set("Surge", order, String(order?.text === "start-first"));
+  update?.ignore(
+    "parallelism delay monitor max_failure_ratio",
+    "a tenth of the replicas is replaced at a time, when the others are ready",
+  );
+  if (update?.get("failure_action")?.text !== "rollback")
+    update?.ignore("failure_action", "a failed deploy is reverted, unless it has --no-revert");
+  if (endpoint?.text !== "vip") endpoint?.warn(`has no effect: single replicas have names such as 1.${out.name}`);
+  deploy.ignore("rollback_config", "a revert goes like a deploy");
+  deploy.ignore("labels", "no program reads them here; for Traefik's rules see Host in x-fleet");
+  const placement = deploy.get("placement");
+  for (const constraint of placement?.get("constraints")?.items ?? []) translateConstraint(out, constraint, machines);
+  for (const [i, spread] of (placement?.get("preferences")?.items ?? []).map((item) => item.get("spread")).entries()) {
+    const key = /^(?:node|engine)\.labels\.(.+)/.exec(spread?.text ?? "")?.[1];
+    if (i === 0 && key !== undefined) set("Spread", spread, key);
+    else spread?.warn("has no effect: replicas are spread over one label, and then over machines");
+  }
+  const perNode = placement?.get("max_replicas_per_node");
+  if (perNode?.text === "1" && out.last("MachineID") === undefined && mode?.text !== "global")
+    set("Conflicts", perNode, "%p@*");
+  else perNode?.warn("has no effect: replicas are spread evenly over the machines that fit");
+  translateResources(out, deploy.get("resources"));
+}
+
+function translateConstraint(out: Output, node: Node, machines: Machines): void {
+  const [, subject = "", operator, value = ""] = /^([\w.-]+)\s*([=!]=)\s*(.+)$/.exec(node.text.trim()) ?? [];
+  const label = /^(?:node|engine)\.labels\.(.+)/.exec(subject)?.[1];
+  const id = subject === "node.id" ? value : machines.get(value);
+  const remedy = "give machines metadata, and write node.labels.KEY == VALUE";
+  if (/^node\.(?:role|platform\.\w+)$/.test(subject))
+    node.warn(`has no effect with ${subject}: a volume pins its service by itself; otherwise ${remedy}`);
+  else if (operator !== "==" || (label === undefined && !/^node\.(?:id|hostname)$/.test(subject)))
+    node.refuse(`cannot have ${node.text}: ${remedy}`);
+  else if (label !== undefined) out.add("X-Fleet", "MachineMetadata", `${label}=${value}`, node);
+  else if (id === undefined)
+    node.refuse(`names ${value}, which is no machine of the cluster (see: fleetctl list-machines)`);
+  else out.add("X-Fleet", "MachineID", id, node);
+}
+
+function translateResources(out: Output, resources: Node | undefined): void {
+  const { service } = out;
+  // 0 means no limit.
+  const first = (...nodes: (Node | undefined)[]) => nodes.find((node) => node !== undefined && Number(node.text) !== 0);
+  const bytes = (node: Node | undefined) =>
+    node && String(parseSize(node.text) ?? node.refuse("must be a size such as 512M") ?? "");
+  const limit = first(resources?.get("limits", "memory"), service.get("mem_limit"));
+  const [quota, period] = [first(service.get("cpu_quota")), service.get("cpu_period")];
+  out.text("Memory", limit, bytes(limit));
+  out.flag("cpus", quota, String(Number(quota?.text) / Number(period?.text ?? 100_000)));
+  out.flag("cpus", first(resources?.get("limits", "cpus"), service.get("cpus")));
+  out.text("PidsLimit", first(resources?.get("limits", "pids"), service.get("pids_limit")));
+  const [memory, cpus] = ["memory", "cpus"].map((key) => first(resources?.get("reservations", key)));
+  const soft = first(memory, service.get("mem_reservation"));
+  out.flag("memory-reservation", soft, bytes(soft));
+  for (const key of ["devices", "generic_resources"])
+    resources
+      ?.get("reservations", key)
+      ?.refuse("cannot be reserved: name the files in the devices of the service, and choose machines by a label");
+  // As in Swarm, a limit alone reserves nothing.
+  const from = memory ?? cpus ?? limit;
+  if (from !== undefined && out.last("Reserve") === undefined)
+    out.add("X-Fleet", "Reserve", `memory=${bytes(memory) || 0} cpu=${cpus?.text ?? 0}`, from);
+}

@@ -1,0 +1,102 @@
+import { quoteWord } from "@keelson/unit";
+import type { Node } from "../node.ts";
+import type { Project } from "../read/project.ts";
+import type { Place } from "../report.ts";
+
+/** A line of a generated file, with the place in the Compose file that it is from. */
+export interface Line {
+  readonly text: string;
+  readonly place: Place;
+}
+
+/** The value of a `Secret=` that comes with the project, and is no secret of the cluster. */
+export type OwnSecret = { readonly name: string; readonly label: string; readonly place: Place } & (
+  | { readonly text: string }
+  | { readonly path: string }
+);
+
+/** A directory of the machine that is created before the container starts, unless it exists. */
+export interface Directory {
+  readonly path: string;
+  /** `UID:GID`. */
+  readonly owner: string;
+  /** A directory of the project with its first content. */
+  readonly seed?: string;
+  readonly place: Place;
+}
+
+export interface TranslatedService {
+  /** Its name within the project. */
+  readonly name: string;
+  readonly place: Place;
+  /** Its `.container` file. Relative paths begin at the project's directory. */
+  readonly lines: readonly Line[];
+  /** The `.volume` files that it refers to, by name. */
+  readonly volumeFiles: ReadonlyMap<string, string>;
+  readonly secrets: readonly OwnSecret[];
+  readonly directories: readonly Directory[];
+}
+
+const SECTIONS = ["Unit", "Container", "Service", "X-Fleet"] as const;
+
+/** Keeps systemd from taking a text for a specifier or a variable. */
+export const literal = (text: string): string => text.replaceAll(/[%$]/g, "$&$&");
+
+/** Reports whether a value would not stay within its line. */
+export const breaksLine = (value: string): boolean => /\p{Cc}|\\\s*$/u.test(value);
+
+export const formatLines = (lines: readonly Line[]): string => lines.map(({ text }) => `${text}\n`).join("");
+
+/** Returns the name that a service of a Compose file has within its project. */
+export const nameOf = (key: string): string => key.toLowerCase().replaceAll(/[^\w-]/g, "-");
+
+/** One service while it is being translated. */
+export class Output implements TranslatedService {
+  readonly name: string;
+  readonly place: Place;
+  readonly service: Node;
+  readonly project: Project;
+  readonly volumeFiles = new Map<string, string>();
+  readonly secrets: OwnSecret[] = [];
+  readonly directories: Directory[] = [];
+  readonly #settings: (Line & { readonly section: string; readonly key: string })[] = [];
+
+  constructor(project: Project, key: string, service: Node) {
+    this.name = nameOf(key);
+    this.place = service.origin;
+    this.service = service;
+    this.project = project;
+  }
+
+  /** Adds a setting, whose value is in the syntax of unit files. */
+  add(section: (typeof SECTIONS)[number], key: string, value: string, from: Node): void {
+    if (breaksLine(value)) from.refuse("cannot have a line break, a control character, or a backslash at its end");
+    else this.#settings.push({ section, key, text: `${key}=${value}`, place: from.origin });
+  }
+
+  /** Adds a setting of [Container] with any text, by default that of the node. An empty one, as of a variable that is not set, adds nothing. */
+  text(key: string, from: Node | undefined, text = from?.text): void {
+    if (from !== undefined && text) this.add("Container", key, literal(text), from);
+  }
+
+  /** Adds a setting of [Container] that is a list of words. */
+  words(key: string, from: Node, words: readonly string[]): void {
+    if (words.length > 0) this.add("Container", key, words.map((word) => quoteWord(literal(word))).join(" "), from);
+  }
+
+  flag(name: string, from: Node | undefined, text = from?.text): void {
+    if (from !== undefined && text) this.words("PodmanArgs", from, [`--${name}=${text}`]);
+  }
+
+  /** Returns the last value of a setting. */
+  last(key: string): string | undefined {
+    return this.#settings.findLast((setting) => setting.key === key)?.text.slice(key.length + 1);
+  }
+
+  get lines(): Line[] {
+    return SECTIONS.flatMap((section) => {
+      const own = this.#settings.filter((setting) => setting.section === section);
+      return own.length === 0 ? [] : [{ text: `[${section}]`, place: this.place }, ...own];
+    });
+  }
+}

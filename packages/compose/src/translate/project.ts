@@ -1,0 +1,26 @@
+import type { Project } from "../read/project.ts";
+import { translateContainer } from "./container.ts";
+import { type Machines, translateDeploy, translateLifecycle } from "./deploy.ts";
+import { translateMounts } from "./mounts.ts";
+import { translateNetworks, translatePorts } from "./network.ts";
+import { Output, type TranslatedService } from "./output.ts";
+import { translateSecrets } from "./secrets.ts";
+
+/** Translates the services of a project to `.container` files. Each key is translated, or has a warning or an error in the project's report. */
+export function translateProject(project: Project, machines: Machines): TranslatedService[] {
+  const outputs = [...project.services].map(([key, service]) => new Output(project, key, service));
+  // In this order: later parts depend on the settings of earlier ones.
+  for (const out of outputs) {
+    translateLifecycle(out);
+    translateDeploy(out, machines);
+    translateContainer(out);
+    translateSecrets(out);
+    out.service.get("profiles");
+  }
+  translateNetworks(project, outputs);
+  const pinned = translateMounts(project, outputs);
+  for (const out of outputs) translatePorts(out, pinned.has(out));
+  for (const key of ["version", "name", "volumes", "secrets", "configs"]) project.root.get(key);
+  project.root.refuseUnread();
+  return outputs;
+}

@@ -1,0 +1,227 @@
+import type { Label, Tone } from "./page.ts";
+
+/** A service, as fleet's API describes it. */
+export interface ServiceState {
+  readonly name: string;
+  readonly phase: "deploying" | "deployed" | "reverting" | "reverted" | "failed" | "paused" | "destroying";
+  /** The revisions that the last deploy asked for, that the replicas are to have, and that was last deployed completely. */
+  readonly requested: number;
+  readonly revision: number;
+  readonly goodRevision?: number;
+  readonly image?: string;
+  readonly isGlobal: boolean;
+  readonly wanted: number;
+  readonly ready: number;
+  /** Replica 0 is the surge replica. */
+  readonly replicas: readonly {
+    readonly index: number;
+    readonly revision: number;
+    readonly condition: string;
+    readonly machine?: string;
+    readonly reason?: string;
+  }[];
+  readonly waitsFor?: string;
+  readonly failure?: { readonly reason: string; readonly unit?: string; readonly machine?: string };
+  readonly endpoints: readonly string[];
+  readonly certificates: readonly { readonly host: string; readonly error?: string }[];
+  readonly history: readonly {
+    readonly revision: number;
+    readonly createdMs: number;
+    readonly cause: string;
+    readonly outcome?: string;
+  }[];
+  readonly job?: {
+    readonly schedule?: string;
+    readonly runs: readonly {
+      readonly number: number;
+      readonly createdMs: number;
+      readonly machine?: string;
+      readonly end?: { readonly failure?: string };
+    }[];
+  };
+  /** The oldest first. Requests and errors are per second. Undefined without any. */
+  readonly traffic?: {
+    readonly stepMs: number;
+    readonly requests: readonly number[];
+    readonly errors: readonly number[];
+    readonly latencyMs: readonly (number | null)[];
+  };
+}
+
+export type ServiceAction = "scale" | "rollback" | "run";
+
+/** A replica, a run or a revision. */
+export interface PageRow {
+  readonly name: string;
+  readonly detail: string;
+  readonly status: Label;
+  readonly atMs?: number;
+  /** The revision to which its button rolls back. */
+  readonly rollback?: number;
+}
+
+export interface PageService extends Pick<ServiceState, "name" | "wanted" | "traffic"> {
+  readonly status: Label;
+  /** Such as `2 of 3 ready`. */
+  readonly count: string;
+  readonly version: string;
+  /** URLs first. */
+  readonly endpoints: readonly string[];
+  /** What is wrong, or under way. */
+  readonly note: string;
+  /** Of a deploy, from 0 to 1. */
+  readonly progress: number | undefined;
+  readonly isJob: boolean;
+  /** The replicas, or the runs of a job. */
+  readonly rows: readonly PageRow[];
+  readonly history: readonly PageRow[];
+  readonly action: "scale" | "run" | undefined;
+}
+
+/** In the order of the list. */
+const STATUSES = {
+  down: "bad",
+  "deploy failed": "bad",
+  "run failed": "bad",
+  errors: "bad",
+  "no certificate": "bad",
+  degraded: "busy",
+  reverting: "busy",
+  deploying: "busy",
+  destroying: "busy",
+  healthy: "good",
+  running: "good",
+  succeeded: "good",
+  scheduled: "good",
+  stopped: "off",
+} as const satisfies Record<string, Tone>;
+
+/** Share of failed requests in the last steps from which a service has a problem. */
+const [ERRORS_MAX, ERROR_STEPS] = [0.05, 6];
+const byName = new Intl.Collator("en", { numeric: true });
+
+/** Returns the services with problems first, and a label for each kind of problem. */
+export function pageServices(
+  states: readonly ServiceState[],
+  canChange: boolean,
+): { services: PageService[]; labels: Label[] } {
+  const order = Object.keys(STATUSES);
+  const rank = ({ status }: PageService) => Math.min(order.indexOf(status.text), order.indexOf("healthy"));
+  const services = states
+    .map((state) => pageService(state, canChange))
+    .sort((a, b) => rank(a) - rank(b) || byName.compare(a.name, b.name));
+  const kinds = Map.groupBy(
+    services.filter(({ status }) => status.tone === "bad" || status.tone === "busy"),
+    ({ status }) => status.text,
+  );
+  const labels = [...kinds].map(
+    ([text, same]): Label => ({
+      text: `${same.length === 1 ? same[0]?.name : `${same.length} services`}: ${text}`,
+      tone: same[0]?.status.tone ?? "bad",
+    }),
+  );
+  return { services, labels };
+}
+
+function pageService(state: ServiceState, canChange: boolean): PageService {
+  const { name, wanted, ready, revision, goodRevision, image, job, phase, traffic } = state;
+  const text = statusOf(state);
+  const isUrl = (endpoint: string) => Number(endpoint.includes("://"));
+  return {
+    name,
+    wanted,
+    traffic,
+    status: { text, tone: STATUSES[text] },
+    count: job === undefined ? `${ready} of ${wanted} ready` : "job",
+    version: `revision ${revision}${image === undefined ? "" : ` · ${image.replace(/(@sha256:\w{8})\w+/, "$1")}`}`,
+    endpoints:
+      job === undefined
+        ? state.endpoints.toSorted((a, b) => isUrl(b) - isUrl(a))
+        : [job.schedule ?? "once for each revision"],
+    note: noteOf(state),
+    progress: phase === "deploying" && wanted > 0 ? updatedOf(state) / wanted : undefined,
+    isJob: job !== undefined,
+    rows: rowsOf(state),
+    history: state.history.toReversed().map((entry) => {
+      const outcome =
+        entry.revision === goodRevision
+          ? "current"
+          : (entry.outcome ?? (entry.revision === state.requested ? phase : "superseded"));
+      const tone =
+        outcome === "current" ? "good" : outcome === "failed" ? "bad" : outcome === "deploying" ? "busy" : "off";
+      const rollback =
+        canChange && entry.outcome === "deployed" && entry.revision !== revision ? entry.revision : undefined;
+      return {
+        name: `revision ${entry.revision}`,
+        detail: entry.cause,
+        status: { text: outcome, tone },
+        atMs: entry.createdMs,
+        rollback,
+      };
+    }),
+    action: !canChange || state.isGlobal ? undefined : job === undefined ? "scale" : "run",
+  };
+}
+
+const updatedOf = ({ replicas, revision, wanted }: ServiceState): number =>
+  Math.min(
+    wanted,
+    replicas.filter((one) => one.index > 0 && one.revision === revision && one.condition === "ready").length,
+  );
+const lastEnded = ({ job }: ServiceState) => job?.runs.findLast(({ end }) => end !== undefined);
+
+function statusOf(state: ServiceState): keyof typeof STATUSES {
+  const { phase, wanted, ready, replicas, failure, job, traffic, certificates } = state;
+  const recent = (values: readonly number[] = []) => values.slice(-ERROR_STEPS).reduce((sum, value) => sum + value, 0);
+  if (phase === "destroying" || (phase === "deploying" && state.goodRevision === undefined)) return phase;
+  if (wanted > 0 && !replicas.some(({ condition }) => condition === "ready")) return "down";
+  if (phase === "deploying" || phase === "reverting") return phase;
+  if (ready < wanted) return "degraded";
+  if (failure !== undefined) return "deploy failed";
+  if (lastEnded(state)?.end?.failure !== undefined) return "run failed";
+  if (job !== undefined)
+    return job.runs.length === 0 ? "scheduled" : job.runs.at(-1)?.end === undefined ? "running" : "succeeded";
+  if (recent(traffic?.errors) > ERRORS_MAX * recent(traffic?.requests)) return "errors";
+  if (certificates.some(({ error }) => error !== undefined)) return "no certificate";
+  return wanted === 0 ? "stopped" : "healthy";
+}
+
+function noteOf(state: ServiceState): string {
+  const { name, phase, failure, requested, goodRevision, waitsFor, replicas, wanted, job, certificates } = state;
+  const on = (machine: string | undefined) => (machine === undefined ? "" : ` on ${machine}`);
+  if (phase === "deploying" && waitsFor !== undefined) return `Revision ${requested} waits for ${waitsFor}.`;
+  const late = job === undefined ? replicas.find(({ condition }) => condition !== "ready") : undefined;
+  const run = failure === undefined ? lastEnded(state) : undefined;
+  const culprit = failure?.unit === undefined ? "" : `${failure.unit.replace(/\.service$/, "")}${on(failure.machine)} `;
+  const sentences = [
+    phase === "deploying" && wanted > 0 && `${updatedOf(state)} of ${wanted} replicas have revision ${requested}`,
+    late &&
+      `${name}@${late.index}${on(late.machine)} is not ready${late.reason === undefined ? "" : `: ${late.reason.slice(0, 200)}`}`,
+    failure && `Revision ${requested} failed: ${culprit}${failure.reason}`,
+    phase === "reverted" && goodRevision !== undefined && `It was reverted to revision ${goodRevision}`,
+    run?.end?.failure && `Run ${run.number}${on(run.machine)} ${run.end.failure}`,
+    ...certificates.map(({ host, error }) => error && `${host} got no certificate: ${error}`),
+  ];
+  return sentences.flatMap((sentence) => (sentence ? `${sentence}.` : [])).join(" ");
+}
+
+function rowsOf({ name, replicas, job }: ServiceState): PageRow[] {
+  const detail = (...parts: (string | undefined)[]) => parts.filter(Boolean).join(" · ");
+  if (job === undefined)
+    return replicas.map(({ index, machine, revision, condition, reason }) => ({
+      name: `${name}@${index}`,
+      detail: detail(index === 0 ? "surge replica" : "", machine, `revision ${revision}`, reason),
+      status: condition === "ready" ? { text: "ready", tone: "good" } : { text: "not ready", tone: "busy" },
+    }));
+  return job.runs.toReversed().map(({ number, machine, createdMs, end }) => ({
+    name: `run ${number}`,
+    detail: detail(machine, end?.failure),
+    atMs: createdMs,
+    status:
+      end === undefined
+        ? { text: "running", tone: "busy" }
+        : end.failure === undefined
+          ? { text: "succeeded", tone: "good" }
+          : { text: "failed", tone: "bad" },
+  }));
+}

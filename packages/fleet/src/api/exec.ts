@@ -1,0 +1,132 @@
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { run } from "@keelson/host/command";
+import { linesOf } from "@keelson/host/lines";
+import { outputAsRoot, outputOf } from "@keelson/host/stream-command";
+import { parseJsonObject } from "@keelson/types";
+import { parseOptions, startCommands } from "@keelson/unit";
+import { ApiError } from "../errors.ts";
+import { aborted } from "../time.ts";
+import type { ApiContext } from "./context.ts";
+import type { ExecInput, ExecOutput } from "./entities.ts";
+import { type ApiRequest, requireJson } from "./http.ts";
+import { forward, ownerOf } from "./owner.ts";
+
+/** Gives a command the variables and the directory of the process `$0`. They stay out of the process list. */
+const LIKE_PROCESS = `while IFS= read -rd '' v; do export "$v" 2>/dev/null; done <"/proc/$0/environ"; cd -P "/proc/$0/cwd" && exec "$@"`;
+/** Interval of empty lines, by which a connection to a client that has vanished fails. */
+const HEARTBEAT_MS = 20_000;
+
+/** `POST /units/<n>/exec`: runs a command in the container of a unit, or beside its main process. Request and response are lines of JSON. */
+export async function execInUnit(context: ApiContext, request: ApiRequest, name: string): Promise<void> {
+  const { raw, response, signal } = request;
+  requireJson(raw);
+  // The command may end before its input does.
+  response.setHeader("Connection", "close");
+  const machineId = ownerOf(context, request, name);
+  if (machineId !== context.machineId) return await forward(context, request, machineId);
+  const lines = linesOf(raw.iterator({ destroyOnReturn: false }))[Symbol.asyncIterator]();
+  const { argv, user, term, size }: ExecInput = parseJsonObject(String((await lines.next()).value)) ?? {};
+  if (
+    !Array.isArray(argv) ||
+    argv.length === 0 ||
+    ![...argv, user ?? "", term ?? ""].every((word) => typeof word === "string" && !word.includes("\0"))
+  )
+    throw new ApiError(400, "the first line needs argv, a list of texts");
+  const entering = await enteringCommand(context, name, user);
+  const command =
+    term === undefined ? ([...entering, ...argv] as const) : onTerminal([...entering, ...argv], term, size);
+  // Input waits for the terminal's name, which its echo would precede.
+  const terminal = Promise.withResolvers<string>();
+  async function* input() {
+    const device = term === undefined ? undefined : await terminal.promise;
+    for await (const line of { [Symbol.asyncIterator]: () => lines }) {
+      const next: ExecInput = parseJsonObject(line) ?? {};
+      if (typeof next.stdin === "string") yield Buffer.from(next.stdin, "base64");
+      else if (device !== undefined) await run(["stty", "-F", device, ...sizeWords(next.size)], { check: false });
+    }
+  }
+  const options = { input: input(), signal };
+  const send = async (line: ExecOutput) =>
+    response.write(`${JSON.stringify(line)}\n`) || (await once(response, "drain", { signal }));
+  response.writeHead(200, { "Content-Type": "application/x-ndjson" }).flushHeaders();
+  using _ = setInterval(() => response.write("{}\n"), HEARTBEAT_MS);
+  let head = term === undefined ? undefined : Buffer.alloc(0);
+  try {
+    for await (const part of context.manager.isSystem === true
+      ? outputAsRoot(`command in ${name}`, command, options)
+      : outputOf(command, options)) {
+      if ("exitCode" in part) await send(part);
+      else if (head === undefined || part.isError)
+        await send({ [part.isError ? "stderr" : "stdout"]: part.bytes.toString("base64") });
+      else {
+        head = Buffer.concat([head, part.bytes]);
+        const end = head.indexOf("\n") + 1;
+        if (end === 0) continue;
+        terminal.resolve(head.subarray(0, end).toString().trim());
+        await send({ stdout: head.subarray(end).toString("base64") });
+        head = undefined;
+      }
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+  // The client closes the connection. A close with unread input would be a reset, which may discard the last output.
+  using _limit = setTimeout(() => response.end(), HEARTBEAT_MS);
+  await aborted(signal);
+}
+
+/** Returns the words that run a command as a part of a unit. @throws ApiError */
+async function enteringCommand(
+  { manager }: ApiContext,
+  name: string,
+  user: string | undefined,
+): Promise<[string, ...string[]]> {
+  const { mainPid } = await manager.status(name);
+  if (mainPid === undefined) throw new ApiError(409, `${name} is not running (see: fleetctl status ${name})`);
+  const isContainer = startCommands(parseOptions((await manager.content(name)) ?? "")).some(
+    ({ program }) => program === "rt-exec",
+  );
+  if (isContainer)
+    return ["rkt", "exec", ...(user === undefined ? [] : [`--user=${user}`]), name.replace(/\.service$/, "")];
+  if (user !== undefined) throw new ApiError(400, `${name} has no container, so a command runs as its user`);
+  const like = ["bash", "-c", LIKE_PROCESS, String(mainPid)] as const;
+  if (manager.isSystem !== true) return [...like];
+  const [, uid, gid] = /^Uid:\s+(\d+).*\nGid:\s+(\d+)/m.exec(await readFile(`/proc/${mainPid}/status`, "utf8")) ?? [];
+  // As the unit's user first, since the unit controls its variables.
+  return [
+    "nsenter",
+    `--target=${mainPid}`,
+    "--mount",
+    "--net",
+    "--uts",
+    "--ipc",
+    `--setuid=${uid}`,
+    `--setgid=${gid}`,
+    "--",
+    ...like,
+  ];
+}
+
+/** Returns a command that runs another one on a new terminal, and first prints the name of that. */
+function onTerminal(argv: readonly string[], term: string, size: ExecInput["size"]): readonly [string, ...string[]] {
+  const words = argv.map((word) => `'${word.replaceAll("'", "'\\''")}'`);
+  return [
+    "env",
+    "SHELL=/bin/sh",
+    `TERM=${term}`,
+    "script",
+    "--quiet",
+    "--return",
+    "--command",
+    `stty ${sizeWords(size).join(" ")}; tty; exec ${words.join(" ")}`,
+    "/dev/null",
+  ];
+}
+
+const sizeWords = (size: ExecInput["size"]): string[] => [
+  "rows",
+  String(Number(size?.[0]) & 0xffff || 24),
+  "columns",
+  String(Number(size?.[1]) & 0xffff || 80),
+];

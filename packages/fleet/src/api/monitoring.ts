@@ -1,0 +1,21 @@
+import { ApiError } from "../errors.ts";
+import { readBatches } from "../events/store.ts";
+import type { ApiContext } from "./context.ts";
+import { type ApiRequest, sendJson } from "./http.ts";
+
+/** `GET /events?after=`: the stored events, and the value of `after` for the next ones. */
+export async function listEvents({ registry }: ApiContext, { query, response }: ApiRequest): Promise<void> {
+  const after = Number(query.get("after"));
+  if (!Number.isSafeInteger(after) || after < 0) throw new ApiError(400, "after must be a whole number");
+  const batches = await readBatches(registry, after);
+  sendJson(response, 200, { events: batches.flatMap(({ events }) => events), after: batches.at(-1)?.serial ?? after });
+}
+
+/** `GET /prometheus/machines`: the fleetds that listen on the network, for `http_sd_configs`. */
+export function machineTargets({ registry: { view } }: ApiContext, { response }: ApiRequest): void {
+  const groups = view.machines().flatMap(({ record: { id, apiUrl = "" } }) => {
+    const [, scheme, target] = /^(https?):\/\/([^/]+)/.exec(apiUrl) ?? [];
+    return target === undefined ? [] : { targets: [target], labels: { __scheme__: scheme, instance: view.nameOf(id) } };
+  });
+  sendJson(response, 200, groups);
+}

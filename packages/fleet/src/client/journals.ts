@@ -1,0 +1,120 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { stripVTControlCharacters } from "node:util";
+import { forEachParallel } from "@keelson/types";
+import { globMatches, type JournalEntry, type JournalQuery } from "@keelson/unit";
+import { ApiError } from "../errors.ts";
+import type { FleetClient } from "./client.ts";
+
+/** In a larger cluster only those machines are asked that have the units, or had them according to the events. */
+const ASK_ALL_MAX = 30;
+const REQUESTS_MAX = 8;
+/** The most entries of one answer. */
+export const JOURNAL_LINES_MAX = 10_000;
+
+/** The time of the last entries that were read, and their number. */
+interface Cursor {
+  readonly atMs: number;
+  readonly count: number;
+}
+
+export interface JournalPage {
+  /** In the order of time. */
+  readonly entries: readonly JournalEntry[];
+  /** By the name of a machine that has or had one of the units: why its entries are missing. */
+  readonly errors: ReadonlyMap<string, Error>;
+}
+
+/** Reads the journals of some units from their present and former machines. */
+export class ClusterJournal {
+  readonly #client: FleetClient;
+  readonly #query: JournalQuery;
+  readonly #only: string | undefined;
+  readonly #cursors = new Map<string, Cursor>();
+  /** The machines that are known to have had one of the units, and the events that were read for that. */
+  readonly #homes = new Set<string>();
+  #eventsAfter = 0;
+  #firstMs: number | undefined;
+
+  /** @param machineID the only machine to ask */
+  constructor(client: FleetClient, query: JournalQuery, machineID?: string) {
+    this.#client = client;
+    this.#query = query;
+    this.#only = machineID;
+  }
+
+  /** Returns the last `lines` entries at first, and then those that are new. */
+  async next(signal?: AbortSignal): Promise<JournalPage> {
+    const isFirst = this.#firstMs === undefined;
+    const [machines, present] = await Promise.all([this.#client.machines(), this.#findHomes()]);
+    const firstMs = (this.#firstMs ??= Date.now());
+    const asksAll = isFirst && this.#only === undefined && machines.length <= ASK_ALL_MAX;
+    const asked = machines.filter(({ id }) => asksAll || this.#homes.has(id));
+    const pages: JournalEntry[][] = [];
+    const errors = new Map<string, Error>();
+    for (const id of present)
+      if (!asked.some((machine) => machine.id === id))
+        errors.set(id.slice(0, 8), new ApiError(502, "the machine is away"));
+    await forEachParallel(asked, REQUESTS_MAX, async ({ id, name = id }) => {
+      try {
+        const entries = await this.#read(
+          id,
+          isFirst ? undefined : (this.#cursors.get(id) ?? { atMs: firstMs, count: 0 }),
+          signal,
+        );
+        pages.push(entries);
+        if (entries.length >= JOURNAL_LINES_MAX)
+          errors.set(name, new ApiError(413, `it has more than ${JOURNAL_LINES_MAX}, of which the last are shown`));
+      } catch (error) {
+        if (!(error instanceof ApiError) || error.status === 400 || error.status === 403) throw error;
+        if (this.#homes.has(id)) errors.set(name, error);
+      }
+    });
+    const entries = pages.flat().sort((a, b) => a.atMs - b.atMs);
+    const isCut = isFirst && this.#query.lines < JOURNAL_LINES_MAX;
+    return { entries: isCut ? entries.slice(Math.max(0, entries.length - this.#query.lines)) : entries, errors };
+  }
+
+  /** Returns the machines that have the units now. */
+  async #findHomes(): Promise<string[]> {
+    const { units } = this.#query;
+    const isOurs = (name: string) => units.some((unit) => unit === name || globMatches(unit, name));
+    let present = this.#only === undefined ? [] : [this.#only];
+    if (this.#only === undefined) {
+      // Journals can be read without etcd, and so without the events.
+      const found = await Promise.race([
+        this.#client.events(this.#eventsAfter).catch(() => undefined),
+        delay(1_000, undefined, { ref: false }),
+      ]);
+      for (const { name, kind, machineId } of found?.events ?? [])
+        if (machineId !== undefined && isOurs(kind === "service" ? `${name}@1.service` : name))
+          this.#homes.add(machineId);
+      const filter = units.length === 1 && !units[0]?.includes("*") ? { unitName: units[0] } : {};
+      if (this.#firstMs === undefined || !found?.after)
+        present = (await this.#client.states(filter)).flatMap(({ name, machineID }) => (isOurs(name) ? machineID : []));
+      this.#eventsAfter = found?.after ?? this.#eventsAfter;
+    }
+    for (const id of present) this.#homes.add(id);
+    return present;
+  }
+
+  async #read(id: string, from: Cursor | undefined, signal: AbortSignal | undefined): Promise<JournalEntry[]> {
+    const query = from === undefined ? this.#query : { ...this.#query, sinceMs: from.atMs, lines: JOURNAL_LINES_MAX };
+    const { nowMs, entries } = await this.#client.searchJournal(id, query, signal);
+    // An answer that `lines` has cut may lack entries with the time of its last one.
+    const atMs = Math.max(
+      entries.at(-1)?.atMs ?? 0,
+      from?.atMs ?? (entries.length < query.lines ? (query.sinceMs ?? nowMs) : nowMs),
+    );
+    this.#cursors.set(id, { atMs, count: entries.filter((entry) => entry.atMs === atMs).length });
+    return entries.filter((entry, i) => entry.atMs !== from?.atMs || i >= from.count);
+  }
+}
+
+/** Formats an entry as journalctl does, in the time zone of this process. */
+export function formatEntry({ atMs, source, text }: JournalEntry): string {
+  const date = new Date(atMs);
+  return plainText(`${date.toDateString().slice(4, 10)} ${date.toTimeString().slice(0, 8)} ${source}: ${text}`);
+}
+
+/** Removes what would control a terminal. */
+export const plainText = (text: string): string => stripVTControlCharacters(text).replaceAll(/(?![\t\n])\p{Cc}/gu, "");

@@ -1,0 +1,83 @@
+import type { UnitName } from "@keelson/types";
+import type { Requirements } from "@keelson/unit";
+import { Board } from "./board.ts";
+import { reservedBy } from "./capacity.ts";
+import { isMovableReplica } from "./drain.ts";
+import { keepOrEvict } from "./evict.ts";
+import type { ClusterView, Job } from "./model.ts";
+import { Relations } from "./relations.ts";
+import type { Slot } from "./slot.ts";
+import { finish } from "./steps.ts";
+
+/** More than a machine has replicas of one service. */
+const ZONE_WEIGHT = 2 ** 16;
+
+/**
+ * Returns the score of machines for a further replica; lower is better. First count the replicas in the machine's zone, which is its value of the
+ * metadata in `Spread=`, then those on the machine. Machines without that key are one zone.
+ */
+export function spreadScore(
+  board: Board,
+  { service, spread }: Pick<Requirements, "service" | "spread"> = {},
+): (slot: Slot) => number {
+  if (spread === undefined) return (slot) => slot.replicasOf(service);
+  const zones = new Map<string | undefined, number>();
+  const inZone = (slot: Slot) => zones.get(slot.machine.metadata[spread]) ?? 0;
+  for (const slot of board.slots.values())
+    zones.set(slot.machine.metadata[spread], inZone(slot) + slot.replicasOf(service));
+  return (slot) => inZone(slot) * ZONE_WEIGHT + slot.replicasOf(service);
+}
+
+/** A replica that the scheduler would now give a machine with a better score. */
+export interface Misplaced {
+  readonly unit: UnitName;
+  /** False if a surge replica might take the place that it needs. */
+  readonly hasRoomForSurge: boolean;
+}
+
+/** Returns, by service, the replica whose move restores the spread most. */
+export function misplacedReplicas(cluster: ClusterView): Map<string, Misplaced> {
+  const view = {
+    ...cluster,
+    jobs: cluster.jobs.filter(({ name, requirements }) => name !== `${requirements.service}@0.service`),
+  };
+  const board = new Board(finish(Relations.of(view.jobs)), view);
+  finish(keepOrEvict(view, board));
+  const movable = [...board.relations.singles.values()].filter(
+    ({ name, requirements }) => isMovableReplica(requirements) && board.relations.peers.component(name).length === 1,
+  );
+  const found = new Map<string, Misplaced>();
+  for (const [service, jobs] of Map.groupBy(movable, ({ requirements }) => requirements.service ?? "")) {
+    const misplaced = jobs.length > 1 ? misplacedOf(board, jobs) : undefined;
+    if (misplaced !== undefined) found.set(service, misplaced);
+  }
+  return found;
+}
+
+function misplacedOf(board: Board, jobs: readonly Job[]): Misplaced | undefined {
+  const before = spreadScore(board, jobs[0]?.requirements);
+  const placed = jobs.toReversed().flatMap((job) => {
+    const slot = board.slotOf(job.name);
+    return slot === undefined ? [] : { job, slot };
+  });
+  const zones = new Set<string | undefined>();
+  for (const { job, slot } of placed.sort((a, b) => before(b.slot) - before(a.slot))) {
+    const { spread = "", conflicts } = job.requirements;
+    // If the worst replica of a zone cannot improve, no other one there can.
+    if (zones.has(slot.machine.metadata[spread])) continue;
+    zones.add(slot.machine.metadata[spread]);
+    board.remove(job.name);
+    const score = spreadScore(board, job.requirements);
+    const better = [...board.slots.values()].filter(
+      (other) => score(other) < score(slot) && board.refusal(job, other) === undefined,
+    );
+    board.place(job.name, slot);
+    if (better.length === 0) continue;
+    return {
+      unit: job.name,
+      hasRoomForSurge:
+        better.length > 1 || (conflicts.length === 0 && better[0]?.lacks(reservedBy([job, job])) === undefined),
+    };
+  }
+  return undefined;
+}

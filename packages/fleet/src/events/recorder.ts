@@ -1,0 +1,106 @@
+import { StoreUnavailableError } from "@keelson/coordination";
+import { type Clock, formatErrorChain, type Logger, type Revision, sleep } from "@keelson/types";
+import { type ClusterEvent, eventsBetween, type Facts, indexFacts, isSameEvent, selectEvents } from "../core/events.ts";
+import type { Write } from "../deprecated.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Registry } from "../registry/registry.ts";
+import type { LazyServices } from "../services-port.ts";
+import { Signal, unlessAborted } from "../time.ts";
+import { machineFacts, unitFacts } from "./facts.ts";
+import { batchKey, type EventBatch, readBatches } from "./store.ts";
+
+export interface RecorderOptions {
+  readonly registry: Registry;
+  readonly engine: Pick<Engine, "isLeader">;
+  readonly services: LazyServices | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const EVENTS_KEPT = 1_000;
+const INTERVAL_MS = 500;
+/** Time for which an event waits for this engine to lead, or for etcd. */
+const PENDING_MS = 60_000;
+/** Two servers note the same event within this time. */
+const SAME_MS = 3_000;
+const DELETES_MAX = 100;
+
+/** Finds events in the changes of the registry. Every engine does so and the leader stores them, so the loss of a leader is an event, too. */
+export class EventRecorder {
+  readonly #options: RecorderOptions;
+  #pending: (Omit<EventBatch, "serial"> & { readonly foundMs: number })[] = [];
+  /** Undefined unless this recorder was the last to read or write. */
+  #stored: EventBatch[] | undefined;
+
+  constructor(options: RecorderOptions) {
+    this.#options = options;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { registry, services, engine, clock, logger } = this.#options;
+    const changed = new Signal();
+    using _ = registry.subscribe(() => changed.raise());
+    await registry.loaded(signal);
+    let seen: { readonly facts: Facts; readonly revision: Revision } | undefined;
+    let logged = "";
+    while (!signal.aborted) {
+      await services?.loaded();
+      const { view, revision } = registry;
+      if (revision !== seen?.revision) {
+        const facts = indexFacts([...machineFacts(view), ...(services?.opened?.facts() ?? []), ...unitFacts(view)]);
+        const events = seen === undefined ? [] : eventsBetween(seen.facts, facts, clock.wallMs());
+        if (events.length > 0) this.#pending.push({ revision, events, foundMs: clock.monotonicMs() });
+        seen = { facts, revision };
+      }
+      this.#pending = this.#pending.filter(({ foundMs }) => clock.monotonicMs() - foundMs < PENDING_MS);
+      try {
+        if (!engine.isLeader) this.#stored = undefined;
+        else if (this.#pending.length > 0) await unlessAborted(this.#write(), signal);
+      } catch (error) {
+        if (!(error instanceof StoreUnavailableError)) throw error;
+        if (formatErrorChain(error) !== logged) logger.warn("events were not recorded, retrying", { error });
+        logged = formatErrorChain(error);
+      }
+      if (this.#pending.length === 0) await changed.wait(signal);
+      await sleep(clock, INTERVAL_MS, signal);
+    }
+  }
+
+  async #write(): Promise<void> {
+    const { registry } = this.#options;
+    const stored = this.#stored ?? (await this.#takeOver());
+    const events = selectEvents(
+      this.#pending.flatMap((one) => one.events),
+      stored.flatMap((one) => one.events),
+    );
+    this.#stored = undefined;
+    if (events.length > 0) {
+      const batch = { serial: (stored.at(-1)?.serial ?? 0) + 1, revision: this.#pending.at(-1)?.revision ?? 0, events };
+      const key = batchKey(registry, batch.serial);
+      stored.push(batch);
+      let count = 0;
+      const firstKept = stored.findLastIndex((one) => (count += one.events.length) >= EVENTS_KEPT);
+      const deletes = stored
+        .splice(0, Math.min(firstKept, DELETES_MAX))
+        .map(({ serial }): Write => ({ type: "delete", key: batchKey(registry, serial) }));
+      const { isCommitted } = await registry.store.commit(
+        [{ key, createRevision: 0 }],
+        [{ type: "put", key, value: JSON.stringify(batch) }, ...deletes],
+      );
+      if (!isCommitted) return;
+    }
+    [this.#stored, this.#pending] = [stored, []];
+  }
+
+  /** Reads the stored events, and forgets those that are among them. */
+  async #takeOver(): Promise<EventBatch[]> {
+    const stored = await readBatches(this.#options.registry);
+    const recent = stored.slice(-3).flatMap(({ events }) => events);
+    const isNew = (event: ClusterEvent) =>
+      !recent.some((old) => isSameEvent(old, event) && Math.abs(old.atMs - event.atMs) < SAME_MS);
+    this.#pending = this.#pending.flatMap((one) =>
+      one.revision > (stored.at(-1)?.revision ?? 0) ? { ...one, events: one.events.filter(isNew) } : [],
+    );
+    return stored;
+  }
+}

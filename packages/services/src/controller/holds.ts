@@ -1,0 +1,34 @@
+import type { ServicesContext } from "@keelson/fleet/internal";
+import type { ServiceView } from "../core/view.ts";
+import { reconcileLoop } from "../loop.ts";
+import type { Term } from "./election.ts";
+
+/** The clocks of two machines may differ in their rates by this much. */
+const DRIFT = 0.01;
+/** Time for the kernel to end the processes that a fence has killed. */
+const KILL_MS = 1_000;
+
+/** Returns the time, on any machine's clock, after which a replica has ended whose machine can no longer renew its deadline. */
+export const expiryMsOf = (fenceMs: number): number => Math.ceil(fenceMs / (1 - DRIFT)) + KILL_MS;
+
+/**
+ * Deletes the holds that their machines have not released. A machine renews its deadline only after a read that found the `target` of its hold, and
+ * from the time before that read. That read began before the `target` changed, and this controller saw the change after it. Revisions never recur,
+ * so the replica has ended when this controller has waited for the hold's time.
+ */
+export function expireHolds(context: ServicesContext, view: ServiceView, term: Term): Promise<void> {
+  let outdatedSince = new Map<number, number>();
+  return reconcileLoop(context, "expiry of holds", term.signal, async () => {
+    const nowMs = context.clock.monotonicMs();
+    const outdated = [...view.all("hold")].flatMap(([name, { targetRevision, fenceMs }]) => {
+      if (view.fleet.unit(name.split("/")[0] ?? "")?.targetRevision === targetRevision) return [];
+      const condition = view.unchanged("hold", name);
+      const sinceMs = outdatedSince.get(condition.modRevision) ?? nowMs;
+      return { name, condition, sinceMs, leftMs: sinceMs + expiryMsOf(fenceMs) - nowMs };
+    });
+    outdatedSince = new Map(outdated.map(({ condition, sinceMs }) => [condition.modRevision, sinceMs]));
+    for (const { name, condition, leftMs } of outdated)
+      if (leftMs <= 0) await term.commit([condition], [view.put("hold", name, undefined)]);
+    return Math.max(0, Math.min(60_000, ...outdated.map(({ leftMs }) => leftMs)));
+  });
+}

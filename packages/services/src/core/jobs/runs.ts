@@ -1,0 +1,23 @@
+import type { Run, ServiceRecord } from "../schemas.ts";
+
+const RUNS_KEPT = 20;
+
+/** Returns the run of a job that has not ended. */
+export function activeRun({ runs }: ServiceRecord): Run | undefined {
+  const last = runs?.at(-1);
+  return last?.end === undefined ? last : undefined;
+}
+
+export const hasSucceeded = ({ end }: Pick<Run, "end">): boolean => end !== undefined && end.failure === undefined;
+
+/** Adds a run of the wanted revision. The last successful one is always kept. */
+export function withRun(record: ServiceRecord, run: Pick<Run, "cause" | "createdMs" | "tickMs">): ServiceRecord {
+  const { runs = [], wanted } = record;
+  const kept = runs.filter((one, i) => i > runs.length - RUNS_KEPT || one === runs.findLast(hasSucceeded));
+  return { ...record, runs: [...kept, { ...run, number: (runs.at(-1)?.number ?? 0) + 1, revision: wanted.revision }] };
+}
+
+/** Changes the active run. */
+export function updateRun(record: ServiceRecord, change: Partial<Run>): ServiceRecord {
+  return { ...record, runs: record.runs?.map((run) => (run.end === undefined ? { ...run, ...change } : run)) };
+}

@@ -1,0 +1,74 @@
+import type { Fact } from "@keelson/fleet/internal";
+import type { ServiceView } from "../core/view.ts";
+
+/** Returns the facts about deploys, runs and certificates, whose changes are events. */
+export function* serviceFacts(view: ServiceView): Iterable<Fact> {
+  for (const record of view.all("service").values()) {
+    const { name, requested, generation, failure, wanted, phase, history, runs = [] } = record;
+    const fact = (id: string, reason: string, message: string, isWarning = false): Fact => ({
+      id,
+      kind: "service",
+      name,
+      reason,
+      message,
+      isWarning,
+    });
+    const on = (id: string | undefined) => (id === undefined ? "" : ` on ${view.nameOf(id)}`);
+    yield {
+      ...fact("", "Created", "was created"),
+      end: { reason: "Destroyed", message: "was destroyed", isWarning: false },
+    };
+    yield fact(
+      `revision ${requested}`,
+      "Deploying",
+      `deploys revision ${requested}: ${history.find(({ revision }) => revision === requested)?.cause}`,
+    );
+    for (const { number, claim, cause, end } of runs.slice(-3)) {
+      if (claim !== undefined)
+        yield {
+          ...fact(`start ${number}`, "RunStarted", `run ${number} started${on(claim.machineId)} (${cause})`),
+          machineId: claim.machineId,
+        };
+      if (end !== undefined)
+        yield fact(
+          `end ${number}`,
+          end.failure === undefined ? "RunSucceeded" : "RunFailed",
+          `run ${number} ${end.failure ?? "succeeded"}`,
+          end.failure !== undefined,
+        );
+    }
+    const culprit =
+      failure?.unit === undefined ? "" : `${failure.unit.replace(/\.service$/, "")}${on(failure.machineId)} `;
+    if (failure !== undefined)
+      yield fact(
+        `failure ${requested}`,
+        "DeployFailed",
+        `revision ${requested} failed: ${culprit}${failure.reason}`,
+        true,
+      );
+    const count = wanted.runtime.isJob || wanted.runtime.isGlobal ? "" : ` with Replicas=${wanted.settings.replicas}`;
+    if (phase === "deployed")
+      yield fact(`outcome ${generation}`, "Deployed", `revision ${wanted.revision} is deployed${count}`);
+    if (phase === "reverted")
+      yield fact(`outcome ${generation}`, "Reverted", `was reverted to revision ${record.good?.revision ?? 0}`);
+  }
+  for (const [name, { issued, error }] of view.all("certificate")) {
+    const subject = { kind: "certificate", name } as const;
+    if (issued !== undefined)
+      yield {
+        ...subject,
+        id: issued.content,
+        reason: "Issued",
+        message: `has a certificate until ${new Date(issued.untilMs).toISOString()}`,
+        isWarning: false,
+      };
+    if (error !== undefined)
+      yield {
+        ...subject,
+        id: "error",
+        reason: "OrderFailed",
+        message: `got no certificate: ${error.message}`,
+        isWarning: true,
+      };
+  }
+}

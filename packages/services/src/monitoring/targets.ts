@@ -1,0 +1,42 @@
+import { ApiError } from "@keelson/fleet";
+import { addressAt } from "@keelson/proxy/core";
+import type { Labels } from "@keelson/types/metrics";
+import { parseReplicaUnit, routesOf, SURGE } from "../core/names.ts";
+import { replicaInfo } from "../core/replica-unit.ts";
+import { instancesOf } from "../core/rollout/observe.ts";
+import type { Parts } from "../parts.ts";
+
+/** `GET /prometheus?service=&port=`: the replicas, ready or not, for `http_sd_configs`. Without `port`, each has its first HTTP port. */
+export function replicaTargets(
+  { view, isEmbedded }: Parts,
+  query: URLSearchParams,
+): { targets: string[]; labels: Labels }[] {
+  const names = query.getAll("service").flatMap((list) => list.split(","));
+  const given = query.get("port");
+  if (given !== null && !/^[1-9]\d{0,4}$/.test(given)) throw new ApiError(400, "port must be a number");
+  return [...view.all("service").values()].flatMap(({ name, address, wanted }) => {
+    if (wanted.runtime.isJob || (names.length > 0 && !names.includes(name))) return [];
+    return [...instancesOf(view, name)].flatMap(({ name: unit, options, target = "" }) => {
+      const [info, index = SURGE] = [replicaInfo(options), parseReplicaUnit(unit)?.index];
+      const machine = view.fleet.machine(target)?.record;
+      if (info === undefined || machine === undefined || index === SURGE || info.runtime.network === "none") return [];
+      const port =
+        given ??
+        routesOf(info.runtime, view.fleet.states(unit).get(target)?.autoPort).find(({ id }) => id === "h0")?.port;
+      const host =
+        info.runtime.network === "bridge"
+          ? addressAt(address, index)
+          : isEmbedded
+            ? "127.0.0.1"
+            : machine.publicIp.replace(/.*:.*/, "[$&]");
+      const labels = {
+        instance: `${name}@${index}`,
+        service: name,
+        project: info.runtime.project,
+        machine: view.nameOf(target),
+        __meta_fleet_revision: String(info.revision),
+      };
+      return port ? { targets: [`${host}:${port}`], labels } : [];
+    });
+  });
+}

@@ -1,0 +1,126 @@
+import { type ClusterEvent, ClusterJournal, type FleetClient, formatEntry } from "@keelson/fleet/client";
+import { forEachParallel } from "@keelson/types";
+import { TRAFFIC_STEP_MS } from "./api/entities.ts";
+import { ServicesClient } from "./client.ts";
+
+const POINTS = 120;
+/** Time after a step at which all machines have its sample. */
+const LAG_MS = 1_000;
+const EVENTS_KEPT = 200;
+const LOG_LINES = 300;
+const REQUESTS_MAX = 8;
+
+/** The traffic of a service in one step, over all machines. */
+interface Sum {
+  requests: number;
+  errors: number;
+  /** Number of requests with a latency, and the sum of those. */
+  timed: number;
+  totalMs: number;
+}
+
+/** Follows the services of a cluster, with their traffic and the events. It is the `ServiceSource` of the web page. */
+export class ServiceWatch {
+  readonly #client: () => FleetClient;
+  /** By service and time. */
+  readonly #sums = new Map<string, Map<number, Sum>>();
+  /** By machine: the time of its last sample. */
+  readonly #sampledMs = new Map<string, number>();
+  #endMs = 0;
+  #isGathering = false;
+  #events: { events: ClusterEvent[]; after: number } = { events: [], after: 0 };
+  #isReadingEvents = false;
+
+  /** @param client returns the client of a fleetd that answers */
+  constructor(client: () => FleetClient) {
+    this.#client = client;
+  }
+
+  /** Waits neither for other machines nor for etcd: traffic and events are those of earlier calls. Only with `isWatched` are all machines asked. */
+  async look(isWatched: boolean) {
+    const services = await new ServicesClient(this.#client()).services();
+    // A failure is repaired by a later call.
+    if (isWatched && services.length > 0) this.#gatherTraffic().catch(() => {});
+    this.#readEvents().catch(() => {});
+    return {
+      services: services.map((service) => ({ ...service, traffic: this.#seriesOf(service.name) })),
+      events: this.#events.events,
+    };
+  }
+
+  /** Returns the function that reads the newest lines of all replicas. */
+  openLog(service: string): () => Promise<string> {
+    let reader: ClusterJournal | undefined;
+    let lines: string[] = [];
+    return async () => {
+      if (reader === undefined)
+        [reader, lines] = [
+          new ClusterJournal(this.#client(), { units: [`${service}@*.service`], lines: LOG_LINES }),
+          [],
+        ];
+      const { entries, errors } = await reader.next().catch((error: unknown) => {
+        reader = undefined; // its fleetd may be gone
+        throw error;
+      });
+      lines = [
+        ...lines,
+        ...entries.map((entry) => `${entry.unit.replace(/\.service$/, "")} | ${formatEntry(entry)}`),
+      ].slice(-LOG_LINES);
+      return [
+        ...lines,
+        ...errors.entries().map(([machine, { message }]) => `Lines of ${machine} are missing: ${message}`),
+      ].join("\n");
+    };
+  }
+
+  async change(action: "scale" | "rollback" | "run", service: string, number: number): Promise<void> {
+    await new ServicesClient(this.#client())[action](service, number);
+  }
+
+  async #readEvents(): Promise<void> {
+    if (this.#isReadingEvents) return;
+    this.#isReadingEvents = true;
+    using _ = { [Symbol.dispose]: () => (this.#isReadingEvents = false) };
+    const { events, after } = await this.#client().events(this.#events.after);
+    this.#events = { events: [...this.#events.events, ...events].slice(-EVENTS_KEPT), after };
+  }
+
+  async #gatherTraffic(): Promise<void> {
+    const endMs = Math.floor((Date.now() - LAG_MS) / TRAFFIC_STEP_MS) * TRAFFIC_STEP_MS;
+    if (this.#isGathering || endMs === this.#endMs) return;
+    this.#isGathering = true;
+    using _ = { [Symbol.dispose]: () => (this.#isGathering = false) };
+    const client = this.#client();
+    await forEachParallel(await client.machines(), REQUESTS_MAX, async ({ id }) => {
+      const answer = await new ServicesClient(client).traffic(id, this.#sampledMs.get(id) ?? 0).catch(() => undefined);
+      for (const { atMs, services } of answer?.samples ?? []) {
+        this.#sampledMs.set(id, atMs);
+        for (const [name, { requests, errors, latencyMs }] of Object.entries(services)) {
+          const sum = this.#sums
+            .getOrInsertComputed(name, () => new Map())
+            .getOrInsert(atMs, { requests: 0, errors: 0, timed: 0, totalMs: 0 });
+          sum.requests += requests;
+          sum.errors += errors;
+          sum.timed += latencyMs === undefined ? 0 : requests;
+          sum.totalMs += requests * (latencyMs ?? 0);
+        }
+      }
+    });
+    this.#endMs = endMs;
+    for (const [name, sums] of this.#sums) {
+      for (const atMs of sums.keys()) if (Math.abs(endMs - atMs) >= POINTS * TRAFFIC_STEP_MS) sums.delete(atMs);
+      if (sums.size === 0) this.#sums.delete(name);
+    }
+  }
+
+  #seriesOf(service: string) {
+    const sums = this.#sums.get(service);
+    if (sums === undefined) return undefined;
+    // From the first traffic on, but at least a minute, so that a new service does not have a graph that is nearly empty.
+    const length = Math.max(12, Math.min(POINTS, 2 + (this.#endMs - Math.min(...sums.keys())) / TRAFFIC_STEP_MS));
+    const points = Array.from({ length }, (_, i) => sums.get(this.#endMs - (length - 1 - i) * TRAFFIC_STEP_MS));
+    const rate = (field: "requests" | "errors") => points.map((sum) => (1_000 * (sum?.[field] ?? 0)) / TRAFFIC_STEP_MS);
+    const latencyMs = points.map((sum) => (sum?.timed ? Math.round((10 * sum.totalMs) / sum.timed) / 10 : null));
+    return { stepMs: TRAFFIC_STEP_MS, requests: rate("requests"), errors: rate("errors"), latencyMs };
+  }
+}
