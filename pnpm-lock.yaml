@@ -1840,6 +1840,15 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
     devDependencies:
+      '@keelson/etcd':
+        specifier: workspace:*
+        version: link:../etcd
+      '@keelson/etcd-client':
+        specifier: workspace:*
+        version: link:../etcd-client
+      '@keelson/log':
+        specifier: workspace:*
+        version: link:../log
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../testkit

@@ -55,8 +55,10 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
   "rollback-bios": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "bios" } },
   "rollback-uefi": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "uefi" } },
+  "services-compose": { files: e2e("services-compose.long") },
   "services-keys": { files: e2e("services-keys.long") },
   "services-month": { files: e2e("services-month.long") },
+  "services-operations": { files: e2e("services-operations.long") },
   "services-vms": { files: e2e("services-vms.long") },
   update: { files: e2e("update-story.long", "machines-page.slow") },
 };
@@ -86,6 +88,8 @@ const ROTATION: readonly string[] = [
   "drain-fleet",
   "services-month",
   "services-keys",
+  "services-compose",
+  "services-operations",
 ];
 
 /** Returns the group that CI runs for this commit, chosen by the number of commits. */

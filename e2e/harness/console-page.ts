@@ -1,4 +1,9 @@
+import { mkdir, writeFile } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
+import { eventually } from "@keelson/testkit";
+import axe from "axe-core";
 import type { Tab } from "./browser.ts";
+import { ROOT } from "./tools.ts";
 
 /** A machine on the web page. */
 export interface Card {
@@ -24,4 +29,30 @@ export async function press(tab: Tab, label: string): Promise<void> {
   })()`);
   if (!isThere) throw new Error(`there is no button "${label}"`);
   await tab.press("Enter");
+}
+
+/** Returns the accessibility rules that the page breaks, with the elements. */
+export async function violations(tab: Tab): Promise<string[]> {
+  await tab.evaluate(`${axe.source}; undefined`);
+  return await tab.evaluate(
+    `axe.run().then(({ violations }) => violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ": " + html)))`,
+  );
+}
+
+/** Saves the page without the focus, by default below `out/e2e/console`. */
+export async function savePicture(
+  tab: Tab,
+  name: string,
+  { width = 1200, height = 1400, scale = 1 } = {},
+): Promise<void> {
+  const path = resolve(ROOT, "out/e2e/console", `${name}.png`);
+  await tab.resize(width, height, scale);
+  await tab.evaluate("document.activeElement.blur(); scrollTo(0, 0)");
+  // Units glide for a second.
+  await eventually(
+    async () =>
+      (await tab.evaluate("new Promise(requestAnimationFrame).then(() => document.getAnimations().length)")) === 0,
+  );
+  await mkdir(dirname(path), { recursive: true });
+  await writeFile(path, await tab.screenshot());
 }

@@ -12,6 +12,7 @@ export const SHOP = join(ROOT, "e2e/application");
 const PACKAGES = {
   db: ["base-files", "coreutils", "curl", "dash", "postgresql-17", "sed"],
   cache: ["base-files", "valkey-server"],
+  nginx: ["base-files", "nginx"],
   web: ["base-files", "node-pg", "node-redis", "nodejs"],
 } as const;
 type ImageName = keyof typeof PACKAGES;
@@ -71,6 +72,17 @@ export class ShopImages implements AsyncDisposable {
       );
     };
     await Promise.all([images.#pushDatabase(), pushWeb()]);
+  }
+
+  static async pushNginx(registry: TestRegistry): Promise<void> {
+    await using images = new ShopImages(registry, await tempDir("shop"));
+    const layer = await images.#pack("nginx", images.#work.join("nginx.tar"));
+    await writeFile(images.#work.join("passwd"), `${PASSWD}nobody:x:65534:65534::/:/\n`);
+    await writeFile(images.#work.join("group"), `${GROUP}nogroup:x:65534:\n`);
+    await must("tar", ["-rf", layer, "--transform=s,^,./etc/,", "passwd", "group"], images.#work.path);
+    await images.#pushLayers([layer], {
+      "shop/nginx:1": { entrypoint: ["/usr/sbin/nginx", "-g", "daemon off;"], user: "0" },
+    });
   }
 
   /** As Docker Official Images are: a Dockerfile with a user and a volume. */

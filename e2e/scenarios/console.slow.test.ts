@@ -1,24 +1,12 @@
-import { mkdir, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { eventually, runProcess, startProcess, tempDir } from "@keelson/testkit";
-import axe from "axe-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { Browser, findBrowser, type Tab } from "../harness/browser.ts";
-import { type Card, cards, press } from "../harness/console-page.ts";
+import { Browser, findBrowser } from "../harness/browser.ts";
+import { type Card, cards, press, violations } from "../harness/console-page.ts";
 import { ROOT } from "../harness/tools.ts";
 
-/** `UPDATE=1` renews the picture in the README. */
-const PICTURE = process.env["UPDATE"] === "1" ? `${ROOT}docs/console.png` : `${ROOT}out/e2e/console/console.png`;
-
 const KEELSON = `${ROOT}apps/keelson/src/main.ts`;
-
-/** Returns the accessibility rules that the page breaks, with the elements. */
-async function violations(tab: Tab): Promise<string[]> {
-  await tab.evaluate(`${axe.source}; undefined`);
-  return await tab.evaluate(
-    `axe.run().then(({ violations }) => violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ": " + html)))`,
-  );
-}
 
 const found = findBrowser();
 if (!found.ok) process.stdout.write(`skipped: the web page in a browser: ${found.reason}\n`);
@@ -62,7 +50,6 @@ describe.skipIf(!found.ok)("the web page in Chromium", () => {
       await until("three running machines with units", (all) =>
         all.every(({ status, units }) => status === "running" && units.some((unit) => unit.includes("(running)"))),
       );
-      await savePicture(tab);
 
       await press(tab, `Cut the network: ${home}`);
       await until("the partition", (all) => all.some(({ name, status }) => name === home && status === "cut off"));
@@ -92,15 +79,4 @@ async function startUnits(dir: string, env: NodeJS.ProcessEnv): Promise<void> {
   }
   const argv = [KEELSON, "fleetctl", "start", "--no-block", ...files];
   expect(await runProcess(process.execPath, argv, { env })).toMatchObject({ code: 0 });
-}
-
-/** Saves the whole page, without the focus. */
-async function savePicture(tab: Tab): Promise<void> {
-  await tab.evaluate("document.activeElement.blur()");
-  await tab.resize(1200, await tab.evaluate("document.body.offsetHeight"), 2);
-  // Units glide for a second.
-  await eventually(async () => (await tab.evaluate("document.getAnimations().length")) === 0);
-  await mkdir(dirname(PICTURE), { recursive: true });
-  await writeFile(PICTURE, await tab.screenshot());
-  await tab.resize(1280, 900);
 }

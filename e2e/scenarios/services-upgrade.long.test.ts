@@ -1,5 +1,6 @@
 import type { ContainerMachine } from "@keelson/cluster/container";
 import { run } from "@keelson/host/command";
+import { eventually } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { EARLIER, earlierClone } from "../harness/earlier.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -37,9 +38,7 @@ describe.skipIf(reason !== undefined)("a cluster of a release without services",
     await site.sh(
       "fleetctl start db.container client@1.container client@2.container client@3.container; fleetctl move db m3",
     );
-    await expect
-      .poll(() => site.on("m3", "rkt exec db /bin/sh -c 'echo orders | tee /www/index.html'"))
-      .toBe("orders\n");
+    await eventually(() => site.on("m3", "rkt exec db /bin/sh -c 'echo orders | tee /www/index.html'").catch(() => ""));
     site.variables = variables;
   }, 1_500_000);
   afterAll(async () => await parts.disposeAsync());

@@ -44,6 +44,10 @@ it.skipIf(reason !== undefined)(
       machines.follow("runs 2.0.0", (status) => status.startsWith("2.0.0 idle"), UPDATE_MS),
     );
     expect(failures).toEqual([]);
-    expect(await site.on("m1", "curl -sf http://web:8080/")).toBe("hello\n");
+    // The machine that has booted last may still be starting its proxy.
+    for (const name of NAMES)
+      await expect
+        .poll(() => site.on(name, "curl -sf http://web:8080/"), { interval: 2_000, timeout: 300_000 })
+        .toBe("hello\n");
   },
 );

@@ -10,7 +10,14 @@ export type { Fact } from "./core/events.ts";
 export { SERVICES_METADATA } from "./core/model.ts";
 export { type Misplaced, misplacedReplicas } from "./core/spread.ts";
 export { HOLD_PREFIX, PROXY_STATE } from "./registry/keys.ts";
-export { formatPin, type Health, type HealthReport, lastChangeOf } from "./registry/records.ts";
+export {
+  formatMachine,
+  formatPin,
+  formatState,
+  type Health,
+  type HealthReport,
+  lastChangeOf,
+} from "./registry/records.ts";
 export { unitFileWrites } from "./registry/writer.ts";
 export { removeServices } from "./remove-services.ts";
 export type { OpenServices, ServiceCall, Services, ServicesContext } from "./services-port.ts";

@@ -117,7 +117,7 @@ function translateHealth(out: Output): void {
   const [test, retries, interval, timeout, period] = ["test", "retries", "interval", "timeout", "start_period"].map(
     (key) => check.get(key),
   );
-  check.ignore("start_interval", "interval also holds during the start");
+  check.ignore("start_interval", "the default holds");
   const words =
     typeof test?.value === "string" ? ["CMD-SHELL", test.text] : (test?.items.map(({ text }) => text) ?? []);
   if (check.get("disable")?.isTrue === true || words[0] === "NONE") return out.text("HealthCmd", check, "none");

@@ -64,8 +64,21 @@ export function changeOf(
   const isUsable = old !== undefined && (old.phase === "deploying" || old.wanted.revision === old.good?.revision);
   const isSame = isUsable && last?.hash === hash && proposal.isRestart !== true;
   const changed = old === undefined ? [] : changedSettings(old.wanted.settings, settings);
-  if (isSame && changed.length === 0 && ["deploying", "deployed", "reverted"].includes(old.phase))
-    return { proposal, kind: old.phase === "deploying" ? "underway" : "unchanged", record: old, cause: last.cause };
+  if (isSame && changed.length === 0 && ["deploying", "deployed", "reverted"].includes(old.phase)) {
+    // Asking for the good revision again settles the failure of the last deploy, and so its alert.
+    const record: ServiceRecord =
+      old.phase === "reverted"
+        ? {
+            ...old,
+            generation: old.generation + 1,
+            requested: last.revision,
+            phase: "deployed",
+            isReverted: false,
+            failure: undefined,
+          }
+        : old;
+    return { proposal, kind: old.phase === "deploying" ? "underway" : "unchanged", record, cause: last.cause };
+  }
 
   const revision = isSame ? old.wanted.revision : (old?.history.at(-1)?.revision ?? 0) + 1;
   const causes = [...(isSame ? [] : changedContents(old?.wanted, last, proposal)), ...changed];

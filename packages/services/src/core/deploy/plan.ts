@@ -49,6 +49,8 @@ export function planDeploy(
   const expired: Write[] = [];
   const changes = drafts.map((change): Change => {
     const { proposal, kind } = change;
+    if (kind === "unchanged" && change.record !== view.get("service", proposal.name))
+      writes.push(view.put("service", proposal.name, change.record));
     if (kind === "unchanged" || kind === "underway") return change;
     checkService(view, change);
     const { name, options, runtime, after = change.record.after } = proposal;

@@ -1,0 +1,66 @@
+# Alert rules for Prometheus. Each server reports the whole cluster, so they aggregate with max.
+groups:
+  - name: fleet
+    rules:
+      - alert: FleetServiceDown
+        expr: max by (service) (fleet_service_replicas_ready) == 0 and max by (service) (fleet_service_replicas_wanted) > 0
+          unless max by (service) (fleet_service_deploying == 1 and fleet_service_revision == 0)
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "The service {{ $labels.service }} is down"
+          description: "See: fleetctl status {{ $labels.service }}"
+      - alert: FleetServiceDegraded
+        expr: 0 < max by (service) (fleet_service_replicas_ready) < max by (service) (fleet_service_replicas_wanted)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The service {{ $labels.service }} lacks replicas"
+          description: "See: fleetctl why {{ $labels.service }}"
+      - alert: FleetDeployFailed
+        expr: max by (service) (fleet_service_deploy_failed) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "The last deploy of {{ $labels.service }} has failed"
+          description: "See: fleetctl status {{ $labels.service }}"
+      - alert: FleetServiceErrors
+        expr: sum by (service) (rate(fleet_service_errors_total[5m])) > 0.05 * sum by (service) (rate(fleet_service_requests_total[5m]))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 5 % of the requests to {{ $labels.service }} fail"
+          description: "See: fleetctl journal --since 15min {{ $labels.service }}"
+      - alert: FleetJobFailed
+        expr: max by (service) (fleet_job_failed) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "The last run of {{ $labels.service }} has failed"
+          description: "See: fleetctl history {{ $labels.service }}"
+      - alert: FleetUnitDown
+        expr: max by (unit) (fleet_unit_failed{service=""} + fleet_unit_waiting) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.unit }} has failed, or waits for a machine"
+          description: "See: fleetctl why {{ $labels.unit }}"
+      - alert: FleetMachineLost
+        expr: max by (machine) (max_over_time(fleet_machine_up[1d])) unless max by (machine) (fleet_machine_up)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.machine }} has left the cluster within the last day"
+          description: "See: fleetctl events {{ $labels.machine }}"
+      - alert: FleetCertificateExpires
+        expr: max by (host) (fleet_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.host }} has no certificate for the next week"
+          description: "See: fleetctl ingress"
+      - alert: FleetClusterUnknown
+        expr: absent(fleet_machine_up)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No server reports the cluster, so other alerts cannot fire"
+          description: "See: osctl status"
