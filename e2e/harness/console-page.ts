@@ -46,6 +46,7 @@ export async function savePicture(
   { width = 1200, height = 1400, scale = 1 } = {},
 ): Promise<void> {
   const path = resolve(ROOT, "out/e2e/console", `${name}.png`);
+  await tab.call("Emulation.setScrollbarsHidden", { hidden: true });
   await tab.resize(width, height, scale);
   await tab.evaluate("document.activeElement.blur(); scrollTo(0, 0)");
   // Units glide for a second.

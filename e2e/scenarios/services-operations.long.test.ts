@@ -1,5 +1,5 @@
 // Jobs, exec, reservations, fences and docs/operate/monitoring.md, on three servers and a worker.
-import { glob, link, readFile, rm, writeFile } from "node:fs/promises";
+import { glob, link, readFile, writeFile } from "node:fs/promises";
 import { condaProgram, startProcess } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
@@ -92,9 +92,11 @@ describe.skipIf(reason !== undefined)("services on four machines", { timeout: 90
     // The machines' disks are directories of this host, so hard links make one file.
     const shared = site.work.join("shared.log");
     await writeFile(shared, "");
-    for (const name of NAMES) await site.on(name, "mkdir -p /var/shared; touch /var/shared/shared.log");
-    for (const path of await Array.fromAsync(glob(site.work.join("machines/*/{,*/,*/*/,*/*/*/}shared/shared.log"))))
-      await rm(path).then(() => link(shared, path));
+    for (const name of NAMES) {
+      await site.on(name, "mkdir /var/shared");
+      for await (const disk of glob(site.work.join("machines", `${name}-*/disk`)))
+        await link(shared, `${disk}/upper/var/shared/shared.log`);
+    }
     const script =
       'trap "" TERM; read id </proc/sys/kernel/random/uuid; while :; do echo copy %H $$id >>/shared/shared.log; busybox usleep 50000; done';
     await cluster.write({

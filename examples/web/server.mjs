@@ -28,4 +28,4 @@ createServer((request, response) => {
   const isBrowser = request.headers.accept?.includes("text/html") === true;
   response.writeHead(200, { "content-type": isBrowser ? "text/html" : "text/plain", "cache-control": "no-store" });
   response.end(isBrowser ? PAGE : `version ${VERSION} from ${process.argv[2]}\n`);
-}).listen(Number(PORT), "127.0.0.1");
+}).listen(Number(PORT), "127.0.0.1", () => process.stdout.write(`version ${VERSION} listens on port ${PORT}\n`));

@@ -66,7 +66,10 @@ export const SERVICE_FIELDS: Fields<ServiceEntity> = {
   service: ({ name }) => name,
   ready: ({ ready, wanted, job }) => (job === undefined ? `${ready}/${wanted}` : "job"),
   revision: ({ revision }) => String(revision),
-  state: ({ phase, job }) => (phase === "deployed" && hasLastRunFailed(job) ? "run-failed" : phase),
+  state: ({ phase, job, replicas }) => {
+    if (phase !== "deployed") return phase;
+    return hasLastRunFailed(job) ? "run-failed" : replicas.some(({ isCompleted }) => isCompleted) ? "completed" : phase;
+  },
   endpoints: ({ endpoints }) => orDash(endpoints.join(",")),
   image: ({ image }, isFull) => orDash(isFull ? image : image?.split("@")[0]),
   address: ({ address }) => address,

@@ -139,7 +139,7 @@ export function serviceStatus(
     one.unit,
     one.machine ?? "-",
     String(one.revision),
-    one.condition === "ready" ? "ready" : (one.reason ?? "not ready"),
+    one.condition === "ready" ? (one.isCompleted ? "completed" : "ready") : (one.reason ?? "not ready"),
   ]);
   const table =
     job === undefined ? spacedTable([["REPLICA", "MACHINE", "REVISION", "STATE"], ...rows]) : runsTable(job);

@@ -146,10 +146,18 @@ function prepareJob(file: ServiceFile): void {
   // A run that hangs must not skip the ticks of all later days.
   if (file.entries("Service", "TimeoutStartSec", "TimeoutSec").length === 0)
     file.add("Service", "TimeoutStartSec", "1d");
+  if (!file.isContainer) return;
+  // During a run systemd calls no ExecStop=, which has the container's own timeout.
+  if (file.entries("Service", "TimeoutStopSec", "TimeoutSec").length === 0)
+    file.add(
+      "Service",
+      "TimeoutStopSec",
+      String(Math.max(10, Number(file.values("Container", "StopTimeout").at(-1)?.value) || 0)),
+    );
   // The unit of a container takes the status after SIGTERM for a success.
-  if (file.isContainer)
-    for (const { value } of [{ value: "" }, ...file.values("Service", "SuccessExitStatus")])
-      file.add("Service", "SuccessExitStatus", value);
+
+  for (const { value } of [{ value: "" }, ...file.values("Service", "SuccessExitStatus")])
+    file.add("Service", "SuccessExitStatus", value);
 }
 
 /** Returns the services that the file depends on, and removes them from it: systemd would look for them on the replica's machine. */

@@ -27,38 +27,43 @@ export function translateLifecycle(out: Output): void {
   const [short, long, delay] = [service.get("restart"), policy?.get("condition"), policy?.get("delay")];
   const restart = long ?? short;
   const isNever = /^(?:no|none|false)$/.test(restart?.text ?? "");
-  policy?.ignore("max_attempts window", "a replica always restarts, and a job has five attempts");
+  policy?.ignore("max_attempts window", "a replica has any number of attempts, and a job five");
   if (delay !== undefined) out.add("Service", "RestartSec", `${Math.ceil(delay.durationMs)}ms`, delay);
-  if (isJob(out, isNever ? restart : undefined)) {
+  if (isJob(out)) {
     out.add("Service", "Type", "oneshot", service);
     if (restart?.text && !isNever) out.add("Service", "Restart", "on-failure", restart);
+  } else if (mayComplete(out, restart)) {
+    for (const [key, value] of Object.entries({ Restart: "on-failure", RemainAfterExit: "yes", SuccessExitStatus: "" }))
+      out.add("Service", key, value, restart ?? service);
+    if (isNever) restart?.warn("has no effect after a failure: for one attempt write deploy: {mode: replicated-job}");
   } else if (!/^(?:|always|any|unless-stopped)$/.test(restart?.text ?? ""))
-    restart?.warn("has no effect: a replica always restarts; a task that ends needs deploy: {mode: replicated-job}");
+    restart?.warn("has no effect: a replica with ports or a health check always restarts");
 }
 
-function isJob(out: Output, neverRestarts: Node | undefined): boolean {
+function isJob(out: Output): boolean {
   const { service, project } = out;
-  const conditions = [...project.services.values()].flatMap(
-    (other) => other.peek("depends_on")?.peek(service.origin.key)?.peek("condition")?.text ?? [],
-  );
-  const mode = service.get("deploy", "mode")?.text;
-  if (
-    mode === "replicated-job" ||
-    out.last("Schedule") !== undefined ||
-    conditions.includes("service_completed_successfully")
-  )
-    return true;
-  const has = (...keys: string[]) => keys.some((key) => service.peek(key) !== undefined);
-  if (
-    neverRestarts === undefined ||
-    mode !== undefined ||
-    has("ports", "expose", "healthcheck") ||
-    !has("command", "entrypoint") ||
-    conditions.includes("service_healthy")
-  )
-    return false;
-  neverRestarts.warn(`makes ${out.name} a job, for whose end the deploy waits: remove it if the command keeps running`);
-  return true;
+  const isAwaited = project.services
+    .values()
+    .some(
+      (other) =>
+        other.peek("depends_on")?.peek(service.origin.key)?.peek("condition")?.text ===
+        "service_completed_successfully",
+    );
+  return isAwaited || service.get("deploy", "mode")?.text === "replicated-job" || out.last("Schedule") !== undefined;
+}
+
+/** Reports whether a service may be a task that ends, such as a `chown`. Nothing in a file distinguishes that from a worker. */
+function mayComplete({ service, project }: Output, restart: Node | undefined): boolean {
+  const has = (node: Node | undefined, ...keys: string[]) => keys.some((key) => node?.peek(key) !== undefined);
+  if (has(service, "ports", "expose", "healthcheck", "x-fleet")) return false;
+  if (restart?.text) return /^(?:no|none|false|on-failure(?::\d+)?)$/.test(restart.text);
+  // By default Compose restarts nothing, and Swarm everything.
+  const isStack = project.services
+    .values()
+    .some((other) =>
+      has(other.peek("deploy"), "replicas", "mode", "placement", "labels", "restart_policy", "update_config"),
+    );
+  return !isStack && has(service, "command", "entrypoint");
 }
 
 /** Translates Swarm's `deploy`, and the keys of a service with the same meaning. */

@@ -80,6 +80,8 @@ export function translateNetworks(project: Project, outputs: readonly Output[]):
   for (const out of outputs) {
     const { service } = out;
     alias(out, service, service.origin.key);
+    // Its name in Swarm.
+    if (ALIAS.test(`${project.name}_${out.name}`)) alias(out, service, `${project.name}_${out.name}`);
     alias(out, service.get("container_name"));
     alias(out, service.get("hostname"));
     for (const use of service.get("networks")?.fields.values() ?? []) {

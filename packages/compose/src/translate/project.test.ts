@@ -124,3 +124,13 @@ it("keeps services on one machine that a chain of volumes or directories ties", 
   ]);
   expect(units[3]).toContain("Volume=shop_w:/w:rw\nVolume=./conf:/c:ro");
 });
+
+it.each([
+  ["command: chown", true],
+  ["deploy: {restart_policy: {condition: on-failure}}", true],
+  ["command: work\ndeploy: {replicas: 2}", false],
+  ["command: work\nrestart: unless-stopped", false],
+  ["restart: on-failure\nports: [80:80]", false],
+])("with %j a service may complete: %s", (lines, mayComplete) => {
+  expect(translate(web(lines)).units[0]?.includes("RemainAfterExit=yes")).toBe(mayComplete);
+});

@@ -4,14 +4,17 @@ import type { Output } from "./output.ts";
 /** Translates `environment`, `secrets` and `configs`. All their values travel encrypted, and none is in the unit file. */
 export function translateSecrets(out: Output): void {
   for (const [name, node] of [...(out.service.get("environment")?.fields ?? [])].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    if (/\{\{ *\.(?:Task|Node|Service)\./.test(node.text)) node.warn("has a template of Swarm, which stays as it is");
+    const text = node.text
+      .replaceAll(/\{\{ *index \.Service\.Labels "com\.docker\.stack\.namespace" *\}\}/g, out.project.name)
+      .replaceAll(/\{\{ *\.Service\.Name *\}\}/g, `${out.project.name}_${out.name}`);
+    if (/\{\{[^{}]*\.(?:Task|Node|Service)\./.test(text)) node.warn("has a template of Swarm, which stays as it is");
     if (/^[A-Za-z_][\w.-]{0,200}$/.test(name)) {
-      out.secrets.push({ name: `_env.${name}`, label: "environment", text: node.text, place: node.origin });
+      out.secrets.push({ name: `_env.${name}`, label: "environment", text, place: node.origin });
       out.text("Secret", node, `_env.${name},type=env,target=${name}`);
     } else if (/^$|^-|\s/.test(name)) node.warn("has no effect: the name of a variable cannot be empty or have blanks");
     else {
       node.warn(`is stored without encryption, because of the characters in the name ${name}`);
-      out.words("Environment", node, [`${name}=${node.text}`]);
+      out.words("Environment", node, [`${name}=${text}`]);
     }
   }
   for (const kind of ["secret", "config"] as const)

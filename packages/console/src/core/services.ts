@@ -17,6 +17,7 @@ export interface ServiceState {
     readonly index: number;
     readonly revision: number;
     readonly condition: string;
+    readonly isCompleted?: boolean;
     readonly machine?: string;
     readonly reason?: string;
   }[];
@@ -93,6 +94,7 @@ const STATUSES = {
   running: "good",
   succeeded: "good",
   scheduled: "good",
+  completed: "off",
   stopped: "off",
 } as const satisfies Record<string, Tone>;
 
@@ -183,6 +185,7 @@ function statusOf(state: ServiceState): keyof typeof STATUSES {
     return job.runs.length === 0 ? "scheduled" : job.runs.at(-1)?.end === undefined ? "running" : "succeeded";
   if (recent(traffic?.errors) > ERRORS_MAX * recent(traffic?.requests)) return "errors";
   if (certificates.some(({ error }) => error !== undefined)) return "no certificate";
+  if (replicas.some(({ isCompleted }) => isCompleted)) return "completed";
   return wanted === 0 ? "stopped" : "healthy";
 }
 

@@ -43,6 +43,7 @@ export function serviceEntities({ view, machineId }: Parts, records: Iterable<Se
         condition,
         reason,
         machine: nameOf(id),
+        isCompleted: view.fleet.states(unit).get(id ?? "")?.subState === "exited" || undefined,
       })),
       stopping: seen.stopping,
       waitsFor: seen.dependency?.name,

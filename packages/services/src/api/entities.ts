@@ -11,6 +11,8 @@ export interface ReplicaEntity {
   /** Name of its machine. */
   readonly machine?: string;
   readonly condition: "ready" | "unknown" | "down" | "unschedulable";
+  /** Set if its process has exited with 0, and `RemainAfterExit=` keeps it ready. */
+  readonly isCompleted?: true;
   /** Why it is not ready. */
   readonly reason?: string;
 }
