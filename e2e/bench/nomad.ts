@@ -86,14 +86,11 @@ export async function startNomad(parts: AsyncDisposableStack, program: string): 
   await call("operator/scheduler/configuration", { SchedulerAlgorithm: "spread" });
   return {
     deploy: (names) =>
-      forEachParallel(
-        names,
-        8,
-        async (ID) =>
-          void (await call("jobs", {
-            Job: { ID, TaskGroups: [{ Name: "sleep", EphemeralDisk: { SizeMB: 101 }, Tasks }] },
-          })),
-      ),
+      forEachParallel(names, 8, async (ID) => {
+        await call("jobs", {
+          Job: { ID, TaskGroups: [{ Name: "sleep", EphemeralDisk: { SizeMB: 101 }, Tasks }] },
+        });
+      }),
     running: async () =>
       (await call<{ ClientStatus: string; NodeName: string }[]>("allocations?task_states=false")).flatMap((one) =>
         one.ClientStatus === "running" ? one.NodeName : [],

@@ -118,6 +118,13 @@ describe("bad input changes nothing and names its place", () => {
     [fleet("Port=80/http\nHost=A.example."), /5: Host=a.example conflicts with the service other/],
     [fleet("Port=80/http\nHealthPath=/up \\\n  server evil"), /5: HealthPath=.* is not a path/],
     [fleet("Port=81\nListen=25:81"), /5: Listen=25 conflicts with the service other/],
+    [fleet("Schedule=@daily"), /4: Schedule= needs Type=oneshot/],
+    [`${fleet("Schedule=0 3 * * * Mars/Base")}[Service]\nType=oneshot`, /4: Schedule= is invalid/],
+    [fleet("Schedule=*-*-* 03:00"), /4: .* the fields of cron/],
+    [`${fleet("Replicas=2")}[Service]\nType=oneshot`, /4: Replicas= cannot be used in a job/],
+    [fleet("Reserve=512M"), /4: .* such as memory=512M/],
+    [fleet("AtMostOnce=2s"), /4: .* from 6s to 1h/],
+    [fleet("AtMostOnce=yes"), /4: AtMostOnce= needs machines with systemd/],
     [fleet("Alias=other"), /4: Alias=other conflicts/],
     [fleet("Port=80/http\nCertificate=tls"), /5: Certificate=tls does not exist/],
     [fleet("MachineOf=db.service"), /4: .* cannot be used in a service/],
@@ -183,6 +190,33 @@ describe("a .container file", () => {
   });
 });
 
+it("prints the files of a Compose project, and reports the errors of both steps together", async () => {
+  await write({
+    "Shop/compose.yaml": "services:\n  web:\n    image: localhost/web\n",
+    "Shop/compose.override.yaml": "services: {web: {user: ann}}",
+  });
+  expect(await fleetctl("deploy --print Shop")).toMatch(/^0: # web.container\n.*User=ann\n.*Project=shop\n/s);
+  await write({
+    "Shop/compose.yaml":
+      "services:\n  web:\n    image: localhost/web\n    volumes: [./a.conf:/a]\n    gpus: all\n    x-fleet: {Hots: a}\n    stop_signal: NO",
+  });
+  expect((await fleetctl("deploy Shop")).match(/(?<=^(?:1: )?Shop\/compose.yaml:)\d+/gm)).toEqual(["4", "5", "6", "7"]);
+});
+
+it("runs a job at its deploy and by hand, and keeps its lines and results", async () => {
+  await write({
+    "count.service": `[Service]\nType=oneshot\nWorkingDirectory=${directory.path}\nExecStart=/bin/sh -c 'echo >>runs; n=$$(wc -l <runs); echo Run $$n; test $$n -lt 3 || exit 9'`,
+  });
+  expect(await fleetctl("deploy count.service")).toMatch(/^0: .*revision 1 has run on m1/s);
+  expect(await fleetctl("run count")).toBe("0: Run 2\n");
+  expect(await fleetctl("run count")).toBe("9: Run 3\ncount: run 3 on m1 exited with status 9\n");
+  expect(await fleetctl("journal --since 1h --grep ^run.[13] --output cat cou*")).toBe(
+    "0: count@1 | Run 1\ncount@1 | Run 3\n",
+  );
+  expect(await fleetctl("history count")).toMatch(/deploy .*succeeded\n.*manual .*succeeded\n.*status 9\n$/);
+  expect(await fleetctl("destroy count")).toBe("0: Destroyed count\n");
+});
+
 // Each test goes on with the cluster of the previous one.
 describe("a service with a secret", () => {
   const shows = (value: string) =>
@@ -200,6 +234,7 @@ describe("a service with a secret", () => {
     expect(await fleetctl("secret list")).toContain("an earlier value is still used by show");
     expect(await fleetctl("secret set token", "first-value")).toBe("0: secret token is set\n");
     expect(await fleetctl("deploy show.service")).toBe("0: show: unchanged\n");
+    expect(await fleetctl("status show")).not.toContain("Failure");
   });
 
   it.each([

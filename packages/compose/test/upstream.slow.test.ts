@@ -101,7 +101,7 @@ async function compare(paths: readonly string[]): Promise<boolean> {
     ...Object.keys(theirs.services).sort(),
   ]);
   for (const [name, service] of ours.services)
-    expect(linesOf(expanded(service)), name).toEqual(linesOf(theirs.services[name]));
+    expect({ [name]: linesOf(expanded(service)) }).toEqual({ [name]: linesOf(theirs.services[name]) });
   return true;
 }
 
@@ -170,8 +170,7 @@ describe.skipIf(!compose.ok)("docker compose config agrees", () => {
   });
 
   const list = process.env["KEELSON_COMPOSE_FILES"];
-  it.each(list === undefined ? [] : readFileSync(list, "utf8").trim().split("\n"))(
-    "on %s",
-    async (path) => void (await compare([path])),
-  );
+  it.each(list === undefined ? [] : readFileSync(list, "utf8").trim().split("\n"))("on %s", async (path) => {
+    await compare([path]);
+  });
 });

@@ -32,14 +32,12 @@ export async function searchJournal(
   signal?: AbortSignal,
 ): Promise<JournalEntry[]> {
   const args = [
-    ...[
-      "--quiet",
-      "--no-pager",
-      "--all",
-      "--reverse",
-      "--output=json",
-      "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,UNIT,_SYSTEMD_UNIT,_PID,_HOSTNAME",
-    ],
+    "--quiet",
+    "--no-pager",
+    "--all",
+    "--reverse",
+    "--output=json",
+    "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,UNIT,_SYSTEMD_UNIT,_PID,_HOSTNAME",
     ...units.map((unit) => `--unit=${unit}`),
     ...(sinceMs === undefined ? [] : [`--since=@${Math.max(0, Math.floor(sinceMs / 1_000))}`]),
     ...(grep === undefined ? [] : [`--grep=${grep}`]),

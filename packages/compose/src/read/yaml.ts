@@ -66,8 +66,10 @@ export class YamlReader {
     return documents.map((document) => {
       const anchors = new Map<string, unknown>();
       visit(document, {
-        Node: (_, node) =>
-          void (isAlias(node) ? targets.set(node, anchors.get(node.source)) : anchors.set(node.anchor ?? "", node)),
+        Node(_, node) {
+          if (isAlias(node)) targets.set(node, anchors.get(node.source));
+          else anchors.set(node.anchor ?? "", node);
+        },
       });
       return convert(document.contents, at(document.range[0], "the file"), 0);
     });

@@ -92,7 +92,8 @@ function readMount(out: Output, node: Node): Mount | undefined {
       size && `size=${size.text}`,
       mode && `mode=${mode.origin.isNumber === true ? Number(mode.text).toString(8) : mode.text}`,
     ];
-    return void out.text("Tmpfs", node, `${target}:${options.filter(Boolean).join()}`);
+    out.text("Tmpfs", node, `${target}:${options.filter(Boolean).join()}`);
+    return undefined;
   }
   if (type !== "bind" && type !== "volume")
     return node.refuse(`cannot have the type ${type}: use bind, volume or tmpfs`);
@@ -100,7 +101,8 @@ function readMount(out: Output, node: Node): Mount | undefined {
   if (!given) {
     // Compose keeps an anonymous volume when it replaces the container.
     const name = `${out.project.name}_${out.name}${target.replaceAll(/[^\w-]/g, ".")}`.slice(0, 120);
-    return void out.add("Container", "Volume", `${name}.%i${literal(rest)}`, node);
+    out.add("Container", "Volume", `${name}.%i${literal(rest)}`, node);
+    return undefined;
   }
   const source = type === "bind" ? boundPath(out, node.get("source") ?? node, isReadOnly) : volumeOf(out, node, given);
   return source === undefined ? undefined : { out, node, source, rest, isReadOnly };

@@ -15,7 +15,7 @@ function translate(text: string, others: Readonly<Record<string, string>> = {}) 
   const services = translateProject(project, new Map([["m1", "id1"]]));
   return {
     units: services.map(({ lines }) => formatLines(lines)),
-    secrets: services.flatMap(({ secrets }) => secrets.map(({ place: _, ...secret }) => secret)),
+    secrets: services.flatMap(({ secrets }) => secrets.map(({ place: _place, ...secret }) => secret)),
     directories: services.map(({ directories }) => directories.map(({ path, seed }) => `${path} ${seed}`)),
     errors: [...project.report.errors],
     warnings: [...project.report.warnings],

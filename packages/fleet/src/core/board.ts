@@ -16,6 +16,7 @@ export class Board {
   readonly relations: Relations;
   readonly homes: Homes;
   readonly #placed = new Map<UnitName, Slot>();
+  readonly #replicas = new Map<string | undefined, Map<Slot, number>>();
 
   constructor(relations: Relations, view: ClusterView) {
     this.homes = new Homes(view, relations);
@@ -32,6 +33,7 @@ export class Board {
     assert(!this.#placed.has(name), "a unit is on one machine", { name });
     this.#placed.set(name, slot);
     slot.add(name);
+    this.#countReplica(name, slot, 1);
   }
 
   remove(name: UnitName): void {
@@ -39,6 +41,19 @@ export class Board {
     assert(slot !== undefined, "only a placed unit is removed", { name });
     this.#placed.delete(name);
     slot.remove(name);
+    this.#countReplica(name, slot, -1);
+  }
+
+  /** Returns the number of a service's replicas by machine, without the surge replica, which will leave. */
+  replicasOf(service: string | undefined): ReadonlyMap<Slot, number> | undefined {
+    return this.#replicas.get(service);
+  }
+
+  #countReplica(name: UnitName, slot: Slot, change: 1 | -1): void {
+    const service = this.relations.singles.get(name)?.requirements.service;
+    if (service === undefined || name === `${service}@0.service`) return;
+    const counts = this.#replicas.getOrInsertComputed(service, () => new Map());
+    counts.set(slot, (counts.get(slot) ?? 0) + change);
   }
 
   /**

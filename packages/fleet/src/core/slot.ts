@@ -17,7 +17,6 @@ export class Slot {
   /** The ordinary units here that occupy ports. */
   readonly portUsers = new Set<Job>();
   readonly reserved = { memoryBytes: 0, cpuMillis: 0 };
-  readonly #replicas = new Map<string, number>();
   readonly #jobs: Relations["singles"];
 
   constructor(machine: Machine, relations: Relations) {
@@ -50,11 +49,6 @@ export class Slot {
     this.replaces.remove(name);
   }
 
-  /** Returns the number of a service's replicas here, without the surge replica, which will leave. */
-  replicasOf(service: string | undefined): number {
-    return service === undefined ? 0 : (this.#replicas.get(service) ?? 0);
-  }
-
   /** Returns what the machine lacks for a further reservation. */
   lacks(needed: Resources | undefined): string | undefined {
     return shortage(needed, this.reserved, this.machine.capacity);
@@ -63,11 +57,9 @@ export class Slot {
   #count(name: UnitName, change: 1 | -1): void {
     const job = this.#jobs.get(name);
     if (job === undefined) return;
-    const { service, ports, reserve } = job.requirements;
+    const { ports, reserve } = job.requirements;
     this.reserved.memoryBytes += change * (reserve?.memoryBytes ?? 0);
     this.reserved.cpuMillis += change * (reserve?.cpuMillis ?? 0);
-    if (service !== undefined && name !== `${service}@0.service`)
-      this.#replicas.set(service, this.replicasOf(service) + change);
     if (change === -1) this.portUsers.delete(job);
     else if (ports !== undefined) this.portUsers.add(job);
   }

@@ -20,12 +20,13 @@ export function spreadScore(
   board: Board,
   { service, spread }: Pick<Requirements, "service" | "spread"> = {},
 ): (slot: Slot) => number {
-  if (spread === undefined) return (slot) => slot.replicasOf(service);
+  const counts = board.replicasOf(service);
+  if (counts === undefined) return () => 0;
+  if (spread === undefined) return (slot) => counts.get(slot) ?? 0;
   const zones = new Map<string | undefined, number>();
   const inZone = (slot: Slot) => zones.get(slot.machine.metadata[spread]) ?? 0;
-  for (const slot of board.slots.values())
-    zones.set(slot.machine.metadata[spread], inZone(slot) + slot.replicasOf(service));
-  return (slot) => inZone(slot) * ZONE_WEIGHT + slot.replicasOf(service);
+  for (const [slot, count] of counts) zones.set(slot.machine.metadata[spread], inZone(slot) + count);
+  return (slot) => inZone(slot) * ZONE_WEIGHT + (counts.get(slot) ?? 0);
 }
 
 /** A replica that the scheduler would now give a machine with a better score. */

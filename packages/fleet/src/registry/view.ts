@@ -302,8 +302,10 @@ export class RegistryView {
   }
 
   #applyBlob(hash: string, entry: Entry | undefined): Topic {
+    const before = this.#files.get(hash)?.raw;
     this.#files.set(hash, entry);
-    for (const name of this.#files.users(hash)) this.#assemble(name);
+    // Each new user of a file writes it again.
+    if (this.#files.get(hash)?.raw !== before) for (const name of this.#files.users(hash)) this.#assemble(name);
     return "schedule";
   }
 

@@ -7,7 +7,12 @@ it.each([
   ["services-schedules", "no tick starts twice", scheduleRun],
 ])("%s: %s, under any sequence of faults", { timeout: 2_000_000_000 }, async (name, _, simulate) => {
   let starts = 0;
-  const { seedsRun } = await withSeeds(name, { seeds: 15, run: async (run) => void (starts += await simulate(run)) });
+  const { seedsRun } = await withSeeds(name, {
+    seeds: 15,
+    run: async (run) => {
+      starts += await simulate(run);
+    },
+  });
   process.stdout.write(`${name}: ${seedsRun} seeds, ${starts} starts\n`);
   expect(starts).toBeGreaterThanOrEqual(seedsRun);
 });

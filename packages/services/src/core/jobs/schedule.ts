@@ -10,6 +10,7 @@ export function nextTick(schedule: Settings["schedule"], fromMs: number): Servic
     const cron = new Cron(schedule.cron, { timezone: schedule.zone, sloppyRanges: true });
     // Within the hour that the end of daylight saving time repeats, the library may answer with a time of the first one.
     const dueMs = [0, 3_600_000]
+      // oxlint-disable-next-line no-restricted-globals -- it reads no clock
       .map((laterMs) => cron.nextRun(new Date(fromMs + laterMs))?.getTime() ?? 0)
       .find((ms) => ms > fromMs);
     return dueMs === undefined ? undefined : { fromMs, dueMs };
