@@ -20,7 +20,7 @@ export interface ReadOptions extends Pick<ImagesOptions, "image" | "isResolving"
 }
 
 /** See `Settings.graceMs`. */
-const GRACE_MS = 60_000;
+const GRACE_MS = 45_000;
 
 /** What the files of one deploy share. */
 interface Batch {

@@ -117,7 +117,7 @@ function translateHealth(out: Output): void {
   const [test, retries, interval, timeout, period] = ["test", "retries", "interval", "timeout", "start_period"].map(
     (key) => check.get(key),
   );
-  check.ignore("start_interval", "the default holds");
+  const early = check.get("start_interval");
   const words =
     typeof test?.value === "string" ? ["CMD-SHELL", test.text] : (test?.items.map(({ text }) => text) ?? []);
   if (check.get("disable")?.isTrue === true || words[0] === "NONE") return out.text("HealthCmd", check, "none");
@@ -125,13 +125,21 @@ function translateHealth(out: Output): void {
   for (const [key, node] of Object.entries({
     HealthInterval: interval,
     HealthTimeout: timeout,
+    HealthStartupTimeout: test && timeout,
     HealthStartPeriod: period,
   }))
     if (node !== undefined && node.durationMs > 0) out.text(key, node, `${Math.ceil(node.durationMs)}ms`);
   if (retries?.text !== "0") out.text("HealthRetries", retries);
-  if (test === undefined || words.length === 0) return;
+  if (test === undefined || words.length === 0) return early?.warn("has no effect without test");
   if (words[0] !== "CMD" && words[0] !== "CMD-SHELL") return test.refuse("must begin with CMD, CMD-SHELL or NONE");
   out.text("HealthCmd", test, JSON.stringify(words));
+  // Others reach the service only after the first success, which must not take a whole interval.
+  out.text("HealthStartupCmd", test, JSON.stringify(words));
+  out.text(
+    "HealthStartupInterval",
+    early ?? test,
+    `${Math.ceil(early?.durationMs || Math.min(3_000, interval?.durationMs || 3_000))}ms`,
+  );
   out.text("Notify", test, "healthy");
   // Until Docker would call the container unhealthy, and five minutes for the pull.
   const checksMs = (period?.durationMs ?? 0) + (interval?.durationMs ?? 30_000) * (Number(retries?.text) || 3);

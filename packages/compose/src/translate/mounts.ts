@@ -87,6 +87,11 @@ function readMount(out: Output, node: Node): Mount | undefined {
   node.get("volume")?.ignore("nocopy labels", "a new volume starts with the content of the image");
   node.get("volume", "subpath")?.refuse("is not supported: use a volume for each directory");
   if (path === "") return node.refuse("needs a target");
+  if (given === "/etc/localtime" && target === given) {
+    // A machine in UTC may lack the file.
+    out.text("Timezone", node, "local");
+    return undefined;
+  }
   if (type === "tmpfs") {
     const options = [
       size && `size=${size.text}`,

@@ -88,7 +88,7 @@ export class Rollouts {
     });
   }
 
-  #timers({ record, replicas }: Observation, runUnit: RunUnit | undefined): Timers {
+  #timers({ record, replicas, isProjectStarting }: Observation, runUnit: RunUnit | undefined): Timers {
     const { name, phase, wanted } = record;
     const run = activeRun(record);
     if (phase === "destroying" || (run === undefined && (isSettled(phase) || phase === "paused"))) {
@@ -101,6 +101,7 @@ export class Rollouts {
       run === undefined
         ? this.#view.unchanged("service", name).modRevision
         : [run.number, runUnit?.isRunning, runUnit?.bootId],
+      isProjectStarting,
       ...replicas.map(({ changedAt }) => changedAt),
     ].join();
     const ready = replicas

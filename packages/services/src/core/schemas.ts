@@ -63,7 +63,7 @@ export const Settings = z.object({
   /** Time for a replica to become ready. */
   timeoutMs: z.int().min(1),
   schedule: z.object({ cron: z.string().max(200), zone: z.string().max(100) }).optional(),
-  /** Time for which replicas may exit during the first deploy. Compose files often rely on restarts until their database is up. */
+  /** Time for which replicas may exit during the first deploy, from when the rest of the project has started. Compose files often rely on restarts until their database is up. */
   graceMs: z.int().min(0).optional(),
 });
 export type Settings = z.infer<typeof Settings>;

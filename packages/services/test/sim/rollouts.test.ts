@@ -258,3 +258,17 @@ it("moves a replica whose reservation outgrows its machine, but keeps one with v
   expect((await deploy(4, "3G", VOLUME))?.failure?.reason).toContain("needs 3072M of memory, 2048M of 4096M are free");
   expect(pids()).toEqual(before);
 });
+
+it("lets a replica with a grace period exit until the rest of its project has started", async () => {
+  const { sim, fleet } = await start();
+  const first = { version: 1, graceMs: 10_000, timeoutMs: 60_000 };
+  await fleet.drive(
+    sim.deploy([
+      { ...first, behaviour: "restart" },
+      { ...first, name: "db", behaviour: "hang", timeoutMs: 30_000 },
+    ]),
+  );
+  expect(await fleet.until("web fails", () => sim.view.get("service", "web")?.phase === "failed")).toBeGreaterThan(
+    39_000,
+  );
+});

@@ -52,6 +52,11 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
     replicas: replicas
       .map((one) => (one.unit === move?.unit ? { ...one, mustMove: true } : one))
       .sort((a, b) => a.index - b.index),
+    isProjectStarting:
+      record.phase === "deploying" &&
+      record.good === undefined &&
+      wanted.settings.graceMs !== undefined &&
+      isProjectStarting(view, record),
     maySurge: move?.hasRoomForSurge !== false,
     stopping,
     predecessors,
@@ -61,6 +66,19 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
         : [],
     dependency: dependencies.find(({ hasFailed }) => hasFailed) ?? dependencies[0],
   };
+}
+
+function isProjectStarting(view: ServiceView, own: ServiceRecord): boolean {
+  return view
+    .all("service")
+    .values()
+    .some(({ name, phase, wanted }) => {
+      if (name === own.name || phase !== "deploying" || wanted.runtime.project !== own.wanted.runtime.project)
+        return false;
+      return [...instancesOf(view, name)].some(
+        (unit) => view.fleet.states(unit.name).get(unit.target ?? "")?.health === "starting",
+      );
+    });
 }
 
 function replicaOf({ fleet }: ServiceView, unit: UnitRecord, index: number, wanted: Spec): Replica {

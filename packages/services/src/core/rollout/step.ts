@@ -75,7 +75,7 @@ export const act = (record: ServiceRecord | undefined, actions: readonly Action[
 
 /** The loss of a machine is no failure: the engine moves the replica, which restarts the timeout. */
 function failureOf(
-  { record, replicas, predecessors }: Observation,
+  { record, replicas, predecessors, isProjectStarting }: Observation,
   positions: readonly Position[],
   { idleMs }: Timers,
 ): Failure | undefined {
@@ -89,7 +89,7 @@ function failureOf(
     return { reason: `${cramped.unit} cannot leave its machine, and ${cramped.lack}` };
   const mayExit =
     good === undefined
-      ? record.takeover.length === 0 && idleMs < (wanted.settings.graceMs ?? 0)
+      ? record.takeover.length === 0 && (isProjectStarting || idleMs < (wanted.settings.graceMs ?? 0))
       : wanted.revision === good.revision;
   const failed = mayExit ? undefined : own.find(({ failure }) => failure !== undefined);
   if (failed?.failure !== undefined) return { unit: failed.unit, machineId: failed.machineId, reason: failed.failure };
