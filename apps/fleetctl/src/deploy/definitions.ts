@@ -19,9 +19,6 @@ export interface ReadOptions extends Pick<ImagesOptions, "image" | "isResolving"
   readonly generated?: readonly ServiceFile[];
 }
 
-/** See `Settings.graceMs`. */
-const GRACE_MS = 45_000;
-
 /** What the files of one deploy share. */
 interface Batch {
   readonly services: ReadonlySet<string>;
@@ -132,9 +129,9 @@ async function define(
     settings: {
       ...settings,
       aliases: [...new Set([...settings.aliases, ...aliases])],
-      graceMs: file.translated && GRACE_MS,
     },
     after,
+    reliesOnRestarts: file.translated !== undefined,
     places: file.places,
   };
 }

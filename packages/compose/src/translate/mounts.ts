@@ -58,8 +58,11 @@ export function translateMounts(project: Project, outputs: readonly Output[]): S
       node.warn(`names ${source}, which does not exist: the container gets an empty directory`);
       out.text("Volume", node, rest.split(":")[1]);
       continue;
-    } else if (isAbsolute(source) && !OF_MACHINE.test(source) && !looksLikeFile(source))
-      out.directories.push({ path: source, owner: ownerOf(out), place: node.origin });
+    } else if (isAbsolute(source) && !OF_MACHINE.test(source)) {
+      if (looksLikeFile(source))
+        node.warn(`needs ${source} on the machine: copy it there, or write a relative path, which is sent`);
+      else out.directories.push({ path: source, owner: ownerOf(out), place: node.origin });
+    }
     out.text("Volume", node, (isData ? onMachine(source) : source) + rest);
     if (isData || !(source.startsWith(".") || source.endsWith(".volume") || OF_MACHINE.test(source))) data.push(mount);
   }

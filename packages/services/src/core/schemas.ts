@@ -63,8 +63,6 @@ export const Settings = z.object({
   /** Time for a replica to become ready. */
   timeoutMs: z.int().min(1),
   schedule: z.object({ cron: z.string().max(200), zone: z.string().max(100) }).optional(),
-  /** Time for which replicas may exit during the first deploy, from when the rest of the project has started. Compose files often rely on restarts until their database is up. */
-  graceMs: z.int().min(0).optional(),
 });
 export type Settings = z.infer<typeof Settings>;
 
@@ -130,6 +128,8 @@ export const ServiceRecord = z.object({
   proven: z.int().optional(),
   mayRevert: z.boolean(),
   isReverted: z.boolean(),
+  /** Whether replicas may exit in this deploy while the rest of their project starts. */
+  mayExit: z.boolean().optional(),
   failure: Failure.optional(),
   /** Services whose deploys must end first. */
   after: z.array(name),
@@ -251,6 +251,8 @@ export const Definition = z.object({
   /** Without `replicas` an existing service keeps its number. */
   settings: Settings.partial({ replicas: true }),
   after: list(name),
+  /** Whether it may need services that `after` does not name. Compose files often rely on restarts until their database is up. */
+  reliesOnRestarts: z.boolean().optional(),
   /** File and line of settings, such as `web.container:7` for `Host=shop.example`, and for the empty text the file. */
   places: z.record(z.string(), z.string()),
 });

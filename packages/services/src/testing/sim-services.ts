@@ -30,7 +30,7 @@ export type Behaviour = "run" | "fail" | "restart" | "hang" | "reject" | "unread
 
 export interface SimService
   extends Partial<Settings>,
-    Partial<Pick<Proposal, "name" | "after">>,
+    Partial<Pick<Proposal, "name" | "after" | "reliesOnRestarts">>,
     Partial<Pick<Runtime, "isGlobal" | "isJob" | "spread" | "fenceMs">> {
   readonly version: number;
   readonly behaviour?: Behaviour;
@@ -44,6 +44,7 @@ export function proposalOf({
   behaviour = "run",
   text = "",
   after,
+  reliesOnRestarts,
   isGlobal = false,
   isJob,
   spread,
@@ -78,6 +79,7 @@ export function proposalOf({
     },
     image: undefined,
     after,
+    reliesOnRestarts,
   };
 }
 

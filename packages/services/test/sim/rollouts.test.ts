@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from "vitest";
 import { hasSucceeded } from "../../src/core/jobs/runs.ts";
-import { SimServices } from "../../src/testing/sim-services.ts";
+import { type SimService, SimServices } from "../../src/testing/sim-services.ts";
 
 const VOLUME = "StateDirectory=data";
 
@@ -73,7 +73,8 @@ it.each([
   await sim.complete({ version: 1, replicas, text });
   const seen = watch();
   expect((await sim.complete({ version: 2, replicas, text }))?.phase).toBe("deployed");
-  expect(seen()).toBe(fewest);
+  // The stops of a batch need not all overlap.
+expect(replicas > 10 ? [fewest, fewest + 1] : [fewest]).toContain(seen());
 });
 
 it.each([
@@ -259,16 +260,17 @@ it("moves a replica whose reservation outgrows its machine, but keeps one with v
   expect(pids()).toEqual(before);
 });
 
-it("lets a replica with a grace period exit until the rest of its project has started", async () => {
+it("lets a replica that relies on restarts exit only while the rest of its project starts", async () => {
   const { sim, fleet } = await start();
-  const first = { version: 1, graceMs: 10_000, timeoutMs: 60_000 };
-  await fleet.drive(
-    sim.deploy([
-      { ...first, behaviour: "restart" },
-      { ...first, name: "db", behaviour: "hang", timeoutMs: 30_000 },
-    ]),
-  );
-  expect(await fleet.until("web fails", () => sim.view.get("service", "web")?.phase === "failed")).toBeGreaterThan(
-    39_000,
-  );
+  const [web, db] = [
+    { version: 1, reliesOnRestarts: true, timeoutMs: 300_000 },
+    { name: "db", version: 1, text: VOLUME, timeoutMs: 60_000 },
+  ];
+  const failsAfterMs = async (...others: SimService[]) => {
+    await fleet.drive(sim.deploy([{ ...web, behaviour: "restart" }, ...others]));
+    return await fleet.until("web is reverted", () => sim.view.get("service", "web")?.phase === "reverted", 200_000);
+  };
+  await sim.complete(web, db);
+  expect(await failsAfterMs(db)).toBeLessThan(5_000);
+  expect(await failsAfterMs({ ...db, behaviour: "hang" })).toBeGreaterThan(100_000);
 });

@@ -21,6 +21,7 @@ export interface Proposal {
   /** Makes a revision even if nothing has changed. */
   readonly isRestart?: boolean;
   readonly after?: readonly string[];
+  readonly reliesOnRestarts?: boolean;
   /** See `Definition.places`. */
   readonly places?: Readonly<Record<string, string>>;
 }
@@ -160,7 +161,7 @@ function whyNoSurge({ name, options, runtime, settings }: Proposal): string | un
     : undefined;
 }
 
-const KEYS: Readonly<Record<Exclude<keyof Settings, "graceMs">, string>> = {
+const KEYS: Readonly<Record<keyof Settings, string>> = {
   replicas: "Replicas",
   hosts: "Host",
   certificate: "Certificate",
@@ -174,7 +175,7 @@ const KEYS: Readonly<Record<Exclude<keyof Settings, "graceMs">, string>> = {
 
 function changedSettings(before: Settings, after: Settings): string[] {
   return Settings.keyof().options.flatMap((key) => {
-    if (key === "graceMs" || JSON.stringify(before[key]) === JSON.stringify(after[key])) return [];
+    if (JSON.stringify(before[key]) === JSON.stringify(after[key])) return [];
     return key === "replicas" ? `from ${before.replicas} to ${after.replicas} replicas` : `${KEYS[key]}= changed`;
   });
 }

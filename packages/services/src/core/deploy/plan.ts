@@ -65,6 +65,17 @@ export function planDeploy(
       record.takeover = planned.takeover;
       writes.push(...planned.writes);
     }
+    const meetsDowntime =
+      record.after.length === 0 &&
+      drafts.some(
+        (other) => other !== change && other.kind === "revision" && other.record.wanted.noSurge !== undefined,
+      );
+    if (
+      proposal.reliesOnRestarts === true &&
+      record.takeover.length === 0 &&
+      (record.good === undefined || meetsDowntime)
+    )
+      record.mayExit = true;
     records.set(name, record);
     writes.push(view.put("service", name, record));
     if (kind === "revision")

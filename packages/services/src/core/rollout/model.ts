@@ -40,7 +40,7 @@ export interface Observation {
   readonly machines: readonly MachineId[];
   /** False while a surge replica would take the place to which another replica is to move. */
   readonly maySurge: boolean;
-  /** Whether another service of its project is still starting. Only in a first deploy with `graceMs`. */
+  /** Whether another service of its project is still starting. Only in a deploy with `mayExit`. */
   readonly isProjectStarting: boolean;
   /** A service in `after` whose deploy has not succeeded. */
   readonly dependency: { readonly name: string; readonly hasFailed: boolean } | undefined;

@@ -52,11 +52,7 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
     replicas: replicas
       .map((one) => (one.unit === move?.unit ? { ...one, mustMove: true } : one))
       .sort((a, b) => a.index - b.index),
-    isProjectStarting:
-      record.phase === "deploying" &&
-      record.good === undefined &&
-      wanted.settings.graceMs !== undefined &&
-      isProjectStarting(view, record),
+    isProjectStarting: record.phase === "deploying" && record.mayExit === true && isProjectStarting(view, record),
     maySurge: move?.hasRoomForSurge !== false,
     stopping,
     predecessors,
@@ -75,8 +71,8 @@ function isProjectStarting(view: ServiceView, own: ServiceRecord): boolean {
     .some(({ name, phase, wanted }) => {
       if (name === own.name || phase !== "deploying" || wanted.runtime.project !== own.wanted.runtime.project)
         return false;
-      return [...instancesOf(view, name)].some(
-        (unit) => view.fleet.states(unit.name).get(unit.target ?? "")?.health === "starting",
+      return [...instancesOf(view, name)].some((unit) =>
+        ["starting", "draining"].includes(view.fleet.states(unit.name).get(unit.target ?? "")?.health ?? ""),
       );
     });
 }

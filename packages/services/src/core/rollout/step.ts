@@ -9,6 +9,8 @@ import { isSuspended, type Position, positionsOf, replaceReplicas } from "./repl
 export const MIN_READY_MS = 5_000;
 /** Time for which a deploy waits for a machine that fits. */
 const UNSCHEDULABLE_MS = 60_000;
+/** Time for which replicas with `mayExit` may still do so after the rest of their project has started. */
+const EXITS_MS = 45_000;
 
 /** The deployment controller: returns the next writes for one service. A pure function. */
 export function stepService(seen: Observation, timers: Timers): Step {
@@ -88,9 +90,7 @@ function failureOf(
   if (cramped !== undefined && phase === "deploying")
     return { reason: `${cramped.unit} cannot leave its machine, and ${cramped.lack}` };
   const mayExit =
-    good === undefined
-      ? record.takeover.length === 0 && (isProjectStarting || idleMs < (wanted.settings.graceMs ?? 0))
-      : wanted.revision === good.revision;
+    wanted.revision === good?.revision || (record.mayExit === true && (isProjectStarting || idleMs < EXITS_MS));
   const failed = mayExit ? undefined : own.find(({ failure }) => failure !== undefined);
   if (failed?.failure !== undefined) return { unit: failed.unit, machineId: failed.machineId, reason: failed.failure };
 
