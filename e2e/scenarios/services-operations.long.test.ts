@@ -136,6 +136,22 @@ describe.skipIf(reason !== undefined)("services on four machines", { timeout: 90
     }
   });
 
+  it("without etcd, a fenced replica stops until it returns, and journals can be read", async () => {
+    await cluster.write({
+      "plain.service": `[Service]\nDynamicUser=yes\nEnvironment=COLOR=blue\nExecStart=sleep infinity\n[X-Fleet]\nAtMostOnce=20s\nMachineID=${await cluster.machineId("m4")}\n`,
+    });
+    await site.on("m4", "systemctl restart fleetd");
+    await site.sh("fleetctl deploy plain.service");
+    const etcd = (verb: string) =>
+      Promise.all(NAMES.slice(0, 3).map((name) => site.on(name, `systemctl ${verb} --no-block etcd`)));
+    await etcd("stop");
+    await expect.poll(() => site.on("m4", "fleetctl journal plain"), PATIENTLY).toContain("Stopped plain@1");
+    await etcd("start");
+    expect(await site.eventually("fleetctl exec plain sh -c 'echo $COLOR; id -u' </dev/null 2>&1")).toMatch(
+      /^blue\n6\d+\n$/,
+    );
+  });
+
   it("events and the journal tell of it", async () => {
     const output = await site.sh(block("fleetctl events"));
     const [, lost, unit] = /Lost +(m\d) is lost.*? (web@\d).service is scheduled to/s.exec(output) ?? [];

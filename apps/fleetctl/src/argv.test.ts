@@ -16,3 +16,9 @@ it.each([
 ])("%s -> %s", (given, want) => {
   expect(modernize(given.split(" ")).join(" ")).toBe(want);
 });
+
+it.each(["", "-- "])("leaves the command of exec alone, with %j", (mark) => {
+  expect(modernize(`--endpoint x exec -it -u ann web ${mark}ls -la -- a`.split(" ")).join(" ")).toBe(
+    "--endpoint x exec -it -u ann web -- ls -la -- a",
+  );
+});

@@ -5,7 +5,8 @@ const SHORT = new Set(["-l", "-f", "-o", "-h", "-v", "-p", "-n", "-g", "-u", "-i
  * Rewrites flags of older scripts: `-no-legend` and `-fields=x` as Go's flag package accepts them, `--l` and `--f` as fleet 1.0 does. Leaves
  * numbers, `-` and everything after `--` unchanged.
  */
-export function modernize(argv: readonly string[]): string[] {
+export function modernize(given: readonly string[]): string[] {
+  const argv = withCommandMarked(given);
   const end = argv.indexOf("--");
   const own = end === -1 ? argv : argv.slice(0, end);
   const rest = end === -1 ? [] : argv.slice(end);
@@ -16,4 +17,13 @@ export function modernize(argv: readonly string[]): string[] {
     return `-${word}`;
   });
   return [...modern, ...rest];
+}
+
+/** Puts `--` before the command of `exec`, as in `exec web ls -l`, whose flags are not ours. */
+function withCommandMarked(argv: readonly string[]): readonly string[] {
+  const isValue = (i: number) => /^--?(?:u|user|machine|endpoint|request-timeout|\w+-file)$/.test(argv[i - 1] ?? "");
+  const [verb = 0, , command] = [...argv.keys()].filter((i) => !argv[i]?.startsWith("-") && !isValue(i));
+  return argv[verb] !== "exec" || command === undefined || argv.slice(0, command).includes("--")
+    ? argv
+    : argv.toSpliced(command, 0, "--");
 }

@@ -123,6 +123,7 @@ export class Fleetd {
       tokenLimit: options.tokenLimit ?? 100,
       problem: () =>
         late.fleetd === undefined ? "starting" : (late.fleetd.#daemons.standby ?? late.fleetd.agent.problem),
+      wasRegistered: () => late.fleetd?.agent.wasRegistered === true,
       standby: () => late.fleetd && late.fleetd.#daemons.standby,
       services: () => late.fleetd && late.fleetd.#daemons.services,
     });

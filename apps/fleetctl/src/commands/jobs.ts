@@ -29,7 +29,6 @@ export async function runJob(context: Context, arg: string, { isBlocking }: Foll
     for (const { text, isManager } of entries) if (!isManager) io.out(`${text}\n`);
     for (const error of errors.values()) throw error;
   };
-  let reported = "";
   while (!io.signal.aborted) {
     const run = (await patiently(io, Number.POSITIVE_INFINITY, () => services.service(name)))?.job?.runs.find(
       (one) => one.number === number,
@@ -42,8 +41,8 @@ export async function runJob(context: Context, arg: string, { isBlocking }: Foll
     } catch (error) {
       if (io.signal.aborted) break;
       if (!(error instanceof ApiError)) throw error;
-      if (error.message !== reported) io.err(`WARNING: lines of ${run.machine} are missing: ${error.message}`);
-      reported = error.message;
+      // Until the end, the next attempt reads them.
+      if (run.end !== undefined) io.err(`WARNING: lines of ${run.machine} are missing: ${error.message}`);
     }
     if (run.end === undefined) continue;
     if (run.end.failure === undefined) return 0;

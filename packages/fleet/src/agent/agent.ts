@@ -71,6 +71,7 @@ export class Agent {
   readonly #publisher: StatePublisher;
   readonly #units: Units;
   readonly #registered = Promise.withResolvers<void>();
+  #wasRegistered = false;
   #registration: Registration | undefined;
   #machine: MachineRecord | undefined;
   /** Version of the registry's part for this machine at the last update. */
@@ -109,6 +110,11 @@ export class Agent {
   /** Why this machine is not in the cluster; undefined when it is. */
   get problem(): string | undefined {
     return this.#registration === undefined ? "not started" : this.#registration.problem;
+  }
+
+  /** Whether this machine has been in the cluster. */
+  get wasRegistered(): boolean {
+    return this.#wasRegistered;
   }
 
   get session(): Session | undefined {
@@ -158,7 +164,9 @@ export class Agent {
       ttlMs: this.#options.ttlMs ?? 4_000,
       onMembership: (membership) => {
         this.#publisher.setMembership(membership);
-        if (membership !== undefined) this.#registered.resolve();
+        if (membership === undefined) return;
+        this.#wasRegistered = true;
+        this.#registered.resolve();
       },
     });
     onAbort(signal, () => this.#registered.resolve());

@@ -26,6 +26,8 @@ export interface ApiContext {
   readonly tokenLimit: number;
   /** Returns why this machine is not in the cluster; undefined when it is. */
   readonly problem: () => string | undefined;
+  /** Reports whether it has been in the cluster, also between two requests. */
+  readonly wasRegistered?: () => boolean;
   /** Returns why the agent does not run. The API serves the cluster all the same. */
   readonly standby?: () => string | undefined;
   /** Default: this fleetd runs no services. */

@@ -90,7 +90,7 @@ async function enteringCommand(
   if (isContainer)
     return ["rkt", "exec", ...(user === undefined ? [] : [`--user=${user}`]), name.replace(/\.service$/, "")];
   if (user !== undefined) throw new ApiError(400, `${name} has no container, so a command runs as its user`);
-  const like = ["bash", "-c", LIKE_PROCESS, String(mainPid)] as const;
+  const like = ["bash", "--norc", "-c", LIKE_PROCESS, String(mainPid)] as const;
   if (manager.isSystem !== true) return [...like];
   const [, uid, gid] = /^Uid:\s+(\d+).*\nGid:\s+(\d+)/m.exec(await readFile(`/proc/${mainPid}/status`, "utf8")) ?? [];
   // As the unit's user first, since the unit controls its variables.

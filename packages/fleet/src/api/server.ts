@@ -97,7 +97,7 @@ export class ApiServer implements AsyncDisposable {
   #checkAvailable(response: ServerResponse): void {
     const { problem, standby, registry } = this.#context;
     const isRegistered = problem() === undefined || standby?.() !== undefined;
-    this.#wasRegistered ||= isRegistered;
+    this.#wasRegistered ||= isRegistered || this.#context.wasRegistered?.() === true;
     if (!this.#wasRegistered || registry.revision === 0) throw new ApiError(503, NO_STORE);
     if (!isRegistered) response.setHeader("Warning", '110 fleetd "etcd cannot be reached; this may be out of date"');
   }

@@ -58,7 +58,7 @@ export class ClusterJournal {
       try {
         const entries = await this.#read(
           id,
-          isFirst ? undefined : (this.#cursors.get(id) ?? { atMs: firstMs, count: 0 }),
+          isFirst ? undefined : (this.#cursors.get(id) ?? { atMs: this.#query.sinceMs ?? firstMs, count: 0 }),
           signal,
         );
         pages.push(entries);

@@ -69,7 +69,8 @@ function exitCodeOf({ result, execMainStatus = 0 }: UnitStatus): number | undefi
   return (result === "signal" || result === "core-dump" ? 128 + execMainStatus : execMainStatus) || undefined;
 }
 
-function describeExit({ result = "success", execMainStatus }: UnitStatus): string {
+function describeExit({ result = "success", execMainStatus, activeState }: UnitStatus): string {
+  if (activeState === "inactive" && execMainStatus === undefined) return "was stopped";
   if (result === "oom-kill") return "ran out of memory";
   if (result === "timeout") return "exceeded TimeoutStartSec=";
   if (execMainStatus === undefined || (execMainStatus === 0 && result !== "success")) return "failed to start";

@@ -67,6 +67,10 @@ export async function fenceRun(run: SeedRun): Promise<number> {
     () => sim.serving().length === 1 && sim.view.all("hold").size === 1,
     60_000 + 3 * fenceMs,
   );
+  // The narrowest case, which random faults seldom leave undisturbed.
+  const before = starts;
+  fleet.machines.find(({ id }) => fleet.hosts(unit).includes(id))?.killFleetd();
+  await fleet.until("another machine takes over", () => starts > before, 60_000 + 3 * fenceMs);
   return starts;
 }
 
