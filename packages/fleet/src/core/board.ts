@@ -127,7 +127,6 @@ export class Board {
       this.machineRefusal(job, slot) !== undefined ||
       this.homeRefusal(job, slot) !== undefined ||
       portRefusal(job, slot, this.relations) !== undefined ||
-      slot.lacks(job.requirements.reserve) !== undefined ||
       slot.conflicts.hasOneAgainst(job.name) ||
       slot.conflicts.hasTargetOf(job.name) ||
       slot.replaces.hasOneAgainst(job.name)

@@ -74,7 +74,7 @@ it.each([
   const seen = watch();
   expect((await sim.complete({ version: 2, replicas, text }))?.phase).toBe("deployed");
   // The stops of a batch need not all overlap.
-expect(replicas > 10 ? [fewest, fewest + 1] : [fewest]).toContain(seen());
+  expect(replicas > 10 ? [fewest, fewest + 1] : [fewest]).toContain(seen());
 });
 
 it.each([
