@@ -1,8 +1,8 @@
 import { NO_DOCKER_ADVICE, type UnitStateEntity } from "@keelson/fleet/client";
 import { CommandError, type Context } from "./io.ts";
 
-/** Number of journal lines in the error. */
-const LINES = 5;
+/** Number of journal lines in the error. With `Restart=` the last five are systemd's. */
+const LINES = 20;
 const JOURNAL_TIMEOUT_MS = 5_000;
 
 /** Creates the error for a unit that did not become active, with the end of its journal. `what` is such as `failed`. */

@@ -238,7 +238,7 @@ describe("commands", () => {
 
   it("start fails as soon as a unit fails, and succeeds when it exits", async () => {
     fleet.files["fail.service"] = "[Service]\nExecStart=fail\n";
-    const journal = [8, 9, 10, 11, 12].map((i) => `  line ${i} of fail.service\n`).join("");
+    const journal = Array.from({ length: 12 }, (_, i) => `  line ${i + 1} of fail.service\n`).join("");
     expect(await fleetctl("start fail.service")).toMatchObject({
       exitCode: 1,
       stderr: `Error waiting for units: unit fail.service failed (see: fleetctl journal fail.service)\n${journal}`,

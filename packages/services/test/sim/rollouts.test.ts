@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished } from "vitest";
+import { planDeploy } from "../../src/core/deploy/plan.ts";
 import { hasSucceeded } from "../../src/core/jobs/runs.ts";
-import { type SimService, SimServices } from "../../src/testing/sim-services.ts";
+import { proposalOf, type SimService, SimServices } from "../../src/testing/sim-services.ts";
 
 const VOLUME = "StateDirectory=data";
 
@@ -273,4 +274,15 @@ it("lets a replica that relies on restarts exit only while the rest of its proje
   await sim.complete(web, db);
   expect(await failsAfterMs(db)).toBeLessThan(5_000);
   expect(await failsAfterMs({ ...db, behaviour: "hang" })).toBeGreaterThan(100_000);
+});
+
+it("refuses a service whose volumes are on different machines", async () => {
+  const { sim } = await start();
+  await sim.complete(...["a", "b"].map((name) => ({ name, version: 1, replicas: 1, text: `StateDirectory=${name}` })));
+  const plan = (names: string) =>
+    planDeploy(sim.view, [{ ...proposalOf({ version: 1, text: `StateDirectory=${names}` }), places: {} }], {
+      nowMs: 0,
+    });
+  expect(() => plan("a b")).toThrow("/var/lib/a is on m1, /var/lib/b is on m2");
+  expect(plan("a c").changes).toHaveLength(1);
 });

@@ -106,7 +106,7 @@ export function changeOf(
         one.revision === good?.revision ||
         one.revision === old?.runs?.at(-1)?.revision,
     ),
-    runs: old?.runs,
+    runs: runtime.isJob && old?.runs,
     // A tick that is due stays due.
     tick:
       good?.settings.replicas === 1 &&

@@ -3,7 +3,7 @@ import { DNS_PORT, ipv4Number } from "@keelson/proxy/core";
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
 import { ServiceError } from "../errors.ts";
-import { hostNames, routesOf, serviceName, specsOf } from "../names.ts";
+import { hostNames, replicaUnit, routesOf, serviceName, specsOf } from "../names.ts";
 import { replicaOptions } from "../replica-unit.ts";
 import type { ServiceRecord, Spec } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
@@ -78,6 +78,7 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
       refuse(`Listen=${port}`, "is the port of the replicas themselves: choose another one");
   }
   if (kind !== "revision" || proposal.places === undefined) return;
+  checkVolumes(view, proposal);
   const machines = view.machinesFor(record.wanted);
   if (machines.length === 0) refuse("MachineMetadata=", "fits no machine (see: fleetctl list-machines)");
   if (!machines.some((id) => id.startsWith(requirements.machineId ?? "")))
@@ -87,6 +88,30 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
   );
   if (!lacks.includes(undefined))
     refuse("Reserve=", `(by default the memory limit) fits no machine, even an empty one: ${lacks[0]}`);
+}
+
+/** A service whose volumes are on different machines would start with an empty copy of one of them. */
+function checkVolumes(view: ServiceView, proposal: Proposal): void {
+  const { volumes = [], machineId } = requirementsOf(proposal);
+  const own = view.fleet.pin(replicaUnit(proposal.name, 1))?.volumes ?? [];
+  if (
+    volumes.length < 2 ||
+    machineId !== undefined ||
+    proposal.runtime.isGlobal ||
+    volumes.every((path) => own.includes(path))
+  )
+    return;
+  const pins = [...view.fleet.pinRevisions().keys()].flatMap((unit) => view.fleet.pin(unit) ?? []);
+  const homes = volumes
+    .map((path) => ({ path, ids: new Set(pins.flatMap((pin) => (pin.volumes.includes(path) ? pin.machineId : []))) }))
+    .filter(({ ids }) => ids.size > 0);
+  if (homes[0]?.ids.values().some((id) => homes.every(({ ids }) => ids.has(id))) !== false) return;
+  const places = homes.map(({ path, ids }) => `${path} is on ${[...ids].map((id) => view.nameOf(id)).join(" and ")}`);
+  throw refusal(
+    proposal,
+    "",
+    `no machine has all its volumes: ${places.join(", ")}. Bring them together (see: fleetctl move --help)`,
+  );
 }
 
 function checkJob(proposal: Proposal, { tick }: ServiceRecord): void {
