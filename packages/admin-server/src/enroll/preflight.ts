@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { EtcdClient } from "@keelson/etcd-client";
-import { Keys } from "@keelson/fleet";
 import { run } from "@keelson/host/command";
 import { pathExists } from "@keelson/host/optional";
 import { findOnPath } from "@keelson/host/search-path";
@@ -14,8 +13,7 @@ import type { EtcdUnit } from "../etcd-unit.ts";
 import type { UnitSettings } from "../system.ts";
 
 /** More keys than an idle fleetd has. */
-/** More than fleetd keeps of events. */
-const KEYS_MAX = 2_000;
+const KEYS_MAX = 100;
 const ETCD_MS = 20_000;
 const LOOPBACK = /^(?:127\.|::1$|localhost$)/;
 
@@ -35,11 +33,8 @@ export async function findExistingData(etcd: EtcdUnit, fleetd: UnitSettings): Pr
     if ((await client.cluster.memberList()).length > 1) return `${where} is a member of a cluster`;
     if ((await client.auth.userList()).length > 0) return `${where} has users`;
     const { kvs } = await client.range({ prefix: "" }, { limit: KEYS_MAX });
-    const events = new Keys(prefix).data("events/");
-    // fleetd has registered itself since the installation, and recorded that.
-    const found =
-      kvs.find(({ keyText, lease }) => !keyText.startsWith(events) && (lease === 0n || !keyText.startsWith(prefix))) ??
-      kvs[KEYS_MAX - 1];
+    // fleetd has registered itself since the installation.
+    const found = kvs.find(({ keyText, lease }) => lease === 0n || !keyText.startsWith(prefix)) ?? kvs[KEYS_MAX - 1];
     return found && `${where} has keys, such as ${JSON.stringify(found.keyText)}`;
   } catch (error) {
     return `${where} may have keys, and cannot be asked (${formatErrorChain(error)})`;

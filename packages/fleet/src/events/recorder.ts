@@ -4,6 +4,7 @@ import { type ClusterEvent, eventsBetween, type Facts, indexFacts, isSameEvent, 
 import type { Write } from "../deprecated.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Registry } from "../registry/registry.ts";
+import type { RegistryView } from "../registry/view.ts";
 import type { LazyServices } from "../services-port.ts";
 import { Signal, unlessAborted } from "../time.ts";
 import { machineFacts, unitFacts } from "./facts.ts";
@@ -74,7 +75,10 @@ export class EventRecorder {
       stored.flatMap((one) => one.events),
     );
     this.#stored = undefined;
-    if (events.length > 0) {
+    if (isUnused(registry.view)) {
+      if (stored.splice(0).length > 0)
+        await registry.store.commit([], [{ type: "deletePrefix", prefix: registry.keys.data("events/") }]);
+    } else if (events.length > 0) {
       const batch = { serial: (stored.at(-1)?.serial ?? 0) + 1, revision: this.#pending.at(-1)?.revision ?? 0, events };
       const key = batchKey(registry, batch.serial);
       stored.push(batch);
@@ -103,4 +107,9 @@ export class EventRecorder {
     );
     return stored;
   }
+}
+
+/** A lone server without units keeps no events: its etcd can join a cluster only while it has no lasting key. */
+function isUnused(view: RegistryView): boolean {
+  return view.machines().length <= 1 && view.unitCount === 0 && !view.hasServices;
 }

@@ -4,14 +4,14 @@ import { EventRecorder } from "../../src/events/recorder.ts";
 import { readBatches } from "../../src/events/store.ts";
 import { SimFleet } from "../../src/testing/sim-fleet.ts";
 
-async function start() {
+async function start(ids = ["m1", "m2", "m3"]) {
   const fleet = new SimFleet();
   const stop = new AbortController();
   onTestFinished(async () => {
     stop.abort();
     await fleet[Symbol.asyncDispose]();
   });
-  const machines = ["m1", "m2", "m3"].map((id) => fleet.add(id));
+  const machines = ids.map((id) => fleet.add(id));
   await fleet.run(1_000);
   for (const { registry, engine } of machines)
     void new EventRecorder({ registry, engine, services: undefined, clock: fleet.clock, logger: silentLogger }).run(
@@ -55,4 +55,12 @@ it("keeps about 1,000 events, and five of a unit that keeps failing", async () =
   const all = await events();
   expect(all.length).toSatisfy((count: number) => count >= 1_000 && count <= 1_200);
   expect(all.filter((text) => text.endsWith("failed"))).toHaveLength(5);
+});
+
+it("leaves no key in the etcd of a lone server without units", async () => {
+  const { fleet, events } = await start(["m1"]);
+  await fleet.submit("a.service");
+  expect(await events()).toHaveLength(3);
+  await fleet.destroy("a.service");
+  expect(await events()).toEqual([]);
 });
