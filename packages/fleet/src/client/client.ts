@@ -170,8 +170,11 @@ export class FleetClient {
   }
 
   /** Returns the stored events, the oldest first. With `after` of an earlier answer, only the new ones. */
-  async events(after = 0): Promise<{ events: ClusterEvent[]; after: number }> {
-    return (await this.#json("GET", `events?after=${after}`)) as { events: ClusterEvent[]; after: number };
+  async events(after = 0, signal?: AbortSignal): Promise<{ events: ClusterEvent[]; after: number }> {
+    return (await this.#json("GET", `events?after=${after}`, undefined, signal)) as {
+      events: ClusterEvent[];
+      after: number;
+    };
   }
 
   /** Runs a command in a unit, and yields its output and at last its exit code. */
@@ -242,11 +245,11 @@ export class FleetClient {
     }
   }
 
-  async #json(method: Method, path: string, body?: unknown): Promise<unknown> {
+  async #json(method: Method, path: string, body?: unknown, signal?: AbortSignal): Promise<unknown> {
     for (let attempt = 1; ; attempt++) {
       const content =
         body === undefined ? {} : { body: JSON.stringify(body), headers: { "Content-Type": "application/json" } };
-      const response = await this.#send({ method, path, ...content });
+      const response = await this.#send({ method, path, signal, ...content });
       const { status } = response;
       const text = await this.#read(response);
       if (status >= 200 && status <= 299) return text === "" ? undefined : JSON.parse(text);

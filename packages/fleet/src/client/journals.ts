@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { stripVTControlCharacters } from "node:util";
 import { forEachParallel } from "@keelson/types";
 import { globMatches, type JournalEntry, type JournalQuery } from "@keelson/unit";
@@ -8,6 +7,7 @@ import type { FleetClient } from "./client.ts";
 /** In a larger cluster only those machines are asked that have the units, or had them according to the events. */
 const ASK_ALL_MAX = 30;
 const REQUESTS_MAX = 8;
+const EVENTS_MS = 2_000;
 /** The most entries of one answer. */
 export const JOURNAL_LINES_MAX = 10_000;
 
@@ -65,7 +65,7 @@ export class ClusterJournal {
         if (entries.length >= JOURNAL_LINES_MAX)
           errors.set(name, new ApiError(413, `it has more than ${JOURNAL_LINES_MAX}, of which the last are shown`));
       } catch (error) {
-        if (!(error instanceof ApiError) || error.status === 400 || error.status === 403) throw error;
+        if (!(error instanceof ApiError) || error.status === 400) throw error;
         if (this.#homes.has(id)) errors.set(name, error);
       }
     });
@@ -81,10 +81,7 @@ export class ClusterJournal {
     let present = this.#only === undefined ? [] : [this.#only];
     if (this.#only === undefined) {
       // Journals can be read without etcd, and so without the events.
-      const found = await Promise.race([
-        this.#client.events(this.#eventsAfter).catch(() => undefined),
-        delay(1_000, undefined, { ref: false }),
-      ]);
+      const found = await this.#client.events(this.#eventsAfter, AbortSignal.timeout(EVENTS_MS)).catch(() => undefined);
       for (const { name, kind, machineId } of found?.events ?? [])
         if (machineId !== undefined && isOurs(kind === "service" ? `${name}@1.service` : name))
           this.#homes.add(machineId);
