@@ -30,6 +30,7 @@ export interface Config {
   readonly jitterSpanMs: number;
   readonly allowDowngrade: boolean;
   readonly verify: (typeof VERIFY)[number];
+  readonly verifiesMetadata: boolean;
   readonly baseUrl: string;
   readonly repositoryUrl: string;
   readonly identity: {
@@ -116,6 +117,7 @@ export function loadConfig(
     jitterSpanMs: defaultJitterMs(strategy, window),
     allowDowngrade: get("updates.allow_downgrade"),
     verify: oneOf(get("updates.verify"), "updates.verify", VERIFY),
+    verifiesMetadata: get("updates.verify_metadata"),
     policy: {
       isEnabled: get("updates.enabled") && baseUrl !== "",
       machine: machine.hostname,

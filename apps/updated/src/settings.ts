@@ -34,6 +34,11 @@ export const SETTINGS = {
     fallback: "full",
     help: "verify a new deployment on disk before it boots: full, or sample for slow disks",
   },
+  "updates.verify_metadata": {
+    kind: "bool",
+    fallback: "true",
+    help: "install only what the signed metadata of the stream offers; false for other Cincinnati servers",
+  },
   "updates.window.start": {
     kind: "string",
     fallback: "",

@@ -12,10 +12,13 @@ import {
   etcdProbe,
   FileStateStore,
   fleetdCheck,
+  type GraphClient,
   HttpGraphClient,
   kubeletCheck,
   LocalHealthGate,
   ostreePorts,
+  readKeys,
+  SignedGraphClient,
   SystemdRebooter,
   systemdCheck,
   type UpdateDeps,
@@ -76,7 +79,7 @@ export async function makeDeps(config: Config, outside: Surroundings): Promise<U
     ...outside,
     identity: config.identity,
     allowDowngrade: config.allowDowngrade,
-    graph: new HttpGraphClient(config.baseUrl),
+    graph: graphClient(config, outside),
     puller,
     deployer,
     boot,
@@ -87,6 +90,20 @@ export async function makeDeps(config: Config, outside: Surroundings): Promise<U
     store: new FileStateStore(config.paths.state),
     [Symbol.asyncDispose]: () => stack.disposeAsync(),
   };
+}
+
+function graphClient(config: Config, { clock }: Surroundings): GraphClient {
+  const { baseUrl, identity, keyDirectories, trustedKeys, paths } = config;
+  const graphs = new HttpGraphClient(baseUrl);
+  if (!config.verifiesMetadata) return graphs;
+  const keys = () => readKeys(keyDirectories, trustedKeys);
+  return new SignedGraphClient(graphs, {
+    baseUrl,
+    stream: identity.stream,
+    keys,
+    directory: join(dirname(paths.state), "releases"),
+    clock,
+  });
 }
 
 async function withDrain(lock: UpdateDeps["lock"], config: Config, { clock, logger }: Surroundings) {

@@ -3,7 +3,7 @@ import type { Agent, AgentEvent, Effect, Moment, Phase, Policy, StateName, Step 
 import { startAgent } from "./core/agent/start.ts";
 import { stepAgent, whyNot, whyNotAllow } from "./core/agent/step.ts";
 import { type EffectPorts, Effects } from "./effects.ts";
-import type { BootPort, StateStore } from "./ports.ts";
+import type { BootPort, ReleaseFacts, StateStore } from "./ports.ts";
 
 const SAVE_AGAIN_MS = 5_000;
 const CHECK_POLL_MS = 50;
@@ -59,6 +59,10 @@ export class Updater implements AsyncDisposable {
   /** Progress of the pull, last report of the health gate and counters. */
   get facts(): Effects["facts"] {
     return this.#effects.facts;
+  }
+
+  get release(): ReleaseFacts | undefined {
+    return this.#deps.graph.release?.();
   }
 
   /** Executes an operator's command, or returns why it is refused. */

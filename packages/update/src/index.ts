@@ -56,6 +56,7 @@ export { parseToml, type TomlValue } from "./core/toml.ts";
 export { type UpdateDeps, Updater } from "./driver.ts";
 export { HttpGraphClient } from "./edge/graph-http.ts";
 export { SystemdRebooter } from "./edge/reboot.ts";
+export { SignedGraphClient } from "./edge/signed-graph.ts";
 export { FileStateStore } from "./edge/state-file.ts";
 export type { EffectFacts, EffectPorts } from "./effects.ts";
 export {

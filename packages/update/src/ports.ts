@@ -3,6 +3,7 @@ import type { Remembered } from "./core/agent/start.ts";
 import type { Denial, Target } from "./core/choose.ts";
 import type { Graph } from "./core/graph-node.ts";
 import type { Memory } from "./core/memory.ts";
+import type { Fixes } from "./core/signed.ts";
 
 /** Parameters of a graph request, as in Zincati. */
 export interface GraphQuery {
@@ -20,6 +21,18 @@ export interface GraphQuery {
 export interface GraphClient {
   /** @throws ServerUnreachableError, ServerAnswerError */
   fetch(query: GraphQuery, signal: AbortSignal): Promise<Graph>;
+  /** Returns what the signed metadata says about the release of the last query. Absent if the client verifies none. */
+  release?(): ReleaseFacts;
+}
+
+/** Times are in seconds since 1970. */
+export interface ReleaseFacts {
+  readonly publishedAt: number | undefined;
+  /** Expiry of the metadata. */
+  readonly expires: number | undefined;
+  readonly fixes: Fixes | undefined;
+  /** Why the last answer of the server was not believed. */
+  readonly problem: string | undefined;
 }
 
 /** Progress of a pull. */

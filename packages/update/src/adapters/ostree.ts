@@ -2,6 +2,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { listOptional } from "@keelson/host/optional";
 import type { Sysroot, SysrootPullOptions } from "@keelson/ostree";
+import { parsePublicKey } from "@keelson/ostree/internal/keys";
 import type { Target } from "../core/choose.ts";
 import { withoutCredentials } from "../core/public-url.ts";
 import { PullError, UpdatePortError } from "../errors.ts";
@@ -101,7 +102,6 @@ function toPullError(error: unknown): PullError {
 
 /** Returns the trusted keys, those of `*.pub` files included. @throws UpdatePortError without a key, and for a file that has none */
 export async function readKeys(directories: readonly string[], trusted: readonly string[] = []): Promise<string[]> {
-  const { parsePublicKey } = await import("@keelson/ostree");
   const keys = [...trusted];
   for (const directory of directories) {
     const names = await listOptional(directory);

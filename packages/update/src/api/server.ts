@@ -5,6 +5,7 @@ import { isSocketInUse, listenOnSocket } from "@keelson/host/socket";
 import { formatErrorChain, type Logger, VERSION } from "@keelson/types";
 import { METRICS_CONTENT_TYPE } from "@keelson/types/metrics";
 import { withoutCredentials } from "../core/public-url.ts";
+import { cveState } from "../core/signed.ts";
 import { describeAgent, describeEntry, type StatusView } from "../core/status.ts";
 import type { Updater } from "../driver.ts";
 import { UpdateConfigError } from "../errors.ts";
@@ -22,7 +23,7 @@ export interface ApiFacts {
 }
 
 /**
- * Serves the agent's API on a Unix socket that only root can open: `GET /v1/status`, `GET /v1/history`, `POST /v1/check`,
+ * Serves the agent's API on a Unix socket that only root can open: `GET /v1/status`, `GET /v1/history`, `GET /v1/cve?id=ID`, `POST /v1/check`,
  * `POST /v1/now`, `POST /v1/rollback`, `POST /v1/allow?version=V` (202, or 409 with the reason), `/metrics`, `/livez`.
  */
 export class AgentApi implements AsyncDisposable {
@@ -62,11 +63,17 @@ export class AgentApi implements AsyncDisposable {
 
   /** Returns the current status. */
   status(): StatusView {
-    const { agent, facts } = this.#updater;
+    const { agent, facts, release } = this.#updater;
     const { pull, gate, saveProblem } = facts;
     return {
       ...this.#facts,
       ...describeAgent(agent),
+      release: release && {
+        publishedAt: release.publishedAt,
+        expires: release.expires,
+        openCves: release.fixes?.open.keys().toArray(),
+        problem: release.problem,
+      },
       ...(saveProblem === undefined ? {} : { note: `updates wait until the state is saved: ${saveProblem}` }),
       progress:
         pull === undefined
@@ -107,7 +114,8 @@ export class AgentApi implements AsyncDisposable {
 
   async #route(method: string, path: string, parameters: URLSearchParams, response: ServerResponse): Promise<void> {
     const command = COMMANDS.find((name) => path === `/v1/${name}`);
-    const isKnown = command !== undefined || ["/v1/status", "/v1/history", "/metrics", "/livez"].includes(path);
+    const isKnown =
+      command !== undefined || ["/v1/status", "/v1/history", "/v1/cve", "/metrics", "/livez"].includes(path);
     if (!isKnown) return send(response, 404, { kind: "not_found", value: `there is no ${path}` });
     if (method !== (command === undefined ? "GET" : "POST")) {
       response.setHeader("Allow", command === undefined ? "GET" : "POST");
@@ -124,6 +132,8 @@ export class AgentApi implements AsyncDisposable {
       return send(response, 409, { kind: "refused", value: refused });
     }
     if (path === "/v1/status") return send(response, 200, this.status());
+    if (path === "/v1/cve")
+      return send(response, 200, cveState(this.#updater.release?.fixes, parameters.get("id") ?? ""));
     if (path === "/livez") return send(response, 200, { health: "true" });
     if (path === "/v1/history") {
       const { history } = this.#updater.agent.memory;

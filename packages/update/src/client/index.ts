@@ -1,9 +1,11 @@
 import { requestText, type TextResponse } from "@keelson/host/http";
 import type { HistoryEntry } from "../core/memory.ts";
+import type { CveState } from "../core/signed.ts";
 import type { StatusView } from "../core/status.ts";
 import { AgentApiError } from "../errors.ts";
 
 export type { HistoryEntry } from "../core/memory.ts";
+export { updateProblem } from "../core/problem.ts";
 export type { StatusView } from "../core/status.ts";
 export { AgentApiError } from "../errors.ts";
 
@@ -33,6 +35,11 @@ export class AgentClient {
       history: readonly (HistoryEntry & { text: string })[];
     };
     return history;
+  }
+
+  /** Returns whether the booted version has the fix for a CVE id. @throws AgentApiError */
+  async cve(id: string): Promise<CveState> {
+    return (await this.#call("GET", `/v1/cve?id=${encodeURIComponent(id)}`)) as CveState;
   }
 
   /** Sends a command and resolves once the agent has accepted it, or with the reason why it `refused`. @throws AgentApiError */

@@ -9,6 +9,8 @@ const CHECKSUM = /^[0-9a-f]{64}$/;
 const STREAM = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 /** Maximum number of retired releases in the file. They are not in graphs. */
 const RETIRED_MAX = 16_384;
+/** The kernel alone has thousands of CVE ids in a year. */
+const FIXES_MAX = 100_000;
 
 /** Architecture of a release that names none. */
 export const DEFAULT_ARCHITECTURE = "x86_64";
@@ -24,6 +26,8 @@ export interface Release {
   readonly architecture?: string;
   /** Additional metadata for the graph. Keys that begin with `org.fedoraproject.coreos.` are reserved for the server. */
   readonly metadata?: Readonly<Record<string, string>>;
+  /** CVE ids that it closes since the release before it. */
+  readonly fixes?: readonly string[];
 }
 
 /** Rollout of a release: the share of machines that may install it, over time. */
@@ -55,6 +59,7 @@ export interface RetiredRelease {
   readonly architecture?: string;
   /** Version of the next release that is not retired. Machines update to it or to a newer one. */
   readonly next: string;
+  readonly fixes?: readonly string[];
 }
 
 /**
@@ -63,6 +68,12 @@ export interface RetiredRelease {
  */
 export interface StreamReleases {
   readonly stream: string;
+  /** Grows with each change. Machines refuse a lower one than they have seen. Absent before 0.4.0. */
+  readonly serial?: number;
+  /** Time after which machines report the metadata as stale, in seconds since 1970. Default: never. */
+  readonly expires?: number;
+  /** CVE ids for which a fix exists that no release of the stream has yet. */
+  readonly pending?: readonly string[];
   readonly releases: readonly Release[];
   readonly updates: readonly ReleaseUpdate[];
   /** Oldest first; absent when there are none. */
@@ -92,6 +103,9 @@ export function parseReleases(text: string): StreamReleases {
   const retired = asArray(root["retired"] ?? [], "retired", RETIRED_MAX).map(parseRetired);
   const parsed = {
     stream: checkStream(root["stream"], "stream"),
+    serial: optional(root["serial"], "serial", asCount),
+    expires: optional(root["expires"], "expires", asCount),
+    pending: optional(root["pending"], "pending", parseFixes),
     releases,
     updates,
     ...(retired.length === 0 ? {} : { retired }),
@@ -198,6 +212,7 @@ function parseRelease(value: unknown, index: number): Release {
     timestamp: asCount(o["timestamp"], `${where}.timestamp`),
     architecture,
     metadata,
+    fixes: optional(o["fixes"], `${where}.fixes`, parseFixes),
   };
 }
 
@@ -210,7 +225,13 @@ function parseRetired(value: unknown, index: number): RetiredRelease {
     commit: checkChecksum(o["commit"], `${where}.commit`),
     architecture,
     next: checkVersion(o["next"], `${where}.next`),
+    fixes: optional(o["fixes"], `${where}.fixes`, parseFixes),
   };
+}
+
+function parseFixes(value: unknown, where: string): string[] | undefined {
+  const ids = asArray(value, where, FIXES_MAX).map((id) => asText(id, where, 32));
+  return ids.length === 0 ? undefined : ids;
 }
 
 /** Returns metadata with a limited number of entries. @throws FormatError */

@@ -25,6 +25,16 @@ export interface StatusView {
   /** The last entry of the history. */
   readonly last: (HistoryEntry & { readonly text: string }) | null;
   readonly denied: readonly Denial[];
+  /** What the signed metadata says about the booted version. Absent before 0.4.0. */
+  readonly release?: {
+    readonly publishedAt?: number;
+    /** Expiry of the metadata. */
+    readonly expires?: number;
+    /** CVE ids that newer versions close. */
+    readonly openCves?: readonly string[];
+    /** Why the last answer of the server was not believed. */
+    readonly problem?: string;
+  };
   readonly health: {
     readonly green: boolean;
     readonly checks: readonly {

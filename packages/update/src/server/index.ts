@@ -1,2 +1,2 @@
 // A separate entry point, so that the server does not load the agent.
-export { UpdateServer, type UpdateServerOptions } from "./update-server.ts";
+export { BUILDER_METRICS, UpdateServer, type UpdateServerOptions } from "./update-server.ts";

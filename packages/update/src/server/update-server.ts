@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { readOptional } from "@keelson/host/optional";
 import { type Clock, formatErrorChain, type Logger, VERSION } from "@keelson/types";
 import { METRICS_CONTENT_TYPE, Registry } from "@keelson/types/metrics";
 import { UpdateConfigError } from "../errors.ts";
@@ -10,6 +11,8 @@ import { serveFile } from "./static-files.ts";
 
 const CONNECTIONS_MAX = 1_024;
 const KEEP_ALIVE_MS = 30_000;
+/** File in the root with the metrics of `osctl release`, which the server adds to its own. */
+export const BUILDER_METRICS = "release.prom";
 
 /** Options of {@link UpdateServer}. */
 export interface UpdateServerOptions {
@@ -119,14 +122,15 @@ export class UpdateServer implements AsyncDisposable {
       this.#fileBytes.of({ area }).inc(served.bytes);
       return;
     }
-    this.#serveOwn(path, response);
+    await this.#serveOwn(path, response);
   }
 
-  #serveOwn(path: string, response: ServerResponse): void {
+  async #serveOwn(path: string, response: ServerResponse): Promise<void> {
     if (path === "/health" || path === "/livez" || path === "/readyz") {
       response.writeHead(200, { "Content-Type": "application/json" }).end('{"health":"true"}');
     } else if (path === "/metrics") {
-      response.writeHead(200, { "Content-Type": METRICS_CONTENT_TYPE }).end(this.#metrics.render());
+      const ofBuilder = await readOptional(join(this.#options.root, BUILDER_METRICS));
+      response.writeHead(200, { "Content-Type": METRICS_CONTENT_TYPE }).end(this.#metrics.render() + (ofBuilder ?? ""));
     } else {
       const body = JSON.stringify({ kind: "not_found", value: "see /v1/graph, /repo/, /releases/, /health, /metrics" });
       response.writeHead(404, { "Content-Type": "application/json", "Content-Length": Buffer.byteLength(body) });

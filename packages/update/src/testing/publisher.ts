@@ -1,6 +1,16 @@
-import { mkdir, rename, writeFile } from "node:fs/promises";
+import { sign } from "node:crypto";
+import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { commitTree, generateKeys, initRepo, type KeyPair, type Repo, signCommit } from "@keelson/ostree";
+import { replaceFile } from "@keelson/host/files";
+import {
+  commitTree,
+  generateKeys,
+  initRepo,
+  type KeyPair,
+  parsePrivateKey,
+  type Repo,
+  signCommit,
+} from "@keelson/ostree";
 import { addRelease, emptyStream, encodeReleases, type ReleaseUpdate, type StreamReleases } from "../core/release.ts";
 
 /** Options of {@link Publisher.publish}. */
@@ -56,15 +66,16 @@ export class Publisher {
       { version: made.calledVersion ?? version, commit: checksum, timestamp },
       made.update,
     );
-    await this.write(encodeReleases(this.#stream));
+    await this.write(encodeReleases({ ...this.#stream, serial: this.commits.size }));
     return checksum;
   }
 
-  /** Replaces the release metadata atomically. */
-  async write(text: string): Promise<void> {
+  /** Replaces the release metadata and its signature. */
+  async write(text: string, keys = this.keys): Promise<void> {
     const path = join(this.root, "releases/stable.json");
     await mkdir(dirname(path), { recursive: true });
-    await writeFile(`${path}.new`, text);
-    await rename(`${path}.new`, path);
+    const signature = sign(null, Buffer.from(text), parsePrivateKey(keys.privateKey));
+    await replaceFile(`${path}.sig`, signature.toString("base64"), { durable: false });
+    await replaceFile(path, text, { durable: false });
   }
 }

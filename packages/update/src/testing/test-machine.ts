@@ -3,6 +3,8 @@ import { Bootlog, openBoot, SectorFile } from "@keelson/boot";
 import { SystemClock, SystemRandom } from "@keelson/log/system";
 import { openSysroot, type Sysroot } from "@keelson/ostree";
 import { silentLogger } from "@keelson/types";
+import { readKeys } from "../adapters/ostree.ts";
+import { SignedGraphClient } from "../edge/signed-graph.ts";
 import {
   AgentApi,
   AgentMetrics,
@@ -180,7 +182,13 @@ export class TestMachine implements AsyncDisposable {
         group: "default",
         rolloutWariness: undefined,
       },
-      graph: new HttpGraphClient(this.#serverUrl),
+      graph: new SignedGraphClient(new HttpGraphClient(this.#serverUrl), {
+        baseUrl: this.#serverUrl,
+        stream: "stable",
+        keys: () => readKeys([join(this.root, "keys")]),
+        directory: join(this.root, "releases"),
+        clock,
+      }),
       ...ostreePorts({
         sysroot,
         boot,
