@@ -3,7 +3,7 @@ import * as z from "zod";
 import { Adoption, ClusterInfo, Removal, RemovalRequest, TokenRequest } from "./schemas/cluster.ts";
 import { Address, Empty, Flag, list, Text } from "./schemas/common.ts";
 import { Disk, LogLine, LogQuery, Network, Output, PlainClient, Process, Service, Status } from "./schemas/machine.ts";
-import { UpdateEvent, UpdateStatus } from "./schemas/update.ts";
+import { CveState, UpdateEvent, UpdateStatus } from "./schemas/update.ts";
 
 export type { Adoption, ClusterInfo, KnownMachine, TokenRequest } from "./schemas/cluster.ts";
 export type { Disk, LogLine, LogQuery, Network, Output, Process, Service, Status } from "./schemas/machine.ts";
@@ -94,6 +94,7 @@ export const CALLS = {
   shutdown: unary("machine-run", Force, Empty),
   reboot: stream("machine-run", Force, z.union([z.object({ waiting: z.string() }), z.object({ bootId: z.string() })])),
   "update-status": unary("status", Empty, UpdateStatus),
+  "update-cve": unary("status", z.object({ id: Text.max(32) }), CveState),
   "update-history": unary("status", Empty, list(UpdateEvent)),
   update: unary(
     "machine-run",

@@ -102,6 +102,7 @@ const RELEASED: Record<CallName, readonly [request: object, response: object, na
       health: null,
     },
   ],
+  "update-cve": [{ id: "CVE-2026-1234" }, { state: "open", version: "2" }],
   "update-history": [{}, [event]],
   update: [{ command: "allow", version: "2" }, { refused: "no" }],
   exec: [{ argv: ["mysql", "secret"] }, { stdout: "YQ==" }],

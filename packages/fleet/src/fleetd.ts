@@ -44,6 +44,8 @@ export interface FleetdOptions {
   readonly standby?: string | undefined;
   /** Maximum number of items in a page of the API. Default 100. */
   readonly tokenLimit?: number;
+  /** Returns further metrics of this machine, in the text format of Prometheus. */
+  readonly extraMetrics?: () => string;
   readonly launchProof?: "memory" | "invocation";
   /** Called once the cluster has services. Default: this fleetd runs none. */
   readonly openServices?: OpenServices;
@@ -121,6 +123,7 @@ export class Fleetd {
       tls: options.apiTls ?? (options.tls && apiTls(options.tls, options.tlsPolicy ?? {}, logger)),
       access: options.access,
       tokenLimit: options.tokenLimit ?? 100,
+      extraMetrics: options.extraMetrics,
       problem: () =>
         late.fleetd === undefined ? "starting" : (late.fleetd.#daemons.standby ?? late.fleetd.agent.problem),
       wasRegistered: () => late.fleetd?.agent.wasRegistered === true,

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { releaseMetrics } from "@keelson/admin-server/release";
 import type { ConsoleServer } from "@keelson/console";
 import { EtcdClient } from "@keelson/etcd-client";
 import { EtcdStore, FileAgentMemory, Fleetd, openManager, VERSION } from "@keelson/fleet";
@@ -80,6 +81,7 @@ export async function runFleetd(
     standby,
     tokenLimit: config.tokenLimit,
     recordsEvents: true,
+    extraMetrics: releaseMetrics,
     openServices: servicesOf(config, admin),
   });
   const settings = new LiveSettings(fleetd, config, reload, logger, admin);

@@ -16,7 +16,7 @@ import { identityOf, whyForbidden } from "@keelson/trust";
 import type { Io } from "../io.ts";
 import { type Answer, askAll, openClient } from "./common.ts";
 import { fleetOf } from "./fleet.ts";
-import { memoryOf, problemOf, statusOf, type TimedStatus } from "./inspect.ts";
+import { memoryOf, problemOf, releaseAge, statusOf, type TimedStatus } from "./inspect.ts";
 import { formatLine } from "./logs.ts";
 
 const EVERY_MS = 2_000;
@@ -117,7 +117,7 @@ class AdminSource implements ConsoleSource {
       return { name, isWorker, state: "lost", sinceMs: this.#lost.getOrInsert(name, Date.now()), facts, logs: [] };
     this.#lost.delete(name);
     const { value: status } = answer;
-    const more = [status.version, `load ${status.load.toFixed(2)}`, `memory ${memoryOf(status)}`].filter(Boolean);
+    const more = [...releaseFacts(status), `load ${status.load.toFixed(2)}`, `memory ${memoryOf(status)}`];
     return {
       name,
       state: "running",
@@ -139,4 +139,11 @@ class AdminSource implements ConsoleSource {
     if (found === undefined) throw new Error(`there is no machine ${name}`);
     return found;
   }
+}
+
+function releaseFacts(status: TimedStatus): string[] {
+  const { stream, openCves = 0 } = status.release ?? {};
+  const age = releaseAge(status);
+  const version = [status.version, stream, age && `${age} old`].filter(Boolean).join(", ");
+  return [version, ...(openCves === 0 ? [] : [`${openCves} open ${openCves === 1 ? "CVE" : "CVEs"}`])];
 }

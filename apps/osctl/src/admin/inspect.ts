@@ -5,6 +5,7 @@ import type { Command } from "commander";
 import type { Io } from "../io.ts";
 import { Site } from "../site/site.ts";
 import { type Answer, askAll, chosen, type MachineFlags, machineCommand, openClient, printAnswers } from "./common.ts";
+import { cveId, printCve } from "./cve.ts";
 
 const LOOK_MS = 20_000;
 /** Difference to this computer's clock from which `status` names a machine. */
@@ -22,11 +23,16 @@ export async function statusOf(connection: Connection): Promise<TimedStatus> {
 }
 
 /** Returns what is wrong with a machine. */
-export function problemOf({ problem, offsetMs }: TimedStatus): string | undefined {
-  if (Math.abs(offsetMs) < CLOCK_MS) return problem;
-  return [`its clock is ${formatAge(Math.abs(offsetMs))} ${offsetMs > 0 ? "ahead" : "behind"}`, problem]
-    .filter(Boolean)
-    .join("; ");
+export function problemOf({ problem, offsetMs, release }: TimedStatus): string | undefined {
+  const ofClock =
+    Math.abs(offsetMs) >= CLOCK_MS &&
+    `its clock is ${formatAge(Math.abs(offsetMs))} ${offsetMs > 0 ? "ahead" : "behind"}`;
+  return [ofClock, problem, release?.problem].filter(Boolean).join("; ") || undefined;
+}
+
+/** Returns the time since the publication of the running version. */
+export function releaseAge({ release }: Status): string | undefined {
+  return release?.publishedMs === undefined ? undefined : formatAge(Math.max(0, Date.now() - release.publishedMs));
 }
 
 export function memoryOf({ memory }: Status): string {
@@ -62,7 +68,8 @@ export function inspectCommands(io: Io): Command[] {
     table: Parameters<typeof printAnswers<T>>[3],
     absent: (client: AdminClient) => Promise<Answer<T>[]> = async () => [],
   ) =>
-    machineCommand(name, summary).action(async (flags: MachineFlags) => {
+    machineCommand(name, summary).action(async (flags: MachineFlags & { readonly cve?: string }) => {
+      if (flags.cve !== undefined) return await printCve(io, flags, flags.cve);
       const client = await openClient(io);
       const answers = await askAll(client, chosen(client, flags), ask);
       printAnswers(io, flags, [...answers, ...((flags.nodes ?? "all") === "all" ? await absent(client) : [])], table);
@@ -82,7 +89,7 @@ export function inspectCommands(io: Io): Command[] {
       "show the machines of the cluster; the exit code is 1 if one has a problem",
       checked,
       {
-        head: ["ADDRESS", "UP", "VERSION", "ROLE", "ETCD", "UNITS", "CERT", "PROBLEM"],
+        head: ["ADDRESS", "UP", "VERSION", "ROLE", "ETCD", "UNITS", "CERT", "STREAM", "AGE", "CVES", "PROBLEM"],
         rows: (one, { address, role }) => {
           const certificate = formatAge(Math.max(0, (one.certificateUntilMs ?? 0) - one.nowMs));
           return [
@@ -94,13 +101,16 @@ export function inspectCommands(io: Io): Command[] {
               one.etcd ?? "-",
               `${one.units}${one.cordon === undefined ? "" : `,${CORDONS[one.cordon]}`}`,
               certificate,
+              one.release?.stream ?? "-",
+              releaseAge(one) ?? "-",
+              String(one.release?.openCves ?? "-"),
               problemOf(one) ?? "-",
             ],
           ];
         },
       },
       (client) => notJoined(io, client),
-    ),
+    ).option("--cve <id>", "list the machines that lack the fix for a CVE id", cveId),
     look(
       "services",
       "list the services that run or have failed",

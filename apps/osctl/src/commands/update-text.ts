@@ -1,5 +1,8 @@
 import { formatBytes } from "@keelson/cli";
 import type { HistoryEntry, StatusView } from "@keelson/update/client";
+import { updateProblem } from "@keelson/update/client";
+
+const CVES_SHOWN = 6;
 
 /** Formats seconds since 1970 as `2026-11-25 17:00:00 UTC`. */
 export function formatTime(seconds: number): string {
@@ -23,6 +26,11 @@ export function formatStatus(status: StatusView): string {
   rows.push(["Last", last === null ? "none" : `${last.text} (${formatTime(last.at)})`]);
   for (const denial of status.denied) rows.push(["Denied", `${denial.version} (${denial.machine}: ${denial.reason})`]);
   if (health !== null) rows.push(["Health", formatHealth(health)]);
+  const { openCves = [] } = status.release ?? {};
+  const more = openCves.length > CVES_SHOWN ? ` and ${openCves.length - CVES_SHOWN} more (-o json has all)` : "";
+  if (openCves.length > 0) rows.push(["Open", openCves.slice(0, CVES_SHOWN).join(" ") + more]);
+  const problem = updateProblem(status, Date.now() / 1_000);
+  if (problem !== undefined && problem !== status.held) rows.push(["Problem", problem]);
   rows.push(["Checked", formatCheck(lastCheck)]);
   const address = server.url === "" ? "none set (cincinnati.base_url)" : server.url;
   rows.push(["Server", `${address}, stream ${server.stream}, group ${server.group}`]);
@@ -46,7 +54,7 @@ export function formatCheckResult(status: StatusView): string {
   if (lastCheck.error !== null) return `${lastCheck.error}\n`;
   if (target !== null) return `installing ${target.version}: ${state}\n`;
   if (note !== null) return `${note}\n`;
-  return `${booted.version} is up to date\n`;
+  return `${updateProblem(status, Date.now() / 1_000) ?? `${booted.version} is up to date`}\n`;
 }
 
 function label({ version, commit }: { version: string; commit: string }): string {

@@ -14,6 +14,18 @@ export const Status = z.object({
   startId: z.string(),
   /** Version of Keelson OS, or on another system that of fleetd. */
   version: z.string(),
+  /** Undefined while no update agent runs, and before 0.4.0. */
+  release: z
+    .object({
+      /** Undefined if updates are disabled. */
+      stream: z.string().optional(),
+      publishedMs: z.number().optional(),
+      /** Number of CVE ids that newer versions close. */
+      openCves: z.number().optional(),
+      /** Why it may lack updates. */
+      problem: z.string().optional(),
+    })
+    .optional(),
   /** Load average of the last minute. */
   load: z.number(),
   memory: z.object({ usedBytes: z.number(), totalBytes: z.number() }),

@@ -65,5 +65,14 @@ export const UpdateStatus = open({
       scope: z.enum(["machine", "cluster"]).optional(),
     }),
   ),
+  release: open({
+    publishedAt: z.number().optional(),
+    expires: z.number().optional(),
+    openCves: list(z.string()).optional(),
+    problem: z.string().optional(),
+  }).optional(),
   health: open({ green: z.boolean(), checks: list(Check) }).nullable(),
 });
+
+/** `CveState` of `@keelson/update`. */
+export const CveState = z.object({ state: z.enum(["open", "fixed", "unknown"]), version: z.string().optional() });

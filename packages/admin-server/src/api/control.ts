@@ -18,7 +18,9 @@ const LOCK_MS = 600_000;
 const ANSWER_MS = 200;
 
 /** The calls that restart and update a machine. */
-export const CONTROL: Handlers<"restart" | "shutdown" | "reboot" | "update" | "update-status" | "update-history"> = {
+export const CONTROL: Handlers<
+  "restart" | "shutdown" | "reboot" | "update" | "update-status" | "update-cve" | "update-history"
+> = {
   async restart(call, { unit: name, force }) {
     const unit = name.replace(/(?:\.service)?$/, ".service");
     const state = await systemctl("show", "--property=ActiveState", "--value", "--", unit);
@@ -52,6 +54,7 @@ export const CONTROL: Handlers<"restart" | "shutdown" | "reboot" | "update" | "u
     return items.on("error", () => {});
   },
 
+  "update-cve": (_, { id }) => updateAgent().cve(id),
   "update-status": () => updateAgent().status(),
   "update-history": () => updateAgent().history(),
   update: (_, request) =>

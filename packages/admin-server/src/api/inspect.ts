@@ -11,6 +11,7 @@ import { phaseOf } from "@keelson/trust";
 import { VERSION } from "@keelson/types";
 import { START_ID } from "../addresses.ts";
 import { parseServices, parseStat, pickDisks, SERVICE_PROPERTIES, unitOfCgroup } from "../core/proc.ts";
+import { releaseStatus } from "../release.ts";
 import { bootId, osVersion, systemctl } from "../system.ts";
 import { OWN_MEMBER } from "../variables.ts";
 import type { Call, Handlers } from "./call.ts";
@@ -40,6 +41,7 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
       bootId: bootId(),
       startId: START_ID,
       version: osVersion() ?? VERSION,
+      release: releaseStatus(),
       load: loadavg()[0] ?? 0,
       memory: { usedBytes: totalmem() - freemem(), totalBytes: totalmem() },
       certificateUntilMs: own?.untilMs,

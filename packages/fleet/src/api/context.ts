@@ -16,6 +16,7 @@ export interface ApiContext {
   readonly manager: UnitManager;
   readonly machineId: MachineId;
   readonly metrics: Metrics;
+  readonly extraMetrics?: () => string;
   readonly clock: Clock;
   readonly logger: Logger;
   /** For `https://` addresses, this machine's and others'. */

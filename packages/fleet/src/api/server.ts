@@ -77,6 +77,7 @@ export class ApiServer implements AsyncDisposable {
       response.writeHead(200, { "Content-Type": METRICS_CONTENT_TYPE });
       const {
         metrics,
+        extraMetrics,
         registry: { view },
         machineId,
         services,
@@ -84,7 +85,12 @@ export class ApiServer implements AsyncDisposable {
       // Only from servers, so that the series do not multiply with the machines, and not from one whose view may be outdated.
       const hasCluster = problem === undefined && view.engines().includes(machineId);
       response.end(
-        metrics.render() + (hasCluster ? clusterMetrics(view) : "") + (services?.()?.opened?.metrics(hasCluster) ?? ""),
+        [
+          metrics.render(),
+          extraMetrics?.(),
+          hasCluster ? clusterMetrics(view) : "",
+          services?.()?.opened?.metrics(hasCluster),
+        ].join(""),
       );
     } else if (path === "/livez") sendJson(response, 200, { health: "true" });
     else if (path === "/health" || path === "/readyz") {

@@ -64,3 +64,34 @@ groups:
         annotations:
           summary: "No server reports the cluster, so other alerts cannot fire"
           description: "See: osctl status"
+  - name: keelson-os
+    rules:
+      - alert: KeelsonUpdateProblem
+        expr: keelson_os_update_problem == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} may lack updates"
+          description: "See: osctl status"
+      # A machine that updates can lack the fixes of the next version at any time, but its version changes.
+      - alert: KeelsonMachineUnpatched
+        expr: keelson_os_open_cves * on (instance) group_left (version) keelson_os_info > 0
+        for: 3d
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has lacked security fixes for three days"
+          description: "See: osctl update status -n {{ $labels.instance }}"
+      - alert: KeelsonReleaseStopped
+        expr: keelson_release_stopped == 1
+        for: 2h
+        labels: { severity: warning }
+        annotations:
+          summary: "Releases have stopped at the step {{ $labels.step }}"
+          description: "See: osctl release status"
+      - alert: KeelsonBuilderSilent
+        expr: time() - keelson_release_last_run_timestamp_seconds > 6 * 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "osctl release has not run for six hours"
+          description: "See: systemctl status keelson-release.timer"
