@@ -75,7 +75,22 @@ for (const [name, entry] of Object.entries(bin)) {
   for (const file of Object.keys(result.metafile.outputs)) await insertNodeVersion(resolve(appDir, file));
   await copyPrebuilds(result.metafile);
   const path = join(outdir, `${name}.mjs`);
+  await writeFile(`${path}.packages.json`, JSON.stringify(await packagesIn(result.metafile)));
   console.log(`${path}: ${Math.round((await stat(path)).size / 1024)} KiB`);
+}
+
+/** Returns the npm packages in a bundle, for SBOMs. */
+async function packagesIn({ inputs }: Metafile): Promise<unknown[]> {
+  const folders = Object.keys(inputs).flatMap(
+    (file) => /^[^:]*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
+  );
+  return await Array.fromAsync(new Set(folders.toSorted()), async (folder) => {
+    const { name, version } = JSON.parse(await readFile(resolve(appDir, folder, "package.json"), "utf8")) as Record<
+      string,
+      string
+    >;
+    return { name, version };
+  });
 }
 
 /** Inserts the version of Node that a bundle needs into its banner. */

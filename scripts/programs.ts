@@ -24,7 +24,7 @@ async function buildPrograms(work: string): Promise<boolean> {
   if (!(await stepsAtOnce(bundles, availableParallelism()))) return false;
   await mkdir(join(work, "bin"));
   for (const app of folders) {
-    const isShipped = (path: string) => !path.endsWith(".map");
+    const isShipped = (path: string) => !/\.(map|packages\.json)$/.test(path);
     await cp(join(work, "bundles", app), join(work, "lib"), { recursive: true, filter: isShipped });
     const { bin = {} } = JSON.parse(await readFile(join(ROOT, "apps", app, "package.json"), "utf8")) as {
       bin?: Readonly<Record<string, string>>;

@@ -26,8 +26,10 @@ const io: Io = {
   get repository() {
     const directory = process.env["KEELSON_REPOSITORY"] ?? resolve(import.meta.dirname, "../../..");
     if (existsSync(join(directory, "image/image.json"))) return directory;
+    const packaged = join(import.meta.dirname, "source.tar.gz");
+    if (process.env["KEELSON_REPOSITORY"] === undefined && existsSync(packaged)) return packaged;
     throw new Error(
-      "images are built from a clone of Keelson: run bin/osctl there, or set KEELSON_REPOSITORY to its path",
+      "images are built from a clone of Keelson: run bin/osctl there, set KEELSON_REPOSITORY to its path, or install keelson-builder",
     );
   },
   signal: interrupt.signal,

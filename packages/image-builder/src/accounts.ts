@@ -87,3 +87,19 @@ export function sysusersFile({ passwd, group }: Accounts): string {
   );
   return `${["# Made by the image's build from /etc/passwd and /etc/group.", ...groups, ...users, ...members].join("\n")}\n`;
 }
+
+/** Replaces the `x`, which refers to /etc/shadow, by `*`: no password is valid. */
+export function withoutPassword(line: string): string {
+  return line.replace(/^([^:]+):[^:]*/, "$1:*");
+}
+
+/** Adds the accounts to which only an earlier version has assigned ids. */
+export function withEarlier(own: Accounts, earlier: Accounts = own): Accounts {
+  const merge = (kind: keyof Accounts) =>
+    linesByName(
+      [...own[kind].values(), ...missingFrom(own[kind], earlier[kind]).filter(isAssigned).map(withoutPassword)].join(
+        "\n",
+      ),
+    );
+  return { passwd: merge("passwd"), group: merge("group") };
+}

@@ -5,7 +5,7 @@ import { readOptional } from "@keelson/host/optional";
 import { keyOf } from "./cache-key.ts";
 import { hasAccountsOf } from "./create-accounts.ts";
 import { type DebianOptions, installDebian, LAYER_VERSION, type PackageSource } from "./debian.ts";
-import { makeArchive } from "./debs.ts";
+import { debPath, makeArchive } from "./debs.ts";
 import type { ImageDefinition } from "./definition.ts";
 import { ImageBuildError } from "./errors.ts";
 import {
@@ -23,6 +23,7 @@ import { makeDurably } from "./move-durably.ts";
 import type { Progress } from "./progress.ts";
 import { reduceRootfs } from "./reduce.ts";
 import { runTool } from "./run-tool.ts";
+import { type Component, debianComponents } from "./sbom.ts";
 
 const LOCK_FILE = "packages.lock.json";
 
@@ -38,6 +39,8 @@ export interface BaseLayer {
   readonly uefiShim: string;
   readonly uefiLoader: string;
   readonly lock: PackageLock;
+  /** The packages whose files it has, for the SBOM. */
+  readonly components: readonly Component[];
   readonly fromCache: boolean;
 }
 
@@ -49,9 +52,13 @@ export interface PackageOptions extends MirrorOptions {
   readonly frozen?: boolean;
   /** Directory with the locked .deb files: `debs` in the directory of published versions. Implies `frozen`. */
   readonly debs?: string | undefined;
+  /** Takes the place of the lock file. */
+  readonly lock?: PackageLock | undefined;
 }
 
 interface BaseOptions extends PackageOptions {
+  /** Whether the lock file belongs to a source archive, which no build changes. */
+  readonly isReadOnly?: boolean;
   readonly cacheDir: string;
   readonly progress: Progress;
   readonly signal?: AbortSignal | undefined;
@@ -69,7 +76,7 @@ export async function buildBase(
 ): Promise<BaseLayer> {
   const { cacheDir, progress } = options;
   const lockPath = join(definition.directory, LOCK_FILE);
-  const lockFile = await readLock(lockPath);
+  const lockFile = options.lock ?? (await readLock(lockPath));
   // A build with another suite is an experiment, so its versions are neither compared nor recorded.
   const isLockedSuite = definition.settings.suite === (lockFile?.suite ?? ownSuite);
   const lock = isLockedSuite && options.updateLock !== true ? lockFile : undefined;
@@ -87,14 +94,15 @@ export async function buildBase(
     signal: options.signal,
   });
   if (base.fromCache) progress.step("take the Debian packages from the cache");
-  if (lock === undefined && isLockedSuite) {
+  if (lock === undefined && isLockedSuite && !options.isReadOnly) {
     await replaceFile(lockPath, formatLock(base.lock));
     progress.detail(`wrote ${lockPath}: ${Object.keys(base.lock.packages).length} packages`);
   } else if (lock !== undefined) {
     const warnings = checkChanges(compareLock(lock, base.lock), { frozen });
     if (warnings.length === 0) return base;
-    await refuseOlder(lock, base.lock);
+    refuseOlder(lock, base.lock);
     if (!isPinned && !base.fromCache) await replaceFile(successorPath, formatLock(base.lock));
+    if (options.isReadOnly) return base;
     for (const warning of warnings) progress.warn(warning);
     progress.warn("to record these versions: osctl build --update-lock");
   }
@@ -157,7 +165,13 @@ async function reducedLayer(options: DebianOptions): Promise<BaseLayer> {
     await runTool(["cp", await findTool(tools, "*/bin/busybox"), at("busybox")]);
     for (const name of ["shimx64.efi", "grubx64.efi"])
       await runTool(["cp", await findTool(tools, `*/${name}.signed`), at(name)]);
-    await writeFile(at("layer.json"), JSON.stringify({ kernelVersion, lock: debian.lock }, null, 2));
+    const kept = Object.entries(debian.lock.packages).filter(([name]) => !d.drop.includes(name));
+    const release = (await readFile(join(debian.directory, "rootfs/etc/debian_version"), "utf8")).trim();
+    const components = await debianComponents(
+      release,
+      kept.map(([, locked]) => debPath(join(cacheDir, "debs"), locked)),
+    );
+    await writeFile(at("layer.json"), JSON.stringify({ kernelVersion, lock: debian.lock, components }, null, 2));
     return directory;
   });
   return await readLayer(directory, false);
@@ -170,10 +184,9 @@ async function findTool(tree: string, path: string): Promise<string> {
 }
 
 async function readLayer(directory: string, fromCache: boolean): Promise<BaseLayer> {
-  const { kernelVersion, lock } = JSON.parse(await readFile(join(directory, "layer.json"), "utf8")) as {
-    kernelVersion: string;
-    lock: PackageLock;
-  };
+  const { kernelVersion, lock, components } = JSON.parse(
+    await readFile(join(directory, "layer.json"), "utf8"),
+  ) as BaseLayer;
   const at = (name: string) => join(directory, name);
   return {
     directory,
@@ -184,6 +197,7 @@ async function readLayer(directory: string, fromCache: boolean): Promise<BaseLay
     uefiLoader: at("grubx64.efi"),
     kernelVersion,
     lock,
+    components,
     fromCache,
   };
 }

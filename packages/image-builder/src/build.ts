@@ -13,6 +13,7 @@ import { removeTree } from "./programs.ts";
 import { silentProgress } from "./progress.ts";
 import { makeRootfs } from "./rootfs.ts";
 import { runTool } from "./run-tool.ts";
+import { isSourceArchive } from "./source.ts";
 import { builtKey, checkOutput, publish, storeOf } from "./store.ts";
 
 export interface BuildOptions extends SourceOptions {
@@ -21,11 +22,11 @@ export interface BuildOptions extends SourceOptions {
 }
 
 /** Increment when the same inputs give another image. */
-const BUILD_VERSION = 5;
+const BUILD_VERSION = 6;
 
-/** Returns the default output path of a repository. */
+/** Returns the default output path of a repository. That of a source archive is in the working directory. */
 export function defaultOutput(repository: string): string {
-  return resolve(repository, "out/image");
+  return resolve(isSourceArchive(repository) ? "." : repository, "out/image");
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   linesByName,
   missingFrom,
   sysusersFile,
+  withoutPassword,
 } from "./accounts.ts";
 import type { ImageDefinition } from "./definition.ts";
 import { ImageDefinitionError } from "./errors.ts";
@@ -86,11 +87,6 @@ async function normalize(path: string): Promise<void> {
   const lines = (await readFile(path, "utf8")).trimEnd().split("\n");
   const sorted = lines.map((line) => line.split(":").with(1, "x")).toSorted((a, b) => Number(a[2]) - Number(b[2]));
   await writeReplacing(path, sorted.map((fields) => `${fields.join(":")}\n`).join(""));
-}
-
-/** Replaces the `x`, which refers to /etc/shadow, by `*`: no password is valid. */
-function withoutPassword(line: string): string {
-  return line.replace(/^([^:]+):[^:]*/, "$1:*");
 }
 
 /** Replaces a file, which can be a hard link, without a change of the other names. */

@@ -13,10 +13,10 @@ import type { Progress } from "./progress.ts";
 import { runTool } from "./run-tool.ts";
 
 /** Increment when the same inputs give another layer, so that cached ones are not used. */
-export const LAYER_VERSION = 5;
+export const LAYER_VERSION = 6;
 
 /** Keys of Debian's archives, for hosts whose apt does not trust them. */
-const KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg";
+export const KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg";
 
 /**
  * Hook of mmdebstrap that collects all .deb files in the directory `$2`: those installed in the root `$1`, the kernel package `$3`, and the packages

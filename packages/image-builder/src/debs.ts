@@ -2,10 +2,11 @@ import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { constants, copyFile, link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { syncPath } from "@keelson/host/files";
 import type { Repo } from "@keelson/ostree";
+import { readFact } from "./build-info.ts";
 import { PackageLockError } from "./errors.ts";
 import { type LockedPackage, type PackageLock, parseLock } from "./lock.ts";
-import { readTexts } from "./read-commit.ts";
 import { runTool } from "./run-tool.ts";
 
 // A store is a directory of .deb files that are named by their SHA-256. Debian's archives remove a version when it has a successor; with a store,
@@ -14,6 +15,11 @@ import { runTool } from "./run-tool.ts";
 /** Returns the path of a package in a store. */
 export function debPath(store: string, { sha256 }: LockedPackage): string {
   return join(store, `${sha256}.deb`);
+}
+
+/** Returns the path of a package in the first store that has it. */
+export function findDeb(stores: readonly string[], locked: LockedPackage): string | undefined {
+  return stores.map((store) => debPath(store, locked)).find((each) => existsSync(each));
 }
 
 /** Moves the files that apt has downloaded, `NAME_VERSION_ARCHITECTURE.deb`, to a store on the same file system. Returns them by name. */
@@ -38,12 +44,13 @@ export async function copyDebs(lock: PackageLock, from: string, to: string): Pro
     if (existsSync(source)) await linkOrCopy(source, target);
     else missing.push(name);
   }
+  await syncPath(to);
   return missing;
 }
 
 /** Returns the packages from which a commit was built, if it names them. */
 export async function lockOf(repo: Repo, commit: string): Promise<PackageLock | undefined> {
-  const [text] = (await readTexts(repo, commit, "usr/share/keelson", (name) => name === "packages.json")).values();
+  const text = await readFact(repo, commit, "packages.json");
   return text === undefined ? undefined : parseLock(text, `packages.json of commit ${commit}`);
 }
 
@@ -60,11 +67,13 @@ export async function pruneDebs(store: string, locks: readonly PackageLock[], is
   return bytes;
 }
 
-async function linkOrCopy(source: string, target: string): Promise<void> {
+/** Gives a file a second name, or copies it durably to another file system. */
+export async function linkOrCopy(source: string, target: string): Promise<void> {
   await link(source, target).catch(async (error: NodeJS.ErrnoException) => {
     if (error.code === "EEXIST") return;
     if (error.code !== "EXDEV" && error.code !== "EPERM") throw error;
     await copyFile(source, `${target}.tmp`, constants.COPYFILE_FICLONE);
+    await syncPath(`${target}.tmp`);
     await rename(`${target}.tmp`, target);
   });
 }
@@ -80,7 +89,7 @@ export async function makeArchive(
   directory: string,
 ): Promise<string | undefined> {
   const files = Object.values(lock.packages).flatMap((locked) => {
-    const path = stores.map((store) => debPath(store, locked)).find((each) => existsSync(each));
+    const path = findDeb(stores, locked);
     return path === undefined ? [] : [{ path, locked }];
   });
   if (files.length < Object.keys(lock.packages).length) return undefined;

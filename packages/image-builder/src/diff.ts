@@ -1,13 +1,17 @@
+import { join } from "node:path";
 import { type CommitDifference, diffCommits, type Repo } from "@keelson/ostree";
+import { lockOf } from "./debs.ts";
 import { ImageBuildError } from "./errors.ts";
-import { compareLock, type LockChange, type PackageLock, parseLock } from "./lock.ts";
-import { findCommit, readTexts, versionOf } from "./read-commit.ts";
+import { compareLock, type LockChange } from "./lock.ts";
+import { makeNotes, type ReleaseNotes } from "./notes.ts";
+import { findCommit } from "./read-commit.ts";
 
 /** Differences between two commits. */
 export interface ImageDifference {
   readonly from: string | undefined;
   readonly to: string | undefined;
   readonly packages: readonly LockChange[];
+  readonly notes: ReleaseNotes;
   readonly files: readonly FileDifference[];
 }
 
@@ -19,8 +23,6 @@ export interface FileDifference {
   readonly toBytes: number;
 }
 
-const PACKAGES = "packages.json";
-
 /** Compares two commits of a repository, given by branch, checksum or the start of a checksum. */
 export async function diffImages(repo: Repo, a: string, b: string): Promise<ImageDifference> {
   const [from, to] = await Promise.all([requireCommit(repo, a), requireCommit(repo, b)]);
@@ -29,9 +31,11 @@ export async function diffImages(repo: Repo, a: string, b: string): Promise<Imag
   for (const { path, change, from: old, to: now } of changed as readonly CommitDifference[]) {
     files.push({ path, change, fromBytes: await sizeOf(repo, old), toBytes: await sizeOf(repo, now) });
   }
-  const [locked, got] = [await packagesOf(repo, from), await packagesOf(repo, to)];
+  const [locked, got] = [await lockOf(repo, from), await lockOf(repo, to)];
   const packages = locked === undefined || got === undefined ? [] : compareLock(locked, got);
-  return { from: await versionOf(repo, from), to: await versionOf(repo, to), packages, files };
+  // Both the cache and the directory of an update server have the packages beside the repository.
+  const notes = await makeNotes([repo, from], [repo, to], [join(repo.path, "../debs")]);
+  return { from: notes.previous, to: notes.version, packages, notes, files };
 }
 
 async function requireCommit(repo: Repo, name: string): Promise<string> {
@@ -42,10 +46,4 @@ async function requireCommit(repo: Repo, name: string): Promise<string> {
 
 async function sizeOf(repo: Repo, checksum: string | undefined): Promise<number> {
   return checksum === undefined ? 0 : (await repo.readFile(checksum)).size;
-}
-
-/** Returns the packages listed in a commit. */
-async function packagesOf(repo: Repo, commit: string): Promise<PackageLock | undefined> {
-  const text = (await readTexts(repo, commit, "usr/share/keelson", (name) => name === PACKAGES)).get(PACKAGES);
-  return text === undefined ? undefined : parseLock(text, `${PACKAGES} of commit ${commit}`);
 }

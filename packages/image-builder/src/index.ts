@@ -7,12 +7,14 @@ export { HostToolsError, ImageBuildError, ImageDefinitionError, PackageLockError
 export { buildExtension } from "./extension.ts";
 export { findProgram, whyNotBuild } from "./host.ts";
 export { imageBusybox } from "./initramfs.ts";
-export { describeChange } from "./lock.ts";
 export { type ImageManifest, type ImagePaths, imagePaths, readManifest } from "./manifest.ts";
 export { inheritedAptOptions, resolveMirror } from "./mirror.ts";
-export { defaultCacheDir, type SourceOptions, sourceVersion, type VariantOptions } from "./prepare.ts";
+export { describeNotes } from "./notes.ts";
+export { defaultCacheDir, type SourceOptions, type VariantOptions } from "./prepare.ts";
 export { type Progress, silentProgress, stderrProgress } from "./progress.ts";
 export { type Offer, type PublishedRelease, type PublishOptions, publishImage } from "./publish.ts";
 export { nextVersion, Releases, type SetPublishOptions } from "./releases.ts";
 export { type RetiredImages, type RetireOptions, retireImages } from "./retire.ts";
+export { sourceVersion } from "./source.ts";
 export { type PinnedImage, pinImage } from "./store.ts";
+export { readStream, releasesOfOthers } from "./streams.ts";

@@ -1,6 +1,5 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { findProgram } from "./host.ts";
 import {
   checkChanges,
   compareLock,
@@ -79,18 +78,18 @@ describe("the lock file", () => {
   });
 });
 
-describe.skipIf(findProgram("dpkg") === undefined)("refuseOlder", () => {
+describe("refuseOlder", () => {
   const locked = lock({ a: p("1:2-3+deb13u2"), "linux-image-6.12.9-amd64": p("6.12.9-1") });
 
-  it("accepts newer and new packages", async () => {
+  it("accepts newer and new packages", () => {
     const got = lock({ a: p("1:2-3+deb13u10"), b: p("0"), "linux-image-6.12.10-amd64": p("6.12.10-1") });
-    await expect(refuseOlder(locked, got)).resolves.toBeUndefined();
+    expect(() => refuseOlder(locked, got)).not.toThrow();
   });
 
   it.each([
     [{ a: p("1:2-3") }, "a: locked 1:2-3+deb13u2, the mirror has 1:2-3."],
     [{ "linux-image-6.12.8-amd64": p("6.12.8-1") }, "locked 6.12.9-1, the mirror has 6.12.8-1."],
-  ])("rejects an older package: %j", async (packages, want) => {
-    await expect(refuseOlder(locked, lock(packages))).rejects.toThrow(want);
+  ])("rejects an older package: %j", (packages, want) => {
+    expect(() => refuseOlder(locked, lock(packages))).toThrow(want);
   });
 });

@@ -1,7 +1,7 @@
 import { readJsonObject } from "@keelson/types";
 import * as z from "zod";
+import { compareVersions } from "./debian-version.ts";
 import { PackageLockError } from "./errors.ts";
-import { runTool } from "./run-tool.ts";
 
 /** A package of a build. */
 export interface LockedPackage {
@@ -104,17 +104,27 @@ export function isKernel(name: string): boolean {
   return name.startsWith("linux-image-");
 }
 
+/** Returns the packages of a lock, the kernel without the version in its name. */
+export function byStableName(lock: PackageLock | undefined): Map<string, LockedPackage> {
+  return new Map(
+    Object.entries(lock?.packages ?? {}).map(([name, locked]) => [isKernel(name) ? "linux-image" : name, locked]),
+  );
+}
+
+/** Describes the packages that are older than the locked ones. */
+export function olderPackages(locked: PackageLock, got: PackageLock): string[] {
+  const before = byStableName(locked);
+  return [...byStableName(got)].flatMap(([name, { version: to }]) => {
+    const from = before.get(name)?.version;
+    return from !== undefined && compareVersions(to, from) < 0
+      ? describeChange({ kind: "changed", name, from, to })
+      : [];
+  });
+}
+
 /** @throws {PackageLockError} a package is older than the locked one, and so can lack its security fixes */
-export async function refuseOlder(locked: PackageLock, got: PackageLock): Promise<void> {
-  const kernel = Object.keys(locked.packages).find(isKernel) ?? "";
-  const older: string[] = [];
-  for (const [name, { version: to }] of Object.entries(got.packages)) {
-    const from = locked.packages[isKernel(name) ? kernel : name]?.version;
-    if (from === undefined || from === to) continue;
-    const script = 'if dpkg --compare-versions "$1" lt "$2"; then echo older; fi';
-    if ((await runTool(["sh", "-c", script, "sh", to, from])) === "") continue;
-    older.push(describeChange({ kind: "changed", name, from, to }));
-  }
+export function refuseOlder(locked: PackageLock, got: PackageLock): void {
+  const older = olderPackages(locked, got);
   if (older.length === 0) return;
   throw new PackageLockError(
     `the mirror has older packages than image/packages.lock.json: ${older.join("; ")}. ` +

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { ImageBuildError } from "./errors.ts";
 import { runTool } from "./run-tool.ts";
 
@@ -40,6 +41,8 @@ export interface MirrorOptions {
   readonly securityMirror?: string | undefined;
   /** Timestamp of a snapshot on both mirrors, such as 20260101T000000Z. */
   readonly snapshot?: string | undefined;
+  /** File with the OpenPGP keys that sign both archives. Default: Debian's. */
+  readonly keyring?: string | undefined;
 }
 
 /** Suites that get their fixes directly, and have no `-updates` and `-security`. */
@@ -51,7 +54,7 @@ export function debianSources(
   host: readonly AptSource[],
   { suite, components }: { readonly suite: string; readonly components: readonly string[] },
 ): string[] {
-  const { snapshot } = options;
+  const { snapshot, keyring } = options;
   const mirror = mirrorOf(options, host);
   // The host's security archive has no snapshots.
   const ofHost = snapshot === undefined ? chooseSecurityMirror(host) : undefined;
@@ -61,7 +64,10 @@ export function debianSources(
     archives.push([mirror, `${suite}-updates`], [checkUrl("--security-mirror", security), `${suite}-security`]);
   }
   // The indexes of updates expire after a week.
-  const type = snapshot === undefined ? "deb" : "deb [check-valid-until=no]";
+  const settings = [snapshot && "check-valid-until=no", keyring && `signed-by=${encodeURI(resolve(keyring))}`].filter(
+    Boolean,
+  );
+  const type = settings.length === 0 ? "deb" : `deb [${settings.join(" ")}]`;
   return archives.map(([url, name]) => `${type} ${atSnapshot(url, snapshot)} ${name} ${components.join(" ")}`);
 }
 

@@ -1,19 +1,21 @@
 import { hash } from "node:crypto";
-import { readFile, realpath } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { checkOptions } from "@keelson/boot";
 import { checkVersion } from "@keelson/update";
+import { type Accounts, withEarlier } from "./accounts.ts";
 import type { BaseLayer, PackageOptions } from "./base.ts";
 import { buildBase } from "./base.ts";
+import type { BuildInfo } from "./build-info.ts";
 import { hashTree, keyOf } from "./cache-key.ts";
 import type { NewAccounts } from "./create-accounts.ts";
 import { type ImageDefinition, readDefinition } from "./definition.ts";
 import { findExtensions } from "./extension.ts";
 import { readTrustedKeys, type TrustedKey } from "./keys.ts";
-import { buildNode, bundlePrograms, type Programs } from "./programs.ts";
+import type { ImageNode, Programs } from "./programs.ts";
 import { type Progress, silentProgress } from "./progress.ts";
-import { runTool } from "./run-tool.ts";
+import { openSource } from "./source.ts";
 
 /** Options that change the content of the image. */
 export interface VariantOptions {
@@ -33,10 +35,14 @@ export interface VariantOptions {
 
 /** Sources of a build. */
 export interface SourceOptions extends VariantOptions, PackageOptions {
-  /** Path of the repository, which has `image/`, `apps/`, `scripts/bundle.ts` and the workspace's Node. */
+  /** Path of the repository, which has `image/`, `apps/`, `scripts/bundle.ts` and the workspace's Node; or that of a source archive. */
   readonly repository: string;
   readonly cacheDir?: string | undefined;
   readonly suite?: string | undefined;
+  /** Default: the Node of the source. */
+  readonly node?: ImageNode | undefined;
+  /** Users and groups of an earlier version. Those that the source lacks keep their ids. */
+  readonly accounts?: Accounts | undefined;
   readonly progress?: Progress;
   readonly signal?: AbortSignal | undefined;
 }
@@ -46,7 +52,8 @@ export interface Parts {
   readonly cacheDir: string;
   readonly definition: ImageDefinition;
   readonly base: BaseLayer;
-  readonly node: { readonly path: string; readonly version: string };
+  readonly node: ImageNode;
+  readonly info: BuildInfo;
   readonly programs: Programs;
   readonly version: string;
   /** Maximum modification time of files, in seconds since 1970. */
@@ -68,15 +75,22 @@ export async function prepareParts(options: SourceOptions, inherited: readonly T
   if (options.version !== undefined) checkVersion(options.version, "--version");
   const trust = options.trust === undefined ? inherited : await readTrustedKeys(options.trust);
   const extensions = await findExtensions(options.extensions ?? []);
-  const repository = resolve(options.repository);
   const cacheDir = options.cacheDir ?? defaultCacheDir();
-  const read = await readDefinition(join(repository, "image"));
+  const source = await openSource(resolve(options.repository), cacheDir, progress);
+  const isReadOnly = source.id !== undefined;
+  const read = await readDefinition(join(source.directory, "image"));
   const definition = applyVariant(read, options);
-  const base = await buildBase(definition, read.settings.suite, { ...options, cacheDir, progress });
-  const node = await buildNode(repository, cacheDir, progress);
-  progress.step("bundle the programs");
-  const programs = await bundlePrograms(repository, cacheDir, progress);
-  const source = await describeSource(repository);
+  const base = await buildBase(definition, read.settings.suite, { ...options, cacheDir, progress, isReadOnly });
+  const node = options.node ?? (await source.node());
+  if (!isReadOnly) progress.step("bundle the programs");
+  const programs = await source.programs();
+  const info = {
+    node: node.version,
+    packages: definition.packages,
+    drop: definition.drop,
+    kernelArguments: options.kernelArguments,
+    source: source.id,
+  };
   const overlay = options.overlay === undefined ? undefined : resolve(options.overlay);
   const inputs = {
     base: keyOf(base.lock, definition.settings),
@@ -89,16 +103,16 @@ export async function prepareParts(options: SourceOptions, inherited: readonly T
       options.version ?? null,
       overlay === undefined ? null : await hashTree(overlay),
       await readFile(definition.initramfsInit, "utf8"),
-      definition.kernelArguments,
+      info,
       trust,
       await Promise.all(extensions.map(async (file) => [basename(file), hash("sha256", await readFile(file))])),
     ),
   };
   const { version = source.version, signal } = options;
-  const parts = { cacheDir, definition, base, node, programs, version, epoch: source.epoch };
+  const parts = { cacheDir, definition, base, node, info, programs, version, epoch: source.epoch };
   // Builds for tests and experiments assign no ids.
   const isExperiment = overlay !== undefined || definition.settings.suite !== read.settings.suite;
-  const newAccounts = isExperiment ? "ignore" : options.frozen === true ? "refuse" : "record";
+  const newAccounts = isExperiment || isReadOnly ? "ignore" : options.frozen === true ? "refuse" : "record";
   return { ...parts, overlay, trust, extensions, newAccounts, inputs, progress, signal };
 }
 
@@ -107,6 +121,7 @@ function applyVariant(read: ImageDefinition, options: SourceOptions): ImageDefin
   if (kernelArguments !== undefined) checkOptions(kernelArguments);
   return {
     ...read,
+    accounts: withEarlier(read.accounts, options.accounts),
     ...(suite === undefined ? {} : { settings: { ...read.settings, suite } }),
     ...(initramfsInit === undefined ? {} : { initramfsInit: resolve(initramfsInit) }),
     ...(kernelArguments === undefined ? {} : { kernelArguments: `${read.kernelArguments} ${kernelArguments}` }),
@@ -115,19 +130,4 @@ function applyVariant(read: ImageDefinition, options: SourceOptions): ImageDefin
 
 export function defaultCacheDir(): string {
   return join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "keelson/image");
-}
-
-/** Returns version and time of the source, from git if possible, so that equal commits give equal images. */
-async function describeSource(repository: string): Promise<{ epoch: number; version: string }> {
-  const { version } = JSON.parse(await readFile(join(repository, "package.json"), "utf8")) as { version: string };
-  // Git refuses root the clone of another user. The build runs programs of this clone in any case.
-  const trusted = ["-c", `safe.directory=${await realpath(repository)}`, "-C", repository];
-  const git = await runTool(["git", ...trusted, "log", "-1", "--format=%ct %h"]).catch(() => "0 unknown");
-  const [time = "0", commit = "unknown"] = git.trim().split(" ");
-  return { epoch: Number(time), version: `${version}+${commit}` };
-}
-
-/** Returns the default version of a build, such as `0.1.0+1a2b3c4`. */
-export async function sourceVersion(repository: string): Promise<string> {
-  return (await describeSource(resolve(repository))).version;
 }

@@ -2,6 +2,7 @@ import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFil
 import { join } from "node:path";
 import { ifMissing, ignoreMissing, pathExists, readOptional } from "@keelson/host/optional";
 import { keyOf } from "./cache-key.ts";
+import type { NameAndVersion } from "./control.ts";
 import { ImageBuildError } from "./errors.ts";
 import { trimIcuData } from "./icu-data.ts";
 import { moveDurably } from "./move-durably.ts";
@@ -23,17 +24,29 @@ export const IMAGE_APPS = [
   "updated",
 ] as const;
 
-/** Strips the workspace's Node of symbols and of languages, caches the result, and returns its path and version. */
-export async function buildNode(
-  repository: string,
-  cacheDir: string,
-  progress: Progress,
-): Promise<{ path: string; version: string }> {
-  const source = join(repository, "node_modules/node/bin/node");
+/** Node as it is in an image. */
+export interface ImageNode {
+  readonly path: string;
+  /** Such as v26.1.0. */
+  readonly version: string;
+}
+
+/** Strips the workspace's Node. */
+export function buildNode(repository: string, cacheDir: string, progress: Progress): Promise<ImageNode> {
+  return stripNode(join(repository, "node_modules/node/bin/node"), cacheDir, progress);
+}
+
+/** Returns a Node that is stripped already. */
+export async function nodeAt(path: string): Promise<ImageNode> {
+  return { path, version: (await runTool([path, "--version"])).trim() };
+}
+
+/** Strips Node of symbols and of languages, and caches the result. */
+export async function stripNode(source: string, cacheDir: string, progress: Progress): Promise<ImageNode> {
   const info = await stat(source).catch((cause: unknown) => {
     throw new ImageBuildError(`no Node for the image at ${source}: run pnpm install`, {}, { cause });
   });
-  const version = (await runTool([source, "--version"])).trim();
+  const { version } = await nodeAt(source);
   const path = join(cacheDir, `node-${keyOf(version, info.size, "strip", "english")}`);
   if (await pathExists(path)) return { path, version };
   progress.step(`strip Node ${version}`);
@@ -53,6 +66,8 @@ export interface ProgramBundle {
   readonly name: string;
   readonly file: string;
   readonly bytes: number;
+  /** The npm packages in it. */
+  readonly packages: readonly NameAndVersion[];
 }
 
 export interface Programs {
@@ -120,13 +135,16 @@ async function bundleApps(
   if (count === 0) throw new ImageBuildError(`no apps to bundle in ${join(repository, "apps")}`);
 }
 
-async function readBundles(directory: string): Promise<Programs> {
+export async function readBundles(directory: string): Promise<Programs> {
   const bundles: ProgramBundle[] = [];
   const folders: string[] = [];
   for (const app of (await readdir(directory)).toSorted()) {
     for (const name of (await readdir(join(directory, app))).toSorted()) {
       const file = join(directory, app, name);
-      if (name.endsWith(".mjs")) bundles.push({ name: name.slice(0, -4), file, bytes: (await stat(file)).size });
+      if (name.endsWith(".mjs")) {
+        const packages = JSON.parse((await readOptional(`${file}.packages.json`)) ?? "[]") as NameAndVersion[];
+        bundles.push({ name: name.slice(0, -4), file, bytes: (await stat(file)).size, packages });
+      }
       if (name === "prebuilds" || name === "chunks") folders.push(file);
     }
   }

@@ -1,9 +1,6 @@
-import { type KeyObject, sign } from "node:crypto";
-import { existsSync } from "node:fs";
-import { mkdir, readdir } from "node:fs/promises";
+import type { KeyObject } from "node:crypto";
+import { mkdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { replaceFile } from "@keelson/host/files";
-import { readOptional } from "@keelson/host/optional";
 import {
   generateDelta,
   initRepo,
@@ -22,26 +19,24 @@ import {
   checkNewVersion,
   checkVersion,
   DEFAULT_ARCHITECTURE,
-  emptyStream,
-  parseReleases,
   type Release,
   type ReleaseUpdate,
-  releasesFileName,
   type StreamReleases,
-  signatureFileName,
 } from "@keelson/update/release";
 import { accountsOf, changedIds } from "./accounts.ts";
 import { buildCommit } from "./build.ts";
 import { imageRef, openBuildRepo } from "./build-repo.ts";
-import { copyDebs, lockOf } from "./debs.ts";
-import { type Earlier, readEarlier } from "./earlier.ts";
+import { type Earlier, readEarlier, unlessDamaged } from "./earlier.ts";
 import { ImageBuildError } from "./errors.ts";
 import { checkExtensions, extensionsOf } from "./extension.ts";
+import { keepInputs, writeDocuments } from "./keep.ts";
 import { checkTrust, trustedKeysOf } from "./keys.ts";
+import { type Located, makeNotes, type ReleaseNotes } from "./notes.ts";
 import type { SourceOptions } from "./prepare.ts";
 import { defaultCacheDir } from "./prepare.ts";
 import { type Progress, silentProgress } from "./progress.ts";
 import { findCommit, versionOf } from "./read-commit.ts";
+import { changeStream, readStream, releasesOfOthers, signingKeys } from "./streams.ts";
 
 /** Default number of earlier releases that get a delta to the new one. */
 const DELTAS_DEFAULT = 3;
@@ -53,7 +48,7 @@ export interface PublishOptions extends SourceOptions {
   /** Directory that an update server serves. `repo/`, `releases/` and `debs/` are created in it. */
   readonly root: string;
   readonly version: string;
-  /** An ed25519 private key as text: 64 bytes in base64 (OSTree's format), or PEM. */
+  /** An ed25519 private key as text: 64 bytes in base64 (OSTree's format), or PEM. Former keys can follow it. */
   readonly privateKey: string;
   /** Default `stable`. */
   readonly stream?: string | undefined;
@@ -66,6 +61,10 @@ export interface PublishOptions extends SourceOptions {
   /** How the version is offered, or a change of that. Default: as before, and a new version to all machines at once. */
   readonly update?: Offer | ((before: Offer) => Offer) | undefined;
   readonly metadata?: Readonly<Record<string, string>> | undefined;
+  /** Expiry of the metadata, in seconds since 1970. Default: never. */
+  readonly expires?: number | undefined;
+  /** Default: the differences to the version before it in the stream. */
+  readonly notes?: ReleaseNotes | undefined;
 }
 
 /** Result of {@link publishImage}. */
@@ -91,7 +90,7 @@ export async function publishImage(options: PublishOptions): Promise<PublishedRe
   const { version, privateKey, stream = "stable", deltas = DELTAS_DEFAULT, signal } = options;
   const progress = options.progress ?? silentProgress;
   checkVersion(version, "--version");
-  const key = parsePrivateKey(privateKey);
+  const key = parsePrivateKey(signingKeys(privateKey)[0]);
   const root = resolve(options.root);
   const before = await readStream(root, stream);
   checkNewVersion(before, { version });
@@ -101,27 +100,38 @@ export async function publishImage(options: PublishOptions): Promise<PublishedRe
     options.commit === undefined ? (await buildCommit(options, earlier)).commit : await existingCommit(options);
   if (position < 0) await checkSuccessor(options, commit, earlier, key);
   // Checks the limits of the agents before anything is written.
-  encodeForAgents(announced(before, options, commit));
+  encodeForAgents(announced(before, options, commit, []));
   progress.step(`publish ${version} as commit ${commit.slice(0, 12)}`);
   await mkdir(join(root, "releases"), { recursive: true });
   await using repo = await initRepo(join(root, "repo"), { mode: "archive" });
   // An operator publishes a version again to change its rollout, or because machines report a damaged object.
   await takeCommit(repo, options, commit, position >= 0);
-  await keepPackages(repo, commit, options);
-  await signCommit(repo, commit, privateKey);
+  await keepInputs([repo, commit], options.cacheDir ?? defaultCacheDir(), root, progress);
+  await signCommit(repo, commit, signingKeys(privateKey)[0]);
   const older = position < 0 ? before.releases : before.releases.slice(0, position);
   const from = deltas > 0 ? older.filter((release) => release.commit !== commit).slice(-deltas) : [];
   const made = await makeDeltas(repo, from, commit, progress, signal);
-  if (position < 0 || position === before.releases.length - 1) {
-    await using transaction = await repo.transaction();
-    transaction.setRef(imageRef("keelson", stream), commit);
-    await transaction.commit();
-  }
+  const notes = options.notes ?? (await notesSince(older.at(-1), [repo, commit], root));
+  if (position < 0) await writeDocuments([repo, commit], version, notes, root);
+  if (position < 0 || position === before.releases.length - 1) await setHead(repo, stream, commit);
   await updateSummary(repo);
   // The metadata is read again, since another process may have published or retired versions meanwhile.
-  await announce(root, announced(await readStream(root, stream), options, commit), key);
+  await changeStream(root, stream, privateKey, (now) => announced(now, options, commit, notes.fixes));
   const trusts = (await trustedKeysOf(repo, commit)).map(({ name }) => name);
   return { version, commit, stream, deltas: made, trusts, publishMs: Math.round(performance.now() - startedMs) };
+}
+
+/** Points the OSTree ref of a stream at a commit, for upstream's `ostree`. */
+export async function setHead(repo: Repo, stream: string, commit: string): Promise<void> {
+  await using transaction = await repo.transaction();
+  transaction.setRef(imageRef("keelson", stream), commit);
+  await transaction.commit();
+}
+
+/** A damaged earlier version does not prevent a new one. */
+async function notesSince(previous: Release | undefined, built: Located, root: string): Promise<ReleaseNotes> {
+  const notes = previous && (await unlessDamaged(makeNotes([built[0], previous.commit], built, [join(root, "debs")])));
+  return notes ?? (await makeNotes(undefined, built, []));
 }
 
 /** Returns what a version takes over from the versions of its stream. The first one of a stream follows those of all other streams. */
@@ -137,28 +147,10 @@ async function findEarlier(root: string, own: StreamReleases, version: string): 
   return { ...earlier, notBefore, times: own.releases.length > 0 ? earlier.times : [] };
 }
 
-/** Returns the releases of all other streams, in the order of their publication. */
-export async function releasesOfOthers(root: string, stream: string): Promise<Release[]> {
-  const names = existsSync(join(root, "releases")) ? await readdir(join(root, "releases")) : [];
-  const streams = names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
-  const all = await Promise.all(streams.filter((name) => name !== stream).map((name) => readStream(root, name)));
-  return all.flatMap(({ releases }) => releases).toSorted((a, b) => a.timestamp - b.timestamp);
-}
-
-/** Keeps the Debian packages of a commit in `debs`, so that the version can be built again when Debian has removed them. */
-async function keepPackages(repo: Repo, commit: string, { cacheDir, root, progress }: PublishOptions): Promise<void> {
-  const lock = await lockOf(repo, commit);
-  if (lock === undefined) return;
-  const from = join(cacheDir ?? defaultCacheDir(), "debs");
-  const missing = await copyDebs(lock, from, join(root, "debs"));
-  if (missing.length > 0)
-    progress?.warn(`${missing.length} Debian packages of this version are not in ${from}, and are not kept`);
-}
-
 /** Writes deltas from earlier releases. Leaves out damaged ones, so that they do not prevent a new version. */
-async function makeDeltas(
+export async function makeDeltas(
   repo: Repo,
-  earlier: readonly Release[],
+  earlier: readonly Pick<Release, "version" | "commit">[],
   commit: string,
   progress: Progress,
   signal: AbortSignal | undefined,
@@ -178,22 +170,20 @@ async function makeDeltas(
 }
 
 /** Returns the stream with the new release. @throws FormatError */
-function announced(before: StreamReleases, options: PublishOptions, commit: string): StreamReleases {
-  const { version, metadata, update } = options;
+function announced(
+  before: StreamReleases,
+  options: PublishOptions,
+  commit: string,
+  fixes: readonly string[],
+): StreamReleases {
+  const { version, metadata, update, expires } = options;
   const timestamp = before.releases.find((release) => release.commit === commit)?.timestamp ?? nowSeconds();
-  const release = { version, commit, timestamp, architecture: DEFAULT_ARCHITECTURE };
+  const release = { version, commit, timestamp, architecture: DEFAULT_ARCHITECTURE, metadata, fixes };
   const offered = before.updates.find((known) => known.version === version) ?? { rollout: {} };
   const offer = typeof update === "function" ? update(offered) : (update ?? offered);
-  return addRelease(before, metadata === undefined ? release : { ...release, metadata }, { ...offer, version });
-}
-
-/** Writes a stream's release metadata and its signature. @throws FormatError when it exceeds the limits of agents */
-export async function announce(root: string, stream: StreamReleases, key: KeyObject): Promise<void> {
-  const text = encodeForAgents(stream);
-  const signature = sign(null, Buffer.from(text), key).toString("base64");
-  // The signature is written first. A client that reads old metadata with the new signature retries.
-  await replaceFile(join(root, "releases", signatureFileName(stream.stream)), `${signature}\n`);
-  await replaceFile(join(root, "releases", releasesFileName(stream.stream)), text);
+  const closed = new Set(fixes);
+  const pending = before.pending?.filter((id) => !closed.has(id));
+  return addRelease({ ...before, expires, pending }, release, { ...offer, version });
 }
 
 /** Finds the commit in the build repository, and checks that machines will accept it as this version. */
@@ -254,13 +244,6 @@ async function takeCommit(repo: Repo, options: PublishOptions, commit: string, r
     repair,
     signal: options.signal,
   });
-}
-
-/** Reads a stream's release metadata from the server's directory. A missing file is an empty stream. @throws FormatError */
-export async function readStream(root: string, stream: string): Promise<StreamReleases> {
-  const path = join(root, "releases", releasesFileName(stream));
-  const text = await readOptional(path);
-  return text === undefined ? emptyStream(stream) : parseReleases(text);
 }
 
 function nowSeconds(): number {

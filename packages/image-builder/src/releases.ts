@@ -8,8 +8,10 @@ import { buildCommit } from "./build.ts";
 import { openBuildRepo } from "./build-repo.ts";
 import { ImageBuildError } from "./errors.ts";
 import { readManifest } from "./manifest.ts";
-import { type SourceOptions, sourceVersion } from "./prepare.ts";
-import { type PublishedRelease, type PublishOptions, publishImage, readStream } from "./publish.ts";
+import type { SourceOptions } from "./prepare.ts";
+import { type PublishedRelease, type PublishOptions, publishImage } from "./publish.ts";
+import { sourceVersion } from "./source.ts";
+import { readStream } from "./streams.ts";
 
 const STREAM = "stable";
 /** Default number of deltas: most machines update from the previous version. */

@@ -1,13 +1,13 @@
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { openRepo, parsePrivateKey, prune, type Repo } from "@keelson/ostree";
+import { openRepo, prune, type Repo } from "@keelson/ostree";
 import type { Release } from "@keelson/update/release";
 import { retireReleases } from "@keelson/update/retire";
 import { lockOf, pruneDebs } from "./debs.ts";
 import { unlessDamaged } from "./earlier.ts";
 import { ImageBuildError } from "./errors.ts";
 import type { PackageLock } from "./lock.ts";
-import { announce, readStream, releasesOfOthers } from "./publish.ts";
+import { changeStream, readStream, releasesOfOthers, signingKeys } from "./streams.ts";
 
 /** Minimum age of commits to remove. A commit that is being published is not in a release file yet, and deltas can take hours. */
 const UNANNOUNCED_MS = 24 * 60 * 60 * 1_000;
@@ -43,13 +43,15 @@ export interface RetiredImages {
 export async function retireImages(options: RetireOptions): Promise<RetiredImages> {
   const { stream, keep, isDryRun = false } = options;
   const root = resolve(options.root);
-  const key = parsePrivateKey(options.privateKey);
+  signingKeys(options.privateKey);
   const before = await readStream(root, stream);
   if (before.releases.length === 0) throw new ImageBuildError(`${root} has no stream ${stream}`, { root, stream });
-  const { stream: after, retired } = retireReleases(before, keep, Math.floor(Date.now() / 1_000));
+  const nowS = Math.floor(Date.now() / 1_000);
+  const { stream: after, retired } = retireReleases(before, keep, nowS);
   // All streams are read first, so that an invalid file of another stream does not lead to the removal of its commits.
   const others = await releasesOfOthers(root, stream);
-  if (!isDryRun && retired.length > 0) await announce(root, after, key);
+  if (!isDryRun && retired.length > 0)
+    await changeStream(root, stream, options.privateKey, (now) => retireReleases(now, keep, nowS).stream);
   const releases = [...after.releases, ...others];
   const bytesFreed = await removeCommits(root, releases, isDryRun);
   return { stream, retired: retired.map(({ version }) => version), left: after.releases.length, bytesFreed };

@@ -15,6 +15,7 @@ import {
 } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
 import { ignoreMissing } from "@keelson/host/optional";
+import { BUILD_INFO_FILE, FACTS_DIRECTORY } from "./build-info.ts";
 import { createAccounts } from "./create-accounts.ts";
 import { entriesBelow } from "./entries.ts";
 import { ImageBuildError } from "./errors.ts";
@@ -23,6 +24,7 @@ import { KEYS_DIRECTORY, type TrustedKey } from "./keys.ts";
 import type { Parts } from "./prepare.ts";
 import type { Programs } from "./programs.ts";
 import { runTool } from "./run-tool.ts";
+import { formatSbom, nodeComponents, npmComponents, SBOM_FILE } from "./sbom.ts";
 
 /**
  * Puts the root file system together from hard links to the base and the files of this repository. Existing files are replaced, never modified, since
@@ -40,7 +42,7 @@ export async function makeRootfs(parts: Parts, target: string): Promise<void> {
   await installNode(target, parts.node.path);
   await installPrograms(target, parts.programs);
   await writeReplacing(join(target, "usr/lib/os-release"), osRelease(d.settings.name, parts.version, parts.epoch));
-  await writeReplacing(join(target, "usr/share/keelson/packages.json"), `${JSON.stringify(base.lock, null, 2)}\n`);
+  await writeFacts(join(target, FACTS_DIRECTORY), parts);
   await installExtensions(target, parts.extensions);
   await maskUnits(target, d.masks);
   // Enables units at build time instead of at boot.
@@ -62,6 +64,16 @@ export async function makeRootfs(parts: Parts, target: string): Promise<void> {
   await installKeys(target, parts.trust);
   if (parts.overlay !== undefined) await overlayTree(parts.overlay, target);
   await createAccounts(target, d, parts.newAccounts, (text) => progress.detail(text));
+}
+
+async function writeFacts(
+  directory: string,
+  { base, info, node, programs, definition, version }: Parts,
+): Promise<void> {
+  await writeReplacing(join(directory, "packages.json"), `${JSON.stringify(base.lock, null, 2)}\n`);
+  await writeReplacing(join(directory, BUILD_INFO_FILE), `${JSON.stringify(info, null, 2)}\n`);
+  const components = [...base.components, ...nodeComponents(node.version), ...npmComponents(programs.bundles)];
+  await writeReplacing(join(directory, SBOM_FILE), formatSbom({ name: definition.settings.name, version }, components));
 }
 
 async function installExtensions(rootfs: string, files: readonly string[]): Promise<void> {

@@ -4,7 +4,8 @@ import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { commitImage } from "../src/build-repo.ts";
 import { diffImages } from "../src/diff.ts";
-import { type PublishOptions, publishImage, readStream } from "../src/publish.ts";
+import { type PublishOptions, publishImage } from "../src/publish.ts";
+import { readStream } from "../src/streams.ts";
 
 const { privateKey } = generateKeys();
 

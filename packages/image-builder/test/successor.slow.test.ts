@@ -7,7 +7,8 @@ import { commitImage } from "../src/build-repo.ts";
 import { lockOf } from "../src/debs.ts";
 import { defaultCacheDir, whyNotBuild } from "../src/index.ts";
 import { trustedKeysOf } from "../src/keys.ts";
-import { publishImage, readStream } from "../src/publish.ts";
+import { publishImage } from "../src/publish.ts";
+import { readStream } from "../src/streams.ts";
 
 const { privateKey, publicKey } = generateKeys();
 

@@ -1,10 +1,12 @@
+import { join } from "node:path";
 import { formatBytes } from "@keelson/cli";
 import {
   buildRepoPath,
   defaultCacheDir,
-  describeChange,
+  describeNotes,
   diffImages,
   type ImageDifference,
+  releasesOfOthers,
 } from "@keelson/image-builder";
 import { openRepo } from "@keelson/ostree";
 import { Command } from "commander";
@@ -15,20 +17,23 @@ const FILES_SHOWN = 40;
 
 export function diffCommand(io: Io): Command {
   return new Command("diff")
-    .summary("compare two versions: packages, files, sizes")
-    .argument("<a>", "a commit or a branch")
-    .argument("<b>", "another commit or branch")
-    .option("--repo <dir>", "an OSTree repository (default: that of osctl build)")
+    .summary("compare two versions: packages, CVE ids, files, sizes")
+    .argument("<a>", "a published version, a commit or a branch")
+    .argument("<b>", "another one")
+    .option("--repo <dir>", "directory of an update server, or an OSTree repository (default: that of osctl build)")
     .option("--json", "print it as JSON, with all files")
     .action(async (a: string, b: string, flags: { repo?: string; json?: boolean }) => {
-      await using repo = await openRepo(flags.repo ?? buildRepoPath(defaultCacheDir()));
-      const difference = await diffImages(repo, a, b);
+      const { repo: directory = buildRepoPath(defaultCacheDir()) } = flags;
+      const releases = await releasesOfOthers(directory, "");
+      await using repo = await openRepo(releases.length > 0 ? join(directory, "repo") : directory);
+      const commitOf = (name: string) => releases.find(({ version }) => version === name)?.commit ?? name;
+      const difference = await diffImages(repo, commitOf(a), commitOf(b));
       io.out(flags.json === true ? `${JSON.stringify(difference, null, 2)}\n` : describeDifference(difference));
     });
 }
 
 /** Describes the difference of two images as text. */
-export function describeDifference({ from, to, packages, files }: ImageDifference): string {
+export function describeDifference({ from, to, notes, files }: ImageDifference): string {
   const grown = files.reduce((sum, file) => sum + file.toBytes - file.fromBytes, 0);
   const of = (change: string) => files.filter((file) => file.change === change).length;
   const largest = files.toSorted((x, y) => sizeOf(y) - sizeOf(x) || (x.path < y.path ? -1 : 1)).slice(0, FILES_SHOWN);
@@ -36,7 +41,7 @@ export function describeDifference({ from, to, packages, files }: ImageDifferenc
   return [
     `${from ?? "?"} -> ${to ?? "?"}: ${of("added")} files added, ${of("removed")} removed, ${of("modified")} modified, ` +
       `${grown < 0 ? "-" : "+"}${formatBytes(Math.abs(grown))}`,
-    ...packages.map((change) => `package ${describeChange(change)}`),
+    ...describeNotes(notes),
     ...largest.map((file) => `${SIGNS[file.change]} ${formatBytes(sizeOf(file)).padStart(12)}  ${file.path}`),
     ...(rest > 0 ? [`and ${rest} smaller ones (--json has them all)`] : []),
     "",

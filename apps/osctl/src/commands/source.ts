@@ -7,6 +7,7 @@ import { stderrProgress } from "../progress.ts";
 export interface SourceFlags {
   mirror?: string;
   securityMirror?: string;
+  keyring?: string;
   debs?: string;
   suite?: string;
   snapshot?: string;
@@ -22,10 +23,17 @@ export interface SourceFlags {
   verbose?: boolean;
 }
 
+export function mirrorOptions(): Option[] {
+  return [
+    new Option("--mirror <url>", "Debian mirror (default: that of this host's apt)"),
+    new Option("--security-mirror <url>", "Debian's security archive, or none (default: that of this host's apt)"),
+    new Option("--keyring <file>", "OpenPGP keys of mirrors that sign their own indexes (default: Debian's)"),
+  ];
+}
+
 export function addSourceOptions(command: Command): Command {
+  for (const option of mirrorOptions()) command.addOption(option);
   return command
-    .option("--mirror <url>", "Debian mirror (default: that of this host's apt)")
-    .option("--security-mirror <url>", "Debian's security archive, or none (default: that of this host's apt)")
     .option("--suite <name>", "Debian suite (default: image/image.json)")
     .option("--snapshot <time>", "snapshot directory of both mirrors, such as 20260101T000000Z")
     .option("--cache <dir>", "directory of cached layers and commits (default: ~/.cache/keelson/image)")
@@ -45,6 +53,7 @@ export function sourceOptions(flags: SourceFlags, io: Io): SourceOptions {
     repository: io.repository,
     mirror: flags.mirror,
     securityMirror: flags.securityMirror,
+    keyring: flags.keyring,
     debs: flags.debs,
     suite: flags.suite,
     snapshot: flags.snapshot,

@@ -1,0 +1,18 @@
+// For @keelson/release.
+export { type BuildInfo, buildInfoOf } from "./build-info.ts";
+export { keyOf } from "./cache-key.ts";
+export { parseControls } from "./control.ts";
+export { KEYRING } from "./debian.ts";
+export { compareVersions } from "./debian-version.ts";
+export { type ImageDefinition, readDefinition } from "./definition.ts";
+export { readEarlier } from "./earlier.ts";
+export { trustedKeysOf } from "./keys.ts";
+export { byStableName, isKernel, olderPackages, type PackageLock } from "./lock.ts";
+export { debianSources, hostSources, type MirrorOptions } from "./mirror.ts";
+export { type Located, makeNotes, type ReleaseNotes } from "./notes.ts";
+export { type ImageNode, removeTree, stripNode } from "./programs.ts";
+export { makeDeltas, setHead } from "./publish.ts";
+export { makeDiskOf, readRecipe } from "./recipe.ts";
+export { runTool } from "./run-tool.ts";
+export { isSourceArchive, keptSource, openSource, packSource, SOURCE_ARCHIVE } from "./source.ts";
+export { changeStream, signingKeys } from "./streams.ts";
