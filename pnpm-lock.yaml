@@ -556,6 +556,9 @@ importers:
       '@keelson/ostree':
         specifier: workspace:*
         version: link:../../packages/ostree
+      '@keelson/release':
+        specifier: workspace:*
+        version: link:../../packages/release
       '@keelson/services':
         specifier: workspace:*
         version: link:../../packages/services
@@ -740,6 +743,9 @@ importers:
       '@keelson/ostree':
         specifier: workspace:*
         version: link:../packages/ostree
+      '@keelson/release':
+        specifier: workspace:*
+        version: link:../packages/release
       '@keelson/services':
         specifier: workspace:*
         version: link:../packages/services
@@ -1768,6 +1774,46 @@ importers:
       '@keelson/types':
         specifier: workspace:*
         version: link:../types
+    devDependencies:
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/release:
+    dependencies:
+      '@keelson/admin-client':
+        specifier: workspace:*
+        version: link:../admin-client
+      '@keelson/cluster':
+        specifier: workspace:*
+        version: link:../cluster
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/image-builder':
+        specifier: workspace:*
+        version: link:../image-builder
+      '@keelson/log':
+        specifier: workspace:*
+        version: link:../log
+      '@keelson/ostree':
+        specifier: workspace:*
+        version: link:../ostree
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+      '@keelson/update':
+        specifier: workspace:*
+        version: link:../update
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
     devDependencies:
       '@keelson/testkit':
         specifier: workspace:*

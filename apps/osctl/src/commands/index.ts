@@ -7,6 +7,7 @@ import { buildCommand, manifestCommand } from "./build.ts";
 import { diffCommand } from "./diff.ts";
 import { extensionCommand } from "./extension.ts";
 import { publishCommand } from "./publish.ts";
+import { loadReleaseSettings, releaseCommand } from "./release.ts";
 import { retireCommand } from "./retire.ts";
 import { runCommand } from "./run.ts";
 
@@ -14,8 +15,12 @@ import { runCommand } from "./run.ts";
 export function addImageCommands(program: Command, io: Io): void {
   for (const command of [buildCommand, runCommand, manifestCommand, extensionCommand])
     program.addCommand(command(io).helpGroup("Image commands:"));
-  for (const command of [keyCommand, publishCommand, retireCommand, diffCommand])
+  for (const command of [keyCommand, publishCommand, releaseCommand, retireCommand, diffCommand])
     program.addCommand(command(io).helpGroup("Update commands:"));
+  // Before commander reads the variables of the command.
+  program.hook("preSubcommand", async (_, chosen) => {
+    if (chosen.name() === "release") await loadReleaseSettings(process.env);
+  });
 }
 
 function keyCommand(io: Io): Command {

@@ -44,7 +44,7 @@ function describe({ stream, retired, left, bytesFreed }: RetiredImages, isDryRun
   return `${verb} ${retired.length} versions of ${stream}${range}; ${left} left, ${formatBytes(bytesFreed)} freed\n`;
 }
 
-function count(text: string): number {
+export function count(text: string): number {
   const value = Number(text);
   if (Number.isInteger(value) && value >= 1 && value <= 4_096) return value;
   throw new InvalidArgumentError("a whole number from 1 to 4096 is needed.");

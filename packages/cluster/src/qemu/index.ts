@@ -12,6 +12,7 @@ export { type DirectBoot, decideDirectBoot } from "./direct.ts";
 export { type Unflushed } from "./disk/write-cache.ts";
 export { type FollowOptions, followUpdates } from "./follow.ts";
 export { whyNotServices } from "./host-network.ts";
+export { ISOLATED_SERVER_URL, prepareIsolatedVm } from "./isolated.ts";
 export { probeAcceleration } from "./kvm.ts";
 export { QemuMachine, type VmEvent } from "./machine.ts";
 export type { FirmwareKind } from "./power.ts";

@@ -301,7 +301,7 @@ function defaultCpus(acceleration: Acceleration, machines: number): number {
 }
 
 /** Returns a wrapper (setpriv from util-linux) that makes the kernel kill QEMU when the harness exits. */
-function dieWithParent(): string[] {
+export function dieWithParent(): string[] {
   try {
     accessSync("/usr/bin/setpriv", constants.X_OK);
     return ["/usr/bin/setpriv", "--pdeathsig", "KILL"];

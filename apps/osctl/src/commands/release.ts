@@ -1,0 +1,182 @@
+import { readFile } from "node:fs/promises";
+import { dirname } from "node:path";
+import { parseEnv } from "node:util";
+import { decodeText, EXIT, FlagError, parseSwitch, variableOfSetting } from "@keelson/cli";
+import { run } from "@keelson/host/command";
+import { ignoreMissing, pathExists } from "@keelson/host/optional";
+import { defaultCacheDir } from "@keelson/image-builder";
+import {
+  askMachines,
+  promoteVersion,
+  ReleaseDirectory,
+  ReleaseError,
+  type ReleaseOptions,
+  rebuildVersion,
+  releaseStatus,
+  runRelease,
+  stopsOf,
+  withdrawVersion,
+} from "@keelson/release";
+import { Command, InvalidArgumentError, Option } from "commander";
+import { command, durationMs, type MachineFlags, outputOption, printJson } from "../admin/common.ts";
+import type { Io } from "../io.ts";
+import { stderrProgress } from "../progress.ts";
+import { printable } from "../terminal.ts";
+import { hasProfile } from "./place.ts";
+import { printReleaseStatus } from "./release-text.ts";
+import { count } from "./retire.ts";
+import { mirrorOptions } from "./source.ts";
+
+/** Variables for the timer and for a person alike. */
+const SETTINGS_FILE = "/etc/keelson/release.env";
+const CREDENTIAL = "/etc/credstore.encrypted/keelson-release.key";
+const FIRMWARES = ["bios", "uefi"] as const;
+
+interface ReleaseFlags extends Pick<ReleaseOptions, "mirror" | "securityMirror" | "keyring" | "npmRegistry" | "keep"> {
+  readonly repo: string;
+  readonly key?: string;
+  readonly cache?: string;
+  readonly soak: string;
+  readonly rollout: string;
+  readonly firmware: ReleaseOptions["firmwares"];
+  readonly withoutCanaries?: boolean;
+  readonly force?: boolean;
+  readonly dryRun?: boolean;
+  readonly verbose?: boolean;
+}
+
+const DESCRIPTION = `Withdraws versions that have failed on a machine, and promotes those that the canaries have run long enough.
+Then it looks for fixes of Debian and Node, builds a version with them, tests it in VMs, and publishes it to the stream testing.
+keelson-release.timer runs it every hour. Variables are also read from ${SETTINGS_FILE}.
+The exit code is 1 if a step has stopped.`;
+
+export function releaseCommand(io: Io): Command {
+  const release = new Command("release")
+    .summary("make, test and promote versions with the newest fixes")
+    .description(DESCRIPTION);
+  for (const option of settings()) release.addOption(option.env(variableOfSetting("KEELSON_RELEASE_", option.name())));
+  release
+    .option("--force", "make a version without news, or from inputs that have failed today")
+    .option("--dry-run", "only print what is due")
+    .option("--verbose", "print details")
+    .action((flags: ReleaseFlags) => runAll(io, flags));
+
+  const flags = () => release.opts<ReleaseFlags>();
+  const change = async (what: (directory: ReleaseDirectory) => Promise<void>) => {
+    if (flags().dryRun) throw new FlagError("--dry-run is for osctl release without a command");
+    using directory = await ReleaseDirectory.open(flags().repo, await readKey(flags()));
+    await what(directory);
+    printReleaseStatus(io, await releaseStatus(directory.root));
+  };
+  const commands = [
+    command("status", "show the newest versions, and why a step has stopped")
+      .addOption(outputOption())
+      .action(async ({ output }: MachineFlags) => {
+        const status = await releaseStatus(flags().repo);
+        (output === "json" ? printJson : printReleaseStatus)(io, status);
+        if (stopsOf(status).length > 0) process.exitCode = EXIT.failed;
+      }),
+    command("promote <version>", "offer a version of testing in stable, without waiting for the canaries").action(
+      (version: string) => change((directory) => promoteVersion(directory, version, commonOptions(io, flags()))),
+    ),
+    command("withdraw <version> [reason]", "stop offering a version in both streams").action(
+      (version: string, reason: string | undefined) =>
+        change((directory) => withdrawVersion(directory, version, reason || "by an operator")),
+    ),
+    command("rebuild <version>", "build a version again from its kept packages, and compare the commits").action(
+      async (version: string) =>
+        io.out(
+          `the build gives ${version} again: commit ${await rebuildVersion(flags().repo, version, commonOptions(io, flags()))}\n`,
+        ),
+    ),
+  ];
+  for (const each of commands) release.addCommand(each.configureHelp({ showGlobalOptions: true }));
+  return release;
+}
+
+/** Sets the variables of the settings file that the environment lacks. Empty ones, and a switch that is off, count as unset. */
+export async function loadReleaseSettings(env: NodeJS.ProcessEnv, path = SETTINGS_FILE): Promise<void> {
+  const bytes = await readFile(path).catch(ignoreMissing);
+  const known = settings().map((option) => variableOfSetting("KEELSON_RELEASE_", option.name()));
+  for (const [name, value] of Object.entries(parseEnv(bytes === undefined ? "" : decodeText(bytes, path)))) {
+    if (name.startsWith("KEELSON_RELEASE_") && !known.includes(name))
+      throw new FlagError(`${path}: ${name} is no setting; see osctl release --help`);
+    if (value) env[name] ??= value;
+  }
+  // commander takes any value for true.
+  if (parseSwitch(env["KEELSON_RELEASE_WITHOUT_CANARIES"] ?? "") !== true)
+    delete env["KEELSON_RELEASE_WITHOUT_CANARIES"];
+}
+
+function settings(): Option[] {
+  return [
+    new Option("--repo <dir>", "what the update server serves").default("/srv/updates"),
+    new Option("--key <file>", `private key to sign with (default: the systemd credential ${CREDENTIAL})`),
+    new Option("--soak <duration>", "time for which all canaries must be healthy on a version").default("24h"),
+    new Option("--rollout <duration>", "time over which the machines of stable get a version").default("6h"),
+    new Option("--without-canaries", "while there is no canary, promote by time alone"),
+    new Option("--firmware <kinds>", "firmware of the VMs that test a version")
+      .argParser(firmwares)
+      .default(FIRMWARES, FIRMWARES.join()),
+    new Option("--keep <n>", "number of versions that each stream keeps").argParser(count).default(100),
+    ...mirrorOptions(),
+    new Option(
+      "--npm-registry <url>",
+      "registry with new versions of Node, or none (default: that of this host's npm)",
+    ),
+    new Option("--cache <dir>", "directory for builds and VMs (default: ~/.cache/keelson)"),
+  ];
+}
+
+async function runAll(io: Io, flags: ReleaseFlags): Promise<void> {
+  const { withoutCanaries = false, force: isForced = false, dryRun: isDryRun = false } = flags;
+  const options = {
+    ...flags,
+    ...commonOptions(io, flags),
+    repository: io.repository,
+    firmwares: flags.firmware,
+    soakS: durationMs(flags.soak) / 1_000,
+    withoutCanaries,
+    isForced,
+    isDryRun,
+    machines: async () => {
+      if (hasProfile()) return await askMachines(process.env, io.signal);
+      if (withoutCanaries) return [];
+      throw new ReleaseError("no cluster can be asked for its canaries: run osctl login, or use --without-canaries");
+    },
+  };
+  using directory = await ReleaseDirectory.open(flags.repo, await readKey(flags), isDryRun);
+  await runRelease(directory, options);
+  for (const [step, reason] of stopsOf(directory.state)) {
+    io.err(`osctl: stopped at ${step}: ${printable(reason)}\n`);
+    process.exitCode = EXIT.failed;
+  }
+}
+
+function commonOptions(io: Io, { cache = dirname(defaultCacheDir()), rollout, verbose = false }: ReleaseFlags) {
+  return {
+    cacheDir: cache,
+    rolloutS: durationMs(rollout) / 1_000,
+    progress: stderrProgress({ verbose, write: (text) => io.err(text) }),
+    signal: io.signal,
+  };
+}
+
+async function readKey({ key }: ReleaseFlags): Promise<string> {
+  if (key !== undefined) return await readFile(key, "utf8");
+  if (!(await pathExists(CREDENTIAL)))
+    throw new ReleaseError(`there is no key: use --key, or systemd-creds encrypt release.key ${CREDENTIAL}`);
+  return (await run(["systemd-creds", "decrypt", CREDENTIAL, "-"])).stdout;
+}
+
+function firmwares(text: string): ReleaseOptions["firmwares"] {
+  const names = new Set(
+    text
+      .toLowerCase()
+      .trim()
+      .split(/[\s,]+/),
+  );
+  const chosen = FIRMWARES.filter((name) => names.has(name));
+  if (chosen.length === names.size) return chosen;
+  throw new InvalidArgumentError("bios, uefi or both are needed.");
+}

@@ -1,0 +1,95 @@
+import { assert } from "@keelson/types";
+import { addRelease, encodeReleases, type Release, type Rollout, type StreamReleases } from "@keelson/update/release";
+import type { State } from "./state.ts";
+
+export const DAY_S = 86_400;
+const VALIDITY_S = 7 * DAY_S;
+
+/** Canaries follow `testing`, which gets each version first. */
+export interface Streams {
+  readonly testing: StreamReleases;
+  readonly stable: StreamReleases;
+}
+
+/** Returns the releases that machines can install, oldest first. */
+export function offered({ releases, updates }: StreamReleases): Release[] {
+  const versions = new Set(updates.filter(({ rollout, barrier }) => rollout ?? barrier).map(({ version }) => version));
+  return releases.filter(({ version }) => versions.has(version));
+}
+
+/** Returns the newest release that is offered. Without one, machines run the first. */
+export function newestOf(stream: StreamReleases): Release {
+  const release = offered(stream).at(-1) ?? stream.releases[0];
+  assert(release !== undefined, `the stream ${stream.stream} is empty`);
+  return release;
+}
+
+/** Returns the releases of `testing` after the newest one of `stable`. */
+export function unpromoted({ testing, stable }: Streams): Release[] {
+  const newest = stable.releases.at(-1)?.version;
+  return testing.releases.slice(testing.releases.findIndex(({ version }) => version === newest) + 1);
+}
+
+/** Returns a stream with what follows from the state and from the other stream. If nothing does, that is the same object. */
+export function reconcile(
+  name: keyof Streams,
+  streams: Streams,
+  { withdrawn, pending, lookedAt }: State,
+): StreamReleases {
+  const before = streams[name];
+  const stream = name === "testing" ? withStable(streams) : before;
+  const waiting = name === "stable" ? unpromoted(streams).flatMap(({ fixes = [] }) => fixes) : [];
+  // Only while the archives can be read, so that machines report a stale mirror, too.
+  const isDue = lookedAt !== undefined && (stream.expires ?? 0) <= lookedAt + VALIDITY_S - DAY_S;
+  const after = {
+    ...stream,
+    expires: isDue ? lookedAt + VALIDITY_S : stream.expires,
+    pending: [...new Set([...waiting, ...pending])].toSorted(),
+    // Without its barrier, machines would skip a step that later versions need.
+    updates: stream.updates.map((update) =>
+      Object.hasOwn(withdrawn, update.version) ? { ...update, rollout: undefined } : update,
+    ),
+  };
+  return encodeReleases(after) === encodeReleases(before) ? before : after;
+}
+
+/** Adds the versions that were published to `stable` by hand, so that any machine can become a canary. */
+function withStable({ testing, stable }: Streams): StreamReleases {
+  if (testing.releases.length === 0) return { ...stable, stream: testing.stream };
+  const known = new Set([...testing.releases, ...(testing.retired ?? [])].map(({ version }) => version));
+  const isNew = ({ version }: { readonly version: string }) => !known.has(version);
+  const releases = [...testing.releases];
+  for (const release of stable.releases.filter(isNew))
+    releases.splice(releases.findLastIndex(({ timestamp }) => timestamp <= release.timestamp) + 1, 0, release);
+  return { ...testing, releases, updates: [...testing.updates, ...stable.updates.filter(isNew)] };
+}
+
+/** Returns `stable` with a release of `testing`. It gets the fixes of those that it skips; barriers are not skipped. */
+export function promoted(streams: Streams, version: string, rollout: Rollout): StreamReleases {
+  let { stable } = streams;
+  const fixes = new Set<string>();
+  const waiting = unpromoted(streams);
+  for (const release of waiting.slice(0, waiting.findIndex((each) => each.version === version) + 1)) {
+    for (const id of release.fixes ?? []) fixes.add(id);
+    const update = streams.testing.updates.find((each) => each.version === release.version);
+    if (release.version !== version && update?.barrier === undefined) continue;
+    stable = addRelease(
+      stable,
+      { ...release, fixes: [...fixes].toSorted() },
+      { ...update, version: release.version, rollout },
+    );
+    fixes.clear();
+  }
+  const later = new Set(unpromoted({ ...streams, stable }).flatMap((each) => each.fixes ?? []));
+  const closed = new Set(waiting.flatMap((each) => each.fixes ?? [])).difference(later);
+  return { ...stable, pending: stable.pending?.filter((id) => !closed.has(id)) };
+}
+
+/** Returns `BASE+DAY.N`, with the base of the newest version and the first number that is free. */
+export function nextVersion({ releases, retired = [] }: StreamReleases, day: string): string {
+  const [base] = (releases.at(-1)?.version ?? "").split("+");
+  const taken = new Set([...releases, ...retired].map(({ version }) => version));
+  let number = 1;
+  while (taken.has(`${base}+${day}.${number}`)) number++;
+  return `${base}+${day}.${number}`;
+}

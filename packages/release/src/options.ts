@@ -1,0 +1,26 @@
+import type { Progress } from "@keelson/image-builder";
+import type { MirrorOptions } from "@keelson/image-builder/internal";
+import type { Policy, Report } from "./core/promotion.ts";
+
+/** Settings of a run. */
+export interface ReleaseOptions extends MirrorOptions, Policy {
+  /** Path of a source archive, or of a clone. */
+  readonly repository: string;
+  /** A run keeps its files in `release` below it, and removes what it finds there. */
+  readonly cacheDir: string;
+  /** URL of the npm registry, or `none`. Default: that of the host's npm. */
+  readonly npmRegistry?: string | undefined;
+  /** Each gets a VM in the gate. */
+  readonly firmwares: readonly ("bios" | "uefi")[];
+  /** Duration of a rollout in `stable`. */
+  readonly rolloutS: number;
+  /** Number of versions that a stream keeps. */
+  readonly keep: number;
+  /** Whether to make a version without news, or from inputs that have failed today. */
+  readonly isForced: boolean;
+  readonly isDryRun: boolean;
+  /** Returns what all machines say. */
+  readonly machines: () => Promise<readonly Report[]>;
+  readonly progress: Progress;
+  readonly signal: AbortSignal;
+}

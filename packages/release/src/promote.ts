@@ -1,0 +1,43 @@
+import { join } from "node:path";
+import { makeDeltas, setHead } from "@keelson/image-builder/internal";
+import { openRepo, updateSummary } from "@keelson/ostree";
+import { withdraw } from "./core/promotion.ts";
+import { newestOf, promoted, unpromoted } from "./core/streams.ts";
+import type { ReleaseDirectory } from "./directory.ts";
+import { ReleaseError } from "./errors.ts";
+import type { ReleaseOptions } from "./options.ts";
+
+/** Offers a version of `testing` in `stable`, as the same commit. @throws {ReleaseError} it does not wait there */
+export async function promoteVersion(
+  directory: ReleaseDirectory,
+  version: string,
+  { rolloutS, progress, signal }: Pick<ReleaseOptions, "rolloutS" | "progress" | "signal">,
+): Promise<void> {
+  const { streams, state, root } = directory;
+  if (Object.hasOwn(state.withdrawn, version))
+    throw new ReleaseError(
+      `${version} is withdrawn (${state.withdrawn[version]}); osctl release --force makes a new version`,
+    );
+  const rollout = { start_epoch: Math.floor(Date.now() / 1_000), duration_minutes: Math.ceil(rolloutS / 60) };
+  if (streams.stable.releases.at(-1)?.version === version) return progress.step(`${version} is in stable already`);
+  const release = unpromoted(streams).find((each) => each.version === version);
+  if (release === undefined)
+    throw new ReleaseError(`${version} is no version of testing that is newer than those of stable`);
+  progress.step(`promote ${version} to stable`);
+  await using repo = await openRepo(join(root, "repo"));
+  await makeDeltas(repo, [newestOf(streams.stable)], release.commit, progress, signal);
+  await setHead(repo, "stable", release.commit);
+  await updateSummary(repo);
+  await directory.change("stable", (now) => promoted(now, version, rollout));
+  await directory.reconcile();
+}
+
+/** Ends the offer of a version in both streams. Machines that run it keep it until the next one. @throws {ReleaseError} it is unknown */
+export async function withdrawVersion(directory: ReleaseDirectory, version: string, reason: string): Promise<void> {
+  await directory.reconcile();
+  const { state, streams } = directory;
+  if (!streams.testing.releases.some((each) => each.version === version))
+    throw new ReleaseError(`there is no version ${version}; see osctl release status`);
+  await directory.save(withdraw({ ...state, withdrawn: { ...state.withdrawn, [version]: reason } }, streams, []));
+  await directory.reconcile();
+}
