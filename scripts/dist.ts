@@ -3,20 +3,23 @@
 // Makes the packages of the programs in dist/: all, or those of a kind, or single Debian packages.
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { mkdir, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { glob, mkdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, join, relative, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { parseArgs } from "node:util";
 import { findProgram } from "../packages/image-builder/src/host.ts";
+import { type Component, formatSbom } from "../packages/image-builder/src/sbom.ts";
 import { ROOT } from "./lib.ts";
 import { buildArchives } from "./packaging/archive.ts";
 import { buildDeb } from "./packaging/debian.ts";
-import { buildOciImage } from "./packaging/oci-image.ts";
-import { LOCAL_CLUSTERS, PACKAGES } from "./packaging/packages.ts";
+import { buildOciImage, PROGRAMS } from "./packaging/oci-image.ts";
+import { BUILDER, LOCAL_CLUSTERS, PACKAGES } from "./packaging/packages.ts";
+import { componentsOfArchive, componentsOfPackage } from "./packaging/sbom.ts";
 import { prepareSources } from "./packaging/sources.ts";
 import { fillTree } from "./packaging/tree.ts";
 
-const PACKAGE_NAMES = PACKAGES.map(({ name }) => name);
+const DEBS = [...PACKAGES, BUILDER];
+const PACKAGE_NAMES = DEBS.map(({ name }) => name);
 
 /** Required programs and their Debian packages. */
 const TOOLS: Readonly<Record<string, string>> = {
@@ -28,18 +31,22 @@ const TOOLS: Readonly<Record<string, string>> = {
   zstd: "zstd",
 };
 /** Files of earlier runs, and none of other commands. */
-const OURS = /^(keelson-.*\.(deb|tar|tar\.zst)|SHA256SUMS)$/;
+const OURS = /^(keelson-.*\.(deb|tar|tar\.zst|cdx\.json)|SHA256SUMS)$/;
 
 /** Builds what `wanted` names: `archive`, `image` and Debian packages. */
 async function build(wanted: ReadonlySet<string>, output: string, version: string | undefined): Promise<void> {
   const sources = await prepareSources(version);
   await mkdir(output, { recursive: true });
-  for (const name of await readdir(output)) if (OURS.test(name)) await rm(join(output, name));
+  for await (const name of glob("{,builder/,sbom/}*", { cwd: output }))
+    if (OURS.test(basename(name))) await rm(join(output, name));
   const sums: string[] = [];
   /** Gives a file its place and name when it is complete, so that an interrupted build leaves no half of one. */
-  const add = async (made: string) => {
-    const file = join(output, basename(made));
-    sums.push(`${await sha256(made)}  ${basename(made)}\n`);
+  const add = async (made: string, components: readonly Component[], directory = "") => {
+    const file = join(output, directory, basename(made));
+    const sbom = join("sbom", `${basename(made)}.cdx.json`);
+    for (const each of [directory, "sbom"]) await mkdir(join(output, each), { recursive: true });
+    await writeFile(join(output, sbom), formatSbom({ name: basename(made), version: sources.version }, components));
+    sums.push(`${await sha256(made)}  ${relative(output, file)}\n`, `${await sha256(join(output, sbom))}  ${sbom}\n`);
     await rename(made, file);
     const megabytes = (await stat(file)).size / 1e6;
     process.stdout.write(`${relative(process.cwd(), file)}  ${megabytes.toFixed(1)} MB\n`);
@@ -52,15 +59,26 @@ async function build(wanted: ReadonlySet<string>, output: string, version: strin
     const trees = join(work, "trees");
     const made = join(work, "made");
     await mkdir(made);
-    const debs = PACKAGES.filter(({ name }) => wanted.has(name));
+    const debs = DEBS.filter(({ name }) => wanted.has(name));
     process.stderr.write("dist: write man pages and completions\n");
-    for (const pkg of wanted.has("archive") ? [...PACKAGES, LOCAL_CLUSTERS] : debs)
+    for (const pkg of new Set([...debs, ...(wanted.has("archive") ? [...PACKAGES, LOCAL_CLUSTERS] : [])]))
       await fillTree(join(trees, pkg.name), pkg, sources);
     process.stderr.write("dist: pack\n");
-    if (wanted.has("archive")) for (const file of await buildArchives(trees, work, made, sources)) await add(file);
-    if (wanted.has("image")) await add(await buildOciImage(work, made, sources));
+    if (wanted.has("archive"))
+      for (const file of await buildArchives(trees, work, made, sources))
+        await add(file, await componentsOfArchive(sources, join(work, file.includes("-arm64.") ? "arm64" : "amd64")));
+    if (wanted.has("image"))
+      await add(
+        await buildOciImage(work, made, sources),
+        await componentsOfArchive(sources, join(work, "debs"), PROGRAMS),
+      );
     // The last, since this adds files to the trees.
-    for (const pkg of debs) await add(await buildDeb(pkg, join(trees, pkg.name), made, sources));
+    for (const pkg of debs)
+      await add(
+        await buildDeb(pkg, join(trees, pkg.name), made, sources),
+        componentsOfPackage(pkg, sources),
+        pkg === BUILDER ? "builder" : "",
+      );
   } finally {
     await rm(work, { recursive: true, force: true });
   }

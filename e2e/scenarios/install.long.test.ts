@@ -167,7 +167,7 @@ describe.skipIf(problem !== undefined || !IS_FULL).each(suites)("all packages on
 it.skipIf(lintianProblem !== undefined)(
   "lintian finds nothing in the packages",
   async () => {
-    await must("sh", "-c", "lintian --allow-root --fail-on=error,warning new/*.deb");
+    await must("sh", "-c", "lintian --allow-root --fail-on=error,warning new/*.deb new/builder/*.deb");
   },
   600_000,
 );

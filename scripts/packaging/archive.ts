@@ -1,14 +1,12 @@
-import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { cp, mkdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { promisify } from "node:util";
 import { ROOT } from "../lib.ts";
 import { useArm64 } from "./arm64.ts";
 import { execute } from "./execute.ts";
 import { LOCAL_CLUSTERS, PACKAGES } from "./packages.ts";
 import type { Sources } from "./sources.ts";
-import { normalizeTree } from "./tree.ts";
+import { downloadDebian, normalizeTree } from "./tree.ts";
 
 /** Library that Node needs and that minimal systems lack. */
 const LIBRARY = "libatomic.so.1";
@@ -36,7 +34,7 @@ export async function buildArchives(
     for (const name of Object.keys(pkg.programs))
       await writeFile(join(tree, "usr/bin", name), wrapper(name), { mode: 0o755 });
   }
-  await addLibrary(join(tree, "usr/lib/keelson"), sources.node);
+  await addLibrary(join(tree, "usr/lib/keelson"), work);
   await cp(join(ROOT, "packaging/archive/install.sh"), join(tree, "install.sh"));
   await cp(join(ROOT, "LICENSE"), join(tree, "LICENSE"));
   const amd64 = await pack(tree, join(output, `keelson-${sources.version}-linux-amd64.tar.zst`), sources);
@@ -52,14 +50,11 @@ async function pack(tree: string, file: string, { epoch }: Sources): Promise<str
   return file;
 }
 
-/** Adds {@link LIBRARY} of this host, and a Node that finds it beside itself. The libraries of the system have priority for all others. */
-async function addLibrary(directory: string, node: string): Promise<void> {
-  const { stdout } = await promisify(execFile)("ldd", [node]);
-  const library = stdout
-    .split("\n")
-    .find((line) => line.includes(LIBRARY))
-    ?.split(" ")[2];
-  if (library === undefined) return;
+/** Adds {@link LIBRARY} of Debian, and a Node that finds it beside itself. The libraries of the system have priority for all others. */
+async function addLibrary(directory: string, work: string): Promise<void> {
+  const [deb = ""] = await downloadDebian(join(work, "amd64"), ["libatomic1"]);
+  await execute("dpkg-deb", ["-x", deb, join(work, "amd64/root")]);
+  const library = join(work, "amd64/root/usr/lib/x86_64-linux-gnu", LIBRARY);
   const own = join(directory, "node");
   await mkdir(join(directory, "lib"));
   await cp(library, join(directory, "lib", LIBRARY), { dereference: true });

@@ -10,7 +10,7 @@ import { downloadDebian, normalizeTree, writeDocuments } from "./tree.ts";
 
 /** Debian packages of the image: Node's libraries, and a shell, which manifests use in commands and probes. */
 const DEBIAN_PACKAGES = ["busybox-static", "libatomic1", "libc6", "libgcc-s1", "libstdc++6"];
-const PROGRAMS = ["etcd", "etcdctl", "etcdutl"];
+export const PROGRAMS = ["etcd", "etcdctl", "etcdutl"];
 const TYPE = "application/vnd.oci.image";
 
 /** Builds the image of etcd as an archive that podman, Docker, containerd and skopeo load, and returns its path. */

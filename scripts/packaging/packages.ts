@@ -120,3 +120,12 @@ export const LOCAL_CLUSTERS: Package = {
   enabled: [],
   optional: [],
 };
+
+/** The source of the OS and the timer for its releases. Not in the archive, and in a directory of its own, since no server should get it. */
+export const BUILDER: Package = {
+  name: "keelson-builder",
+  programs: {},
+  files: {},
+  enabled: [],
+  optional: ["keelson-release.timer"],
+};

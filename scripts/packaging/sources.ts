@@ -14,6 +14,7 @@ import { execute } from "./execute.ts";
 export interface Sources {
   /** Path of the stripped Node. */
   readonly node: string;
+  readonly nodeVersion: string;
   /** npm's package of this Node for arm64. It also has the license of Node and of the software in it. */
   readonly nodeArm64: string;
   readonly programs: Pick<Programs, "bundles" | "folders">;
@@ -30,7 +31,7 @@ const progress: Progress = {
 
 export async function prepareSources(version: string | undefined): Promise<Sources> {
   const cacheDir = defaultCacheDir();
-  const { path: node } = await buildNode(ROOT, cacheDir, progress);
+  const { path: node, version: nodeVersion } = await buildNode(ROOT, cacheDir, progress);
   progress.step("bundle the programs");
   // Two calls, so that the first one uses the bundles that a build of the image has cached.
   const image = await bundlePrograms(ROOT, cacheDir, progress);
@@ -43,6 +44,7 @@ export async function prepareSources(version: string | undefined): Promise<Sourc
   const commit = await lastCommit();
   return {
     node,
+    nodeVersion,
     nodeArm64: await fetchNode(cacheDir),
     programs,
     version: version ?? (await versionOf(commit)),

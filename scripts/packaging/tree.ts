@@ -2,12 +2,14 @@ import { existsSync } from "node:fs";
 import { cp, mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { defaultCacheDir, silentProgress } from "../../packages/image-builder/src/index.ts";
 import type { Programs } from "../../packages/image-builder/src/programs.ts";
 import { installNode, installPrograms } from "../../packages/image-builder/src/rootfs.ts";
+import { openSource, packSource, SOURCE_ARCHIVE } from "../../packages/image-builder/src/source.ts";
 import { ROOT } from "../lib.ts";
 import { execute } from "./execute.ts";
 import { writeHelpFiles } from "./help-files.ts";
-import { NODE_PACKAGE, type Package } from "./packages.ts";
+import { BUILDER, NODE_PACKAGE, type Package } from "./packages.ts";
 import type { Sources } from "./sources.ts";
 
 export const MAINTAINER = "Keelson maintainers <maintainers@keelson.example>";
@@ -19,6 +21,13 @@ export async function fillTree(tree: string, pkg: Package, sources: Sources): Pr
     await installNode(tree, sources.node);
     // The native modules of several programs are the same files, and a file can be in one package only.
     await installPrograms(tree, { bundles: [], folders: folders.filter(isNative) });
+  }
+  if (pkg === BUILDER) {
+    await mkdir(join(tree, "usr/lib/keelson"), { recursive: true });
+    await packSource(
+      await openSource(ROOT, defaultCacheDir(), silentProgress),
+      join(tree, "usr/lib/keelson", SOURCE_ARCHIVE),
+    );
   }
   const own = bundles.filter(({ name }) => Object.hasOwn(pkg.programs, name));
   await installPrograms(tree, { bundles: own, folders: foldersOf(own, folders) });
