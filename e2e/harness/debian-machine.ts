@@ -44,15 +44,17 @@ export class DebianMachine implements AsyncDisposable {
    * Boots a machine that sees the directory `packages` as /packages, and `disk`, which it can write to, as /disk.
    * @param server its host name, a network namespace instead of one without a network, and a directory for /var/lib/rkt: containers need one
    *   that is not on the overlay of the machine's own files
+   * @param cached packages that it can install without a network
    */
   static async boot(
     suite: DebianSuite,
     packages: string,
     disk?: string,
     server?: { readonly name: string; readonly netns: string; readonly containers: string },
+    cached: readonly string[] = CACHED,
   ): Promise<DebianMachine> {
     const container = await SystemdContainer.start({
-      lowerdirs: [await debianRoot(suite)],
+      lowerdirs: [await debianRoot(suite, cached)],
       hostname: server?.name ?? suite,
       ...(server === undefined ? {} : { netns: server.netns }),
       arguments: ["fstab=no", "systemd.getty_auto=no"],
@@ -78,7 +80,7 @@ export class DebianMachine implements AsyncDisposable {
 
   async attempt(script: string): Promise<RunResult> {
     const command = `export DEBIAN_FRONTEND=noninteractive\n${script}`;
-    return await this.#container.exec(["bash", "-ec", command], { check: false, timeoutMs: 550_000 });
+    return await this.#container.exec(["bash", "-ec", command], { check: false, timeoutMs: 1_200_000 });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -87,7 +89,7 @@ export class DebianMachine implements AsyncDisposable {
 }
 
 /** Returns the root directory of a clean Debian, from the cache or installed by mmdebstrap in about a minute. */
-async function debianRoot(suite: DebianSuite): Promise<string> {
+async function debianRoot(suite: DebianSuite, cached: readonly string[]): Promise<string> {
   const options = [
     "--mode=root",
     "--variant=apt",
@@ -100,7 +102,7 @@ async function debianRoot(suite: DebianSuite): Promise<string> {
     '--aptopt=APT::AutoRemove::RecommendsImportant "false"',
     '--aptopt=APT::AutoRemove::SuggestsImportant "false"',
     ...(await inheritedAptOptions()).map((line) => `--aptopt=${line}`),
-    `--customize-hook=chroot "$1" apt-get -q -y --download-only install ${CACHED.join(" ")}`,
+    `--customize-hook=chroot "$1" apt-get -q -y --download-only install ${cached.join(" ")}`,
   ];
   const key = createHash("sha256").update(options.join("\n")).digest("hex").slice(0, 8);
   const target = join(defaultCacheDir(), `test-root-${suite}-${key}`);

@@ -39,11 +39,7 @@ export class DebianServers implements AsyncDisposable {
   static async create(): Promise<DebianServers> {
     await using parts = new AsyncDisposableStack();
     const disk = parts.use(await tempDir("disk"));
-    await run([process.execPath, "scripts/dist.ts", `--output=${disk.join("packages")}`, ...PACKAGES], {
-      cwd: ROOT,
-      timeoutMs: 900_000,
-      env: { ...process.env, DPKG_DEB_COMPRESSOR_LEVEL: "0", ZSTD_CLEVEL: "1" },
-    });
+    await buildPackages(disk.join("packages"), PACKAGES);
     await writeBusybox(disk.join("busybox.tar"));
     const names = [...SERVERS, "m4", "m5"];
     const containers = parts.use(await Containers.create(names));
@@ -107,4 +103,13 @@ export class DebianServers implements AsyncDisposable {
     for (const name of this.#machines.keys()) await this.destroy(name);
     await this.#parts.disposeAsync();
   }
+}
+
+/** Builds Debian packages, without compression. */
+export async function buildPackages(output: string, names: readonly string[]): Promise<void> {
+  await run([process.execPath, "scripts/dist.ts", `--output=${output}`, ...names], {
+    cwd: ROOT,
+    timeoutMs: 900_000,
+    env: { ...process.env, DPKG_DEB_COMPRESSOR_LEVEL: "0", ZSTD_CLEVEL: "1" },
+  });
 }

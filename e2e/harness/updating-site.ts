@@ -1,11 +1,12 @@
-import { appendFile } from "node:fs/promises";
+import { appendFile, writeFile } from "node:fs/promises";
 import { type Services, waitFor } from "@keelson/cluster";
 import type { StatusView } from "@keelson/update/client";
 import { fileEntry, Vms } from "./hypervisors.ts";
 import { MtlsSite } from "./mtls-site.ts";
 import { kernelArguments } from "./named-cluster.ts";
-import { TestRegistry } from "./registry.ts";
+import { TestRegistry, webImage } from "./registry.ts";
 import { Releases, type Variant } from "./releases.ts";
+import { webFile } from "./service-site.ts";
 import { UpdateServerProcess } from "./update-server.ts";
 
 export const NAMES = ["m1", "m2", "m3"] as const;
@@ -52,14 +53,46 @@ export class UpdatingSite implements AsyncDisposable {
     return new UpdatingSite(parts.move(), own, (version) => releases.publish(version, variant));
   }
 
+  /** Creates a site whose versions somebody else publishes. The image need not exist before the first boot. */
+  static async following(image: string, services: Services): Promise<UpdatingSite> {
+    await using parts = new AsyncDisposableStack();
+    const registry = parts.use(await TestRegistry.start());
+    const vms = await Vms.create(NAMES, image, { ...services, registry: registry.port });
+    const site = parts.use(await MtlsSite.create(vms));
+    return new UpdatingSite(parts.move(), { site, vms, registry, image }, () =>
+      Promise.reject(new Error("a builder publishes")),
+    );
+  }
+
+  /** Deploys a web server with one replica, so that only the surge replica can bridge a drain. Returns its URLs. */
+  async deployWeb(): Promise<string[]> {
+    const { site, vms } = this;
+    await this.registry.push("web:1", webImage("hello"));
+    await writeFile(
+      site.work.join("web.container"),
+      webFile(
+        "Exec=/bin/busybox httpd -f -p 8080 -h /www",
+        "Port=8080/http\nHost=shop.example.com",
+        `${this.registryName}/web:1`,
+      ),
+    );
+    await site.sh("fleetctl --request-timeout 120 deploy --no-resolve-image web.container");
+    const urls = this.names.map((name) => `http://${vms.addressOf(name)}`);
+    for (const url of urls) await site.eventually(`curl -sf --noproxy '*' -H 'Host: shop.example.com' ${url}`);
+    return urls;
+  }
+
   /** Name and port of the registry, for machines. */
   get registryName(): string {
     return this.vms.lan.serviceOf("registry");
   }
 
   /** Runs `osctl cluster create …`, and adds what leads machines to the servers. `files` returns further entries of `storage.files`. */
-  async describe(create: string, files: (name: string) => string): Promise<void> {
-    const updates = `http://${this.vms.lan.serviceOf("updates")}`;
+  async describe(
+    create: string,
+    files: (name: string) => string,
+    updates = `http://${this.vms.lan.serviceOf("updates")}`,
+  ): Promise<void> {
     await this.site.sh(`${create.trim()} --gateway 192.168.122.2 --update-server ${updates}`);
     const insecure = ["[[registry]]", `location = "${this.registryName}"`, "insecure = true"];
     const common =

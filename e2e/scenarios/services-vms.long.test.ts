@@ -1,11 +1,9 @@
-import { writeFile } from "node:fs/promises";
 import { expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { whyNoLan } from "../harness/lan.ts";
 import { LoadProbe } from "../harness/load-probe.ts";
 import { blockWith } from "../harness/manual.ts";
-import { webImage, whyNoRegistry } from "../harness/registry.ts";
-import { webFile } from "../harness/service-site.ts";
+import { whyNoRegistry } from "../harness/registry.ts";
 import { NAMES, UpdatingSite } from "../harness/updating-site.ts";
 
 const reason = whyNot("qemu") ?? whyNoRegistry() ?? (await whyNoLan());
@@ -19,24 +17,12 @@ it.skipIf(reason !== undefined)(
   async () => {
     await using parts = new AsyncDisposableStack();
     const machines = parts.use(await UpdatingSite.create());
-    const { site, vms } = machines;
+    const { site } = machines;
     parts.defer(() => site.keepEvidence("services-vms"));
-    await machines.registry.push("web:1", webImage("hello"));
     await machines.describe(blockWith("osctl cluster create"), () => "");
     await machines.boot();
     await site.sh("osctl cluster bootstrap");
-    // One replica, so that only the surge replica can bridge a drain.
-    await writeFile(
-      site.work.join("web.container"),
-      webFile(
-        "Exec=/bin/busybox httpd -f -p 8080 -h /www",
-        "Port=8080/http\nHost=shop.example.com",
-        `${machines.registryName}/web:1`,
-      ),
-    );
-    await site.sh("fleetctl --request-timeout 120 deploy --no-resolve-image web.container");
-    const urls = NAMES.map((name) => `http://${vms.addressOf(name)}`);
-    for (const url of urls) await site.eventually(`curl -sf --noproxy '*' -H 'Host: shop.example.com' ${url}`);
+    const urls = await machines.deployWeb();
 
     await machines.publish("2.0.0");
     const probe = await LoadProbe.onHost(parts, site.timeline);

@@ -1,0 +1,53 @@
+import { readStream } from "@keelson/image-builder";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { Builder } from "../harness/builder.ts";
+import { addFile } from "../harness/debian-archive.ts";
+import { whyNot } from "../harness/kinds.ts";
+
+// Versions that must not leave the builder.
+const reason = whyNot("qemu");
+if (reason !== undefined) process.stdout.write(`skipped: the gate of releases: ${reason}\n`);
+
+describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, () => {
+  const parts = new AsyncDisposableStack();
+  let builder: Builder;
+  beforeAll(async () => void (builder = await Builder.create(parts)), 1_800_000);
+  afterAll(() => parts.disposeAsync(), 600_000);
+
+  it("stops a package that breaks the boot, and does not try it again", async () => {
+    await builder.archive.upload("busybox-static", "Fix CVE-2099-0001.", "truncate -s 4096 usr/bin/busybox");
+    expect(await builder.stopped()).toMatch(/Stopped at gate: .* rolled back from .*: no sign of life/);
+    expect(await builder.offered("testing")).toEqual([]);
+    expect((await readStream(builder.root, "stable")).pending).toEqual(["CVE-2099-0001"]);
+    const again = await builder.osctl("release");
+    expect([again.exitCode, again.stderr]).toEqual([
+      1,
+      expect.stringContaining("these inputs have failed in the gate"),
+    ]);
+  });
+
+  it("stops a package with which the agent passes its health checks, but can never update again", async () => {
+    await builder.archive.upload("busybox-static", "Fix CVE-2099-0001.");
+    await builder.archive.upload(
+      "netbase",
+      "Add a sandbox.",
+      addFile(
+        "usr/lib/systemd/system/updated.service.d/sandbox.conf",
+        "[Service]\nReadOnlyPaths=/run/keelson/sysroot/ostree/repo/objects",
+      ),
+    );
+    expect(await builder.stopped()).toMatch(/Stopped at gate: .* one more update: abandoned /);
+    expect(await builder.offered("testing")).toEqual([]);
+  });
+
+  it("publishes the next good input, with the fixes of those before", async () => {
+    await builder.archive.upload("netbase", "Remove the sandbox. Fix CVE-2099-0002.");
+    await builder.must("release");
+    const [version] = await builder.offered("testing");
+    expect(await builder.offered("stable")).toEqual([]);
+    expect(await builder.must("release status")).toMatch(/\+\d{8}\.1 .* testing +CVE-2099-0001 CVE-2099-0002 /);
+    expect(await builder.must(`diff --repo served 1.0.0 ${version}`)).toMatch(
+      /^package netbase: .*, closes CVE-2099-0002$/m,
+    );
+  });
+});
