@@ -1,7 +1,7 @@
-import { mkdir, readFile } from "node:fs/promises";
+import { mkdir, readFile, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { type RunResult, run } from "@keelson/host/command";
-import { type ImageManifest, readManifest } from "@keelson/image-builder";
+import { defaultCacheDir, type ImageManifest, readManifest } from "@keelson/image-builder";
 import { SystemClock } from "@keelson/log/system";
 import { type TempDir, tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
@@ -42,6 +42,7 @@ export class Builder {
   static async create(parts: AsyncDisposableStack, prepare?: (root: string) => Promise<void>): Promise<Builder> {
     const builder = new Builder(parts.use(await DebianArchive.start()), parts.use(await tempDir("rel")));
     await mkdir(builder.root);
+    await builder.shareBundles("cache");
     await prepare?.(builder.root);
     const first = "--version 1.0.0 --public-key release.key.pub";
     await builder.must("key release.key");
@@ -52,6 +53,12 @@ export class Builder {
 
   get root(): string {
     return this.work.join("served");
+  }
+
+  /** Spares a cache directory the minute that bundling takes. */
+  async shareBundles(cache: string): Promise<void> {
+    await mkdir(this.work.join(cache), { recursive: true });
+    await symlink(defaultCacheDir(), this.work.join(cache, "image"));
   }
 
   /** Runs osctl. At the first line of progress that matches `killAt`, it and all its processes get SIGKILL. */

@@ -47,6 +47,7 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
 
   it("stops without space for a build, and when the archive goes down during it", async () => {
     await mountDisk(builder.work.join("small"));
+    await builder.shareBundles("small");
     expect(await builder.stopped("--cache small")).toMatch(/Stopped at build: +no space in /);
     builder.archive.isDown = (path) => path.includes("upload-");
     expect(await builder.stopped()).toMatch(/Stopped at build: .*503/);

@@ -9,13 +9,13 @@ const STATUS_FILE = "/run/keelson/update-status.json";
 
 /** Returns what the update agent knows about the running version, or undefined while none runs. */
 export function releaseStatus(): Status["release"] {
-  const status = readStatus(STATUS_FILE);
+  const status = readStatus();
   return status && summaryOf(status);
 }
 
 /** Returns the same in the text format of Prometheus. */
-export function releaseMetrics(path = STATUS_FILE): string {
-  const status = readStatus(path);
+export function releaseMetrics(): string {
+  const status = readStatus();
   if (status === undefined) return "";
   const { stream = "", openCves, problem } = summaryOf(status);
   const registry = new Registry();
@@ -47,9 +47,9 @@ function summaryOf(status: StatusView): NonNullable<Status["release"]> {
   };
 }
 
-function readStatus(path: string): StatusView | undefined {
+function readStatus(): StatusView | undefined {
   try {
-    return JSON.parse(readFileSync(path, "utf8")) as StatusView;
+    return JSON.parse(readFileSync(STATUS_FILE, "utf8")) as StatusView;
   } catch (error) {
     // The directory can be closed to the fleetd of a user.
     return (error as NodeJS.ErrnoException).code === "EACCES" ? undefined : ignoreMissing(error);

@@ -24,7 +24,8 @@ export function formatSbom(subject: NameAndVersion, components: readonly Compone
     bomFormat: "CycloneDX",
     specVersion: "1.6",
     version: 1,
-    metadata: { component: { type: "firmware", "bom-ref": subject.name, ...subject } },
+    // trivy refuses the types firmware and file.
+    metadata: { component: { type: "container", "bom-ref": subject.name, ...subject } },
     components: [...unique.keys()].toSorted().map((ref) => unique.get(ref)),
   };
   return `${JSON.stringify(sbom, null, 1)}\n`;

@@ -87,7 +87,12 @@ export async function look(
 
 /** Copies or packs the source, so that an upgrade of the package or a change of the clone does not reach a run. */
 async function takeSource({ repository, cacheDir }: ReleaseOptions, work: string) {
-  const given = await openSource(repository, isSourceArchive(repository) ? work : cacheDir, silentProgress);
+  // The bundles of a clone are those of osctl build.
+  const given = await openSource(
+    repository,
+    isSourceArchive(repository) ? work : join(cacheDir, "../image"),
+    silentProgress,
+  );
   const archive = given.id === undefined ? join(work, SOURCE_ARCHIVE) : keptSource(work, given.id);
   if (given.id === undefined) await packSource(given, archive);
   return { archive, source: await openSource(archive, work, silentProgress), sourceNode: await given.node() };

@@ -47,6 +47,8 @@ export async function goProgram(): Promise<CondaPrograms> {
 }
 
 /** Returns a program that is alone in the package of its name. */
-export async function condaProgram(name: "docker-compose" | "nomad" | "prometheus"): Promise<CondaPrograms> {
+export async function condaProgram(
+  name: "docker-compose" | "nomad" | "prometheus" | "syft" | "trivy",
+): Promise<CondaPrograms> {
   return await condaPrograms(name, [name]);
 }

@@ -1,0 +1,60 @@
+import { writeFile } from "node:fs/promises";
+import { runProcess, tempDir, upstreamPackage } from "@keelson/testkit";
+import { expect, it } from "vitest";
+import { ROOT } from "../harness/tools.ts";
+
+const prometheus = await upstreamPackage("prometheus", "bookworm");
+if (!prometheus.ok) process.stdout.write(`skipped: alert rules: ${prometheus.reason}\n`);
+
+/** Four days, with a sample each five minutes. m1 is stuck; m2 lacks fixes all the time, too, but has updated. */
+const SERIES = {
+  'keelson_os_open_cves{instance="m1"}': "1+1x1152",
+  'keelson_os_info{instance="m1",version="1"}': "1x1152",
+  'keelson_os_update_problem{instance="m1"}': "1x1152",
+  'keelson_os_open_cves{instance="m2"}': "1x1152",
+  'keelson_os_info{instance="m2",version="1"}': "1x575 stale",
+  'keelson_os_info{instance="m2",version="2"}': "_x576 1x576",
+  'keelson_os_update_problem{instance="m2"}': "0x1152",
+  'keelson_release_stopped{instance="builder",step="gate"}': "1x1152",
+  'keelson_release_last_run_timestamp_seconds{instance="builder"}': "0x1152",
+};
+const FIRING = {
+  KeelsonMachineUnpatched: "m1",
+  KeelsonUpdateProblem: "m1",
+  KeelsonReleaseStopped: "builder",
+  KeelsonBuilderSilent: "builder",
+};
+
+it.skipIf(!prometheus.ok)(
+  "the rules fire for a stale machine and a stopped builder",
+  { timeout: 300_000 },
+  async () => {
+    if (!prometheus.ok) return;
+    await using work = await tempDir("alerts");
+    const test = {
+      interval: "5m",
+      input_series: Object.entries(SERIES).map(([series, values]) => ({ series, values })),
+      promql_expr_test: [
+        {
+          expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing",alertname=~"Keelson.*"})',
+          eval_time: "4d",
+          exp_samples: Object.entries(FIRING).map(([name, instance]) => ({
+            labels: `{alertname="${name}",instance="${instance}"}`,
+            value: 1,
+          })),
+        },
+      ],
+    };
+    const rules = `${ROOT}packaging/keelson-tools/root/usr/share/keelson/alerts.yml`;
+    await writeFile(
+      work.join("test.yml"),
+      JSON.stringify({ rule_files: [rules], evaluation_interval: "5m", tests: [test] }),
+    );
+    const { stdout, stderr } = await runProcess(
+      prometheus.binary("promtool"),
+      ["test", "rules", work.join("test.yml")],
+      { env: prometheus.env, timeoutMs: 240_000 },
+    );
+    expect(stdout + stderr).toContain("SUCCESS");
+  },
+);
