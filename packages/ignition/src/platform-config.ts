@@ -9,7 +9,7 @@ import { readApplied } from "./reconcile/applied.ts";
 
 const FILE = "/var/lib/ignition/platform.ign";
 
-/** Records what the platform has given this machine beside the user's configuration: its host name and its network. */
+/** Records what the platform has given this machine beside the user's configuration: its host name, its network and SSH keys. */
 export async function savePlatformConfig(config: Config): Promise<void> {
   await makeDirectories(dirname(FILE), 0o700);
   await replaceFile(

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { findConfig, formatFound } from "../src/index.ts";
 import { makeDisk, whyNoMount } from "./disk.ts";
 import { type Folder, writeFolder } from "./folder.ts";
+import { INSTANCES, KEYS } from "./instances.ts";
 
 // Disks that are there need no timer. The tests that wait for one move the time themselves.
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval"] }));
@@ -151,6 +152,50 @@ const DISKS: readonly DiskCase[] = [
     label: "config-2",
     files: { "openstack/latest/user_data": "{}" },
     found: { text: "{}", from: "openstack/latest/user_data on the disk config-2" },
+  },
+  {
+    what: "OpenStack with keys, and a VLAN on a bond",
+    label: "config-2",
+    files: {
+      ...INSTANCES["openstack"],
+      "openstack/latest/network_data.json": JSON.stringify({
+        links: [
+          { id: "tap77a0dc5b-72", type: "ovs", ethernet_mac_address: "fa:16:3e:00:00:01", mtu: null },
+          { id: "b", type: "bond", bond_links: ["tap77a0dc5b-72"], bond_mode: "802.3ad" },
+          { id: "v", type: "vlan", vlan_link: "b", vlan_id: 101 },
+        ],
+        networks: [
+          { link: "b", type: "ipv4_dhcp" },
+          {
+            link: "v",
+            type: "ipv4",
+            ip_address: "10.0.0.5",
+            netmask: "255.255.240.0",
+            routes: [{ network: "0.0.0.0", netmask: "0.0.0.0", gateway: "10.0.0.1" }],
+          },
+          {
+            link: "v",
+            type: "ipv6",
+            ip_address: "fd00::5",
+            netmask: "ffff:ffff:ffff:ffff::",
+            routes: [{ network: "::", netmask: "::", gateway: "fd00::1" }],
+          },
+        ],
+        services: [{ type: "dns", address: "10.0.0.2" }],
+      }),
+    },
+    found: {
+      from: "the disk config-2",
+      hostname: "m1",
+      sshKeys: KEYS,
+      files: [
+        /=fa:16:3e:00:00:01.*Bond=bond1/s,
+        /Mode=802.3ad/,
+        /VLAN=vlan2\nDHCP=yes/,
+        /Id=101/,
+        /=10.0.0.5\/20\nDNS=10.0.0.2\nAddress=fd00::5\/64.*=0.0.0.0\/0\nGateway=10.0.0.1.*=::\/0\nGateway=fd00::1/s,
+      ].map((pattern): unknown => expect.objectContaining({ content: expect.stringMatching(pattern) as string })),
+    },
   },
   { what: "OpenStack without user data", label: "CONFIG-2", files: { "openstack/latest/meta_data.json": "{}" } },
 ];

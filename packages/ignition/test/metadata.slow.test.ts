@@ -1,11 +1,16 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type AddressInfo, connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { tempDir } from "@keelson/testkit";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { readConfig } from "../src/core/config.ts";
 import { type FoundConfig, findConfig } from "../src/index.ts";
+import { checkIn } from "../src/providers/check-in.ts";
+import { formatFound } from "../src/providers/found.ts";
 import { makeDisk, whyNoMount } from "./disk.ts";
 import { writeFolder } from "./folder.ts";
+import { INSTANCES, KEYS } from "./instances.ts";
 
 // Delays are those of the product, and the time of the tests runs fast. Sockets are real.
 const FAKED = ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] as const;
@@ -20,7 +25,7 @@ interface Service {
   readonly header?: readonly [name: string, value: string];
   readonly isBase64?: boolean;
   /** What the statuses 404 and 429 mean; without one, no configuration and a fault. */
-  readonly missing?: "repeat" | "fault";
+  readonly missing?: "repeat";
   readonly limited?: "repeat";
 }
 
@@ -43,7 +48,7 @@ const SERVICES: readonly Service[] = [
     limited: "repeat",
   },
   { name: "hetzner", vendor: "Hetzner", path: "/hetzner/v1/userdata" },
-  { name: "digitalocean", vendor: "DigitalOcean", path: "/metadata/v1/user-data", missing: "fault" },
+  { name: "digitalocean", vendor: "DigitalOcean", path: "/metadata/v1/user-data" },
   { name: "vultr", vendor: "Vultr", path: "/user-data/user-data" },
   { name: "upcloud", vendor: "UpCloud", path: "/metadata/v1/user_data" },
   { name: "exoscale", vendor: "Exoscale Compute Platform", path: "/1.0/user-data" },
@@ -103,10 +108,10 @@ const BEHAVIOURS: readonly (readonly [name: string, answer: Answer, outcome: (se
   [
     "knows nothing of the machine at first",
     first(2, status(404)),
-    ({ missing }) =>
-      missing === "repeat" ? CONFIG : missing === "fault" ? fault("has no configuration for this machine") : undefined,
+    ({ missing }) => (missing === "repeat" ? CONFIG : undefined),
   ],
   ["has an empty configuration", (response) => void response.end(), () => undefined],
+  ["has no content", status(204), () => undefined],
   ["refuses", status(403), () => fault("answers 403")],
 ];
 
@@ -123,17 +128,27 @@ interface Asked {
 async function ask(
   service: Service,
   answer: Answer,
-  options: { timeoutMs?: number; root?: string; token?: Answer } = {},
+  options: { timeoutMs?: number; root?: string; token?: Answer; instance?: Answer; cmdline?: string } = {},
 ): Promise<Asked> {
   await using dir = await tempDir("metadata");
   const root = options.root ?? dir.path;
-  writeFolder(root, { "sys/class/dmi/id/sys_vendor": `${service.vendor}\n` });
+  writeFolder(root, { "sys/class/dmi/id/sys_vendor": `${service.vendor}\n`, "proc/cmdline": options.cmdline ?? "" });
   const requests: IncomingMessage[] = [];
   const lines: string[] = [];
   const encoded =
     service.isBase64 === true ? Buffer.from(CONFIG).toString("base64").replaceAll(/.{20}/g, "$&\n") : CONFIG;
-  let n = 0;
+  let [n, others] = [0, 0];
   await using server = await listen((request, response) => {
+    if (request.method === "GET" && request.url !== service.path) {
+      const [name = "host", value = request.headers.host] = service.header ?? [];
+      const body = INSTANCES[service.name]?.[request.url ?? ""];
+      if (options.instance === undefined) return void response.end();
+      return (request.headers[name] !== value ? status(401) : body === undefined ? status(404) : options.instance)(
+        response,
+        body ?? "",
+        ++others,
+      );
+    }
     requests.push(request);
     if (request.method === "PUT") (options.token ?? ok)(response, "secret", 1);
     else answer(response, encoded, ++n);
@@ -262,6 +277,10 @@ it.skipIf(whyNoMount() !== undefined)("reads the disc of Azure if its service ha
       { "ovf-env.xml": "<x/>", "CustomData.bin": "{}" },
       { text: "{}", from: "CustomData.bin on the disc of azure" },
     ],
+    [
+      { "ovf-env.xml": "<ns1:CustomData>e30=</ns1:CustomData>" },
+      { text: "{}", from: "ovf-env.xml on the disc of azure" },
+    ],
     [{ "ovf-env.xml": "<x/>" }, undefined],
     [{ "CustomData.bin": "{}" }, undefined],
   ] as const) {
@@ -270,4 +289,79 @@ it.skipIf(whyNoMount() !== undefined)("reads the disc of Azure if its service ha
     makeDisk(dir.join("dev/sr0"), "x", files);
     expect((await ask(AZURE, empty, { root: dir.path })).found).toEqual(found);
   }
+});
+
+const late: Answer = (response, body) => void setTimeout(() => response.end(body), 8_000);
+const KNOWN = { hostname: "m1", sshKeys: KEYS };
+
+describe.each(SERVICES)("the keys and the host name of $name", (service) => {
+  it.each<[string, Answer, object]>([
+    ["are read", ok, KNOWN],
+    ["are awaited", late, KNOWN],
+    ["are asked for again", first(3, status(503)), KNOWN],
+    ["can be refused", status(403), {}],
+    ["can fail for good", status(500), {}],
+    ["can be missing", status(404), {}],
+  ])("%s", async (_what, instance, want) => {
+    expect((await ask(service, ok, { instance })).found).toEqual({
+      from: `the metadata service of ${service.name}`,
+      text: CONFIG,
+      ...want,
+    });
+  });
+
+  it("go to core without a configuration, too", async () => {
+    const { found } = await ask(service, status(204), { instance: ok });
+    expect(readConfig(formatFound(found as FoundConfig)).config?.passwd.users).toMatchObject([
+      { name: "core", sshAuthorizedKeys: KEYS },
+    ]);
+  });
+});
+
+it("leaves out the keys of a project that the instance blocks", async () => {
+  const instance: Answer = (response, body) => void response.end(body === "FALSE" ? "TRUE" : body);
+  expect((await ask(GCP, ok, { instance })).found).toMatchObject({ sshKeys: [KEYS[0]] });
+});
+
+it("takes the platform of the kernel command line before that of the firmware", async () => {
+  expect(
+    (await ask({ ...GCP, vendor: "Hetzner" }, ok, { cmdline: "quiet ignition.platform.id=gce" })).found,
+  ).toMatchObject({ text: CONFIG });
+  expect(await ask(GCP, ok, { cmdline: "ignition.platform.id=metal" })).toMatchObject({
+    found: undefined,
+    requests: [],
+  });
+});
+
+it.each<[string, Answer, RegExp]>([
+  [
+    "answers",
+    ok,
+    /^POST \/machine\?comp=health 2012-11-30 .*Incarnation>7<.*ContainerId>c1<.*InstanceId>i1._m1<.*>Ready</,
+  ],
+  ["is slow", late, /^POST .*>Ready</],
+  ["fails at first", first(3, status(410)), /^POST .*>Ready</],
+  ["answers nothing", status(204), /check-in at azure has failed: its goal state has no Incarnation/],
+])("checks in at Azure's WireServer, which %s", async (_what, answer, want) => {
+  await using dir = await tempDir("check-in");
+  writeFolder(dir.path, { "sys/class/dmi/id/chassis_asset_tag": AZURE.vendor });
+  const goal =
+    "<GoalState><Incarnation>7</Incarnation><Container><ContainerId>c1</ContainerId><RoleInstanceList><RoleInstance><InstanceId>i1._m1</InstanceId></RoleInstance></RoleInstanceList></Container></GoalState>";
+  const seen: string[] = [];
+  let n = 0;
+  await using server = await listen((request, response) => {
+    if (request.url === "/machine?comp=goalstate") return answer(response, goal, ++n);
+    void text(request).then((body) => {
+      seen.push([request.method, request.url, request.headers["x-ms-version"], body].join(" "));
+      response.end();
+    });
+  });
+  await soon(
+    checkIn({
+      root: dir.path,
+      addresses: { "azure-wireserver": `http://127.0.0.1:${server.port}` },
+      log: (line) => void seen.push(line),
+    }),
+  );
+  expect(seen).toContainEqual(expect.stringMatching(want));
 });

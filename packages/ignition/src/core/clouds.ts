@@ -1,3 +1,5 @@
+import type { Lookup } from "./instance.ts";
+
 /** A cloud whose metadata service has the configuration that was given when a machine was created. */
 export interface Cloud {
   readonly name: string;
@@ -16,9 +18,23 @@ export interface Cloud {
   readonly repeated?: readonly number[];
   /** A disc that has the configuration if the service has none: a file that marks it, and the one to read. */
   readonly disc?: { readonly device: string; readonly mark: string; readonly path: string };
-  /** Whether a machine without a configuration has a fault. Elsewhere it starts without one. */
-  readonly isRequired?: boolean;
+  readonly hostname: Lookup;
+  readonly keys: readonly Lookup[];
+  /** Path of the network, in OpenStack's format. */
+  readonly network?: string;
 }
+
+/** Its disk `config-2` has the same paths. */
+export const OPENSTACK: Cloud = {
+  name: "openstack",
+  firmware: /^(?:OpenStack (?:Foundation|Nova|Compute)|OpenStack)$/,
+  path: "/openstack/latest/user_data",
+  hostname: { path: "/openstack/latest/meta_data.json", json: ["hostname"] },
+  keys: [{ path: "/openstack/latest/meta_data.json", json: ["public_keys"] }],
+  network: "/openstack/latest/network_data.json",
+};
+
+const GCP = "/computeMetadata/v1";
 
 /** Paths and headers are those of the providers' documentation. Their addresses are settings. */
 export const CLOUDS: readonly Cloud[] = [
@@ -31,31 +47,72 @@ export const CLOUDS: readonly Cloud[] = [
       header: "x-aws-ec2-metadata-token",
     },
     path: "/2019-10-01/user-data",
+    hostname: { path: "/2019-10-01/meta-data/hostname" },
+    keys: [{ path: "/2019-10-01/meta-data/public-keys/", each: "/openssh-key" }],
   },
   {
     name: "gcp",
     firmware: /^Google(?: Compute Engine)?$/,
     path: "/computeMetadata/v1/instance/attributes/user-data",
+    hostname: { path: `${GCP}/instance/hostname` },
+    keys: [
+      { path: `${GCP}/instance/attributes/ssh-keys` },
+      { path: `${GCP}/project/attributes/ssh-keys`, unless: `${GCP}/instance/attributes/block-project-ssh-keys` },
+    ],
     headers: { "metadata-flavor": "Google" },
   },
   {
     name: "azure",
     firmware: /^7783-7084-3265-9085-8269-3286-77$/,
     path: "/metadata/instance/compute/userData?api-version=2021-01-01&format=text",
+    hostname: { path: "/metadata/instance/compute?api-version=2021-02-01", json: ["osProfile", "computerName"] },
+    keys: [{ path: "/metadata/instance/compute?api-version=2021-02-01", json: ["publicKeys"] }],
     headers: { metadata: "true" },
     isBase64: true,
     repeated: [404, 410, 429],
     disc: { device: "dev/sr0", mark: "ovf-env.xml", path: "CustomData.bin" },
   },
-  { name: "hetzner", firmware: /^Hetzner$/, path: "/hetzner/v1/userdata" },
-  { name: "digitalocean", firmware: /^DigitalOcean$/, path: "/metadata/v1/user-data", isRequired: true },
-  { name: "vultr", firmware: /^Vultr$/, path: "/user-data/user-data" },
-  { name: "upcloud", firmware: /^UpCloud$/, path: "/metadata/v1/user_data" },
-  { name: "exoscale", firmware: /^Exoscale/, path: "/1.0/user-data" },
+  {
+    name: "hetzner",
+    firmware: /^Hetzner$/,
+    path: "/hetzner/v1/userdata",
+    hostname: { path: "/hetzner/v1/metadata/hostname" },
+    keys: [{ path: "/hetzner/v1/metadata/public-keys", json: [] }],
+  },
+  {
+    name: "digitalocean",
+    firmware: /^DigitalOcean$/,
+    path: "/metadata/v1/user-data",
+    hostname: { path: "/metadata/v1.json", json: ["hostname"] },
+    keys: [{ path: "/metadata/v1.json", json: ["public_keys"] }],
+  },
+  {
+    name: "vultr",
+    firmware: /^Vultr$/,
+    path: "/user-data/user-data",
+    hostname: { path: "/v1/hostname" },
+    keys: [{ path: "/v1/public-keys" }],
+  },
+  {
+    name: "upcloud",
+    firmware: /^UpCloud$/,
+    path: "/metadata/v1/user_data",
+    hostname: { path: "/metadata/v1/hostname" },
+    keys: [{ path: "/metadata/v1/public_keys" }],
+  },
+  {
+    name: "exoscale",
+    firmware: /^Exoscale/,
+    path: "/1.0/user-data",
+    hostname: { path: "/1.0/meta-data/local-hostname" },
+    keys: [{ path: "/1.0/meta-data/public-keys" }],
+  },
   {
     name: "oraclecloud",
     firmware: /^OracleCloud\.com$/,
     path: "/opc/v2/instance/metadata/user_data",
+    hostname: { path: "/opc/v2/instance/", json: ["hostname"] },
+    keys: [{ path: "/opc/v2/instance/", json: ["metadata", "ssh_authorized_keys"] }],
     headers: { authorization: "Bearer Oracle" },
     isBase64: true,
     repeated: [429],
@@ -65,12 +122,16 @@ export const CLOUDS: readonly Cloud[] = [
     firmware: /^(?:Akamai|Linode)$/,
     token: { path: "/v1/token", headers: { "metadata-token-expiry-seconds": "3600" }, header: "metadata-token" },
     path: "/v1/user-data",
+    hostname: { path: "/v1/instance", json: ["label"] },
+    keys: [{ path: "/v1/ssh-keys", json: ["users"] }],
     isBase64: true,
   },
-  { name: "aliyun", firmware: /^Alibaba Cloud/, path: "/latest/user-data" },
   {
-    name: "openstack",
-    firmware: /^(?:OpenStack (?:Foundation|Nova|Compute)|OpenStack)$/,
-    path: "/openstack/latest/user_data",
+    name: "aliyun",
+    firmware: /^Alibaba Cloud/,
+    path: "/latest/user-data",
+    hostname: { path: "/latest/meta-data/hostname" },
+    keys: [{ path: "/latest/meta-data/public-keys/", each: "/openssh-key" }],
   },
+  OPENSTACK,
 ];

@@ -10,6 +10,7 @@ import { CONFIG, type Config } from "../core/schema.ts";
 import { complete } from "../core/shape.ts";
 import { configForMachine, wholeConfig } from "../for-machine.ts";
 import { savePlatformConfig } from "../platform-config.ts";
+import { checkIn } from "../providers/check-in.ts";
 import { findConfig } from "../providers/find.ts";
 import { type FoundConfig, formatFound } from "../providers/found.ts";
 import { saveApplied } from "../reconcile/applied.ts";
@@ -56,10 +57,9 @@ export async function configureMachine(options: ConfigureOptions): Promise<strin
     await using _mounted = await mountFilesystems(config, how);
     await applyFiles(replacingDefaults(config), how);
     // Without a configuration, the platform's files are the operator's to change by hand.
-    await savePlatformConfig(isWhole ? platform : complete(CONFIG));
+    await savePlatformConfig(isWhole ? platform : complete(CONFIG, { passwd: platform.passwd }));
     if (isWhole) await saveApplied("/", config);
     await prepareSystemd(config, log);
-    await network.handOver();
   }
   // Without a configuration the next boot looks again, unless somebody has written settings.
   if (isWhole || (existsSync("/etc/keelson") && readdirSync("/etc/keelson").length > 0)) {
@@ -67,6 +67,9 @@ export async function configureMachine(options: ConfigureOptions): Promise<strin
     await syncPath(dirname(MARK));
   }
   await rm(JOURNAL, { force: true });
+  // Not earlier: afterwards the platform no longer has the configuration.
+  await checkIn({ ...options, root: "/", openNetwork });
+  await network.handOver();
   return isWhole ? found?.from : undefined;
 }
 

@@ -1,4 +1,4 @@
-import { HttpClient, type HttpResponse } from "@keelson/host/http";
+import { HttpClient, type HttpRequest, type HttpResponse } from "@keelson/host/http";
 import { readAll } from "@keelson/host/read-all";
 import type { Cloud } from "../core/clouds.ts";
 import { PassingFault, repeatRequest } from "../repeat.ts";
@@ -8,41 +8,58 @@ import type { Search } from "./search.ts";
 const BYTES_MAX = 16 * 1024 * 1024;
 const ANSWER_MS = 10_000;
 
-interface MetadataRequest {
+/** A request to a metadata service. */
+export interface MetadataRequest extends Pick<HttpRequest, "method" | "body"> {
   readonly path: string;
-  readonly method: "GET" | "PUT";
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
-/**
- * Returns the configuration that a cloud has for this machine; undefined if there is none. Repeats requests until the service answers.
- *
- * @param address of the metadata service, such as `http://[fd00::1]`
- */
-export async function readCloud(cloud: Cloud, address: string, search: Search): Promise<Uint8Array | undefined> {
-  const what = `the metadata service of ${cloud.name}`;
-  search.status = `waiting for ${what}`;
-  const { signal } = search;
-  const log = (message: string) => {
-    search.status = message;
-  };
+/** The metadata service of a cloud. Requests are repeated until it answers. */
+export class MetadataService implements Disposable {
+  readonly what: string;
+  readonly #cloud: Cloud;
+  readonly #address: string;
   // The service belongs to the host of this machine: no proxy leads to it.
-  using client = new HttpClient({ idleMs: ANSWER_MS, env: {} });
-  const ask = async (request: MetadataRequest) => {
-    const url = new URL(request.path, address);
-    const send = async () => await bodyOf(cloud, await client.send({ ...request, url, signal }), url);
-    return await repeatRequest(what, send, { signal, log });
-  };
-  const token = cloud.token && (await ask({ ...cloud.token, method: "PUT" }));
-  const own = cloud.token === undefined || token === undefined ? {} : { [cloud.token.header]: token.toString() };
-  const body = await ask({ path: cloud.path, method: "GET", headers: { ...cloud.headers, ...own } });
-  if (body === undefined && cloud.isRequired === true)
-    throw new SourceError(`${cloud.name} has no configuration for this machine`);
-  const decoded = cloud.isBase64 === true && body !== undefined ? Buffer.from(body.toString(), "base64") : body;
-  return decoded?.length === 0 ? undefined : decoded;
+  readonly #client = new HttpClient({ idleMs: ANSWER_MS, env: {} });
+  #headers: Readonly<Record<string, string>> | undefined;
+
+  /** @param address such as `http://[fd00::1]` */
+  constructor(cloud: Cloud, address: string) {
+    this.what = `the metadata service of ${cloud.name}`;
+    this.#cloud = cloud;
+    this.#address = address;
+  }
+
+  /** Returns the configuration that was given when the machine was created; undefined if there is none. */
+  async userData(search: Search): Promise<Uint8Array | undefined> {
+    const body = await this.ask({ path: this.#cloud.path }, search);
+    const decoded = this.#cloud.isBase64 === true && body !== undefined ? Buffer.from(body.toString(), "base64") : body;
+    return decoded?.length === 0 ? undefined : decoded;
+  }
+
+  /** Returns the body of the answer; undefined if the path has nothing. */
+  async ask(request: MetadataRequest, search: Search): Promise<Buffer | undefined> {
+    const { token, headers } = this.#cloud;
+    search.status = `waiting for ${this.what}`;
+    if (this.#headers === undefined) {
+      const secret = token && (await this.#send({ ...token, method: "PUT" }, search));
+      this.#headers = { ...headers, ...(token && secret && { [token.header]: secret.toString() }) };
+    }
+    return await this.#send({ ...request, headers: { ...this.#headers, ...request.headers } }, search);
+  }
+
+  async #send(request: MetadataRequest, search: Search): Promise<Buffer | undefined> {
+    const { signal } = search;
+    const url = new URL(request.path, this.#address);
+    const send = async () => await bodyOf(this.#cloud, await this.#client.send({ ...request, url, signal }), url);
+    return await repeatRequest(this.what, send, { signal, log: (message) => void (search.status = message) });
+  }
+
+  [Symbol.dispose](): void {
+    this.#client[Symbol.dispose]();
+  }
 }
 
-/** Returns the body; undefined for status 404. */
 async function bodyOf(cloud: Cloud, response: HttpResponse, url: URL): Promise<Buffer | undefined> {
   const { status, body } = response;
   // A slow service is better than none: only a pause ends the attempt, not a low speed.
@@ -50,7 +67,7 @@ async function bodyOf(cloud: Cloud, response: HttpResponse, url: URL): Promise<B
     throw new PassingFault("the answer broke off", {}, { cause });
   });
   if (status >= 500 || cloud.repeated?.includes(status) === true) throw new PassingFault(`status ${status}`);
-  if (status === 404) return undefined;
+  if (status === 404 || status === 204) return undefined;
   if (status !== 200) throw new SourceError(`${cloud.name}: ${url.href} answers ${status}`);
   if (content === undefined) throw new SourceError(`${cloud.name}: the configuration has more than 16 MiB`);
   return content;

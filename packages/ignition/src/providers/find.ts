@@ -1,14 +1,18 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { holdProcess } from "@keelson/log";
-import { CLOUDS, type Cloud } from "../core/clouds.ts";
+import { formatErrorChain } from "@keelson/types";
+import { CLOUDS, type Cloud, OPENSTACK } from "../core/clouds.ts";
 import { systemFiles } from "../system-configs.ts";
-import { readCloud } from "./cloud.ts";
+import { MetadataService } from "./cloud.ts";
 import { labelled, readDisk } from "./disks.ts";
 import { type FoundConfig, SourceError } from "./found.ts";
+import { OPTIONAL_MS, type ReadText, readInstance } from "./instance.ts";
 import { fromNoCloud } from "./no-cloud.ts";
+import { kernelArgument, platformOf } from "./platform.ts";
 import { Search, type SearchOptions } from "./search.ts";
 import { chooseConfig, readConfigText } from "./user-data.ts";
+import { readGuestinfo } from "./vmware.ts";
 
 export interface FindOptions extends SearchOptions {
   /** Root directory of the machine. */
@@ -22,12 +26,13 @@ export interface FindOptions extends SearchOptions {
 }
 
 const FW_CFG = ["opt/com.coreos/config", "opt/org.flatcar-linux/config", "opt/org.keelson/config"];
+/** Values of `ignition.platform.id=` without a metadata service. */
+const LOCAL_PLATFORMS = ["ibmcloud", "kubevirt", "metal", "nutanix", "proxmoxve", "qemu", "vmware"];
 const OWN_LABEL = "keelson-config";
 const OWN_FILES = ["config.ign", "config.bu", "user-data"];
 const CLOUD_INIT_LABELS = ["cidata", "CIDATA"];
 const OPENSTACK_LABELS = ["config-2", "CONFIG-2"];
 const LABELS = [OWN_LABEL, ...CLOUD_INIT_LABELS, ...OPENSTACK_LABELS];
-const DMI = ["sys_vendor", "product_name", "chassis_asset_tag"];
 /** A disk that the command line names must appear; others may not exist. */
 const NAMED_DISK_MS = 30_000;
 const ANY_DISK_MS = 10_000;
@@ -40,7 +45,11 @@ export async function findConfig(options: FindOptions): Promise<FoundConfig | un
   const { root, log } = options;
   using _hold = holdProcess();
   using search = new Search(options);
-  const given = (await fromCommandLine(root, search)) ?? fromSystem(root, log) ?? fromHypervisor(root);
+  const given =
+    (await fromCommandLine(root, search)) ??
+    fromSystem(root, log) ??
+    fromHypervisor(root) ??
+    (await fromVmware(root, log));
   if (given !== undefined) return given;
   const cloud = cloudOf(options);
   const hasDisk = () => LABELS.some((label) => existsSync(labelled(root, label)));
@@ -59,9 +68,7 @@ export async function findConfig(options: FindOptions): Promise<FoundConfig | un
       if (found !== undefined) return found;
     }
     for (const label of OPENSTACK_LABELS) {
-      const path = "openstack/latest/user_data";
-      const found = (await readDisk(labelled(root, label), [path]))?.get(path);
-      const config = chooseConfig([[`${path} on the disk ${label}`, found]], log);
+      const config = await fromConfigDrive(root, label, log);
       if (config !== undefined) return config;
     }
   }
@@ -75,12 +82,9 @@ function contentOf(root: string, path: string): Uint8Array | undefined {
   return existsSync(file) ? readFileSync(file) : undefined;
 }
 
-const textOf = (root: string, path: string): string => new TextDecoder().decode(contentOf(root, path));
-
 /** Reads `ignition.config.url=`, or `ignition.config.device=` with `ignition.config.path=`, as upstream names them. */
 async function fromCommandLine(root: string, search: Search): Promise<FoundConfig | undefined> {
-  const words = textOf(root, "proc/cmdline").split(/\s+/);
-  const valueOf = (name: string) => words.findLast((word) => word.startsWith(`${name}=`))?.slice(name.length + 1);
+  const valueOf = (name: string) => kernelArgument(root, name);
   const url = valueOf("ignition.config.url");
   if (url !== undefined && url !== "") return { url, from: "the kernel command line" };
   const [label, path] = [valueOf("ignition.config.device"), valueOf("ignition.config.path")];
@@ -95,7 +99,7 @@ async function fromCommandLine(root: string, search: Search): Promise<FoundConfi
   return given(found, from);
 }
 
-/** Reads the `user.ign` of an image. Files for a platform need upstream's `ignition.platform.id=`, which machines do not have. */
+/** Reads the `user.ign` of an image. */
 function fromSystem(root: string, log: (message: string) => void): FoundConfig | undefined {
   for (const path of systemFiles("base.platform.d/*/*.ign", root)) log(`ignoring ${path}: move it to base.d`);
   const [path] = systemFiles("user.ign", root);
@@ -124,18 +128,46 @@ function given(data: Uint8Array, from: string): FoundConfig {
   return { text: readConfigText(data, from) ?? "", from };
 }
 
-/** Returns the cloud that the firmware names, if its address is known. */
+async function fromVmware(root: string, log: (message: string) => void): Promise<FoundConfig | undefined> {
+  const data = platformOf(root) === "vmware" ? await readGuestinfo(root, log) : undefined;
+  return chooseConfig([["the guestinfo of VMware", data]], log);
+}
+
+async function fromConfigDrive(
+  root: string,
+  label: string,
+  log: (message: string) => void,
+): Promise<FoundConfig | undefined> {
+  const { path, hostname, network = path } = OPENSTACK;
+  const files = await readDisk(labelled(root, label), [path, hostname.path, network]);
+  if (files === undefined) return undefined;
+  const instance = await readInstance(
+    OPENSTACK,
+    async (lookup) => new TextDecoder().decode(files.get(lookup.path)),
+    log,
+  );
+  return foundIn(`the disk ${label}`, {
+    ...instance,
+    ...chooseConfig([[`${path.slice(1)} on the disk ${label}`, files.get(path)]], log),
+  });
+}
+
+function foundIn(from: string, found: Partial<FoundConfig>): FoundConfig | undefined {
+  return Object.keys(found).length === 0 ? undefined : { from, ...found };
+}
+
+/** Returns the cloud of this machine, if its address is known. */
 function cloudOf({
   root,
   addresses,
   log,
 }: FindOptions): { readonly cloud: Cloud; readonly address: string } | undefined {
-  const names = DMI.map((name) => textOf(root, `sys/class/dmi/id/${name}`).trim());
-  const cloud = CLOUDS.find(({ firmware }) => names.some((name) => firmware.test(name)));
-  if (cloud === undefined) return undefined;
-  const address = addresses[cloud.name];
-  if (address === undefined) log(`not asking ${cloud.name}: the settings have no address of its metadata service`);
-  return address === undefined ? undefined : { cloud, address };
+  const platform = platformOf(root);
+  if (platform === undefined || LOCAL_PLATFORMS.includes(platform)) return undefined;
+  const [cloud, address] = [CLOUDS.find(({ name }) => name === platform), addresses[platform]];
+  if (cloud !== undefined && address !== undefined) return { cloud, address };
+  log(`not asking ${platform}: the settings have no address of its metadata service`);
+  return undefined;
 }
 
 async function fromCloud(
@@ -144,12 +176,37 @@ async function fromCloud(
   address: string,
   search: Search,
 ): Promise<FoundConfig | undefined> {
-  const answer = await readCloud(cloud, address, search);
-  const config = chooseConfig([[`the metadata service of ${cloud.name}`, answer]], search.log);
-  if (config !== undefined || answer !== undefined || cloud.disc === undefined) return config;
-  const { device, mark, path } = cloud.disc;
-  const files = await readDisk(join(root, device), [mark, path]);
-  return files?.has(mark) === true
-    ? chooseConfig([[`${path} on the disc of ${cloud.name}`, files.get(path)]], search.log)
-    : undefined;
+  const { log, signal } = search;
+  using service = new MetadataService(cloud, address);
+  const answer = await service.userData(search);
+  const config = answer === undefined ? await fromDisc(root, cloud, log) : chooseConfig([[service.what, answer]], log);
+  search[Symbol.dispose]();
+  using rest = new Search({ log, signal, timeoutMs: OPTIONAL_MS });
+  const read: ReadText = async ({ path, json }) =>
+    (await service.ask({ path, headers: json && { accept: "application/json" } }, rest))?.toString() ?? "";
+  return foundIn(service.what, { ...(await readInstance(cloud, read, log)), ...config });
+}
+
+async function fromDisc(
+  root: string,
+  { name, disc }: Cloud,
+  log: (message: string) => void,
+): Promise<FoundConfig | undefined> {
+  if (disc === undefined) return undefined;
+  const { device, mark, path } = disc;
+  const files = await readDisk(join(root, device), [mark, path]).catch((error: unknown) => {
+    // The drive is empty after the check-in.
+    if (!formatErrorChain(error).includes("no medium")) throw error;
+    return undefined;
+  });
+  const description = files?.get(mark);
+  if (description === undefined) return undefined;
+  const [, embedded = ""] = /<(?:\w+:)?CustomData>([^<]*)/.exec(Buffer.from(description).toString()) ?? [];
+  return chooseConfig(
+    [
+      [`${path} on the disc of ${name}`, files?.get(path)],
+      [`${mark} on the disc of ${name}`, Buffer.from(embedded, "base64")],
+    ],
+    log,
+  );
 }

@@ -9,6 +9,8 @@ export interface FoundConfig {
   readonly from: string;
   /** Host name that the source gives the machine. */
   readonly hostname?: string;
+  /** Public SSH keys that the source gives the user `core`. */
+  readonly sshKeys?: readonly string[];
   /** Files that the source implies, such as those of its network. The configuration may replace them. */
   readonly files?: readonly { readonly path: string; readonly content: string }[];
 }
@@ -22,11 +24,12 @@ export class SourceError extends CoreError<"ERR_IGNITION_SOURCE"> {
  * Returns one configuration with all that was found. What the source implies comes first, so that the configuration of the user may replace it. An address becomes a configuration that
  * consists of what is there.
  */
-export function formatFound({ text = "", url, hostname, files = [] }: FoundConfig): string {
+export function formatFound({ text = "", url, hostname, sshKeys, files = [] }: FoundConfig): string {
   const all = [...(hostname === undefined ? [] : [{ path: "/etc/hostname", content: `${hostname}\n` }]), ...files];
   const source = url ?? (text === "" ? undefined : dataUrl(text));
-  if (all.length === 0 && url === undefined) return text;
-  const config = all.length === 0 ? { replace: { source } } : source === undefined ? {} : { merge: [{ source }] };
+  const isPlain = all.length === 0 && sshKeys === undefined;
+  if (isPlain && url === undefined) return text;
+  const config = isPlain ? { replace: { source } } : source === undefined ? {} : { merge: [{ source }] };
   const storage = {
     files: all.map(({ path, content }) => ({
       path,
@@ -35,7 +38,8 @@ export function formatFound({ text = "", url, hostname, files = [] }: FoundConfi
       contents: { source: dataUrl(content) },
     })),
   };
-  return JSON.stringify({ ignition: { version: "3.6.0", config }, ...(all.length === 0 ? {} : { storage }) });
+  const passwd = sshKeys && { users: [{ name: "core", sshAuthorizedKeys: sshKeys }] };
+  return JSON.stringify({ ignition: { version: "3.6.0", config }, passwd, ...(all.length === 0 ? {} : { storage }) });
 }
 
 const dataUrl = (text: string): string => `data:,${encodeURIComponent(text)}`;

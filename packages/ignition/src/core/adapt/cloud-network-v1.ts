@@ -80,7 +80,11 @@ function addressesOf(subnets: readonly JsonObject[], nameservers: readonly JsonO
 function withPrefix(address: unknown, netmask: unknown): string {
   const [text, mask] = [textOf(address), textOf(netmask)];
   if (text.includes("/") || mask === "") return text;
-  if (!mask.includes(".")) return `${text}/${mask}`;
-  const bits = mask.split(".").map((part) => Number(part).toString(2).replaceAll("0", ""));
+  if (!/[.:]/.test(mask)) return `${text}/${mask}`;
+  const bits = mask.split(/[.:]/).map((part) =>
+    Number.parseInt(part || "0", mask.includes(":") ? 16 : 10)
+      .toString(2)
+      .replaceAll("0", ""),
+  );
   return `${text}/${bits.join("").length}`;
 }

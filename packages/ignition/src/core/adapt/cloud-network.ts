@@ -90,7 +90,7 @@ function setAddresses(fields: JsonObject, set: (key: string, value: unknown) => 
   set("ipv4.gateway", fields["gateway4"]);
   set("ipv6.gateway", fields["gateway6"]);
   const { addresses: servers, search } = objectOf(fields["nameservers"]);
-  set("ipv4.dns", itemsOf(servers).join(";"));
+  set("ipv4.dns", [...new Set(itemsOf(servers))].join(";"));
   set("ipv4.dns-search", itemsOf(search).join(";"));
   if (objectOf(fields["dhcp4-overrides"])["use-dns"] === false) set("ipv4.ignore-auto-dns", true);
   for (const [i, route] of routes.entries()) {
