@@ -57,7 +57,18 @@ const UPSTREAM_PACKAGES = [
 const PAGE_PACKAGES = ["cloud-image-utils", "virtinst", "xorriso"];
 const ALL_PACKAGES = [...VM_PACKAGES, ...SYSTEMD_PACKAGES, ...LOADER_PACKAGES, ...DIST_PACKAGES, ...UPSTREAM_PACKAGES];
 // Programs that only tests run. The browser opens the web page: 100 MB to download, 300 MB installed.
-const TEST_PACKAGES = ["chromium-headless-shell", "curl", "fish", "gpg", "gpg-agent", "lintian", "openssl", "shellcheck", "strace", "zsh"];
+const TEST_PACKAGES = [
+  "chromium-headless-shell",
+  "curl",
+  "fish",
+  "gpg",
+  "gpg-agent",
+  "lintian",
+  "openssl",
+  "shellcheck",
+  "strace",
+  "zsh",
+];
 const PACKAGES = {
   setup: [...ALL_PACKAGES, ...PAGE_PACKAGES, ...TEST_PACKAGES],
   test: args.length === 0 ? [...VM_PACKAGES, ...LOADER_PACKAGES] : [],

@@ -20,7 +20,9 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
 
   async function mountDisk(path: string, size = "1G"): Promise<void> {
     await run(["mount", "--mkdir", "-t", "tmpfs", "-o", `size=${size}`, "none", path]);
-    parts.defer(async () => void (await run(["umount", path])));
+    parts.defer(async () => {
+      await run(["umount", path]);
+    });
   }
 
   /** Fills the disk of the published versions, until the result is disposed of. */

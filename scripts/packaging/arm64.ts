@@ -1,6 +1,6 @@
-import { cp, mkdir, readdir, rm } from "node:fs/promises";
-import { createRequire } from "node:module";
+import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { copyArm64Prebuild } from "../../packages/image-builder/src/arm64.ts";
 import { ROOT } from "../lib.ts";
 import { execute } from "./execute.ts";
 import type { Sources } from "./sources.ts";
@@ -18,10 +18,6 @@ export async function useArm64(directory: string, work: string, { nodeArm64 }: S
   const library = join(work, "arm64/root/usr/aarch64-linux-gnu/lib/libatomic.so.1");
   await cp(library, join(directory, "lib/libatomic.so.1"), { dereference: true });
 
-  const modules = createRequire(join(ROOT, "packages/storage/package.json")).resolve("classic-level/package.json");
-  const prebuilds = join(modules, "../prebuilds/linux-arm64");
-  const [file = ""] = await readdir(prebuilds);
   await rm(join(directory, "prebuilds"), { recursive: true });
-  await mkdir(join(directory, "prebuilds/linux-arm64"), { recursive: true });
-  await cp(join(prebuilds, file), join(directory, "prebuilds/linux-arm64/classic-level.node"));
+  await copyArm64Prebuild(ROOT, join(directory, "prebuilds"));
 }

@@ -131,7 +131,9 @@ export function loadConfig(
       needsLock: strategy === "etcd-lock",
     },
     identity: {
-      basearch: process.arch === "x64" ? "x86_64" : process.arch === "arm64" ? "aarch64" : process.arch,
+      basearch:
+        get("identity.basearch") ||
+        (process.arch === "x64" ? "x86_64" : process.arch === "arm64" ? "aarch64" : process.arch),
       stream: get("identity.stream"),
       nodeUuid: get("identity.node_uuid") || nodeUuid(machine.machineId),
       group: get("identity.group"),

@@ -84,6 +84,11 @@ export const SETTINGS = {
     fallback: "10800",
     help: "seconds without a retry after a release failed 12 times",
   },
+  "identity.basearch": {
+    kind: "string",
+    fallback: "",
+    help: "flavor of the versions to install: x86_64, x86_64-metal or aarch64 (default: that of the image)",
+  },
   "identity.group": { kind: "string", fallback: "default", help: "group of this machine, sent to the update server" },
   "identity.node_uuid": {
     kind: "string",

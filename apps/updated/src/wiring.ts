@@ -63,6 +63,12 @@ export async function makeDeps(config: Config, outside: Surroundings): Promise<U
       await plain.markGood();
       // Stops the deadline for trials (keelson-trial-deadline).
       await rm(TRIAL_MARK, { force: true });
+      try {
+        const { updateLoaders } = await import("@keelson/boot");
+        if (await updateLoaders(config.paths.esp)) logger.info("boot loader updated");
+      } catch (error) {
+        logger.warn("boot loader not updated; the next update tries again", { error });
+      }
     },
   };
   const { puller, deployer } = ostreePorts({

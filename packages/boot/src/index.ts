@@ -5,5 +5,6 @@ export * from "./core/index.ts";
 export { type BootFiles, bootChecksum, IMAGE_ARGUMENTS_PATH, readBootFiles } from "./deployment.ts";
 export { type EspFs, MountedEsp } from "./esp-fs.ts";
 export { type GrowOptions, growRoot } from "./grow.ts";
+export { UEFI_LOADERS_PATH, updateLoaders } from "./loaders.ts";
 export { type OpenBootOptions, openBoot } from "./open.ts";
 export type { BootableDeployment, BootControl, BootStatus, RolledBack } from "./port.ts";

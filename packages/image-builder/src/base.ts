@@ -8,6 +8,8 @@ import { type DebianOptions, installDebian, LAYER_VERSION, type PackageSource } 
 import { debPath, makeArchive } from "./debs.ts";
 import type { ImageDefinition } from "./definition.ts";
 import { ImageBuildError } from "./errors.ts";
+import { packMicrocode } from "./firmware.ts";
+import { EFI_NAMES } from "./flavor.ts";
 import {
   checkChanges,
   compareLock,
@@ -21,11 +23,9 @@ import {
 import { debianSources, hostSources, type MirrorOptions } from "./mirror.ts";
 import { makeDurably } from "./move-durably.ts";
 import type { Progress } from "./progress.ts";
-import { reduceRootfs } from "./reduce.ts";
+import { keptModules, reduceRootfs } from "./reduce.ts";
 import { runTool } from "./run-tool.ts";
 import { type Component, debianComponents } from "./sbom.ts";
-
-const LOCK_FILE = "packages.lock.json";
 
 /** The reduced Debian base of an image, in the cache. */
 export interface BaseLayer {
@@ -35,9 +35,11 @@ export interface BaseLayer {
   readonly kernelVersion: string;
   readonly kernel: string;
   readonly busybox: string;
-  /** Debian's signed shim and GRUB for x86-64, to be copied to the ESP. */
+  /** Debian's signed shim and GRUB, to be copied to the ESP. */
   readonly uefiShim: string;
   readonly uefiLoader: string;
+  /** The start of the initramfs; empty without microcode. */
+  readonly microcode: string;
   readonly lock: PackageLock;
   /** The packages whose files it has, for the SBOM. */
   readonly components: readonly Component[];
@@ -75,7 +77,7 @@ export async function buildBase(
   options: BaseOptions,
 ): Promise<BaseLayer> {
   const { cacheDir, progress } = options;
-  const lockPath = join(definition.directory, LOCK_FILE);
+  const lockPath = definition.lockFile;
   const lockFile = options.lock ?? (await readLock(lockPath));
   // A build with another suite is an experiment, so its versions are neither compared nor recorded.
   const isLockedSuite = definition.settings.suite === (lockFile?.suite ?? ownSuite);
@@ -139,7 +141,7 @@ async function reducedLayer(options: DebianOptions): Promise<BaseLayer> {
   const directoryFor = (wanted: PackageLock) =>
     join(
       cacheDir,
-      `base-${keyOf(LAYER_VERSION, d.settings, d.packages, d.unpack, d.drop, d.excludes, d.modules, wanted)}`,
+      `base-${keyOf(LAYER_VERSION, d.settings, d.packages, d.unpack, d.drop, d.excludes, keptModules(d), wanted)}`,
     );
   const findLayer = async (wanted: PackageLock, fromCache: boolean) => {
     const found = await readLayer(directoryFor(wanted), fromCache).catch(() => undefined);
@@ -158,13 +160,18 @@ async function reducedLayer(options: DebianOptions): Promise<BaseLayer> {
     // Hard links are enough, since files are only removed or replaced.
     await runTool(["cp", "-al", join(debian.directory, "rootfs"), at("rootfs")]);
     await runTool(["cp", "-al", join(debian.directory, "kernel-tree"), at("kernel-tree")]);
+    await writeFile(at("microcode.cpio"), await packMicrocode(at("rootfs")));
     const kernelVersion = await reduceRootfs(at("rootfs"), at("kernel-tree"), d);
     await rename(at(`kernel-tree/boot/vmlinuz-${kernelVersion}`), at("vmlinuz"));
     await rm(at("kernel-tree"), { recursive: true });
     const tools = join(debian.directory, "tools-tree");
     await runTool(["cp", await findTool(tools, "*/bin/busybox"), at("busybox")]);
-    for (const name of ["shimx64.efi", "grubx64.efi"])
-      await runTool(["cp", await findTool(tools, `*/${name}.signed`), at(name)]);
+    for (const name of ["shim", "grub"])
+      await runTool([
+        "cp",
+        await findTool(tools, `*/${name}${EFI_NAMES[d.settings.architecture]}.efi.signed`),
+        at(`${name}.efi`),
+      ]);
     const kept = Object.entries(debian.lock.packages).filter(([name]) => !d.drop.includes(name));
     const release = (await readFile(join(debian.directory, "rootfs/etc/debian_version"), "utf8")).trim();
     const components = await debianComponents(
@@ -193,8 +200,9 @@ async function readLayer(directory: string, fromCache: boolean): Promise<BaseLay
     rootfs: at("rootfs"),
     kernel: at("vmlinuz"),
     busybox: at("busybox"),
-    uefiShim: at("shimx64.efi"),
-    uefiLoader: at("grubx64.efi"),
+    uefiShim: at("shim.efi"),
+    uefiLoader: at("grub.efi"),
+    microcode: at("microcode.cpio"),
     kernelVersion,
     lock,
     components,

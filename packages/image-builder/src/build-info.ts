@@ -1,5 +1,6 @@
 import type { Repo } from "@keelson/ostree";
 import * as z from "zod";
+import { FLAVOR_NAMES } from "./flavor.ts";
 import { readTexts } from "./read-commit.ts";
 
 /** Directory of the image with the files that say what it was built from, without the first slash. */
@@ -7,6 +8,7 @@ export const FACTS_DIRECTORY = "usr/share/keelson";
 export const BUILD_INFO_FILE = "build.json";
 
 const BuildInfo = z.object({
+  flavor: z.enum(FLAVOR_NAMES).default("vm"),
   /** Version of Node, such as v26.1.0. */
   node: z.string(),
   /** Lines of `packages.txt` and `drop.txt`. */

@@ -1,6 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { commitTree, initRepo } from "@keelson/ostree";
+import { FLAVORS } from "./flavor.ts";
 
 /** Opens the repository with the commits of all builds on this host. It is not fsynced, since it can be rebuilt. */
 export function buildRepoPath(cacheDir: string): string {
@@ -14,8 +15,8 @@ export async function openBuildRepo(cacheDir: string) {
 }
 
 /** Returns the OSTree ref of a stream. */
-export function imageRef(name: string, stream: string): string {
-  return `${name}/x86_64/${stream}`;
+export function imageRef(name: string, stream: string, architecture: string = FLAVORS.vm): string {
+  return `${name}/${architecture}/${stream}`;
 }
 
 export interface CommitOptions {

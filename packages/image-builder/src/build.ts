@@ -5,6 +5,7 @@ import { keyOf } from "./cache-key.ts";
 import { makeCommit } from "./commit.ts";
 import { makeDisk } from "./disk.ts";
 import { type Earlier, NOTHING_EARLIER } from "./earlier.ts";
+import { type Flavor, flavored } from "./flavor.ts";
 import { requireBuildHost } from "./host.ts";
 import { type ImageManifest, MANIFEST_VERSION, readManifest } from "./manifest.ts";
 import { moveDurably } from "./move-durably.ts";
@@ -25,8 +26,8 @@ export interface BuildOptions extends SourceOptions {
 const BUILD_VERSION = 6;
 
 /** Returns the default output path of a repository. That of a source archive is in the working directory. */
-export function defaultOutput(repository: string): string {
-  return resolve(isSourceArchive(repository) ? "." : repository, "out/image");
+export function defaultOutput(repository: string, flavor?: Flavor): string {
+  return resolve(isSourceArchive(repository) ? "." : repository, flavored("out/image", flavor));
 }
 
 /**
@@ -38,7 +39,7 @@ export function defaultOutput(repository: string): string {
 export async function buildImage(options: BuildOptions): Promise<ImageManifest> {
   const startedMs = performance.now();
   const progress = options.progress ?? silentProgress;
-  const output = resolve(options.output ?? defaultOutput(resolve(options.repository)));
+  const output = resolve(options.output ?? defaultOutput(resolve(options.repository), options.flavor));
   await checkOutput(output);
   requireBuildHost();
   const store = storeOf(output);
@@ -103,11 +104,12 @@ export async function buildCommit(
   }
 }
 
-function describeParts({ definition: { settings }, version, base, node, programs }: Parts) {
+function describeParts({ definition: { settings, flavor }, version, base, node, programs }: Parts) {
   return {
     manifestVersion: MANIFEST_VERSION,
     name: settings.name,
     version,
+    flavor,
     suite: settings.suite,
     architecture: settings.architecture,
     kernel: base.kernelVersion,

@@ -1,9 +1,12 @@
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { readOptional } from "@keelson/host/optional";
 import { readJsonObject } from "@keelson/types";
 import * as z from "zod";
 import { type Accounts, parseAccounts } from "./accounts.ts";
 import { ImageDefinitionError } from "./errors.ts";
+import type { Flavor } from "./flavor.ts";
 
 const word = z.string().regex(/^[a-z0-9][a-z0-9+.-]*$/, "letters, digits, + . - only");
 
@@ -11,7 +14,7 @@ const settingsSchema = z.strictObject({
   name: word,
   suite: word,
   components: z.array(word).min(1),
-  architecture: z.literal("amd64"),
+  architecture: z.enum(["amd64", "arm64"]),
   /** Package that depends on the kernel. It is unpacked but not installed, since its scripts would build an initramfs. */
   kernel: word,
   /** Package with a static busybox for the initramfs. */
@@ -38,6 +41,8 @@ interface Overlay {
 /** Definition of the image, from the files in `image/`. */
 export interface ImageDefinition {
   readonly directory: string;
+  readonly flavor: Flavor;
+  readonly lockFile: string;
   /** `image/rootfs`, and the scripts that start containers. */
   readonly overlays: readonly Overlay[];
   readonly settings: z.infer<typeof settingsSchema>;
@@ -50,6 +55,8 @@ export interface ImageDefinition {
   readonly modules: readonly string[];
   /** Path of the initramfs' /init. */
   readonly initramfsInit: string;
+  /** Script with which a flavor changes steps of /init. */
+  readonly initramfsHooks: string | undefined;
   readonly initramfsModules: readonly string[];
   /** Modules in the initramfs, for hardware that a machine may have. */
   readonly initramfsOptional: readonly string[];
@@ -73,8 +80,20 @@ export function parseList(text: string): string[] {
     .filter((line) => line !== "");
 }
 
+/** Applies the list of a flavor, whose lines that begin with `-` remove one. */
+function withChanges(lines: readonly string[], changes: readonly string[]): string[] {
+  return [
+    ...lines.filter((line) => !changes.includes(`-${line}`)),
+    ...changes.filter((line) => !line.startsWith("-") && !lines.includes(line)),
+  ];
+}
+
 /** Reads the definition from `image/`. @throws {ImageDefinitionError} with file and reason */
-export async function readDefinition(directory: string): Promise<ImageDefinition> {
+export async function readDefinition(directory: string, flavor: Flavor = "vm"): Promise<ImageDefinition> {
+  const own = join(directory, "flavors", flavor);
+  const changes = (name: string) => readOptional(join(own, name));
+  const linesOf = async (name: string) =>
+    withChanges(parseList(await text(name)), parseList((await changes(name)) ?? ""));
   const text = async (name: string) => {
     try {
       return await readFile(join(directory, name), "utf8");
@@ -83,7 +102,7 @@ export async function readDefinition(directory: string): Promise<ImageDefinition
     }
   };
   const list = async (name: string, shape = /^[^\s]+$/, mayRepeat = false) => {
-    const lines = parseList(await text(name));
+    const lines = await linesOf(name);
     const seen = new Set<string>();
     for (const line of lines) {
       if (!shape.test(line)) throw new ImageDefinitionError(`${name}: ${JSON.stringify(line)} is not one name`);
@@ -96,12 +115,19 @@ export async function readDefinition(directory: string): Promise<ImageDefinition
   const unpack = (await list("unpack.txt", /^[a-z0-9][a-z0-9+.-]*( +\/\S*)?$/)).map((line) => line.split(/ +/));
   return {
     directory,
+    flavor,
+    lockFile: join(flavor === "vm" ? directory : own, "packages.lock.json"),
     overlays: [
       { source: join(directory, "rootfs"), target: "/" },
       { source: join(directory, "../packages/pods/scripts"), target: "/usr/lib/rkt" },
       { source: join(directory, "../packages/cri/scripts"), target: "/usr/lib/crid" },
+      ...(existsSync(join(own, "rootfs")) ? [{ source: join(own, "rootfs"), target: "/" }] : []),
     ],
-    settings: parseSettings(await text("image.json"), join(directory, "image.json")),
+    settings: parseSettings(
+      (await changes("image.json")) ?? "{}",
+      join(own, "image.json"),
+      parseSettings(await text("image.json"), join(directory, "image.json")),
+    ),
     packages,
     unpack: Object.fromEntries(
       unpack.flatMap(([name = "", to = "/"]) => (packages.includes(name) ? [[name, to]] : [])),
@@ -110,10 +136,11 @@ export async function readDefinition(directory: string): Promise<ImageDefinition
     excludes: await list("excludes.txt", /^\/[^\s]+$/),
     modules: await list("modules.txt", /^(\w+|([\w-]+\/)+)$/),
     initramfsInit: join(directory, "initramfs/init"),
+    initramfsHooks: await changes("initramfs/hooks"),
     initramfsModules: await list("initramfs/modules.txt", /^\w+$/),
     initramfsOptional: await list("initramfs/optional.txt", /^\w+$/),
     initramfsDisks: await list("initramfs/disks.txt", /^\w+$/),
-    kernelArguments: parseList(await text("kernel-arguments.txt")).join(" "),
+    kernelArguments: (await linesOf("kernel-arguments.txt")).join(" "),
     masks: await list("masks.txt", /^[^/\s]+\.[a-z]+$/),
     generators: await list("generators.txt", /^[^/\s]+$/),
     udevRules: await list("udev-rules.txt", /^[^/\s]+\.rules$/),
@@ -124,9 +151,9 @@ export async function readDefinition(directory: string): Promise<ImageDefinition
   };
 }
 
-function parseSettings(text: string, path: string): z.infer<typeof settingsSchema> {
+function parseSettings(text: string, path: string, defaults = {}): z.infer<typeof settingsSchema> {
   const json = readJsonObject(text, (problem, cause) => new ImageDefinitionError(`${path} ${problem}`, {}, { cause }));
-  const parsed = settingsSchema.safeParse(json);
+  const parsed = settingsSchema.safeParse({ ...defaults, ...json });
   if (!parsed.success) throw new ImageDefinitionError(`${path}: ${z.prettifyError(parsed.error)}`);
   return parsed.data;
 }

@@ -8,6 +8,7 @@ import { keyOf } from "./cache-key.ts";
 import type { MadeCommit } from "./commit.ts";
 import { ImageBuildError } from "./errors.ts";
 import { writeEsp } from "./esp.ts";
+import { FLAVORS } from "./flavor.ts";
 import { type DiskLayout, encodeGpt, guidFrom, layOutDisk, PARTITION_TYPES, SECTOR_BYTES } from "./gpt.ts";
 import { makeGrub } from "./grub.ts";
 import type { ImageManifest } from "./manifest.ts";
@@ -38,7 +39,7 @@ export async function makeDisk(
   const seed = keyOf(settings, base.lock, parts.node.version);
   const layout = planDisk({ ...settings, seed });
   const diskSectors = layout.sizeBytes / SECTOR_BYTES;
-  const [sysroot, ref] = [at("sysroot"), imageRef(settings.name, "stable")];
+  const [sysroot, ref] = [at("sysroot"), imageRef(settings.name, "stable", FLAVORS[definition.flavor])];
   const deployment = await makeSysroot({
     cacheDir,
     target: sysroot,
@@ -57,6 +58,7 @@ export async function makeDisk(
     entry,
     kernel,
     initramfs,
+    architecture: settings.architecture,
     uefiShim: await readFile(base.uefiShim),
     uefiLoader: await readFile(base.uefiLoader),
   });

@@ -13,6 +13,7 @@ import {
   kernelPaths,
   uefiGrubConfig,
 } from "@keelson/boot";
+import { EFI_NAMES } from "./flavor.ts";
 import { runTool } from "./run-tool.ts";
 
 export interface EspOptions {
@@ -27,6 +28,20 @@ export interface EspOptions {
   readonly initramfs: Uint8Array;
   readonly uefiShim: Uint8Array;
   readonly uefiLoader: Uint8Array;
+  /** Default amd64. */
+  readonly architecture?: keyof typeof EFI_NAMES;
+}
+
+/** Returns shim and GRUB with the names under which the firmware and shim start them. */
+export function uefiLoaders<T>(
+  { uefiShim, uefiLoader }: { readonly uefiShim: T; readonly uefiLoader: T },
+  architecture: keyof typeof EFI_NAMES = "amd64",
+): (readonly [string, T])[] {
+  const name = EFI_NAMES[architecture];
+  return [
+    [`BOOT${name.toUpperCase()}.EFI`, uefiShim],
+    [`grub${name}.efi`, uefiLoader],
+  ];
 }
 
 /** Returns the files of a new ESP: GRUB, and one boot entry, which is marked good. Versions that came with systemd-boot need its entry, too. */
@@ -37,8 +52,9 @@ export function espFiles(
   const paths = kernelPaths(entry.bootcsum);
   const text = (content: string) => new TextEncoder().encode(content);
   return new Map([
-    [ESP_PATHS.uefiLoader, options.uefiShim],
-    [ESP_PATHS.uefiGrub, options.uefiLoader],
+    ...uefiLoaders(options, options.architecture).map(
+      ([name, data]) => [join(dirname(ESP_PATHS.uefiLoader), name), data] as const,
+    ),
     [ESP_PATHS.uefiGrubConfig, text(uefiGrubConfig())],
     [`${ESP_PATHS.entries}/${formatEntryName({ number: entry.number })}`, text(formatEntryFile(entry))],
     [ESP_PATHS.grubConfig, text(grubConfig())],

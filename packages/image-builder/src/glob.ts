@@ -7,7 +7,7 @@ import { matchesGlob } from "node:path";
 export function isExcluded(path: string, globs: readonly string[]): boolean {
   return globs.some((glob) => {
     // Most paths differ before the first wildcard, and matchesGlob is slow.
-    const start = glob.slice(0, glob.search(/[*?[{(]|$/));
+    const start = glob.slice(0, glob.search(/[*?[{(!]|$/));
     if (!path.startsWith(start)) return false;
     return (glob === `${start}**` && start.endsWith("/")) || matchesGlob(path, glob);
   });

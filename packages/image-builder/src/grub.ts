@@ -8,7 +8,7 @@ import { runTool } from "./run-tool.ts";
 export const GRUB_DIRECTORY = "/usr/lib/grub/i386-pc";
 
 /** Modules that `grub.cfg` needs. They are built in, since nodes have no module files. */
-const MODULES =
+export const GRUB_MODULES =
   "biosdisk part_gpt fat linux boot loadenv test configfile normal echo sleep reboot serial terminal".split(" ");
 
 /** Offsets in boot.img (grub/i386/pc/boot.h) and from the end of diskboot.img, where the block list grows downwards. */
@@ -30,7 +30,7 @@ export interface GrubImages {
  */
 export async function makeGrub(workDir: string, espNumber: number, coreSector: number): Promise<GrubImages> {
   const file = join(workDir, "grub-core.img");
-  const args = ["-O", "i386-pc", "-d", GRUB_DIRECTORY, "-p", `(,gpt${espNumber})/grub`, "-o", file, ...MODULES];
+  const args = ["-O", "i386-pc", "-d", GRUB_DIRECTORY, "-p", `(,gpt${espNumber})/grub`, "-o", file, ...GRUB_MODULES];
   await runTool(["grub-mkimage", ...args]);
   const boot = await readFile(join(GRUB_DIRECTORY, "boot.img"));
   return {

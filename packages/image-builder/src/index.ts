@@ -5,6 +5,7 @@ export { diffImages, type FileDifference, type ImageDifference } from "./diff.ts
 export { ensureImage } from "./ensure.ts";
 export { HostToolsError, ImageBuildError, ImageDefinitionError, PackageLockError } from "./errors.ts";
 export { buildExtension } from "./extension.ts";
+export { FLAVOR_NAMES, FLAVORS, type Flavor, flavored } from "./flavor.ts";
 export { findProgram, whyNotBuild } from "./host.ts";
 export { imageBusybox } from "./initramfs.ts";
 export { type ImageManifest, type ImagePaths, imagePaths, readManifest } from "./manifest.ts";

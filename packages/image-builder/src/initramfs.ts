@@ -1,13 +1,14 @@
 import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { promisify } from "node:util";
+import { constants, zstdCompressSync } from "node:zlib";
 import type { BaseLayer } from "./base.ts";
 import { type CpioEntry, encodeCpio, readCpioFile } from "./cpio.ts";
 import type { ImageDefinition } from "./definition.ts";
 import { ImageBuildError } from "./errors.ts";
 import { imagePaths } from "./manifest.ts";
-import { moduleClosure, moduleName, parseModulesDep } from "./modules.ts";
+import { type ModuleDependencies, moduleClosure, moduleName, parseModulesDep } from "./modules.ts";
 
 const DIRECTORY = 0o040755;
 const EXECUTABLE = 0o100755;
@@ -20,7 +21,7 @@ const APPLETS = ["sh", "mount", "umount", "insmod", "usleep", "mkfifo", "mkdir",
 
 /**
  * Builds the initramfs: a static busybox, `image/initramfs/init`, and a few modules with their dependencies. It is not compressed, since reading 2 MB
- * takes less time than unpacking, particularly under emulation.
+ * takes less time than unpacking, particularly under emulation. That for hardware has many more drivers, and is compressed.
  */
 export async function makeInitramfs(base: BaseLayer, definition: ImageDefinition): Promise<Uint8Array> {
   const modulesDir = join(base.rootfs, "usr/lib/modules", base.kernelVersion);
@@ -54,7 +55,40 @@ export async function makeInitramfs(base: BaseLayer, definition: ImageDefinition
     const path = `${directory}/${moduleName(file)}.ko`;
     entries.push({ path, mode: FILE, data: await readModule(join(modulesDir, file)) });
   }
-  return encodeCpio(entries);
+  if (definition.initramfsHooks === undefined) return encodeCpio(entries);
+  entries.push(
+    { path: "hooks", mode: FILE, data: Buffer.from(definition.initramfsHooks) },
+    ...(await forModprobe(modulesDir, [...modules, ...disks], dependencies)),
+  );
+  return Buffer.concat([await readFile(base.microcode), compressInitrd(encodeCpio(entries))]);
+}
+
+/** Compresses a part of an initramfs, with a checksum. The padding lets another part follow. */
+export function compressInitrd(archive: Uint8Array): Uint8Array {
+  const packed = zstdCompressSync(archive, {
+    params: { [constants.ZSTD_c_compressionLevel]: 12, [constants.ZSTD_c_checksumFlag]: 1 },
+  });
+  return Buffer.concat([packed], Math.ceil(packed.length / 4) * 4);
+}
+
+/** Returns the files with which busybox's modprobe finds the drivers in /modules for a device. */
+async function forModprobe(
+  modulesDir: string,
+  files: readonly string[],
+  dependencies: ModuleDependencies,
+): Promise<CpioEntry[]> {
+  const names = new Set(files.map(moduleName));
+  const nameOf = (file: string) => `${moduleName(file)}.ko`;
+  const aliases = (await readFile(join(modulesDir, "modules.alias"), "utf8"))
+    .split("\n")
+    .filter((line) => names.has(line.split(" ")[2] ?? ""));
+  const needs = files.map((file) => [`${nameOf(file)}:`, ...(dependencies.get(file) ?? []).map(nameOf)].join(" "));
+  return [
+    ...["lib", "lib/modules"].map((path) => ({ path, mode: DIRECTORY })),
+    { path: `lib/modules/${basename(modulesDir)}`, mode: SYMLINK, data: Buffer.from("/modules") },
+    { path: "modules/modules.alias", mode: FILE, data: Buffer.from(`${aliases.join("\n")}\n`) },
+    { path: "modules/modules.dep", mode: FILE, data: Buffer.from(`${needs.join("\n")}\n`) },
+  ];
 }
 
 /** Returns a module decompressed. Its signature is at the end of that content. */

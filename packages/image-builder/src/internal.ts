@@ -1,14 +1,19 @@
-// For @keelson/release.
+// For @keelson/release and @keelson/install.
+
 export { type BuildInfo, buildInfoOf } from "./build-info.ts";
 export { keyOf } from "./cache-key.ts";
 export { parseControls } from "./control.ts";
+export { encodeCpio } from "./cpio.ts";
 export { KEYRING } from "./debian.ts";
 export { compareVersions } from "./debian-version.ts";
 export { type ImageDefinition, readDefinition } from "./definition.ts";
 export { readEarlier } from "./earlier.ts";
+export { GRUB_DIRECTORY, GRUB_MODULES } from "./grub.ts";
+export { compressInitrd } from "./initramfs.ts";
 export { trustedKeysOf } from "./keys.ts";
 export { byStableName, isKernel, olderPackages, type PackageLock } from "./lock.ts";
 export { debianSources, hostSources, type MirrorOptions } from "./mirror.ts";
+export { makeDurably } from "./move-durably.ts";
 export { type Located, makeNotes, type ReleaseNotes } from "./notes.ts";
 export { type ImageNode, removeTree, stripNode } from "./programs.ts";
 export { makeDeltas, setHead } from "./publish.ts";

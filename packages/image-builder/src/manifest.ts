@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ImageBuildError } from "./errors.ts";
+import type { Flavor } from "./flavor.ts";
 
 export const MANIFEST_VERSION = 2;
 
@@ -9,6 +10,8 @@ export interface ImageManifest {
   readonly manifestVersion: number;
   readonly name: string;
   readonly version: string;
+  /** Absent before 0.4.0. */
+  readonly flavor?: Flavor;
   readonly suite: string;
   readonly architecture: string;
   readonly kernel: string;

@@ -5,6 +5,7 @@ import { basename, join, resolve } from "node:path";
 import { checkOptions } from "@keelson/boot";
 import { checkVersion } from "@keelson/update";
 import { type Accounts, withEarlier } from "./accounts.ts";
+import { forArm64 } from "./arm64.ts";
 import type { BaseLayer, PackageOptions } from "./base.ts";
 import { buildBase } from "./base.ts";
 import type { BuildInfo } from "./build-info.ts";
@@ -12,6 +13,7 @@ import { hashTree, keyOf } from "./cache-key.ts";
 import type { NewAccounts } from "./create-accounts.ts";
 import { type ImageDefinition, readDefinition } from "./definition.ts";
 import { findExtensions } from "./extension.ts";
+import type { Flavor } from "./flavor.ts";
 import { readTrustedKeys, type TrustedKey } from "./keys.ts";
 import type { ImageNode, Programs } from "./programs.ts";
 import { type Progress, silentProgress } from "./progress.ts";
@@ -19,6 +21,8 @@ import { openSource } from "./source.ts";
 
 /** Options that change the content of the image. */
 export interface VariantOptions {
+  /** Default `vm`. */
+  readonly flavor?: Flavor | undefined;
   /** Version of the image. Default: from package.json and git. */
   readonly version?: string | undefined;
   /** Files with trusted public keys for updates (ed25519, base64 or PEM). They are copied to /usr/share/keelson/keys. */
@@ -78,18 +82,20 @@ export async function prepareParts(options: SourceOptions, inherited: readonly T
   const cacheDir = options.cacheDir ?? defaultCacheDir();
   const source = await openSource(resolve(options.repository), cacheDir, progress);
   const isReadOnly = source.id !== undefined;
-  const read = await readDefinition(join(source.directory, "image"));
+  const read = await readDefinition(join(source.directory, "image"), options.flavor);
   const definition = applyVariant(read, options);
+  const native = read.settings.architecture === "arm64" ? await forArm64(source, cacheDir, progress) : source;
   const base = await buildBase(definition, read.settings.suite, { ...options, cacheDir, progress, isReadOnly });
-  const node = options.node ?? (await source.node());
+  const node = options.node ?? (await native.node());
   if (!isReadOnly) progress.step("bundle the programs");
-  const programs = await source.programs();
+  const programs = await native.programs();
   const info = {
     node: node.version,
     packages: definition.packages,
     drop: definition.drop,
     kernelArguments: options.kernelArguments,
     source: source.id,
+    flavor: definition.flavor,
   };
   const overlay = options.overlay === undefined ? undefined : resolve(options.overlay);
   const inputs = {

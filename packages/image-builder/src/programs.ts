@@ -41,19 +41,24 @@ export async function nodeAt(path: string): Promise<ImageNode> {
   return { path, version: (await runTool([path, "--version"])).trim() };
 }
 
-/** Strips Node of symbols and of languages, and caches the result. */
-export async function stripNode(source: string, cacheDir: string, progress: Progress): Promise<ImageNode> {
+/** Strips Node of symbols and of languages, and caches the result. `foreign` describes one that this host cannot run. */
+export async function stripNode(
+  source: string,
+  cacheDir: string,
+  progress: Progress,
+  foreign?: { readonly version: string; readonly strip: string },
+): Promise<ImageNode> {
   const info = await stat(source).catch((cause: unknown) => {
     throw new ImageBuildError(`no Node for the image at ${source}: run pnpm install`, {}, { cause });
   });
-  const { version } = await nodeAt(source);
+  const { version } = foreign ?? (await nodeAt(source));
   const path = join(cacheDir, `node-${keyOf(version, info.size, "strip", "english")}`);
   if (await pathExists(path)) return { path, version };
   progress.step(`strip Node ${version}`);
   await mkdir(cacheDir, { recursive: true });
   const temporary = `${path}.${process.pid}`;
   await copyFile(source, temporary);
-  await runTool(["strip", temporary]);
+  await runTool([foreign?.strip ?? "strip", temporary]);
   const stripped = await readFile(temporary);
   trimIcuData(stripped);
   await writeFile(temporary, stripped);

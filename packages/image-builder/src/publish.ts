@@ -16,19 +16,22 @@ import {
 import { encodeForAgents } from "@keelson/update/publish";
 import {
   addRelease,
+  architectureOf,
   checkNewVersion,
   checkVersion,
-  DEFAULT_ARCHITECTURE,
+  ofArchitecture,
   type Release,
   type ReleaseUpdate,
   type StreamReleases,
 } from "@keelson/update/release";
 import { accountsOf, changedIds } from "./accounts.ts";
 import { buildCommit } from "./build.ts";
+import { buildInfoOf } from "./build-info.ts";
 import { imageRef, openBuildRepo } from "./build-repo.ts";
 import { type Earlier, readEarlier, unlessDamaged } from "./earlier.ts";
 import { ImageBuildError } from "./errors.ts";
 import { checkExtensions, extensionsOf } from "./extension.ts";
+import { FLAVORS, type Flavor, flavored } from "./flavor.ts";
 import { keepInputs, writeDocuments } from "./keep.ts";
 import { checkTrust, trustedKeysOf } from "./keys.ts";
 import { type Located, makeNotes, type ReleaseNotes } from "./notes.ts";
@@ -85,22 +88,25 @@ export interface PublishedRelease {
  *
  * @throws {ImageBuildError | FormatError | OstreeSignError} before the release metadata is changed
  */
-export async function publishImage(options: PublishOptions): Promise<PublishedRelease> {
+export async function publishImage(given: PublishOptions): Promise<PublishedRelease> {
+  const options = { ...given, flavor: await flavorOf(given) };
+  const architecture = FLAVORS[options.flavor];
   const startedMs = performance.now();
   const { version, privateKey, stream = "stable", deltas = DELTAS_DEFAULT, signal } = options;
   const progress = options.progress ?? silentProgress;
   checkVersion(version, "--version");
   const key = parsePrivateKey(signingKeys(privateKey)[0]);
   const root = resolve(options.root);
-  const before = await readStream(root, stream);
-  checkNewVersion(before, { version });
+  const whole = await readStream(root, stream);
+  checkNewVersion(whole, { version, architecture });
+  const before = ofArchitecture(whole, architecture);
   const position = before.releases.findIndex((release) => release.version === version);
-  const earlier = await findEarlier(root, before, version);
+  const earlier = await findEarlier(root, whole, version, architecture);
   const commit =
     options.commit === undefined ? (await buildCommit(options, earlier)).commit : await existingCommit(options);
   if (position < 0) await checkSuccessor(options, commit, earlier, key);
   // Checks the limits of the agents before anything is written.
-  encodeForAgents(announced(before, options, commit, []));
+  encodeForAgents(announced(whole, options, commit, []));
   progress.step(`publish ${version} as commit ${commit.slice(0, 12)}`);
   await mkdir(join(root, "releases"), { recursive: true });
   await using repo = await initRepo(join(root, "repo"), { mode: "archive" });
@@ -112,8 +118,8 @@ export async function publishImage(options: PublishOptions): Promise<PublishedRe
   const from = deltas > 0 ? older.filter((release) => release.commit !== commit).slice(-deltas) : [];
   const made = await makeDeltas(repo, from, commit, progress, signal);
   const notes = options.notes ?? (await notesSince(older.at(-1), [repo, commit], root));
-  if (position < 0) await writeDocuments([repo, commit], version, notes, root);
-  if (position < 0 || position === before.releases.length - 1) await setHead(repo, stream, commit);
+  if (position < 0) await writeDocuments([repo, commit], flavored(version, options.flavor), notes, root);
+  if (position < 0 || position === before.releases.length - 1) await setHead(repo, stream, { commit, architecture });
   await updateSummary(repo);
   // The metadata is read again, since another process may have published or retired versions meanwhile.
   await changeStream(root, stream, privateKey, (now) => announced(now, options, commit, notes.fixes));
@@ -121,10 +127,22 @@ export async function publishImage(options: PublishOptions): Promise<PublishedRe
   return { version, commit, stream, deltas: made, trusts, publishMs: Math.round(performance.now() - startedMs) };
 }
 
+/** An existing commit names its own flavor. */
+async function flavorOf(options: PublishOptions): Promise<Flavor> {
+  if (options.commit === undefined) return options.flavor ?? "vm";
+  await using built = await openBuildRepo(options.cacheDir ?? defaultCacheDir());
+  const commit = await findCommit(built, options.commit);
+  return (commit === undefined ? undefined : await buildInfoOf(built, commit))?.flavor ?? "vm";
+}
+
 /** Points the OSTree ref of a stream at a commit, for upstream's `ostree`. */
-export async function setHead(repo: Repo, stream: string, commit: string): Promise<void> {
+export async function setHead(
+  repo: Repo,
+  stream: string,
+  { commit, architecture }: Pick<Release, "commit" | "architecture">,
+): Promise<void> {
   await using transaction = await repo.transaction();
-  transaction.setRef(imageRef("keelson", stream), commit);
+  transaction.setRef(imageRef("keelson", stream, architecture), commit);
   await transaction.commit();
 }
 
@@ -135,8 +153,17 @@ async function notesSince(previous: Release | undefined, built: Located, root: s
 }
 
 /** Returns what a version takes over from the versions of its stream. The first one of a stream follows those of all other streams. */
-async function findEarlier(root: string, own: StreamReleases, version: string): Promise<Earlier> {
-  const others = await releasesOfOthers(root, own.stream);
+async function findEarlier(
+  root: string,
+  stream: StreamReleases,
+  version: string,
+  architecture: string,
+): Promise<Earlier> {
+  const own = ofArchitecture(stream, architecture);
+  const all = [...(await releasesOfOthers(root, own.stream)), ...stream.releases];
+  const alike = all.filter((release) => architectureOf(release) === architecture);
+  // The first version of a flavor follows those of the other flavors.
+  const others = (alike.length > 0 ? alike : all).filter((release) => !own.releases.includes(release));
   const isSame = (release: Release) => release.version === version;
   // The commit of a known version is built again with its time and keys.
   const same = own.releases.find(isSame) ?? (own.releases.length === 0 ? others.find(isSame) : undefined);
@@ -178,7 +205,7 @@ function announced(
 ): StreamReleases {
   const { version, metadata, update, expires } = options;
   const timestamp = before.releases.find((release) => release.commit === commit)?.timestamp ?? nowSeconds();
-  const release = { version, commit, timestamp, architecture: DEFAULT_ARCHITECTURE, metadata, fixes };
+  const release = { version, commit, timestamp, architecture: FLAVORS[options.flavor ?? "vm"], metadata, fixes };
   const offered = before.updates.find((known) => known.version === version) ?? { rollout: {} };
   const offer = typeof update === "function" ? update(offered) : (update ?? offered);
   const closed = new Set(fixes);

@@ -5,6 +5,7 @@ import type { ImageDefinition } from "./definition.ts";
 import { missingLibraries, parseReadelf } from "./elf.ts";
 import { entriesBelow } from "./entries.ts";
 import { ImageBuildError } from "./errors.ts";
+import { reduceFirmware } from "./firmware.ts";
 import { isExcluded } from "./glob.ts";
 import { moduleClosure, moduleName, parseModulesDep } from "./modules.ts";
 import { runTool } from "./run-tool.ts";
@@ -19,7 +20,14 @@ export async function reduceRootfs(rootfs: string, kernelTree: string, definitio
   await finishTree(rootfs);
   await linkAdminPrograms(rootfs);
   await checkLibraries(rootfs);
-  return await installModules(kernelTree, rootfs, definition.modules);
+  const version = await installModules(kernelTree, rootfs, keptModules(definition));
+  await reduceFirmware(rootfs, version);
+  return version;
+}
+
+/** Returns the modules of the image, and those of its initramfs. */
+export function keptModules({ modules, initramfsModules, initramfsDisks }: ImageDefinition): string[] {
+  return [...modules, ...initramfsModules, ...initramfsDisks];
 }
 
 /** Moves the allowed modules and their dependencies to the tree, unchanged, so that their signatures stay valid. Returns the kernel's version. */
@@ -41,9 +49,8 @@ async function installModules(kernelTree: string, rootfs: string, allowed: reado
   }
   await runTool(["find", join(target, "kernel"), "-type", "d", "-empty", "-delete"]);
   await runTool(["chroot", rootfs, "depmod", version]);
-  // modprobe reads only the .bin files.
-  for (const name of ["modules.alias", "modules.symbols", "modules.builtin.modinfo"])
-    await rm(join(target, name), { force: true });
+  // modprobe reads only the .bin files. An initramfs needs modules.alias.
+  for (const name of ["modules.symbols", "modules.builtin.modinfo"]) await rm(join(target, name), { force: true });
   return version;
 }
 

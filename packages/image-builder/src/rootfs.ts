@@ -14,11 +14,13 @@ import {
   writeFile,
 } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
+import { UEFI_LOADERS_PATH } from "@keelson/boot";
 import { ignoreMissing } from "@keelson/host/optional";
 import { BUILD_INFO_FILE, FACTS_DIRECTORY } from "./build-info.ts";
 import { createAccounts } from "./create-accounts.ts";
 import { entriesBelow } from "./entries.ts";
 import { ImageBuildError } from "./errors.ts";
+import { uefiLoaders } from "./esp.ts";
 import { EXTENSIONS_DIRECTORY } from "./extension.ts";
 import { KEYS_DIRECTORY, type TrustedKey } from "./keys.ts";
 import type { Parts } from "./prepare.ts";
@@ -43,6 +45,9 @@ export async function makeRootfs(parts: Parts, target: string): Promise<void> {
   await installPrograms(target, parts.programs);
   await writeReplacing(join(target, "usr/lib/os-release"), osRelease(d.settings.name, parts.version, parts.epoch));
   await writeFacts(join(target, FACTS_DIRECTORY), parts);
+  await mkdir(join(target, UEFI_LOADERS_PATH));
+  for (const [name, file] of uefiLoaders(base, d.settings.architecture))
+    await copyFile(file, join(target, UEFI_LOADERS_PATH, name));
   await installExtensions(target, parts.extensions);
   await maskUnits(target, d.masks);
   // Enables units at build time instead of at boot.

@@ -38,7 +38,10 @@ export async function runTool(argv: readonly [string, ...string[]], options: Too
   });
   const { exitCode, signal: killedBy, stdout, stderr, truncated } = result;
   if (killedBy !== undefined || !okCodes.includes(exitCode)) {
-    const printed = stderr.slice(-2000).trim() || "it printed nothing";
+    // The errors of apt and dpkg are among hundreds of other lines.
+    const printed =
+      (stderr.match(/^(?:E:|W: .*(?:GPG|sign)|dpkg: error).*(?:\n .*)?/gm)?.join("\n") ?? stderr).slice(-2000).trim() ||
+      "it printed nothing";
     throw new ImageBuildError(`${program} failed (${killedBy ?? `exit code ${exitCode}`}): ${printed}`, {
       program,
       args: args.slice(0, 20),

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { lockOf, type SourceOptions, silentProgress } from "@keelson/image-builder";
+import { FLAVORS, type Flavor, flavored, lockOf, type SourceOptions, silentProgress } from "@keelson/image-builder";
 import {
   type BuildInfo,
   buildInfoOf,
@@ -19,7 +19,9 @@ import {
 import type { Repo } from "@keelson/ostree";
 import { formatErrorChain } from "@keelson/types";
 import type { StreamReleases } from "@keelson/update/release";
+import { ofArchitecture, type Release } from "@keelson/update/release";
 import { newestPackages } from "./archive.ts";
+import type { State } from "./core/state.ts";
 import { newestOf } from "./core/streams.ts";
 import { ReleaseError } from "./errors.ts";
 import { type NodeRelease, newerNode } from "./node.ts";
@@ -32,35 +34,42 @@ export interface Inputs {
   /** How they differ from those of the newest version. */
   readonly news: readonly string[];
   readonly options: SourceOptions;
+  /** The version that it follows. */
+  readonly base: Release;
   /** Takes the place of the Node in `options`. */
   readonly newerNode: NodeRelease | undefined;
   /** Why it is unknown whether there is one. Debian's fixes do not wait for that. */
   readonly nodeProblem: string | undefined;
 }
 
-/** Compares the newest version with the archives and with the source. `work` is an empty directory. @throws unless the archives are up to date */
+/** Compares the newest version of a flavor with the archives and with the source. `work` is a directory of this run. @throws unless the archives are up to date */
 export async function look(
   repo: Repo,
-  testing: StreamReleases,
+  stream: StreamReleases,
+  flavor: Flavor,
+  withdrawn: State["withdrawn"],
   work: string,
   options: ReleaseOptions,
 ): Promise<Inputs> {
   const { cacheDir, signal, mirror, securityMirror, keyring } = options;
+  const testing = ofArchitecture(stream, FLAVORS[flavor]);
   // A withdrawn version is not built again, but nothing is taken over from it.
-  const [base, last = base] = [newestOf(testing), testing.releases.at(-1)];
+  const base = newestOf(testing);
+  const last =
+    testing.releases.findLast((release) => release === base || Object.hasOwn(withdrawn, release.version)) ?? base;
   const [baseLock, lastLock] = [await lockOf(repo, base.commit), await lockOf(repo, last.commit)];
   if (baseLock === undefined || lastLock === undefined)
     throw new ReleaseError(`${last.version} does not name its packages`);
 
   const { archive, source, sourceNode } = await takeSource(options, work);
-  const definition = await readDefinition(join(source.directory, "image"));
+  const definition = await readDefinition(join(source.directory, "image"), flavor);
   checkSource(base.version, await buildInfoOf(repo, base.commit), definition);
-  const lock = await newestPackages(lastLock, definition, join(cacheDir, "apt"), options);
+  const lock = await newestPackages(lastLock, definition, join(cacheDir, flavored("apt", flavor)), options);
   const older = olderPackages(baseLock, lock);
   if (older.length > 0)
     throw new ReleaseError(`the mirror is older than ${base.version}: ${older.slice(0, 5).join("; ")}`);
 
-  const recipe = await readRecipe([repo, base.commit], join(work, "recipe"), definition);
+  const recipe = await readRecipe([repo, base.commit], join(work, flavored("recipe", flavor)), definition);
   const node = compareVersions(sourceNode.version, recipe.options.node.version) > 0 ? sourceNode : recipe.options.node;
   const [asked] = await Promise.allSettled([newerNode(node.version, options.npmRegistry, signal)]);
   const newer = asked.status === "fulfilled" ? asked.value : undefined;
@@ -79,7 +88,8 @@ export async function look(
   return {
     id: keyOf(base.commit, last.commit, source.id, news),
     news,
-    options: { ...recipe.options, repository: archive, node, lock, mirror, securityMirror, keyring, signal },
+    base,
+    options: { ...recipe.options, repository: archive, flavor, node, lock, mirror, securityMirror, keyring, signal },
     newerNode: newer,
     nodeProblem: asked.status === "rejected" ? formatErrorChain(asked.reason) : undefined,
   };

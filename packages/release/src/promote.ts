@@ -1,8 +1,9 @@
 import { join } from "node:path";
 import { makeDeltas, setHead } from "@keelson/image-builder/internal";
 import { openRepo, updateSummary } from "@keelson/ostree";
+import { architectureOf, ofArchitecture } from "@keelson/update/release";
 import { withdraw } from "./core/promotion.ts";
-import { newestOf, promoted, unpromoted } from "./core/streams.ts";
+import { offered, promoted, unpromoted, versionsOf } from "./core/streams.ts";
 import type { ReleaseDirectory } from "./directory.ts";
 import { ReleaseError } from "./errors.ts";
 import type { ReleaseOptions } from "./options.ts";
@@ -19,14 +20,23 @@ export async function promoteVersion(
       `${version} is withdrawn (${state.withdrawn[version]}); osctl release --force makes a new version`,
     );
   const rollout = { start_epoch: Math.floor(Date.now() / 1_000), duration_minutes: Math.ceil(rolloutS / 60) };
-  if (streams.stable.releases.at(-1)?.version === version) return progress.step(`${version} is in stable already`);
-  const release = unpromoted(streams).find((each) => each.version === version);
-  if (release === undefined)
+  const releases = unpromoted(streams).filter((each) => each.version === version);
+  if (releases.length === 0 && versionsOf(streams.stable).at(-1) === version)
+    return progress.step(`${version} is in stable already`);
+  if (releases.length === 0)
     throw new ReleaseError(`${version} is no version of testing that is newer than those of stable`);
   progress.step(`promote ${version} to stable`);
   await using repo = await openRepo(join(root, "repo"));
-  await makeDeltas(repo, [newestOf(streams.stable)], release.commit, progress, signal);
-  await setHead(repo, "stable", release.commit);
+  for (const release of releases) {
+    await makeDeltas(
+      repo,
+      offered(ofArchitecture(streams.stable, architectureOf(release))).slice(-1),
+      release.commit,
+      progress,
+      signal,
+    );
+    await setHead(repo, "stable", release);
+  }
   await updateSummary(repo);
   await directory.change("stable", (now) => promoted(now, version, rollout));
   await directory.reconcile();

@@ -1,8 +1,9 @@
 import { mkdir, mkdtempDisposable } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { buildCommit, lockOf, openBuildRepo, releasesOfOthers } from "@keelson/image-builder";
+import { buildCommit, FLAVORS, type Flavor, lockOf, openBuildRepo, releasesOfOthers } from "@keelson/image-builder";
 import { buildInfoOf, keptSource, readRecipe } from "@keelson/image-builder/internal";
 import { diffCommits, openRepo, pullLocal } from "@keelson/ostree";
+import { architectureOf } from "@keelson/update/release";
 import { ReleaseError } from "./errors.ts";
 import type { ReleaseOptions } from "./options.ts";
 
@@ -13,10 +14,13 @@ import type { ReleaseOptions } from "./options.ts";
 export async function rebuildVersion(
   root: string,
   version: string,
+  flavor: Flavor,
   options: Pick<ReleaseOptions, "cacheDir" | "progress" | "signal">,
 ): Promise<string> {
-  const release = (await releasesOfOthers(root, "")).find((each) => each.version === version);
-  if (release === undefined) throw new ReleaseError(`${root} has no version ${version}`);
+  const release = (await releasesOfOthers(root, "")).find(
+    (each) => each.version === version && architectureOf(each) === FLAVORS[flavor],
+  );
+  if (release === undefined) throw new ReleaseError(`${root} has no version ${version} of the flavor ${flavor}`);
   await using repo = await openRepo(join(root, "repo"));
   const source = (await buildInfoOf(repo, release.commit))?.source;
   const debs = join(root, "debs");
@@ -27,7 +31,7 @@ export async function rebuildVersion(
   const recipe = await readRecipe([repo, release.commit], join(work.path, "recipe"), { kernelArguments: "" });
   const kept = { repository: keptSource(root, source), debs, lock: await lockOf(repo, release.commit) };
   const { commit } = await buildCommit(
-    { ...options, ...recipe.options, ...kept, version, cacheDir: work.path },
+    { ...options, ...recipe.options, ...kept, flavor, version, cacheDir: work.path },
     { notBefore: recipe.time, keys: [] },
   );
   if (commit === release.commit) return commit;

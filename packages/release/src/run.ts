@@ -1,19 +1,19 @@
-import { mkdir, statfs } from "node:fs/promises";
+import { mkdir, readdir, statfs } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { listOptional } from "@keelson/host/optional";
-import { buildCommit, openBuildRepo, publishImage, retireImages } from "@keelson/image-builder";
-import { makeNotes, type ReleaseNotes, readEarlier, removeTree, stripNode } from "@keelson/image-builder/internal";
+import { FLAVOR_NAMES, FLAVORS, flavored, publishImage, retireImages } from "@keelson/image-builder";
+import { keyOf, readEarlier, removeTree } from "@keelson/image-builder/internal";
 import { openRepo, type Repo } from "@keelson/ostree";
 import { tryLock } from "@keelson/ostree/internal/lock";
 import { formatErrorChain } from "@keelson/types";
+import { architectureOf, ofArchitecture } from "@keelson/update/release";
+import { buildCandidate, type Candidate } from "./candidate.ts";
 import { soak, withdraw } from "./core/promotion.ts";
 import { type Attempt, withStop } from "./core/state.ts";
-import { DAY_S, newestOf, nextVersion } from "./core/streams.ts";
+import { DAY_S, nextVersion, offered } from "./core/streams.ts";
 import type { ReleaseDirectory } from "./directory.ts";
 import { ReleaseError } from "./errors.ts";
-import { type Candidate, runGate } from "./gate/gate.ts";
+import { runGate } from "./gate/gate.ts";
 import { type Inputs, look } from "./look.ts";
-import { fetchNode } from "./node.ts";
 import type { ReleaseOptions } from "./options.ts";
 import { promoteVersion } from "./promote.ts";
 
@@ -89,105 +89,115 @@ class Run {
 
   async #produce(): Promise<void> {
     const [directory, { progress, isForced, isDryRun }] = [this.#directory, this.#options];
-    const inputs = await this.#look();
-    if (inputs.news.length === 0 && !isForced) return await this.#endAttempt();
-    const known = directory.state.attempt?.inputs === inputs.id ? directory.state.attempt : undefined;
+    const flavors = await this.#look();
+    if (flavors.every(({ news }) => news.length === 0) && !isForced) return await this.#endAttempt();
+    const inputs = keyOf(flavors.map(({ id }) => id));
+    const known = directory.state.attempt?.inputs === inputs ? directory.state.attempt : undefined;
     if (known?.failure !== undefined && nowS() - known.time < DAY_S && !isForced)
       return progress.step("these inputs have failed in the gate: the next attempt is after a day, or with --force");
-    const attempt = known?.passed === undefined ? await this.#newAttempt(inputs) : known;
+    const attempt = known?.passed.length && known.failure === undefined ? known : await this.#newAttempt(inputs);
     if (isDryRun) return progress.step(`would build ${attempt.version}, test it, and publish it to testing`);
-    const { candidate, notes } = await this.#build(inputs, attempt);
-    if (attempt.passed !== candidate.commit) await this.#gate(candidate, attempt);
-    await this.#publish(candidate, notes);
+    const candidates = await this.#build(flavors, attempt);
+    await this.#gate(candidates, attempt);
+    await this.#publish(candidates);
+    progress.step(`${attempt.version} is in testing; CVE ids that it closes: ${directory.state.pending.length}`);
     await this.#endAttempt();
   }
 
-  async #look(): Promise<Inputs> {
+  /** Returns the inputs of each flavor that is published. News for one make a version of all. */
+  async #look(): Promise<Inputs[]> {
     const [directory, { progress }] = [this.#directory, this.#options];
+    const { testing } = directory.streams;
     await directory.save({ step: "look" });
     progress.step("look for news");
     await mkdir(this.#work);
-    const inputs = await look(this.#repo, directory.streams.testing, this.#work, this.#options);
-    const { news, nodeProblem } = inputs;
+    const names = FLAVOR_NAMES.filter((name) => ofArchitecture(testing, FLAVORS[name]).releases.length > 0);
+    if (names.includes("arm64"))
+      throw new ReleaseError("the flavor arm64 is published by hand only: give it a directory of its own");
+    const flavors = await Array.fromAsync(names, (name) =>
+      look(this.#repo, testing, name, directory.state.withdrawn, this.#work, this.#options),
+    );
+    const nodeProblem = flavors.find((inputs) => inputs.nodeProblem)?.nodeProblem;
     await this.#stop(nodeProblem);
     if (nodeProblem === undefined) await directory.save({ lookedAt: nowS() });
     await directory.reconcile();
+    const news = [...new Set(flavors.flatMap((inputs) => inputs.news))];
     const more = news.length > NEWS_SHOWN ? ` and ${news.length - NEWS_SHOWN} more` : "";
     if (news.length > 0) progress.step(`news: ${news.slice(0, NEWS_SHOWN).join(", ")}${more}`);
     else if (nodeProblem === undefined) progress.step("no news");
-    return inputs;
+    return flavors;
   }
 
-  async #newAttempt({ id }: Inputs): Promise<Attempt> {
+  async #newAttempt(inputs: string): Promise<Attempt> {
     const { testing } = this.#directory.streams;
     const { notBefore } = await readEarlier(this.#directory.root, testing.releases);
     const day = new Date().toISOString().slice(0, 10).replaceAll("-", "");
-    return { inputs: id, version: nextVersion(testing, day), time: Math.max(nowS(), notBefore + 1) };
+    return { inputs, version: nextVersion(testing, day), time: Math.max(nowS(), notBefore + 1), passed: [] };
   }
 
-  async #build(inputs: Inputs, attempt: Attempt): Promise<{ candidate: Candidate; notes: ReleaseNotes }> {
-    const [directory, { progress, signal }] = [this.#directory, this.#options];
-    const { version, time } = attempt;
+  async #build(flavors: readonly Inputs[], attempt: Attempt): Promise<Candidate[]> {
+    const directory = this.#directory;
     await directory.save({ step: "build", attempt });
-    progress.step(`build ${version}`);
-    const cacheDir = await this.#cacheOf(inputs);
-    await this.#requireSpace(CACHE_BYTES_MIN);
-    const node =
-      inputs.newerNode && (await stripNode(await fetchNode(inputs.newerNode, this.#work, signal), cacheDir, progress));
-    const options = { ...inputs.options, ...(node && { node }), version, cacheDir };
-    const { commit } = await buildCommit({ ...options, progress }, { notBefore: time, keys: [] });
-
-    progress.step("write the notes");
-    await using built = await openBuildRepo(cacheDir);
-    const stores = [join(cacheDir, "debs"), join(directory.root, "debs")];
-    const notes = await makeNotes([this.#repo, newestOf(directory.streams.testing).commit], [built, commit], stores);
+    const cacheDir = await this.#cacheOf(attempt);
+    const candidates: Candidate[] = [];
+    for (const inputs of flavors) {
+      await this.#requireSpace(CACHE_BYTES_MIN);
+      candidates.push(await buildCandidate(inputs, attempt, this.#repo, { ...this.#options, cacheDir }));
+    }
     // Machines report what they lack, also if this version never reaches them.
-    await directory.save({ ...withStop(directory.state, "build", undefined), pending: notes.fixes });
+    const pending = [...new Set(candidates.flatMap(({ notes }) => notes.fixes))];
+    await directory.save({ ...withStop(directory.state, "build", undefined), pending });
     await directory.reconcile();
-    return { candidate: { version, commit, time, options }, notes };
+    return candidates;
   }
 
   /** Returns a cache with the complete layers of these inputs, and removes all else: the repository in it is not fsynced. */
-  async #cacheOf({ id }: Inputs): Promise<string> {
-    const cacheDir = join(this.#builds, id);
-    for (const name of await listOptional(this.#builds)) if (name !== id) await removeTree(join(this.#builds, name));
-    for (const name of await listOptional(cacheDir))
+  async #cacheOf({ inputs }: Attempt): Promise<string> {
+    const cacheDir = join(this.#builds, inputs);
+    await mkdir(cacheDir, { recursive: true });
+    for (const name of await readdir(this.#builds)) if (name !== inputs) await removeTree(join(this.#builds, name));
+    for (const name of await readdir(cacheDir))
       if (name === "repo" || name.includes(".work-")) await removeTree(join(cacheDir, name));
     return cacheDir;
   }
 
-  async #gate(candidate: Candidate, attempt: Attempt): Promise<void> {
+  async #gate(candidates: readonly Candidate[], attempt: Attempt): Promise<void> {
     const directory = this.#directory;
-    await directory.save({ step: "gate" });
-    const failure = await runGate(candidate, newestOf(directory.streams.stable), this.#repo, this.#work, this.#options);
-    if (failure === undefined)
-      return await directory.save({
-        ...withStop(directory.state, "gate", undefined),
-        attempt: { ...attempt, passed: candidate.commit },
-      });
-    // On a full disk, the version is not to blame.
-    await this.#requireSpace(CACHE_BYTES_MIN / 3);
-    const reason = `${candidate.version} has failed: ${failure}`;
-    await directory.save({ ...withStop(directory.state, "gate", reason), attempt: { ...attempt, failure } });
-    throw new ReleaseError(reason);
+    const passed = [...attempt.passed];
+    for (const candidate of candidates.filter(({ commit }) => !passed.includes(commit))) {
+      await directory.save({ step: "gate" });
+      const { base, commit, version, options } = candidate;
+      const stable = offered(ofArchitecture(directory.streams.stable, architectureOf(base))).at(-1) ?? base;
+      const failure = await runGate(candidate, stable, this.#repo, join(this.#work, commit), this.#options);
+      if (failure === undefined) passed.push(commit);
+      // On a full disk, the version is not to blame.
+      else await this.#requireSpace(CACHE_BYTES_MIN / 3);
+      const reason = failure && `${flavored(version, options.flavor)} has failed: ${failure}`;
+      await directory.save({ ...withStop(directory.state, "gate", reason), attempt: { ...attempt, passed, failure } });
+      if (reason !== undefined) throw new ReleaseError(reason);
+    }
   }
 
-  async #publish({ version, commit, options }: Candidate, notes: ReleaseNotes): Promise<void> {
+  async #publish(candidates: readonly Candidate[]): Promise<void> {
     const [directory, { progress }] = [this.#directory, this.#options];
     const { root, privateKey, streams } = directory;
     await directory.save({ step: "publish" });
-    await publishImage({
-      ...options,
-      root,
-      privateKey,
-      version,
-      commit,
-      notes,
-      progress,
-      stream: "testing",
-      expires: streams.testing.expires,
-    });
-    progress.step(`${version} is in testing, and closes ${notes.fixes.length} CVE ids`);
+    for (const [i, { version, commit, notes, options }] of candidates.entries()) {
+      // The offer is for all flavors, so it comes with the last one.
+      const update = i === candidates.length - 1 ? { rollout: {} } : {};
+      await publishImage({
+        ...options,
+        root,
+        privateKey,
+        version,
+        commit,
+        notes,
+        progress,
+        update,
+        stream: "testing",
+        expires: streams.testing.expires,
+      });
+    }
     await directory.save(withStop(directory.state, "withdraw", undefined));
   }
 

@@ -32,19 +32,22 @@ export async function releaseStatus(root: string): Promise<ReleaseStatus> {
     ["stable", offered(streams.stable)],
     ["testing", unpromoted({ ...streams, testing })],
   ] as const;
-  const versions = testing.releases.slice(-VERSIONS_MAX).map((release) => {
-    const { version, timestamp: publishedAt, fixes = [] } = release;
-    const own = states.find(([, releases]) => releases.some((each) => each.version === version))?.[0] ?? "skipped";
-    const state = offered(testing).includes(release) ? own : "withdrawn";
-    return {
-      version,
-      publishedAt,
-      state,
-      fixes,
-      soakSeconds: state === "testing" ? saved.soak[version]?.seconds : undefined,
-      reason: saved.withdrawn[version],
-    } as const;
-  });
+  const versions = [...Map.groupBy(testing.releases, ({ version }) => version)]
+    .slice(-VERSIONS_MAX)
+    .map(([version, flavors]) => {
+      const publishedAt = Math.min(...flavors.map(({ timestamp }) => timestamp));
+      const fixes = [...new Set(flavors.flatMap((release) => release.fixes ?? []))];
+      const own = states.find(([, releases]) => releases.some((each) => each.version === version))?.[0] ?? "skipped";
+      const state = offered(testing).some((each) => each.version === version) ? own : "withdrawn";
+      return {
+        version,
+        publishedAt,
+        state,
+        fixes,
+        soakSeconds: state === "testing" ? saved.soak[version]?.seconds : undefined,
+        reason: saved.withdrawn[version],
+      } as const;
+    });
   const canaries = Object.keys(saved.streams).filter((name) => saved.streams[name] === "testing");
   return { ranAt, lookedAt, step, stops, expires: streams.stable.expires, canaries, versions };
 }

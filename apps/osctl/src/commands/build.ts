@@ -17,7 +17,7 @@ export function buildCommand(io: Io): Command {
     .option("--json", "print the manifest as JSON")
     .action(async (flags: BuildFlags) => {
       const manifest = await buildImage({ ...sourceOptions(flags, io), output: flags.output });
-      const output = flags.output ?? defaultOutput(io.repository);
+      const output = flags.output ?? defaultOutput(io.repository, flags.flavor);
       io.out(flags.json === true ? `${JSON.stringify(manifest, null, 2)}\n` : summary(manifest, output));
     });
 }
@@ -43,7 +43,7 @@ export function summary(manifest: ImageManifest, output: string): string {
       `initramfs ${formatBytes(sizes.initramfsBytes)}, ${manifest.setuidFiles} setuid files`,
     `programs: ${manifest.programs.map((p) => p.name).join(" ")}`,
     `commit ${manifest.commit}`,
-    `in ${output}, built in ${(manifest.buildMs / 1000).toFixed(1)} s. Next: osctl run`,
+    `in ${output}, built in ${(manifest.buildMs / 1000).toFixed(1)} s. Next: osctl ${manifest.flavor === "vm" ? "run" : "image"}`,
     "",
   ].join("\n");
 }

@@ -5,12 +5,15 @@ import {
   defaultCacheDir,
   describeNotes,
   diffImages,
+  FLAVORS,
+  type Flavor,
   type ImageDifference,
   releasesOfOthers,
 } from "@keelson/image-builder";
 import { openRepo } from "@keelson/ostree";
 import { Command } from "commander";
 import type { Io } from "../io.ts";
+import { flavorOption } from "./source.ts";
 
 /** Maximum number of files to list. */
 const FILES_SHOWN = 40;
@@ -21,12 +24,17 @@ export function diffCommand(io: Io): Command {
     .argument("<a>", "a published version, a commit or a branch")
     .argument("<b>", "another one")
     .option("--repo <dir>", "directory of an update server, or an OSTree repository (default: that of osctl build)")
+    .addOption(flavorOption())
     .option("--json", "print it as JSON, with all files")
-    .action(async (a: string, b: string, flags: { repo?: string; json?: boolean }) => {
+    .action(async (a: string, b: string, flags: { repo?: string; flavor?: Flavor; json?: boolean }) => {
       const { repo: directory = buildRepoPath(defaultCacheDir()) } = flags;
       const releases = await releasesOfOthers(directory, "");
       await using repo = await openRepo(releases.length > 0 ? join(directory, "repo") : directory);
-      const commitOf = (name: string) => releases.find(({ version }) => version === name)?.commit ?? name;
+      const commitOf = (name: string) =>
+        releases.find(
+          ({ version, architecture = FLAVORS.vm }) =>
+            version === name && architecture === FLAVORS[flags.flavor ?? "vm"],
+        )?.commit ?? name;
       const difference = await diffImages(repo, commitOf(a), commitOf(b));
       io.out(flags.json === true ? `${JSON.stringify(difference, null, 2)}\n` : describeDifference(difference));
     });

@@ -25,7 +25,7 @@ import { printable } from "../terminal.ts";
 import { hasProfile } from "./place.ts";
 import { printReleaseStatus } from "./release-text.ts";
 import { count } from "./retire.ts";
-import { mirrorOptions } from "./source.ts";
+import { flavorOption, mirrorOptions, type SourceFlags } from "./source.ts";
 
 /** Variables for the timer and for a person alike. */
 const SETTINGS_FILE = "/etc/keelson/release.env";
@@ -83,12 +83,13 @@ export function releaseCommand(io: Io): Command {
       (version: string, reason: string | undefined) =>
         change((directory) => withdrawVersion(directory, version, reason || "by an operator")),
     ),
-    command("rebuild <version>", "build a version again from its kept packages, and compare the commits").action(
-      async (version: string) =>
+    command("rebuild <version>", "build a version again from its kept packages, and compare the commits")
+      .addOption(flavorOption())
+      .action(async (version: string, { flavor = "vm" }: SourceFlags) =>
         io.out(
-          `the build gives ${version} again: commit ${await rebuildVersion(flags().repo, version, commonOptions(io, flags()))}\n`,
+          `the build gives ${version} again: commit ${await rebuildVersion(flags().repo, version, flavor, commonOptions(io, flags()))}\n`,
         ),
-    ),
+      ),
   ];
   for (const each of commands) release.addCommand(each.configureHelp({ showGlobalOptions: true }));
   return release;

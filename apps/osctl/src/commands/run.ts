@@ -1,10 +1,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFile, mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { probeAcceleration, qemuArguments, type VmOptions, whyNotQemu } from "@keelson/cluster/qemu";
-import { pathExists } from "@keelson/host/optional";
+import { prepareFirmware, probeAcceleration, qemuArguments, type VmOptions, whyNotQemu } from "@keelson/cluster/qemu";
 import {
   defaultOutput,
   ImageBuildError,
@@ -22,11 +21,8 @@ interface RunFlags {
   cpus: number;
   hostname: string;
   append?: string;
-  firmware: "direct" | "bios" | "uefi";
+  firmware: "direct" | "bios" | "uefi" | "secure-boot";
 }
-
-/** OVMF of Debian's package ovmf. Its variables are deleted with the machine. */
-const OVMF = { code: "/usr/share/OVMF/OVMF_CODE_4M.fd", variables: "/usr/share/OVMF/OVMF_VARS_4M.fd" };
 
 export function runCommand(io: Io): Command {
   return new Command("run")
@@ -38,7 +34,7 @@ export function runCommand(io: Io): Command {
     .option("--hostname <name>", "host name, also the name of its etcd member", "keelson")
     .addOption(
       new Option("--firmware <kind>", "firmware: direct starts the kernel without one")
-        .choices(["direct", "bios", "uefi"])
+        .choices(["direct", "bios", "uefi", "secure-boot"])
         .default("direct"),
     )
     .option("--append <words>", "more kernel arguments, with --firmware direct")
@@ -78,12 +74,7 @@ async function firmwareOf({ firmware, append }: RunFlags, paths: ImagePaths): Pr
   }
   if (append !== undefined) throw new ImageBuildError("--append works with --firmware direct only");
   if (firmware === "bios") return { kind: "bios" };
-  const isThere = await pathExists(OVMF.code);
-  if (!isThere) throw new ImageBuildError(`${OVMF.code} not found: apt-get install ovmf`);
-  // QEMU writes to the variables, so each machine needs a copy.
-  const variables = join(await mkdtemp(join(tmpdir(), "osctl-run-")), "variables.fd");
-  await copyFile(OVMF.variables, variables);
-  return { kind: "uefi", code: OVMF.code, variables };
+  return await prepareFirmware(firmware, join(await mkdtemp(join(tmpdir(), "osctl-run-")), "variables.fd"));
 }
 
 function removeAtEnd(firmware: VmOptions["firmware"]): AsyncDisposable {

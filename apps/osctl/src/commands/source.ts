@@ -1,10 +1,12 @@
 import type { SourceOptions } from "@keelson/image-builder";
+import { FLAVOR_NAMES, type Flavor } from "@keelson/image-builder";
 import { type Command, Option } from "commander";
 import type { Io } from "../io.ts";
 import { stderrProgress } from "../progress.ts";
 
 /** Flags of the commands that build an image. */
 export interface SourceFlags {
+  flavor?: Flavor;
   mirror?: string;
   securityMirror?: string;
   keyring?: string;
@@ -23,6 +25,13 @@ export interface SourceFlags {
   verbose?: boolean;
 }
 
+export function flavorOption(fallback = "vm"): Option {
+  return new Option(
+    "--flavor <name>",
+    `metal is for servers, arm64 for VMs with that CPU (default: ${fallback})`,
+  ).choices(FLAVOR_NAMES);
+}
+
 export function mirrorOptions(): Option[] {
   return [
     new Option("--mirror <url>", "Debian mirror (default: that of this host's apt)"),
@@ -34,6 +43,7 @@ export function mirrorOptions(): Option[] {
 export function addSourceOptions(command: Command): Command {
   for (const option of mirrorOptions()) command.addOption(option);
   return command
+    .addOption(flavorOption())
     .option("--suite <name>", "Debian suite (default: image/image.json)")
     .option("--snapshot <time>", "snapshot directory of both mirrors, such as 20260101T000000Z")
     .option("--cache <dir>", "directory of cached layers and commits (default: ~/.cache/keelson/image)")
@@ -51,6 +61,7 @@ export function addSourceOptions(command: Command): Command {
 export function sourceOptions(flags: SourceFlags, io: Io): SourceOptions {
   return {
     repository: io.repository,
+    flavor: flags.flavor,
     mirror: flags.mirror,
     securityMirror: flags.securityMirror,
     keyring: flags.keyring,

@@ -23,7 +23,7 @@ export interface GptGrowth {
  * Plans how to extend the last partition of a GPT after the disk was enlarged, and moves the backup table to the end of the disk
  * (UEFI 2.10 §5.3). `start` has the disk's first {@link GPT_SECTORS} sectors. Returns undefined if the partition cannot grow.
  *
- * @throws BootStateError the table is damaged or unsupported, or the last partition is not `name`
+ * @throws BootStateError the table is damaged or unsupported, or has no partition `name`
  */
 export function growGpt(start: Uint8Array, diskSectors: number, name: string): GptGrowth | undefined {
   const header = start.slice(SECTOR_BYTES, 2 * SECTOR_BYTES);
@@ -32,9 +32,10 @@ export function growGpt(start: Uint8Array, diskSectors: number, name: string): G
   const view = new DataView(entries.buffer);
   const used = Array.from({ length: entries.length / ENTRY_BYTES }, (_, i) => i).filter((i) => !isEmpty(entries, i));
   const last = used.toSorted((a, b) => lastSector(view, b) - lastSector(view, a))[0];
-  if (last === undefined || nameOf(entries, last) !== name) {
-    throw new BootStateError(`the last partition of the disk is not ${name}; nothing is changed`);
-  }
+  if (last === undefined || !used.some((i) => nameOf(entries, i) === name))
+    throw new BootStateError(`the disk has no partition ${name}; nothing is changed`);
+  // osctl install has given it all space up to a partition that it has kept.
+  if (nameOf(entries, last) !== name) return undefined;
   const usable = diskSectors - ENTRY_SECTORS - 2;
   const end = Math.floor((usable + 1) / ALIGNMENT_SECTORS) * ALIGNMENT_SECTORS - 1;
   const startSector = Number(view.getBigUint64(last * ENTRY_BYTES + 32, true));

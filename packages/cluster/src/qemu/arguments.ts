@@ -10,7 +10,7 @@ export type Acceleration = "kvm" | "tcg";
 export type Firmware =
   | { readonly kind: "direct"; readonly kernel: string; readonly initramfs: string; readonly options?: string }
   | { readonly kind: "bios" }
-  | { readonly kind: "uefi"; readonly code: string; readonly variables: string };
+  | { readonly kind: "uefi"; readonly code: string; readonly variables: string; readonly isSecure?: boolean };
 
 /** Disk of a VM: a file, or the socket of an NBD server. With `snapshot`, writes to the file are discarded at the end. */
 export type VmDisk =
@@ -19,11 +19,14 @@ export type VmDisk =
 
 /** Configuration of a VM. */
 export interface VmOptions {
+  /** Default amd64. */
+  readonly architecture?: "amd64" | "arm64";
   readonly acceleration: Acceleration;
   readonly cpus: number;
   readonly memoryMiB: number;
   readonly firmware: Firmware;
-  readonly disk: VmDisk;
+  /** Undefined if `extra` has the disks. */
+  readonly disk: VmDisk | undefined;
   readonly machineId?: string | undefined;
   readonly hostname?: string | undefined;
   /** fw_cfg files: paths on the host by name. */
@@ -60,7 +63,7 @@ const EMULATED_KERNEL = [
 /** Returns the machine's own kernel arguments, which do not depend on the image. */
 export function machineArguments(options: Omit<VmOptions, "disk" | "firmware">): string[] {
   return [
-    "console=ttyS0",
+    options.architecture === "arm64" ? "console=ttyAMA0" : "console=ttyS0",
     "panic=-1",
     ...(options.isQuiet === false ? ["systemd.show_status=1"] : ["quiet"]),
     ...(options.acceleration === "tcg" ? [...EMULATED_KERNEL, ...tscArguments()] : []),
@@ -79,17 +82,18 @@ export function kernelCommandLine(options: VmOptions): string {
 
 /** Returns QEMU's arguments. Doubles commas in paths, as QEMU's option syntax requires. */
 export function qemuArguments(options: VmOptions): string[] {
+  const isArm = options.architecture === "arm64";
   const tcg = options.acceleration === "tcg";
   return [
     ["-nodefaults", "-no-user-config"],
     ["-display", "none"],
-    ["-machine", "q35,hpet=off,vmport=off"],
+    ["-machine", isArm ? "virt" : "q35,hpet=off,vmport=off"],
     ["-accel", tcg ? "tcg,thread=multi" : "kvm"],
-    ["-cpu", tcg ? EMULATED_CPU : "host"],
+    ["-cpu", tcg ? (isArm ? "cortex-a72" : EMULATED_CPU) : "host"],
     ["-smp", String(options.cpus)],
     ["-m", String(options.memoryMiB)],
     firmwareArguments(options),
-    diskArguments(options.disk),
+    options.disk === undefined ? [] : diskArguments(options.disk),
     ...Object.entries(options.fwCfg ?? {}).map(([name, file]) => [
       "-fw_cfg",
       `name=${name},file=${escapeCommas(file)}`,
@@ -115,6 +119,9 @@ function firmwareArguments(options: VmOptions): string[] {
       return [
         ["-drive", `if=pflash,unit=0,format=raw,readonly=on,file=${escapeCommas(firmware.code)}`],
         ["-drive", `if=pflash,unit=1,format=raw,file=${escapeCommas(firmware.variables)}`],
+        firmware.isSecure === true
+          ? ["-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on"]
+          : [],
         uuid,
       ].flat();
   }

@@ -9,13 +9,14 @@ export {
 } from "./arguments.ts";
 export { CHANNEL_ARGUMENTS } from "./cards.ts";
 export { type DirectBoot, decideDirectBoot } from "./direct.ts";
+export { VolatileDisk } from "./disk/volatile-disk.ts";
 export { type Unflushed } from "./disk/write-cache.ts";
 export { type FollowOptions, followUpdates } from "./follow.ts";
 export { whyNotServices } from "./host-network.ts";
 export { ISOLATED_SERVER_URL, prepareIsolatedVm } from "./isolated.ts";
 export { probeAcceleration } from "./kvm.ts";
 export { QemuMachine, type VmEvent } from "./machine.ts";
-export type { FirmwareKind } from "./power.ts";
+export { type FirmwareKind, prepareFirmware } from "./power.ts";
 export {
   type CreateQemuProviderOptions,
   createQemuProvider,

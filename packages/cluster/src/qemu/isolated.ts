@@ -10,7 +10,7 @@ import { CHANNEL_ARGUMENTS } from "./cards.ts";
 import { addMachineArguments } from "./disk/loader-arguments.ts";
 import { prepareDisk } from "./disk/prepare.ts";
 import { machineFiles, QemuMachine } from "./machine.ts";
-import { QemuPower, whyNotFirmware } from "./power.ts";
+import { type FirmwareKind, QemuPower, whyNotFirmware } from "./power.ts";
 import { dieWithParent, whyNotQemu } from "./provider.ts";
 
 /** URL at which an isolated VM reaches the one port of the host that it may use. */
@@ -23,7 +23,7 @@ export interface IsolatedVmOptions {
   readonly disk: string;
   /** Directory for the machine's files. */
   readonly directory: string;
-  readonly firmware: "bios" | "uefi";
+  readonly firmware: Exclude<FirmwareKind, "direct">;
   readonly acceleration: Acceleration;
   /** Port on the host's loopback. */
   readonly serverPort: number;
@@ -42,7 +42,15 @@ export async function prepareIsolatedVm(options: IsolatedVmOptions): Promise<Qem
   if (problem !== undefined) throw new ProviderUnavailableError(problem);
   await makeSocketDirectory(directory);
   const { disk, uefiVariables, kernels } = machineFiles(directory);
-  const vm = { acceleration, cpus: 1, memoryMiB: 1_024, hostname: name, machineId: randomBytes(16).toString("hex") };
+  const isArm = firmware === "arm64";
+  const vm = {
+    ...(isArm && { architecture: "arm64" as const }),
+    acceleration,
+    cpus: 1,
+    memoryMiB: 1_024,
+    hostname: name,
+    machineId: randomBytes(16).toString("hex"),
+  };
   await prepareDisk(options.disk, disk, {
     sizeMiB: undefined,
     change: (copy) => addMachineArguments(copy, machineArguments(vm)),
@@ -64,7 +72,7 @@ export async function prepareIsolatedVm(options: IsolatedVmOptions): Promise<Qem
   ];
   const power = new QemuPower({
     firmware,
-    program: [...dieWithParent(), "qemu-system-x86_64"],
+    program: [...dieWithParent(), isArm ? "qemu-system-aarch64" : "qemu-system-x86_64"],
     vm: { ...vm, fwCfg, extra },
     disk,
     uefiVariables,

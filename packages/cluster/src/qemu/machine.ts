@@ -283,6 +283,11 @@ export class QemuMachine extends OsMachine {
     this.#paused = false;
   }
 
+  /** Sends a command to QEMU itself, such as `screendump`. */
+  async monitor(command: string, parameters: Readonly<Record<string, unknown>>): Promise<void> {
+    await (await this.#session?.vm?.qmp)?.execute(command, parameters);
+  }
+
   /** Presses the ACPI power button, as `virsh shutdown` does. */
   async pressPowerButton(): Promise<void> {
     this.need("running", "press the power button of");

@@ -9,16 +9,37 @@ import type { Unflushed } from "./disk/write-cache.ts";
 import type { VmPower } from "./machine.ts";
 
 /** Boot method of VMs. */
-export type FirmwareKind = Firmware["kind"];
+export type FirmwareKind = Firmware["kind"] | keyof typeof UEFI;
 
-/** Files of Debian's package ovmf. */
-const OVMF = { code: "/usr/share/OVMF/OVMF_CODE_4M.fd", variables: "/usr/share/OVMF/OVMF_VARS_4M.fd" } as const;
+/** Files of UEFI firmware, and their Debian packages. That for Secure Boot has Microsoft's keys. */
+const UEFI = {
+  uefi: { code: "/usr/share/OVMF/OVMF_CODE_4M.fd", variables: "/usr/share/OVMF/OVMF_VARS_4M.fd", from: "ovmf" },
+  "secure-boot": {
+    code: "/usr/share/OVMF/OVMF_CODE_4M.secboot.fd",
+    variables: "/usr/share/OVMF/OVMF_VARS_4M.ms.fd",
+    from: "ovmf",
+  },
+  arm64: {
+    code: "/usr/share/AAVMF/AAVMF_CODE.fd",
+    variables: "/usr/share/AAVMF/AAVMF_VARS.fd",
+    from: "qemu-efi-aarch64",
+  },
+} as const;
 
 /** Returns the reason why this host does not support a boot method, or undefined if it does. */
 export async function whyNotFirmware(kind: FirmwareKind): Promise<string | undefined> {
-  if (kind !== "uefi") return undefined;
-  const isThere = await pathExists(OVMF.code);
-  return isThere ? undefined : `${OVMF.code} not found: apt-get install ovmf`;
+  if (kind === "direct" || kind === "bios") return undefined;
+  const { code, from } = UEFI[kind];
+  return (await pathExists(code)) ? undefined : `${code} not found: apt-get install ${from}`;
+}
+
+/** Returns a firmware. UEFI keeps its variables in a file of the machine, which is created at first. */
+export async function prepareFirmware(kind: Exclude<FirmwareKind, "direct">, variables: string): Promise<Firmware> {
+  if (kind === "bios") return { kind };
+  const problem = await whyNotFirmware(kind);
+  if (problem !== undefined) throw new ProviderUnavailableError(problem);
+  if (!(await pathExists(variables))) await copyFile(UEFI[kind].variables, variables);
+  return { kind: "uefi", code: UEFI[kind].code, variables, isSecure: kind === "secure-boot" };
 }
 
 /** Options of {@link QemuPower}. */
@@ -57,22 +78,10 @@ export class QemuPower implements VmPower {
 
   async #firmware(): Promise<{ firmware: Firmware; entry?: string }> {
     const { firmware, disk, kernels, fallback, uefiVariables } = this.#options;
-    switch (firmware) {
-      case "bios":
-        return { firmware: { kind: "bios" } };
-      case "uefi":
-        if (!(await pathExists(uefiVariables))) {
-          const problem = await whyNotFirmware("uefi");
-          if (problem !== undefined) throw new ProviderUnavailableError(problem);
-          await copyFile(OVMF.variables, uefiVariables);
-        }
-        return { firmware: { kind: "uefi", code: OVMF.code, variables: uefiVariables } };
-      case "direct": {
-        if (fallback !== undefined) return { firmware: { kind: "direct", ...fallback } };
-        const { entry, kernel, initramfs, options } = await decideDirectBoot(disk, kernels);
-        return { firmware: { kind: "direct", kernel, initramfs, options }, entry };
-      }
-    }
+    if (firmware !== "direct") return { firmware: await prepareFirmware(firmware, uefiVariables) };
+    if (fallback !== undefined) return { firmware: { kind: "direct", ...fallback } };
+    const { entry, kernel, initramfs, options } = await decideDirectBoot(disk, kernels);
+    return { firmware: { kind: "direct", kernel, initramfs, options }, entry };
   }
 
   async settle(): Promise<void> {

@@ -12,7 +12,10 @@ const ENTITIES: Readonly<Record<string, string>> = { amp: "&", apos: "'", gt: ">
 /** Returns the configuration in the guestinfo of this VM, or in the properties of its OVF environment. */
 export async function readGuestinfo(root: string, log: (message: string) => void): Promise<Uint8Array | undefined> {
   // Other hypervisors imitate VMware's firmware, and a disk may have the configuration.
-  const environment = await call(root, `info-get ${OVF}`).catch((error: unknown) => void log(formatErrorChain(error)));
+  const environment = await call(root, `info-get ${OVF}`).catch((error: unknown) => {
+    log(formatErrorChain(error));
+    return undefined;
+  });
   if (environment === undefined) return undefined;
   const get = async (key: string) =>
     (await call(root, `info-get ${key}`)).trim() ||

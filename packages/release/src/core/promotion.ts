@@ -1,5 +1,5 @@
 import { type State, withStop } from "./state.ts";
-import { DAY_S, offered, type Streams, unpromoted } from "./streams.ts";
+import { DAY_S, offered, type Streams, unpromoted, versionsOf } from "./streams.ts";
 
 /** Of a longer time between two runs only this much counts, since nobody has watched the canaries. */
 const UNWATCHED_S_MAX = 2 * 3_600;
@@ -37,7 +37,7 @@ export function withdraw(state: State, { testing }: Streams, reports: readonly R
   const withdrawn = Object.fromEntries(
     [...reasons].filter(([version]) => testing.releases.some((each) => each.version === version)),
   );
-  const newest = testing.releases.at(-1)?.version ?? "";
+  const newest = versionsOf(testing).at(-1) ?? "";
   return withStop(
     { ...state, withdrawn },
     "withdraw",
@@ -73,7 +73,7 @@ export function soak(
   }
 
   const answers = canaries.flatMap((report) => ("error" in report || report.isUpdating ? [] : report));
-  const order = streams.testing.releases.map(({ version }) => version);
+  const order = versionsOf(streams.testing);
   const isBehind = (answer: Answer, version: string) => order.indexOf(answer.version) < order.indexOf(version);
   const times: State["soak"] = {};
   for (const { version } of waiting) {

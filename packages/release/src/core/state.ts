@@ -12,8 +12,8 @@ const Attempt = z.object({
   version: z.string(),
   /** Time of its commit. */
   time: z.number(),
-  /** The commit that has passed the gate. */
-  passed: z.string().optional(),
+  /** The commits that have passed the gate, one for each flavor. */
+  passed: z.array(z.string()),
   /** Why it has failed in the gate. */
   failure: z.string().optional(),
 });

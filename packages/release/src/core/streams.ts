@@ -1,5 +1,12 @@
 import { assert } from "@keelson/types";
-import { addRelease, encodeReleases, type Release, type Rollout, type StreamReleases } from "@keelson/update/release";
+import {
+  addRelease,
+  architectureOf,
+  encodeReleases,
+  type Release,
+  type Rollout,
+  type StreamReleases,
+} from "@keelson/update/release";
 import type { State } from "./state.ts";
 
 export const DAY_S = 86_400;
@@ -24,10 +31,18 @@ export function newestOf(stream: StreamReleases): Release {
   return release;
 }
 
-/** Returns the releases of `testing` after the newest one of `stable`. */
+/** Returns the versions of a stream, oldest first. Each has a release for every flavor. */
+export function versionsOf({ releases }: StreamReleases): string[] {
+  return [...new Set(releases.map(({ version }) => version))];
+}
+
+/** Returns the releases of `testing` after the newest one of their flavor in `stable`. */
 export function unpromoted({ testing, stable }: Streams): Release[] {
-  const newest = stable.releases.at(-1)?.version;
-  return testing.releases.slice(testing.releases.findIndex(({ version }) => version === newest) + 1);
+  const order = versionsOf(testing);
+  const newest = new Map(stable.releases.map((release) => [architectureOf(release), order.indexOf(release.version)]));
+  return testing.releases.filter(
+    (release) => order.indexOf(release.version) > (newest.get(architectureOf(release)) ?? -1),
+  );
 }
 
 /** Returns a stream with what follows from the state and from the other stream. If nothing does, that is the same object. */
@@ -56,10 +71,13 @@ export function reconcile(
 /** Adds the versions that were published to `stable` by hand, so that any machine can become a canary. */
 function withStable({ testing, stable }: Streams): StreamReleases {
   if (testing.releases.length === 0) return { ...stable, stream: testing.stream };
-  const known = new Set([...testing.releases, ...(testing.retired ?? [])].map(({ version }) => version));
-  const isNew = ({ version }: { readonly version: string }) => !known.has(version);
+  const keyOf = (release: Pick<Release, "version" | "architecture">) => `${release.version} ${architectureOf(release)}`;
+  const known = new Set([...testing.releases, ...(testing.retired ?? [])].map(keyOf));
+  const added = stable.releases.filter((release) => !known.has(keyOf(release)));
+  const isNew = ({ version }: { readonly version: string }) =>
+    added.some((each) => each.version === version) && !testing.updates.some((each) => each.version === version);
   const releases = [...testing.releases];
-  for (const release of stable.releases.filter(isNew))
+  for (const release of added)
     releases.splice(releases.findLastIndex(({ timestamp }) => timestamp <= release.timestamp) + 1, 0, release);
   return { ...testing, releases, updates: [...testing.updates, ...stable.updates.filter(isNew)] };
 }
@@ -67,9 +85,10 @@ function withStable({ testing, stable }: Streams): StreamReleases {
 /** Returns `stable` with a release of `testing`. It gets the fixes of those that it skips; barriers are not skipped. */
 export function promoted(streams: Streams, version: string, rollout: Rollout): StreamReleases {
   let { stable } = streams;
-  const fixes = new Set<string>();
+  const skipped = new Map<string, Set<string>>();
   const waiting = unpromoted(streams);
-  for (const release of waiting.slice(0, waiting.findIndex((each) => each.version === version) + 1)) {
+  for (const release of waiting.slice(0, waiting.findLastIndex((each) => each.version === version) + 1)) {
+    const fixes = skipped.getOrInsert(architectureOf(release), new Set());
     for (const id of release.fixes ?? []) fixes.add(id);
     const update = streams.testing.updates.find((each) => each.version === release.version);
     if (release.version !== version && update?.barrier === undefined) continue;
@@ -86,8 +105,9 @@ export function promoted(streams: Streams, version: string, rollout: Rollout): S
 }
 
 /** Returns `BASE+DAY.N`, with the base of the newest version and the first number that is free. */
-export function nextVersion({ releases, retired = [] }: StreamReleases, day: string): string {
-  const [base] = (releases.at(-1)?.version ?? "").split("+");
+export function nextVersion(stream: StreamReleases, day: string): string {
+  const { releases, retired = [] } = stream;
+  const [base] = (versionsOf(stream).at(-1) ?? "").split("+");
   const taken = new Set([...releases, ...retired].map(({ version }) => version));
   let number = 1;
   while (taken.has(`${base}+${day}.${number}`)) number++;

@@ -1,10 +1,11 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { probeAcceleration } from "@keelson/cluster/qemu";
-import { buildCommit, openBuildRepo, type SourceOptions } from "@keelson/image-builder";
+import { buildCommit, flavored, openBuildRepo } from "@keelson/image-builder";
 import { makeDiskOf, removeTree } from "@keelson/image-builder/internal";
 import type { Repo } from "@keelson/ostree";
-import type { Target } from "@keelson/update";
+import type { Release } from "@keelson/update/release";
+import type { Candidate } from "../candidate.ts";
 import type { ReleaseOptions } from "../options.ts";
 import { tryOnMachine } from "./machine.ts";
 import { GateServer } from "./server.ts";
@@ -12,23 +13,16 @@ import { GateServer } from "./server.ts";
 /** Directory in the cache with the consoles and journals of the last gate. */
 const LOGS = "gate";
 
-/** A version that is built and not published. */
-export interface Candidate extends Target {
-  /** Time of its commit. */
-  readonly time: number;
-  readonly options: SourceOptions & { readonly cacheDir: string };
-}
-
 /** Tests a candidate in a VM for each firmware, and returns why it has failed. @throws if this host could not test it */
 export async function runGate(
   candidate: Candidate,
-  stable: Target,
+  stable: Release,
   published: Repo,
   work: string,
   options: ReleaseOptions,
 ): Promise<string | undefined> {
   const { progress } = options;
-  progress.step(`gate: prepare a machine with ${stable.version}`);
+  progress.step(`gate: prepare a machine with ${flavored(stable.version, candidate.options.flavor)}`);
   const { busybox } = await makeDiskOf([published, stable.commit], join(work, "stable"), candidate.options);
   const next = await buildCommit(
     { ...candidate.options, version: "gate" },

@@ -43,10 +43,12 @@ export interface GateMachineOptions {
 export async function tryOnMachine(options: GateMachineOptions): Promise<string | undefined> {
   const { firmware, acceleration, server, versions, progress, signal } = options;
   const timeoutMs = STEP_MS[acceleration];
-  await server.offer(firmware, versions.stable);
-  await server.offer(firmware, versions.candidate);
+  const offer = (target: Target) => server.offer(firmware, target, versions.stable);
+  await offer(versions.stable);
+  await offer(versions.candidate);
   const vm = await prepareIsolatedVm({
     ...options,
+    firmware: firmware === "uefi" ? "secure-boot" : firmware,
     name: `gate-${firmware}`,
     serverPort: server.port,
     settings: settingsOf(options),
@@ -65,7 +67,7 @@ export async function tryOnMachine(options: GateMachineOptions): Promise<string 
       ]),
     ),
     "one more update": async () => {
-      await server.offer(firmware, versions.next);
+      await offer(versions.next);
       await untilGood(vm, versions.next, timeoutMs, signal);
     },
   };

@@ -7,7 +7,7 @@ import { SystemClock } from "@keelson/log/system";
 import { generateKeys, initRepo, type KeyPair, pullLocal, type Repo, signCommit, updateSummary } from "@keelson/ostree";
 import { silentLogger } from "@keelson/types";
 import type { Target } from "@keelson/update";
-import { addRelease } from "@keelson/update/release";
+import { addRelease, type Release } from "@keelson/update/release";
 import { UpdateServer } from "@keelson/update/server";
 
 /** Name of the container image below the server's `releases`. */
@@ -15,7 +15,7 @@ export const GATE_IMAGE = "gate.tar";
 
 /** The versions through which a machine of the gate goes. */
 export interface GateVersions {
-  readonly stable: Target;
+  readonly stable: Release;
   readonly candidate: Target;
   /** A successor of the candidate that is never published. */
   readonly next: Target;
@@ -65,9 +65,9 @@ export class GateServer implements AsyncDisposable {
     return Number(new URL(this.#server.url).port);
   }
 
-  /** Adds a version to the stream of a machine. */
-  async offer(stream: string, { version, commit }: Target): Promise<void> {
-    const release = { version, commit, timestamp: Math.floor(Date.now() / 1_000) };
+  /** Adds a version to the stream of a machine, in the flavor of a release. */
+  async offer(stream: string, { version, commit }: Target, { architecture }: Release): Promise<void> {
+    const release = { version, commit, architecture, timestamp: Math.floor(Date.now() / 1_000) };
     await changeStream(this.#root, stream, this.keys.privateKey, (before) => addRelease(before, release));
   }
 

@@ -201,6 +201,11 @@ export function architectureOf({ architecture = DEFAULT_ARCHITECTURE }: Pick<Rel
   return architecture;
 }
 
+/** Returns a stream with only the releases of one architecture, to be read. */
+export function ofArchitecture(stream: StreamReleases, architecture: string): StreamReleases {
+  return { ...stream, releases: stream.releases.filter((release) => architectureOf(release) === architecture) };
+}
+
 function parseRelease(value: unknown, index: number): Release {
   const where = `releases[${index}]`;
   const o = asObject(value, where);

@@ -70,7 +70,7 @@ export function parseTable(json: string, diskBytes: number): PartitionTable | un
 }
 
 /** Returns the script that makes sfdisk write a table. */
-export function scriptOf({ guid, first, entries }: PartitionTable): string {
+export function scriptOf({ guid, first, entries }: Pick<PartitionTable, "guid" | "first" | "entries">): string {
   const lines = entries.map((entry) => {
     const fields = [`start=${entry.start}`, `size=${entry.size}`, `type=${entry.type}`];
     if (entry.guid !== undefined) fields.push(`uuid=${entry.guid}`);
