@@ -547,6 +547,9 @@ importers:
       '@keelson/image-builder':
         specifier: workspace:*
         version: link:../../packages/image-builder
+      '@keelson/install':
+        specifier: workspace:*
+        version: link:../../packages/install
       '@keelson/log':
         specifier: workspace:*
         version: link:../../packages/log
@@ -1533,6 +1536,31 @@ importers:
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/install:
+    dependencies:
+      '@keelson/boot':
+        specifier: workspace:*
+        version: link:../boot
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/ignition':
+        specifier: workspace:*
+        version: link:../ignition
+      '@keelson/image-builder':
+        specifier: workspace:*
+        version: link:../image-builder
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+    devDependencies:
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))

@@ -6,6 +6,7 @@ import type { Io } from "../io.ts";
 import { buildCommand, manifestCommand } from "./build.ts";
 import { diffCommand } from "./diff.ts";
 import { extensionCommand } from "./extension.ts";
+import { imageCommand } from "./image.ts";
 import { publishCommand } from "./publish.ts";
 import { loadReleaseSettings, releaseCommand } from "./release.ts";
 import { retireCommand } from "./retire.ts";
@@ -13,7 +14,7 @@ import { runCommand } from "./run.ts";
 
 /** Adds the commands that build and use images. They are slow to load, so `osctl update` does not import this module. */
 export function addImageCommands(program: Command, io: Io): void {
-  for (const command of [buildCommand, runCommand, manifestCommand, extensionCommand])
+  for (const command of [buildCommand, imageCommand, runCommand, manifestCommand, extensionCommand])
     program.addCommand(command(io).helpGroup("Image commands:"));
   for (const command of [keyCommand, publishCommand, releaseCommand, retireCommand, diffCommand])
     program.addCommand(command(io).helpGroup("Update commands:"));

@@ -1,0 +1,63 @@
+import { InstallError } from "./errors.ts";
+
+/** A disk of the machine. */
+export interface Disk {
+  readonly path: string;
+  readonly bytes: number;
+  readonly model: string;
+  readonly serial: string;
+  /** Such as `sata`, `nvme` or `usb`. */
+  readonly transport: string;
+  /** Its partitions, or the file system that covers it. */
+  readonly contents: readonly { readonly name: string; readonly type: string; readonly uuid: string }[];
+  /** Why nothing can be installed on it. */
+  readonly obstacle?: string;
+}
+
+const EXAMPLE = "/dev/sda, any, or conditions such as 'size>100G,model=Samsung*,serial=S4X1,transport=nvme'";
+
+/** Parses conditions with commas between them. Sizes are decimal, as on the label of a disk, unless they have an `i`. @throws {InstallError} */
+export function parseChoice(text: string): (disk: Disk) => boolean {
+  if (text.startsWith("/")) return ({ path }) => path === text;
+  const tests = text.split(",").map((condition) => parseCondition(condition.trim()));
+  return (disk) => tests.every((test) => test(disk));
+}
+
+function parseCondition(text: string): (disk: Disk) => boolean {
+  if (text === "any") return () => true;
+  const [, relation, number, unit = "", binary] = /^size *([<>]=?) *(\d+(?:\.\d+)?) *([MGT])(i)?B?$/i.exec(text) ?? [];
+  if (relation !== undefined) {
+    const limit = Number(number) * (binary ? 1_024 : 1_000) ** (2 + "MGT".indexOf(unit.toUpperCase()));
+    return ({ bytes }) => relation.includes(bytes < limit ? "<" : bytes > limit ? ">" : "=");
+  }
+  const [, key, value = ""] = /^(model|serial|transport) *= *(.+)$/.exec(text) ?? [];
+  if (key === undefined) throw new InstallError(`${JSON.stringify(text)} names no disk: use ${EXAMPLE}`);
+  // udev writes the spaces of a model as underscores.
+  const plain = (name: string) => name.replaceAll("_", " ");
+  const pattern = new RegExp(`^${plain(value).split("*").map(RegExp.escape).join(".*")}$`, "i");
+  return (disk) => pattern.test(plain(disk[key as "model" | "serial" | "transport"]));
+}
+
+/** Returns the only disk that fits a choice. @throws {InstallError} */
+export function chooseDisk(disks: readonly Disk[], choice: string): Disk {
+  const fitting = disks.filter(parseChoice(choice));
+  const [disk, ...others] = fitting.filter(({ obstacle }) => obstacle === undefined);
+  if (disk === undefined)
+    throw new InstallError(
+      fitting.map(({ path, obstacle }) => `${path} ${obstacle}`).join("; ") ||
+        `no disk fits ${choice}; osctl install lists them`,
+    );
+  if (others.length === 0) return disk;
+  throw new InstallError(
+    `${others.length + 1} disks fit ${choice}; choose one by serial=:\n${[disk, ...others].map((each) => `  ${describeDisk(each)}`).join("\n")}`,
+  );
+}
+
+export function describeDisk({ path, bytes, model, serial }: Disk): string {
+  return `${path} (${[formatSize(bytes), model, serial && `serial ${serial}`].filter(Boolean).join(", ")})`;
+}
+
+/** Formats a size in the decimal units of {@link parseChoice}. */
+export function formatSize(bytes: number): string {
+  return bytes < 1e9 ? `${Math.ceil(bytes / 1e6)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
+}

@@ -1,0 +1,68 @@
+import { join } from "node:path";
+import { SECTOR_BYTES } from "@keelson/boot/core";
+import { pathExists, readOptional } from "@keelson/host/optional";
+import type { Disk } from "./core/choice.ts";
+import { tool } from "./tool.ts";
+
+/** Directory of a live system with its image, its configuration, and the name of its medium. */
+export const LIVE_DIRECTORY = "/run/keelson/live";
+
+/** A device of `lsblk --json`. */
+interface Device
+  extends Readonly<
+    Record<"model" | "serial" | "tran" | "mountpoint" | "fstype" | "uuid" | "label" | "partlabel", string | null>
+  > {
+  readonly path: string;
+  readonly type: string;
+  readonly size: number;
+  readonly ro: boolean;
+  readonly "log-sec": number;
+  readonly children?: readonly Device[];
+}
+
+/** Returns the disks of this machine. The medium of the live system, and other devices such as loops, are among them only if `named`. */
+export async function listDisks(named?: string): Promise<Disk[]> {
+  if (await pathExists("/run/udev/control")) await tool(["udevadm", "settle"], { check: false });
+  const columns = "NAME,PATH,TYPE,SIZE,MODEL,SERIAL,TRAN,RO,LOG-SEC,MOUNTPOINT,FSTYPE,UUID,LABEL,PARTLABEL";
+  const { blockdevices } = JSON.parse(await tool(["lsblk", "--json", "--bytes", "--output", columns])) as {
+    blockdevices: Device[];
+  };
+  const medium = (await readOptional(join(LIVE_DIRECTORY, "medium")))?.trim();
+  return blockdevices.flatMap((device) => {
+    const { path, size: bytes, type, children } = device;
+    const isMedium = withChildren(device).some((each) => each.path === medium);
+    if (path !== named && (isMedium || type !== "disk" || bytes === 0 || /zram|boot\d$/.test(path))) return [];
+    const [model = "", serial = "", transport = ""] = [device.model, device.serial, device.tran].map((text) =>
+      text?.trim(),
+    );
+    const contents = (children ?? (device.fstype ? [device] : [])).map((each) => ({
+      name: each.partlabel ?? each.label ?? "",
+      type: each.fstype ?? "",
+      uuid: each.uuid ?? "",
+    }));
+    return {
+      path,
+      bytes,
+      model,
+      serial,
+      transport,
+      contents,
+      obstacle: isMedium ? "is the medium of this live system" : obstacleOf(device),
+    };
+  });
+}
+
+function obstacleOf(device: Device): string | undefined {
+  const user = withChildren(device).find(
+    (each) => each.mountpoint !== null || (each !== device && each.type !== "part"),
+  );
+  if (user !== undefined) return `is in use by ${user.mountpoint ?? user.path}`;
+  if (device.ro) return "is read-only";
+  return device["log-sec"] === SECTOR_BYTES
+    ? undefined
+    : `has sectors of ${device["log-sec"]} bytes, not ${SECTOR_BYTES}`;
+}
+
+function withChildren(device: Device): Device[] {
+  return [device, ...(device.children ?? []).flatMap(withChildren)];
+}

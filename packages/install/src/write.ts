@@ -1,0 +1,127 @@
+import { randomBytes } from "node:crypto";
+import { constants } from "node:fs";
+import { type FileHandle, mkdir, mkdtempDisposable, open, readFile, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import { PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
+import { formatSize } from "./core/choice.ts";
+import { InstallError } from "./core/errors.ts";
+import { ALIGNMENT, CONFIG_LABEL, type Layout } from "./core/layout.ts";
+import { readAt, usedExtents, writeAt } from "./extents.ts";
+import { AFTER_ENTRIES, ENTRIES_AT, readPartitions, writeTable } from "./table.ts";
+import { tool } from "./tool.ts";
+
+const CHUNK_BYTES = 4 << 20;
+const BOOT_CODE_BYTES = 440;
+/** `int 0x18`, with which a BIOS goes on to its next device. */
+const NOT_BOOTABLE = Uint8Array.of(0xcd, 0x18);
+/** Offsets of a FAT32's id, in its boot sector and in the copy. */
+const VOLUME_ID_AT = [67, 6 * SECTOR_BYTES + 67];
+
+export interface WriteOptions {
+  /** A disk, or a file of that size. */
+  readonly target: string;
+  readonly diskBytes: number;
+  /** A `disk.img` of osctl build. */
+  readonly image: string;
+  readonly layout: Layout;
+  /** Ignition JSON. */
+  readonly config: string | undefined;
+  /** Id of the ESP's file system, such as 1A2B-3C4D. Default: a random one. */
+  readonly volumeId?: string | undefined;
+  readonly log: (message: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/** Bytes for a place on the disk. */
+type Chunk = readonly [at: number, data: Buffer];
+
+/**
+ * Writes the system to a disk. While it does, the table has only the partitions that are kept, so nothing boots and a second run finds them. The
+ * others appear when all has been read back. Nothing is mounted.
+ */
+export async function writeSystem(options: WriteOptions): Promise<void> {
+  const { target, diskBytes, layout, log, signal } = options;
+  await using image = await open(options.image);
+  const chunks = await chunksOf(image, options);
+  // For a disk this fails if it is in use, also by another installation.
+  await using disk = await open(target, constants.O_RDWR | constants.O_EXCL);
+  await writeTable(disk, diskBytes, layout.kept, ENTRIES_AT.interim, NOT_BOOTABLE);
+
+  log("writing the system");
+  const written: { at: number; bytes: number; checksum: number }[] = [];
+  for await (const [at, data] of chunks) {
+    signal.throwIfAborted();
+    await writeAt(disk, at, data);
+    written.push({ at, bytes: data.length, checksum: crc32(data) });
+  }
+  await disk.sync();
+
+  log(`verifying ${formatSize(written.reduce((sum, { bytes }) => sum + bytes, 0))}`);
+  if ((await disk.stat()).isBlockDevice()) await tool(["blockdev", "--flushbufs", target]);
+  for (const { at, bytes, checksum } of written) {
+    signal.throwIfAborted();
+    if (crc32(await readAt(disk, at, bytes)) !== checksum)
+      throw new InstallError(`${target} returns other data than was written, after byte ${at}: replace it`);
+  }
+
+  const entries = [...layout.own, ...layout.kept.map((entry) => ({ ...entry, number: entry.newNumber }))];
+  await writeTable(disk, diskBytes, entries, ENTRIES_AT.final, await readAt(image, 0, BOOT_CODE_BYTES));
+}
+
+/** Does all that can fail for other reasons than a disk, and returns what is to be written. */
+async function chunksOf(image: FileHandle, options: WriteOptions): Promise<AsyncIterable<Chunk>> {
+  const { layout, config = "", volumeId = randomBytes(4).toString("hex") } = options;
+  const sources = await readPartitions(options.image);
+  const small = oldSignatures(options);
+  const copies: { from: number; to: number; bytes: number; hasId: boolean }[] = [];
+  for (const { name, start, size } of layout.own) {
+    const source = sources.find((entry) => entry.name === name);
+    if (source === undefined) {
+      small.push([start * SECTOR_BYTES, await configFilesystem(config, size)]);
+      continue;
+    }
+    // An array has its signature at the end of its partition, where the root may end, too.
+    if (size > source.size)
+      small.push([(start + size - ALIGNMENT) * SECTOR_BYTES, Buffer.alloc(ALIGNMENT * SECTOR_BYTES)]);
+    for (const [first, end] of await usedExtents(options.image, image, source))
+      for (let at = first; at < end; at += CHUNK_BYTES)
+        copies.push({
+          from: source.start * SECTOR_BYTES + at,
+          to: start * SECTOR_BYTES + at,
+          bytes: Math.min(CHUNK_BYTES, end - at),
+          hasId: name === PARTITION_NAMES.esp && at === 0,
+        });
+  }
+  return (async function* () {
+    yield* small;
+    for (const { from, to, bytes, hasId } of copies) {
+      const data = await readAt(image, from, bytes);
+      for (const at of hasId ? VOLUME_ID_AT : [])
+        data.writeUInt32LE(Number.parseInt(volumeId.replace("-", ""), 16), at);
+      yield [to, data] as const;
+    }
+  })();
+}
+
+/** Returns zeros for both ends of the disk, where arrays, pools and discs have their signatures. */
+function oldSignatures({ diskBytes, layout }: WriteOptions): Chunk[] {
+  const sectors = diskBytes / SECTOR_BYTES;
+  const used = Math.max(sectors - ALIGNMENT, ...layout.kept.map(({ start, size }) => start + size));
+  const ranges = [
+    [AFTER_ENTRIES, ALIGNMENT],
+    [used, sectors - ENTRIES_AT.interim],
+  ] as const;
+  return ranges.map(([start, end]) => [start * SECTOR_BYTES, Buffer.alloc(Math.max(0, end - start) * SECTOR_BYTES)]);
+}
+
+async function configFilesystem(config: string, sectors: number): Promise<Buffer> {
+  await using work = await mkdtempDisposable(join(tmpdir(), "keelson-config-"));
+  await mkdir(join(work.path, "files"));
+  await writeFile(join(work.path, "files/config.ign"), config, { mode: 0o600 });
+  await tool(["mkfs.ext4", "-q", "-O", "^has_journal", "-L", CONFIG_LABEL, "-d", "files", "image", `${sectors / 2}k`], {
+    cwd: work.path,
+  });
+  return await readFile(join(work.path, "image"));
+}
