@@ -1,4 +1,6 @@
-import type { FileHandle } from "node:fs/promises";
+import { type FileHandle, mkdtempDisposable, symlink } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
 import { PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
 import type { PartitionEntry } from "@keelson/ignition/table";
 import { InstallError } from "./core/errors.ts";
@@ -25,8 +27,16 @@ export async function usedExtents(
   { name, start, size }: PartitionEntry,
 ): Promise<Extent[]> {
   const [at, bytes] = [start * SECTOR_BYTES, size * SECTOR_BYTES];
-  if (name === PARTITION_NAMES.root) return usedOfExt4(await tool(["dumpe2fs", `${path}?offset=${at}`]), bytes);
+  if (name === PARTITION_NAMES.root) return usedOfExt4(await dumpExt4(path, at), bytes);
   return [[0, name === PARTITION_NAMES.esp ? await endOfFat(image, at) : bytes]];
+}
+
+async function dumpExt4(path: string, offset: number): Promise<string> {
+  await using work = await mkdtempDisposable(join(tmpdir(), "keelson-dump-"));
+  const withOffset = `./image?offset=${offset}`;
+  // dumpe2fs 1.47.2 takes a name with = for a label, unless a file has that name.
+  for (const name of ["image", withOffset]) await symlink(resolve(path), join(work.path, name));
+  return await tool(["dumpe2fs", withOffset], { cwd: work.path });
 }
 
 function usedOfExt4(dump: string, bytes: number): Extent[] {

@@ -37,6 +37,7 @@ export async function planInstall(request: InstallRequest): Promise<InstallPlan>
       `this medium has installed ${describeDisk(done)} already: let the machine boot from that disk`,
     );
   const disk = chooseDisk(disks, choice);
+  const layout = await layoutFor(request, disk.path, disk.bytes);
   const twin = disks.find(
     (each) =>
       each !== disk &&
@@ -47,7 +48,7 @@ export async function planInstall(request: InstallRequest): Promise<InstallPlan>
     throw new InstallError(
       `${describeDisk(twin)} has Keelson OS, too, and a boot could mix them up: remove it, or erase it with wipefs --all`,
     );
-  return { ...request, disk, layout: await layoutFor(request, disk.path, disk.bytes) };
+  return { ...request, disk, layout };
 }
 
 /** Reads the partitions of an image and of a target, and places the system. */

@@ -45,7 +45,7 @@ export function chooseDisk(disks: readonly Disk[], choice: string): Disk {
   if (disk === undefined)
     throw new InstallError(
       fitting.map(({ path, obstacle }) => `${path} ${obstacle}`).join("; ") ||
-        `no disk fits ${choice}; osctl install lists them`,
+        `no whole disk fits ${choice}; osctl install lists them`,
     );
   if (others.length === 0) return disk;
   throw new InstallError(

@@ -163,3 +163,17 @@ it("never offers in stable what the canary has denied or not run, and ends with 
     }),
   );
 });
+
+it("promotes all flavors of a version together, each with its own fixes", () => {
+  const runs = new Runs("2");
+  const metal = {
+    version: "2",
+    commit: "f".repeat(64),
+    timestamp: 0,
+    architecture: "x86_64-metal",
+    fixes: ["CVE-microcode"],
+  };
+  runs.streams = { ...runs.streams, testing: addRelease(runs.streams.testing, metal, { version: "2", rollout: {} }) };
+  runs.run(25, on("2"));
+  expect(offered(runs.streams.stable).slice(1)).toMatchObject([{ version: "2", fixes: ["CVE-2"] }, metal]);
+});
