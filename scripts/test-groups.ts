@@ -15,6 +15,8 @@ export interface Group {
 const e2e = (...names: string[]) => names.map((name) => `e2e/scenarios/${name}.test.ts`);
 
 export const GROUPS: Readonly<Record<string, Group>> = {
+  arm64: { files: e2e("arm64.long") },
+  clouds: { files: e2e("clouds.long") },
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
   "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.slow") },
   demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
@@ -32,6 +34,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     env: { KEELSON_FAULTS: "20", KEELSON_INTEROP: "full", KEELSON_SCALE: "full" },
   },
   image: { files: e2e("kernel-features.long", "rebuild.long") },
+  installer: { files: e2e("installer.long") },
   kubernetes: { files: e2e("kubernetes-vms.long", "pods.long") },
   "kubernetes-services": { files: e2e("kubernetes-services.long") },
   mtls: { files: e2e("mtls-cluster.slow", "mtls-refusals.slow") },
@@ -59,6 +62,8 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "release-story": { files: e2e("release-story.long") },
   "rollback-bios": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "bios" } },
   "rollback-uefi": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "uefi" } },
+  servers: { files: e2e("servers.long"), only: "BIOS and UEFI" },
+  "servers-pxe": { files: e2e("servers.long"), only: "PXE and Secure Boot" },
   "services-compose": { files: e2e("services-compose.long") },
   "services-keys": { files: e2e("services-keys.long") },
   "services-month": { files: e2e("services-month.long") },

@@ -8,7 +8,7 @@ import { probeAcceleration } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
 import { ensureImage } from "@keelson/image-builder";
 import { Lan } from "./lan.ts";
-import { prepareLanMachine } from "./lan-machine.ts";
+import { type LanMachineOptions, prepareLanMachine } from "./lan-machine.ts";
 import { ROOT } from "./tools.ts";
 
 /** Makes machines from the image and a configuration, in a network that the host reaches. */
@@ -171,6 +171,9 @@ export class Vms implements Hypervisor {
   /** Returns further arguments of a machine's QEMU at power-on. */
   argumentsOf = (_name: string): readonly string[] => [];
 
+  /** Makes a machine that is switched off. */
+  make: (options: LanMachineOptions) => Promise<Machine> = prepareLanMachine;
+
   private constructor(lan: Lan, image: string) {
     this.lan = lan;
     this.#image = image;
@@ -187,7 +190,7 @@ export class Vms implements Hypervisor {
 
   async prepare(name: string, directory: string, config: string): Promise<Machine> {
     const acceleration = await probeAcceleration("qemu-system-x86_64", join(this.#image, "vmlinuz"));
-    return await prepareLanMachine({
+    return await this.make({
       name,
       lan: this.lan,
       image: this.#image,

@@ -127,7 +127,7 @@ async function makeConfigDisc(disc: string, name: string, config: string): Promi
 }
 
 /** Makes a disk as an installer of another Linux does: an ESP, and a root partition with a file system. */
-async function makeOtherDisk(disk: string): Promise<void> {
+export async function makeOtherDisk(disk: string): Promise<void> {
   const script = `set -eu
 truncate -s 67M "$0"
 printf 'label: gpt\\nstart=2048, size=65536, name=esp\\nsize=65536, name=root\\n' | sfdisk -q "$0"

@@ -15,7 +15,7 @@ export async function whyNoLan(): Promise<string | undefined> {
 
 /**
  * A network of VMs with servers for DNS, DHCP (dnsmasq) and time (chrony), and without a way out. Machines get their address and host name by DHCP.
- * Services of the host's loopback have names.
+ * Services of the host's loopback have names. That called `pxe` has the boot file.
  */
 export class Lan implements AsyncDisposable {
   readonly #parts: AsyncDisposableStack;
@@ -50,6 +50,7 @@ export class Lan implements AsyncDisposable {
     const time = [`pidfile ${work.join("chronyd.pid")}`, "cmdport 0", "bindcmdaddress /", "local stratum 2", "allow"];
     start(join(chrony.dir, "usr/sbin/chronyd"), ["-d", "-x", "-u", "root", ...time], chrony.env);
     const records = Object.keys(services).map((name) => [name, serviceAddress(services, name).host]);
+    const script = "pxe" in services ? serviceAddress(services, "pxe") : undefined;
     const options = [
       ["--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--log-facility=-", "--log-queries"],
       ["--no-resolv", "--no-hosts", "--interface=mgmt", "--bind-interfaces", `--local=/${DOMAIN}/`],
@@ -57,6 +58,7 @@ export class Lan implements AsyncDisposable {
       [`--dhcp-option=option:router,${gateway}`, `--dhcp-option=option:ntp-server,${gateway}`],
       machines.map(({ name, hostAddress: own }, i) => `--dhcp-host=${macOf(i)},${own},${name}`),
       machines.map(({ name, hostAddress: own }) => `--host-record=${name}.${DOMAIN},${own}`),
+      script === undefined ? [] : [`--dhcp-boot=http://${script.host}:${script.port}/boot.ipxe`],
       records.map(([name, address]) => `--host-record=${name}.${DOMAIN},${address}`),
     ];
     const dnsmasq = start(findProgram("dnsmasq") ?? "dnsmasq", options.flat());

@@ -56,7 +56,7 @@ export async function runAsTyped(script: string, directory: string): Promise<Run
   const connection = `__virtinst_test__test:///default,fakeuri=qemu:///system,caps=${host}`;
   const typed = script.replaceAll("virt-install ", `$&--connect '${connection}' --print-xml `);
   const env = { ...process.env, PATH: `${join(ROOT, "bin")}:${process.env["PATH"]}`, XDG_CACHE_HOME: directory };
-  return await runProcess("sh", ["-euc", typed], { cwd: directory, env, timeoutMs: 120_000 });
+  return await runProcess("sh", ["-euc", typed], { cwd: directory, env, timeoutMs: 600_000 });
 }
 
 /**

@@ -24,15 +24,24 @@ export async function runOnFirstMachine(command: string, directory: string): Pro
   const made = await runAsTyped(scriptWith("boot first"), directory);
   if (made.code !== 0) throw new Error(made.stderr);
 
+  return await runOverSsh(command, directory, { kernel, disk: "first.qcow2", disc: "first.iso", key });
+}
+
+/** Boots a qcow2 disk with the disc of its configuration, and returns the output of a command of `core`. Paths are relative to the directory. */
+export async function runOverSsh(
+  command: string,
+  directory: string,
+  { kernel, disk, disc, key }: Readonly<Record<"kernel" | "disk" | "disc" | "key", string>>,
+): Promise<string> {
   const port = await freePort();
   const args = qemuArguments({
     acceleration: await probeAcceleration("qemu-system-x86_64", kernel),
     cpus: 2,
     memoryMiB: 2048,
     firmware: { kind: "bios" },
-    disk: { file: "first.qcow2", format: "qcow2" },
+    disk: { file: disk, format: "qcow2" },
     extra: [
-      ["-drive", "if=none,id=cidata,file=first.iso,format=raw", "-device", "virtio-blk-pci,drive=cidata"],
+      ["-drive", `if=none,id=cidata,file=${disc},format=raw`, "-device", "virtio-blk-pci,drive=cidata"],
       ["-netdev", `user,id=lan,restrict=on,hostfwd=tcp:127.0.0.1:${port}-:22`, "-device", "virtio-net-pci,netdev=lan"],
       ["-serial", "file:console.log"],
     ].flat(),
@@ -43,7 +52,7 @@ export async function runOnFirstMachine(command: string, directory: string): Pro
   try {
     return await eventually(
       async () => {
-        const { code, stdout } = await runProcess("ssh", login);
+        const { code, stdout } = await runProcess("ssh", login, { cwd: directory });
         return code === 0 && stdout;
       },
       { what: "a login", timeoutMs: LOGIN_MS },

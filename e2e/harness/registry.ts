@@ -21,6 +21,8 @@ export interface ImageRecipe {
   readonly ports?: readonly string[];
   /** Size of an additional file of random bytes, which do not compress. */
   readonly ballastBytes?: number;
+  /** A static busybox for arm64, which makes it an image for that architecture. */
+  readonly arm64Busybox?: string;
 }
 
 /** Debian's docker-registry on loopback, filled by umoci and skopeo. */
@@ -97,6 +99,7 @@ export async function buildImage(work: TempDir, recipe: ImageRecipe): Promise<st
   await writeRootfs(work.join("bundle/rootfs"), recipe);
   await umoci("repack", "--image", "layout:latest", "bundle");
   const settings = [
+    ...(recipe.arm64Busybox === undefined ? [] : ["--architecture", "arm64"]),
     ...recipe.command.flatMap((word) => ["--config.cmd", word]),
     ...(recipe.ports ?? []).flatMap((port) => ["--config.exposedports", port]),
   ];
@@ -115,7 +118,7 @@ export function webImage(text: string, port = 8080): ImageRecipe {
 
 async function writeRootfs(rootfs: string, recipe: ImageRecipe): Promise<void> {
   for (const directory of ["bin", "etc", "tmp", "proc", "sys", "dev"]) await mkdir(join(rootfs, directory));
-  await copyFile(findProgram("busybox") ?? "busybox", join(rootfs, "bin/busybox"));
+  await copyFile(recipe.arm64Busybox ?? findProgram("busybox") ?? "busybox", join(rootfs, "bin/busybox"));
   await chmod(join(rootfs, "bin/busybox"), 0o755);
   await symlink("busybox", join(rootfs, "bin/sh"));
   await writeFile(join(rootfs, "etc/passwd"), "root:x:0:0:root:/:/bin/sh\n");

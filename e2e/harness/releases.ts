@@ -1,11 +1,12 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { buildImage, Releases as ReleaseSet, type SourceOptions } from "@keelson/image-builder";
+import { buildImage, type Flavor, Releases as ReleaseSet, type SourceOptions } from "@keelson/image-builder";
 import { type TempDir, tempDir } from "@keelson/testkit";
 import { ROOT } from "./tools.ts";
 
 /** How a release differs from the repository's image. */
 export interface Variant {
+  readonly flavor?: Flavor;
   /** Contents by path in the root file system. Files that begin with `#!` are executable. */
   readonly files?: Readonly<Record<string, string>>;
   /** Script that replaces `init` of the initramfs. */
@@ -80,6 +81,7 @@ export class Releases implements AsyncDisposable {
       trust: [this.#set.publicKeyFile],
       overlay,
       extensions: variant.extensions,
+      flavor: variant.flavor,
       ...(initramfsInit === undefined ? {} : { initramfsInit: init }),
       ...(kernelArguments === undefined ? {} : { kernelArguments }),
     };

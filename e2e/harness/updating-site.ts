@@ -27,13 +27,13 @@ export class UpdatingSite implements AsyncDisposable {
   readonly image: string;
   /** The machines that are used. */
   names: readonly string[] = NAMES;
-  readonly #publish: (version: string) => Promise<unknown>;
+  readonly #publish: (version: string, change: Variant) => Promise<unknown>;
   readonly #parts: AsyncDisposableStack;
 
   private constructor(
     parts: AsyncDisposableStack,
     own: Pick<UpdatingSite, "site" | "vms" | "registry" | "image">,
-    publish: (version: string) => Promise<unknown>,
+    publish: (version: string, change: Variant) => Promise<unknown>,
   ) {
     ({ site: this.site, vms: this.vms, registry: this.registry, image: this.image } = own);
     this.#parts = parts;
@@ -50,7 +50,9 @@ export class UpdatingSite implements AsyncDisposable {
     const vms = await Vms.create(NAMES, image, { ...services, updates: server.port, registry: registry.port });
     const site = parts.use(await MtlsSite.create(vms));
     const own = { site, vms, registry, image };
-    return new UpdatingSite(parts.move(), own, (version) => releases.publish(version, variant));
+    return new UpdatingSite(parts.move(), own, (version, change) =>
+      releases.publish(version, { ...variant, ...change }),
+    );
   }
 
   /** Creates a site whose versions somebody else publishes. The image need not exist before the first boot. */
@@ -106,8 +108,8 @@ export class UpdatingSite implements AsyncDisposable {
     await Promise.all(this.names.map((name) => this.site.boot(name)));
   }
 
-  async publish(version: string): Promise<void> {
-    await this.#publish(version);
+  async publish(version: string, change: Variant = {}): Promise<void> {
+    await this.#publish(version, change);
     this.site.timeline.add("operator", `has published ${version}`);
   }
 

@@ -1,0 +1,155 @@
+import { mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { waitFor } from "@keelson/cluster";
+import {
+  type Acceleration,
+  CHANNEL_ARGUMENTS,
+  prepareFirmware,
+  QemuMachine,
+  qemuArguments,
+} from "@keelson/cluster/qemu";
+import type { Lan } from "./lan.ts";
+import { ROOT } from "./tools.ts";
+
+export const STEP_MS = 1_800_000;
+
+/** A disk or medium of a {@link Server}. */
+export interface Drive {
+  readonly bus: "sata" | "nvme" | "usb" | "disc";
+  /** A path, or `nbd:unix:SOCKET`. */
+  readonly file: string;
+  /** Default raw. */
+  readonly format?: string;
+  readonly serial?: string;
+}
+
+export interface ServerOptions {
+  readonly name: string;
+  readonly directory: string;
+  readonly acceleration: Acceleration;
+  readonly firmware: "bios" | "uefi" | "secure-boot";
+  /** In the order of the boot. */
+  readonly drives: readonly Drive[];
+  /** Its card is last in the order of the boot. Without one, the machine has no network. */
+  readonly lan?: Lan;
+}
+
+const HARDWARE = [
+  ["-device", "VGA", "-device", "qemu-xhci", "-device", "usb-kbd", "-machine", "i8042=off"],
+  // The watchdog of the chipset.
+  ["-global", "ICH9-LPC.noreboot=false"],
+  // What a BIOS prints.
+  ["-chardev", "file,id=bios,path=console.log,append=on", "-device", "isa-debugcon,iobase=0x402,chardev=bios"],
+].flat();
+
+const KEYS: Readonly<Record<string, string>> = {
+  " ": "spc",
+  "\n": "ret",
+  "-": "minus",
+  "=": "equal",
+  ".": "dot",
+  "/": "slash",
+};
+
+/** A machine with emulated hardware, 1 GB of memory, a screen and a USB keyboard, which boots by its firmware. */
+export class Server extends QemuMachine implements AsyncDisposable {
+  static async create(options: ServerOptions): Promise<Server> {
+    const { name, directory, acceleration, drives, lan } = options;
+    await mkdir(directory, { recursive: true });
+    await writeFile(join(directory, "debug"), "1\n");
+    const card = lan?.cardOf(name);
+    const network =
+      card === undefined
+        ? []
+        : [
+            "-netdev",
+            `tap,id=lan,ifname=${card.tap},script=no,downscript=no`,
+            "-device",
+            `e1000e,netdev=lan,mac=${card.mac},bootindex=9`,
+          ];
+    const vm = qemuArguments({
+      acceleration,
+      cpus: 1,
+      memoryMiB: 1_024,
+      disk: undefined,
+      firmware: await prepareFirmware(options.firmware, join(directory, "variables")),
+      fwCfg: { "opt/keelson/debug": "debug" },
+      extra: [...CHANNEL_ARGUMENTS, ...HARDWARE, ...network, ...drives.flatMap(driveArguments)],
+    });
+    const enter = lan === undefined ? [] : ["nsenter", `--net=/run/netns/${lan.namespace}`];
+    const urlOf = (port: number) => `http://${card?.address}:${port}`;
+    return new Server({
+      spec: { name, machineId: "", metadata: {} },
+      directory,
+      power: {
+        prepareBoot: async () => ({ argv: [...enter, "setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64", ...vm] }),
+        settle: async () => {},
+        cut: async () => ({ unflushedWrites: 0, lostWrites: 0, tornWrites: 0 }),
+      },
+      volatile: undefined,
+      etcdUrl: urlOf(2379),
+      fleetUrl: urlOf(49153),
+      urlOf,
+      bootTimeoutMs: STEP_MS,
+    });
+  }
+
+  /** Switches on a machine that may never come up, and returns the first match on its serial console. */
+  async bootUntil(text: RegExp): Promise<string> {
+    const failed = new AbortController();
+    this.boot().catch((error: unknown) => failed.abort(error));
+    return await waitFor(`${text} on the console`, async () => text.exec(await this.serial())?.[0], {
+      timeoutMs: STEP_MS,
+      everyMs: 500,
+      signal: failed.signal,
+    });
+  }
+
+  /** Runs a script, and returns its output and messages. */
+  async output(script: string): Promise<string> {
+    return (await this.exec(`exec 2>&1; ${script}`, { timeoutMs: STEP_MS })).stdout;
+  }
+
+  /** Waits until the screen shows a text, and returns all that it shows. */
+  async untilScreen(text: RegExp): Promise<string> {
+    const look = async () => {
+      const screen = await this.output("cat /dev/vcs1");
+      if (!text.test(screen)) throw new Error(screen.replaceAll(/ +/g, " "));
+      return screen;
+    };
+    return await waitFor(`${text} on the screen`, look, { timeoutMs: STEP_MS, everyMs: 2_000 });
+  }
+
+  /** Types a line. */
+  async type(line: string): Promise<void> {
+    for (const letter of `${line}\n`) {
+      const codes = /[A-Z]/.test(letter) ? ["shift", letter.toLowerCase()] : [KEYS[letter] ?? letter];
+      await this.monitor("send-key", { keys: codes.map((data) => ({ type: "qcode", data })), "hold-time": 40 });
+    }
+  }
+
+  /** Saves a picture of the screen in `out/e2e/screens`. */
+  async screenshot(name: string): Promise<void> {
+    await mkdir(`${ROOT}out/e2e/screens`, { recursive: true });
+    await this.monitor("screendump", { filename: `${ROOT}out/e2e/screens/${name}.png`, format: "png" });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
+  }
+}
+
+function driveArguments({ bus, file, format = "raw", serial }: Drive, index: number): string[] {
+  const device = { sata: `ide-hd,bus=ide.${index}`, disc: `ide-cd,bus=ide.${index}`, nvme: "nvme", usb: "usb-storage" }[
+    bus
+  ];
+  // Only the server of NBD has a use for flushes.
+  const cache = file.startsWith("nbd:") ? "writeback" : "unsafe";
+  return [
+    [
+      "-drive",
+      `if=none,id=d${index},file=${file},format=${format},cache=${cache},readonly=${bus === "disc" ? "on" : "off"}`,
+    ],
+    ["-device", `${device},drive=d${index},serial=${serial ?? `D${index}`},bootindex=${index}`],
+  ].flat();
+}

@@ -1,0 +1,62 @@
+// The disks of docs/start/os.md for clouds and other hypervisors.
+import { ensureImage, imagePaths } from "@keelson/image-builder";
+import { type TempDir, tempDir } from "@keelson/testkit";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { whyNot } from "../harness/kinds.ts";
+import { runAsTyped } from "../harness/machines-page.ts";
+import { blockWith } from "../harness/manual.ts";
+import { serveOpenStack } from "../harness/openstack.ts";
+import { runOverSsh } from "../harness/page-machine.ts";
+import { Server, STEP_MS } from "../harness/server.ts";
+import { ROOT } from "../harness/tools.ts";
+
+const reason = whyNot("qemu");
+if (reason !== undefined) process.stdout.write(`skipped: disks for clouds: ${reason}\n`);
+
+describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () => {
+  const parts = new AsyncDisposableStack();
+  let work: TempDir;
+  let image = "";
+
+  async function sh(script: string): Promise<string> {
+    const { code, stdout, stderr } = await runAsTyped(script.replace("osctl image", `$& --from ${image}`), work.path);
+    if (code !== 0) throw new Error(`${script}\n${stderr}`);
+    return stdout;
+  }
+
+  beforeAll(async () => {
+    work = parts.use(await tempDir("clouds"));
+    image = parts.use(await ensureImage({ repository: ROOT })).directory;
+    await sh("KEELSON_HOME=$PWD/home osctl cluster create prod --machines 3; ssh-keygen -q -N '' -t ed25519 -f mine");
+  }, STEP_MS);
+  afterAll(() => parts.disposeAsync());
+
+  it("lets in the key that OpenStack was given", async () => {
+    await sh((await serveOpenStack(parts, work.path)) + blockWith("openstack server create"));
+    const files = { kernel: imagePaths(image).kernel, disk: "uploaded", disc: "config-2.iso", key: "mine" };
+    expect(await runOverSsh("hostname; sudo ls /etc/keelson/join.env", work.path, files)).toBe(
+      "m1\n/etc/keelson/join.env\n",
+    );
+  });
+
+  it("configures itself from inside a VMDK, and grows with it", async () => {
+    await sh(`${blockWith("--format vmdk")}qemu-img create -f qcow2 -F vmdk -b m1.vmdk imported 10G`);
+    await using machine = await Server.create({
+      name: "m1",
+      directory: work.path,
+      acceleration: "tcg",
+      firmware: "bios",
+      drives: [{ bus: "sata", file: "imported", format: "qcow2" }],
+    });
+    await machine.boot();
+    await expect
+      .poll(() => machine.output("hostname; df -BG --output=size /var"), { interval: 5_000, timeout: 600_000 })
+      .toMatch(/^m1\n.* 10G/s);
+  });
+
+  it("has at most 125 MB when compressed", async () => {
+    const megabytes = Number(await sh(`zstd -9 --long -c <${imagePaths(image).disk} | wc -c`)) / 1e6;
+    process.stdout.write(`compressed: ${megabytes.toFixed(1)} MB\n`);
+    expect(megabytes).toBeLessThanOrEqual(125);
+  });
+});
