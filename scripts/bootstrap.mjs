@@ -74,7 +74,7 @@ const ARM64_PACKAGES = ["arch-test", "qemu-efi-aarch64", "qemu-system-arm", "qem
 const PACKAGES = {
   setup: [...ALL_PACKAGES, ...PAGE_PACKAGES, ...TEST_PACKAGES],
   test: args.length === 0 ? [...VM_PACKAGES, ...LOADER_PACKAGES] : args.includes("arm64") ? ARM64_PACKAGES : [],
-bench: [...ALL_PACKAGES, "nghttp2-client"],
+  bench: [...ALL_PACKAGES, "nghttp2-client"],
   dist: DIST_PACKAGES,
   start: args.includes("--vm")
     ? [...VM_PACKAGES, ...LOADER_PACKAGES]

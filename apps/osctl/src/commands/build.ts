@@ -43,7 +43,7 @@ export function summary(manifest: ImageManifest, output: string): string {
       `initramfs ${formatBytes(sizes.initramfsBytes)}, ${manifest.setuidFiles} setuid files`,
     `programs: ${manifest.programs.map((p) => p.name).join(" ")}`,
     `commit ${manifest.commit}`,
-    `in ${output}, built in ${(manifest.buildMs / 1000).toFixed(1)} s. Next: osctl ${manifest.flavor === "vm" ? "run" : "image"}`,
+    `in ${output}, built in ${(manifest.buildMs / 1000).toFixed(1)} s. Next: osctl ${(manifest.flavor ?? "vm") === "vm" ? "run" : "image"}`,
     "",
   ].join("\n");
 }

@@ -34,7 +34,13 @@ function parseCondition(text: string): (disk: Disk) => boolean {
   if (key === undefined) throw new InstallError(`${JSON.stringify(text)} names no disk: use ${EXAMPLE}`);
   // udev writes the spaces of a model as underscores.
   const plain = (name: string) => name.replaceAll("_", " ");
-  const pattern = new RegExp(`^${plain(value).split("*").map(RegExp.escape).join(".*")}$`, "i");
+  const pattern = new RegExp(
+    `^${plain(value)
+      .split("*")
+      .map((part) => RegExp.escape(part))
+      .join(".*")}$`,
+    "i",
+  );
   return (disk) => pattern.test(plain(disk[key as "model" | "serial" | "transport"]));
 }
 
