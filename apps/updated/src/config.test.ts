@@ -46,6 +46,12 @@ describe("sources of settings", () => {
     expect(found.repositoryUrl).toBe("http://updates:8080/repo");
   });
 
+  it("warns of a file with the wrong ending", async () => {
+    await using dir = await tempDir("updated-config");
+    await writeFile(dir.join("90-off.yaml"), "[updates]\nenabled = false\n");
+    expect(load(URL_SET, [dir.path]).warnings).toEqual([`${dir.join("90-off.yaml")} is ignored: only *.toml is read`]);
+  });
+
   it("ignores spaces around a URL", () => {
     expect(load({ UPDATED_CINCINNATI_BASE_URL: " http://updates:8080/ " }).baseUrl).toBe("http://updates:8080");
   });

@@ -163,6 +163,11 @@ export function loadConfig(
     logLevel: oneOf(get("log.level"), "log.level", LEVELS),
     warnings: [
       ...coreos.warnings,
+      ...directories.flatMap((directory) =>
+        namesIn(directory, /\.(?:ya?ml|conf|json)$/).map(
+          (name) => `${join(directory, name)} is ignored: only *.toml is read`,
+        ),
+      ),
       ...(get("updates.enabled") && baseUrl === ""
         ? ["no update server is set (cincinnati.base_url), so updates are disabled"]
         : []),
@@ -189,9 +194,9 @@ export function readDropIns(directories: readonly string[]): Settings {
   return settings;
 }
 
-function namesIn(directory: string): string[] {
+function namesIn(directory: string, ending = /\.toml$/): string[] {
   try {
-    return readdirSync(directory).filter((name) => name.endsWith(".toml"));
+    return readdirSync(directory).filter((name) => ending.test(name));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === "ENOENT") return [];
     throw new UpdateConfigError(`cannot read ${directory}`, { directory }, { cause });

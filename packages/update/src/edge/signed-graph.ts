@@ -106,7 +106,7 @@ export class SignedGraphClient implements GraphClient {
     return undefined;
   }
 
-  /** Reads the saved metadata. That of a key which is no longer trusted does not count, since its attacker could have chosen any serial. */
+  /** Reads the saved metadata. That of a key which is no longer trusted does not count, since an attacker with it could have chosen any serial. */
   async #load(): Promise<void> {
     const { text, signatures } = parseJsonObject((await readOptional(this.#path)) ?? "") ?? {};
     if (typeof text === "string" && typeof signatures === "string" && (await this.#isSigned({ text, signatures })))
