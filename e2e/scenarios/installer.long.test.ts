@@ -91,7 +91,7 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
     await live.boot();
     await live.untilScreen(/Nothing is installed.*live #/);
     await live.type("osctl install");
-    expect(await live.untilScreen(/CONTENTS.*live #/)).toMatch(/6\.4 GB +QEMU HARDDISK +S4X1 +sata/);
+    expect(await live.untilScreen(/CONTENTS.*live #/)).toMatch(/6\.4 GB +QEMU HARDDISK +S4X1 +sata +Keelson OS, data/);
     await live.screenshot("live");
   });
 

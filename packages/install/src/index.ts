@@ -1,4 +1,4 @@
-export { describeDisk, formatSize } from "./core/choice.ts";
+export { describeContents, describeDisk, formatSize } from "./core/choice.ts";
 export { InstallError } from "./core/errors.ts";
 export { describeLayout } from "./core/layout.ts";
 export { LIVE_DIRECTORY, listDisks } from "./disks.ts";

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { EXIT, FlagError, spacedTable } from "@keelson/cli";
 import { pathExists, readOptional } from "@keelson/host/optional";
 import {
+  describeContents,
   describeDisk,
   describeLayout,
   formatSize,
@@ -65,10 +66,8 @@ export function installCommand(io: Io): Command {
 
 async function printDisks(io: Io, flags: InstallFlags): Promise<void> {
   const rows = (await listDisks()).map(({ path, bytes, model, serial, transport, contents, obstacle }) => {
-    const names = contents.map(({ name, type }) => name || type || "?").join(" ");
-    return [path, formatSize(bytes), model, serial, transport, obstacle ?? (names || "empty")].map(
-      (cell) => printable(cell) || "-",
-    );
+    const names = describeContents(contents);
+    return [path, formatSize(bytes), model, serial, transport, obstacle ?? names].map((cell) => printable(cell) || "-");
   });
   if (rows.length === 0)
     throw new InstallError("there is no disk: check the mode of the controller in the firmware's setup, and dmesg");

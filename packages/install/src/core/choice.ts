@@ -1,3 +1,4 @@
+import { PARTITION_NAMES } from "@keelson/boot/core";
 import { InstallError } from "./errors.ts";
 
 /** A disk of the machine. */
@@ -13,6 +14,10 @@ export interface Disk {
   /** Why nothing can be installed on it. */
   readonly obstacle?: string;
 }
+
+/** Name of the partition and of its file system, by which the first boot finds the configuration. */
+export const CONFIG_LABEL = "keelson-config";
+export const OWN_PARTITIONS: readonly string[] = [...Object.values(PARTITION_NAMES), CONFIG_LABEL];
 
 const EXAMPLE = "/dev/sda, any, or conditions such as 'size>100G,model=Samsung*,serial=S4X1,transport=nvme'";
 
@@ -61,6 +66,15 @@ export function chooseDisk(disks: readonly Disk[], choice: string): Disk {
 
 export function describeDisk({ path, bytes, model, serial }: Disk): string {
   return `${path} (${[formatSize(bytes), model, serial && `serial ${serial}`].filter(Boolean).join(", ")})`;
+}
+
+/** Names what is on a disk, briefly enough for a screen of 80 columns. */
+export function describeContents(contents: Disk["contents"]): string {
+  const names = contents.map(({ name, type }) => name || type || "?");
+  const shown = names.includes(PARTITION_NAMES.bootlog)
+    ? ["Keelson OS", ...names.filter((name) => !OWN_PARTITIONS.includes(name))]
+    : names;
+  return shown.join(", ") || "empty";
 }
 
 /** Formats a size in the decimal units of {@link parseChoice}. */

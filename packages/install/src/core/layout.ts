@@ -1,12 +1,11 @@
 import { PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
 import type { PartitionEntry } from "@keelson/ignition/table";
-import { formatSize } from "./choice.ts";
+import { CONFIG_LABEL, formatSize, OWN_PARTITIONS } from "./choice.ts";
 import { InstallError } from "./errors.ts";
 
 /** Sectors in 1 MiB, to which partitions are aligned. The first and the last MiB of a disk are for its tables. */
 export const ALIGNMENT = 2_048;
-/** Name of the partition and of its file system, by which the first boot finds the configuration. */
-export const CONFIG_LABEL = "keelson-config";
+
 const LINUX_DATA = "0FC63DAF-8483-4772-8E79-3D69D8477DE4";
 
 /** The partitions of a disk after an installation. */
@@ -66,7 +65,7 @@ function chooseKept(present: readonly PartitionEntry[], keep: readonly string[])
     throw new InstallError(`there is no partition ${unknown} to keep; the disk has ${names || "no GPT partitions"}`);
   }
   const kept = present.filter((entry) => keep.some((word) => isNamed(entry, word)));
-  const clash = kept.find(({ name }) => [CONFIG_LABEL, ...Object.values(PARTITION_NAMES)].includes(name));
+  const clash = kept.find(({ name }) => OWN_PARTITIONS.includes(name));
   if (clash !== undefined)
     throw new InstallError(
       `cannot keep partition ${clash.number}: the system has its own ${clash.name}; rename it with sfdisk --part-label`,
