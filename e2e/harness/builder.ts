@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { type RunResult, run } from "@keelson/host/command";
 import { defaultCacheDir, type ImageManifest, readManifest } from "@keelson/image-builder";
 import { SystemClock } from "@keelson/log/system";
+import { openRepo, verifyCommit } from "@keelson/ostree";
 import { type TempDir, tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { HttpGraphClient, SignedGraphClient } from "@keelson/update";
@@ -121,8 +122,11 @@ export class Builder {
     const [, ...targets] = (await client.fetch(query, AbortSignal.timeout(RUN_MS))).nodes;
     for (const { payload } of targets) {
       const script =
-        'rm -rf copy; ostree init --repo=copy --mode=archive; ostree pull-local --repo=copy --untrusted served/repo "$1"; ostree sign --repo=copy --verify "$1" "$2"';
-      await run(["sh", "-ec", script, "sh", payload, ...keys], { cwd: this.work.path, timeoutMs: RUN_MS });
+        'rm -rf copy; ostree init --repo=copy --mode=archive; ostree pull-local --repo=copy --untrusted served/repo "$1"';
+      await run(["sh", "-ec", script, "sh", payload], { cwd: this.work.path, timeoutMs: RUN_MS });
+      // Debian's ostree is built without ed25519.
+      await using copy = await openRepo(this.work.join("copy"));
+      if (!(await verifyCommit(copy, payload, keys)).ok) throw new Error(`${payload} is not signed`);
     }
     return targets.map(({ version }) => version);
   }

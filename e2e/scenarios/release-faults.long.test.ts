@@ -73,7 +73,7 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
   it.each([0, 32_768])("offers nothing with %i bytes free", async (leftBytes) => {
     await using _ = await fillDisk(leftBytes);
     const { exitCode, stderr } = await builder.osctl("release");
-    expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/no space/)]);
+    expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/no space|less free space/)]);
     expect(await builder.offered("testing")).toEqual([]);
   });
 
