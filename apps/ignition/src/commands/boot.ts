@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { Bootlog, PARTITION_NAMES, SectorFile } from "@keelson/boot";
 import { EXIT } from "@keelson/cli";
 import { configureMachine } from "@keelson/ignition";
@@ -26,6 +26,8 @@ export function bootCommand(): Command {
         );
         tell(`this machine is not configured, and does not start:\n${reason}`);
         tell("correct the configuration and restart the machine: it tries again");
+        if (existsSync("/dev/disk/by-partlabel/keelson-config"))
+          tell("to replace the one on this disk, use osctl install or osctl image again");
         process.exitCode = EXIT.failed;
       }
     });
