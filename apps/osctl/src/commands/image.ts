@@ -1,3 +1,5 @@
+import { lstat } from "node:fs/promises";
+import { resolve } from "node:path";
 import { pathExists } from "@keelson/host/optional";
 import { defaultOutput, type Flavor, flavored, ImageBuildError, pinImage, readManifest } from "@keelson/image-builder";
 import { FORMATS, type Format, makeMedium } from "@keelson/install/media";
@@ -34,14 +36,16 @@ export function imageCommand(io: Io): Command {
     .action(async (flags: ImageFlags) => {
       const { format, disk, keep = [], flavor = format === "iso" || format === "pxe" ? "metal" : "vm" } = flags;
       const config = flags.config === undefined ? undefined : await readMachineFile(flags.config, io);
-      const from = flags.from ?? defaultOutput(io.repository, flavor);
+      const from = resolve(flags.from ?? defaultOutput(io.repository, flavor));
       if (!(await pathExists(from)))
         throw new ImageBuildError(`no image in ${from}: run osctl build --flavor ${flavor}`);
-      await using image = await pinImage(from);
-      const manifest = await readManifest(image.directory);
+      // A build may replace the link meanwhile. A copy of the directory stays.
+      await using pinned = (await lstat(from)).isSymbolicLink() ? await pinImage(from) : undefined;
+      const image = pinned?.directory ?? from;
+      const manifest = await readManifest(image);
       const { output = `${flavored(`keelson-${manifest.version}`, manifest.flavor)}.${format}` } = flags;
       await makeMedium({
-        image: image.directory,
+        image,
         format,
         output,
         config,
