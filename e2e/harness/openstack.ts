@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
+import { rootCertificates } from "node:tls";
 import { run } from "@keelson/host/command";
 import { debianTree } from "@keelson/testkit";
 
@@ -22,6 +23,8 @@ interface ServerRequest {
 export async function serveOpenStack(parts: AsyncDisposableStack, directory: string): Promise<string> {
   const client = await debianTree(["base-files", "python3-openstackclient"], "trixie");
   if (!client.ok) throw new Error(client.reason);
+  // The client needs this file, which the script of a package would make.
+  await writeFile(join(client.dir, "etc/ssl/certs/ca-certificates.crt"), rootCertificates.join("\n"));
   const server = parts.use(
     createServer((request, response) => {
       void answer(request, directory).then((body) =>
@@ -31,7 +34,7 @@ export async function serveOpenStack(parts: AsyncDisposableStack, directory: str
   );
   await once(server.listen(0, "127.0.0.1"), "listening");
   const flags = `--os-auth-type none --os-endpoint http://127.0.0.1:${(server.address() as AddressInfo).port}/v2`;
-  const inside = `mount --bind . "$0/tmp"; exec env -i HOME=/tmp PYTHONDONTWRITEBYTECODE=1 unshare --root "$0" --wd /tmp /usr/bin/python3 -m openstackclient.shell ${flags} "$@"`;
+  const inside = `mount --bind . "$0/tmp"; exec env -i HOME=/tmp unshare --root "$0" --wd /tmp /usr/bin/python3 -m openstackclient.shell ${flags} "$@"`;
   return `openstack() { unshare --mount sh -ec '${inside}' '${client.dir}' "$@" <&-; }\n`;
 }
 
