@@ -1,7 +1,7 @@
 import { chmod, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
-import { tempDir } from "@keelson/testkit";
+import { memoryDir, tempDir } from "@keelson/testkit";
 import { expect, it, vi } from "vitest";
-import { moveDurably } from "./move-durably.ts";
+import { makeDurably, moveDurably } from "./move-durably.ts";
 
 it("makes a directory durable before it has its final name", async () => {
   await using dir = await tempDir("complete");
@@ -16,4 +16,17 @@ it("makes a directory durable before it has its final name", async () => {
   }
   expect(await readFile(dir.join("image/synced"), "utf8")).toBe(`--file-system ${dir.join("work")}\n`);
   expect(await readdir(dir.path)).toEqual(["image", "sync"]);
+});
+
+it("keeps the directory of a concurrent call that has finished first", async () => {
+  await using dir = await memoryDir();
+  const target = dir.join("live");
+  const make = (name: string, meanwhile?: () => Promise<unknown>) =>
+    makeDurably(target, async (work) => {
+      await writeFile(`${work}/${name}`, "");
+      await meanwhile?.();
+      return target;
+    });
+  await make("slow", () => make("fast"));
+  expect(await readdir(dir.path, { recursive: true })).toEqual(["live", "live/fast"]);
 });
