@@ -70,7 +70,7 @@ describe.skipIf(reason !== undefined)("a machine without a configuration", { tim
       [...Map.groupBy(names, (name) => /^(lib)?./.exec(name)?.[0]).values()].map((row) => row.join(" ")).join("\n"),
     );
     const head =
-      "# Attack surface\n\nRead from a booted machine without a configuration; a cluster also has [its ports](../requirements.md). A test fails when the image differs.\nTo accept a change: `npx vitest run --update e2e/scenarios/attack-surface.slow.test.ts`.\n";
+      "# Attack surface\n\nRead from a booted machine without a configuration; a cluster also has [its ports](../requirements.md). A test fails when the image differs.\nTo accept a change: `npm test -- e2e/scenarios/attack-surface.slow.test.ts --update`.\n";
     const body = [...sections].map(([title, text]) => `\n## ${title}\n\n\`\`\`\n${text}\n\`\`\`\n`);
     await expect(head + body.join("")).toMatchFileSnapshot(`${ROOT}docs/reference/attack-surface.md`);
   });

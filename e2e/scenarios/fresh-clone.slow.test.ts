@@ -26,7 +26,10 @@ const LEFT_OUT: readonly (readonly [command: RegExp, reason: string])[] = [
     /keelson (-- )?release|osctl|^locksmithctl|^update/,
     "needs machines that update themselves: update-story.long.test.ts",
   ],
-  [/^fleetctl/, "needs machines from the image: the tests of apps/fleetctl and the e2e scenarios run these commands"],
+  [
+    /^(\S+=\S+ )*fleetctl/,
+    "needs machines from the image: the tests of apps/fleetctl and the e2e scenarios run these commands",
+  ],
   [/^(\S+=\S+ )*etcd/, "needs three servers: manual-setup.slow.test.ts runs these pages"],
   [/^ignition .*(first|m1)\.bu/, "needs the files of a page: machines-page.slow.test.ts runs these commands"],
   [/^rkt/, "needs systemd and root: operating-containers.slow.test.ts of apps/rkt runs that page"],
