@@ -25,7 +25,11 @@ it.skipIf(reason !== undefined)(
     builder.timeline = site.timeline;
     machines.names = ["m1"];
     await machines.describe("osctl cluster create prod --machines 1 --addresses 192.168.122.11", () =>
-      fileEntry("/etc/keelson/update.env", "UPDATED_IDENTITY_STREAM=testing", "UPDATED_HEALTH_DEADLINE_SECS=200"),
+      fileEntry(
+        "/etc/systemd/system/updated.service.d/trial.conf",
+        "[Service]",
+        "Environment=UPDATED_IDENTITY_STREAM=testing UPDATED_HEALTH_DEADLINE_SECS=200",
+      ),
     );
     await machines.boot();
     await site.sh("osctl cluster bootstrap; osctl user add builder --role read >builder.token");
