@@ -78,6 +78,7 @@ it.skipIf(reason !== undefined).each(Object.entries(CLUSTERS))(
     site.timeline.add("harness", "the live systems are up");
     for (const name of machines.names) await poll(name, "test ! -e /run/keelson/live && hostname").toBe(`${name}\n`);
     await site.sh("osctl cluster bootstrap");
+    await site.eventually("fleetctl ingress --machines m1,m2");
     const urls = await machines.deployWeb();
 
     await poll("m1", "cat /sys/class/watchdog/watchdog0/state").toBe("active\n");
