@@ -53,9 +53,9 @@ beforeAll(async () => {
 }, 1_200_000);
 afterAll(async () => await built?.[Symbol.asyncDispose]());
 
-/** Lists what packages and services leave, without the records of apt and systemd. */
+/** Lists what packages and services leave, without the records of apt and systemd, and the chroot that Debian's haproxy leaves. */
 const LIST_FILES = `find /etc /opt /srv /usr /var/lib /run/fleet /run/rkt 2>/dev/null | grep -vE \\
-  '^/var/lib/(apt|dpkg|systemd)|^/etc/(passwd|group|shadow|gshadow|subuid|subgid|ld.so.cache|\\.pwd)|/__pycache__' | sort`;
+  '^/var/lib/(apt|dpkg|haproxy|systemd)|^/etc/(passwd|group|shadow|gshadow|subuid|subgid|ld.so.cache|\\.pwd)|/__pycache__' | sort`;
 
 const suites = IS_FULL ? (["bookworm", "trixie"] as const) : (["trixie"] as const);
 describe.skipIf(problem !== undefined).each(suites)("on %s", (suite) => {
@@ -83,6 +83,8 @@ describe.skipIf(problem !== undefined).each(suites)("on %s", (suite) => {
 describe.skipIf(problem !== undefined || !IS_FULL).each(suites)("all packages on %s", (suite) => {
   it("install, restart their services in an upgrade, and leave nothing after purge", async () => {
     await using machine = await DebianMachine.boot(suite, built.path);
+    // haproxy depends on it, and apt does not remove it again.
+    await machine.run("apt-get -q -y install adduser");
     const before = await machine.run(LIST_FILES);
 
     await machine.run("apt-get -q -y install /packages/old/*.deb");

@@ -26,8 +26,8 @@ place() {
 # on_units COMMAND...: runs systemctl for the installed services and timers
 on_units() {
   [ -d /run/systemd/system ] || return 0
-  # Not etcd.service, which is another name of keelson-etcd.service.
-  sed -n 's,^/usr/local/lib/systemd/system/\([^/]*\.\(service\|timer\)\)$,\1,p' "$list" | grep -vx etcd.service |
+  # Not etcd.service, which is another name of keelson-etcd.service, nor those that fleetd starts: they carry traffic during an upgrade.
+  sed -n 's,^/usr/local/lib/systemd/system/\([^/]*\.\(service\|timer\)\)$,\1,p' "$list" | grep -vx -e etcd.service -e 'fleet-.*' |
     xargs systemctl "$@"
 }
 
