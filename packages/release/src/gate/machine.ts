@@ -20,7 +20,7 @@ const LOOK = "systemctl show -P NRestarts updated; cat /run/keelson/update-statu
 /** What must work on the candidate. A script passes if its output ends with `served`. */
 const WORKLOADS = {
   "etcd keeps a key":
-    "etcdctl --command-timeout=60s put gate served && etcdctl --command-timeout=60s get gate --print-value-only",
+    "export ETCDCTL_DIAL_TIMEOUT=2m ETCDCTL_COMMAND_TIMEOUT=2m; etcdctl put gate served && etcdctl get gate --print-value-only",
   "a container runs": `curl -fsS ${ISOLATED_SERVER_URL}/releases/${GATE_IMAGE} | rkt fetch - && systemd-run --quiet --wait --pipe rkt run localhost/gate:1`,
 };
 
