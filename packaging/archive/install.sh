@@ -35,7 +35,7 @@ remove_files() {
   [ -e "$list" ] || return 0
   while read -r path; do
     rm -f "$path"
-    case $path in *.d/*) rmdir --ignore-fail-on-non-empty "${path%/*}" ;; esac
+    case $path in *.d/* | */share/keelson/*) rmdir --ignore-fail-on-non-empty "${path%/*}" ;; esac
   done <"$list"
   rm "$list"
 }
