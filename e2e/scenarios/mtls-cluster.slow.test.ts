@@ -170,6 +170,39 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
     await runsOn("web@1", "m3");
   });
 
+  it("shows stream, age and open CVE ids in its table, its metrics and its page", async () => {
+    // A container has no update agent. release-story.long.test.ts has the real one.
+    const status = {
+      agent: { enabled: true },
+      server: { stream: "testing" },
+      booted: { version: "1.0.0" },
+      lastCheck: { failures: 0 },
+      held: null,
+      release: {
+        publishedAt: Math.floor(Date.now() / 1_000) - 5 * 86_400 - 60,
+        openCves: ["CVE-2099-0001", "CVE-2099-0002"],
+      },
+    };
+    const file = "/run/keelson/update-status.json";
+    await site.on("m3", `mkdir -p /run/keelson; echo '${JSON.stringify(status)}' >/run/status; mv /run/status ${file}`);
+    expect((await site.try("osctl status")).stdout).toMatch(/^m3 .* testing +5d +2 /m);
+    expect(await site.on("m3", "curl -s --unix-socket /run/fleet.sock http://fleet/metrics")).toContain(
+      "\nkeelson_os_open_cves 2\n",
+    );
+    await using page = startProcess("osctl", ["console", "--port", "0"], { env: site.envOf() });
+    const url = new URL((await page.waitForLine(/^http.*/))[0]);
+    const events = (await fetch(`${url.origin}/events?${url.hash.slice(1)}`)).body?.pipeThrough(
+      new TextDecoderStream(),
+    );
+    let shown = "";
+    for await (const text of events ?? []) {
+      shown += text;
+      if (shown.includes("open CVE")) break;
+    }
+    expect(shown).toMatch(/testing, 5d old.*2 open CVE/);
+    await site.on("m3", `rm ${file}`);
+  });
+
   it("is operated from a workstation", async () => {
     expect(await site.sh("osctl services -n m1; osctl top -n m2; osctl disks; osctl network -n m3")).toMatch(
       /fleetd.*load.*49153/s,
