@@ -23,7 +23,7 @@ export interface BuildOptions extends SourceOptions {
 }
 
 /** Increment when the same inputs give another image. */
-const BUILD_VERSION = 6;
+const BUILD_VERSION = 7;
 
 /** Returns the default output path of a repository. That of a source archive is in the working directory. */
 export function defaultOutput(repository: string, flavor?: Flavor): string {
@@ -55,7 +55,7 @@ export async function buildImage(options: BuildOptions): Promise<ImageManifest> 
       return await readManifest(output);
     }
     const rootfs = join(work, "rootfs");
-    await makeRootfs(parts, rootfs);
+    await makeRootfs(parts, rootfs, "copy");
     const commit = await makeCommit(parts, rootfs, work);
     const disk = await makeDisk(parts, work, commit);
     const manifest: ImageManifest = {
@@ -96,7 +96,7 @@ export async function buildCommit(
   const work = await mkdtemp(join(cacheDir, "commit.work-"));
   try {
     const rootfs = join(work, "rootfs");
-    await makeRootfs(parts, rootfs);
+    await makeRootfs(parts, rootfs, "link");
     const { checksum } = await makeCommit(parts, rootfs, work);
     return { commit: checksum, version: parts.version };
   } finally {

@@ -13,7 +13,7 @@ import type { Progress } from "./progress.ts";
 import { runTool } from "./run-tool.ts";
 
 /** Increment when the same inputs give another layer, so that cached ones are not used. */
-export const LAYER_VERSION = 6;
+export const LAYER_VERSION = 7;
 
 /** Keys of Debian's archives, for hosts whose apt does not trust them. */
 export const KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg";

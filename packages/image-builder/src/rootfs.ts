@@ -29,13 +29,13 @@ import { runTool } from "./run-tool.ts";
 import { formatSbom, nodeComponents, npmComponents, SBOM_FILE } from "./sbom.ts";
 
 /**
- * Puts the root file system together from hard links to the base and the files of this repository. Existing files are replaced, never modified, since
- * that would also change the base.
+ * Puts the root file system together from the base and the files of this repository. Existing files are replaced, never modified, since they can be
+ * hard links to the base. A tree that outlives the build must be a `copy`: a user's `chown -R` of it would reach the cache, and all later images.
  */
-export async function makeRootfs(parts: Parts, target: string): Promise<void> {
+export async function makeRootfs(parts: Parts, target: string, how: "copy" | "link"): Promise<void> {
   const { base, definition: d, progress } = parts;
   progress.step("put the root file system together");
-  await runTool(["cp", "-al", base.rootfs, target]);
+  await runTool(["cp", "-a", how === "link" ? "--link" : "--reflink=auto", base.rootfs, target]);
   const generators = join(target, "usr/lib/systemd/system-generators");
   await keepOnly(generators, d.generators);
   await runTool(["mv", "-T", generators, join(target, "usr/lib/systemd/optional-generators")]);

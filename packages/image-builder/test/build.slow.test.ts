@@ -43,6 +43,10 @@ describe.skipIf(problem !== undefined)("a built image", () => {
     if (output !== "") await rm(join(output, ".."), { recursive: true });
   });
 
+  it("shares no file with the cache, which a chmod of the output would change", async () => {
+    expect(await stat(join(output, "rootfs/etc/sudoers"))).toMatchObject({ nlink: 1, mode: 0o100440 });
+  });
+
   it("has sudo as its only setuid file, no package manager and no build leftovers", async () => {
     const rootfs = join(output, "rootfs");
     expect(manifest.setuidFiles).toBe(1);
