@@ -99,6 +99,8 @@ const ROTATION: readonly string[] = [
   "services-keys",
   "services-compose",
   "services-operations",
+  "clouds",
+  "release-canary",
 ];
 
 /** Returns the group that CI runs for this commit, chosen by the number of commits. */
