@@ -55,17 +55,22 @@ export function openstackNetwork(text: string): string {
       .map(({ address }) => address);
   const subnetOf = (network: JsonObject) => ({
     type: textOf(network["type"]).replace(/^ipv([46])_dhcp$/, "dhcp$1"),
-    ...(/^ipv[46]$/.test(textOf(network["type"])) && {
+    ...(/^(?:ipv[46]|static6?)$/.test(textOf(network["type"])) && {
       address: network["ip_address"],
       netmask: network["netmask"],
-      routes: network["routes"],
     }),
-    dns_nameservers: [...servers(network), ...servers(data)],
+    gateway: network["gateway"],
+    routes: network["routes"],
+    dns_nameservers: [
+      ...itemsOf(network["dns_nameservers"]),
+      ...[...listOf(network["routes"]), network, data].flatMap(servers),
+    ],
+    dns_search: network["dns_search"],
   });
   const config = links.map((link) => ({
     type: typeOf(link),
     name: names.get(link["id"]),
-    mac_address: link["ethernet_mac_address"],
+    mac_address: link["vlan_mac_address"] ?? link["ethernet_mac_address"],
     mtu: link["mtu"],
     vlan_id: link["vlan_id"],
     vlan_link: names.get(link["vlan_link"]),

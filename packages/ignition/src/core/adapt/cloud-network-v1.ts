@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject } from "@keelson/types";
+import { isInSubnets } from "./addresses.ts";
 
 /** Keys of version 2 for types of devices in version 1, and the field with the devices that belong to one. */
 const DEVICES: Readonly<Record<string, readonly [key: string, members: string]>> = {
@@ -31,10 +32,11 @@ export function networkVersion2(network: JsonObject, note: (message: string) => 
   const entries = itemsOf(network["config"]).map(objectOf);
   const isFor = (name: string) => (entry: JsonObject) =>
     entry["type"] === "nameserver" && (entry["interface"] ?? name) === name;
+  const routes = entries.filter(({ type }) => type === "route");
   const result: Record<string, Record<string, JsonObject>> = {};
   for (const entry of entries) {
     const type = textOf(entry["type"]);
-    if (type === "nameserver" || type === "loopback") continue;
+    if (type === "nameserver" || type === "route" || type === "loopback") continue;
     const [key, members = ""] = DEVICES[type] ?? [];
     if (key === undefined) {
       note(`${type} is not supported`);
@@ -43,18 +45,36 @@ export function networkVersion2(network: JsonObject, note: (message: string) => 
     const name = textOf(entry["name"]);
     const mac = entry["mac_address"];
     (result[key] ??= {})[name] = {
-      ...(mac === undefined || type !== "physical" ? {} : { match: { macaddress: mac } }),
+      ...(mac === undefined ? {} : type === "physical" ? { match: { macaddress: mac } } : { macaddress: mac }),
       ...(entry["mtu"] === undefined ? {} : { mtu: entry["mtu"] }),
       ...(type === "vlan" ? { id: entry["vlan_id"], link: entry["vlan_link"] } : {}),
       ...(members === "" ? {} : { interfaces: entry[members], parameters: entry["params"] }),
-      ...addressesOf(itemsOf(entry["subnets"]).map(objectOf), entries.filter(isFor(name))),
+      ...addressesOf(
+        [...subnetsOf(entry), { routes: routes.filter((route) => deviceFor(route, entries) === entry) }],
+        entries.filter(isFor(name)),
+      ),
     };
   }
   return result;
 }
 
+const subnetsOf = (device: JsonObject): JsonObject[] => itemsOf(device["subnets"]).map(objectOf);
+
+const fixedAddresses = (subnets: readonly JsonObject[]): string[] =>
+  subnets.flatMap(({ address, netmask, prefix }) =>
+    address === undefined ? [] : withPrefix(address, prefix ?? netmask),
+  );
+
+/** Returns the device for a route that names none: that with the gateway in its subnet, else the first with DHCP, else the first with an address. */
+function deviceFor({ gateway }: JsonObject, devices: readonly JsonObject[]): JsonObject | undefined {
+  return (
+    devices.find((device) => isInSubnets(textOf(gateway), fixedAddresses(subnetsOf(device)))) ??
+    devices.find((device) => subnetsOf(device).some(({ type }) => textOf(type) in DYNAMIC)) ??
+    devices.find((device) => fixedAddresses(subnetsOf(device)).length > 0)
+  );
+}
+
 function addressesOf(subnets: readonly JsonObject[], nameservers: readonly JsonObject[]): JsonObject {
-  const fixed = subnets.filter(({ address }) => address !== undefined);
   const gateways = subnets.map(({ gateway }) => textOf(gateway)).filter((gateway) => gateway !== "");
   const all = (key: string, global: string) => [
     ...subnets.flatMap((subnet) => itemsOf(subnet[key])),
@@ -62,14 +82,14 @@ function addressesOf(subnets: readonly JsonObject[], nameservers: readonly JsonO
   ];
   return {
     ...Object.assign({}, ...subnets.map(({ type }) => DYNAMIC[textOf(type)] ?? {})),
-    addresses: fixed.map(({ address, netmask }) => withPrefix(address, netmask)),
+    addresses: fixedAddresses(subnets),
     gateway4: gateways.find((gateway) => !gateway.includes(":")),
     gateway6: gateways.find((gateway) => gateway.includes(":")),
     nameservers: { addresses: all("dns_nameservers", "address"), search: all("dns_search", "search") },
     routes: subnets
       .flatMap(({ routes }) => itemsOf(routes).map(objectOf))
-      .map(({ destination, network, netmask, gateway, metric }) => ({
-        to: withPrefix(destination ?? network, netmask),
+      .map(({ destination, network, netmask, prefix, gateway, metric }) => ({
+        to: withPrefix(destination ?? network, prefix ?? netmask),
         via: gateway,
         metric,
       })),

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { openstackNetwork } from "../instance.ts";
 import { cloudNetworkFiles } from "./cloud-network.ts";
 
 function translate(text: string) {
@@ -119,11 +120,67 @@ it("translates bonds, bridges and routes of version 1", () => {
   expect(files["50-b0.network"]).toBe("[Match]\nName=b0\n\n[Network]\nBridge=br0\n");
   expect(files["50-br0.netdev"]).toContain("STP=no");
   expect(files["50-br0.network"]).toContain("DNS=10.0.0.2\n\n[Route]\nDestination=10.8.0.0/13\nGateway=10.0.0.9\n");
-  expect(notes).toEqual(["route is not supported"]);
+  expect(files["50-br0.network"]).toContain("Destination=10.9.0.0/16\nGateway=10.0.0.9\n");
+  expect(notes).toEqual([]);
 });
 
 it("has no files for a network that is left to DHCP, and refuses an unknown version", () => {
   expect(translate("network: { config: disabled }").files).toEqual({});
   expect(translate("").files).toEqual({});
   expect(() => translate("version: 3")).toThrow("version 3 is not known: use 1 or 2");
+});
+
+it.each([
+  ["dhcp4: yes, accept-ra: no", /DHCP=ipv4\nIPv6AcceptRA=no/],
+  ["dhcp4: On, dhcp4-overrides: { use-routes: no, route-metric: 200 }", /UseRoutes=no\nRouteMetric=200/],
+  ["addresses: [192.0.2.5/32], gateway4: 198.51.100.1", /\[Route\]\nGateway=198.51.100.1\nGatewayOnLink=yes/],
+  ['addresses: ["2001:db8::5/128"], routes: [{ to: default, via: "2001:db8::1" }]', /GatewayOnLink=yes/],
+  ["addresses: [192.0.2.5], gateway4: 192.0.2.1", /Address=192.0.2.5\/24\nGateway=192.0.2.1\n$/],
+  ["routes: [{ to: 192.0.2.1/32, via: 0.0.0.0 }]", /Gateway=0.0.0.0\n$/],
+  ["macaddress: 52:54:00:00:00:09", /\[Link\]\nMACAddress=52:54:00:00:00:09/],
+])("translates a card with %s", (fields, expected) => {
+  expect(translate(`{ version: 2, ethernets: { e: { ${fields} } } }`).files["50-e.network"]).toMatch(expected);
+});
+
+it("translates options in each spelling, and keeps the VLANs of a bridge's port", () => {
+  const { files, notes } = translate(`version: 2
+ethernets: { e: { match: { driver: igb } } }
+bonds: { b: { interfaces: [e], parameters: { bond-lacp_rate: 1, up-delay: 2s, primary: e, min-links: 2 } } }
+bridges: { br: { interfaces: [b], parameters: { forward-delay: 4, bridge_maxage: 9 } } }
+vlans: { v: { id: 7, link: b, routes: [{ to: default, via: 10.7.0.1, table: 7 }] } }`);
+  expect(files["50-e.network"]).toContain("PrimarySlave=yes");
+  expect(files["50-b.netdev"]).toContain("UpDelaySec=2s\nLACPTransmitRate=fast\n");
+  expect(files["50-b.network"]).toContain("VLAN=v\nBridge=br\n");
+  expect(files["50-br.netdev"]).toContain("ForwardDelaySec=4\nMaxAgeSec=9\n");
+  expect(files["50-v.network"]).not.toContain("[Route]");
+  expect(notes).toEqual(["min-links of b is not supported", "a route with a table of v is not supported"]);
+});
+
+it("gives a route without a device to the card that reaches its gateway", () => {
+  const { files } = translate(`version: 1
+config:
+  - { type: physical, name: a, subnets: [{ type: dhcp }] }
+  - { type: physical, name: b, subnets: [{ type: static, address: 10.0.0.5, prefix: 16 }] }
+  - { type: route, network: 10.8.0.0, prefix: 13, gateway: 10.0.3.1 }
+  - { type: route, destination: 172.16.0.0/12, gateway: 192.0.2.1 }`);
+  expect(Object.values(files).map((text) => text.match(/(?<=Destination=).*/g))).toEqual([
+    ["172.16.0.0/12"],
+    ["10.8.0.0/13"],
+  ]);
+});
+
+it("keeps the MAC addresses that OpenStack's ports allow, and routes beside DHCP", () => {
+  const links = [
+    { id: "b", type: "bond", ethernet_mac_address: "fa:16:3e:00:00:01" },
+    { id: "v", type: "vlan", vlan_link: "b", vlan_id: 7, vlan_mac_address: "fa:16:3e:00:00:02" },
+  ];
+  const networks = [
+    { link: "b", type: "ipv4_dhcp", routes: [{ network: "0.0.0.0", netmask: "0.0.0.0", gateway: "10.0.0.1" }] },
+    { link: "v", type: "static", ip_address: "10.7.0.5/24", gateway: "10.7.0.1", dns_nameservers: ["10.7.0.2"] },
+  ];
+  const { files } = translate(openstackNetwork(JSON.stringify({ links, networks })));
+  expect(files["50-bond0.netdev"]).toContain("MACAddress=fa:16:3e:00:00:01");
+  expect(files["50-vlan1.netdev"]).toContain("MACAddress=fa:16:3e:00:00:02");
+  expect(files["50-bond0.network"]).toContain("Destination=0.0.0.0/0\nGateway=10.0.0.1");
+  expect(files["50-vlan1.network"]).toContain("Address=10.7.0.5/24\nGateway=10.7.0.1\nDNS=10.7.0.2");
 });

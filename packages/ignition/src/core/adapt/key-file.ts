@@ -20,3 +20,7 @@ export const listOf = (value: string | undefined): readonly string[] =>
     .split(/[;,]/)
     .map((one) => one.trim())
     .filter((one) => one !== "");
+
+/** These also know the spellings of YAML 1.1, which netplan reads. */
+export const isOn = (value = ""): boolean => /^(?:true|on|yes|y|1)$/i.test(value);
+export const isOff = (value = ""): boolean => /^(?:false|off|no|n|0)$/i.test(value);

@@ -8,7 +8,7 @@ const TRANSLATED = settings(
   "match.driver",
   "connection.(?:id|uuid|type|interface-name|master|controller|slave-type|port-type|autoconnect)",
   "vlan.(?:id|parent|interface-name)",
-  "ethernet.(?:mac-address|mtu)",
+  "ethernet.(?:mac-address|cloned-mac-address|mtu)",
   "bond.(?:mode|miimon|primary|lacp_rate|xmit_hash_policy|updelay|downdelay|fail_over_mac|interface-name)",
   "bridge.(?:stp|priority|forward-delay|hello-time|max-age|ageing-time|interface-name)",
   "ipv[46].(?:method|address\\d*|addresses|gateway|dns|dns-search|route\\d+|route\\d+_options|routes)",
@@ -63,6 +63,8 @@ function readConnection(file: string, text: string): Connection {
     throw new NetworkError(
       `${unknown} has no translation: write /etc/systemd/network/NAME.network instead of this file`,
     );
+  if (!/^(?:(?:[\da-f]{2}:){5}[\da-f]{2})?$/i.test(values.get("ethernet.cloned-mac-address") ?? ""))
+    throw new NetworkError("ethernet.cloned-mac-address has no translation unless it is an address");
   const device = values.get("connection.interface-name") ?? values.get(`${type}.interface-name`) ?? "";
   if (device === "" && type !== "ethernet") throw new NetworkError(`${id}: interface-name is missing`);
   return { id, type, device, values };

@@ -1,5 +1,6 @@
 import { CoreError } from "@keelson/types";
-import { type KeyFile, listOf } from "./key-file.ts";
+import { type Family, isInSubnets, withDefaultPrefix } from "./addresses.ts";
+import { isOff, isOn, type KeyFile, listOf } from "./key-file.ts";
 
 /** A file of systemd.network(5) or systemd.netdev(5). */
 export interface NetworkFile {
@@ -14,14 +15,15 @@ export class NetworkError extends CoreError<"ERR_IGNITION_NETWORK"> {
 
 /** Kinds of devices that networkd creates. */
 export const KINDS: Readonly<Record<string, string>> = { bond: "bond", bridge: "bridge", vlan: "vlan" };
-const BOND_OPTIONS: Readonly<Record<string, readonly [name: string, unit: string]>> = {
-  mode: ["Mode", ""],
+/** What a number means: it has a unit, or is the index of a name. */
+const BOND_OPTIONS: Readonly<Record<string, readonly [name: string, numbers: "ms" | readonly string[]]>> = {
+  mode: ["Mode", ["balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"]],
   miimon: ["MIIMonitorSec", "ms"],
   updelay: ["UpDelaySec", "ms"],
   downdelay: ["DownDelaySec", "ms"],
-  lacp_rate: ["LACPTransmitRate", ""],
-  xmit_hash_policy: ["TransmitHashPolicy", ""],
-  fail_over_mac: ["FailOverMACPolicy", ""],
+  lacp_rate: ["LACPTransmitRate", ["slow", "fast"]],
+  xmit_hash_policy: ["TransmitHashPolicy", ["layer2", "layer3+4", "layer2+3", "encap2+3", "encap3+4"]],
+  fail_over_mac: ["FailOverMACPolicy", ["none", "active", "follow"]],
 };
 const BRIDGE_OPTIONS: Readonly<Record<string, string>> = {
   priority: "Priority",
@@ -30,10 +32,12 @@ const BRIDGE_OPTIONS: Readonly<Record<string, string>> = {
   "max-age": "MaxAgeSec",
   "ageing-time": "AgeingTimeSec",
 };
-const BOND_MODES = ["balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"];
+/** Gateways that need no address in their subnet: link-local ones, and those that mean "none". */
+const ALWAYS_REACHED = ["fe80::/10", "::/128", "0.0.0.0/32"];
 
-const isOff = (value = ""): boolean => /^(?:false|off|no|0)$/.test(value);
-const isOn = (value = ""): boolean => /^(?:true|on|yes|1)$/.test(value);
+/** Reports whether `bond.NAME` or `bridge.NAME` has a translation. */
+export const isDeviceOption = (type: string, name: string): boolean =>
+  type === "bond" ? name === "primary" || name in BOND_OPTIONS : name === "stp" || name in BRIDGE_OPTIONS;
 
 /** A connection with the settings of NetworkManager, by `section.key`. */
 export interface Connection {
@@ -65,14 +69,14 @@ function deviceOf({ type, device, values }: Connection): string | undefined {
   if (kind === undefined) return undefined;
   const lines = ["[NetDev]", `Name=${device}`, `Kind=${kind}`];
   const mac = values.get("ethernet.cloned-mac-address");
-  if (mac !== undefined) lines.push(`MACAddress=${mac}`);
+  if (mac) lines.push(`MACAddress=${mac}`);
   if (type === "vlan") lines.push("", "[VLAN]", `Id=${values.get("vlan.id") ?? ""}`);
   if (type === "bond") {
     lines.push("", "[Bond]");
-    for (const [key, [name, unit]] of Object.entries(BOND_OPTIONS)) {
+    for (const [key, [name, numbers]] of Object.entries(BOND_OPTIONS)) {
       const value = values.get(`bond.${key}`);
-      if (value !== undefined)
-        lines.push(`${name}=${key === "mode" ? (BOND_MODES[Number(value)] ?? value) : value}${unit}`);
+      if (value)
+        lines.push(`${name}=${numbers === "ms" ? value.replace(/\d$/, "$&ms") : (numbers[Number(value)] ?? value)}`);
     }
   }
   if (type === "bridge") lines.push("", "[Bridge]", `STP=${isOff(values.get("bridge.stp")) ? "no" : "yes"}`);
@@ -81,9 +85,16 @@ function deviceOf({ type, device, values }: Connection): string | undefined {
   return `${lines.join("\n")}\n`;
 }
 
-function networkOf({ id, device, values }: Connection, all: readonly Connection[]): string {
-  const mtu = values.get("ethernet.mtu");
+/** Reports whether other connections mean this one by a name. */
+const isCalled = ({ id, device, values }: Connection, name = ""): boolean =>
+  name !== "" && [id, device, values.get("connection.uuid")].includes(name);
+
+function networkOf(connection: Connection, all: readonly Connection[]): string {
+  const { id, type, device, values } = connection;
+  const [mtu, mac = ""] = [values.get("ethernet.mtu"), values.get("ethernet.cloned-mac-address")];
+  const vlans = all.filter((one) => one.type === "vlan" && isCalled(connection, one.values.get("vlan.parent")));
   const link = [
+    ...when(type === "ethernet" && mac !== "", `MACAddress=${mac}`),
     ...(mtu === undefined ? [] : [`MTUBytes=${mtu}`]),
     ...(isOff(values.get("connection.autoconnect")) ? ["ActivationPolicy=manual"] : []),
   ];
@@ -93,17 +104,17 @@ function networkOf({ id, device, values }: Connection, all: readonly Connection[
     "",
     ...(link.length === 0 ? [] : ["[Link]", ...link, ""]),
     "[Network]",
+    ...vlans.map((vlan) => `VLAN=${vlan.device}`),
   ];
   const controller = values.get("connection.controller") ?? values.get("connection.master") ?? "";
   if (controller !== "") {
-    const owner = all.find((one) => [one.id, one.device, one.values.get("connection.uuid")].includes(controller));
+    const owner = all.find((one) => isCalled(one, controller));
     if (owner === undefined) throw new NetworkError(`${id}: the connection ${controller} is not in this configuration`);
     lines.push(`${owner.type === "bridge" ? "Bridge" : "Bond"}=${owner.device}`);
-    if (owner.values.get("bond.primary") === device) lines.push("PrimarySlave=yes");
+    if (isCalled(connection, owner.values.get("bond.primary"))) lines.push("PrimarySlave=yes");
     return `${lines.join("\n")}\n`;
   }
-  const vlans = all.filter((one) => one.type === "vlan" && [device, id].includes(one.values.get("vlan.parent") ?? ""));
-  lines.push(...vlans.map((vlan) => `VLAN=${vlan.device}`), ...addressing(values));
+  lines.push(...addressing(values));
   return `${lines.join("\n")}\n`;
 }
 
@@ -130,38 +141,53 @@ function addressing(values: KeyFile): readonly string[] {
     const get = (key: string) => values.get(`${family}.${key}`);
     // -1 is the default of the device.
     const ownMetric = /^\d+$/.exec(get("route-metric") ?? "")?.[0] ?? "";
-    const gateways = new Set(get("gateway") === undefined ? [] : [get("gateway") ?? ""]);
-    for (const [key, value] of values) {
-      const [, kind] = new RegExp(`^${family}\\.(address|route)(?:\\d+|es|s)?$`).exec(key) ?? [];
-      if (kind === "address") {
-        const [address = "", gateway] = value.split(/[,;]/);
-        if (address !== "") lines.push(`Address=${address}`);
-        if (gateway !== undefined && gateway !== "") gateways.add(gateway);
-      } else if (kind === "route" && value !== "") {
-        const [destination = "", hop = "", metric = ownMetric] = value.split(",");
-        routes.push("", "[Route]", `Destination=${destination}`);
-        if (hop !== "") routes.push(`Gateway=${hop}`);
-        if (metric !== "") routes.push(`Metric=${metric}`);
-        const options = values.get(`${key}_options`) ?? "onlink=false";
-        if (!/^onlink=(?:true|false)$/.test(options)) throw new NetworkError(`${key}_options has no translation`);
-        if (options === "onlink=true") routes.push("GatewayOnLink=yes");
-      }
-    }
-    for (const gateway of isOn(get("never-default")) ? [] : gateways) {
-      if (ownMetric === "") lines.push(`Gateway=${gateway}`);
-      else routes.push("", "[Route]", `Gateway=${gateway}`, `Metric=${ownMetric}`);
-    }
+    const fixed = fixedRouting(family, values, ownMetric);
+    lines.push(...fixed.lines);
+    routes.push(...fixed.routes);
     lines.push(...listOf(get("dns")).map((server) => `DNS=${server}`));
-    if (isAuto[family]) routes.push(...automatic(family, get, ownMetric));
+    if (isAuto[family]) routes.push(...automatic(family, get, get("dhcp-route-metric") ?? ownMetric));
     const domains = listOf(get("dns-search"));
     if (domains.length > 0) lines.push(`Domains=${domains.map((one) => one.replace(/^~?$/, "~.")).join(" ")}`);
   }
   return [...lines, ...routes];
 }
 
+/** Returns the addresses, gateways and routes of a family: lines for `[Network]`, and sections. */
+function fixedRouting(family: Family, values: KeyFile, ownMetric: string): { lines: string[]; routes: string[] } {
+  const entries = (kind: string) =>
+    [...values].filter(([key, value]) => value !== "" && new RegExp(`^${family}\\.${kind}(?:\\d+|es|s)?$`).test(key));
+  const given = entries("address").map(([, value]) => value.split(/[,;]/));
+  const addresses = given.flatMap(([address]) => (address ? withDefaultPrefix(address) : []));
+  // Hosters give a /32 and a gateway outside it. NetworkManager and cloud-init reach that; networkd must be told.
+  const isOutside = (gateway: string) => gateway !== "" && !isInSubnets(gateway, [...addresses, ...ALWAYS_REACHED]);
+  const route = (destination: string, gateway: string, metric: string, isOnLink = false) => [
+    "",
+    "[Route]",
+    ...when(destination !== "", `Destination=${destination}`),
+    ...when(gateway !== "", `Gateway=${gateway}`),
+    ...when(metric !== "", `Metric=${metric}`),
+    ...when(isOnLink || isOutside(gateway), "GatewayOnLink=yes"),
+  ];
+  const lines = addresses.map((address) => `Address=${address}`);
+  const routes = entries("route").flatMap(([key, value]) => {
+    const [destination = "", gateway = "", metric = ownMetric] = value.split(",");
+    const options = values.get(`${key}_options`) ?? "onlink=false";
+    if (!/^onlink=(?:true|false)$/.test(options)) throw new NetworkError(`${key}_options has no translation`);
+    return route(destination, gateway, metric, options === "onlink=true");
+  });
+  if (isOn(values.get(`${family}.never-default`))) return { lines, routes };
+  for (const gateway of new Set([values.get(`${family}.gateway`), ...given.map(([, hop]) => hop)])) {
+    if (!gateway) continue;
+    if (ownMetric === "" && !isOutside(gateway)) lines.push(`Gateway=${gateway}`);
+    else routes.push(...route("", gateway, ownMetric));
+  }
+  return { lines, routes };
+}
+
+const when = (condition: boolean, line: string): string[] => (condition ? [line] : []);
+
 /** Returns the sections that say what to take from DHCP and from router advertisements. */
-function automatic(family: "ipv4" | "ipv6", get: (key: string) => string | undefined, metric: string): string[] {
-  const when = (condition: boolean, line: string) => (condition ? [line] : []);
+function automatic(family: Family, get: (key: string) => string | undefined, metric: string): string[] {
   const ignoresRoutes = isOn(get("ignore-auto-routes"));
   const dns = when(isOn(get("ignore-auto-dns")), "UseDNS=no");
   const client = [
