@@ -1,11 +1,11 @@
-import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readdir, readFile, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ifMissing, ignoreMissing, pathExists, readOptional } from "@keelson/host/optional";
 import { keyOf } from "./cache-key.ts";
 import type { NameAndVersion } from "./control.ts";
 import { ImageBuildError } from "./errors.ts";
 import { trimIcuData } from "./icu-data.ts";
-import { moveDurably } from "./move-durably.ts";
+import { makeDurably, moveDurably } from "./move-durably.ts";
 import type { Progress } from "./progress.ts";
 import { runTool } from "./run-tool.ts";
 
@@ -98,16 +98,10 @@ export async function bundlePrograms(
 ): Promise<Programs> {
   const directory = join(cacheDir, `bundles-${await sourceKey(repository, apps)}`);
   if (!(await pathExists(directory))) {
-    await mkdir(cacheDir, { recursive: true });
-    const work = await mkdtemp(`${directory}.work-`);
-    try {
+    await makeDurably(directory, async (work) => {
       await bundleApps(repository, work, progress, apps);
-      // A concurrent build of the same source may have finished first.
-      await moveDurably(work, directory).catch(() => removeTree(work));
-    } catch (error) {
-      await removeTree(work);
-      throw error;
-    }
+      return directory;
+    });
     await removeOldBundles(cacheDir);
   }
   const now = new Date();
