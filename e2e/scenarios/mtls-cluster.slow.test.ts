@@ -27,6 +27,17 @@ const PASSWORD = "correct-horse";
 const WEB = `[Service]\nEnvironment=PASSWORD=${PASSWORD}\nExecStart=/bin/sh -c 'echo serving %i; exec sleep infinity'\n`;
 
 // Each test goes on with the cluster of the previous one, with the commands of the manual.
+/** Reads the events of the page that `osctl console` has printed, until they match all patterns. */
+async function eventsUntil(page: URL, ...patterns: readonly RegExp[]): Promise<string> {
+  const { body } = await fetch(`${page.origin}/events?${page.hash.slice(1)}`);
+  let shown = "";
+  for await (const text of body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    shown += text;
+    if (patterns.every((pattern) => pattern.test(shown))) return shown;
+  }
+  throw new Error(`the events have ended: ${shown}`);
+}
+
 describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
   let containers: Containers;
   let site: MtlsSite;
@@ -164,8 +175,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
       const probe = { host: url.hostname, port: Number(url.port), path: `/events?token=${token}` };
       for (const headers of [{ Host: "example.org" }, { Origin: "https://example.org" }] as Record<string, string>[])
         expect(await statusOf({ ...probe, headers }, "plain")).toBe(403);
-      const events = (await fetch(`${url.origin}/events?token=${token}`)).body?.pipeThrough(new TextDecoderStream());
-      for await (const text of events ?? []) if (/web@1/.test(text) && /load \d/.test(text)) break;
+      await eventsUntil(url, /web@1/, /load \d/);
     }
     await runsOn("web@1", "m3");
   });
@@ -191,15 +201,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
     );
     await using page = startProcess("osctl", ["console", "--port", "0"], { env: site.envOf() });
     const url = new URL((await page.waitForLine(/^http.*/))[0]);
-    const events = (await fetch(`${url.origin}/events?${url.hash.slice(1)}`)).body?.pipeThrough(
-      new TextDecoderStream(),
-    );
-    let shown = "";
-    for await (const text of events ?? []) {
-      shown += text;
-      if (shown.includes("open CVE")) break;
-    }
-    expect(shown).toMatch(/testing, 5d old.*2 open CVE/);
+    expect(await eventsUntil(url, /open CVE/)).toMatch(/testing, 5d old.*2 open CVE/);
     await site.on("m3", `rm ${file}`);
   });
 
