@@ -20,7 +20,7 @@ const EXCUSES: Readonly<Record<string, string>> = {
   "keelson-journal.service": "tests only, under the same condition; namespaces would slow every VM of a test",
   "kubelet.service": "off until it is enabled; mounts the volumes of pods for the whole machine",
   "rkt-gc.service": "no daemon; frees networks by CNI plugins in the namespaces of PID 1, as root",
-  "ssh.service": "its users may become root; without an SSH key in the configuration it does not run",
+  "ssh.service": "its users may become root; without an SSH key or settings it does not run",
 };
 
 /** Measures each of Keelson's services with the `systemd-analyze security` of the image. */

@@ -52,7 +52,13 @@ const RULES: readonly Rule[] = [
     pattern: /^\/etc\/systemd\/(resolved|timesyncd|journald|networkd)\.conf(?:$|\.d\/)/,
     effect: (_, name) => ({ units: [`systemd-${name}.service`] }),
   },
-  { pattern: /^\/etc\/ssh\/sshd_config(?:$|\.d\/)/, effect: () => ({ units: ["ssh.service", "sshd.service"] }) },
+  {
+    pattern: /^\/etc\/ssh\/sshd_config(?:$|\.d\/)/,
+    effect: ({ does }) => ({
+      units: ["ssh.service", "sshd.service"],
+      waiting: does === "remove" ? [] : ["ssh.service"],
+    }),
+  },
   {
     pattern: /\/\.ssh\/authorized_keys/,
     effect: ({ does }) => (does === "remove" ? {} : { waiting: ["ssh.service"] }),

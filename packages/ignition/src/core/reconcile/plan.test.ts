@@ -335,6 +335,12 @@ const EFFECTS: readonly EffectCase[] = [
     runs: ["systemctl start ssh.service"],
   },
   {
+    name: "starts the SSH server with its first settings",
+    next: files("path: /etc/ssh/sshd_config.d/a.conf"),
+    units: [unit("ssh.service", { activity: "inactive" })],
+    runs: ["systemctl start ssh.service"],
+  },
+  {
     name: "leaves an SSH server alone that is switched off",
     next: files("path: /var/home/core/.ssh/authorized_keys"),
     units: [unit("ssh.service", { activity: "inactive", fileState: "disabled" })],
