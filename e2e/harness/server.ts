@@ -15,7 +15,7 @@ export const STEP_MS = 1_800_000;
 
 /** A disk or medium of a {@link Server}. */
 export interface Drive {
-  readonly bus: "sata" | "nvme" | "usb" | "disc";
+  readonly bus: "sata" | "nvme" | "usb" | "disc" | "pvscsi" | "lsi";
   /** A path, or `nbd:unix:SOCKET`. */
   readonly file: string;
   /** Default raw. */
@@ -140,12 +140,19 @@ export class Server extends QemuMachine implements AsyncDisposable {
 }
 
 function driveArguments({ bus, file, format = "raw", serial }: Drive, index: number): string[] {
-  const device = { sata: `ide-hd,bus=ide.${index}`, disc: `ide-cd,bus=ide.${index}`, nvme: "nvme", usb: "usb-storage" }[
-    bus
-  ];
+  const scsi = (model: string) => [`scsi-hd,bus=c${index}.0`, "-device", `${model},id=c${index}`];
+  const [device, ...controller] = {
+    sata: [`ide-hd,bus=ide.${index}`],
+    disc: [`ide-cd,bus=ide.${index}`],
+    nvme: ["nvme"],
+    usb: ["usb-storage"],
+    pvscsi: scsi("pvscsi"),
+    lsi: scsi("mptsas1068"),
+  }[bus];
   // Only the server of NBD has a use for flushes.
   const cache = file.startsWith("nbd:") ? "writeback" : "unsafe";
   return [
+    controller,
     [
       "-drive",
       `if=none,id=d${index},file=${file},format=${format},cache=${cache},readonly=${bus === "disc" ? "on" : "off"}`,

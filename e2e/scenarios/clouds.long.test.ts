@@ -7,7 +7,7 @@ import { runAsTyped } from "../harness/machines-page.ts";
 import { blockWith } from "../harness/manual.ts";
 import { serveOpenStack } from "../harness/openstack.ts";
 import { runOverSsh } from "../harness/page-machine.ts";
-import { Server, STEP_MS } from "../harness/server.ts";
+import { type Drive, Server, STEP_MS } from "../harness/server.ts";
 import { ROOT } from "../harness/tools.ts";
 
 const reason = whyNot("qemu");
@@ -28,6 +28,7 @@ describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () 
     work = parts.use(await tempDir("clouds"));
     image = parts.use(await ensureImage({ repository: ROOT })).directory;
     await sh("KEELSON_HOME=$PWD/home osctl cluster create prod --machines 3; ssh-keygen -q -N '' -t ed25519 -f mine");
+    await sh(blockWith("--format vmdk"));
   }, STEP_MS);
   afterAll(() => parts.disposeAsync());
 
@@ -39,19 +40,43 @@ describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () 
     );
   });
 
-  it("configures itself from inside a VMDK, and grows with it", async () => {
-    await sh(`${blockWith("--format vmdk")}qemu-img create -f qcow2 -F vmdk -b m1.vmdk imported 10G`);
-    await using machine = await Server.create({
+  /** Imports `m1.vmdk` into a machine without a network. */
+  async function imported(bus: Drive["bus"]): Promise<Server> {
+    await sh(`qemu-img create -f qcow2 -F vmdk -b m1.vmdk ${bus}.qcow2 10G`);
+    const drives = [{ bus, file: `../${bus}.qcow2`, format: "qcow2" }];
+    return await Server.create({
       name: "m1",
-      directory: work.path,
+      directory: work.join(bus),
       acceleration: "tcg",
       firmware: "bios",
-      drives: [{ bus: "sata", file: "imported", format: "qcow2" }],
+      drives,
     });
+  }
+
+  it.each(["sata", "pvscsi"] as const)("configures itself from inside a VMDK on %s, and grows with it", async (bus) => {
+    await using machine = await imported(bus);
     await machine.boot();
     await expect
       .poll(() => machine.output("hostname; df -BG --output=size /var"), { interval: 5_000, timeout: 600_000 })
       .toMatch(/^m1\n.* 10G/s);
+    expect(await machine.untilScreen(/This machine is/)).toContain("no network card with a driver");
+  });
+
+  it("names the remedy for a controller without a driver", async () => {
+    await using machine = await imported("lsi");
+    expect(await machine.bootUntil(/the disk is not found[^\n]*\n|Kernel panic/)).toContain("--flavor metal");
+    await machine.screenshot("no-disk");
+  });
+
+  it("starts sshd without a key once it has settings", async () => {
+    await using machine = await imported("nvme");
+    await machine.boot();
+    await machine.untilScreen(/This machine is/);
+    const after = (script: string) => machine.output(`${script}; systemctl restart ssh; systemctl is-active ssh`);
+    expect(await after("rm -rf /var/home/core/.ssh")).toBe("inactive\n");
+    expect(await after("echo PasswordAuthentication yes | install -D /dev/stdin /etc/ssh/sshd_config.d/a.conf")).toBe(
+      "active\n",
+    );
   });
 
   it("has at most 125 MB when compressed", async () => {

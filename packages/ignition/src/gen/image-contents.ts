@@ -165,13 +165,13 @@ nls_cp932 nls_cp936 nls_cp949 nls_cp950 nls_euc_jp nls_iso8859_1 nls_iso8859_13 
 nls_iso8859_2 nls_iso8859_3 nls_iso8859_4 nls_iso8859_5 nls_iso8859_6 nls_iso8859_7 nls_iso8859_9 nls_koi8_r nls_koi8_ru
 nls_koi8_u nls_ucs2_utils nls_utf8 notifier_error_inject nsh ntfs3 null_blk nvme nvme_auth nvme_core nvme_fabrics
 nvme_fc nvme_fcloop nvme_keyring nvme_loop nvme_rdma nvme_tcp nvmet nvmet_fc nvmet_rdma nvmet_tcp oid_registry
-openvswitch orangefs overlay p8022 pata_legacy pcbc pci_hyperv_intf pcrypt pkcs7_message pkcs8_key_parser pktgen
-pm_notifier_error_inject poly1305_generic poly1305_x86_64 pps_core processor psample psnap pstore pstore_blk pstore_zone
-ptp public_key qemu_fw_cfg quota_tree quota_v1 quota_v2 raid0 raid1 raid10 raid456 raid6_pq raid_class ramoops rational
-raw_diag rbd rdma_cm rdma_ucm rds rds_rdma rds_tcp reed_solomon rmd160 rng rng_core romfs rpcrdma rpcsec_gss_krb5
-rsa_generic rtc_cmos sch_cake sch_cbs sch_choke sch_codel sch_drr sch_etf sch_ets sch_fq sch_fq_codel sch_fq_pie
-sch_gred sch_hfsc sch_hhf sch_htb sch_ingress sch_mqprio sch_mqprio_lib sch_multiq sch_netem sch_pie sch_plug sch_prio
-sch_qfq sch_red sch_sfb sch_sfq sch_skbprio sch_taprio sch_tbf sch_teql scsi_common scsi_debug scsi_mod
+openvswitch orangefs overlay p8022 pata_legacy pcbc pci_hyperv pci_hyperv_intf pcrypt pkcs7_message pkcs8_key_parser
+pktgen pm_notifier_error_inject poly1305_generic poly1305_x86_64 pps_core processor psample psnap pstore pstore_blk
+pstore_zone ptp public_key qemu_fw_cfg quota_tree quota_v1 quota_v2 raid0 raid1 raid10 raid456 raid6_pq raid_class
+ramoops rational raw_diag rbd rdma_cm rdma_ucm rds rds_rdma rds_tcp reed_solomon rmd160 rng rng_core romfs rpcrdma
+rpcsec_gss_krb5 rsa_generic rtc_cmos sch_cake sch_cbs sch_choke sch_codel sch_drr sch_etf sch_ets sch_fq sch_fq_codel
+sch_fq_pie sch_gred sch_hfsc sch_hhf sch_htb sch_ingress sch_mqprio sch_mqprio_lib sch_multiq sch_netem sch_pie sch_plug
+sch_prio sch_qfq sch_red sch_sfb sch_sfq sch_skbprio sch_taprio sch_tbf sch_teql scsi_common scsi_debug scsi_mod
 scsi_transport_fc scsi_transport_iscsi scsi_transport_sas scsi_transport_spi sctp sctp_diag sd_mod seqiv serdev
 serial_base serio serpent_avx2 serpent_avx_x86_64 serpent_generic serpent_sse2_x86_64 sg sha1_generic sha1_ssse3
 sha256_generic sha256_ssse3 sha3_generic sha512_generic sha512_ssse3 sig sit smc smc_diag squashfs sr_mod st stp
