@@ -137,6 +137,7 @@ it.each([
   ['addresses: ["2001:db8::5/128"], routes: [{ to: default, via: "2001:db8::1" }]', /GatewayOnLink=yes/],
   ["addresses: [192.0.2.5], gateway4: 192.0.2.1", /Address=192.0.2.5\/24\nGateway=192.0.2.1\n$/],
   ["routes: [{ to: 192.0.2.1/32, via: 0.0.0.0 }]", /Gateway=0.0.0.0\n$/],
+  ["dhcp4: true, dhcp-identifier: mac", /\[DHCPv4\]\nClientIdentifier=mac/],
   ["macaddress: 52:54:00:00:00:09", /\[Link\]\nMACAddress=52:54:00:00:00:09/],
 ])("translates a card with %s", (fields, expected) => {
   expect(translate(`{ version: 2, ethernets: { e: { ${fields} } } }`).files["50-e.network"]).toMatch(expected);

@@ -120,6 +120,7 @@ function setAddresses(
   const { addresses: servers, search } = objectOf(fields["nameservers"]);
   set("ipv4.dns", [...new Set(itemsOf(servers))].join(";"));
   set("ipv4.dns-search", itemsOf(search).join(";"));
+  set("ipv4.dhcp-client-id", fields["dhcp-identifier"]);
   const overrides = objectOf(fields["dhcp4-overrides"]);
   set("ipv4.ignore-auto-dns", isOff(textOf(overrides["use-dns"])));
   set("ipv4.ignore-auto-routes", isOff(textOf(overrides["use-routes"])));

@@ -33,7 +33,7 @@ const IGNORED = settings(
 /** Returns the settings of a connection that have an effect in NetworkManager and none here. */
 export function ignoredSettings(text: string): string[] {
   return [...parseKeyFile(text)].flatMap(([key, value]) =>
-    IGNORED.test(key) && !/^(?:|default|false)$/.test(value) ? key : [],
+    IGNORED.test(key) && !/=(?:|default|false)$|^ipv4.dhcp-client-id=mac$/.test(`${key}=${value}`) ? key : [],
   );
 }
 

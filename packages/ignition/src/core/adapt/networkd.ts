@@ -191,6 +191,7 @@ function automatic(family: Family, get: (key: string) => string | undefined, met
   const ignoresRoutes = isOn(get("ignore-auto-routes"));
   const dns = when(isOn(get("ignore-auto-dns")), "UseDNS=no");
   const client = [
+    ...when(get("dhcp-client-id") === "mac", "ClientIdentifier=mac"),
     ...when(get("dhcp-hostname") !== undefined, `Hostname=${get("dhcp-hostname")}`),
     ...when(isOff(get("dhcp-send-hostname")), "SendHostname=no"),
     ...dns,
