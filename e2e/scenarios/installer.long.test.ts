@@ -6,12 +6,14 @@ import { Prng, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { fileEntry } from "../harness/hypervisors.ts";
 import { whyNot } from "../harness/kinds.ts";
+import { Lan, whyNoLan } from "../harness/lan.ts";
+import { blockWith } from "../harness/manual.ts";
 import { kernelArguments } from "../harness/named-cluster.ts";
 import { type Drive, Server, type ServerOptions, STEP_MS } from "../harness/server.ts";
 import { Timeline } from "../harness/timeline.ts";
 import { ROOT } from "../harness/tools.ts";
 
-const reason = whyNot("qemu");
+const reason = whyNot("qemu") ?? (await whyNoLan());
 if (reason !== undefined) process.stdout.write(`skipped: the installer: ${reason}\n`);
 
 const HEAD = "variant: keelson\nversion: 1.0.0\nstorage:\n  files:\n";
@@ -34,7 +36,7 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
     return (await run(["sh", "-euc", script], { cwd: work.path, env, timeoutMs: STEP_MS })).stdout;
   }
 
-  async function server(firmware: ServerOptions["firmware"], ...drives: Drive[]): Promise<Server> {
+  async function server(firmware: ServerOptions["firmware"], drives: readonly Drive[], lan?: Lan): Promise<Server> {
     const acceleration = await probeAcceleration("qemu-system-x86_64", work.join("image/vmlinuz"));
     return await Server.create({
       name: "server",
@@ -42,13 +44,14 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
       acceleration,
       firmware,
       drives,
+      ...(lan && { lan }),
     });
   }
 
   /** Installs from this host, which is faster than an emulated live system. */
-  const install = (flags: string) =>
+  const install = (flags: string, target = "disk") =>
     sh(
-      `loop=$(losetup --find --show disk); trap 'losetup -d $loop' EXIT; osctl install $loop --image image/disk.img --yes ${flags}`,
+      `loop=$(losetup --find --show ${target}); trap 'losetup -d $loop' EXIT; osctl install $loop --image image/disk.img --yes ${flags}`,
     );
 
   async function expectData(): Promise<void> {
@@ -59,7 +62,7 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
   /** Boots a copy of the disk, and returns its host name, `nothing`, or how the boot has failed. */
   async function boots(firmware: "bios" | "uefi"): Promise<string> {
     await sh("qemu-img create -f qcow2 -F raw -b disk copy");
-    await using machine = await server(firmware, { bus: "sata", file: "../copy", format: "qcow2" });
+    await using machine = await server(firmware, [{ bus: "sata", file: "../copy", format: "qcow2" }]);
     const outcome = await machine.bootUntil(OUTCOME);
     return /bootable|Shell/.test(outcome) ? "nothing" : (/(\S+) reached/.exec(outcome)?.[1] ?? outcome);
   }
@@ -76,13 +79,12 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
     disk = parts.use(await VolatileDisk.open(work.join("disk"), work.join("disk.sock")));
     await disk.startRecording();
     live = parts.use(
-      await server(
-        "bios",
+      await server("bios", [
         { bus: "disc", file: "../live.iso" },
         { bus: "sata", file: `nbd:unix:${disk.socket}`, serial: "S4X1" },
         { bus: "nvme", file: "../twin" },
         { bus: "usb", file: "../small" },
-      ),
+      ]),
     );
   }, STEP_MS);
   afterAll(() => parts.disposeAsync(), STEP_MS);
@@ -144,9 +146,28 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
     expect(await boots("bios")).toBe("new");
   });
 
+  it("has the files of a data partition, and its DHCP lease, after a reinstallation", async () => {
+    await using lan = await Lan.create(["server"], {});
+    await writeFile(
+      work.join("data.bu"),
+      named("data") + blockWith("by-partlabel", "guides/install").replace("storage:\n", ""),
+    );
+    await sh(`truncate -s 41G large; ${blockWith("sfdisk", "guides/install").replace("/dev/sda", "large")}`);
+    for (const lines of ["x\n", "x\nx\n"]) {
+      await install("--config data.bu --keep data", "large");
+      await using machine = await server("bios", [{ bus: "sata", file: "../large" }], lan);
+      await machine.boot();
+      await machine.untilScreen(/This machine is/);
+      expect(await machine.output("echo x >>/var/data/file; sync; cat /var/data/file")).toBe(lines);
+      await expect
+        .poll(() => machine.output("cat /run/systemd/netif/leases/*"), { interval: 2_000, timeout: 300_000 })
+        .toContain(`CLIENTID=01${lan.cardOf("server").mac.replaceAll(":", "")}`);
+    }
+  });
+
   it("refuses a damaged medium", async () => {
     await sh("cp live.iso damaged.iso; echo scratch | dd of=damaged.iso bs=1M seek=150 conv=notrunc");
-    await using machine = await server("secure-boot", { bus: "disc", file: "../damaged.iso" });
+    await using machine = await server("secure-boot", [{ bus: "disc", file: "../damaged.iso" }]);
     expect(await machine.bootUntil(/cannot start: .*\s*\n|reached multi-user/)).toContain("the medium is damaged");
     await machine.screenshot("damaged");
   });
@@ -155,7 +176,7 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
     await sh(
       "xorriso -osirrox on -indev live.iso -extract / files; mkfs.vfat -F 32 -C stick 400000; mcopy -s -i stick files/* ::/",
     );
-    await using machine = await server("uefi", { bus: "usb", file: "../stick" });
+    await using machine = await server("uefi", [{ bus: "usb", file: "../stick" }]);
     await machine.boot();
     expect(await machine.output("osctl install")).toContain("there is no disk");
   });
@@ -163,7 +184,7 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
   it("shows on the screen why a machine has not configured itself", async () => {
     await writeFile(work.join("bad.bu"), `${named("bad")}      user: { name: alice }\n`);
     await sh("osctl image --format raw --from image --config bad.bu --output bad");
-    await using machine = await server("uefi", { bus: "nvme", file: "../bad" });
+    await using machine = await server("uefi", [{ bus: "nvme", file: "../bad" }]);
     expect(await machine.bootUntil(/is not configured[^]*tries again|reached multi-user/)).toContain("alice");
     await machine.screenshot("not-configured");
   });

@@ -4,8 +4,8 @@ import { type FileHandle, mkdir, mkdtempDisposable, open, readFile, writeFile } 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
-import { CONFIG_LABEL, formatSize } from "./core/choice.ts";
+import { CONFIG_LABEL, PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
+import { formatSize } from "./core/choice.ts";
 import { InstallError } from "./core/errors.ts";
 import { ALIGNMENT, type Layout } from "./core/layout.ts";
 import { readAt, usedExtents, writeAt } from "./extents.ts";

@@ -42,11 +42,13 @@ export {
   viewFromGrubenv,
 } from "./grubenv.ts";
 export {
+  CONFIG_LABEL,
   deploymentOf,
   deploymentPath,
   ESP_PATHS,
   grubEntryPath,
   kernelPaths,
+  OWN_PARTITIONS,
   PARTITION_NAMES,
   TRIES_DEFAULT,
   TRIES_MAX,

@@ -1,5 +1,9 @@
 /** GPT names of the partitions, in disk order. */
 export const PARTITION_NAMES = { bios: "bios", esp: "esp", bootlog: "keelson-bootlog", root: "root" } as const;
+/** Name and label of the partition in which an installed machine finds its configuration. */
+export const CONFIG_LABEL = "keelson-config";
+/** Names of the system's partitions. Others on its disk have an operator's data. */
+export const OWN_PARTITIONS: readonly string[] = [...Object.values(PARTITION_NAMES), CONFIG_LABEL];
 
 /** Default number of boots of a trial before the last good entry boots again. */
 export const TRIES_DEFAULT = 3;

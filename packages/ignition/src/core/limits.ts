@@ -69,7 +69,7 @@ export function checkLimits(config: Config, report: Report): void {
       context.check(
         disk,
         "device",
-        "the disk with the system cannot be changed; partitions and file systems of other disks can",
+        "the disk with the system cannot be changed; use another disk, or a partition that osctl install has kept (--keep)",
       );
   }
   for (const raid of storage.raid)

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { CONFIG_LABEL } from "@keelson/boot/core";
 import { holdProcess } from "@keelson/log";
 import { formatErrorChain } from "@keelson/types";
 import { CLOUDS, type Cloud, OPENSTACK } from "../core/clouds.ts";
@@ -28,11 +29,10 @@ export interface FindOptions extends SearchOptions {
 const FW_CFG = ["opt/com.coreos/config", "opt/org.flatcar-linux/config", "opt/org.keelson/config"];
 /** Values of `ignition.platform.id=` without a metadata service. */
 const LOCAL_PLATFORMS = ["ibmcloud", "kubevirt", "metal", "nutanix", "proxmoxve", "qemu", "vmware"];
-const OWN_LABEL = "keelson-config";
 const OWN_FILES = ["config.ign", "config.bu", "user-data"];
 const CLOUD_INIT_LABELS = ["cidata", "CIDATA"];
 const OPENSTACK_LABELS = ["config-2", "CONFIG-2"];
-const LABELS = [OWN_LABEL, ...CLOUD_INIT_LABELS, ...OPENSTACK_LABELS];
+const LABELS = [CONFIG_LABEL, ...CLOUD_INIT_LABELS, ...OPENSTACK_LABELS];
 /** A disk that the command line names must appear; others may not exist. */
 const NAMED_DISK_MS = 30_000;
 const ANY_DISK_MS = 10_000;
@@ -116,11 +116,11 @@ function fromHypervisor(root: string): FoundConfig | undefined {
 }
 
 async function fromOwnDisk(root: string): Promise<FoundConfig | undefined> {
-  const files = await readDisk(labelled(root, OWN_LABEL), OWN_FILES);
+  const files = await readDisk(labelled(root, CONFIG_LABEL), OWN_FILES);
   const [found] = files ?? [];
   if (files !== undefined && found === undefined)
-    throw new SourceError(`the disk ${OWN_LABEL} has no configuration: name it ${OWN_FILES.join(", ")}`);
-  return found && given(found[1], `${found[0]} on the disk ${OWN_LABEL}`);
+    throw new SourceError(`the disk ${CONFIG_LABEL} has no configuration: name it ${OWN_FILES.join(", ")}`);
+  return found && given(found[1], `${found[0]} on the disk ${CONFIG_LABEL}`);
 }
 
 /** Returns a configuration from a place that is only for configurations. */

@@ -134,6 +134,30 @@ export const PARTITION_CASES: readonly DiskCase[] = [
     },
   },
   {
+    name: "formats and reuses a data partition beside Keelson OS, and none of a system",
+    disks: [32],
+    async run([disk = ""]) {
+      const names = ["bios", "esp", "keelson-bootlog", "root", "keelson-config", "data"];
+      const on = (number: number) => ({ filesystems: [{ device: `${disk}${number}`, format: "ext4" }] });
+      const refused = /the disk with the running system/;
+      const boot = (prefix: string, use: () => Promise<void>) => {
+        run("udevadm", "settle");
+        sfdisk(disk, `label: gpt\n${names.map((name) => `size=4MiB, name=${prefix}${name}\n`).join("")}`);
+        run("udevadm", "settle");
+        run("mkfs.ext4", "-qF", `${disk}4`);
+        return mounted(`${disk}4`, "/sysroot", use);
+      };
+      await boot("other-", () => rejects(apply(on(6)), refused));
+      await boot("", async () => {
+        for (const number of [1, 2, 3, 4, 5]) await rejects(apply(on(number)), refused);
+        await rejects(apply({ disks: [{ device: disk, wipeTable: true }] }), refused);
+        await apply(on(6));
+        equal(typeOf(`${disk}6`), "ext4");
+        deepEqual(await apply(on(6)), []);
+      });
+    },
+  },
+  {
     name: "changes nothing if a program is missing",
     disks: [32],
     async run([device = ""]) {

@@ -1,4 +1,4 @@
-import { PARTITION_NAMES } from "@keelson/boot/core";
+import { OWN_PARTITIONS, PARTITION_NAMES } from "@keelson/boot/core";
 import { InstallError } from "./errors.ts";
 
 /** A disk of the machine. */
@@ -14,10 +14,6 @@ export interface Disk {
   /** Why nothing can be installed on it. */
   readonly obstacle?: string;
 }
-
-/** Name of the partition and of its file system, by which the first boot finds the configuration. */
-export const CONFIG_LABEL = "keelson-config";
-export const OWN_PARTITIONS: readonly string[] = [...Object.values(PARTITION_NAMES), CONFIG_LABEL];
 
 const EXAMPLE = "/dev/sda, any, or conditions such as 'size>100G,model=Samsung*,serial=S4X1,transport=nvme'";
 

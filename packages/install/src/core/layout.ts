@@ -1,6 +1,6 @@
-import { PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
+import { CONFIG_LABEL, OWN_PARTITIONS, PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
 import type { PartitionEntry } from "@keelson/ignition/table";
-import { CONFIG_LABEL, formatSize, OWN_PARTITIONS } from "./choice.ts";
+import { formatSize } from "./choice.ts";
 import { InstallError } from "./errors.ts";
 
 /** Sectors in 1 MiB, to which partitions are aligned. The first and the last MiB of a disk are for its tables. */

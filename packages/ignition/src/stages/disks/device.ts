@@ -1,9 +1,20 @@
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { OWN_PARTITIONS, PARTITION_NAMES } from "@keelson/boot/core";
 import { DiskConflict } from "../../core/disks/partitions.ts";
 import { type DiskContext, runProgram } from "./program.ts";
-import { disksOf, holdersOf, identityOf, nodeOf, partitionsOf, readMounts, sysOf } from "./sysfs.ts";
+import {
+  backingDevicesOf,
+  disksOf,
+  holdersOf,
+  identityOf,
+  nodeOf,
+  partitionNameOf,
+  partitionsOf,
+  readMounts,
+  sysOf,
+} from "./sysfs.ts";
 
 /** A disk that is attached may need this long to appear, as in systemd. */
 const WAIT_MS = 90_000;
@@ -38,10 +49,21 @@ export async function openDevice(name: string, { signal }: Pick<DiskContext, "si
   return device;
 }
 
+/** Returns the partitions that `osctl install` has kept, which follow its own in number. Those of another system cannot be told from its data. */
+function dataPartitionsOf(disk: string): readonly string[] {
+  const partitions = [...partitionsOf(disk)];
+  if (!partitions.some(([, sys]) => partitionNameOf(sys) === PARTITION_NAMES.bootlog)) return [];
+  return partitions.flatMap(([number, sys]) => (number > OWN_PARTITIONS.length ? sys : []));
+}
+
 function refuseSystemDisk({ name, path, sys }: Device): void {
   const mounts = readMounts().filter((mount) => mount.path === "/" || mount.path === "/sysroot");
   const system = new Set(mounts.flatMap((mount) => (mount.sys === undefined ? [] : disksOf(mount.sys))));
-  const disk = disksOf(sys).find((one) => system.has(one));
+  const data = [...system].flatMap(dataPartitionsOf);
+  const disk = backingDevicesOf(sys)
+    .filter((one) => !data.includes(one))
+    .flatMap(disksOf)
+    .find((one) => system.has(one));
   if (disk === undefined) return;
   const other = name === path ? "" : ` (${path})`;
   throw new DiskConflict(

@@ -22,7 +22,7 @@ export interface DiskOptions extends DiskContext {
 
 /**
  * Creates the partitions, arrays, encrypted volumes and file systems of a configuration. What is there and matches stays; what differs is replaced
- * only if the configuration says so. The disk with the running system is refused.
+ * only if the configuration says so. The disk with the running system is refused, except for its data partitions.
  *
  * @throws DiskConflict
  */

@@ -22,12 +22,19 @@ export function partitionsOf(sys: string): ReadonlyMap<number, string> {
 /** Returns the arrays and volumes that a device is a part of. */
 export const holdersOf = (sys: string): readonly string[] => linksIn(join(sys, "holders"));
 
-/** Returns the disks that a device is on: for an array, an encrypted volume or a partition those below it. */
-export function disksOf(sys: string): readonly string[] {
+/** Returns the disks and partitions below an array or an encrypted volume; for another device, itself. */
+export function backingDevicesOf(sys: string): readonly string[] {
   const below = linksIn(join(sys, "slaves"));
-  if (below.length > 0) return below.flatMap(disksOf);
-  return [existsSync(join(sys, "partition")) ? dirname(sys) : sys];
+  return below.length > 0 ? below.flatMap(backingDevicesOf) : [sys];
 }
+
+/** Returns the disks that a device is on. */
+export const disksOf = (sys: string): readonly string[] =>
+  backingDevicesOf(sys).map((one) => (existsSync(join(one, "partition")) ? dirname(one) : one));
+
+/** Returns the GPT name of a partition; empty if it has none. */
+export const partitionNameOf = (sys: string): string =>
+  /^PARTNAME=(.*)$/m.exec(readKernelFile(join(sys, "uevent")))?.[1] ?? "";
 
 /**
  * Returns what tells the disks below a device apart from others: their serial numbers, or else their sizes. After a restart another disk can have
