@@ -12,6 +12,7 @@ const EXCUSES: Readonly<Record<string, string>> = {
   "crid.service": "off until it is enabled; starts privileged containers and enters their namespaces",
   "keelson-apply-undo.service":
     "runs only while a change is on trial; restores whatever a configuration has replaced, as root",
+  "keelson-boot-deadline.service": "no daemon; one call of systemctl, without capabilities",
   "keelson-configure.service": "runs once, before all others; writes whatever a configuration says, as root",
   "keelson-debug.service": "tests only: a root shell, on VMs whose operator asks for it by fw_cfg",
   "keelson-first-boot-done.service": "no daemon; removes two files at the first boot",

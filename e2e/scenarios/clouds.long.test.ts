@@ -1,4 +1,5 @@
 // The disks of docs/start/os.md for clouds and other hypervisors.
+import { writeFile } from "node:fs/promises";
 import { ensureImage, imagePaths } from "@keelson/image-builder";
 import { type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -12,6 +13,19 @@ import { ROOT } from "../harness/tools.ts";
 
 const reason = whyNot("qemu");
 if (reason !== undefined) process.stdout.write(`skipped: disks for clouds: ${reason}\n`);
+
+const HANGS = String.raw`variant: keelson
+version: 1.0.0
+storage:
+  links: [{ path: /etc/localtime, target: ../usr/share/zoneinfo/Japan }]
+systemd:
+  units:
+    - name: hangs.service
+      enabled: true
+      contents: "[Service]\nType=oneshot\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n"
+    - name: keelson-boot-deadline.timer
+      dropins: [{ name: sooner.conf, contents: "[Timer]\nOnActiveSec=20s\n" }]
+`;
 
 describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () => {
   const parts = new AsyncDisposableStack();
@@ -77,6 +91,22 @@ describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () 
     expect(await after("echo PasswordAuthentication yes | install -D /dev/stdin /etc/ssh/sshd_config.d/a.conf")).toBe(
       "active\n",
     );
+  });
+
+  it("starts updated although a unit of its file never finishes starting", async () => {
+    await writeFile(work.join("hangs.bu"), HANGS);
+    await sh("osctl image --format raw --config hangs.bu --output hangs");
+    await using machine = await Server.create({
+      name: "hangs",
+      directory: work.path,
+      acceleration: "tcg",
+      firmware: "bios",
+      drives: [{ bus: "nvme", file: "hangs" }],
+    });
+    await machine.boot();
+    await expect
+      .poll(() => machine.output("systemctl is-active hangs updated; date +%Z"), { interval: 5_000, timeout: 600_000 })
+      .toBe("activating\nactive\nJST\n");
   });
 
   it("has at most 125 MB when compressed", async () => {

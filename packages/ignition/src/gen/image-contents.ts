@@ -55,34 +55,34 @@ getty-pre.target getty-static.service getty.target getty@.service graphical.targ
 hibernate.target hwclock.service hybrid-sleep.target initrd-cleanup.service initrd-fs.target initrd-parse-etc.service
 initrd-root-device.target initrd-root-fs.target initrd-switch-root.service initrd-switch-root.target
 initrd-udevadm-cleanup-db.service initrd-usr-fs.target initrd.target integritysetup-pre.target integritysetup.target
-iscsid.service iscsid.socket keelson-admin.service keelson-apply-undo.service keelson-boot-report.service
-keelson-configure.service keelson-configure.target keelson-debug.service keelson-esp-check.service
-keelson-first-boot-done.service keelson-first-boot.service keelson-grow.service keelson-hello.service
-keelson-hostname.service keelson-journal.service keelson-power-button@.service keelson-trial-deadline.service
-keelson-trial-deadline.timer kexec.target kmod-static-nodes.service kmod.service kubelet.service ldconfig.service
-local-fs-pre.target local-fs.target mdadm-grow-continue@.service mdadm-last-resort@.service mdadm-last-resort@.timer
-mdmon@.service modprobe@.service multi-user.target network-online.target network-pre.target network.target
-nfs-client.target nfs-common.service nfs-utils.service nftables.service nss-lookup.target nss-user-lookup.target
-open-iscsi.service pam_namespace.service paths.target portmap.service poweroff.target printer.target procps.service
-quotaon-root.service quotaon@.service rc-local.service reboot.target remote-cryptsetup.target remote-fs-pre.target
-remote-fs.target remote-veritysetup.target rescue-ssh.target rescue.service rescue.target rkt-auto-update.service
-rkt-auto-update.timer rkt-gc.service rkt-gc.timer rkt-resolv.path rkt-resolv.service rkt-units.service
-rpc-statd-notify.service rpc-statd.service rpcbind.service rpcbind.socket rpcbind.target runlevel0.target
-runlevel1.target runlevel2.target runlevel3.target runlevel4.target runlevel5.target runlevel6.target
-serial-getty@.service shutdown.target sigpwr.target sleep.target slices.target smartcard.target sockets.target
-soft-reboot.target sound.target ssh.service sshd.service storage-target-mode.target sudo.service
-suspend-then-hibernate.target suspend.target swap.target sysinit.target syslog.socket system-update-cleanup.service
-system-update-pre.target system-update.target systemd-ask-password-console.path systemd-ask-password-console.service
-systemd-ask-password-wall.path systemd-ask-password-wall.service systemd-backlight@.service
-systemd-battery-check.service systemd-binfmt.service systemd-boot-check-no-failures.service systemd-bsod.service
-systemd-confext.service systemd-creds.socket systemd-creds@.service systemd-exit.service systemd-firstboot.service
-systemd-fsck-root.service systemd-fsck@.service systemd-growfs-root.service systemd-growfs@.service systemd-halt.service
-systemd-hibernate-clear.service systemd-hibernate-resume.service systemd-hibernate.service systemd-hostnamed.service
-systemd-hostnamed.socket systemd-hwdb-update.service systemd-hybrid-sleep.service systemd-initctl.service
-systemd-initctl.socket systemd-journal-catalog-update.service systemd-journal-flush.service
-systemd-journald-audit.socket systemd-journald-dev-log.socket systemd-journald-sync@.service
-systemd-journald-varlink@.socket systemd-journald.service systemd-journald.socket systemd-journald@.service
-systemd-journald@.socket systemd-kexec.service systemd-localed.service systemd-logind.service
+iscsid.service iscsid.socket keelson-admin.service keelson-apply-undo.service keelson-boot-deadline.service
+keelson-boot-deadline.timer keelson-boot-report.service keelson-configure.service keelson-configure.target
+keelson-debug.service keelson-esp-check.service keelson-first-boot-done.service keelson-first-boot.service
+keelson-grow.service keelson-hello.service keelson-hostname.service keelson-journal.service
+keelson-power-button@.service keelson-trial-deadline.service keelson-trial-deadline.timer kexec.target
+kmod-static-nodes.service kmod.service kubelet.service ldconfig.service local-fs-pre.target local-fs.target
+mdadm-grow-continue@.service mdadm-last-resort@.service mdadm-last-resort@.timer mdmon@.service modprobe@.service
+multi-user.target network-online.target network-pre.target network.target nfs-client.target nfs-common.service
+nfs-utils.service nftables.service nss-lookup.target nss-user-lookup.target open-iscsi.service pam_namespace.service
+paths.target portmap.service poweroff.target printer.target procps.service quotaon-root.service quotaon@.service
+rc-local.service reboot.target remote-cryptsetup.target remote-fs-pre.target remote-fs.target remote-veritysetup.target
+rescue-ssh.target rescue.service rescue.target rkt-auto-update.service rkt-auto-update.timer rkt-gc.service rkt-gc.timer
+rkt-resolv.path rkt-resolv.service rkt-units.service rpc-statd-notify.service rpc-statd.service rpcbind.service
+rpcbind.socket rpcbind.target runlevel0.target runlevel1.target runlevel2.target runlevel3.target runlevel4.target
+runlevel5.target runlevel6.target serial-getty@.service shutdown.target sigpwr.target sleep.target slices.target
+smartcard.target sockets.target soft-reboot.target sound.target ssh.service sshd.service storage-target-mode.target
+sudo.service suspend-then-hibernate.target suspend.target swap.target sysinit.target syslog.socket
+system-update-cleanup.service system-update-pre.target system-update.target systemd-ask-password-console.path
+systemd-ask-password-console.service systemd-ask-password-wall.path systemd-ask-password-wall.service
+systemd-backlight@.service systemd-battery-check.service systemd-binfmt.service systemd-boot-check-no-failures.service
+systemd-bsod.service systemd-confext.service systemd-creds.socket systemd-creds@.service systemd-exit.service
+systemd-firstboot.service systemd-fsck-root.service systemd-fsck@.service systemd-growfs-root.service
+systemd-growfs@.service systemd-halt.service systemd-hibernate-clear.service systemd-hibernate-resume.service
+systemd-hibernate.service systemd-hostnamed.service systemd-hostnamed.socket systemd-hwdb-update.service
+systemd-hybrid-sleep.service systemd-initctl.service systemd-initctl.socket systemd-journal-catalog-update.service
+systemd-journal-flush.service systemd-journald-audit.socket systemd-journald-dev-log.socket
+systemd-journald-sync@.service systemd-journald-varlink@.socket systemd-journald.service systemd-journald.socket
+systemd-journald@.service systemd-journald@.socket systemd-kexec.service systemd-localed.service systemd-logind.service
 systemd-machine-id-commit.service systemd-modules-load.service systemd-network-generator.service
 systemd-networkd-persistent-storage.service systemd-networkd-wait-online.service systemd-networkd-wait-online@.service
 systemd-networkd.service systemd-networkd.socket systemd-pcrextend.socket systemd-pcrextend@.service
