@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { buildCommit, buildImage, findProgram, publishImage } from "@keelson/image-builder";
+import { buildImage, findProgram, publishImage } from "@keelson/image-builder";
 import { generateKeys } from "@keelson/ostree";
 import { type Figure, tempDir } from "@keelson/testkit";
 import { UpdateServerProcess } from "../harness/update-server.ts";
@@ -38,12 +38,12 @@ export async function oneLineChange(): Promise<Figure[]> {
   await mkdir(root);
   const keys = generateKeys();
   const build = { repository: source.path, output: join(source.path, "out/image") };
-  const publish = async (version: string, commit: string) =>
-    await publishImage({ ...build, version, commit, root, privateKey: keys.privateKey, deltas: 1 });
+  const publish = async (version: string) =>
+    await publishImage({ ...build, version, root, privateKey: keys.privateKey, deltas: 1 });
 
   say("build and publish 1.0.0");
-  const first = await buildImage({ ...build, version: "1.0.0" });
-  await publish("1.0.0", first.commit);
+  await buildImage({ ...build, version: "1.0.0" });
+  const first = await publish("1.0.0");
   const server = parts.use(await UpdateServerProcess.start(root));
   const proxy = parts.use(await CountingProxy.start(server.port));
   const url = `http://127.0.0.1:${proxy.port}/repo`;
@@ -56,17 +56,16 @@ export async function oneLineChange(): Promise<Figure[]> {
   await source.edit(SMALL_EDIT);
   say("change a line of fleetd: rebuild, publish, pull");
   const [startedMs, cpuBefore] = [performance.now(), cpuSeconds()];
-  const second = await buildImage({ ...build, version: "1.0.1" });
+  await buildImage({ ...build, version: "1.0.1" });
   const rebuild = { seconds: (performance.now() - startedMs) / 1000, cpuSeconds: cpuSeconds() - cpuBefore };
-  await publish("1.0.1", second.commit);
+  const second = await publish("1.0.1");
   const small = await proxy.count(() => ours.pull(second.commit, first.commit));
   const theirs =
     upstream === undefined ? undefined : await upstream.measure(proxy, join(root, "repo"), first.commit, second.commit);
 
   await source.edit(WIDE_EDIT);
   say("change a line of every program: rebuild, publish, pull");
-  const third = await buildCommit({ ...build, version: "1.0.2" });
-  await publish("1.0.2", third.commit);
+  const third = await publish("1.0.2");
   const wide = await proxy.count(() => ours.pull(third.commit, second.commit));
 
   return wireFigures({ full, fullOfUpstream, rebuild, small, theirs, wide });
