@@ -26,7 +26,6 @@ const SERVERS = ["m1", "m2", "m3"];
 const PASSWORD = "correct-horse";
 const WEB = `[Service]\nEnvironment=PASSWORD=${PASSWORD}\nExecStart=/bin/sh -c 'echo serving %i; exec sleep infinity'\n`;
 
-// Each test goes on with the cluster of the previous one, with the commands of the manual.
 /** Reads the events of the page that `osctl console` has printed, until they match all patterns. */
 async function eventsUntil(page: URL, ...patterns: readonly RegExp[]): Promise<string> {
   const { body } = await fetch(`${page.origin}/events?${page.hash.slice(1)}`);
@@ -38,6 +37,7 @@ async function eventsUntil(page: URL, ...patterns: readonly RegExp[]): Promise<s
   throw new Error(`the events have ended: ${shown}`);
 }
 
+// Each test goes on with the cluster of the previous one, with the commands of the manual.
 describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
   let containers: Containers;
   let site: MtlsSite;
