@@ -140,7 +140,12 @@ export class Server extends QemuMachine implements AsyncDisposable {
 }
 
 function driveArguments({ bus, file, format = "raw", serial }: Drive, index: number): string[] {
-  const scsi = (model: string) => [`scsi-hd,bus=c${index}.0`, "-device", `${model},id=c${index}`];
+  // Linux ignores a SAS disk without a World Wide Name.
+  const scsi = (model: string) => [
+    `scsi-hd,bus=c${index}.0,wwn=0x5000c50015ea710${index}`,
+    "-device",
+    `${model},id=c${index}`,
+  ];
   const [device, ...controller] = {
     sata: [`ide-hd,bus=ide.${index}`],
     disc: [`ide-cd,bus=ide.${index}`],
