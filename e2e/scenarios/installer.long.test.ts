@@ -137,6 +137,9 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
         `cut at request ${moment} of ${end}, ${lostWrites} lost, ${tornWrites} torn: BIOS and UEFI boot ${outcomes.join(" and ")}`,
       );
       for (const outcome of outcomes) expect(["nothing", moment < 12 ? "old" : "new"]).toContain(outcome);
+      // A medium that finds its ESP does not install again, so that disk must boot.
+      if (moment >= 12 && (await sh("sfdisk --dump disk")).includes("disk2 :"))
+        expect(outcomes).toEqual(["new", "new"]);
       await install(FLAGS);
       await expectData();
       await sh('e2fsck -fn "disk?offset=$(($(partx -g -n 4 -o START disk) * 512))"');

@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ImageBuildError } from "./errors.ts";
 import { SECTOR_BYTES } from "./gpt.ts";
@@ -10,6 +10,9 @@ export const GRUB_DIRECTORY = "/usr/lib/grub/i386-pc";
 /** Modules that `grub.cfg` needs. They are built in, since nodes have no module files. */
 export const GRUB_MODULES =
   "biosdisk part_gpt fat linux boot loadenv test configfile normal echo sleep reboot serial terminal".split(" ");
+
+/** Without its ESP, as during an installation, GRUB lets the BIOS try the next device. `exit` is in the module minicmd. */
+const EMBEDDED_CONFIG = "configfile $prefix/grub.cfg\nexit\n";
 
 /** Offsets in boot.img (grub/i386/pc/boot.h) and from the end of diskboot.img, where the block list grows downwards. */
 const KERNEL_SECTOR_OFFSET = 0x5c;
@@ -30,8 +33,10 @@ export interface GrubImages {
  */
 export async function makeGrub(workDir: string, espNumber: number, coreSector: number): Promise<GrubImages> {
   const file = join(workDir, "grub-core.img");
-  const args = ["-O", "i386-pc", "-d", GRUB_DIRECTORY, "-p", `(,gpt${espNumber})/grub`, "-o", file, ...GRUB_MODULES];
-  await runTool(["grub-mkimage", ...args]);
+  const config = join(workDir, "grub-embedded.cfg");
+  await writeFile(config, EMBEDDED_CONFIG);
+  const args = ["-O", "i386-pc", "-d", GRUB_DIRECTORY, "-p", `(,gpt${espNumber})/grub`, "-c", config, "-o", file];
+  await runTool(["grub-mkimage", ...args, ...GRUB_MODULES, "minicmd"]);
   const boot = await readFile(join(GRUB_DIRECTORY, "boot.img"));
   return {
     bootCode: patchBootSector(boot, coreSector),

@@ -43,15 +43,14 @@ export async function writeTable(
   header.writeBigUInt64LE(BigInt(entriesAt), 72);
   header.writeUInt32LE(crc32(header.fill(0, 16, 20).subarray(0, 92)), 16);
   const backupAt = diskBytes / SECTOR_BYTES - ENTRY_SECTORS - 1;
-  const table = [
+  // The boot code is first, so that the header completes an installation for BIOS and UEFI at once.
+  const writes = [
+    [0, mbr],
     [entriesAt, await sectors(ENTRIES_AT.final, ENTRY_SECTORS)],
     [1, header],
     [backupAt, await sectors(backupAt, ENTRY_SECTORS + 1)],
   ] as const;
-  // Boot code must not outlive its partitions.
-  for (const [sector, data] of entriesAt === ENTRIES_AT.final
-    ? [...table, [0, mbr] as const]
-    : [[0, mbr] as const, ...table]) {
+  for (const [sector, data] of writes) {
     await writeAt(disk, sector * SECTOR_BYTES, data);
     await disk.sync();
   }
