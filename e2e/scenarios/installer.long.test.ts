@@ -5,7 +5,7 @@ import { run } from "@keelson/host/command";
 import { Prng, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { fileEntry } from "../harness/hypervisors.ts";
-import { whyNot } from "../harness/kinds.ts";
+import { whyNot, whyNotFull } from "../harness/kinds.ts";
 import { Lan, whyNoLan } from "../harness/lan.ts";
 import { blockWith } from "../harness/manual.ts";
 import { kernelArguments } from "../harness/named-cluster.ts";
@@ -20,6 +20,7 @@ const HEAD = "variant: keelson\nversion: 1.0.0\nstorage:\n  files:\n";
 const named = (name: string) => HEAD + fileEntry("/etc/hostname", name);
 const FLAGS = "--config new.bu --keep data";
 const DATA_AT_MIB = 5_000;
+const CUTS = whyNotFull() === undefined ? 20 : 3;
 /** The firmware has found nothing to boot, or a boot has ended in one way or the other. */
 const OUTCOME = /No bootable|UEFI Interactive Shell|keelson: \S+ reached multi-user|Kernel panic|grub>|grub rescue/;
 
@@ -121,14 +122,14 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
     expect(await boots("uefi")).toBe("new");
   });
 
-  it("boots completely or not at all after 20 power cuts, and the same command completes it", async () => {
+  it(`boots completely or not at all after ${CUTS} power cuts, and the same command completes it`, async () => {
     const seed = process.env["SEED"] ?? String(Date.now());
     process.stdout.write(`power cuts during the installation: SEED=${seed}\n`);
     const random = new Prng(seed);
     const end = disk.recorded;
     // The partition table changes in the first and the last requests.
-    const moments = [1, 2, 3, 5, 7, 9, 11].flatMap((n) => [n, end - n - 1]);
-    while (moments.length < 20) moments.push(random.between(12, end - 12));
+    const moments = [2, 3, 1, 5, 7, 9, 11].flatMap((n) => [end - n - 1, n]).slice(0, CUTS);
+    while (moments.length < CUTS) moments.push(random.between(12, end - 12));
     for (const moment of moments.toSorted((a, b) => a - b)) {
       const { lostWrites, tornWrites } = await disk.rewind(moment, "some", () => random.float());
       const outcomes = [await boots("bios"), await boots("uefi")];
@@ -136,10 +137,10 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
         "server",
         `cut at request ${moment} of ${end}, ${lostWrites} lost, ${tornWrites} torn: BIOS and UEFI boot ${outcomes.join(" and ")}`,
       );
-      for (const outcome of outcomes) expect(["nothing", moment < 12 ? "old" : "new"]).toContain(outcome);
       // A medium that finds its ESP does not install again, so that disk must boot.
-      if (moment >= 12 && (await sh("sfdisk --dump disk")).includes("disk2 :"))
-        expect(outcomes).toEqual(["new", "new"]);
+      const hasEsp = (await sh("sfdisk --dump disk")).includes("disk2 :");
+      const allowed = moment < 12 ? ["old", "nothing"] : [hasEsp ? "new" : "nothing"];
+      for (const outcome of outcomes) expect(allowed).toContain(outcome);
       await install(FLAGS);
       await expectData();
       await sh('e2fsck -fn "disk?offset=$(($(partx -g -n 4 -o START disk) * 512))"');
