@@ -38,7 +38,11 @@ const HAVE_URLS: ReadonlySet<string> = new Set([
 /** @throws UsageError naming the flag */
 export function toConfig(given: FlagValues, host = defaultHost): ProgramConfig {
   const { values, notes } = replaceOldFlags(given);
+  // Members of Keelson's own clusters compact unless the operator has chosen a retention. This default is not in the settings
+  // that fleetd writes, because an earlier release would refuse them after a rollback.
+  const compactsByDefault = Boolean(values.get("trust-directory")) && !values.get("auto-compaction-retention");
   const get: Get = (name) => {
+    if (name === "auto-compaction-mode" && compactsByDefault) return "adaptive";
     const value = values.get(name);
     const isGiven = value !== undefined && (value !== "" || !HAVE_URLS.has(name));
     return isGiven ? value : (FLAGS[name]?.fallback ?? "");

@@ -102,7 +102,11 @@ const CLUSTERING: Readonly<Record<string, Row>> = {
   "strict-reconfig-check": used("bool", "true", "reject membership changes that would lose the quorum"),
   "pre-vote": used("bool", "true", "run a pre-vote phase before an election"),
   "auto-compaction-retention": used("string", "0", "history to keep: a duration, hours, or revisions; 0 keeps all"),
-  "auto-compaction-mode": used("string", "periodic", "what the retention counts: 'periodic' or 'revision'"),
+  "auto-compaction-mode": used(
+    "string",
+    "periodic",
+    "what the retention counts: 'periodic' or 'revision'; 'adaptive' needs no retention",
+  ),
 };
 
 const SECURITY: Readonly<Record<string, Row>> = {

@@ -49,6 +49,8 @@ export function etcdEnv(node: NodeAddress, all: readonly NodeAddress[], timing: 
     ETCD_INITIAL_CLUSTER: all.map((n) => `${n.spec.name}=${peer(n)}`).join(","),
     ETCD_INITIAL_CLUSTER_STATE: "new",
     ETCD_INITIAL_CLUSTER_TOKEN: CLUSTER_TOKEN,
+    // Images of earlier releases do not know the mode `adaptive`.
+    ETCD_AUTO_COMPACTION_RETENTION: "1h",
     ...etcdTiming(timing),
   });
 }

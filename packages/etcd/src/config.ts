@@ -42,8 +42,12 @@ export interface ServerConfig {
   readonly enableV2: boolean;
   /** Maximum size of keys with their history and of leases: 0 means 2 GiB, a negative number no limit. */
   readonly quotaBackendBytes: number;
-  /** Automatic compaction: of history older than `periodMs`, or of all but the last `revisions`. */
-  readonly autoCompaction: { readonly periodMs: number } | { readonly revisions: number } | undefined;
+  /** Automatic compaction: of history older than `periodMs`, of all but the last `revisions`, or of history that is over an hour old or exceeds `historyBytes`. */
+  readonly autoCompaction:
+    | { readonly periodMs: number }
+    | { readonly revisions: number }
+    | { readonly historyBytes: number }
+    | undefined;
   /** Maximum number of learners. Checked before a change is proposed, so members may be configured differently. */
   readonly maxLearners: number;
   /** `simple`, or `jwt,sign-method=…` with its keys. */

@@ -66,6 +66,7 @@ export function etcdArgv(programs: Programs, layout: MachineLayout, all: readonl
     `--initial-cluster=${initialCluster(all)}`,
     "--initial-cluster-state=new",
     `--initial-cluster-token=${CLUSTER_TOKEN}`,
+    "--auto-compaction-mode=adaptive",
   ];
 }
 

@@ -1,5 +1,10 @@
 import { expect, it } from "vitest";
-import { type CompactionSchedule, PeriodicSchedule, RevisionSchedule } from "./compaction-schedule.ts";
+import {
+  AdaptiveSchedule,
+  type CompactionSchedule,
+  PeriodicSchedule,
+  RevisionSchedule,
+} from "./compaction-schedule.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -48,4 +53,23 @@ it("by revisions: keeps that many, looks every five minutes", () => {
     [20, 100],
     [25, 150],
   ]);
+});
+
+it("the adaptive schedule keeps at least an hour of a small history", () => {
+  const schedule = new AdaptiveSchedule(1_000, () => ({ usedBytes: 100, isShort: false }));
+  expect(compactions(schedule, 200).map(([minute, revision]) => [Math.floor(minute), revision])).toEqual([
+    [120, 600],
+    [180, 1_200],
+  ]);
+});
+
+it("the adaptive schedule bounds the size of a history that grows quickly", () => {
+  let [revision, compacted] = [0, 0];
+  const schedule = new AdaptiveSchedule(1_000, () => ({ usedBytes: 10 * (revision - compacted), isShort: false }));
+  const sizes = Array.from({ length: 1_000 }, (_, second) => {
+    compacted = schedule.next(1_000 * second, ++revision) ?? compacted;
+    return 10 * (revision - compacted);
+  }).slice(100);
+  expect(Math.max(...sizes)).toBeLessThan(1_050);
+  expect(Math.min(...sizes)).toBeGreaterThanOrEqual(500);
 });

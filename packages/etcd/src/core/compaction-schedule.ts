@@ -63,3 +63,48 @@ export class RevisionSchedule implements CompactionSchedule {
     this.#lastRevision = revision;
   }
 }
+
+/** The size of a member's database, as {@link AdaptiveSchedule} needs it. */
+export interface SpaceUsage {
+  readonly usedBytes: number;
+  /** Whether writes are refused for lack of space, or soon will be. */
+  readonly isShort: boolean;
+}
+
+/** How long history is kept while space is short. Watchers and paged reads that are under way need a few seconds. */
+const SHORT_RETENTION_MS = 5_000;
+
+/**
+ * Keeps one to two hours of history, but no more than about `historyBytes`, and only seconds while space is short.
+ *
+ * The history is divided into generations. When the current generation is an hour old, or has half of the bytes, the previous one is compacted.
+ */
+export class AdaptiveSchedule implements CompactionSchedule {
+  readonly everyMs = 1_000;
+  readonly #historyBytes: number;
+  readonly #measure: () => SpaceUsage;
+  #generation: { readonly startMs: number; readonly revision: number; addedBytes: number } | undefined;
+  #usedBytes = 0;
+  #lastRevision = 0;
+
+  constructor(historyBytes: number, measure: () => SpaceUsage) {
+    this.#historyBytes = historyBytes;
+    this.#measure = measure;
+  }
+
+  next(nowMs: number, revision: number): number | undefined {
+    const { usedBytes, isShort } = this.#measure();
+    // After a start, the whole database counts as added, since it may consist of history.
+    const generation = (this.#generation ??= { startMs: nowMs, revision, addedBytes: 0 });
+    generation.addedBytes += Math.max(0, usedBytes - this.#usedBytes);
+    this.#usedBytes = usedBytes;
+    const isUrgent = isShort || generation.addedBytes >= this.#historyBytes / 2;
+    if (nowMs - generation.startMs < (isUrgent ? SHORT_RETENTION_MS : HOUR_MS)) return undefined;
+    this.#generation = { startMs: nowMs, revision, addedBytes: 0 };
+    return generation.revision === this.#lastRevision ? undefined : generation.revision;
+  }
+
+  done(_nowMs: number, revision: number): void {
+    this.#lastRevision = revision;
+  }
+}
