@@ -974,6 +974,12 @@ importers:
       '@keelson/host':
         specifier: workspace:*
         version: link:../host
+      '@keelson/ignition':
+        specifier: workspace:*
+        version: link:../ignition
+      '@keelson/images':
+        specifier: workspace:*
+        version: link:../images
       '@keelson/locksmith':
         specifier: workspace:*
         version: link:../locksmith
@@ -989,9 +995,15 @@ importers:
       '@keelson/ostree':
         specifier: workspace:*
         version: link:../ostree
+      '@keelson/pods':
+        specifier: workspace:*
+        version: link:../pods
       '@keelson/proto':
         specifier: workspace:*
         version: link:../proto
+      '@keelson/quadlet':
+        specifier: workspace:*
+        version: link:../quadlet
       '@keelson/raft':
         specifier: workspace:*
         version: link:../raft
@@ -1004,6 +1016,12 @@ importers:
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../testkit
+      '@keelson/tls':
+        specifier: workspace:*
+        version: link:../tls
+      '@keelson/trust':
+        specifier: workspace:*
+        version: link:../trust
       '@keelson/types':
         specifier: workspace:*
         version: link:../types

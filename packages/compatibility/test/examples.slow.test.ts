@@ -36,6 +36,7 @@ async function writeExamples(commit: string): Promise<readonly Example[]> {
 describe.each([
   ["6d6799f", 23],
   ["7635437b", 13],
+  ["84b5c568", 12],
 ])("README examples of %s", async (commit, count) => {
   const examples = await writeExamples(commit);
   const isTest = ({ code }: Example) => code.includes('from "vitest"');
