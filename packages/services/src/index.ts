@@ -16,7 +16,7 @@ import { whileElected } from "./controller/election.ts";
 import { expireHolds } from "./controller/holds.ts";
 import { maintainKeys } from "./controller/keys.ts";
 import { Rollouts } from "./controller/rollouts.ts";
-import { ServiceView } from "./core/view.ts";
+import { explainUnreadable, ServiceView } from "./core/view.ts";
 import { reconcileLoop } from "./loop.ts";
 import { serviceFacts } from "./monitoring/facts.ts";
 import { serviceMetrics } from "./monitoring/metrics.ts";
@@ -76,9 +76,25 @@ export async function openServices(
     metrics: (hasCluster) => traffic.metrics() + (hasCluster ? serviceMetrics(parts) : ""),
     explainDrain: (id, leavers) => explainDrain(view, id, leavers),
     async run(signal) {
-      await Promise.all([proxySync.run(signal), traffic.run(signal), hasEngine && holdKey(parts, signal)]);
+      await Promise.all([
+        proxySync.run(signal),
+        traffic.run(signal),
+        logUnreadable(parts, signal),
+        hasEngine && holdKey(parts, signal),
+      ]);
     },
   };
+}
+
+/** Logs each service that this release cannot read, once. */
+function logUnreadable(parts: Parts, signal: AbortSignal): Promise<void> {
+  let logged = new Set<string>();
+  return reconcileLoop(parts, "check of the records", signal, async () => {
+    const unreadable = new Set(parts.view.unreadableServices());
+    for (const service of unreadable.difference(logged)) parts.logger.warn(explainUnreadable(service), { service });
+    logged = unreadable;
+    return 60_000;
+  });
 }
 
 /** Registers as a key holder, and stands for the controller while this machine has the cluster key. */

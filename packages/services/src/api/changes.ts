@@ -9,6 +9,7 @@ import { type PlanOptions, planDeploy, transactionsOf } from "../core/deploy/pla
 import { ServiceError } from "../core/errors.ts";
 import { activeRun, withRun } from "../core/jobs/runs.ts";
 import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, type ServiceRecord } from "../core/schemas.ts";
+import { explainUnreadable } from "../core/view.ts";
 import { certificateProblem } from "../ingress/certificate.ts";
 import type { Parts } from "../parts.ts";
 import { readRevision } from "../revisions.ts";
@@ -155,6 +156,7 @@ function secretContent(
 /** @throws ApiError 404 */
 export function existing({ view }: Parts, name: string): ServiceRecord {
   const record = view.get("service", name);
+  if (view.unreadableServices().includes(name)) throw new ServiceError(explainUnreadable(name));
   if (record === undefined) throw new ApiError(404, `service ${name} does not exist`);
   return record;
 }

@@ -6,7 +6,7 @@ import type { Observation } from "../core/rollout/model.ts";
 import { observe } from "../core/rollout/observe.ts";
 import { positionsOf } from "../core/rollout/replace.ts";
 import type { ServiceRecord } from "../core/schemas.ts";
-import type { ServiceView } from "../core/view.ts";
+import { explainUnreadable, type ServiceView } from "../core/view.ts";
 import type { Parts } from "../parts.ts";
 import { NO_CLUSTER_KEY } from "../secrets/keyring.ts";
 import type { CertificateEntity, JobEntity, ServiceEntity } from "./entities.ts";
@@ -18,7 +18,7 @@ export function serviceEntities({ view, machineId }: Parts, records: Iterable<Se
   const ofProxies = [...view.all("proxy")].flatMap(([id, { problem }]) =>
     problem === undefined ? [] : `the proxy of ${view.nameOf(id)}: ${problem}`,
   );
-  const warnings = [...keyWarnings(view), ...ofProxies];
+  const warnings = [...keyWarnings(view), ...ofProxies, ...view.unreadableServices().map(explainUnreadable)];
   return Array.from(records, (record) => {
     const { name, address, generation, requested, phase, wanted, failure, history } = record;
     const seen = observe(view, record);

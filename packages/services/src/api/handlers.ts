@@ -33,8 +33,8 @@ export function serviceApi(
   const { view, keyring } = parts;
   const Empty = z.object({});
   const handlers: Record<ServiceCall, (request: ApiRequest, name: string) => unknown> = {
-    listServices: () => ({ services: serviceEntities(parts, view.all("service").values()) }),
-    getService: (_, name) => serviceEntities(parts, [existing(parts, name)])[0],
+    listServices: () => ({ services: serviceEntities(parts, view.listedServices()) }),
+    getService: (_, name) => serviceEntities(parts, [view.listedService(name) ?? existing(parts, name)])[0],
     deploy: async (request) => await deploy(parts, await bodyOf(request, DeployRequest, DEPLOY_BYTES_MAX)),
     destroyService: (_, name) => destroy(parts, name),
     scale: async (request, name) =>

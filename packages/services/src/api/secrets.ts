@@ -18,13 +18,15 @@ import { keyWarnings } from "./describe.ts";
 import type { ChangeEntity, ChangesEntity, SecretsEntity } from "./entities.ts";
 
 function usersOf(view: ServiceView, name: string): ServiceRecord[] {
-  return [...view.all("service").values()].filter(
-    (record) =>
-      record.phase !== "destroying" &&
-      specsOf(record).some(
-        ({ runtime, settings }) => settings.certificate === name || runtime.secrets.some((one) => one.name === name),
-      ),
-  );
+  return view
+    .listedServices()
+    .filter(
+      (record) =>
+        record.phase !== "destroying" &&
+        specsOf(record).some(
+          ({ runtime, settings }) => settings.certificate === name || runtime.secrets.some((one) => one.name === name),
+        ),
+    );
 }
 
 /** Returns the services that have another value of a secret. */

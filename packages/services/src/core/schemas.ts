@@ -146,6 +146,14 @@ export const ServiceRecord = z.object({
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 
+/** Reads enough of a later release's record to list the service and route its traffic. The result is never written back. */
+export const ForeignServiceRecord = ServiceRecord.extend({
+  phase: ServiceRecord.shape.phase.catch("paused"),
+  failure: ServiceRecord.shape.failure.catch(undefined),
+  history: ServiceRecord.shape.history.catch([]),
+  runs: ServiceRecord.shape.runs.catch(undefined),
+});
+
 /** `revisions/<name>/<n>` below the data prefix. Revision 0 has no `runtime`. */
 export const RevisionRecord = z.object({ options, runtime: Runtime.optional() });
 export type RevisionRecord = z.infer<typeof RevisionRecord>;
@@ -159,7 +167,7 @@ export const COLLECTIONS = {
   /** By `<machine>.<content>`: the file key of a content, encrypted to a machine. */
   grant: z.object({ recipient, key: z.string() }),
   /** By machine. Workers cannot write it, unlike their states. */
-  holder: z.object({ recipient }),
+  holder: z.object({ recipient, version: z.string().optional() }),
   /** By host name: the state of ACME. */
   certificate: z.object({
     issued: z.object({ content: contentId, directory: z.string(), fromMs: z.number(), untilMs: z.number() }).optional(),

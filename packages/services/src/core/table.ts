@@ -25,26 +25,48 @@ export interface LocalState {
 
 /** Returns the table of this machine's proxy. */
 export function tableOf(view: ServiceView, local: LocalState): Table {
-  const records = [...view.all("service").values()].filter(
-    (record) => specsOf(record).length > 0 && !record.wanted.runtime.isJob,
-  );
+  const records = view.listedServices().filter((record) => specsOf(record).length > 0 && !record.wanted.runtime.isJob);
   const previous = new Map(local.previous?.services.map((service) => [service.name, service]));
   // In /etc/hosts such a name would hide the machine.
   const machineNames = new Set(view.fleet.machines().map(({ record }) => record.name));
-  const services = records.map((record) => {
+  const services = records.map((record): ProxiedService => {
     const service = serviceOf(view, record, local, previous.get(record.name));
     return {
       ...service,
       names: service.routes.length === 0 ? [] : service.names.filter((name) => !machineNames.has(name)),
     };
   });
+  // A record that cannot be read at all is no reason to stop its traffic.
+  const frozen = view.unreadableServices().filter((name) => view.listedService(name) === undefined);
+  services.push(...frozen.flatMap((name) => previous.get(name) ?? []).map((one) => refreshSlots(view, one, local)));
   const isIngress = view.ingressMachines.includes(local.machineId);
   return {
     range: view.range,
     services,
     subnets: local.subnets,
-    ingress: isIngress ? ingressOf(view, records, local.machineId) : undefined,
+    ingress: isIngress
+      ? keepRules(ingressOf(view, records, local.machineId), local.previous?.ingress, frozen)
+      : undefined,
   };
+}
+
+/** Follows the replicas of a service whose names and ports stay as they were. */
+function refreshSlots(view: ServiceView, service: ProxiedService, local: LocalState): ProxiedService {
+  const hasOwnName = service.routes.some(({ id }) => id === "all");
+  const slots = service.slots.map((slot, i) => slotOf(view, replicaUnit(service.name, i), local, slot, hasOwnName));
+  return { ...service, slots };
+}
+
+/** Adds the hosts and ports that some services had in the previous table, unless another service has taken them. */
+function keepRules(ingress: Ingress, previous: Ingress | undefined, services: readonly string[]): Ingress {
+  const hosts = (previous?.hosts ?? []).filter(
+    ({ service, host, prefix }) =>
+      services.includes(service) && !ingress.hosts.some((rule) => rule.host === host && rule.prefix === prefix),
+  );
+  const listeners = (previous?.listeners ?? []).filter(
+    ({ service, port }) => services.includes(service) && !ingress.listeners.some((rule) => rule.port === port),
+  );
+  return { ...ingress, hosts: [...ingress.hosts, ...hosts], listeners: [...ingress.listeners, ...listeners] };
 }
 
 function serviceOf(

@@ -4,12 +4,26 @@ import { HOLD_PREFIX, SERVICES_METADATA } from "@keelson/fleet/internal";
 import { type MachineId, parseJsonObject } from "@keelson/types";
 import { metadataMatches } from "@keelson/unit";
 import type * as z from "zod";
+import { ServiceError } from "./errors.ts";
 import { DEFAULT_RANGE } from "./names.ts";
-import { COLLECTIONS, type Collections, SINGLETONS, type Singletons, type Spec } from "./schemas.ts";
+import {
+  COLLECTIONS,
+  type Collections,
+  ForeignServiceRecord,
+  type ServiceRecord,
+  SINGLETONS,
+  type Singletons,
+  type Spec,
+} from "./schemas.ts";
+import { restoreUnknownFields } from "./unknown-fields.ts";
 
 type Kind = keyof Collections | "cluster";
 
-/** The records of services in fleet's registry. An invalid record counts as missing. */
+/** Explains why this fleetd leaves a record alone. */
+export const explainUnreadable = (name: string): string =>
+  `this fleetd cannot read the record of ${name}, which a later release has probably written: upgrade this machine, or use an upgraded server`;
+
+/** The records of services in fleet's registry. Unknown fields are preserved. `get`, `all` and `single` skip a record that they cannot read. */
 export class ServiceView {
   readonly fleet: RegistryView;
   readonly keys: Keys;
@@ -32,6 +46,22 @@ export class ServiceView {
       if (record !== undefined) found.set(name, record);
     }
     return found;
+  }
+
+  /** Returns the names of the services whose records this release cannot read completely. */
+  unreadableServices(): string[] {
+    return [...this.fleet.serviceEntries("service").keys()].filter((name) => this.get("service", name) === undefined);
+  }
+
+  /** Returns a service for display and routing, even if it is in a state that only a later release knows. */
+  listedService(name: string): ServiceRecord | undefined {
+    const text = this.fleet.serviceEntries("service").get(name)?.value ?? "";
+    return this.get("service", name) ?? ForeignServiceRecord.safeParse(parseJsonObject(text)).data;
+  }
+
+  /** Returns {@link listedService} for all services, sorted by name. */
+  listedServices(): ServiceRecord[] {
+    return [...this.fleet.serviceEntries("service").keys()].sort().flatMap((name) => this.listedService(name) ?? []);
   }
 
   single<N extends keyof Singletons>(name: N): Singletons[N] | undefined {
@@ -69,12 +99,12 @@ export class ServiceView {
 
   /** Returns the write of a record; undefined deletes it. */
   put<K extends keyof Collections>(kind: K, name: string, record: Collections[K] | undefined): Write {
-    const key = this.key(kind, name);
-    return record === undefined ? { type: "delete", key } : { type: "put", key, value: JSON.stringify(record) };
+    if (record === undefined) return { type: "delete", key: this.key(kind, name) };
+    return this.#replace(kind, name, COLLECTIONS[kind], record);
   }
 
   putSingle<N extends keyof Singletons>(name: N, record: Singletons[N]): Write {
-    return { type: "put", key: this.key("cluster", name), value: JSON.stringify(record) };
+    return this.#replace("cluster", name, SINGLETONS[name], record);
   }
 
   /** Returns a key below the data prefix, which has what is too large for the memory of every fleetd. */
@@ -87,7 +117,23 @@ export class ServiceView {
     return `${this.keys.prefix}services/${kind}/${name}`;
   }
 
+  /** Returns the write of a record, together with the unknown fields of the stored one. @throws ServiceError */
+  #replace(kind: Kind, name: string, schema: z.ZodObject, record: object): Write {
+    const entry = this.fleet.serviceEntries(kind).get(name);
+    const stored = this.#parse(entry, schema);
+    // The other kinds can be created again, but these hold the only copy of a history or a key.
+    if (entry !== undefined && stored === undefined && (kind === "service" || kind === "cluster"))
+      throw new ServiceError(explainUnreadable(name));
+    const unknown = Object.entries(stored ?? {}).filter(([field]) => !Object.hasOwn(schema.shape, field));
+    const value = JSON.stringify({ ...record, ...Object.fromEntries(unknown) });
+    return { type: "put", key: this.key(kind, name), value };
+  }
+
   #parse(entry: Entry | undefined, schema: z.ZodType): unknown {
-    return entry && this.#parsed.getOrInsertComputed(entry, () => schema.safeParse(parseJsonObject(entry.value)).data);
+    if (entry === undefined) return undefined;
+    return this.#parsed.getOrInsertComputed(entry, () => {
+      const stored = parseJsonObject(entry.value);
+      return restoreUnknownFields(schema.safeParse(stored).data, stored);
+    });
   }
 }

@@ -1,9 +1,18 @@
 import type { Fact } from "@keelson/fleet/internal";
-import type { ServiceView } from "../core/view.ts";
+import { explainUnreadable, type ServiceView } from "../core/view.ts";
 
 /** Returns the facts about deploys, runs and certificates, whose changes are events. */
 export function* serviceFacts(view: ServiceView): Iterable<Fact> {
-  for (const record of view.all("service").values()) {
+  for (const name of view.unreadableServices())
+    yield {
+      id: "unreadable",
+      kind: "service",
+      name,
+      reason: "Unreadable",
+      message: explainUnreadable(name),
+      isWarning: true,
+    };
+  for (const record of view.listedServices()) {
     const { name, requested, generation, failure, wanted, phase, history, runs = [] } = record;
     const fact = (id: string, reason: string, message: string, isWarning = false): Fact => ({
       id,

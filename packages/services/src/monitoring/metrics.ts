@@ -6,9 +6,7 @@ import type { Parts } from "../parts.ts";
 
 /** Returns the state of all services in the text format of Prometheus. */
 export function serviceMetrics(parts: Parts): string {
-  const services = serviceEntities(parts, parts.view.all("service").values()).filter(
-    ({ phase }) => phase !== "destroying",
-  );
+  const services = serviceEntities(parts, parts.view.listedServices()).filter(({ phase }) => phase !== "destroying");
   const each = (name: string, help: string, valueOf: (service: ServiceEntity) => number | boolean | undefined) =>
     gauge(
       name,

@@ -14,7 +14,7 @@ export function replicaTargets(
   const names = query.getAll("service").flatMap((list) => list.split(","));
   const given = query.get("port");
   if (given !== null && !/^[1-9]\d{0,4}$/.test(given)) throw new ApiError(400, "port must be a number");
-  return [...view.all("service").values()].flatMap(({ name, address, wanted }) => {
+  return view.listedServices().flatMap(({ name, address, wanted }) => {
     if (wanted.runtime.isJob || (names.length > 0 && !names.includes(name))) return [];
     return [...instancesOf(view, name)].flatMap(({ name: unit, options, target = "" }) => {
       const [info, index = SURGE] = [replicaInfo(options), parseReplicaUnit(unit)?.index];

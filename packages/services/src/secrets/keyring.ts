@@ -1,6 +1,6 @@
 import type { Write } from "@keelson/coordination";
 import type { RegistryWriter } from "@keelson/fleet";
-import type { MachineId } from "@keelson/types";
+import { type MachineId, VERSION } from "@keelson/types";
 import { NoKeyError, ServiceError } from "../core/errors.ts";
 import type { ServiceView } from "../core/view.ts";
 import { type AgeKey, decrypt, deriveIdentity, encrypt, formatKeys, type Identity, newKey, parseKeys } from "./age.ts";
@@ -77,8 +77,9 @@ export class Keyring {
     const writes = [...new Set(removed)]
       .filter((id) => id !== machineId)
       .map((id) => view.put("holder", id, undefined));
-    if (view.get("holder", machineId)?.recipient !== recipient)
-      writes.push(view.put("holder", machineId, { recipient }));
+    const registered = view.get("holder", machineId);
+    if (registered?.recipient !== recipient || registered.version !== VERSION)
+      writes.push(view.put("holder", machineId, { recipient, version: VERSION }));
     if (writes.length > 0) await writer.attempt(() => ({ conditions: [], writes, then: undefined }));
   }
 

@@ -33,7 +33,7 @@ export function planDeploy(
   { nowMs, mayRevert = true, range = view.range, isDryRun = false, started = [] }: PlanOptions,
 ): DeployPlan {
   checkRange(view, range);
-  const records = view.all("service");
+  const records = new Map(view.listedServices().map((record) => [record.name, record]));
   const taken = new Set(records.values().map(({ address }) => address));
   const writes: Write[] = range === view.range ? [] : [view.putSingle("range", { subnet: range })];
   const drafts = proposals.map((proposal, i) => {
