@@ -39,7 +39,7 @@ catalog:
   fast-check: 4.10.2
   grpc-js-reflection-client: 1.4.2
   knip: 6.56.0
-  node: 26.10.0
+  node: 26.15.1
   oxlint: 1.99.0
   oxlint-tsgolint: 7.1.2000
   pino: 10.4.0
