@@ -37,11 +37,15 @@ export class BusConnection {
   readonly #bus: MessageBus;
   readonly #ended = Promise.withResolvers<never>();
   readonly #limit = new CallLimit(PENDING_CALLS_MAX);
+  /** Rejects the calls under way. A race with `#ended` instead would keep every reply in memory for as long as the connection is open. */
+  readonly #pending = new Set<(error: unknown) => void>();
   #isOpen = true;
 
   private constructor(bus: MessageBus) {
     this.#bus = bus;
-    this.#ended.promise.catch(() => {}); // there may be no listener
+    this.#ended.promise.catch((error: unknown) => {
+      for (const reject of this.#pending) reject(error);
+    });
   }
 
   /**
@@ -131,9 +135,11 @@ export class BusConnection {
       () => late.reject(new UnitManagerUnavailableError(`${what} got no answer within ${timeoutMs} ms`)),
       timeoutMs,
     );
+    this.#pending.add(late.reject);
     try {
-      return await Promise.race([promise, this.#ended.promise, late.promise]);
+      return await (this.#isOpen ? Promise.race([promise, late.promise]) : this.#ended.promise);
     } finally {
+      this.#pending.delete(late.reject);
       clearTimeout(timer);
     }
   }
