@@ -80,6 +80,7 @@ export async function openServices(
         proxySync.run(signal),
         traffic.run(signal),
         logUnreadable(parts, signal),
+        pruneHost(parts, host, signal),
         hasEngine && holdKey(parts, signal),
       ]);
     },
@@ -94,6 +95,19 @@ function logUnreadable(parts: Parts, signal: AbortSignal): Promise<void> {
     for (const service of unreadable.difference(logged)) parts.logger.warn(explainUnreadable(service), { service });
     logged = unreadable;
     return 60_000;
+  });
+}
+
+/** Releases what this machine still holds for services that were destroyed. */
+function pruneHost(parts: Parts, host: MachineHost, signal: AbortSignal): Promise<void> {
+  const { view, agent } = parts;
+  return reconcileLoop(parts, "cleanup after destroyed services", signal, async () => {
+    const projects = view
+      .all("service")
+      .values()
+      .map(({ wanted }) => wanted.runtime.project);
+    if (agent.isReady) await host.prune(new Set(projects), view.fleet.serviceEntries("service"));
+    return 5_000;
   });
 }
 

@@ -53,8 +53,16 @@ export class EmbeddedProxyServer implements Disposable {
     if (request.url === "/traffic") return [...this.#counted];
     if (request.method === "GET") return this.#sessions.get(request.url?.slice("/sessions/".length) ?? "") ?? 0;
     this.#table = (await json(request)) as Table;
+    this.#dropCounters(new Set(this.#table.services.map(({ name }) => name)));
     if (!this.#traffic.listening) await once(this.#traffic.listen(0, "127.0.0.1"), "listening");
     return (this.#traffic.address() as AddressInfo).port;
+  }
+
+  /** Deletes the counters of services that no longer exist. */
+  #dropCounters(services: ReadonlySet<string>): void {
+    for (const [key, count] of this.#sessions) if (count === 0) this.#sessions.delete(key);
+    for (const counters of [this.#turns, this.#counted])
+      for (const key of counters.keys()) if (!services.has(key.replace(/ .*/, ""))) counters.delete(key);
   }
 
   #serve(request: IncomingMessage, response: ServerResponse): void {

@@ -42,7 +42,9 @@ export class Admission {
 
   /** Call it when a unit has stopped. */
   release(name: UnitName): void {
-    this.#fences.get(name)?.release();
+    const fence = this.#fences.get(name);
+    fence?.release();
+    void fence?.ended.then(() => this.#fences.get(name) === fence && this.#fences.delete(name));
   }
 
   #fenceOf(name: UnitName, { fenceMs }: Runtime): Fence | undefined {

@@ -20,6 +20,10 @@ export class FailureLogs {
     this.#marks.set(unit, (await this.#journal(unit, 1)).at(-1));
   }
 
+  noteRemoval(unit: UnitName): void {
+    this.#marks.delete(unit);
+  }
+
   async keep(unit: UnitName): Promise<void> {
     const lines = await this.current(unit);
     this.#kept.delete(unit);

@@ -2,7 +2,7 @@ import { randomInt, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { chmod, mkdir, rm, writeFile } from "node:fs/promises";
 import { get, type IncomingMessage } from "node:http";
-import { createServer } from "node:net";
+import { createServer, isIPv4 } from "node:net";
 import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
@@ -12,7 +12,7 @@ import { machineRoutes } from "@keelson/proxy";
 import { addressAt, subnetsOverlap } from "@keelson/proxy/core";
 import { parseJsonObject, type UnitName } from "@keelson/types";
 import { ServiceError } from "../core/errors.ts";
-import { ADDRESS_VARIABLE, projectNetwork } from "../core/names.ts";
+import { ADDRESS_VARIABLE, parseReplicaUnit, projectNetwork } from "../core/names.ts";
 import type { FileEntries, Runtime } from "../core/schemas.ts";
 import type { Address, AgentState, ReplicaHost } from "./host.ts";
 
@@ -31,6 +31,7 @@ export class MachineHost implements ReplicaHost {
   readonly #allocated = new Map<UnitName, Address>();
   #saved = "";
   #saving = Promise.resolve();
+  #allocating: Promise<unknown> = Promise.resolve();
 
   private constructor(directory: string, state: AgentState, range: () => string) {
     this.#directory = directory;
@@ -66,7 +67,46 @@ export class MachineHost implements ReplicaHost {
     this.#saved = text;
   }
 
-  async allocate(unit: UnitName, { network, project, ports }: Runtime): Promise<Address> {
+  allocate(unit: UnitName, runtime: Runtime): Promise<Address> {
+    return this.#inTurn(() => this.#allocate(unit, runtime));
+  }
+
+  /**
+   * Frees the subnets of destroyed projects, and forgets the runs of destroyed jobs. A project that still exists keeps its subnet
+   * without a replica, because otherwise each run of a job would reload the proxy.
+   */
+  async prune(projects: ReadonlySet<string>, services: Pick<ReadonlySet<string>, "has">): Promise<void> {
+    const { runs } = this.state;
+    for (const unit of Object.keys(runs)) if (!services.has(parseReplicaUnit(unit)?.service ?? "")) delete runs[unit];
+    await this.#inTurn(() => this.#freeSubnets(projects));
+  }
+
+  /** Runs changes of addresses sequentially, so that no subnet is freed while a replica gets an address in it. */
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.#allocating.then(change);
+    this.#allocating = result.catch(() => {});
+    return result;
+  }
+
+  /** Frees the subnets in which no container has an address, except those of the projects to keep. Their bridges are reused. */
+  async #freeSubnets(kept: ReadonlySet<string>): Promise<void> {
+    for (const [subnet, project] of Object.entries(this.state.subnets)) {
+      if (kept.has(project)) continue;
+      if (this.#allocated.values().some(({ address }) => subnetsOverlap(subnet, `${address}/32`))) continue;
+      const leases = join(this.#directory, "rkt/ipam", projectNetwork(project));
+      // An operator may have started a container in the project's network.
+      if ((await listOptional(leases)).some((name) => isIPv4(name))) continue;
+      await rm(this.#networkFile(project), { force: true });
+      await rm(leases, { recursive: true, force: true });
+      delete this.state.subnets[subnet];
+    }
+  }
+
+  #networkFile(project: string): string {
+    return join(this.#directory, "rkt/net.d", `${projectNetwork(project)}.conflist`);
+  }
+
+  async #allocate(unit: UnitName, { network, project, ports }: Runtime): Promise<Address> {
     const subnet = network === "bridge" ? await this.#subnetOf(project) : undefined;
     const autoPort = ports.some(({ port }) => port === 0) ? await this.#freePort() : undefined;
     // Also another one than the replica had, to which the kernel and the proxy may still hold connections.
@@ -172,6 +212,8 @@ export class MachineHost implements ReplicaHost {
     const { subnets } = this.state;
     const isFree = (one: string) =>
       subnets[one] === undefined && ![...routed, this.#range()].some((other) => subnetsOverlap(one, other));
+    // Projects whose replicas have all moved to other machines give way.
+    if (!SUBNETS.some(isFree)) await this.#freeSubnets(new Set([project]));
     const subnet = SUBNETS.find((one) => subnets[one] === project) ?? SUBNETS.find(isFree);
     if (subnet === undefined) throw new ServiceError(`this machine has no free subnet for the project ${project}`);
     subnets[subnet] = project;
@@ -189,7 +231,7 @@ export class MachineHost implements ReplicaHost {
       },
       { type: "portmap", capabilities: { portMappings: true }, snat: true },
     ];
-    const path = join(this.#directory, "rkt/net.d", `${name}.conflist`);
+    const path = this.#networkFile(project);
     await mkdir(dirname(path), { recursive: true });
     await replaceFile(path, `${JSON.stringify({ cniVersion: "0.4.0", name, plugins })}\n`, { durable: false });
     return subnet;

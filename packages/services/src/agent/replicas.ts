@@ -137,6 +137,7 @@ export class Replicas implements Hooks {
     if (status === undefined) {
       if (!this.#prepared.delete(name) && replica === undefined) return;
       delete this.#installed[name];
+      this.#logs.noteRemoval(name);
       this.#removals = this.#removals
         .then(() => host.remove(name))
         .catch((error: unknown) => logger.error("files of a replica were not deleted", { unit: name, error }));
