@@ -1,4 +1,15 @@
-import { closeSync, existsSync, fstatSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
@@ -120,6 +131,20 @@ export class JournalFile {
       // Keep writing to the old file rather than to none.
     }
   }
+}
+
+/** Number of unloaded units whose journals are kept. */
+const UNLOADED_JOURNALS_MAX = 100;
+
+/** Deletes the oldest journals of units that are no longer loaded. */
+export function pruneJournals(directory: string, loaded: readonly string[]): void {
+  const used = new Set(loaded.map((unit) => `${fileStem(unit)}.log`));
+  const unused = readdirSync(directory)
+    .filter((file) => file.endsWith(".log") && !used.has(file))
+    .map((file) => ({ path: join(directory, file), writtenMs: statSync(join(directory, file)).mtimeMs }))
+    .sort((a, b) => b.writtenMs - a.writtenMs);
+  for (const { path } of unused.slice(UNLOADED_JOURNALS_MAX))
+    for (const file of [`${path}.1`, path]) rmSync(file, { force: true });
 }
 
 /** Searches the journals in a directory. See `UnitManager.search`. */

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { hostname as osHostname } from "node:os";
 import { join, resolve } from "node:path";
 import { abortable } from "@keelson/host/abortable";
@@ -25,7 +26,7 @@ import { BadSettingError, parseService, type ServiceConfig } from "../core/servi
 import { unsupportedSettings } from "../core/supported.ts";
 import { fileStem } from "./file-stem.ts";
 import { dropInvalid } from "./invalid-settings.ts";
-import { formatJournalLine, JournalFile, type JournalLine, searchJournals } from "./journal-file.ts";
+import { formatJournalLine, JournalFile, type JournalLine, pruneJournals, searchJournals } from "./journal-file.ts";
 import { killLeftovers, makeDirectories } from "./leftovers.ts";
 import { lockDirectory } from "./lock.ts";
 import { installNotifyShim } from "./notify.ts";
@@ -381,10 +382,12 @@ export class EmbeddedUnitManager implements UnitManager {
   }
 
   #journal(name: string): JournalFile {
-    return this.#journals.getOrInsertComputed(
-      name,
-      () => new JournalFile(join(this.#directory, "journal", `${fileStem(name)}.log`), () => this.#clock.wallMs()),
-    );
+    return this.#journals.getOrInsertComputed(name, () => {
+      const directory = join(this.#directory, "journal");
+      const path = join(directory, `${fileStem(name)}.log`);
+      if (!existsSync(path)) pruneJournals(directory, [...this.#units.keys(), ...this.#journals.keys()]);
+      return new JournalFile(path, () => this.#clock.wallMs());
+    });
   }
 
   #loaded(name: string): LoadedUnit {
