@@ -91,9 +91,10 @@ export async function runFleetd(
     machineId: config.machine.id,
     etcd: client,
     tls: admin?.files ?? filesToOthers(config.apiTls),
-  }).catch(async (error: unknown) => {
-    await fleetd.stop({ graceMs: config.restartGraceMs });
-    throw error;
+  }).catch((error: unknown) => {
+    // Units and the admin API, through which the operator corrects the setting, do not need the dashboard.
+    logger.error("continuing without the dashboard; free its port or change --console, then restart fleetd", { error });
+    return undefined;
   });
   if (page !== undefined) logger.info("serving the web page", { url: page.url });
   logger.info("fleetd ready", { version: VERSION, machineId: config.machine.id, listen: fleetd.urls });

@@ -24,6 +24,7 @@ const INTERVAL_MS = 500;
 const PENDING_MS = 60_000;
 /** Two servers note the same event within this time. */
 const SAME_MS = 3_000;
+const RESTART_MS = 10_000;
 const DELETES_MAX = 100;
 
 /** Finds events in the changes of the registry. Every engine does so and the leader stores them, so the loss of a leader is an event, too. */
@@ -37,7 +38,21 @@ export class EventRecorder {
     this.#options = options;
   }
 
+  /** Records events until the signal aborts. Never rejects, because the cluster works without its events. */
   async run(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#options;
+    while (!signal.aborted) {
+      try {
+        await this.#record(signal);
+      } catch (error) {
+        logger.error("event recorder failed, restarting it", { error });
+        this.#stored = undefined;
+        await sleep(clock, RESTART_MS, signal);
+      }
+    }
+  }
+
+  async #record(signal: AbortSignal): Promise<void> {
     const { registry, services, engine, clock, logger } = this.#options;
     const changed = new Signal();
     using _ = registry.subscribe(() => changed.raise());
