@@ -8,6 +8,10 @@ if (!prometheus.ok) process.stdout.write(`skipped: alert rules: ${prometheus.rea
 
 /** Four days, with a sample each five minutes. m1 is stuck; m2 lacks fixes all the time, too, but has updated. */
 const SERIES = {
+  'fleet_etcd_size_bytes{instance="m1"}': "90x1152",
+  'fleet_etcd_quota_bytes{instance="m1"}': "100x1152",
+  'fleet_etcd_size_bytes{instance="m2"}': "50x1152",
+  'fleet_etcd_quota_bytes{instance="m2"}': "100x1152",
   'keelson_os_open_cves{instance="m1"}': "1+1x1152",
   'keelson_os_info{instance="m1",version="1"}': "1x1152",
   'keelson_os_update_problem{instance="m1"}': "1x1152",
@@ -19,6 +23,7 @@ const SERIES = {
   'keelson_release_last_run_timestamp_seconds{instance="builder"}': "0x1152",
 };
 const FIRING = {
+  KeelsonEtcdAlmostFull: "m1",
   KeelsonMachineUnpatched: "m1",
   KeelsonUpdateProblem: "m1",
   KeelsonReleaseStopped: "builder",
@@ -26,7 +31,7 @@ const FIRING = {
 };
 
 it.skipIf(!prometheus.ok)(
-  "the rules fire for a stale machine and a stopped builder",
+  "the rules fire for a full etcd, a stale machine and a stopped builder",
   { timeout: 300_000 },
   async () => {
     if (!prometheus.ok) return;

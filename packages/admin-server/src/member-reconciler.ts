@@ -1,7 +1,9 @@
 import type { EtcdClient } from "@keelson/etcd-client";
+import { explainRefusal } from "@keelson/fleet/internal";
 import { liveKeys, type Machine, type TrustAgent, type TrustView } from "@keelson/trust";
 import { formatErrorChain, type Logger } from "@keelson/types";
 import { type MemberStep, planMember, type Server } from "./core/member.ts";
+import { NO_QUORUM } from "./core/problem.ts";
 import { NO_ETCD, readEtcdUnit } from "./etcd-unit.ts";
 import { peerUrl } from "./layout.ts";
 import type { Services } from "./services.ts";
@@ -110,8 +112,12 @@ export class MemberReconciler implements AsyncDisposable {
     const members = await etcd.cluster.memberList().catch((error: unknown) => {
       // The agent finds out whether the certificate or the clock is the reason.
       agent.reread();
-      throw error;
+      if (explainRefusal(error) !== undefined || /certificate|\b(?:tls|ssl)\b/i.test(formatErrorChain(error)))
+        throw error;
+      if (this.problem !== NO_QUORUM) this.#options.logger.warn("etcd does not answer", { error });
+      return undefined;
     });
+    if (members === undefined) return NO_QUORUM;
     const { state, settings, view } = agent.machine;
     if (view === undefined) agent.reread();
     // Other machines must know the address before they see a learner with it.

@@ -26,6 +26,7 @@ import { RoleAccess } from "./api/access.ts";
 import type { Parts } from "./api/call.ts";
 import { MachineTls } from "./api-tls.ts";
 import { Layout } from "./layout.ts";
+import { MemberMetrics } from "./member-metrics.ts";
 import { cloneProblem, MemberReconciler } from "./member-reconciler.ts";
 import { releaseAfterReboot } from "./reboot-lock.ts";
 import { Services } from "./services.ts";
@@ -60,6 +61,7 @@ export class AdminServer implements AsyncDisposable {
   readonly access: ApiAccess;
   /** Resolves with the reason when fleetd has to start again. */
   readonly restart: Promise<string>;
+  readonly metrics = new MemberMetrics();
   readonly #parts: Parts;
   readonly #events: EventTarget;
   readonly #stop = new AbortController();
@@ -183,6 +185,7 @@ export class AdminServer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
+    this.metrics[Symbol.dispose]();
     await this.#parts.reconciler[Symbol.asyncDispose]();
     await this.#parts.agent[Symbol.asyncDispose]();
     this.etcd.close();

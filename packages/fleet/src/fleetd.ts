@@ -126,6 +126,7 @@ export class Fleetd {
       extraMetrics: options.extraMetrics,
       problem: () =>
         late.fleetd === undefined ? "starting" : (late.fleetd.#daemons.standby ?? late.fleetd.agent.problem),
+      refusal: () => late.fleetd?.agent.storeRefusal,
       wasRegistered: () => late.fleetd?.agent.wasRegistered === true,
       standby: () => late.fleetd && late.fleetd.#daemons.standby,
       services: () => late.fleetd && late.fleetd.#daemons.services,

@@ -21,4 +21,5 @@ export {
 export { unitFileWrites } from "./registry/writer.ts";
 export { removeServices } from "./remove-services.ts";
 export type { OpenServices, ServiceCall, Services, ServicesContext } from "./services-port.ts";
+export { explainRefusal, STORE_FULL } from "./store-problem.ts";
 export { Signal } from "./time.ts";

@@ -81,7 +81,7 @@ export async function runFleetd(
     standby,
     tokenLimit: config.tokenLimit,
     recordsEvents: true,
-    extraMetrics: releaseMetrics,
+    extraMetrics: () => releaseMetrics() + (admin?.metrics.text ?? ""),
     openServices: servicesOf(config, admin),
   });
   const settings = new LiveSettings(fleetd, config, reload, logger, admin);

@@ -6,10 +6,12 @@ import { setTimeout } from "node:timers/promises";
 import type { Process, Status } from "@keelson/admin-client/calls";
 import { EtcdClient } from "@keelson/etcd-client";
 import { ApiError } from "@keelson/fleet";
+import { STORE_FULL } from "@keelson/fleet/internal";
 import { readKernelFile, readMountTable } from "@keelson/host/proc";
 import { phaseOf } from "@keelson/trust";
 import { VERSION } from "@keelson/types";
 import { START_ID } from "../addresses.ts";
+import { explainEtcdProblem } from "../core/problem.ts";
 import { parseServices, parseStat, pickDisks, SERVICE_PROPERTIES, unitOfCgroup } from "../core/proc.ts";
 import { releaseStatus } from "../release.ts";
 import { bootId, osVersion, systemctl } from "../system.ts";
@@ -26,11 +28,7 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
   async status(call) {
     const { agent, addresses, tokenProblem, reconciler, fleet, machineId, layout } = call;
     const { role, own, tlsMode } = agent.machine.state;
-    const etcd = role === "server" ? await memberState(call) : undefined;
-    const ofMember =
-      etcd === undefined || etcd === "leader" || etcd === "follower"
-        ? undefined
-        : `its etcd member has the state ${etcd}`;
+    const { state: etcd, isFull = false } = role === "server" ? await askMember(call) : {};
     const cordons = Object.values(fleet.registry.view.cordonsOf(machineId));
     const standby = fleet.standby?.();
     return {
@@ -53,8 +51,8 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
       problem:
         standby ??
         agent.diskProblem ??
-        reconciler.problem ??
-        ofMember ??
+        (isFull ? STORE_FULL : undefined) ??
+        explainEtcdProblem(reconciler.problem, etcd) ??
         fleet.problem() ??
         addresses.problem ??
         tokenProblem ??
@@ -113,10 +111,15 @@ function processes(): Map<number, ReturnType<typeof parseStat>> {
 }
 
 /** Returns the state of the machine's own member. */
-export async function memberState({ signal }: Pick<Call, "signal">): Promise<Status["etcd"]> {
+export async function memberState(call: Pick<Call, "signal">): Promise<Status["etcd"]> {
+  return (await askMember(call)).state;
+}
+
+async function askMember({ signal }: Pick<Call, "signal">): Promise<{ state: Status["etcd"]; isFull?: boolean }> {
   await using client = new EtcdClient({ endpoints: [OWN_MEMBER] });
   const status = await client.cluster.status(OWN_MEMBER, { timeoutMs: MEMBER_MS, signal }).catch(() => undefined);
-  if (status === undefined) return "down";
-  if (status.leader === 0n) return "no leader";
-  return status.isLearner ? "learner" : status.leader === status.memberId ? "leader" : "follower";
+  if (status === undefined) return { state: "down" };
+  if (status.leader === 0n) return { state: "no leader" };
+  const state = status.isLearner ? "learner" : status.leader === status.memberId ? "leader" : "follower";
+  return { state, isFull: status.errors.some((alarm) => alarm.includes("NOSPACE")) };
 }

@@ -4,6 +4,7 @@ import { CALLS, type CallName, describeIssue, type ValidRequest } from "@keelson
 import { StoreUnavailableError } from "@keelson/coordination";
 import { EtcdError } from "@keelson/etcd-client";
 import { ApiError } from "@keelson/fleet";
+import { explainRefusal } from "@keelson/fleet/internal";
 import { formatReleased, parseReleased } from "@keelson/trust";
 import { CoreError, formatErrorChain } from "@keelson/types";
 
@@ -59,7 +60,9 @@ export async function sendItems(
 export function toApiError(cause: unknown): ApiError {
   if (cause instanceof ApiError) return cause;
   if (cause instanceof StoreUnavailableError)
-    return new ApiError(503, "this machine has no connection to a quorum of the servers", { cause });
+    return new ApiError(503, explainRefusal(cause) ?? "this machine has no connection to a quorum of the servers", {
+      cause,
+    });
   const status = cause instanceof EtcdError ? 503 : cause instanceof CoreError ? 409 : 500;
   return new ApiError(status, formatErrorChain(cause), { cause });
 }

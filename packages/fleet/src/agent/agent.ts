@@ -112,6 +112,11 @@ export class Agent {
     return this.#registration === undefined ? "not started" : this.#registration.problem;
   }
 
+  /** Why etcd, although it answers, has refused to register the machine. */
+  get storeRefusal(): string | undefined {
+    return this.#registration.refusal;
+  }
+
   /** Whether this machine has been in the cluster. */
   get wasRegistered(): boolean {
     return this.#wasRegistered;

@@ -3,6 +3,7 @@ import { Backoff, type Clock, type Logger, type Random, type Revision, sleep } f
 import type { Keys } from "../registry/keys.ts";
 import { formatMachine, type MachineRecord, parseMachine } from "../registry/records.ts";
 import type { FleetStore } from "../store.ts";
+import { explainRefusal, NO_STORE } from "../store-problem.ts";
 import { aborted } from "../time.ts";
 
 /** The machine's registration, as of one write of its key. */
@@ -32,6 +33,7 @@ export class Registration {
   readonly #options: RegistrationOptions;
   #session: Session | undefined;
   #problem: string | undefined = "not registered yet";
+  #refusal: string | undefined;
   /** Sessions of registrations whose outcome is unknown: the machine's key may be attached to one of them. */
   readonly #doubtful: Session[] = [];
 
@@ -47,6 +49,11 @@ export class Registration {
   /** Why the machine is not registered; undefined when it is. */
   get problem(): string | undefined {
     return this.#problem;
+  }
+
+  /** The problem, if it is that etcd has refused the registration. */
+  get refusal(): string | undefined {
+    return this.#problem === this.#refusal ? this.#refusal : undefined;
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -77,7 +84,8 @@ export class Registration {
         if (!(error instanceof StoreUnavailableError) && !(error instanceof LeaseGoneError)) throw error;
         if (this.#session !== undefined)
           logger.warn("machine lost connection to the store; its units keep running", { error });
-        this.#problem = "fleet server unable to communicate with etcd";
+        this.#refusal = explainRefusal(error);
+        this.#problem = this.#refusal ?? NO_STORE;
         await this.#session?.close({ revoke: false });
         this.#session = undefined;
         onMembership(undefined);

@@ -27,6 +27,8 @@ export interface ApiContext {
   readonly tokenLimit: number;
   /** Returns why this machine is not in the cluster; undefined when it is. */
   readonly problem: () => string | undefined;
+  /** Returns why etcd, although it answers, has refused to register this machine. */
+  readonly refusal?: () => string | undefined;
   /** Reports whether it has been in the cluster, also between two requests. */
   readonly wasRegistered?: () => boolean;
   /** Returns why the agent does not run. The API serves the cluster all the same. */

@@ -5,14 +5,12 @@ import { METRICS_CONTENT_TYPE } from "@keelson/types/metrics";
 import { UnitManagerUnavailableError } from "@keelson/unit";
 import { clusterMetrics } from "../cluster-metrics.ts";
 import { ApiError, ContentionError } from "../errors.ts";
+import { explainRefusal, NO_STORE } from "../store-problem.ts";
 import { ALL_RIGHTS, demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import { sendError, sendJson } from "./http.ts";
 import { route } from "./routes.ts";
 import { ApiSockets } from "./sockets.ts";
-
-/** fleet's error while a machine is not in the cluster. */
-const NO_STORE = "fleet server unable to communicate with etcd";
 
 /** Time for the body of a request. */
 const BODY_MS = 300_000;
@@ -104,7 +102,7 @@ export class ApiServer implements AsyncDisposable {
     const { problem, standby, registry } = this.#context;
     const isRegistered = problem() === undefined || standby?.() !== undefined;
     this.#wasRegistered ||= isRegistered || this.#context.wasRegistered?.() === true;
-    if (!this.#wasRegistered || registry.revision === 0) throw new ApiError(503, NO_STORE);
+    if (!this.#wasRegistered || registry.revision === 0) throw new ApiError(503, this.#context.refusal?.() ?? NO_STORE);
     if (!isRegistered) response.setHeader("Warning", '110 fleetd "etcd cannot be reached; this may be out of date"');
   }
 
@@ -120,7 +118,11 @@ export class ApiServer implements AsyncDisposable {
     if (error instanceof StoreUnavailableError || error instanceof ContentionError) {
       this.#context.logger.warn("request failed", { path: request.url, error });
       if (!response.headersSent) response.setHeader("Retry-After", "1");
-      return sendError(response, 503, error instanceof ContentionError ? error.message : NO_STORE);
+      return sendError(
+        response,
+        503,
+        error instanceof ContentionError ? error.message : (explainRefusal(error) ?? NO_STORE),
+      );
     }
     if (error instanceof UnitManagerUnavailableError) return sendError(response, 503, error.message);
     this.#context.logger.error("request failed", { path: request.url, error: formatErrorChain(error) });

@@ -64,6 +64,16 @@ groups:
         annotations:
           summary: "No server reports the cluster, so other alerts cannot fire"
           description: "See: osctl status"
+  - name: etcd
+    rules:
+      # The first ratio is from fleetd in a cluster with mTLS, the second from an etcd that Prometheus scrapes directly.
+      - alert: KeelsonEtcdAlmostFull
+        expr: (fleet_etcd_size_bytes / fleet_etcd_quota_bytes or etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes) > 0.8
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "etcd on {{ $labels.instance }} has used more than 80 % of its quota"
+          description: "It refuses all writes at 100 %. Compact its history, delete keys, or raise ETCD_QUOTA_BACKEND_BYTES"
   - name: keelson-os
     rules:
       - alert: KeelsonUpdateProblem
