@@ -5,6 +5,7 @@ import { ApiError } from "@keelson/fleet";
 import { replaceFile } from "@keelson/host/files";
 import { formatErrorChain } from "@keelson/types";
 import { AgentClient } from "@keelson/update/client";
+import { completeUnitName } from "../core/proc.ts";
 import { drainAnd } from "../drain.ts";
 import { isEtcdUnit } from "../etcd-unit.ts";
 import { rebootLock } from "../reboot-lock.ts";
@@ -22,7 +23,10 @@ export const CONTROL: Handlers<
   "restart" | "shutdown" | "reboot" | "update" | "update-status" | "update-cve" | "update-history"
 > = {
   async restart(call, { unit: name, force }) {
-    const unit = name.replace(/(?:\.service)?$/, ".service");
+    const unit = completeUnitName(name);
+    // Restarting one of these could take etcd down with it, past the check of the quorum.
+    if (!/\.(?:service|socket|timer|path)$/.test(unit))
+      throw new ApiError(409, `${unit} is not a service, socket, timer or path unit; restart it with osctl exec`);
     const state = await systemctl("show", "--property=ActiveState", "--value", "--", unit);
     // A restart would start a service that an admin has left off.
     if (state.trim() === "inactive") throw new ApiError(409, `${unit} does not run here`);

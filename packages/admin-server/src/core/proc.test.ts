@@ -1,5 +1,13 @@
 import { expect, it } from "vitest";
-import { parseRoutes, parseServices, parseSockets, parseStat, pickDisks, unitOfCgroup } from "./proc.ts";
+import {
+  completeUnitName,
+  parseRoutes,
+  parseServices,
+  parseSockets,
+  parseStat,
+  pickDisks,
+  unitOfCgroup,
+} from "./proc.ts";
 
 it("reads services, without those that are off", () => {
   const etcd =
@@ -49,5 +57,13 @@ it("reads routes and sockets", () => {
   expect(parseSockets(lines.join("\n"))).toEqual([
     { host: "127.0.0.1", port: 2379, isListening: true, inode: "11" },
     { host: "::1", port: 49153, isListening: false, inode: "12" },
+  ]);
+});
+
+it("takes only a name without a unit type for a service", () => {
+  expect(["etcd", "rkt-gc.timer", "app.v2"].map(completeUnitName)).toEqual([
+    "etcd.service",
+    "rkt-gc.timer",
+    "app.v2.service",
   ]);
 });

@@ -102,3 +102,10 @@ function addressOf(hex: string): string {
   const groups = (bytes.join("").match(/.{4}/g) ?? []).map((group) => Number.parseInt(group, 16).toString(16));
   return groups.join(":").replace(/(?:^|:)0(?::0)+(?::|$)/, "::");
 }
+
+/** Appends `.service` to a name without the suffix of a unit type, as systemctl does. */
+export function completeUnitName(name: string): string {
+  return /\.(?:service|socket|timer|path|mount|automount|swap|target|slice|scope|device)$/.test(name)
+    ? name
+    : `${name}.service`;
+}
