@@ -66,3 +66,19 @@ it("serves a read-only page with the machines, their units, and the units' logs 
       changes: expect.arrayContaining([expect.objectContaining({ text: expect.stringMatching(/^m2 was lost/) })]),
     });
 });
+
+it("keeps running when another program has the port of the page", async () => {
+  await using dir = await tempDir("console");
+  await using etcd = await Etcd.start({ inMemory: true });
+  const flags = [`--console=${etcd.clientUrls[0]}`];
+  await using machine = new TestMachine({
+    etcdServers: etcd.clientUrls,
+    dir,
+    flags,
+    name: "m1",
+    machineId: "1".repeat(32),
+  });
+  await machine.start();
+  await machine.fleetd.waitForLine(/continuing without the dashboard/);
+  await expect.poll(() => machine.client.machines(), { timeout: 60_000 }).toHaveLength(1);
+});
