@@ -11,6 +11,7 @@ if (reason === undefined && isShort)
   process.stdout.write("skipped: losses of Debian servers: its group in npm run test:long has it\n");
 
 const [, INIT = "", JOIN = "", ...REST] = readBlocks("start/debian");
+const VOLUMES = "/var/lib/rkt/volumes";
 const TRUST = "/var/lib/keelson/trust";
 
 // Each test goes on with the cluster of the previous one.
@@ -195,10 +196,14 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
     await eventually("m1", "etcdctl get kept; fleetctl list-units").toMatch(/yes.*web.*running/s);
   });
 
-  it("leave no keys when the packages are purged", async () => {
-    await on(
-      "m1",
-      "apt-get purge -y 'keelson-*'; test ! -e /var/lib/keelson; test ! -e /etc/keelson; ! getent group etcd fleet-proxy | grep . && ! pgrep dnsmasq",
+  it("leave their data but no certificates when the packages are purged", async () => {
+    const purge = "apt-get purge -y 'keelson-*'";
+    expect(await on("m1", `mkdir -p ${VOLUMES}/db; echo row >${VOLUMES}/db/table; ${purge}`)).toContain(
+      `${VOLUMES}/db`,
     );
+    expect(await on("m1", `cat ${VOLUMES}/db/table; ls /var/lib/keelson; ls /var/lib/rkt; ls /var/lib/fleet`)).toBe(
+      "row\netcd\nvolumes\nmachine.key\n",
+    );
+    await on("m1", "test ! -e /etc/keelson; ! getent group etcd fleet-proxy | grep . && ! pgrep dnsmasq");
   });
 });

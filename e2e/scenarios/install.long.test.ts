@@ -22,6 +22,7 @@ const install = (build: "old" | "new") =>
   `apt-get -q -y install ${ETCD.map((name) => `/packages/${build}/${name}_*.deb`).join(" ")}`;
 /** On a terminal of dpkg's own, the lines of the packages' scripts would end with CR LF. */
 const PURGE = "apt-get -q -y -o Dpkg::Use-Pty=0 purge";
+const DELETE_DATA = "rm -r /var/lib/keelson/etcd; rmdir /var/lib/keelson";
 
 /** Runs a program in the folder of the builds and returns its output. */
 async function must(program: string, ...args: string[]): Promise<string> {
@@ -59,7 +60,7 @@ const LIST_FILES = `find /etc /opt /srv /usr /var/lib /run/fleet /run/rkt 2>/dev
 
 const suites = IS_FULL ? (["bookworm", "trixie"] as const) : (["trixie"] as const);
 describe.skipIf(problem !== undefined).each(suites)("on %s", (suite) => {
-  it("etcd and its tools install, keep their data in an upgrade, and leave nothing after purge", async () => {
+  it("etcd and its tools install, keep their data in an upgrade, and leave only the data after purge", async () => {
     await using machine = await DebianMachine.boot(suite, built.path);
     const before = await machine.run(LIST_FILES);
     const users = await machine.run("cut -d: -f1 /etc/passwd | sort");
@@ -74,14 +75,17 @@ describe.skipIf(problem !== undefined).each(suites)("on %s", (suite) => {
     expect(await machine.run(state)).toBe("active\nyes\nETCD_SNAPSHOT_COUNT=5000\n");
     expect(await machine.run(pid)).not.toBe(old);
 
-    await machine.run("apt-get -q -y purge --autoremove 'keelson-*'");
+    expect(await machine.run(`${PURGE} 'keelson-*'`)).toContain("The data of etcd is kept");
+    await machine.run(`cd /var/lib/keelson/etcd; mv member.before-* member; ${install("new")}`);
+    expect(await machine.run("etcdctl get kept --print-value-only")).toBe("yes\n");
+    await machine.run(`${PURGE} --autoremove 'keelson-*'; ${DELETE_DATA}`);
     expect(await machine.run(LIST_FILES)).toBe(before);
     expect(await machine.run("cut -d: -f1 /etc/passwd | sort")).toBe(users);
   });
 });
 
 describe.skipIf(problem !== undefined || !IS_FULL).each(suites)("all packages on %s", (suite) => {
-  it("install, restart their services in an upgrade, and leave nothing after purge", async () => {
+  it("install, restart their services in an upgrade, and leave only the data after purge", async () => {
     await using machine = await DebianMachine.boot(suite, built.path);
     // haproxy depends on it, and apt does not remove it again.
     await machine.run("apt-get -q -y install adduser");
@@ -109,6 +113,7 @@ describe.skipIf(problem !== undefined || !IS_FULL).each(suites)("all packages on
     const said = await machine.run(`rm -r hello.service /srv/updates; ${PURGE} --autoremove 'keelson-*'`);
     expect(said).toMatch(/Stopping the units of fleet on this machine.*\n {2}hello\.service\n/);
     expect(await machine.run("systemctl show --property=ActiveState --value hello.service")).toBe("inactive\n");
+    await machine.run(DELETE_DATA);
     expect(await machine.run(LIST_FILES)).toBe(before);
   });
 
