@@ -86,6 +86,14 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
           `${inContainer}; curl -s --noproxy '*' http://shop:8080/; curl -s -H 'Host: shop.example' http://127.0.0.1/`,
         ),
       ).toBe("oneoneone");
+  });
+
+  it("run the new HAProxy and dnsmasq after apt has replaced them", async () => {
+    const programs =
+      "for unit in proxy dns; do readlink /proc/$(systemctl show --value -p MainPID fleet-$unit)/exe; done";
+    await on("m1", "apt-get install -y --reinstall haproxy dnsmasq-base");
+    await eventually("m1", programs).toBe("/usr/sbin/haproxy\n/usr/sbin/dnsmasq\n");
+    expect(await on("m1", "curl -s -H 'Host: shop.example' http://127.0.0.1/")).toBe("one");
     await on("m1", "fleetctl destroy shop");
   });
 

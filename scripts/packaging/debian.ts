@@ -17,6 +17,8 @@ const OWN_PART = "# OWN PART\n";
 export async function buildDeb(pkg: Package, tree: string, output: string, sources: Sources): Promise<string> {
   await mkdir(join(tree, "DEBIAN"));
   await writeScripts(tree, pkg);
+  const triggers = join(FOLDER, pkg.name, "triggers");
+  if (existsSync(triggers)) await writeFile(join(tree, "DEBIAN/triggers"), await readFile(triggers));
   await writeLists(tree);
   await writeFile(join(tree, "DEBIAN/control"), await controlOf(tree, pkg, sources));
   await normalizeTree(tree, sources.epoch);
