@@ -69,7 +69,11 @@ export const CALLS = {
     z.object({ do: z.enum(["begin", "begin-compromised", "abort", "advance"]), without: list(Text).default([]) }),
     Empty,
   ),
-  recovery: unary("trust", z.object({ passphrase: Text }), z.object({ file: z.string() })),
+  recovery: unary(
+    "trust",
+    z.object({ passphrase: Text }),
+    z.object({ file: z.string(), opensEarlierSnapshots: z.boolean().optional() }),
+  ),
   "recovery-saved": unary("trust", z.object({ ca: KeyId }), Empty),
   "tls-mode": unary(
     "trust",

@@ -53,6 +53,8 @@ export interface Services {
   run(signal: AbortSignal): Promise<void>;
   /** Returns the body of the response. @throws ApiError */
   call(call: ServiceCall, request: ApiRequest, name: string): Promise<unknown>;
+  /** Returns the keys of secrets for a recovery file, encrypted to its CA; undefined if this machine cannot open them. */
+  sealKeys?(caKey: string): Promise<string | undefined>;
   facts(): Iterable<Fact>;
   /** Returns the metrics of this machine's proxy, and with `hasCluster` those of all services. */
   metrics(hasCluster: boolean): string;

@@ -72,6 +72,7 @@ export async function openServices(
   return {
     hooks: replicas,
     call: serviceApi(parts, { replicas, host, traffic }),
+    sealKeys: (caKey) => keyring.seal(caKey),
     facts: () => serviceFacts(view),
     metrics: (hasCluster) => traffic.metrics() + (hasCluster ? serviceMetrics(parts) : ""),
     explainDrain: (id, leavers) => explainDrain(view, id, leavers),

@@ -59,11 +59,14 @@ export async function exportKey({ io, services }: Context): Promise<number> {
 export async function importKey(context: Context, [path = ""]: readonly string[]): Promise<number> {
   const text = await context.io.readFile(path);
   if (text === undefined) throw new CommandError(`${path} does not exist`);
-  await context.services.importKey(text.includes("ENCRYPTED PRIVATE KEY") ? await caKeyOf(context, path, text) : text);
+  await context.services.importKey(
+    text.includes("ENCRYPTED PRIVATE KEY") ? await unlockRecoveryFile(context, path, text) : text,
+  );
   return await listSecrets(context, false);
 }
 
-async function caKeyOf({ io }: Context, path: string, recoveryFile: string): Promise<string> {
+/** Returns the CA's key, followed by the keys of earlier snapshots, which are encrypted to that key. */
+async function unlockRecoveryFile({ io }: Context, path: string, recoveryFile: string): Promise<string> {
   const input = io.input?.();
   const passphrase = input && (await readAll(input, BYTES_MAX))?.toString();
   if (!passphrase)
@@ -71,7 +74,7 @@ async function caKeyOf({ io }: Context, path: string, recoveryFile: string): Pro
       `pass the passphrase on standard input: fleetctl secret import-key ${path} < passphrase.txt`,
     );
   const { decodeRecovery } = await import("@keelson/trust");
-  return decodeRecovery(recoveryFile, passphrase).key;
+  return decodeRecovery(recoveryFile, passphrase).key + (/-----BEGIN AGE .*/s.exec(recoveryFile)?.[0] ?? "");
 }
 
 /** Runs `fleetctl secret rekey`, and lists the secrets to change. */

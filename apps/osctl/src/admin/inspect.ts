@@ -6,6 +6,7 @@ import type { Io } from "../io.ts";
 import { Site } from "../site/site.ts";
 import { type Answer, askAll, chosen, type MachineFlags, machineCommand, openClient, printAnswers } from "./common.ts";
 import { cveId, printCve } from "./cve.ts";
+import { checkRecoveryFile } from "./rotate.ts";
 
 const LOOK_MS = 20_000;
 /** Difference to this computer's clock from which `status` names a machine. */
@@ -109,7 +110,10 @@ export function inspectCommands(io: Io): Command[] {
           ];
         },
       },
-      (client) => notJoined(io, client),
+      (client) => {
+        for (const warning of checkRecoveryFile(client.info)) io.err(`${warning}\n`);
+        return notJoined(io, client);
+      },
     ).option("--cve <id>", "list the machines that lack the fix for a CVE id", cveId),
     look(
       "services",

@@ -1,7 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { type AdminClient, isUnknownCall } from "@keelson/admin-client";
+import { type AdminClient, type ClusterInfo, isUnknownCall } from "@keelson/admin-client";
 import { replaceFile } from "@keelson/host/files";
+import { readOptional } from "@keelson/host/optional";
 import { keyIdOf } from "@keelson/trust";
 import type { Io } from "../io.ts";
 import { passphraseFor, Site, shown } from "../site/site.ts";
@@ -63,7 +64,7 @@ async function follow(io: Io, client: AdminClient, { without = "", passphraseFil
   await writeRecovery(io, client, passphraseFile);
 }
 
-/** Writes the recovery file of the present CA. Earlier ones no longer work. */
+/** Writes the recovery file of the present CA. */
 export async function writeRecovery(
   io: Io,
   client: AdminClient,
@@ -74,8 +75,9 @@ export async function writeRecovery(
   const site = await Site.find(profile, io);
   const path = given ?? site?.recoveryFile ?? join(profile.directory, `${profile.known.name}.recovery`);
   const { passphrase, advice } = await passphraseFor(profile.directory, passphraseFile);
-  await patiently(io, async () => {
-    const { file } = await client.server().call("recovery", { passphrase });
+  const isComplete = await patiently(io, async () => {
+    const { file, opensEarlierSnapshots = false } = await client.server().call("recovery", { passphrase });
+    await keepEarlierFile(io, path, file);
     await (site !== undefined && given === undefined
       ? site.writeSecret(path, file)
       : replaceFile(path, file, { mode: 0o600 }));
@@ -84,6 +86,28 @@ export async function writeRecovery(
       .server()
       .call("recovery-saved", { ca })
       .catch((error: unknown) => (isUnknownCall(error) ? undefined : Promise.reject(error)));
+    return opensEarlierSnapshots;
   });
-  io.out(`${shown(path)} is the recovery file of the present CA; replace your copies.${advice}\n`);
+  const copies = isComplete
+    ? "It also opens the secrets in all earlier snapshots. Copy it to a safe place outside the cluster."
+    : "Keep your earlier recovery files, too: this one does not open the secrets in snapshots from before this CA.";
+  io.out(`${shown(path)} is the recovery file of the present CA. ${copies}${advice}\n`);
+}
+
+/** Saves the recovery file of another CA before it is overwritten. It may be the only key to the snapshots of another cluster. */
+async function keepEarlierFile(io: Io, path: string, next: string): Promise<void> {
+  const earlier = await readOptional(path);
+  const findCertificate = (text: string) => /-----BEGIN CERTIFICATE-----[^-]+/.exec(text)?.[0];
+  if (!earlier || findCertificate(earlier) === findCertificate(next)) return;
+  const kept = `${path}.before-${Date.now()}`;
+  await replaceFile(kept, earlier, { mode: 0o600 });
+  io.out(`The earlier file is kept as ${shown(kept)}.\n`);
+}
+
+/** Returns a warning if no recovery file would open a snapshot that is taken now. */
+export function checkRecoveryFile({ lacksRecoveryFile, hasNoRecoveryFile }: Partial<ClusterInfo> = {}): string[] {
+  if (lacksRecoveryFile !== true && hasNoRecoveryFile !== true) return [];
+  return [
+    "Warning: no recovery file has this CA, so the secrets in a snapshot could not be restored. Write one: osctl trust recovery",
+  ];
 }

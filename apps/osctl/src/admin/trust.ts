@@ -7,7 +7,7 @@ import type { Io } from "../io.ts";
 import { adoptCommand } from "./adopt.ts";
 import { askAll, command, openClient, outputOption, patiently, printJson, printTable } from "./common.ts";
 import { isApproved, type RemovalFlags, revoke, withRemovalFlags } from "./removal.ts";
-import { followRotation, PHASES, type RotationFlags, writeRecovery } from "./rotate.ts";
+import { checkRecoveryFile, followRotation, PHASES, type RotationFlags, writeRecovery } from "./rotate.ts";
 import { plainRows, tlsModeCommands } from "./tls-mode.ts";
 
 const YEAR_MS = 365 * 86_400_000;
@@ -60,7 +60,7 @@ async function rotate(io: Io, flags: RotateFlags): Promise<void> {
   } else if (flags.compromised === true) {
     if (!(await revoke(io, client, { type: "ca" }, flags))) return;
   } else {
-    if (!(await isApproved(io, ["rotate the CA; copies of the recovery file have to be replaced"], flags))) return;
+    if (!(await isApproved(io, ["rotate the CA; you will have to save a new recovery file"], flags))) return;
     await patiently(io, async () => {
       const { rotation, caBundle } = await client.cluster();
       if (rotation === undefined && caBundle.issuing === before.issuing)
@@ -99,7 +99,7 @@ async function showStatus(io: Io, isJson: boolean): Promise<void> {
   printTable(io, rows);
 }
 
-function summaryOf({ caBundle, rotation, tlsMode, nowMs, lacksRecoveryFile }: ClusterInfo): string[] {
+function summaryOf({ caBundle, rotation, tlsMode, nowMs, ...info }: ClusterInfo): string[] {
   const { validToDate } = new X509Certificate(
     caBundle.trusted.find(({ id }) => id === caBundle.issuing)?.certificate ?? "",
   );
@@ -114,7 +114,7 @@ function summaryOf({ caBundle, rotation, tlsMode, nowMs, lacksRecoveryFile }: Cl
   return [
     `Ports 2379, 2380 and 49153: ${state}`,
     `CA: ${shortId(caBundle.issuing)}, until ${validToDate.toISOString().slice(0, 10)}${soon}`,
-    ...(lacksRecoveryFile === true ? ["Warning: no recovery file has this CA. Write one: osctl trust recovery"] : []),
+    ...checkRecoveryFile(info),
     ...(rotation === undefined
       ? []
       : [

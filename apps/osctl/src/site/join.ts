@@ -35,7 +35,12 @@ export function initCommand(io: Io): Command {
       await initCluster(machine, name, { ...options, force: options.force ?? snapshot !== undefined });
       const { client, own } = await untilJoined(io, machine);
       if (snapshot !== undefined) await restoreSnapshot(io, client, own, snapshot);
-      const uses = servers - (await client.cluster()).machines.filter(({ role }) => role === "server").length;
+      const info = await client.cluster();
+      if (info.hasNoRecoveryFile === true)
+        io.err(
+          "To restore a backup you will need a recovery file. Write it with osctl trust recovery FILE, and keep it elsewhere.\n",
+        );
+      const uses = servers - info.machines.filter(({ role }) => role === "server").length;
       if (uses < 1) return io.err("osctl cluster add and osctl cluster replace print tokens for other machines.\n");
       printToken(io, await makeToken(io, client, { role: "server", uses, forMs: TOKEN_MS }));
       io.err(

@@ -59,7 +59,9 @@ export const ClusterInfo = z.object({
   tokens: list(KnownToken),
   /** Names of the machines whose keys were revoked. Version 0.3.0 omits it. */
   removed: list(z.string()).optional(),
-  /** Set while nobody has saved the recovery file of the present CA. */
+  /** Set until the first recovery file is saved. */
+  hasNoRecoveryFile: z.boolean().optional(),
+  /** Set from a rotation until the recovery file of the new CA is saved. */
   lacksRecoveryFile: z.boolean().optional(),
   rotation: Rotation.optional(),
   tlsMode: TlsMode.optional(),

@@ -78,7 +78,11 @@ export const CLUSTER: Handlers<
     const ca = caBundle?.trusted.find(({ id }) => id === caBundle.issuing);
     const key = call.agent.machine.state.caKeys.find(({ id }) => id === ca?.id);
     if (ca === undefined || key === undefined) throw new ApiError(503, "this machine does not have the CA's key");
-    return { file: trust.encodeRecovery({ ...ca, ...key }, passphrase) };
+    const { registry, services } = call.fleet;
+    await registry.sync();
+    const sealed = registry.view.hasServices ? await (await services?.()?.open())?.sealKeys?.(key.key) : "";
+    const file = trust.encodeRecovery({ ...ca, ...key }, passphrase) + (sealed ?? "");
+    return { file, opensEarlierSnapshots: sealed !== undefined };
   },
 
   async "recovery-saved"(call, { ca }) {
@@ -150,6 +154,15 @@ async function removeFromEtcd(call: Call, view: trust.TrustView, name: string): 
   }
 }
 
+/** Reports whether the CA is from `osctl cluster init`, whose server admits itself, and nobody has written its recovery file. */
+function hasNoRecoveryFile({ caBundle, keys }: trust.TrustView): boolean {
+  // After a restore, the records also contain the first server of the earlier cluster.
+  const [first] = [...keys.values()]
+    .filter(({ role, by }) => role === "server" && !by.startsWith("token "))
+    .sort((a, b) => b.sinceMs - a.sinceMs);
+  return caBundle?.recovery === undefined && first !== undefined && first.by === first.name;
+}
+
 function infoOf(view: trust.TrustView, nowMs: number): Omit<ClusterInfo, "lockHolders"> {
   if (view.caBundle === undefined) throw new ApiError(503, "the cluster is starting");
   const { trusted, issuing, links, rotation, recovery = issuing } = view.caBundle;
@@ -174,6 +187,7 @@ function infoOf(view: trust.TrustView, nowMs: number): Omit<ClusterInfo, "lockHo
       .map(([id, { role, name, endMs, by, uses }]) => ({ id, role, name, endMs, by, uses })),
     removed: [...new Set(removed.map(({ name }) => name))],
     ...(recovery === issuing ? {} : { lacksRecoveryFile: true }),
+    ...(hasNoRecoveryFile(view) ? { hasNoRecoveryFile: true } : {}),
     rotation: rotation && { ...rotation, waitsFor: trust.waitsFor(view, nowMs) },
     tlsMode: view.tlsMode,
   };

@@ -28,6 +28,8 @@ export interface KeyringOptions {
 export const NO_CLUSTER_KEY =
   "no running server has the cluster key: start one that has it, or run fleetctl secret import-key FILE with the file of export-key, or the recovery file of the snapshot's cluster. If it is lost: fleetctl secret rekey --forget";
 
+const SEALED_KEYS = /-----BEGIN AGE ENCRYPTED FILE-----[^-]+-----END AGE ENCRYPTED FILE-----/;
+
 /** The cluster key and its predecessors. They are in etcd, encrypted to the key holders. */
 export class Keyring {
   readonly #options: KeyringOptions;
@@ -119,6 +121,16 @@ export class Keyring {
     return `# The cluster key of fleet. It opens all secrets in the cluster's snapshots: fleetctl secret import-key FILE\n${formatKeys(keys)}`;
   }
 
+  /**
+   * Returns all keys for the recovery file of a CA, encrypted to that CA, or undefined if this machine cannot open them. Keys are never
+   * dropped, so they open every earlier snapshot, whichever CA the cluster had then. The CA's key itself opens later snapshots.
+   */
+  async seal(caKey: string): Promise<string | undefined> {
+    if (this.#options.view.single("keyring") === undefined) return "";
+    const keys = await this.keys();
+    return keys.length === 0 ? undefined : await encrypt(formatKeys(keys), [(await deriveIdentity(caKey)).recipient]);
+  }
+
   /** Adds the keys of an export, or those that the key of an earlier CA opens. @throws ServiceError if that would overwrite keys that this machine cannot open */
   async import(text: string): Promise<void> {
     this.#requireHolder();
@@ -134,12 +146,25 @@ export class Keyring {
     });
   }
 
-  async #recover(caKey: string): Promise<string> {
-    const [record, identity] = [this.#options.view.single("keyring"), await deriveIdentity(caKey)];
+  /** @param text the key of a CA, followed by the rest of its recovery file */
+  async #recover(text: string): Promise<string> {
+    const [record, identity] = [this.#options.view.single("keyring"), await deriveIdentity(text)];
     if (record?.recovery.includes(identity.recipient) === true)
       return (await decrypt(record.file, identity)).toString();
     if ((await this.keys()).length > 0) throw new ServiceError("the cluster already has its key");
-    throw new ServiceError("the recovery file has another CA than the cluster had at the time of the snapshot");
+    const sealed = SEALED_KEYS.exec(text)?.[0].replaceAll("\r", "");
+    const opened =
+      sealed &&
+      (await decrypt(sealed, identity).catch((cause: unknown) => {
+        throw new ServiceError("the keys at the end of the recovery file are damaged: use another copy", {}, { cause });
+      }));
+    const keys = await parseKeys(opened?.toString() ?? "");
+    // The servers of the old cluster know all of these keys, so new contents get another one.
+    if (record?.keys.every(({ id }) => keys.some((key) => key.id === id)) === true)
+      return formatKeys([await newKey(), ...keys]);
+    throw new ServiceError(
+      "this recovery file does not open the snapshot: use the newest one of the snapshot's cluster, or the one that was current when the snapshot was taken",
+    );
   }
 
   #requireHolder(): void {
