@@ -47,8 +47,12 @@ export const CALLS = {
    * with two addresses.
    */
   claim: unary("anyone", z.object({ startId: Text, host: Host }), z.object({ isTaken: z.boolean() })),
-  /** An admin, whose certificate may have expired, names the servers: `NAME=ADDRESS`. Returns the machine's address. */
-  relocate: unary("anyone", z.object({ servers: list(Text) }), z.object({ address: Address })),
+  /** An admin, whose certificate may have expired, names the servers: `NAME=ADDRESS`. Returns the machine's address, and whether none of its interfaces has it. */
+  relocate: unary(
+    "anyone",
+    z.object({ servers: list(Text) }),
+    z.object({ address: Address, isForeign: z.boolean().optional() }),
+  ),
   /** Adds a host name or address at which operators reach a server to its certificate. */
   alias: unary("trust", z.object({ host: Host }), Empty),
   adopt: unary("trust", z.object({ ca: KeyId, isFirst: Flag }), Adoption),

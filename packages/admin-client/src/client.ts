@@ -12,6 +12,7 @@ import { askMember, type MemberAnswer } from "./member.ts";
 import { type Environment, ETCD_PORT, httpsUrl, TOOLS, variablesOf } from "./places.ts";
 import { type Endpoint, Profile } from "./profile.ts";
 import { afterAnswer, isSameAddress, reachedEndpoint, routeTo, serverAddresses, serverEndpoints } from "./routes.ts";
+import { findStaleAddress } from "./stale-address.ts";
 
 const DAY_MS = 86_400_000;
 /** Age up to which a profile is used without asking the cluster, by tools that may be started in a loop. */
@@ -49,7 +50,8 @@ export class AdminClient {
       if (isRefused || signal.aborted) throw error;
       if (client.profile.isMachine) await client.#discoverServers();
       else if (machines.length === 0) throw error;
-      client.problem = formatErrorChain(error);
+      const stale = client.profile.isMachine ? await findStaleAddress() : undefined;
+      client.problem = [formatErrorChain(error), stale].filter(Boolean).join(". ");
     }
     return client;
   }

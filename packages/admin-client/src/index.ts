@@ -7,3 +7,4 @@ export { logInByRecovery, logInByToken, signAdmin } from "./login.ts";
 export type { Environment } from "./places.ts";
 export { Profile } from "./profile.ts";
 export { isSameAddress, serverEndpoints, withGiven } from "./routes.ts";
+export { explainStaleAddress } from "./stale-address.ts";

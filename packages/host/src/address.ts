@@ -1,3 +1,4 @@
+import { isIP } from "node:net";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 import { readKernelFile } from "./proc.ts";
 
@@ -25,4 +26,11 @@ export function defaultInterface(routes: string): string | undefined {
   const rows = routes.split("\n").map((line) => line.split("\t"));
   // A VPN such as OpenVPN adds a route to 0.0.0.0/1, with another mask, and its address is of no use to other machines.
   return rows.find(([, destination, , , , , , mask]) => destination === "00000000" && mask === "00000000")?.[0];
+}
+
+/** Reports whether no interface of this machine has an IP address. The address is then either translated or outdated. */
+export function isForeignAddress(host: string): boolean {
+  return (
+    isIP(host) !== 0 && !Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === host))
+  );
 }

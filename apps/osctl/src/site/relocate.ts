@@ -1,7 +1,10 @@
 import {
   type AdminClient,
   AdminError,
+  explainStaleAddress,
   type Greeted,
+  greet,
+  ignoreUnreachable,
   isSameAddress,
   isTransient,
   isUnknownCall,
@@ -19,6 +22,8 @@ interface Found {
   readonly greeted: Greeted;
   /** Its own address, at which other machines reach it. */
   readonly address: Address;
+  /** Whether none of its interfaces has that address. */
+  readonly isForeign: boolean;
 }
 
 /**
@@ -29,6 +34,8 @@ export async function relocate(io: Io, client: AdminClient, answers: readonly Gr
   const { profile } = client;
   const found = (await Promise.all(answers.map((one) => identify(io, client, one)))).filter((one) => one !== undefined);
   if (found.length === 0) return undefined;
+  const stale = (await Promise.all(found.map((one) => findStale(io, client, one)))).filter((one) => one !== undefined);
+  if (stale.length > 0) throw new Error(`${stale.join("\n")}\nThen repeat this command`);
   const machines = profile.known.machines.map((one) => ({
     ...one,
     address: found.find(({ key }) => key === one.key)?.address ?? one.address,
@@ -56,6 +63,20 @@ export async function relocate(io: Io, client: AdminClient, answers: readonly Gr
   return undefined;
 }
 
+/** Returns the remedy if a machine neither has the address that it announces, nor answers there through a translation. */
+async function findStale(
+  io: Io,
+  { profile }: AdminClient,
+  { name, key, greeted, address, isForeign }: Found,
+): Promise<string | undefined> {
+  // An operator who needs a tunnel may be unable to reach an address that works for the other machines.
+  const isTunnel = greeted.server.port !== address.port || /^(?:127\.|::1$|localhost$)/.test(greeted.server.host);
+  if (!isForeign || isTunnel) return undefined;
+  const answer = await greet(profile, address, io.signal).catch(ignoreUnreachable);
+  if (answer?.key === key) return undefined;
+  return explainStaleAddress(name, address.host);
+}
+
 async function identify(io: Io, { profile }: AdminClient, greeted: Greeted): Promise<Found | undefined> {
   const { machines, caBundle, revoked } = profile.known;
   const { key, chain, connection, server } = greeted;
@@ -63,8 +84,10 @@ async function identify(io: Io, { profile }: AdminClient, greeted: Greeted): Pro
     machines.find((one) => one.key === key) ?? (isSignedBy(chain, caBundle) ? identityOf(chain[0].x509) : undefined);
   if (who === undefined || revoked.includes(key)) return undefined;
   try {
-    const { address } = await connection.call("relocate", { servers: [] });
-    return address.host === "" ? undefined : { name: who.name, key, isServer: who.role === "server", greeted, address };
+    const { address, isForeign = false } = await connection.call("relocate", { servers: [] });
+    return address.host === ""
+      ? undefined
+      : { name: who.name, key, isServer: who.role === "server", greeted, address, isForeign };
   } catch (error) {
     if (isTransient(error) || isUnknownCall(error)) return undefined;
     if (!(error instanceof AdminError)) throw error;

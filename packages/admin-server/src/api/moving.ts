@@ -1,8 +1,10 @@
 import { setTimeout } from "node:timers/promises";
 import { ApiError } from "@keelson/fleet";
+import { isForeignAddress } from "@keelson/host/address";
 import { formatAddress, identityAtIssue, keyIdOf, parseAddresses, whyForbidden } from "@keelson/trust";
 import { START_ID } from "../addresses.ts";
 import { peerUrl } from "../layout.ts";
+import { readUnit } from "../system.ts";
 import type { Handlers } from "./call.ts";
 import { memberState } from "./inspect.ts";
 
@@ -50,7 +52,7 @@ export const MOVING: Handlers<"claim" | "relocate" | "alias"> = {
       );
       reconciler.wake();
     }
-    return { address: settings.address };
+    return { address: settings.address, isForeign: await hasForeignSetting(settings.address.host) };
   },
 
   async alias({ agent, addresses, signal }, { host }) {
@@ -62,3 +64,8 @@ export const MOVING: Handlers<"claim" | "relocate" | "alias"> = {
     return {};
   },
 };
+
+/** Reports whether fleetd's settings fix an address that the machine does not have. Without that setting, fleetd follows a change. */
+async function hasForeignSetting(host: string): Promise<boolean> {
+  return isForeignAddress(host) && (await readUnit("fleetd.service")).variables["FLEET_PUBLIC_IP"] === host;
+}
