@@ -152,6 +152,11 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
     expect(await refusal("m4", "etcdctl get kept")).toContain("permission denied");
   });
 
+  it("tell a worker that a server's token does not change its role", async () => {
+    await on("m1", "osctl token --role server >/disk/server.join");
+    expect(await refusal("m4", "osctl join /disk/server.join")).toContain("m4 is already a worker");
+  });
+
   it("replace a server on the same host", async () => {
     expect(await refusal("m3", "osctl cluster replace m3")).toContain("on another server");
     await servers.type(blockWith("> m3.join"));

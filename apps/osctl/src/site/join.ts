@@ -58,9 +58,21 @@ export function joinCommand(io: Io): Command {
       const { LocalMachine, joinCluster } = await loadEnroll();
       await using machine = await LocalMachine.open();
       const text = file === "-" && process.stdin.isTTY ? await askSecret(io, "Token: ") : await readText(file);
-      await joinCluster(machine, findToken(text), options, io.signal);
-      await untilJoined(io, machine);
+      const token = findToken(text);
+      await joinCluster(machine, token, options, io.signal);
+      const { client, own } = await untilJoined(io, machine);
+      checkUnusedToken(client, own, token.id);
     },
+  );
+}
+
+/** A member of the cluster ignores a further token. @throws Error if the token was meant to give it another role or name */
+function checkUnusedToken({ info, machines }: AdminClient, own: string, tokenId: string): void {
+  const token = info?.tokens.find(({ id }) => id === tokenId);
+  const role = machines.find(({ name }) => name === own)?.role;
+  if (token === undefined || (token.role === role && (token.name ?? own) === own)) return;
+  throw new Error(
+    `the token is for ${token.name === undefined ? `a ${token.role}` : `the ${token.role} ${token.name}`}, but ${own} is already a ${role}, and stays one. To change that, run osctl cluster remove ${own} on another server, and join with a new token`,
   );
 }
 
