@@ -106,7 +106,10 @@ async function add(io: Io, name: string, { site: directory, address, worker }: F
     throw new FlagError("--address is for a Butane file, and needs --site; osctl join has its own --address");
   const twin = site?.machines.find((one) => one.name !== name && address !== undefined && one.address === address);
   if (twin !== undefined) throw new FlagError(`${twin.name} has the address ${address}`);
-  await prepare(io, client, site, { name, role: worker === true ? "worker" : "server", address });
+  const earlier = site?.machines.find((one) => one.name === name);
+  const machine = { name, role: worker === true ? "worker" : "server", address: address ?? earlier?.address } as const;
+  if (address !== undefined) await site?.correct(machine);
+  await prepare(io, client, site, machine);
 }
 
 async function replace(io: Io, name: string, flags: Flags): Promise<void> {

@@ -5,6 +5,7 @@ import { join, relative, resolve } from "node:path";
 import type { Profile } from "@keelson/admin-client";
 import { decodeText } from "@keelson/cli";
 import { createFile, makeDirectories, replaceFile } from "@keelson/host/files";
+import { readOptional } from "@keelson/host/optional";
 import { formatReleased, parseReleased, parseToken, type Token } from "@keelson/trust";
 import { formatErrorChain } from "@keelson/types";
 import * as z from "zod";
@@ -99,6 +100,20 @@ export class Site {
 
   tokenFile(name: string): string {
     return this.#secret(`${name}.join`);
+  }
+
+  /** Gives an existing Butane file the address and role of a repeated `osctl cluster add`. @throws Error if the operator has to edit it */
+  async correct(machine: SiteMachine): Promise<void> {
+    const { name, address } = machine;
+    const butane = join(this.directory, `${name}.bu`);
+    const [text, before] = [await readOptional(butane), this.machines.find((one) => one.name === name)];
+    if (text === undefined) return;
+    if (before !== undefined && text === butaneOf(before, this.#index))
+      return await replaceFile(butane, butaneOf(machine, this.#index));
+    if (address === undefined || text.split(/[^\d./]+/).includes(address)) return;
+    throw new Error(
+      `${shown(butane)} exists without the address ${address}, and may contain your changes: correct the address there or delete the file, and repeat the command`,
+    );
   }
 
   /** Writes a machine's files. A Butane file that exists is the operator's, and stays. */
