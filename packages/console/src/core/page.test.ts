@@ -126,3 +126,10 @@ it("links only the machines with an etcd member, and lists many machines with th
   expect(page.machines.slice(-3).map(({ status }) => status.text)).toEqual(["cordoned", "degraded", "lost"]);
   expect(pageOf(state(), false).table).toBeUndefined();
 });
+
+it("shows a server whose etcd fails as a problem, and not as starting", () => {
+  const page = pageOf(state({ machines: [machine("m1"), machine("m2", { etcd: "down", problem: "full" })] }), false);
+  expect(page.machines[1]?.status).toEqual({ text: "etcd is down", tone: "bad" });
+  expect(page.links).toEqual([{ from: "m1", to: "m2", state: "off" }]);
+  expect(page.labels).toContainEqual({ text: "1 machine has a problem", tone: "bad" });
+});

@@ -64,7 +64,13 @@ export function pageOf(state: ClusterState, canAct: boolean): Page {
   const machines = state.machines.map((machine) => pageMachine(state, machine, canAct));
   return {
     name: state.name,
-    labels: [quorumLabel(state), lockLabel(state), ...waitingLabels(units), ...failureLabels(units)],
+    labels: [
+      quorumLabel(state),
+      lockLabel(state),
+      ...labelProblems(state),
+      ...waitingLabels(units),
+      ...failureLabels(units),
+    ],
     machines,
     ...(machines.length > CARDS_MAX ? { table: problemsFirst(machines, units) } : {}),
     links: linksOf(state),
@@ -77,6 +83,13 @@ function problemsFirst(machines: readonly PageMachine[], units: readonly PageUni
   const rank = ({ name, status: { tone } }: PageMachine) =>
     tone === "bad" ? 0 : failing.has(name) ? 1 : tone === "good" ? 3 : 2;
   return machines.toSorted((a, b) => rank(a) - rank(b)).map(({ name }) => name);
+}
+
+function labelProblems({ machines }: ClusterState): Label[] {
+  const count = machines.filter(({ state, problem }) => state === "running" && problem !== undefined).length;
+  return count === 0
+    ? []
+    : [{ text: count === 1 ? "1 machine has a problem" : `${count} machines have problems`, tone: "bad" }];
 }
 
 function failureLabels(units: readonly PageUnit[]): Label[] {
@@ -131,7 +144,8 @@ function machineStatus({ state, etcd, cordon, problem }: MachineState, isApart: 
   if (state === "stopped") return { text: "no power", tone: "off" };
   if (state === "paused") return { text: "frozen", tone: "busy" };
   if (isApart) return { text: "cut off", tone: "bad" };
-  if (etcd === "down") return { text: "starting", tone: "busy" };
+  if (etcd === "down")
+    return problem === undefined ? { text: "starting", tone: "busy" } : { text: "etcd is down", tone: "bad" };
   if (cordon !== undefined)
     return { text: cordon === "drain" ? "drained" : "cordoned", tone: problem === undefined ? "busy" : "bad" };
   return problem === undefined ? { text: "running", tone: "good" } : { text: "degraded", tone: "bad" };
@@ -145,7 +159,7 @@ function linksOf({ machines: all, sides }: ClusterState): PageLink[] {
   if (machines.length > LINKED_MACHINES_MAX) return [];
   return machines.flatMap((a, i) =>
     machines.slice(i + 1).map((b): PageLink => {
-      const isUp = a.state === "running" && b.state === "running";
+      const isUp = [a, b].every((one) => one.state === "running" && (one.etcd !== "down" || one.problem === undefined));
       const state = !isUp ? "off" : areConnected(sides, a.name, b.name) ? "up" : "cut";
       return { from: a.name, to: b.name, state };
     }),
