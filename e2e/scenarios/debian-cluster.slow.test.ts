@@ -61,7 +61,12 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
 
   it("join by one command each, which can be repeated, and run a container", async () => {
     for (const block of [JOIN, JOIN, INIT, ...REST]) await servers.type(block);
-    expect((await on("m3", "osctl status")).match(/ \d+\.\d+\.\d+ +server +(?:leader|follower)/g)).toHaveLength(3);
+    const [status, build] = [
+      await on("m3", "osctl status"),
+      await on("m3", "dpkg-query -Wf '${Version}' keelson-fleet"),
+    ];
+    expect(status.match(/\S+(?= +server +(?:leader|follower))/g)).toEqual([build, build, build]);
+    expect(status).toContain("no recovery file");
     const address = /\/([\d.]+)/.exec(await on("m1", "fleetctl list-units"))?.[1];
     await eventually("m1", `curl -sf http://${address}:8080/hostname`).not.toBe("");
   });
@@ -179,6 +184,7 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
     expect(await on("m1", blockWith("trust rotate"))).toContain("no longer trusted");
     expect(await ca()).not.toBe(before);
     await eventually("m4", "osctl status").toContain("m5");
+    expect(await on("m1", "osctl trust status")).not.toContain("no recovery file");
     await on("m1", "osctl cluster remove m5");
   });
 

@@ -33,6 +33,9 @@ export async function fillTree(tree: string, pkg: Package, sources: Sources): Pr
   await installPrograms(tree, { bundles: own, folders: foldersOf(own, folders) });
   // Wrappers start the bundles, which are not executable and so have no interpreter.
   for (const { name } of own) await execute("sed", ["-i", "1s/^#!.*//", join(tree, `usr/lib/keelson/${name}.mjs`)]);
+  // For osctl status, which has to tell two builds of one version apart.
+  if (Object.hasOwn(pkg.programs, "fleetd"))
+    await writeFile(join(tree, "usr/lib/keelson/fleetd.build"), `${sources.version}\n`);
   const helped = Object.entries(pkg.programs).map(([name, summary]) => writeHelpFiles(tree, name, summary, sources));
   await Promise.all(helped);
   for (const [path, source] of Object.entries(pkg.files)) await copy(join(ROOT, source), join(tree, path));

@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { run } from "@keelson/host/command";
 import { readOptional } from "@keelson/host/optional";
@@ -64,3 +65,8 @@ export function osVersion(): string | undefined {
   if (!existsSync("/usr/lib/systemd/system/keelson-configure.service")) return undefined;
   return parseEnv(readFileSync("/usr/lib/os-release", "utf8"))["IMAGE_VERSION"];
 }
+
+const BUILD_FILE = join(dirname(process.argv[1] ?? ""), "fleetd.build");
+
+/** The version of fleetd's package, with date and commit unless it is a release. Read once, since an upgrade replaces the file before the process. */
+export const BUILD = existsSync(BUILD_FILE) ? readFileSync(BUILD_FILE, "utf8").trim() : undefined;

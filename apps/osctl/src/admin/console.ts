@@ -1,6 +1,7 @@
 import { randomBytes, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import type { AdminClient, KnownMachine } from "@keelson/admin-client";
+import { formatBytes } from "@keelson/cli";
 import {
   type ClusterState,
   ConsoleServer,
@@ -118,6 +119,8 @@ class AdminSource implements ConsoleSource {
     this.#lost.delete(name);
     const { value: status } = answer;
     const more = [...releaseFacts(status), `load ${status.load.toFixed(2)}`, `memory ${memoryOf(status)}`];
+    if (status.disk !== undefined)
+      more.push(`disk ${formatBytes(status.disk.usedBytes)} of ${formatBytes(status.disk.totalBytes)}`);
     return {
       name,
       state: "running",
@@ -144,6 +147,6 @@ class AdminSource implements ConsoleSource {
 function releaseFacts(status: TimedStatus): string[] {
   const { stream, openCves = 0 } = status.release ?? {};
   const age = releaseAge(status);
-  const version = [status.version, stream, age && `${age} old`].filter(Boolean).join(", ");
+  const version = [status.build ?? status.version, stream, age && `${age} old`].filter(Boolean).join(", ");
   return [version, ...(openCves === 0 ? [] : [`${openCves} open ${openCves === 1 ? "CVE" : "CVEs"}`])];
 }

@@ -97,7 +97,7 @@ export function inspectCommands(io: Io): Command[] {
             [
               address?.host ?? "",
               formatAge(one.uptimeMs),
-              one.version,
+              one.build ?? one.version,
               role,
               one.etcd ?? "-",
               `${one.units}${one.cordon === undefined ? "" : `,${CORDONS[one.cordon]}`}`,

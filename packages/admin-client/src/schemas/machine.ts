@@ -14,6 +14,8 @@ export const Status = z.object({
   startId: z.string(),
   /** Version of Keelson OS, or on another system that of fleetd. */
   version: z.string(),
+  /** Version of fleetd's package, such as `0.5.0~20261221181112.1a2b3c4`. Undefined on Keelson OS, and before 0.5.0. */
+  build: z.string().optional(),
   /** Undefined while no update agent runs, and before 0.4.0. */
   release: z
     .object({
@@ -29,6 +31,8 @@ export const Status = z.object({
   /** Load average of the last minute. */
   load: z.number(),
   memory: z.object({ usedBytes: z.number(), totalBytes: z.number() }),
+  /** The fullest file system that holds etcd's data or containers. Undefined before 0.5.0. */
+  disk: z.object({ usedBytes: z.number(), totalBytes: z.number() }).optional(),
   certificateUntilMs: z.number().optional(),
   /** State of its etcd member; undefined on a worker. */
   etcd: z.enum(["leader", "follower", "learner", "no leader", "down"]).optional(),

@@ -14,7 +14,7 @@ import { START_ID } from "../addresses.ts";
 import { explainEtcdProblem } from "../core/problem.ts";
 import { parseServices, parseStat, pickDisks, SERVICE_PROPERTIES, unitOfCgroup } from "../core/proc.ts";
 import { releaseStatus } from "../release.ts";
-import { bootId, osVersion, systemctl } from "../system.ts";
+import { BUILD, bootId, osVersion, systemctl } from "../system.ts";
 import { OWN_MEMBER } from "../variables.ts";
 import type { Call, Handlers } from "./call.ts";
 
@@ -39,6 +39,8 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
       bootId: bootId(),
       startId: START_ID,
       version: osVersion() ?? VERSION,
+      build: BUILD,
+      disk: await measureDataDisk(),
       release: releaseStatus(),
       load: loadavg()[0] ?? 0,
       memory: { usedBytes: totalmem() - freemem(), totalBytes: totalmem() },
@@ -96,6 +98,20 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
     return (await Promise.all(disks)).filter(({ totalBytes }) => totalBytes > 0);
   },
 };
+
+/** Returns the usage of the fullest file system that holds etcd's data or containers. */
+async function measureDataDisk(): Promise<Status["disk"]> {
+  const found = await Promise.allSettled(["", "etcd", "keelson/etcd", "rkt"].map((name) => statfs(`/var/lib/${name}`)));
+  const [fullest] = found
+    .flatMap((one) => (one.status === "fulfilled" && one.value.blocks > 0 ? one.value : []))
+    .sort((a, b) => a.bavail / a.blocks - b.bavail / b.blocks);
+  return (
+    fullest && {
+      usedBytes: (fullest.blocks - fullest.bavail) * fullest.bsize,
+      totalBytes: fullest.blocks * fullest.bsize,
+    }
+  );
+}
 
 /** @throws ApiError on another system than Keelson OS */
 export function requireOs(command: string): void {
