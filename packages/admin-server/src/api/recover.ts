@@ -67,10 +67,26 @@ export const RECOVER: Handlers<"stand-alone" | "restore"> = {
     } finally {
       await rm(snapshot, { force: true });
     }
+    await expireMachines(call);
     yield { exitCode: 0 };
     call.restart("etcd has the data of a snapshot");
   },
 };
+
+/** Revokes the leases of the machines in a snapshot. Until they expired, fleet would report those machines and their replicas as running. */
+async function expireMachines({ store, fleet, logger }: Call): Promise<void> {
+  const signal = AbortSignal.timeout(START_MS);
+  for (; ; await setTimeout(POLL_MS)) {
+    try {
+      const { entries } = await store.read([{ prefix: `${fleet.registry.keys.prefix}machines/` }], signal);
+      for (const { lease } of entries) if (lease !== 0n) await store.revoke(lease, signal);
+      return;
+    } catch (error) {
+      if (signal.aborted)
+        return logger.warn("machines of the snapshot stay listed until their leases expire", { error });
+    }
+  }
+}
 
 async function restore({ agent, who }: Call, snapshot: string): Promise<void> {
   const { state, settings } = agent.machine;
