@@ -136,9 +136,11 @@ export class RegistryView {
     return this.#machines.get(id);
   }
 
-  /** Returns the name of a machine, for people. */
+  /** Returns the name of a machine, for people. A machine whose name now belongs to another one is marked as replaced. */
   nameOf(id: MachineId): string {
-    return this.machine(id)?.record.name || this.#names.get(id) || id.slice(0, 8);
+    const [present, former] = [this.machine(id)?.record.name, this.#names.get(id)];
+    if (present || former === undefined) return present || id.slice(0, 8);
+    return this.machines().some(({ record }) => record.name === former) ? `${former} (replaced)` : former;
   }
 
   /** Returns all machines, sorted by id. */
