@@ -175,13 +175,23 @@ export async function move(
   const [unit, wanted] = args;
   if (unit === undefined || wanted === undefined || args.length > 2)
     throw new CommandError("One unit and one machine must be provided");
-  const name = unitName(unit);
+  const name = await findUnitToMove(context, unit);
   const machine = findMachine(await client.machines(), wanted);
   await moveUnit(client, name, machine.id, io.signal, { forgetData });
   const state = (await client.unit(name))?.desiredState === "loaded" ? "loaded" : "launched";
   await waitForState(context, [name], state, "move", blocking);
   if (state === "launched") await waitForActive(context, [name], blocking);
   return 0;
+}
+
+/** Returns the named unit, or the only replica of the service with that name. */
+async function findUnitToMove({ client, services }: Context, given: string): Promise<string> {
+  const name = unitName(given);
+  if ((await client.unit(name)) !== undefined) return name;
+  const replicas = (await services.service(name.replace(/\.service$/, "")))?.replicas.map(({ unit }) => unit) ?? [];
+  if (replicas.length > 1)
+    throw new CommandError(`the service ${given} has several replicas: name one of ${replicas.join(", ")}`);
+  return replicas[0] ?? name;
 }
 
 const isRun = ({ name, options }: UnitEntity): boolean =>
