@@ -49,7 +49,7 @@ export class JournalFile {
   constructor(path: string, now: () => number) {
     this.#path = path;
     this.#now = now;
-    this.#seq = this.read().at(-1)?.seq ?? 0;
+    this.#seq = this.read(1).at(-1)?.seq ?? 0;
     this.#fd = openSync(path, "a", 0o600);
     this.#size = fstatSync(this.#fd).size;
   }
@@ -98,9 +98,9 @@ export class JournalFile {
     readable.on("error", () => {}); // the pipe of a killed process
   }
 
-  /** Returns the stored lines, oldest first. Invalid lines are skipped. */
-  read(): JournalLine[] {
-    return readLines(this.#path);
+  /** Returns the last `count` stored lines, oldest first. Invalid lines are skipped. */
+  read(count?: number): JournalLine[] {
+    return readLines(this.#path, count);
   }
 
   /** Whether someone listens. */
@@ -170,16 +170,17 @@ export function searchJournals(
   return entries.sort((a, b) => a.atMs - b.atMs).slice(Math.max(0, entries.length - lines));
 }
 
-function readLines(newest: string): JournalLine[] {
+function readLines(newest: string, count = Number.POSITIVE_INFINITY): JournalLine[] {
   const lines: JournalLine[] = [];
-  for (const path of [`${newest}.1`, newest]) {
+  for (const path of [newest, `${newest}.1`]) {
     if (!existsSync(path)) continue;
-    for (const text of readFileSync(path, "utf8").split("\n")) {
+    for (const text of readFileSync(path, "utf8").split("\n").reverse()) {
       const line = text === "" ? undefined : parseLine(text);
       if (line !== undefined) lines.push(line);
+      if (lines.length >= count) return lines.reverse();
     }
   }
-  return lines;
+  return lines.reverse();
 }
 
 function parseLine(text: string): JournalLine | undefined {

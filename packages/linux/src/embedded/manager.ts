@@ -222,7 +222,7 @@ export class EmbeddedUnitManager implements UnitManager {
       if (waiting.length < JOURNAL_BACKLOG_MAX) waiting.push(line);
       wake.resolve();
     });
-    const kept = options.lines > 0 ? file.read().slice(-Math.min(options.lines, 10_000)) : [];
+    const kept = options.lines > 0 ? file.read(Math.min(options.lines, 10_000)) : [];
     for (const line of kept) yield formatJournalLine(line, this.#hostname);
     if (options.follow !== true) return;
     const end = AbortSignal.any([this.#ended.signal, ...(options.signal === undefined ? [] : [options.signal])]);

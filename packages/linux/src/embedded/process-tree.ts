@@ -7,6 +7,8 @@ export const INVOCATION_VARIABLE = "INVOCATION_ID";
 export class ProcessTree {
   readonly #groups = new Set<number>();
   #invocationId = "";
+  /** An empty tree stays empty until the next command, which spares further searches of all processes. */
+  #isKnownEmpty = true;
 
   /** Starts a new invocation. Groups that still have processes are kept. */
   begin(invocationId: string): void {
@@ -16,6 +18,7 @@ export class ProcessTree {
 
   add(leader: number): void {
     this.#groups.add(leader);
+    this.#isKnownEmpty = false;
   }
 
   /** Forgets the group of a leader that has ended, unless it still has processes. The kernel may give its number to others. */
@@ -37,10 +40,12 @@ export class ProcessTree {
   /** Reports whether no process is left. */
   isEmpty(): boolean {
     this.#prune();
-    return this.#groups.size === 0 && this.#escaped().length === 0;
+    this.#isKnownEmpty ||= this.#groups.size === 0 && this.#escaped().length === 0;
+    return this.#isKnownEmpty;
   }
 
   #prune(): void {
+    if (this.#groups.size === 0) return;
     if (process.platform === "linux") {
       // kill(-group, 0) also succeeds for zombies, which /proc distinguishes.
       const live = new Set<number>();
