@@ -158,8 +158,18 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
   });
 
   it("tell a worker that a server's token does not change its role", async () => {
-    await on("m1", "osctl token --role server >/disk/server.join");
+    await on("m1", "osctl token --server >/disk/server.join");
     expect(await refusal("m4", "osctl join /disk/server.join")).toContain("m4 is already a worker");
+  });
+
+  it("refuse to remove a machine until each of its volumes is named", async () => {
+    const id = (await on("m4", `mkdir -p ${VOLUMES}/old; touch ${VOLUMES}/old/row; cat /etc/machine-id`)).trim();
+    const unit = `[Service]\nStateDirectory=notes\nExecStart=/bin/sleep infinity\n[X-Fleet]\nMachineID=${id}`;
+    await on("m1", `echo '${unit}' >notes.service; fleetctl start notes.service`);
+    expect(await refusal("m1", "osctl cluster remove m4 --forget-data old")).toContain("notes (used by notes.service)");
+    expect(await refusal("m1", "osctl cluster replace m4 --forget-data /var/lib/notes")).toContain(`${VOLUMES}/old`);
+    expect(await on("m1", "osctl cluster remove m4 --dry-run --forget-data old,/var/lib/notes")).toContain("drain m4");
+    await on("m1", "fleetctl destroy notes.service");
   });
 
   it("replace a server on the same host", async () => {
@@ -170,6 +180,9 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
     expect(await on("m3", "etcdctl get kept --print-value-only; etcdctl member list | grep -c started")).toBe(
       "yes\n3\n",
     );
+    expect(await on("m3", "osctl status -n m3; osctl restart -n m3 rkt-gc.timer")).not.toContain("drained");
+    const metrics = "curl -s --unix-socket /run/fleet.sock http://localhost/metrics";
+    await eventually("m1", metrics).toContain("fleet_etcd_quota_bytes 2147483648");
   });
 
   it("rotate their CA, with a server of Keelson OS among them", async () => {
@@ -209,7 +222,10 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
   it.skipIf(isShort)("restore a backup", async () => {
     await on("m1", "etcdctl del kept");
     for (const name of ["m1", "m4"]) await on(name, "osctl leave --force");
-    await on("m1", `${blockWith("init --snapshot backup.db")}osctl cluster replace m4 > m4.join`);
+    await on(
+      "m1",
+      `${blockWith("init --snapshot backup.db")}osctl cluster replace m4 --forget-data /var/lib/notes > m4.join`,
+    );
     await servers.copy("m4.join", "m1", "m4");
     await on("m4", "osctl join m4.join");
     await eventually("m1", "etcdctl get kept; fleetctl list-units").toMatch(/yes.*web.*running/s);

@@ -252,7 +252,7 @@ describe.skipIf(!pebble.ok)("services on servers and workers", { timeout: 900_00
     const { failures } = await probe.during(
       { ...loadOf("http", ["m1", "m2", "m4"]), host: "plain.example.com" },
       async () => {
-        await site.sh("fleetctl drain m3; osctl cluster remove m3");
+        await site.sh("osctl cluster remove m3");
         for (const name of ["m1", "m2", "m4", "m5"]) await soon(() => trusted(name)).not.toContain(before);
         await soon(() => site.sh("fleetctl secret list")).toMatch(/^token .* a removed server could read it/m);
       },

@@ -2,11 +2,22 @@ import { type Action, isKeyId } from "@keelson/trust";
 import * as z from "zod";
 import { Adoption, ClusterInfo, Removal, RemovalRequest, TokenRequest } from "./schemas/cluster.ts";
 import { Address, Empty, Flag, list, Text } from "./schemas/common.ts";
-import { Disk, LogLine, LogQuery, Network, Output, PlainClient, Process, Service, Status } from "./schemas/machine.ts";
+import {
+  Disk,
+  LogLine,
+  LogQuery,
+  Network,
+  Output,
+  PlainClient,
+  Process,
+  Service,
+  Status,
+  Volume,
+} from "./schemas/machine.ts";
 import { CveState, UpdateEvent, UpdateStatus } from "./schemas/update.ts";
 
 export type { Adoption, ClusterInfo, KnownMachine, TokenRequest } from "./schemas/cluster.ts";
-export type { Disk, LogLine, LogQuery, Network, Output, Process, Service, Status } from "./schemas/machine.ts";
+export type { Disk, LogLine, LogQuery, Network, Output, Process, Service, Status, Volume } from "./schemas/machine.ts";
 
 /** The right that a call needs. `anyone`: its content proves that it is allowed, or it changes nothing that matters. */
 type Need = Action | "anyone";
@@ -94,6 +105,8 @@ export const CALLS = {
   services: unary("status", Empty, list(Service)),
   top: unary("logs", Empty, list(Process)),
   disks: unary("status", Empty, list(Disk)),
+  /** Returns the volumes that units are pinned to on a machine. That machine itself also returns the other volumes on its disk. */
+  volumes: unary("logs", z.object({ machineId: Text }), list(Volume)),
   network: unary("logs", Empty, Network),
   plain: unary("logs", Empty, list(PlainClient)),
   logs: stream("logs", LogQuery, LogLine),

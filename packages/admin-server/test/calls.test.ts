@@ -55,6 +55,7 @@ const RELEASED: Record<CallName, readonly [request: object, response: object, na
   "recovery-saved": [{ authority: ID }, {}],
   "tls-mode": [{ do: "close", keepsLoopback: true, trialMs: 1 }, {}, "door"],
   "stand-alone": [{}, {}],
+  volumes: [{ machineId: "1" }, [{ path: "/var/lib/rkt/volumes/db", units: ["db@1.service"] }]],
   restore: [{}, { exitCode: 0 }],
   status: [
     {},

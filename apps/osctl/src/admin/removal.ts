@@ -34,12 +34,19 @@ export async function isApproved(io: Io, steps: readonly string[], { dryRun, yes
   return false;
 }
 
+/** Work between the approval of a removal and the removal itself. */
+interface Preparation {
+  readonly steps: readonly string[];
+  run(): Promise<void>;
+}
+
 /** Shows a removal, carries it out, and reports the machines that have not followed. Returns false if it was only shown. */
 export async function revoke(
   io: Io,
   client: AdminClient,
   target: RemovalTarget,
   flags: RemovalFlags,
+  preparation?: Preparation,
 ): Promise<boolean> {
   // The server that is removed would lose its connection to etcd in the middle.
   const server = () => client.server(target.type === "machine" ? target.name : undefined);
@@ -47,7 +54,8 @@ export async function revoke(
     (error: unknown) => (isUnknownCall(error) ? undefined : Promise.reject(error)),
   );
   if (plan === undefined) return await revokeOnEarlierVersion(io, client, target, flags);
-  if (!(await isApproved(io, stepsOf(plan, client.machines), flags))) return false;
+  if (!(await isApproved(io, [...(preparation?.steps ?? []), ...stepsOf(plan, client.machines)], flags))) return false;
+  await preparation?.run();
   const { issuing } = (await patiently(io, () => client.cluster())).caBundle;
   let isRepeated = false;
   const done = await patiently(io, async () => {

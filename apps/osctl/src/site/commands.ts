@@ -4,7 +4,7 @@ import { isMachineRole, keyIdOf } from "@keelson/trust";
 import { type Command, Option } from "commander";
 import { makeToken, printToken, TOKEN_MS } from "../admin/access.ts";
 import { command, openClient, patiently, wholeNumber } from "../admin/common.ts";
-import { isApproved, type RemovalFlags, revoke, withRemovalFlags } from "../admin/removal.ts";
+import { isApproved, withRemovalFlags } from "../admin/removal.ts";
 import { followRotation } from "../admin/rotate.ts";
 import type { Io } from "../io.ts";
 import { bootstrapCluster } from "./bootstrap.ts";
@@ -12,19 +12,26 @@ import type { SiteMachine } from "./butane.ts";
 import { type CreateFlags, createCluster, parseAddress, withNewClusterFlags } from "./create.ts";
 import { initCommand } from "./join.ts";
 import { recoverCluster } from "./recover.ts";
+import type { MachineRemovalFlags } from "./remove-machine.ts";
 import { Site, shown } from "./site.ts";
 
-interface Flags extends RemovalFlags {
+interface Flags extends MachineRemovalFlags {
   readonly site?: string;
   readonly address?: string;
   readonly worker?: boolean;
-  readonly compromised?: boolean;
 }
 
 const siteOption = () =>
   new Option("--site <directory>", "the directory with the Butane files, if it has moved or is new");
-const compromisedOption = () =>
-  new Option("--compromised", "an attacker has the machine or its disk; for a server, this rotates the CA");
+const withMachineRemovalFlags = (made: Command) =>
+  withRemovalFlags(made)
+    .option("--compromised", "an attacker has the machine or its disk; for a server, this rotates the CA")
+    .option(
+      "--forget-data <volumes>",
+      "continue although the machine has these volumes (comma-separated, repeatable)",
+      (names, earlier: string[] = []) => [...earlier, names, ...names.split(",").map((name) => name.trim())],
+    )
+    .option("--no-drain", "do not wait for the machine's units to move");
 
 /** Creates `osctl cluster`. */
 export function clusterCommand(io: Io): Command {
@@ -52,29 +59,23 @@ export function clusterCommand(io: Io): Command {
       .option("--address <address>", "its IPv4 address (default: DHCP)", parseAddress)
       .addOption(siteOption())
       .action((name: string, flags: Flags) => add(io, name, flags)),
-    withRemovalFlags(
+    withMachineRemovalFlags(
       command("replace <name>", "remove a machine, and make the token and files of a new one with its name"),
     )
-      .addOption(compromisedOption())
       .addOption(siteOption())
       .action((name: string, flags: Flags) => replace(io, name, flags)),
-    withRemovalFlags(
-      command(
-        "remove <name>",
-        "remove a machine: its member of etcd, its reboot lock, its key and its tokens; its units move",
-      ),
-    )
-      .addOption(compromisedOption())
-      .action(async (name: string, flags: Flags) => {
-        const client = await openClient(io);
-        const site = await Site.find(client.profile, io);
-        const isOnlyInSite =
-          site?.machines.some((one) => one.name === name) === true && !(await isRecorded(io, client, name));
-        const isDone = isOnlyInSite
-          ? await isApproved(io, [`delete the boot file and the token of ${name}, which has never joined`], flags)
-          : await remove(io, client, name, flags);
-        if (isDone) await site?.drop(name);
-      }),
+    withMachineRemovalFlags(
+      command("remove <name>", "drain a machine, then remove its etcd member, its reboot lock, its key and its tokens"),
+    ).action(async (name: string, flags: Flags) => {
+      const client = await openClient(io);
+      const site = await Site.find(client.profile, io);
+      const isOnlyInSite =
+        site?.machines.some((one) => one.name === name) === true && !(await isRecorded(io, client, name));
+      const isDone = isOnlyInSite
+        ? await isApproved(io, [`delete the boot file and the token of ${name}, which has never joined`], flags)
+        : await remove(io, client, name, flags);
+      if (isDone) await site?.drop(name);
+    }),
     command("render", "write the files with which machines boot again, after a change of their Butane files")
       .addOption(siteOption())
       .action(async (flags: Flags) => {
@@ -152,10 +153,10 @@ On Debian, copy ${shown(site.tokenFile(name))} to the machine instead, and run: 
 
 /** Returns false if the removal was only shown. */
 async function remove(io: Io, client: AdminClient, name: string, flags: Flags): Promise<boolean> {
-  const isCompromised = flags.compromised === true;
-  if (!(await revoke(io, client, { type: "machine", name, isCompromised }, flags))) return false;
+  const { removeMachine } = await import("./remove-machine.ts");
+  if (!(await removeMachine(io, client, name, flags))) return false;
   io.out(`${name} is removed\n`);
-  if (!isCompromised) return true;
+  if (flags.compromised !== true) return true;
   await followRotation(io, client, {});
   const units = (await (await import("../admin/fleet.ts")).fleetOf(client).units()).map((unit) => unit.name);
   io.out(`The attacker can read all unit files${units.length === 0 ? "" : `: ${units.join(", ")}`}. From a server the attacker has all keys of etcd, too, and may have added more:

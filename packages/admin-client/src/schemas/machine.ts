@@ -128,3 +128,7 @@ export const Output = z.union([
   z.object({ exitCode: z.int() }),
 ]);
 export type Output = z.output<typeof Output>;
+
+/** A directory with data on a machine, and the existing units that are pinned to it. */
+export const Volume = z.object({ path: z.string(), units: list(z.string()) });
+export type Volume = z.output<typeof Volume>;

@@ -117,8 +117,19 @@ async function revoke(call: Call, target: trust.RemovalTarget): Promise<trust.Re
     });
     done.push(planned);
   }
+  if (target.type === "machine") await clearCordons(call, view, target.name);
   // The first plan lists all records, also those of later transactions.
   return done[0] as trust.Removal;
+}
+
+/** Deletes the cordon with which a removed machine was drained, because the same host may join again. */
+async function clearCordons({ store, fleet, logger }: Call, view: trust.TrustView, name: string): Promise<void> {
+  for (const [, { machineId }] of trust.machinesNamed(view, name)) {
+    if (machineId === undefined) continue;
+    await store
+      .commit([], [{ type: "delete", key: fleet.registry.keys.machineCordon(machineId, "operator") }])
+      .catch((error: unknown) => logger.warn("the cordon of a removed machine was not deleted", { name, error }));
+  }
 }
 
 async function read({ store, signal }: Call): Promise<trust.TrustView> {

@@ -8,6 +8,7 @@ import { JOINING } from "./joining.ts";
 import { MOVING } from "./moving.ts";
 import { NETWORK } from "./network.ts";
 import { RECOVER } from "./recover.ts";
+import { VOLUMES } from "./volumes.ts";
 
 /** The handler of each call of the admin API. */
 export const HANDLERS: Handlers<CallName> = {
@@ -19,4 +20,5 @@ export const HANDLERS: Handlers<CallName> = {
   ...CONTROL,
   ...COMMANDS,
   ...RECOVER,
+  ...VOLUMES,
 };

@@ -1,0 +1,15 @@
+import { expect, it } from "vitest";
+import { requireForgotten } from "./machine-data.ts";
+
+const VOLUMES = [
+  { path: "/var/lib/rkt/volumes/db", units: ["db@1.service"] },
+  { path: "/srv/uploads", units: [] },
+];
+
+it.each([[[]], [["db"]], [["db", "uploads"]], [["all"]]])("refuses a removal that names only %j", (forgotten) => {
+  expect(() => requireForgotten("m2", VOLUMES, forgotten)).toThrow("--forget-data db,/srv/uploads");
+});
+
+it.each(["db", "/var/lib/rkt/volumes/db"])("accepts a volume as %s", (name) => {
+  expect(() => requireForgotten("m2", VOLUMES, [name, "/srv/uploads"])).not.toThrow();
+});
