@@ -114,7 +114,7 @@ export class Agent {
 
   /** Why etcd, although it answers, has refused to register the machine. */
   get storeRefusal(): string | undefined {
-    return this.#registration.refusal;
+    return this.#registration?.refusal;
   }
 
   /** Whether this machine has been in the cluster. */
