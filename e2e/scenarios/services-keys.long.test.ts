@@ -263,7 +263,7 @@ describe.skipIf(!pebble.ok)("services on servers and workers", { timeout: 900_00
 
   it("names what is missing after a restore on a new machine, and gets its secrets back with the recovery file", async () => {
     await site.sh(
-      "etcdctl snapshot save backup.db; cp prod/secrets/prod.recovery .; cp home/operator/prod/recovery.passphrase passphrase.txt; mv prod lost; mv home/operator lost/",
+      "etcdctl snapshot save backup.db; osctl trust rotate; cp prod/secrets/prod.recovery .; cp home/operator/prod/recovery.passphrase passphrase.txt; mv prod lost; mv home/operator lost/",
     );
     await Promise.all(NAMES.map((name) => site.machine(name).kill()));
     await cluster.start(["m1"], blockWith("bootstrap --snapshot"));
