@@ -63,5 +63,7 @@ export {
 } from "./requirements.ts";
 export { parseReservation, parseSize, type Reservation, type Resources } from "./reserve.ts";
 export { expandSpecifiers, type SpecifierHost, unescapeName } from "./specifiers.ts";
+export { isScratchPath, unnamedVolumeTarget } from "./unnamed-volumes.ts";
 export { parseBoolean, parseSignal, parseTimeSpan, SIGNALS, signalName } from "./values.ts";
+export { containerMounts } from "./volumes.ts";
 export { quoteWord, splitWords, type Word } from "./words.ts";

@@ -1,4 +1,4 @@
-import { type StartCommand, withoutEnv } from "./container-commands.ts";
+import { runtimeArguments, type StartCommand, startCommands, withoutEnv } from "./container-commands.ts";
 import { unfoldValue } from "./document.ts";
 import { UnitValueError } from "./errors.ts";
 import { parseExec } from "./exec.ts";
@@ -50,20 +50,38 @@ export function serviceVolumes(options: readonly UnitOption[], unit: UnitNameInf
       if (!(error instanceof UnitValueError)) throw error;
     }
   }
-  const clean = (paths: readonly string[]) =>
-    [
-      ...new Set(
-        paths.map((path) =>
-          expand(path, unit)
-            .replaceAll(/\/+/g, "/")
-            .replace(/(.)\/$/, "$1"),
-        ),
-      ),
-    ].toSorted();
+  const clean = (paths: readonly string[]) => [...new Set(paths.map((path) => cleanPath(path, unit)))].toSorted();
   return {
     volumes: clean([...state, ...mounted]).filter((path) => !NO_DATA.test(path)),
     mountPoints: clean(mountPoints),
   };
+}
+
+/** Returns the mounts of the service that a `.container` file became. `source` is a path of the machine, `tmpfs`, or empty for an unnamed volume. */
+export function containerMounts(
+  options: readonly UnitOption[],
+  unit: UnitNameInfo | undefined,
+): { readonly source: string; readonly target: string; readonly isReadOnly: boolean }[] {
+  const args = startCommands(options)
+    .filter(({ program }) => program === "rt-prepare")
+    .flatMap(runtimeArguments);
+  return args.flatMap((arg) => {
+    const [, name, target = ""] = /^--mount=volume=([^,]+),target=([^,]+)/.exec(arg) ?? [];
+    const volume = name && args.find((other) => other.startsWith(`--volume=${name},`));
+    if (!volume) return [];
+    const { source, isReadOnly } = parseFields(volume);
+    return {
+      source: volume.includes(",kind=tmpfs") ? "tmpfs" : cleanPath(source, unit),
+      target: cleanPath(target.replaceAll("%%2C", ","), unit),
+      isReadOnly,
+    };
+  });
+}
+
+function cleanPath(path: string, unit: UnitNameInfo | undefined): string {
+  return expand(path, unit)
+    .replaceAll(/\/+/g, "/")
+    .replace(/(.)\/$/, "$1");
 }
 
 function containerVolumes({ program: called, args }: StartCommand): string[] {
