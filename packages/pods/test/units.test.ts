@@ -11,6 +11,7 @@ import { digest, planOf, testImageConfig, UUID } from "../src/core/testing.ts";
 import { adoptVolumes } from "../src/service/new-volumes.ts";
 import { PodStore } from "../src/service/pod-store.ts";
 import { imageInputs, readInputs, unitFiles } from "../src/service/unit-inputs.ts";
+import { guardCoveredVolumes, listUnitVolumes } from "../src/service/unit-volumes.ts";
 
 const IMAGE = { run: { volumes: ["/data", "/empty"] } };
 
@@ -41,14 +42,27 @@ describe("volumes of a unit's pod that rkt 0.1.0 prepared", () => {
     expect(await readFile(join(old, "volumes/one-data/table"), "utf8")).toBe("rows");
   });
 
-  it("end when the unit's name is released, and not with an earlier pod", async () => {
+  it("outlive the unit's last pod, unless they are scratch space", async () => {
     await using work = await tempDir("units");
     const { pods, plan } = await upgrade(work.path);
     await adoptVolumes(pods, "db", plan);
+    await mkdir(join(pods.unitVolumes("db"), "%2Fvar%2Fcache%2Fnginx"));
     await pods.releaseName("db", UUID.replace("0", "1"));
-    expect(await readdir(pods.unitVolumes("db"))).toEqual(["%2Fdata"]);
+    expect(await readdir(pods.unitVolumes("db"))).toHaveLength(2);
     await pods.releaseName("db", UUID);
-    expect(await readdir(join(work.path, "volumes/.units"))).toEqual([]);
+    expect(await readdir(pods.unitVolumes("db"))).toEqual(["%2Fdata"]);
+  });
+
+  it("count as existing, unlike the guard of a volume inside a named one", async () => {
+    await using work = await tempDir("units");
+    const { pods } = await upgrade(work.path);
+    await guardCoveredVolumes(pods, "db", ["/srv/rows"]);
+    expect(await listUnitVolumes(pods, "db")).toEqual(["%2Fdata", "%2Fempty"]);
+    const create = () => mkdir(join(pods.unitVolumes("db"), "%2Fsrv%2Frows"), { recursive: true });
+    await expect(create()).rejects.toThrow("EEXIST");
+    await guardCoveredVolumes(pods, "db", []);
+    await create();
+    expect(await listUnitVolumes(pods, "db")).toContain("%2Fsrv%2Frows");
   });
 });
 

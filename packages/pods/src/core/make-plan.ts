@@ -1,4 +1,5 @@
 import { formatReference, parseReference, shortReference } from "@keelson/oci";
+import { isScratchPath } from "@keelson/unit";
 import { RequestError } from "../errors.ts";
 import type { AppPlan } from "./app-plan.ts";
 import { podDns } from "./names.ts";
@@ -8,6 +9,7 @@ import { type PlanImage, planApp } from "./plan-app.ts";
 import type { AppRequest, DnsRequest, InsecureOption, PodRequest } from "./request.ts";
 import { makeUserNamespace } from "./user-namespace.ts";
 import { sanitizeName } from "./values.ts";
+import { VOLUME_DIRECTORY } from "./volumes.ts";
 
 /** Inputs of {@link makePlan} in addition to the request. */
 export interface PlanInput {
@@ -20,6 +22,8 @@ export interface PlanInput {
   readonly environment: readonly string[];
   /** Directory for the volumes that start with the image's content. A unit keeps them when its pod is replaced. Default: the pod's own. */
   readonly volumeDirectory?: string | undefined;
+  /** The {@link keptName}s of the unnamed volumes that the unit already has. */
+  readonly existingVolumes?: readonly string[] | undefined;
   /** First ID of the range that the users of a pod with `--private-users` have on the machine. */
   readonly firstId?: number | undefined;
   /** Plan of the pod that `--network-of` names. */
@@ -48,7 +52,8 @@ export function makePlan(request: PodRequest, input: PlanInput): PodPlan {
     const image = input.images[i];
     if (image === undefined) throw new RequestError(`there is no image for app ${i + 1}`);
     const name = names[i] ?? "app";
-    const { volumes: ofImage } = image.config.run;
+    const covered = coveredVolumes(request, app, image, input.existingVolumes);
+    const ofImage = image.config.run.volumes.filter((path) => !covered.includes(trimSlashes(path)));
     return { ...planApp(app, image, { name, ...context }), mounts: makeMounts(app, name, ofImage, volumes) };
   });
   return checkPlan({
@@ -65,6 +70,28 @@ export function makePlan(request: PodRequest, input: PlanInput): PodPlan {
     ...(request.sharedNamespaces === undefined ? {} : { sharedNamespaces: [...request.sharedNamespaces] }),
     ...(request.users === undefined ? {} : { users: makeUserNamespace(request.users, input.firstId ?? 0) }),
   } satisfies PodPlan);
+}
+
+const trimSlashes = (path: string): string => (path.length > 1 ? path.replace(/\/+$/, "") : path);
+
+/**
+ * Returns the volumes of an image that lie inside a named volume, and therefore get no volume of their own. For example, a user mounts `db` at
+ * /var/lib/postgresql and expects the rows in it, although the image declares /var/lib/postgresql/data. A volume that already exists stays in use.
+ */
+export function coveredVolumes(
+  { volumes }: PodRequest,
+  { mounts }: AppRequest,
+  image: PlanImage,
+  existing: readonly string[] = [],
+): string[] {
+  const innerFirst = mounts.toSorted((a, b) => b.target.length - a.target.length);
+  return image.config.run.volumes.map(trimSlashes).filter((path) => {
+    const mount = innerFirst.find(({ target }) => `${path}/`.startsWith(`${target}/`));
+    const volume = volumes.find(({ name }) => name === mount?.volume);
+    if (mount === undefined || mount.target === path || volume?.kind !== "host") return false;
+    const isNamedAndWritable = volume.source.startsWith(`${VOLUME_DIRECTORY}/`) && !(mount.readOnly ?? volume.readOnly);
+    return isNamedAndWritable && !isScratchPath(path) && !existing.includes(keptName(path));
+  });
 }
 
 /** Moves volumes without a name out of the pod's directory. They are found again by their mount points. */
@@ -120,7 +147,7 @@ function makeMounts(
     readOnly: readOnly ?? volumes.find((each) => each.name === volume)?.readOnly ?? false,
   }));
   for (const path of ofImage) {
-    const clean = path.length > 1 ? path.replace(/\/+$/, "") : path;
+    const clean = trimSlashes(path);
     if (clean === "/" || mounts.some((mount) => mount.path === clean)) continue;
     const volume = uniqueName(`${name}${clean.replaceAll(/[^A-Za-z0-9]+/g, "-").toLowerCase()}`, volumes);
     volumes.push({ kind: "empty", name: volume, mode: 0o755, uid: 0, gid: 0, readOnly: false, isFromImage: true });

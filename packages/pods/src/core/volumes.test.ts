@@ -161,3 +161,16 @@ describe("the sysctls of a pod's network", () => {
     expect(plan.apps.map((app) => ociConfig(plan, app, "/pod").linux.sysctl)).toEqual([undefined]);
   });
 });
+
+it.each([
+  ["a named volume", "/var/lib/rkt/volumes/db", [], ["/db"]],
+  ["a named volume, if it exists already", "/var/lib/rkt/volumes/db", ["%2Fdb%2Frows"], ["/db", "/db/rows"]],
+  ["a read-only volume", "/var/lib/rkt/volumes/db,readOnly=true", [], ["/db", "/db/rows"]],
+  ["a directory of the machine", "/srv/db", [], ["/db", "/db/rows"]],
+])("mounts a volume of the image inside %s", (_, source, existingVolumes, paths) => {
+  const plan = planOf([`--volume=v,kind=host,source=${source}`, "one", "--mount=volume=v,target=/db"], {
+    run: { volumes: ["/db/rows/"] },
+    existingVolumes,
+  });
+  expect(plan.apps[0]?.mounts.map(({ path }) => path)).toEqual(paths);
+});

@@ -4,6 +4,7 @@ import { createFile, makeDirectories, replaceFile, syncPath } from "@keelson/hos
 import { isMissing, listOptional } from "@keelson/host/optional";
 import { readBootId } from "@keelson/host/proc";
 import { parseJsonObject } from "@keelson/types";
+import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
 import type { PodFile } from "../core/container-files.ts";
 import { containerNames } from "../core/names.ts";
 import { type PodPlan, parsePlan } from "../core/plan.ts";
@@ -46,7 +47,7 @@ export class PodStore {
     return join(this.root, "pods", phase, uuid);
   }
 
-  /** Returns the directory of the volumes without a name that a unit keeps when its pod is replaced. They end with the unit's last pod. */
+  /** Returns the directory of the volumes without a name that a unit keeps when its pod is replaced. */
   unitVolumes(name: string): string {
     return join(this.root, "volumes", ".units", name);
   }
@@ -243,10 +244,16 @@ export class PodStore {
     await replaceLink(join(this.root, "pods", "named", name), `../run/${uuid}`);
   }
 
-  /** Removes a name, and the volumes that a unit keeps under it, if it still belongs to the pod. */
+  /** Removes a name if it still belongs to the pod. The unit's scratch volumes are deleted, but the others may hold the only copy of its data. */
   async releaseName(name: string, uuid: string): Promise<void> {
     if ((await this.named(name)) !== uuid) return;
-    await rm(this.unitVolumes(name), { recursive: true, force: true });
+    const directory = this.unitVolumes(name);
+    const volumes = (await listOptional(directory))
+      .filter((one) => one !== ".filled")
+      .map((one) => join(directory, one));
+    const scratch = volumes.filter((path) => isScratchPath(unnamedVolumeTarget(path) ?? ""));
+    for (const path of scratch.length === volumes.length ? [directory] : scratch)
+      await rm(path, { recursive: true, force: true });
     await rm(join(this.root, "pods", "named", name), { force: true });
   }
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { readBootId } from "@keelson/host/proc";
 import { canPublish } from "../core/cni.ts";
 import type { PodFile } from "../core/container-files.ts";
-import { makePlan } from "../core/make-plan.ts";
+import { coveredVolumes, makePlan } from "../core/make-plan.ts";
 import type { PodPlan } from "../core/plan.ts";
 import type { PlanImage } from "../core/plan-app.ts";
 import { podLayout } from "../core/pod-files.ts";
@@ -17,6 +17,7 @@ import { adoptVolumes, fillVolumes, makeNullDevices } from "./new-volumes.ts";
 import { findImages, type InputContext, planImage, readMachine } from "./pod-inputs.ts";
 import type { PodStore } from "./pod-store.ts";
 import { imageInputs, readInputs, unitFiles } from "./unit-inputs.ts";
+import { guardCoveredVolumes, listUnitVolumes } from "./unit-volumes.ts";
 
 /** Environment of {@link preparePod}. */
 export interface PrepareContext extends InputContext {
@@ -68,12 +69,16 @@ export async function preparePod(
   const uuid = randomUUID();
   await using ids = await reservePodIds(context, request, unit?.name, uuid);
   const volumeDirectory = unit && pods.unitVolumes(unit.name);
-  const plan = makePlan(request, { uuid, images, ...machine, volumeDirectory, firstId: ids?.firstId });
+  const existingVolumes = unit && (await listUnitVolumes(pods, unit.name));
+  const plan = makePlan(request, { uuid, images, ...machine, volumeDirectory, existingVolumes, firstId: ids?.firstId });
   if (plan.network.kind === "cni" && plan.network.ports.length > 0 && !canPublish(plan.network))
     throw new NetworkError(
       "--port: none of the pod's networks can publish ports (a plugin with the capability portMappings does that)",
     );
   const files = unit && inputs ? unitFiles(unit.arguments, inputs, await imageInputs(pods.root, request, found)) : [];
+  const [[app], [image]] = [request.apps, images];
+  if (unit !== undefined && app !== undefined && image !== undefined)
+    await guardCoveredVolumes(pods, unit.name, coveredVolumes(request, app, image, existingVolumes));
   await savePod(context, plan, { files, images }, options);
   return plan;
 }
