@@ -19,6 +19,7 @@ import {
   UnitNotLoadedError,
   type UnitStatus,
   unitTakenError,
+  unnamedVolumeTarget,
 } from "@keelson/unit";
 import { isBusError } from "./errors.ts";
 import { readJournal, searchJournal } from "./journalctl.ts";
@@ -79,7 +80,8 @@ export class SystemdUnitManager implements UnitManager {
 
   async hasPath(path: string): Promise<boolean | undefined> {
     // A user's systemd has other directories, and specifiers are not expanded here.
-    if (!this.#address.endsWith("/system_bus_socket") || !/^\/[^%]*$/.test(path)) return undefined;
+    const isLiteral = /^\/[^%]*$/.test(path) || unnamedVolumeTarget(path) !== undefined;
+    if (!this.#address.endsWith("/system_bus_socket") || !isLiteral) return undefined;
     try {
       await lstat(join(this.#root, path));
       return true;

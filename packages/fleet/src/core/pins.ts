@@ -1,5 +1,5 @@
 import type { MachineId, UnitName } from "@keelson/types";
-import { globMatches } from "@keelson/unit";
+import { globMatches, type Requirements, unnamedVolumeTarget } from "@keelson/unit";
 import { type ClusterView, compareText, type Job, type Pin } from "./model.ts";
 import { Relations } from "./relations.ts";
 import { finish } from "./steps.ts";
@@ -108,6 +108,14 @@ export class Homes {
   #note(name: UnitName, volumes: readonly string[], machineId: MachineId): void {
     for (const volume of volumes) this.#users.getOrInsertComputed(volume, () => new Map()).set(name, machineId);
   }
+}
+
+/** Adds the unnamed volumes in a replica's pin to its requirements. Only the image declares them, so the unit file does not mention them. */
+export function withUnnamedVolumes(requirements: Requirements, pin: Pin | undefined): Requirements {
+  const unnamed = pin?.volumes.filter((path) => unnamedVolumeTarget(path) !== undefined) ?? [];
+  if (unnamed.length === 0 || requirements.service === undefined || requirements.isPinned === false)
+    return requirements;
+  return { ...requirements, volumes: union(requirements.volumes ?? [], unnamed) };
 }
 
 const union = (a: readonly string[], b: readonly string[]): string[] => [...new Set([...a, ...b])].sort(compareText);

@@ -63,6 +63,8 @@ export interface HealthReport {
   readonly exitCode?: number;
   /** The port of a replica with `Port=auto`. */
   readonly autoPort?: number;
+  /** The directories of a replica's volumes that only its image declares, without scratch space. */
+  readonly unnamedVolumes?: readonly string[];
 }
 
 /** Returns the revision of the last change of a unit's file or machine. */
@@ -174,6 +176,7 @@ export function formatState(state: StateRecord): string {
     lastExit: state.lastExit,
     exitCode: state.exitCode,
     autoPort: state.autoPort,
+    unnamedVolumes: state.unnamedVolumes,
     observedRevision: state.observedRevision,
   });
 }
@@ -196,6 +199,7 @@ export function parseState(text: string): StateRecord | undefined {
     lastExit: textOf(json["lastExit"]) || undefined,
     exitCode: Number(json["exitCode"]) || undefined,
     autoPort: Number(json["autoPort"]) || undefined,
+    unnamedVolumes: Array.isArray(json["unnamedVolumes"]) ? json["unnamedVolumes"].map(textOf) : undefined,
     observedRevision: Number(json["observedRevision"]) || undefined,
   };
 }

@@ -3,6 +3,7 @@ import type { MachineId, Revision, UnitName } from "@keelson/types";
 import { parseJsonObject } from "@keelson/types";
 import { isUnitName, parseRequirements, parseUnitName } from "@keelson/unit";
 import type { ClusterView, Job, Machine, Pin } from "../core/model.ts";
+import { withUnnamedVolumes } from "../core/pins.ts";
 import type { Keys } from "./keys.ts";
 import { HOLD_PREFIX, PROXY_STATE } from "./keys.ts";
 import { type Cordons, type MachineEntry, MachineTable } from "./machine-table.ts";
@@ -180,6 +181,11 @@ export class RegistryView {
     return this.#pins.get(name);
   }
 
+  /** Iterates over all pins, including those of destroyed units. */
+  pins(): Iterable<readonly [UnitName, Pin]> {
+    return this.#pins;
+  }
+
   /** Returns the mod revisions of the pins, by unit. */
   pinRevisions(): ReadonlyMap<UnitName, Revision> {
     return new Map(this.#pinRevisions);
@@ -300,6 +306,7 @@ export class RegistryView {
     else this.#pins.set(name, pin);
     if (entry === undefined) this.#pinRevisions.delete(name);
     else this.#pinRevisions.set(name, entry.modRevision);
+    if (this.#units.get(name)?.requirements.service !== undefined) this.#assemble(name, { hasNewPin: true });
     return "schedule";
   }
 
@@ -311,7 +318,7 @@ export class RegistryView {
     return "schedule";
   }
 
-  #assemble(name: UnitName): void {
+  #assemble(name: UnitName, { hasNewPin = false } = {}): void {
     const old = this.#units.get(name);
     const { object, targetState, target, why } = this.#parts.get(name) ?? {};
     const isSame = old !== undefined && old.modRevision === object?.modRevision;
@@ -327,7 +334,9 @@ export class RegistryView {
       return;
     }
     const requirements =
-      old?.hash === hash ? old.requirements : parseRequirements(file.options, parseUnitName(name)).requirements;
+      old?.hash === hash && !hasNewPin
+        ? old.requirements
+        : withUnnamedVolumes(parseRequirements(file.options, parseUnitName(name)).requirements, this.#pins.get(name));
     if (old === undefined) this.#unitNames.add(name);
     const unit: UnitRecord = {
       name,
