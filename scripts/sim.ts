@@ -8,6 +8,7 @@ const SIMULATIONS: Record<string, { folder: string; test: string }> = {
   locksmith: { folder: "packages/locksmith", test: "no two machines" },
   fleet: { folder: "packages/fleet", test: "fleet-chaos" },
   services: { folder: "packages/services", test: "services-chaos" },
+  data: { folder: "packages/services", test: "services-data" },
   fences: { folder: "packages/services", test: "services-fences" },
   schedules: { folder: "packages/services", test: "services-schedules" },
   update: { folder: "packages/update", test: "update-crashes" },

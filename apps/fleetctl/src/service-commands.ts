@@ -13,6 +13,11 @@ const repeated = (value: string, earlier?: string) => (earlier === undefined ? v
 const blocking = (flags: Flags) => ({ isBlocking: flags["block"] !== false });
 const blocks = (command: Command) =>
   command.option("--no-block", "return without waiting; the cluster completes the deploy");
+const forgetData = () =>
+  new Option(
+    "--forget-data <volume>",
+    "go ahead without the data in this volume; its files stay on the machine",
+  ).argParser(repeated);
 const prints = (command: Command) =>
   command.addOption(new Option("-o, --output <form>", "output format").choices(["text", "json"]).default("text"));
 
@@ -22,7 +27,7 @@ export function addServiceCommands(add: Add, program: Command): void {
     add(
       "deploy <files...>",
       "deploy services without downtime",
-      "Makes a service of each .container or .service file and of each service in a Compose file, or replaces its replicas one at a time. A revision that does not become ready is reverted. Files with relative paths are sent along.\n\nExamples:\n  fleetctl deploy compose.yaml compose.prod.yaml\n  fleetctl deploy db.container web.container\n  fleetctl deploy --image registry.example/shop/web:2 web.container",
+      "Makes a service of each .container or .service file and of each service in a Compose file, or replaces its replicas, a tenth of them at a time. A revision that does not become ready is reverted. Files with relative paths are sent along.\n\nExamples:\n  fleetctl deploy compose.yaml compose.prod.yaml\n  fleetctl deploy db.container web.container\n  fleetctl deploy --image registry.example/shop/web:2 web.container",
       // Loaded only here, because most commands do not need it.
       async (c, a, f) =>
         await (await import("./commands/deploy.ts")).deploy(c, a, {
@@ -37,6 +42,7 @@ export function addServiceCommands(add: Add, program: Command): void {
             profiles: text(f["profile"])?.split(","),
             envFiles: text(f["envFile"])?.split(","),
           },
+          forgetData: text(f["forgetData"])?.split(","),
           isPruning: f["prune"] === true,
           isPrinting: f["print"] === true,
         }),
@@ -50,6 +56,7 @@ export function addServiceCommands(add: Add, program: Command): void {
       .option("--profile <name>", "also deploy the services of this Compose profile", repeated)
       .option("--env-file <path>", "variables for the Compose file (default: .env)", repeated)
       .option("--prune", "destroy the services of the project that the Compose file no longer has")
+      .addOption(forgetData())
       .option("--print", "only print the .container files of a Compose file")
       .option("--no-revert", "leave a failed replica in place, to examine it")
       .option("--no-resolve-image", "do not ask the registry for the digest of a tag")
@@ -71,8 +78,8 @@ export function addServiceCommands(add: Add, program: Command): void {
       "rollback <service-and-revision...>",
       "deploy an earlier revision again",
       "Deploys an earlier revision with today's secrets, replicas and hosts. Default: the previous one that was deployed.\n\nExamples:\n  fleetctl rollback web\n  fleetctl rollback web 5",
-      (c, a, f) => rollback(c, a, blocking(f)),
-    ),
+      (c, a, f) => rollback(c, a, { ...blocking(f), forgetData: text(f["forgetData"])?.split(",") }),
+    ).addOption(forgetData()),
   );
   blocks(
     add(

@@ -1,5 +1,8 @@
 import { readOptional } from "@keelson/host/optional";
 
+/** 127.0.0.0/8, the same mapped into IPv6, and ::1, as the kernel prints them. */
+const LOOPBACK = /^(?:(?:0{16}FFFF0000)?\w{6}7F|0{24}01000000):/;
+
 async function rowsOf(path: string): Promise<string[][]> {
   return ((await readOptional(path)) ?? "")
     .trim()
@@ -9,9 +12,13 @@ async function rowsOf(path: string): Promise<string[][]> {
 }
 
 /** Returns the TCP ports on which programs listen. `net` is a directory such as /proc/net. */
-export async function listeningPorts(net: string): Promise<Set<number>> {
+export async function listeningPorts(net: string, { hasLoopback = true } = {}): Promise<Set<number>> {
   const rows = [...(await rowsOf(`${net}/tcp`)), ...(await rowsOf(`${net}/tcp6`))];
-  return new Set(rows.filter((row) => row[3] === "0A").map((row) => Number.parseInt(row[1]?.slice(-4) ?? "", 16)));
+  return new Set(
+    rows
+      .filter((row) => row[3] === "0A" && (hasLoopback || !LOOPBACK.test(row[1] ?? "")))
+      .map((row) => Number.parseInt(row[1]?.slice(-4) ?? "", 16)),
+  );
 }
 
 /** Returns the IPv4 routes of this machine, without default routes and the halves of them that VPNs add. */

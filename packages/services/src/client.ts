@@ -44,8 +44,8 @@ export class ServicesClient {
     return this.#call("PUT", `${at("services", name)}/scale`, { replicas });
   }
 
-  rollback(name: string, revision: number): Promise<ChangesEntity> {
-    return this.#call("POST", `${at("services", name)}/rollback`, { revision });
+  rollback(name: string, revision: number, forgetData?: readonly string[]): Promise<ChangesEntity> {
+    return this.#call("POST", `${at("services", name)}/rollback`, { revision, forgetData });
   }
 
   restart(name: string): Promise<ChangesEntity> {

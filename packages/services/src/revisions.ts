@@ -1,5 +1,6 @@
 import type { FleetStore } from "@keelson/fleet";
 import { parseJsonObject } from "@keelson/types";
+import { listStoredVolumes } from "./core/data/volumes.ts";
 import { ServiceError } from "./core/errors.ts";
 import { RevisionRecord } from "./core/schemas.ts";
 import type { ServiceView } from "./core/view.ts";
@@ -15,4 +16,20 @@ export async function readRevision(
   const { data } = RevisionRecord.safeParse(parseJsonObject(entry?.value ?? ""));
   if (data === undefined) throw new ServiceError(`${name} has no revision ${revision} (see: fleetctl history ${name})`);
   return data;
+}
+
+/** Reads the unit files of the wanted revisions of those services that may have data. */
+export async function readCurrentFiles(
+  store: FleetStore,
+  view: ServiceView,
+  names: readonly string[],
+): Promise<Map<string, RevisionRecord["options"]>> {
+  const files = new Map<string, RevisionRecord["options"]>();
+  for (const name of names) {
+    const { wanted, phase } = view.get("service", name) ?? {};
+    if (wanted === undefined || phase === "destroying") continue;
+    if (wanted.hasVolumes || listStoredVolumes(view, name).length > 0)
+      files.set(name, (await readRevision(store, view, name, wanted.revision)).options);
+  }
+  return files;
 }

@@ -1,6 +1,7 @@
 import { basename } from "node:path";
 import { nameOf, type Project, type ProjectOptions } from "@keelson/compose";
 import { hashOfUnit } from "@keelson/fleet/client";
+import type { ChangesEntity, ServiceEntity } from "@keelson/services/client";
 import { DEPLOY_SERVICES_MAX, serviceName } from "@keelson/services/definition";
 import { hashOptions } from "@keelson/unit";
 import { isProjectPath, projectFiles, readProject } from "../deploy/compose.ts";
@@ -16,6 +17,7 @@ export interface DeployFlags extends Following, Omit<ReadOptions, "existing"> {
   readonly mayRevert: boolean;
   readonly range: string | undefined;
   readonly compose: Omit<ProjectOptions, "paths">;
+  readonly forgetData: string[] | undefined;
   readonly isPruning: boolean;
   readonly isPrinting: boolean;
 }
@@ -23,7 +25,7 @@ export interface DeployFlags extends Following, Omit<ReadOptions, "existing"> {
 /** Runs `fleetctl deploy`. One request starts the deploy; the cluster completes it also without this process. */
 export async function deploy(context: Context, args: readonly string[], flags: DeployFlags): Promise<number> {
   const { io, client, services } = context;
-  const { isDryRun, mayRevert, range, image } = flags;
+  const { isDryRun, mayRevert, range, image, forgetData, isPruning } = flags;
   // `fleetctl deploy *` names these, too. Containers find them by themselves.
   const paths = [...new Set(args)].filter((path) => !/\.(?:volume|network|image)$/.test(path) && !isProjectPath(path));
   const project = args.some(isProjectPath)
@@ -51,9 +53,18 @@ export async function deploy(context: Context, args: readonly string[], flags: D
         );
   for (const { name } of flags.isPruning && !isDryRun ? [] : orphans)
     io.err(`WARNING: ${name} is not in the Compose file: --prune destroys it`);
-  const request = { services: definitions, mayRevert, range };
-  if (isDryRun || needed.length > 0) {
+  const request = {
+    services: definitions,
+    mayRevert,
+    range,
+    forgetData,
+    isPruning,
+    orphans: orphans.map(({ name }) => name),
+  };
+  const pruned = isPruning ? orphans : [];
+  if (isDryRun || needed.length > 0 || pruned.length > 0) {
     const planned = await services.deploy({ ...request, isDryRun: true });
+    checkPruning(context, pruned, planned, flags);
     if (isDryRun) {
       await follow(context, planned, { isBlocking: false });
       io.out("dry run: nothing was changed\n");
@@ -69,10 +80,34 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     await client.createUnit(name, options, "launched");
     await waitForGlobal(context, name, "launched", { isBlocking: true, attempts: 0 });
   }
-  const exitCode = await follow(context, await services.deploy(request), flags);
-  // A revision that was reverted may still need them.
-  if (exitCode === 0 && flags.isPruning) for (const orphan of orphans) await destroyService(context, orphan, flags);
+  const started = await services.deploy(request);
+  const { displaced = [] } = started;
+  for (const name of displaced)
+    io.out(`${name}: is destroyed first, since another service takes its volumes, names or ports\n`);
+  const exitCode = await follow(context, started, flags);
+  // A revision that was reverted may still need the other orphans.
+  for (const orphan of exitCode === 0 ? pruned : [])
+    if (!displaced.includes(orphan.name) && orphan.phase !== "destroying") await destroyService(context, orphan, flags);
   return exitCode;
+}
+
+/** Refuses a `--prune` that could lose data or destroy a service before its successor is ready. @throws CommandError */
+function checkPruning(
+  { client }: Context,
+  orphans: readonly ServiceEntity[],
+  { displaced, changes }: ChangesEntity,
+  { isBlocking }: Following,
+): void {
+  if (orphans.length === 0 || changes.every(({ kind }) => kind === "unchanged")) return;
+  const later = orphans.flatMap(({ name }) => (displaced?.includes(name) ? [] : name)).join(" ");
+  if (displaced === undefined)
+    throw new CommandError(
+      `fleetd at ${client.endpoint} cannot check the volumes for --prune: upgrade it, or first run fleetctl destroy ${later}`,
+    );
+  if (!isBlocking && later !== "")
+    throw new CommandError(
+      `--prune destroys ${later} only after the deploy has succeeded, so it has to wait: leave out --no-block`,
+    );
 }
 
 function printFiles(io: Io, files: readonly ServiceFile[]): number {

@@ -72,7 +72,7 @@ export async function history(context: Context, name: string, isJson: boolean): 
 export async function rollback(
   context: Context,
   [arg = "", given, ...more]: readonly string[],
-  following: Following,
+  following: Following & { readonly forgetData?: readonly string[] },
 ): Promise<number> {
   if (more.length > 0 || (given !== undefined && !/^[1-9]\d{0,8}$/.test(given)))
     throw new CommandError("One service, and at most the number of a revision, must be provided");
@@ -83,7 +83,7 @@ export async function rollback(
       : Number(given);
   if (revision === undefined)
     throw new CommandError(`${name} has no earlier revision that was deployed (see: fleetctl history ${name})`);
-  return await follow(context, await context.services.rollback(name, revision), following);
+  return await follow(context, await context.services.rollback(name, revision, following.forgetData), following);
 }
 
 /** Runs `fleetctl scale`. */
@@ -103,7 +103,7 @@ export async function scale(context: Context, args: readonly string[], following
 /** Runs `fleetctl destroy` for a service. */
 export async function destroyService(
   { services, io }: Context,
-  { name }: ServiceEntity,
+  { name, volumes = [] }: ServiceEntity,
   { isBlocking }: Following,
 ): Promise<number> {
   await services.destroy(name);
@@ -115,6 +115,8 @@ export async function destroyService(
     await io.sleep(POLL_MAX_MS);
   }
   io.out(`Destroyed ${name}\n`);
+  for (const place of new Set(volumes.map(({ path, machine }) => `${path} on ${machine}`)))
+    io.err(`${name}: its data stays in ${place}`);
   return 0;
 }
 
@@ -130,6 +132,7 @@ export function serviceStatus(
     job === undefined ? ["Ready", `${ready} of ${wanted}`] : ["Schedule", describeSchedule(job)],
     ["Image", image],
     ["Endpoints", endpoints.join(", ")],
+    ["Volumes", [...new Set(service.volumes?.map((one) => `${one.name} on ${one.machine}`))].join(", ")],
     ["Failure", service.failure && describeFailure(service)],
     ...service.certificates.map((certificate) => ["TLS", describeCertificate(certificate)]),
     ...service.warnings.map((warning) => ["Warning", warning]),

@@ -54,7 +54,7 @@ export function describeFailure({ requested, goodRevision, failure }: ServiceEnt
     failure?.unit === undefined
       ? ""
       : `${short(failure.unit)}${failure.machine === undefined ? "" : ` on ${failure.machine}`} `;
-  return `${requested === goodRevision ? "the change" : `revision ${requested}`} failed: ${where}${failure?.reason}${failure?.reason === "exited with status 0" ? JOB_HINT : ""}`;
+  return `${requested === goodRevision ? "the change" : `revision ${requested}`} ${failure?.data === "starting" ? "is paused" : "failed"}: ${where}${failure?.reason}${failure?.reason === "exited with status 0" ? JOB_HINT : ""}`;
 }
 
 async function followOne(
@@ -89,6 +89,10 @@ async function followOne(
       const hint = `its log is on that machine: journalctl -u ${service.failure.unit}`;
       const log = await services.failureLog(service).catch(ifUnanswered([hint]));
       io.err([`${name}: ${describeFailure(service)}`, ...log].join("\n  "));
+      if (service.failure.data === "changed")
+        io.err(
+          `WARNING: revision ${revision} of ${name} has run on its volumes, and may have changed the data. A revert does not undo that`,
+        );
     }
     const { phase, ready, wanted, endpoints, stopping, job } = service;
     if (phase === "deploying" || phase === "reverting" || (stopping.length > 0 && job === undefined)) continue;
@@ -132,7 +136,14 @@ function progressOf({ phase, replicas, revision, waitsFor, job }: ServiceEntity)
   });
 }
 
-function outcomeOf({ name, phase, goodRevision, ready, wanted, job }: ServiceEntity): string {
+function outcomeOf({ name, phase, goodRevision, ready, wanted, job, failure }: ServiceEntity): string {
+  if (phase === "paused" && failure?.data === "starting")
+    return [
+      "the replica was not stopped, since it may be migrating its data. The deploy continues when it becomes ready.",
+      `To watch it: fleetctl journal -f ${name}`,
+      "To wait for it again, deploy the same files. TimeoutStartSec= sets the time.",
+      `To stop it, even if the data is half migrated: ${goodRevision === undefined ? "deploy a corrected file" : `fleetctl rollback ${name}`}`,
+    ].join("\n  ");
   if (job !== undefined) return "the next deploy runs it again";
   if (phase === "reverted")
     return goodRevision === undefined ? "the earlier units are started again" : `revision ${goodRevision} serves`;

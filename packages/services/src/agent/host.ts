@@ -12,6 +12,10 @@ export interface Installed extends Address {
   readonly hash: string;
   readonly runtime: Runtime;
   readiness: Readiness;
+  /** See `ReplicaInfo.awaitedPorts`. */
+  readonly awaitedPorts?: readonly number[];
+  /** See `HealthReport.unnamedVolumes`. Known once its container has started. */
+  unnamedVolumes?: readonly string[];
   /** Set while it is healthy but the proxy may not have it yet. Other machines must not hear of it before. */
   unrouted?: { readonly reason?: string };
 }
@@ -47,6 +51,10 @@ export interface ReplicaHost {
     unit: UnitName,
     deadline: { readonly stopMs: number; readonly killMs: number } | undefined,
   ): Promise<void>;
+  /** Returns the directories of the unnamed volumes of a replica that has started, without scratch space. */
+  readUnnamedVolumes(unit: UnitName): Promise<string[]>;
+  /** Returns the TCP ports that are open to other hosts in the network of a process. No connection is made, since a database may block a client that only connects. */
+  readOpenPorts(pid: number): Promise<ReadonlySet<number>>;
   /** Checks a port, or a path on it. Returns the problem, if any. Never rejects. */
   probe(address: string, port: number, path: string | undefined): Promise<string | undefined>;
 }

@@ -8,13 +8,20 @@ import { dirname, join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
 import { listOptional, readOptional } from "@keelson/host/optional";
 import { probeTcp } from "@keelson/host/tcp";
-import { machineRoutes } from "@keelson/proxy";
+import { listeningPorts, machineRoutes } from "@keelson/proxy";
 import { addressAt, subnetsOverlap } from "@keelson/proxy/core";
 import { parseJsonObject, type UnitName } from "@keelson/types";
+import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
+import * as z from "zod";
 import { ServiceError } from "../core/errors.ts";
 import { ADDRESS_VARIABLE, parseReplicaUnit, projectNetwork } from "../core/names.ts";
 import type { FileEntries, Runtime } from "../core/schemas.ts";
 import type { Address, AgentState, ReplicaHost } from "./host.ts";
+
+/** The part of a pod's plan that lists its volumes. All releases of rkt write it in this form. */
+const PodPlan = z.object({
+  volumes: z.array(z.object({ source: z.string().optional(), readOnly: z.boolean().optional() })),
+});
 
 const PROBE_MS = 5_000;
 /** Ports for `Port=auto`: below those of Kubernetes' NodePorts and of outgoing connections. */
@@ -163,6 +170,18 @@ export class MachineHost implements ReplicaHost {
     await replaceFile(path, `${Math.floor(deadline.stopMs / 10)} ${Math.floor(deadline.killMs / 10)}\n`, {
       durable: false,
     });
+  }
+
+  async readUnnamedVolumes(unit: UnitName): Promise<string[]> {
+    const plan = await readOptional(`/var/lib/rkt/pods/named/${unit.replace(/\.service$/, "")}/plan.json`);
+    return (PodPlan.safeParse(parseJsonObject(plan ?? "")).data?.volumes ?? []).flatMap(({ source = "", readOnly }) => {
+      const target = unnamedVolumeTarget(source);
+      return target === undefined || readOnly || isScratchPath(target) ? [] : source;
+    });
+  }
+
+  readOpenPorts(pid: number): Promise<ReadonlySet<number>> {
+    return listeningPorts(`/proc/${pid}/net`, { hasLoopback: false });
   }
 
   async probe(host: string, port: number, path: string | undefined): Promise<string | undefined> {

@@ -14,6 +14,7 @@ import type { ServiceView } from "../core/view.ts";
 import type { Contents } from "../secrets/contents.ts";
 import { Admission } from "./admission.ts";
 import { FailureLogs } from "./failure-logs.ts";
+import { requireFreeVolumes } from "./handover.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
 
 export interface ReplicasOptions extends ServicesContext {
@@ -43,6 +44,7 @@ export class Replicas implements Hooks {
   readonly #prepared = new Map<UnitName, { readonly hash: string; readonly files: FileEntries }>();
   readonly #waiting = new Map<UnitName, string>();
   readonly #checked = new WeakSet<Installed>();
+  readonly #inspected = new WeakSet<Installed>();
   #removals: Promise<unknown> = Promise.resolve();
 
   constructor(options: ReplicasOptions) {
@@ -82,8 +84,9 @@ export class Replicas implements Hooks {
   async install(unit: UnitFile, signal: AbortSignal): Promise<void> {
     const { host, manager, sync } = this.#options;
     const { name } = unit;
-    const { hash, runtime, run } = parse(unit);
+    const { hash, runtime, run, awaitedPorts } = parse(unit);
     if (runtime === undefined) return this.onStatus(name, undefined);
+    await this.#patiently(name, "its volumes", () => requireFreeVolumes(this.#options, unit), signal);
     await this.#patiently(name, "its turn", () => this.#admission.admit(name, { runtime, run }), signal);
     let replica = this.#installed[name];
     if (replica?.hash !== hash) {
@@ -93,7 +96,7 @@ export class Replicas implements Hooks {
       if (replica !== undefined) await sync();
       const address = await host.allocate(name, runtime);
       await host.install(name, address, this.#prepared.get(name)?.files ?? []);
-      replica = { ...address, hash, runtime, readiness: STOPPED };
+      replica = { ...address, hash, runtime, awaitedPorts, readiness: STOPPED };
       await this.#logs.noteStart(name);
     }
     this.#prepared.delete(name);
@@ -143,6 +146,7 @@ export class Replicas implements Hooks {
         .catch((error: unknown) => logger.error("files of a replica were not deleted", { unit: name, error }));
     } else if (replica !== undefined) {
       this.#set(name, replica, noteStatus(replica.readiness, status));
+      if (status.mainPid !== undefined && !this.#inspected.has(replica)) void this.#inspect(name, replica);
       if (replica.readiness.isUp && !this.#checked.has(replica)) void this.#check(name, replica);
     }
   }
@@ -153,7 +157,17 @@ export class Replicas implements Hooks {
     const { health, healthReason, lastExit, exitCode } = replica.readiness;
     if (health === "healthy" && replica.unrouted !== undefined)
       return { health: "starting", healthReason: replica.unrouted.reason, lastExit };
-    return { health, healthReason: waiting ?? healthReason, lastExit, exitCode, autoPort: replica.autoPort };
+    const { autoPort, unnamedVolumes } = replica;
+    // Between the load of a new unit file and its installation, these are still the volumes of the old one.
+    const isCurrent = replica.hash === this.#options.view.fleet.unit(name)?.hash;
+    return {
+      health,
+      healthReason: waiting ?? healthReason,
+      lastExit,
+      exitCode,
+      autoPort,
+      unnamedVolumes: isCurrent ? unnamedVolumes : undefined,
+    };
   }
 
   /** Returns the last output of a replica of some revision that has failed. */
@@ -196,6 +210,35 @@ export class Replicas implements Hooks {
       this.#options.agent.republish(name);
   }
 
+  /** Reports the unnamed volumes of a container that has started, so that the controller can pin it. */
+  async #inspect(name: UnitName, replica: Installed): Promise<void> {
+    const { host, agent, logger } = this.#options;
+    this.#inspected.add(replica);
+    try {
+      const volumes = replica.runtime.isContainer ? await host.readUnnamedVolumes(name) : [];
+      if (volumes.length === 0) return;
+      replica.unnamedVolumes = volumes;
+      agent.republish(name);
+    } catch (error) {
+      this.#inspected.delete(replica);
+      logger.error("volumes of a replica cannot be read", { unit: name, error });
+    }
+  }
+
+  /** Returns the problem of a container that has not opened any of its published ports yet. Never rejects. */
+  async #checkAwaitedPorts(name: UnitName, { awaitedPorts = [], readiness }: Installed): Promise<string | undefined> {
+    const { host, manager } = this.#options;
+    if (awaitedPorts.length === 0 || readiness.health === "healthy") return undefined;
+    try {
+      const { mainPid } = await manager.status(name);
+      const open = mainPid === undefined ? new Set() : await host.readOpenPorts(mainPid);
+      if (awaitedPorts.some((port) => open.has(port))) return undefined;
+      return `nothing listens on port ${awaitedPorts.join(" or ")} of the container's address`;
+    } catch (error) {
+      return `its ports cannot be read: ${formatErrorChain(error)}`;
+    }
+  }
+
   /** Checks a replica while it is up. */
   async #check(name: UnitName, replica: Installed): Promise<void> {
     const { host, clock, agent, signal, sync } = this.#options;
@@ -207,7 +250,10 @@ export class Replicas implements Hooks {
     this.#checked.add(replica);
     for (let count = 0; isDue(); count++) {
       const { invocationId } = replica.readiness;
-      const problem = port === undefined ? undefined : await host.probe(replica.address, port, healthPath);
+      const problem =
+        port === undefined
+          ? await this.#checkAwaitedPorts(name, replica)
+          : await host.probe(replica.address, port, healthPath);
       if (!isDue() || invocationId !== replica.readiness.invocationId) continue;
       this.#set(name, replica, noteCheck(replica.readiness, problem, clock.wallMs()));
       if (replica.unrouted !== undefined) {

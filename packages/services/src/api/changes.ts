@@ -3,6 +3,7 @@ import { ApiError } from "@keelson/fleet";
 import { rangeProblem } from "@keelson/proxy";
 import type * as z from "zod";
 import { isReadable } from "../core/certificates.ts";
+import { describeData } from "../core/data/notes.ts";
 import { type Change, type Proposal, refusal } from "../core/deploy/change.ts";
 import { checkServers } from "../core/deploy/checks.ts";
 import { type PlanOptions, planDeploy, transactionsOf } from "../core/deploy/plan.ts";
@@ -12,7 +13,7 @@ import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, type ServiceRec
 import { explainUnreadable } from "../core/view.ts";
 import { certificateProblem } from "../ingress/certificate.ts";
 import type { Parts } from "../parts.ts";
-import { readRevision } from "../revisions.ts";
+import { readCurrentFiles, readRevision } from "../revisions.ts";
 import type { Draft } from "../secrets/contents.ts";
 import { keyWarnings } from "./describe.ts";
 import type { ChangeEntity, ChangesEntity } from "./entities.ts";
@@ -32,10 +33,16 @@ export async function commitChanges(
   options: Omit<PlanOptions, "nowMs"> = {},
 ): Promise<ChangesEntity> {
   const { view, writer, clock, keyring } = parts;
-  const changes = await writer.attempt(async () => {
+  const { changes, displaced } = await writer.attempt(async () => {
     const serial = view.unchanged("cluster", "serial");
     const { proposals, drafts = [], write } = await propose();
-    const { conditions, writes, changes: planned } = planDeploy(view, proposals, { ...options, nowMs: clock.wallMs() });
+    const names = [...(options.together ?? proposals).map(({ name }) => name), ...(options.orphans ?? [])];
+    const current = await readCurrentFiles(parts.registry.store, view, names);
+    const { conditions, writes, ...planned } = planDeploy(view, proposals, {
+      ...options,
+      current,
+      nowMs: clock.wallMs(),
+    });
     if (write !== undefined) writes.push(write);
     // Also without a write, the conditions prove that this machine's view is current.
     if (options.isDryRun === true || writes.length === 0)
@@ -47,11 +54,12 @@ export async function commitChanges(
   });
   return {
     changes: changes.map((change) => changeEntity(parts, change)),
+    displaced,
     warnings: parts.isEmbedded ? [] : keyWarnings(view),
   };
 }
 
-function changeEntity({ isEmbedded }: Parts, { kind, cause, record }: Change): ChangeEntity {
+function changeEntity({ view, isEmbedded }: Parts, { kind, cause, record, proposal }: Change): ChangeEntity {
   const { name, generation, wanted, good, takeover } = record;
   const { runtime, settings, noSurge } = wanted;
   const unsupported = {
@@ -63,6 +71,7 @@ function changeEntity({ isEmbedded }: Parts, { kind, cause, record }: Change): C
       runtime.ports.length > (runtime.ports.some(({ isHttp }) => isHttp) ? 1 : 0),
   };
   const notes = [
+    ...describeData(view, proposal),
     ...(takeover.length > 0 ? [`takes over ${takeover.map(({ unit }) => unit).join(", ")}`] : []),
     ...(kind === "revision" && good !== undefined && noSurge !== undefined
       ? [`no surge replica, since ${noSurge}`]
@@ -97,10 +106,14 @@ export async function deploy(
   let done: ChangesEntity = { changes: [], warnings: [] };
   for (const batch of transactionsOf(services)) {
     const started = done.changes.flatMap(({ name, kind }) => (kind === "unchanged" ? [] : name));
-    const { changes, warnings } = await commitChanges(parts, () => propose(batch, false), { ...options, started });
+    const { changes, warnings } = await commitChanges(parts, () => propose(batch, false), {
+      ...options,
+      started,
+      together: services,
+    });
     done = { changes: [...done.changes, ...changes], warnings };
   }
-  return done;
+  return { ...done, displaced: checked.displaced };
 }
 
 async function proposalOf(parts: Parts, definition: Definition, drafts: Draft[] | undefined): Promise<Proposal> {
@@ -167,13 +180,8 @@ export async function storedProposal(parts: Parts, name: string, revision?: numb
   if (phase === "destroying") throw new ServiceError(`${name} is being destroyed`);
   const number = revision ?? wanted.revision;
   const { options, runtime = wanted.runtime } = await readRevision(parts.registry.store, parts.view, name, number);
-  return {
-    name,
-    options,
-    runtime,
-    settings: wanted.settings,
-    image: history.find((entry) => entry.revision === number)?.image,
-  };
+  const { image, imageConfig } = history.find((entry) => entry.revision === number) ?? {};
+  return { name, options, runtime, settings: wanted.settings, image, imageConfig };
 }
 
 /** `PUT /services/<name>/scale`. */
@@ -186,24 +194,32 @@ export function scale(parts: Parts, name: string, replicas: number): Promise<Cha
 }
 
 /** `POST /services/<name>/rollback`: deploys an earlier revision with today's secrets. */
-export function rollback(parts: Parts, name: string, revision: number): Promise<ChangesEntity> {
-  return commitChanges(parts, async () => {
-    const proposal = await storedProposal(parts, name, revision);
-    const secrets = proposal.runtime.secrets.map((secret) => ({
-      ...secret,
-      content: secretContent(parts, proposal, secret.name),
-    }));
-    return {
-      proposals: [
-        {
-          ...proposal,
-          runtime: { ...proposal.runtime, secrets },
-          after: [],
-          cause: `rollback to revision ${revision}`,
-        },
-      ],
-    };
-  });
+export function rollback(
+  parts: Parts,
+  name: string,
+  { revision, forgetData }: { revision: number; forgetData?: string[] },
+): Promise<ChangesEntity> {
+  return commitChanges(
+    parts,
+    async () => {
+      const proposal = await storedProposal(parts, name, revision);
+      const secrets = proposal.runtime.secrets.map((secret) => ({
+        ...secret,
+        content: secretContent(parts, proposal, secret.name),
+      }));
+      return {
+        proposals: [
+          {
+            ...proposal,
+            runtime: { ...proposal.runtime, secrets },
+            after: [],
+            cause: `rollback to revision ${revision}`,
+          },
+        ],
+      };
+    },
+    { forgetData },
+  );
 }
 
 /** `POST /services/<name>/restart`. */

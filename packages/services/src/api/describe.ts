@@ -1,5 +1,6 @@
 import type { MachineId } from "@keelson/types";
 import { acmeHosts, certificateContents } from "../core/certificates.ts";
+import { listStoredVolumes, nameVolume } from "../core/data/volumes.ts";
 import { dueMsOf } from "../core/jobs/schedule.ts";
 import { hostNames, replicaUnit, routesOf, SURGE, specsOf } from "../core/names.ts";
 import type { Observation } from "../core/rollout/model.ts";
@@ -46,6 +47,11 @@ export function serviceEntities({ view, machineId }: Parts, records: Iterable<Se
         isCompleted: view.fleet.states(unit).get(id ?? "")?.subState === "exited" || undefined,
       })),
       stopping: seen.stopping,
+      volumes: listStoredVolumes(view, name).map((volume) => ({
+        name: nameVolume(volume),
+        path: volume.path,
+        machine: view.nameOf(volume.machineId),
+      })),
       waitsFor: seen.dependency?.name,
       failure: failure && { ...failure, machine: nameOf(failure.machineId) },
       endpoints: wanted.runtime.isJob ? [] : endpointsOf(view, record, machineId, secure),

@@ -58,6 +58,8 @@ export interface ServiceEntity extends Pick<ServiceRecord, "name" | "address" | 
   /** The service whose deploy must end first. */
   readonly waitsFor?: string;
   readonly failure?: Failure & { readonly machine?: string };
+  /** The volumes on which its replicas have run, with the names of their machines. Missing in 0.4.0. */
+  readonly volumes?: readonly { readonly name: string; readonly path: string; readonly machine: string }[];
   /** Where it can be reached. */
   readonly endpoints: readonly string[];
   readonly certificates: readonly CertificateEntity[];
@@ -77,6 +79,8 @@ export interface ChangeEntity {
 
 export interface ChangesEntity {
   readonly changes: readonly ChangeEntity[];
+  /** The orphans that a deploy destroys at its start. A fleetd of 0.4.0 leaves this out, and checks no volumes. */
+  readonly displaced?: readonly string[];
   readonly warnings: readonly string[];
 }
 

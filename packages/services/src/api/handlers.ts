@@ -40,7 +40,11 @@ export function serviceApi(
     scale: async (request, name) =>
       await scale(parts, name, (await bodyOf(request, Settings.pick({ replicas: true }))).replicas),
     rollback: async (request, name) =>
-      await rollback(parts, name, (await bodyOf(request, z.object({ revision: z.int().min(1) }))).revision),
+      await rollback(
+        parts,
+        name,
+        await bodyOf(request, DeployRequest.pick({ forgetData: true }).extend({ revision: z.int().min(1) })),
+      ),
     restart: (request, name) => bodyOf(request, Empty).then(() => restart(parts, name)),
     failureLog: async ({ query }) => ({
       lines: await replicas.failureLog(query.get("unit") ?? "", Number(query.get("revision"))),

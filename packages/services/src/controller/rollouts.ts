@@ -1,6 +1,7 @@
 import type { Condition, Write } from "@keelson/coordination";
 import { type ServicesContext, unitFileWrites } from "@keelson/fleet/internal";
 import { forEachParallel } from "@keelson/types";
+import { pinUnnamedVolumes } from "../core/data/pins.ts";
 import { observeRun, type RunUnit } from "../core/jobs/observe.ts";
 import { activeRun } from "../core/jobs/runs.ts";
 import { dueMsOf } from "../core/jobs/schedule.ts";
@@ -60,6 +61,12 @@ export class Rollouts {
     const view = this.#view;
     const before = view.get("service", name);
     if (before === undefined) return;
+    // The pin comes first, since the next step may move a replica that is not pinned yet.
+    const pin = pinUnnamedVolumes(view, before);
+    if (pin !== undefined) {
+      await this.#term.commit([pin.condition, view.unchanged("service", name)], [pin.write]);
+      return;
+    }
     const seen = observe(view, before, this.#rebalancer.dueOf(name));
     const unit = before.wanted.runtime.isJob && observeRun(view, name);
     const timers = this.#timers(seen, unit);

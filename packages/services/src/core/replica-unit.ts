@@ -9,6 +9,8 @@ export interface ReplicaInfo {
   readonly runtime: Runtime;
   /** The number of a job's run. */
   readonly run: number | undefined;
+  /** The container is ready only when it listens on one of these ports, if there are any. */
+  readonly awaitedPorts?: readonly number[];
 }
 
 const FENCE_UNIT = "fleet-fence@%N.service";
@@ -20,7 +22,7 @@ const inSection = (section: string, pairs: readonly Pair[]): UnitOption[] =>
 
 /** Returns the unit file of a revision's replicas. One of a global service has its `machineId`. */
 export function replicaOptions(
-  { options, runtime }: RevisionRecord,
+  { options, runtime, safeguards = [] }: RevisionRecord,
   revision: number,
   machineId?: string,
   run?: number,
@@ -81,6 +83,7 @@ export function replicaOptions(
       ),
       ...runtime.secrets.map(({ name, content }): Pair => ["Secret", `${content} ${name}`]),
     ]),
+    ...safeguards,
   ];
 }
 
@@ -109,6 +112,13 @@ export function replicaInfo(options: readonly UnitOption[]): ReplicaInfo | undef
       files: references("File"),
       secrets: references("Secret"),
     });
-    return runtime && { revision: Number(one("FleetRevision")), runtime, run: Number(one("Run")) || undefined };
+    return (
+      runtime && {
+        revision: Number(one("FleetRevision")),
+        runtime,
+        run: Number(one("Run")) || undefined,
+        awaitedPorts: all("AwaitedPort").map(Number),
+      }
+    );
   });
 }

@@ -78,14 +78,25 @@ const Spec = z.object({
 });
 export type Spec = z.infer<typeof Spec>;
 
-const Failure = z.object({ reason: z.string(), unit: z.string().optional(), machineId: z.string().optional() });
+const Failure = z.object({
+  reason: z.string(),
+  unit: z.string().optional(),
+  machineId: z.string().optional(),
+  /** `starting`: the replica was left running on its volume. `changed`: it has run on its volume, and may have changed the data. */
+  data: z.enum(["starting", "changed"]).optional(),
+});
 export type Failure = z.infer<typeof Failure>;
+
+/** What a deploy needs from the configuration of an image. */
+const ImageConfig = z.object({ volumes: list(z.string().max(1_024)), user: z.string().max(512) });
+export type ImageConfig = z.infer<typeof ImageConfig>;
 
 const HistoryEntry = z.object({
   revision: z.int(),
   createdMs: z.number(),
   cause: z.string(),
   image: z.string().optional(),
+  imageConfig: ImageConfig.optional(),
   /** Of the unit file without its revision number. */
   hash: z.string(),
   contents: z.array(contentId),
@@ -119,7 +130,7 @@ export const ServiceRecord = z.object({
   generation: z.int(),
   /** The revision that this change asked for. */
   requested: z.int(),
-  /** `failed`: there is nothing to return to, or that does not become ready either. `paused`: failed with `--no-revert`. */
+  /** `failed`: there is nothing to return to, or that does not become ready either. `paused`: failed with `--no-revert`, or still starting on a volume. */
   phase: z.enum(["deploying", "deployed", "reverting", "reverted", "failed", "paused", "destroying"]),
   wanted: Spec,
   /** The last one that was deployed completely. */
@@ -154,8 +165,8 @@ export const ForeignServiceRecord = ServiceRecord.extend({
   runs: ServiceRecord.shape.runs.catch(undefined),
 });
 
-/** `revisions/<name>/<n>` below the data prefix. Revision 0 has no `runtime`. */
-export const RevisionRecord = z.object({ options, runtime: Runtime.optional() });
+/** `revisions/<name>/<n>` below the data prefix. Revision 0 has no `runtime`. See `chooseSafeguards` for `safeguards`. */
+export const RevisionRecord = z.object({ options, runtime: Runtime.optional(), safeguards: options.optional() });
 export type RevisionRecord = z.infer<typeof RevisionRecord>;
 
 /** The records below `services/` that exist once for each name. */
@@ -252,6 +263,8 @@ export const Definition = z.object({
   /** The unit file, without the keys of services in [X-Fleet]. */
   options,
   image: z.string().max(1_024).optional(),
+  /** Missing if the client has not asked the registry. */
+  imageConfig: ImageConfig.optional(),
   runtime: Runtime.extend({
     files: list(z.object({ name: z.string().max(300), entries: FileEntries })),
     secrets: list(secretName),
@@ -271,6 +284,10 @@ export const DeployRequest = z.object({
   isDryRun: z.boolean().default(false),
   mayRevert: z.boolean().default(true),
   range: z.cidrv4().optional(),
+  /** See `DataOptions` for these three. */
+  forgetData: list(z.string()).optional(),
+  orphans: z.array(name).max(DEPLOY_SERVICES_MAX).optional(),
+  isPruning: z.boolean().optional(),
 });
 
 /** A missing field stays as it is. */

@@ -48,7 +48,14 @@ export function* serviceFacts(view: ServiceView): Iterable<Fact> {
     }
     const culprit =
       failure?.unit === undefined ? "" : `${failure.unit.replace(/\.service$/, "")}${on(failure.machineId)} `;
-    if (failure !== undefined)
+    if (failure?.data === "starting")
+      yield fact(
+        `pause ${requested}`,
+        "DeployPaused",
+        `revision ${requested} is paused: ${culprit}${failure.reason}`,
+        true,
+      );
+    else if (failure !== undefined)
       yield fact(
         `failure ${requested}`,
         "DeployFailed",

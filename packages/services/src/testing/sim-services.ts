@@ -12,10 +12,11 @@ import { type Term, whileElected } from "../controller/election.ts";
 import { expireHolds } from "../controller/holds.ts";
 import { Rollouts } from "../controller/rollouts.ts";
 import type { Proposal } from "../core/deploy/change.ts";
-import { planDeploy } from "../core/deploy/plan.ts";
+import { type PlanOptions, planDeploy } from "../core/deploy/plan.ts";
 import type { Runtime, ServiceRecord, Settings } from "../core/schemas.ts";
 import { ServiceView } from "../core/view.ts";
 import { serviceFacts } from "../monitoring/facts.ts";
+import { readCurrentFiles } from "../revisions.ts";
 import { SimFences } from "./sim-fences.ts";
 
 /** What a machine loses with its power, but not with its fleetd. */
@@ -36,6 +37,10 @@ export interface SimService
   readonly behaviour?: Behaviour;
   /** Further lines of the unit file. */
   readonly text?: string;
+  /** Makes it a container whose image declares these volumes. */
+  readonly declared?: readonly string[];
+  /** Named volumes of that container, by mount point. */
+  readonly mounts?: Readonly<Record<string, string>>;
 }
 
 export function proposalOf({
@@ -43,6 +48,8 @@ export function proposalOf({
   version,
   behaviour = "run",
   text = "",
+  declared,
+  mounts = {},
   after,
   reliesOnRestarts,
   isGlobal = false,
@@ -52,12 +59,19 @@ export function proposalOf({
   ...settings
 }: SimService): Proposal {
   const command = behaviour === "unpullable" ? "fail unpullable" : behaviour;
+  const flags = Object.entries(mounts).map(
+    ([target, volume], i) =>
+      `--volume=v${i},kind=host,source=/var/lib/rkt/volumes/${volume} --mount=volume=v${i},target=${target}`,
+  );
+  const container =
+    declared === undefined ? "" : `ExecStartPre=/rt-prepare image:${declared.join()} ${flags.join(" ")}\n`;
   return {
     name,
-    options: parseOptions(`[Service]\nExecStart=${command} v${version}\n${text}\n`),
+    imageConfig: declared && { volumes: [...declared], user: "" },
+    options: parseOptions(`[Service]\n${container}ExecStart=${command} v${version}\n${text}\n`),
     runtime: {
       project: "default",
-      isContainer: false,
+      isContainer: declared !== undefined,
       isGlobal,
       isJob,
       spread,
@@ -83,6 +97,18 @@ export function proposalOf({
   };
 }
 
+/** Returns the directories that a simulated container mounts, by mount point. */
+export function simulateMounts(unit: string, content: string): Map<string, string> {
+  const declared = /image:(\S+)/.exec(content)?.[1]?.split(",") ?? [];
+  const directory = `/var/lib/rkt/volumes/.units/${unit.replace(".service", "")}`;
+  return new Map([
+    ...declared.map((target) => [target, `${directory}/${encodeURIComponent(target)}`] as const),
+    ...content
+      .matchAll(/source=(\S+) \S+target=(\S+)/g)
+      .map(([, source = "", target = ""]) => [target, source] as const),
+  ]);
+}
+
 /** Machines with the real engine, agent and controller. Store, unit manager, proxy and files are simulated, and nothing is encrypted. */
 export class SimServices implements AsyncDisposable {
   readonly fleet: SimFleet;
@@ -97,6 +123,8 @@ export class SimServices implements AsyncDisposable {
   onStart: (machine: SimMachine, unit: string, content: string) => void = () => {};
   /** How far the wall clock of a machine's controller is ahead. */
   readonly skewsMs = new Map<SimMachine, number>();
+  /** Whether replicas with the behaviour `unready` have finished their slow start. */
+  isEveryReplicaListening = false;
   #bootCount = 0;
   readonly #rng: Prng;
   readonly #boots = new WeakMap<UnitManager, Boot>();
@@ -117,11 +145,14 @@ export class SimServices implements AsyncDisposable {
   }
 
   /** Starts deploys, as the API does. */
-  async deploy(services: readonly SimService[], mayRevert = true): Promise<void> {
-    await this.fleet.writer.attempt(() => ({
-      ...planDeploy(this.view, services.map(proposalOf), { nowMs: this.fleet.clock.wallMs(), mayRevert }),
-      then: undefined,
-    }));
+  async deploy(services: readonly SimService[], options: Omit<PlanOptions, "nowMs"> = {}): Promise<void> {
+    const { writer, registry, clock } = this.fleet;
+    const proposals = services.map(proposalOf);
+    const names = [...proposals.map(({ name }) => name), ...(options.orphans ?? [])];
+    await writer.attempt(async () => {
+      const current = await readCurrentFiles(registry.store, this.view, names);
+      return { ...planDeploy(this.view, proposals, { ...options, current, nowMs: clock.wallMs() }), then: undefined };
+    });
   }
 
   /** Deploys, and returns the record of the first service when its deploy has ended. */
@@ -192,8 +223,14 @@ export class SimServices implements AsyncDisposable {
       remove: async () => {},
       uptimeMs: () => boot.fences.uptimeMs(),
       setDeadline: (unit, deadline) => effect("deadline", () => boot.fences.set(unit, deadline?.killMs)),
+      readUnnamedVolumes: async (unit) =>
+        [...simulateMounts(unit, (await manager.content(unit)) ?? "").values()].filter((path) =>
+          path.includes("/.units/"),
+        ),
+      readOpenPorts: async () => new Set(),
       probe: async (unit) =>
-        machine.manager.pid(unit) === undefined || (await manager.content(unit))?.includes("unready")
+        machine.manager.pid(unit) === undefined ||
+        ((await manager.content(unit))?.includes("unready") && !this.isEveryReplicaListening)
           ? "nothing listens"
           : undefined,
     };

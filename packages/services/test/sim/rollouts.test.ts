@@ -125,7 +125,7 @@ it("pauses without a revert, and completes the next deploy", async () => {
   const { sim, fleet } = await start();
   expect((await sim.complete({ version: 1, behaviour: "fail" }))?.phase).toBe("failed");
   await sim.complete({ version: 2 });
-  await fleet.drive(sim.deploy([{ version: 3, behaviour: "unready" }], false));
+  await fleet.drive(sim.deploy([{ version: 3, behaviour: "unready" }], { mayRevert: false }));
   await fleet.run(60_000);
   expect([sim.view.get("service", "web")?.phase, fleet.hosts("web@0.service").length]).toEqual(["paused", 1]);
   expect((await sim.complete({ version: 2 }))?.phase).toBe("deployed");
@@ -147,7 +147,7 @@ it("takes over a unit on its volume, never beside it, and returns to it after a 
   await expect(sim.complete({ version: 1, replicas: 1, text: "StateDirectory=other" })).rejects.toThrow(
     "would not have its volume /var/lib/data",
   );
-  expect((await sim.complete({ version: 1, replicas: 1, text: VOLUME, behaviour: "unready" }))?.phase).toBe("reverted");
+  expect((await sim.complete({ version: 1, replicas: 1, text: VOLUME, behaviour: "fail" }))?.phase).toBe("reverted");
   expect(fleet.where()).toEqual({ m1: [], m2: [], m3: ["web.service"] });
   await sim.complete({ version: 2, replicas: 1, text: VOLUME });
   expect([fleet.where(), sim.view.fleet.unit("web.service")]).toEqual([
@@ -280,7 +280,7 @@ it("refuses a service whose volumes are on different machines", async () => {
   const { sim } = await start();
   await sim.complete(...["a", "b"].map((name) => ({ name, version: 1, replicas: 1, text: `StateDirectory=${name}` })));
   const plan = (names: string) =>
-    planDeploy(sim.view, [{ ...proposalOf({ version: 1, text: `StateDirectory=${names}` }), places: {} }], {
+    planDeploy(sim.view, [{ ...proposalOf({ version: 2, text: `StateDirectory=${names}` }), places: {} }], {
       nowMs: 0,
     });
   expect(() => plan("a b")).toThrow("/var/lib/a is on m1, /var/lib/b is on m2");

@@ -1,11 +1,20 @@
 import { SERVICE_SUBNETS, serviceAddress } from "@keelson/proxy/core";
 import { crc32 } from "@keelson/types";
 import { FLEET_SECTION, hashOptions, parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
+import { listUnnamedTargets } from "../data/volumes.ts";
 import { ServiceError } from "../errors.ts";
 import { nextTick } from "../jobs/schedule.ts";
 import { contentsOf, replicaUnit } from "../names.ts";
 import { replicaOptions } from "../replica-unit.ts";
-import { type HistoryEntry, type Runtime, type ServiceRecord, Settings, type Spec } from "../schemas.ts";
+import { isWaitingForData } from "../rollout/model.ts";
+import {
+  type HistoryEntry,
+  type ImageConfig,
+  type Runtime,
+  type ServiceRecord,
+  Settings,
+  type Spec,
+} from "../schemas.ts";
 
 const REVISIONS_KEPT = 10;
 
@@ -16,6 +25,7 @@ export interface Proposal {
   readonly runtime: Runtime;
   readonly settings: Settings;
   readonly image: string | undefined;
+  readonly imageConfig?: ImageConfig;
   /** For the history. Default: what has changed. */
   readonly cause?: string;
   /** Makes a revision even if nothing has changed. */
@@ -59,12 +69,22 @@ export function changeOf(
   proposal: Proposal,
   given: { address: string; mayRevert: boolean; nowMs: number },
 ): Change {
-  const { name, options, runtime, settings, image } = proposal;
+  const { name, options, runtime, settings, image, imageConfig } = proposal;
   const hash = hashOptions(replicaOptions({ options: [...options], runtime }, 0));
   const last = old?.history.find(({ revision }) => revision === old.wanted.revision);
-  const isUsable = old !== undefined && (old.phase === "deploying" || old.wanted.revision === old.good?.revision);
+  const isStarting = old !== undefined && isWaitingForData(old);
+  const isUsable =
+    old !== undefined && (old.phase === "deploying" || isStarting || old.wanted.revision === old.good?.revision);
   const isSame = isUsable && last?.hash === hash && proposal.isRestart !== true;
   const changed = old === undefined ? [] : changedSettings(old.wanted.settings, settings);
+  // Repeating the command waits once more. A new revision would interrupt the replica.
+  if (isSame && changed.length === 0 && isStarting)
+    return {
+      proposal,
+      kind: "underway",
+      record: { ...old, phase: "deploying", failure: undefined },
+      cause: last.cause,
+    };
   if (isSame && changed.length === 0 && ["deploying", "deployed", "reverted"].includes(old.phase)) {
     // Asking for the good revision again settles the failure of the last deploy, and so its alert.
     const record: ServiceRecord =
@@ -84,7 +104,15 @@ export function changeOf(
   const revision = isSame ? old.wanted.revision : (old?.history.at(-1)?.revision ?? 0) + 1;
   const causes = [...(isSame ? [] : changedContents(old?.wanted, last, proposal)), ...changed];
   const cause = proposal.cause ?? (causes.join(", ") || "deployed again");
-  const entry: HistoryEntry = { revision, createdMs: given.nowMs, cause, image, hash, contents: contentsOf(runtime) };
+  const entry: HistoryEntry = {
+    revision,
+    createdMs: given.nowMs,
+    cause,
+    image,
+    imageConfig,
+    hash,
+    contents: contentsOf(runtime),
+  };
   const good = old?.phase === "destroying" ? undefined : old?.good;
   const history = [...(old?.history ?? []), ...(isSame ? [] : [entry])];
   const record: ServiceRecord = {
@@ -141,13 +169,15 @@ function specOf(proposal: Proposal, revision: number): Spec {
   };
 }
 
-function whyNoSurge({ name, options, runtime, settings }: Proposal): string | undefined {
-  const { volumes, ports } = requirementsOf({ name, options, runtime: { ...runtime, ports: [] } });
+function whyNoSurge(proposal: Proposal): string | undefined {
+  const { name, options, runtime, settings } = proposal;
+  const { volumes, ports, isPinned } = requirementsOf({ name, options, runtime: { ...runtime, ports: [] } });
   if (runtime.isJob) return undefined;
   if (runtime.fenceMs !== undefined) return "it has AtMostOnce=";
   if (settings.surge === false) return "it has Surge=false";
   if (runtime.isGlobal) return "it is global";
-  if (volumes !== undefined) return "a local volume pins it";
+  const hasUnnamed = settings.replicas === 1 && isPinned !== false && listUnnamedTargets(proposal).length > 0;
+  if (volumes !== undefined || hasUnnamed) return "a local volume pins it";
   if (ports !== undefined) return "it publishes a port";
   if (settings.surge === true) return undefined;
   if (runtime.ports.length === 0) return "it has no Port=";

@@ -146,6 +146,21 @@ function claimsOf(name: string, spec: Spec): [claim: string, setting: string][] 
   ];
 }
 
+/** Reports whether a change needs a name, a host or a port that an existing service has. */
+export function competesWith(view: ServiceView, other: ServiceRecord, { proposal, record }: Change): boolean {
+  const stripAddress = (port: string) => port.replace(/.*:/, "").replace("/tcp", "");
+  const list = (name: string, specs: readonly Spec[], published: readonly string[] = []) =>
+    new Set([
+      ...specs.flatMap((spec) => claimsOf(name, spec)).map(([claim]) => claim),
+      ...specs.flatMap(({ settings }) =>
+        settings.hosts.length > 0 && name === record.name ? ["port 80", "port 443"] : [],
+      ),
+      ...published.map((port) => `port ${stripAddress(port)}`),
+    ]);
+  const taken = list(other.name, specsOf(other), view.fleet.unit(replicaUnit(other.name, 1))?.requirements.ports);
+  return !taken.isDisjointFrom(list(record.name, [record.wanted], requirementsOf(proposal).ports));
+}
+
 /** Checks the changed services against each other and against the rest. @throws ServiceError */
 export function checkCluster(records: ReadonlyMap<string, ServiceRecord>, changes: readonly Change[]): void {
   const changed = new Set(changes.map(({ record }) => record.name));

@@ -1,16 +1,18 @@
 import { type Condition, TXN_OPS_MAX, type Write } from "@keelson/coordination";
+import { type DataOptions, guardData } from "../data/guard.ts";
 import { ServiceError } from "../errors.ts";
 import type { Definition } from "../schemas.ts";
 import { TRANSACTION_SERVICES_MAX } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
 import { type Change, changeOf, freeAddress, type Proposal, refusal } from "./change.ts";
-import { checkCluster, checkRange, checkService } from "./checks.ts";
-import { planTakeover, refuseTwin } from "./takeover.ts";
+import { checkCluster, checkRange, checkService, competesWith } from "./checks.ts";
+import { chooseSafeguards } from "./safeguards.ts";
+import { planTakeover } from "./takeover.ts";
 
 /** Below etcd's default limit of a request. */
 const TRANSACTION_BYTES_MAX = 1_400_000;
 
-export interface PlanOptions {
+export interface PlanOptions extends DataOptions {
   readonly nowMs: number;
   readonly mayRevert?: boolean;
   readonly range?: string;
@@ -22,6 +24,8 @@ export interface PlanOptions {
 
 export interface DeployPlan {
   readonly changes: readonly Change[];
+  /** The orphans that the transaction destroys, because other services need their volumes, names or ports. */
+  readonly displaced: readonly string[];
   readonly conditions: Condition[];
   readonly writes: Write[];
 }
@@ -30,7 +34,7 @@ export interface DeployPlan {
 export function planDeploy(
   view: ServiceView,
   proposals: readonly Proposal[],
-  { nowMs, mayRevert = true, range = view.range, isDryRun = false, started = [] }: PlanOptions,
+  { nowMs, mayRevert = true, range = view.range, isDryRun = false, started = [], ...data }: PlanOptions,
 ): DeployPlan {
   checkRange(view, range);
   const records = new Map(view.listedServices().map((record) => [record.name, record]));
@@ -49,7 +53,7 @@ export function planDeploy(
   const expired: Write[] = [];
   const changes = drafts.map((change): Change => {
     const { proposal, kind } = change;
-    if (kind === "unchanged" && change.record !== view.get("service", proposal.name))
+    if ((kind === "unchanged" || kind === "underway") && change.record !== view.get("service", proposal.name))
       writes.push(view.put("service", proposal.name, change.record));
     if (kind === "unchanged" || kind === "underway") return change;
     checkService(view, change);
@@ -60,8 +64,7 @@ export function planDeploy(
       after: after.filter((other) => records.get(other)?.phase === "deploying" || started.includes(other)),
     };
     if (record.good === undefined && record.takeover.length === 0) {
-      refuseTwin(view, proposal);
-      const planned = planTakeover(view, proposal);
+      const planned = planTakeover(view, proposal, data.forgetData);
       record.takeover = planned.takeover;
       writes.push(...planned.writes);
     }
@@ -82,20 +85,39 @@ export function planDeploy(
       writes.push({
         type: "put",
         key: view.dataKey(`revisions/${name}/${record.requested}`),
-        value: JSON.stringify({ options, runtime }),
+        value: JSON.stringify({ options, runtime, safeguards: chooseSafeguards(view, proposal) }),
       });
     for (const { revision } of view.get("service", name)?.history ?? [])
       if (!record.history.some((kept) => kept.revision === revision))
         expired.push({ type: "delete", key: view.dataKey(`revisions/${name}/${revision}`) });
     return { ...change, record };
   });
+  const effective = changes.filter(({ kind }) => kind === "revision" || kind === "settings");
+  const guarded = guardData(
+    view,
+    effective.map(({ proposal }) => proposal),
+    { together: proposals, ...data },
+  );
+  const displaced: string[] = [];
+  for (const name of new Set(data.isPruning ? data.orphans : [])) {
+    const orphan = records.get(name);
+    if (orphan === undefined || orphan.phase === "destroying" || proposals.some((one) => one.name === name)) continue;
+    if (!guarded.displaced.includes(name) && !effective.some((change) => competesWith(view, orphan, change))) continue;
+    records.set(name, { ...orphan, generation: orphan.generation + 1, phase: "destroying" });
+    writes.push(view.put("service", name, records.get(name)));
+    displaced.push(name);
+  }
   checkCluster(records, changes);
-  writes.push(...expired);
-  if (isDryRun) return { changes, writes: [], conditions: [] };
+  writes.push(...expired, ...guarded.pins.map(({ write }) => write));
+  if (isDryRun) return { changes, displaced, writes: [], conditions: [] };
   // The caller may add two writes.
   if (writes.length > TXN_OPS_MAX - 2 || JSON.stringify(writes).length > TRANSACTION_BYTES_MAX)
     throw new ServiceError(`${proposals.length} services are too many for one transaction: deploy them in two steps`);
-  return { changes, writes, conditions: proposals.map(({ name }) => view.unchanged("service", name)) };
+  const conditions = [
+    ...[...proposals.map(({ name }) => name), ...displaced].map((name) => view.unchanged("service", name)),
+    ...guarded.pins.map(({ condition }) => condition),
+  ];
+  return { changes, displaced, writes, conditions };
 }
 
 /** Splits a deploy into transactions. No service comes before one that it waits for. */

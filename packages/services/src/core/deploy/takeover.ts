@@ -1,7 +1,9 @@
 import type { Transaction } from "@keelson/coordination";
 import type { UnitRecord } from "@keelson/fleet";
 import { formatPin, SERVICES_METADATA } from "@keelson/fleet/internal";
-import { nameInProject, parseReplicaUnit, replicaUnit, SURGE } from "../names.ts";
+import { containerMounts, isScratchPath } from "@keelson/unit";
+import { explainNotKept } from "../data/notes.ts";
+import { parseReplicaUnit, replicaUnit, SURGE } from "../names.ts";
 import { instancesOf } from "../rollout/observe.ts";
 import type { ServiceRecord } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
@@ -11,6 +13,7 @@ import { type Proposal, refusal, requirementsOf } from "./change.ts";
 export function planTakeover(
   view: ServiceView,
   proposal: Proposal,
+  forgetData: readonly string[] = [],
 ): Pick<ServiceRecord, "takeover"> & Pick<Transaction, "writes"> {
   const { fleet, keys } = view;
   const { name, settings, runtime } = proposal;
@@ -35,6 +38,16 @@ export function planTakeover(
       if (template.hash !== unit.hash)
         throw refuse(unit, `its unit file differs from that of ${template.name}: replace one of them first`);
     }
+    // rkt finds an unnamed volume by the name of its unit, so a replica with another name would start empty.
+    const [unnamed] =
+      isInPlace || unit.name.endsWith("@.service") || explainNotKept(proposal) !== undefined
+        ? []
+        : findUnnamed(unit, proposal, forgetData);
+    if (unnamed !== undefined)
+      throw refuse(
+        unit,
+        `its data at ${unnamed} may be in an unnamed volume below /var/lib/rkt/volumes/.units. Copy it into a named volume, and add --forget-data ${name}:${unnamed}`,
+      );
     if (requirements.volumes === undefined || unit.name.endsWith("@.service"))
       return { unit: unit.name, desired, isInPlace };
 
@@ -65,22 +78,17 @@ export function planTakeover(
   return { takeover, writes };
 }
 
-/** Refuses a second `db` on the volume of a running one, as after a change of `Project=`. Names of volumes are not per project. */
-export function refuseTwin({ fleet }: ServiceView, proposal: Proposal): void {
-  const own = nameInProject(proposal.runtime.project, proposal.name);
-  const { volumes = [] } = requirementsOf(proposal);
-  for (const { name, requirements, desired } of volumes.length === 0 ? [] : fleet.eachUnit()) {
-    const other = name.replace(/(?:@.*)?\.service$/, "");
-    const shared = requirements.volumes?.find((path) => volumes.includes(path));
-    const isTwin =
-      other !== proposal.name &&
-      (other.toLowerCase() === own ||
-        (requirements.service !== undefined && other.endsWith(`-${own}`) && own !== proposal.name));
-    if (isTwin && shared !== undefined && desired === "launched")
-      throw refusal(
-        proposal,
-        "",
-        `${other} already runs on the volume ${shared}: destroy ${other} to keep its data, or name another volume`,
-      );
-  }
+/** Returns the paths at which a unit may have unnamed volumes that the user has not given up. It is assumed to run an image like the new one. */
+function findUnnamed(
+  { options }: UnitRecord,
+  { name, imageConfig }: Proposal,
+  forgetData: readonly string[],
+): string[] {
+  const mounts = containerMounts(options, undefined);
+  return [...(imageConfig?.volumes ?? []), ...mounts.map(({ target }) => target)].filter(
+    (path) =>
+      !mounts.some(({ source, target }) => target === path && source !== "") &&
+      !isScratchPath(path) &&
+      !forgetData.includes(`${name}:${path}`),
+  );
 }

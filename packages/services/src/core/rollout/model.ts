@@ -4,6 +4,10 @@ import type { ServiceRecord } from "../schemas.ts";
 /** Reports whether a good revision is the wanted one, and no deploy is under way. */
 export const isSettled = (phase: ServiceRecord["phase"]): boolean => phase === "deployed" || phase === "reverted";
 
+/** Reports whether a deploy has paused because a replica is still starting on its volume. It continues when the replica is ready. */
+export const isWaitingForData = ({ phase, failure }: ServiceRecord): boolean =>
+  phase === "paused" && failure?.data === "starting";
+
 export interface Replica {
   readonly unit: UnitName;
   readonly index: number;
@@ -21,6 +25,8 @@ export interface Replica {
   /** Whether the controller is to take it off its machine, for a drain or to restore the spread. */
   readonly mustMove: boolean;
   readonly hasVolumes: boolean;
+  /** Whether it has failed or is not ready, and may have started with its present unit file on a volume to which it writes. */
+  readonly mayHaveWritten: boolean;
   /** What its machine lacks for the reservation of the wanted revision. */
   readonly lack: string | undefined;
   /** The last change of its unit file or machine. */

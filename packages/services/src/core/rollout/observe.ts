@@ -1,5 +1,7 @@
 import type { StateRecord, UnitRecord } from "@keelson/fleet";
 import { isMovableReplica, lastChangeOf, type Misplaced, reservedBy, shortage } from "@keelson/fleet/internal";
+import { unnamedVolumeTarget } from "@keelson/unit";
+import { listVolumes } from "../data/volumes.ts";
 import { parseReplicaUnit, SURGE } from "../names.ts";
 import { replicaInfo } from "../replica-unit.ts";
 import type { ServiceRecord, Spec } from "../schemas.ts";
@@ -53,7 +55,8 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
       .map((one) => (one.unit === move?.unit ? { ...one, mustMove: true } : one))
       .sort((a, b) => a.index - b.index),
     isProjectStarting: record.phase === "deploying" && record.mayExit === true && isProjectStarting(view, record),
-    maySurge: move?.hasRoomForSurge !== false,
+    // A surge replica would serve from an empty volume.
+    maySurge: move?.hasRoomForSurge !== false && !replicas.some(({ unit }) => hasUnnamedVolumes(fleet.unit(unit))),
     stopping,
     predecessors,
     machines:
@@ -100,9 +103,28 @@ function replicaOf({ fleet }: ServiceView, unit: UnitRecord, index: number, want
       isMovableReplica(requirements) &&
       Object.values(fleet.cordonsOf(target)).includes("drain"),
     hasVolumes: requirements.volumes !== undefined,
+    mayHaveWritten:
+      (condition !== "ready" || failure !== undefined) && problem === undefined && mayHaveWritten(fleet, unit, state),
     lack: lackOf(fleet, unit, wanted),
     changedAt: lastChangeOf(unit),
   };
+}
+
+const hasUnnamedVolumes = (unit: UnitRecord | undefined): boolean =>
+  unit?.requirements.volumes?.some((path) => unnamedVolumeTarget(path) !== undefined) === true;
+
+function mayHaveWritten(fleet: ServiceView["fleet"], unit: UnitRecord, state: StateRecord | undefined): boolean {
+  if (!hasUnnamedVolumes(unit) && !listVolumes(unit.options, unit.name).some(({ isWritable }) => isWritable))
+    return false;
+  if (state !== undefined) return state.hash === unit.hash && state.isLaunched;
+  // Nobody knows what happened before its machine went offline or was drained.
+  const home = unit.target ?? fleet.pin(unit.name)?.machineId;
+  if (home === undefined) return false;
+  return (
+    unit.target !== undefined ||
+    fleet.machine(home) === undefined ||
+    Object.values(fleet.cordonsOf(home)).includes("drain")
+  );
 }
 
 /** All replicas on a machine grow, so those with lower numbers count with the wanted reservation. */

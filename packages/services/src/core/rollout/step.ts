@@ -1,8 +1,8 @@
 import { formatDuration } from "@keelson/types";
 import { SURGE } from "../names.ts";
 import type { Failure, HistoryEntry, ServiceRecord } from "../schemas.ts";
-import type { Action, Observation, Step, Timers } from "./model.ts";
-import { isSettled } from "./model.ts";
+import type { Action, Observation, Replica, Step, Timers } from "./model.ts";
+import { isSettled, isWaitingForData } from "./model.ts";
 import { isSuspended, type Position, positionsOf, replaceReplicas } from "./replace.ts";
 
 /** Time for which the first replica of a revision must be ready before others get it, like `minReadySeconds` in Kubernetes. */
@@ -16,6 +16,9 @@ const EXITS_MS = 45_000;
 export function stepService(seen: Observation, timers: Timers): Step {
   const { record, replicas, dependency } = seen;
   if (record.phase === "destroying") return destroy(seen);
+  // The replica has become ready or has exited. The next step continues the deploy or reverts it.
+  if (isWaitingForData(record) && findStarting(seen) === undefined)
+    return act({ ...record, phase: "deploying", failure: undefined });
   if (record.phase === "paused")
     return act(
       record,
@@ -76,11 +79,8 @@ export function succeed(record: ServiceRecord): ServiceRecord {
 export const act = (record: ServiceRecord | undefined, actions: readonly Action[] = []): Step => ({ record, actions });
 
 /** The loss of a machine is no failure: the engine moves the replica, which restarts the timeout. */
-function failureOf(
-  { record, replicas, predecessors, isProjectStarting }: Observation,
-  positions: readonly Position[],
-  { idleMs }: Timers,
-): Failure | undefined {
+function failureOf(seen: Observation, positions: readonly Position[], { idleMs }: Timers): Failure | undefined {
+  const { record, replicas, predecessors, isProjectStarting } = seen;
   const { phase, wanted, good } = record;
   if (phase !== "deploying" && phase !== "reverting") return undefined;
   const own = replicas.filter(({ revision }) => revision === wanted.revision);
@@ -91,14 +91,20 @@ function failureOf(
     return { reason: `${cramped.unit} cannot leave its machine, and ${cramped.lack}` };
   const mayExit =
     wanted.revision === good?.revision || (record.mayExit === true && (isProjectStarting || idleMs < EXITS_MS));
+  const data =
+    own.some(({ mayHaveWritten }) => mayHaveWritten) && wanted.revision !== good?.revision ? "changed" : undefined;
   const failed = mayExit ? undefined : own.find(({ failure }) => failure !== undefined);
-  if (failed?.failure !== undefined) return { unit: failed.unit, machineId: failed.machineId, reason: failed.failure };
+  if (failed?.failure !== undefined)
+    return { unit: failed.unit, machineId: failed.machineId, reason: failed.failure, data };
 
   const suspended = new Set(positions.filter(isSuspended).map(({ replica }) => replica));
-  const late = [...own, ...replicas].find(
-    (one) =>
-      one.condition !== "ready" && !suspended.has(one) && !(one.index === SURGE && one.condition === "unschedulable"),
-  );
+  const starting = findStarting(seen);
+  const late =
+    starting ??
+    [...own, ...replicas].find(
+      (one) =>
+        one.condition !== "ready" && !suspended.has(one) && !(one.index === SURGE && one.condition === "unschedulable"),
+    );
   const timeoutMs = Math.min(
     wanted.settings.timeoutMs,
     late?.condition === "unschedulable" ? UNSCHEDULABLE_MS : Number.POSITIVE_INFINITY,
@@ -112,14 +118,28 @@ function failureOf(
       unit: late.unit,
       machineId: late.machineId,
       reason: `was not ready ${within}${late.reason === undefined ? "" : `: ${late.reason}`}`,
+      data: starting === undefined ? data : "starting",
     };
   const stuck = predecessors.find(({ isStopped }) => !isStopped);
   return { reason: stuck === undefined ? `no replica stayed ready ${within}` : `${stuck.unit} did not stop ${within}` };
 }
 
+/** Returns a replica of a new revision that is still starting on a volume. It may be migrating its data, so no timeout may stop it. */
+function findStarting({ record: { wanted, good }, replicas }: Observation): Replica | undefined {
+  if (wanted.revision === good?.revision) return undefined;
+  return replicas.find(
+    (one) =>
+      one.revision === wanted.revision &&
+      one.mayHaveWritten &&
+      one.failure === undefined &&
+      !isSuspended({ ...one, replica: one }),
+  );
+}
+
 /** The verdict and the return to the good revision are one write. */
 export function fail(record: ServiceRecord, failure: Failure): ServiceRecord {
   if (record.isReverted) return { ...record, phase: "failed" };
+  if (failure.data === "starting") return { ...record, failure, phase: "paused" };
   const failed = {
     ...record,
     failure,

@@ -1,0 +1,23 @@
+import { expect, it } from "vitest";
+import { proposalOf } from "../../testing/sim-services.ts";
+import { explainLoss } from "./losses.ts";
+
+const [NAMED, UNNAMED] = ["/var/lib/rkt/volumes/db", "/var/lib/rkt/volumes/.units/web@1/%2Fpg%2Fdata"];
+
+it.each<[string, string, Record<string, string>, Record<string, string>, string[], string?]>([
+  ["the same mount", NAMED, { "/pg/data": "db" }, { "/pg/data": "db" }, ["/pg/data"]],
+  ["a further volume", NAMED, { "/pg": "db" }, { "/pg": "db", "/dumps": "dumps" }, []],
+  ["a program that has moved its directory", NAMED, { "/old": "db" }, { "/new": "db" }, ["/new"]],
+  ["a renamed volume", NAMED, { "/pg": "db" }, { "/pg": "rows" }, [], "left behind"],
+  ["a mount one level higher", NAMED, { "/pg/data": "db" }, { "/pg": "db" }, ["/pg"], "move from /pg/data to /pg"],
+  ["two swapped volumes", NAMED, { "/a": "db", "/b": "x" }, { "/a": "x", "/b": "db" }, [], "move from /a to /b"],
+  ["a new volume inside it", NAMED, { "/pg": "db" }, { "/pg": "db", "/pg/data": "x" }, [], "partly hidden"],
+  ["an unnamed volume inside a named one", UNNAMED, { "/pg": "db" }, { "/pg": "db" }, ["/pg/data"]],
+  ["an unnamed volume that gets a name", UNNAMED, {}, { "/pg/data": "db" }, ["/pg/data"], "hidden by"],
+  ["an image that declares another path", UNNAMED, {}, {}, ["/pg"], "no volume at /pg/data"],
+])("recognizes %s", (_, path, before, after, declared, reason = undefined) => {
+  const { options } = proposalOf({ version: 1, declared: [], mounts: before });
+  expect(
+    explainLoss({ unit: "web@1.service", path }, options, proposalOf({ version: 2, declared, mounts: after })),
+  ).toEqual(reason && expect.stringContaining(reason));
+});

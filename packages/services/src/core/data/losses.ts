@@ -1,0 +1,48 @@
+import { containerMounts, parseUnitName, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
+import type { Proposal } from "../deploy/change.ts";
+import { isWithin, listVolumes, overlap, type StoredVolume } from "./volumes.ts";
+
+type Revision = Pick<Proposal, "options" | "imageConfig">;
+
+/**
+ * Returns why a revision would not find the data in a volume, as the end of a sentence. Returns undefined if it would find the data.
+ *
+ * @param before the unit file that has used the volume so far; undefined for a service that was destroyed
+ */
+export function explainLoss(
+  { unit, path }: Pick<StoredVolume, "unit" | "path">,
+  before: readonly UnitOption[] | undefined,
+  after: Revision,
+): string | undefined {
+  const mounts = containerMounts(after.options, parseUnitName(unit));
+  const unnamed = unnamedVolumeTarget(path);
+  if (unnamed !== undefined) {
+    const mount = mounts.find(({ target }) => target === unnamed);
+    if (mount !== undefined) return mount.source === "" ? undefined : `would be hidden by ${mount.source}`;
+    const wasInFile = containerMounts(before ?? [], parseUnitName(unit)).some(({ target }) => target === unnamed);
+    // If the registry was not asked, the image is assumed to declare the same volumes.
+    return (after.imageConfig?.volumes.includes(unnamed) ?? !wasInFile)
+      ? undefined
+      : `would be left behind, since the new revision has no volume at ${unnamed}`;
+  }
+
+  const uses = listVolumes(after.options, unit).filter((volume) => isWithin(path, volume.path));
+  if (uses.length === 0) return "would be left behind";
+  const from = listVolumes(before ?? [], unit).find((volume) => volume.path === path && volume.isWritable)?.target;
+  const targets = uses.flatMap((use) => (use.target === undefined ? [] : use.target + path.slice(use.path.length)));
+  if (from === undefined || targets.length === 0) return undefined;
+  const isDeclared = (target: string) => after.imageConfig?.volumes.includes(target) === true;
+  if (targets.includes(from)) {
+    const known = containerMounts(before ?? [], parseUnitName(unit)).map(({ target }) => target);
+    const cover = listVolumes(after.options, unit).find(
+      ({ target = "", path: source }) =>
+        isWithin(target, from) && !known.includes(target) && source !== path + target.slice(from.length),
+    );
+    return cover && `would be partly hidden by ${cover.path} at ${cover.target}`;
+  }
+  // A program may move its data directory. But if the old path is still a volume, the program probably looks there and finds it empty.
+  const isStillUsed = isDeclared(from) || mounts.some(({ target }) => overlap(target, from));
+  return isStillUsed
+    ? `would move from ${from} to ${targets.join(" and ")}, so the service may not find its files`
+    : undefined;
+}

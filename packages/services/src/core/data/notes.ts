@@ -1,0 +1,49 @@
+import { unnamedVolumeTarget } from "@keelson/unit";
+import { type Proposal, requirementsOf } from "../deploy/change.ts";
+import { replicaUnit } from "../names.ts";
+import { explainOutdated } from "../versions.ts";
+import type { ServiceView } from "../view.ts";
+import { listStoredVolumes, listUnnamedTargets, listVolumes, overlap } from "./volumes.ts";
+
+/** Returns why the unnamed volumes of a service do not pin it; undefined if they do. */
+export function explainNotKept(proposal: Proposal): string | undefined {
+  const { runtime, settings } = proposal;
+  const { isPinned, volumes } = requirementsOf(proposal);
+  if (runtime.isJob) return "this is a job";
+  if (runtime.isGlobal) return "the service is global";
+  if (isPinned === false) return "the service has Pin=false";
+  return settings.replicas > 1 && volumes === undefined ? "the service has several replicas" : undefined;
+}
+
+/** Returns what a user should know about where a deploy puts the data of a service. */
+export function describeData(view: ServiceView, proposal: Proposal): string[] {
+  const { name, options, settings, imageConfig } = proposal;
+  const reason = explainNotKept(proposal);
+  const targets = listUnnamedTargets(proposal);
+  const notes = targets.map((target) => {
+    if (reason !== undefined)
+      return `${target} is not kept, since ${reason}: mount a named volume there if it holds data`;
+    return (
+      explainOutdated(view, `keeping the unnamed volume at ${target} through a drain`) ??
+      `${target} is an unnamed volume, which pins the service to its machine; set Pin=false if it holds no data`
+    );
+  });
+  const [first = [], second = []] = [1, 2].map((index) => listVolumes(options, replicaUnit(name, index)));
+  for (const { path } of listStoredVolumes(view, name)) {
+    const target = unnamedVolumeTarget(path) ?? "";
+    if (
+      imageConfig?.volumes.includes(target) &&
+      !targets.includes(target) &&
+      !first.some((one) => one.target === target)
+    )
+      notes.push(`the data at ${target} is in ${path}, not in the named volume above it`);
+  }
+  for (const { path, target = "", isWritable } of settings.replicas > 1 ? first : [])
+    if (
+      isWritable &&
+      second.some((one) => one.path === path) &&
+      imageConfig?.volumes.some((one) => overlap(one, target))
+    )
+      notes.push(`all ${settings.replicas} replicas write to ${path}, which would corrupt a database`);
+  return notes;
+}

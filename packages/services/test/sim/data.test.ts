@@ -1,0 +1,97 @@
+import { withSeeds } from "@keelson/testkit";
+import { expect, it, onTestFinished } from "vitest";
+import { describeData } from "../../src/core/data/notes.ts";
+import { dataRun } from "../../src/testing/data.ts";
+import { proposalOf, type SimService, SimServices } from "../../src/testing/sim-services.ts";
+
+const UNNAMED: SimService = { name: "db", version: 1, replicas: 1, declared: ["/data"] };
+const NAMED: SimService = { ...UNNAMED, mounts: { "/data": "rows" } };
+
+async function start(...services: SimService[]) {
+  const sim = new SimServices();
+  onTestFinished(() => sim[Symbol.asyncDispose]());
+  const { fleet } = sim;
+  await fleet.run(1_000);
+  await sim.complete(...services);
+  const deploy = async (...args: Parameters<SimServices["deploy"]>) => {
+    await fleet.drive(sim.deploy(...args));
+    await fleet.run(30_000);
+  };
+  return { sim, fleet, deploy, record: (name = "db") => sim.view.get("service", name) };
+}
+
+it("services-data: a database never starts without its data or beside another writer", {
+  timeout: 2_000_000_000,
+}, async () => {
+  const seen = new Set<string>();
+  const { seedsRun } = await withSeeds("services-data", {
+    seeds: 20,
+    async run(run) {
+      for (const type of await dataRun(run)) seen.add(type);
+    },
+  });
+  const expected = ["renamed service accepted", "renamed service refused", "renamed volume refused"];
+  expect([...seen]).toEqual(expect.arrayContaining(seedsRun < 20 ? ["start"] : expected));
+});
+
+it.each([
+  ["a named volume", NAMED, "rows"],
+  ["an unnamed volume", UNNAMED, "db:/data"],
+  ["the volume of a global service", { ...NAMED, isGlobal: true }, "rows"],
+])("replaces %s only when the user names it, and stays on its machine", async (_, file, name) => {
+  const { fleet, deploy, record } = await start(file);
+  const [before, next] = [fleet.where(), { ...file, mounts: { "/data": "new" } }];
+  await expect(deploy([next], { forgetData: ["other"] })).rejects.toThrow(`add --forget-data ${name}`);
+  await deploy([next], { forgetData: [name] });
+  await deploy([{ ...next, version: 2 }]);
+  expect([record()?.good?.revision, fleet.where()]).toEqual([3, before]);
+});
+
+it("refuses a second name for a running database, but lets services share a volume on purpose", async () => {
+  const { deploy, record } = await start(NAMED);
+  const renamed = { ...NAMED, name: "postgres" };
+  await expect(deploy([renamed])).rejects.toThrow("destroy db to keep its data");
+  await expect(deploy([renamed], { orphans: ["db"] })).rejects.toThrow("add --prune");
+  await deploy([{ ...NAMED, name: "backup", isJob: true }]);
+  await deploy([NAMED, renamed]);
+  expect(["db", "postgres", "backup"].map((name) => record(name)?.phase)).toEqual(Array(3).fill("deployed"));
+});
+
+it("prunes an orphan first only if another service needs its port", async () => {
+  const web = { version: 1, listeners: [{ port: 8000, target: 80 }] };
+  const { deploy, record } = await start(web, { name: "worker", version: 1 });
+  await deploy([{ ...web, name: "front" }], { orphans: ["web", "worker"], isPruning: true });
+  expect(["web", "front", "worker"].map((name) => record(name)?.phase)).toEqual([undefined, "deployed", "deployed"]);
+});
+
+it.each([{ replicas: 3 }, { text: "[X-Fleet]\nPin=false" }])(
+  "says that an unnamed volume is not kept with %j",
+  async (change) => {
+    const { sim } = await start({ ...UNNAMED, ...change });
+    expect([...sim.view.fleet.pins()]).toEqual([]);
+    const notes = describeData(
+      sim.view,
+      proposalOf({ ...UNNAMED, ...change, declared: ["/data", "/var/cache/nginx"] }),
+    );
+    expect(notes).toEqual([expect.stringContaining("/data is not kept")]);
+  },
+);
+
+it("pauses for a slow migration, waits again when the deploy is repeated, and completes when the replica is ready", async () => {
+  const { sim, deploy, record } = await start(NAMED);
+  const starts: string[] = [];
+  sim.onStart = (_machine, _unit, content) => void starts.push(content);
+  for (const _ of [1, 2]) {
+    await deploy([{ ...NAMED, version: 2, behaviour: "unready" }]);
+    expect(record()).toMatchObject({ phase: "paused", requested: 2, failure: { data: "starting" } });
+  }
+  sim.isEveryReplicaListening = true;
+  await sim.fleet.until("the deploy is complete", () => record()?.phase === "deployed");
+  expect(starts).toEqual([expect.stringContaining("TimeoutStartSec=infinity")]);
+});
+
+it("reverts a replica that exits on its volume, with a warning about the data", async () => {
+  const { deploy, record } = await start(NAMED);
+  await deploy([{ ...NAMED, version: 2, behaviour: "fail" }]);
+  expect(record()).toMatchObject({ phase: "reverted", failure: { data: "changed" } });
+});
