@@ -29,7 +29,11 @@ const withMachineRemovalFlags = (made: Command) =>
     .option(
       "--forget-data <volumes>",
       "continue although the machine has these volumes (comma-separated, repeatable)",
-      (names, earlier: string[] = []) => [...earlier, names, ...names.split(",").map((name) => name.trim())],
+      (names, earlier: string[] | undefined) => [
+        ...(earlier ?? []),
+        names,
+        ...names.split(",").map((name) => name.trim()),
+      ],
     )
     .option("--no-drain", "do not wait for the machine's units to move");
 
