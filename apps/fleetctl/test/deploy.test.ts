@@ -158,7 +158,13 @@ describe("bad input changes nothing and names its place", () => {
 
 describe("a .container file", () => {
   const read = async (path: string) =>
-    (await readDefinitions(ioOf([]), [path], { existing: ["db"], image: undefined, isResolving: true })).definitions[0];
+    (
+      await readDefinitions(ioOf([]), [path], {
+        existing: [{ name: "db", history: [] }],
+        image: undefined,
+        isResolving: true,
+      })
+    ).definitions[0];
   const TEXT = `[Unit]\nRequires=db.service\n${CONTAINER}ContainerName=front\nNetwork=app.network\nEnvironment=B=own\nEnvironmentFile=app.env\n[X-Fleet]\nPort=8080/HTTP, 9000\nHost=Bücher.example/api/\n`;
 
   it("gives the same service with a BOM and CRLF, and keeps variables out of the unit", async () => {

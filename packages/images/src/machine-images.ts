@@ -1,6 +1,6 @@
 import { userInfo } from "node:os";
 import type { Digest } from "@keelson/oci";
-import { formatReference } from "@keelson/oci";
+import { formatReference, type ImageConfig, PlatformError, parseConfig } from "@keelson/oci";
 import type { CredentialStore } from "./registry/auth-entry.ts";
 import { defaultCertificateDirectories } from "./registry/certificates.ts";
 import { type PullSecurity, RegistryClient } from "./registry/client.ts";
@@ -78,6 +78,34 @@ export async function resolveDigest(name: string, signal?: AbortSignal): Promise
     const digest = await client.anywhere(reference, {}, (endpoint) => client.digestOf(reference, endpoint, signal));
     return `${formatReference(reference)}@${digest}`;
   });
+}
+
+/**
+ * Returns what machines of some CPU architectures would run of an image: the digest of each one's manifest, and the configuration of the first one.
+ * An architecture for which the image is not built is left out. @throws RegistryError
+ */
+export async function inspectImage(
+  name: string,
+  architectures: readonly string[],
+  signal?: AbortSignal,
+): Promise<{ manifests: Digest[]; config: ImageConfig | undefined }> {
+  using client = await machineClient({});
+  return await client.byName(name, (reference) =>
+    client.anywhere(reference, {}, async (endpoint) => {
+      const manifests: Digest[] = [];
+      let config: ImageConfig | undefined;
+      for (const architecture of architectures) {
+        try {
+          const { digest, manifest } = await client.resolve(reference, endpoint, { os: "linux", architecture }, signal);
+          manifests.push(digest);
+          config ??= parseConfig(await client.readSmall(endpoint, manifest.config, signal));
+        } catch (error) {
+          if (!(error instanceof PlatformError)) throw error;
+        }
+      }
+      return { manifests, config };
+    }),
+  );
 }
 
 function homeOf(environment: NodeJS.ProcessEnv): string | undefined {

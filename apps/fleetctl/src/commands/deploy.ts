@@ -41,8 +41,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   if (image !== undefined && !/^[\w.:/@[\]-]+$/.test(image))
     throw new CommandError(`--image ${JSON.stringify(image)} is not the name of an image`);
   const before = await services.services();
-  const existing = before.map(({ name }) => name);
-  const { definitions, needed } = await readDefinitions(io, paths, { ...flags, existing, generated });
+  const { definitions, needed } = await readDefinitions(io, paths, { ...flags, existing: before, generated });
   const orphans =
     project === undefined
       ? []

@@ -12,9 +12,7 @@ import { Images, type ImagesOptions } from "./image.ts";
 import { ServiceFile } from "./service-file.ts";
 import { NAME_RULE, type ServiceKeys, takeServiceKeys } from "./service-keys.ts";
 
-export interface ReadOptions extends Pick<ImagesOptions, "image" | "isResolving"> {
-  /** Names of the cluster's services. */
-  readonly existing: readonly string[];
+export interface ReadOptions extends Pick<ImagesOptions, "image" | "isResolving" | "existing"> {
   /** The files of a Compose project. */
   readonly generated?: readonly ServiceFile[];
 }
@@ -49,7 +47,7 @@ export async function readDefinitions(
   });
   const images = new Images({ ...options, isOnlyFile: files.length === 1, signal: io.signal });
   const batch: Batch = {
-    services: new Set([...options.existing, ...heads.map(({ name }) => name)]),
+    services: new Set([...options.existing, ...heads].map(({ name }) => name)),
     images,
     writers: new Map(),
     needed: [],
@@ -100,6 +98,7 @@ async function define(
   const after = takeDependencies(file, runtime.project, batch.services).filter((other) => other !== name);
   for (const entry of file.entries("Install")) file.edit(entry, undefined);
   if (runtime.isJob) prepareJob(file);
+  const { image, imageConfig } = (file.isContainer ? await batch.images.pin(file, name) : undefined) ?? {};
   if (file.translated !== undefined) attachTranslated(file, file.translated, attachments);
   attachServiceFiles(file, attachments);
   const { network, aliases } = file.isContainer
@@ -111,7 +110,6 @@ async function define(
     if (runtime.ports.some(({ port }) => port === 0)) file.add("Container", "Environment", "PORT=${PORT}");
   } else if (file.values("Service", "ExecStart").length === 0)
     file.errors.push(`${file.path}: [Service] needs ExecStart=; a file with [Container] must be named NAME.container`);
-  const image = file.isContainer ? await batch.images.pin(file) : undefined;
   return {
     name,
     options:
@@ -119,6 +117,7 @@ async function define(
         ? await convert(file, batch)
         : parseOptions(file.text),
     image,
+    imageConfig,
     runtime: {
       ...runtime,
       isContainer: file.isContainer,

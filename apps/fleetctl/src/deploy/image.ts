@@ -1,7 +1,7 @@
 import { basename } from "node:path";
 import { RegistryError } from "@keelson/images";
-import { resolveDigest } from "@keelson/images/internal";
 import { CoreError, formatErrorChain } from "@keelson/types";
+import { type Deployed, ImageResolver, type ResolvedImage } from "./image-resolver.ts";
 import type { ServiceFile } from "./service-file.ts";
 
 const repositoryOf = (image: string): string => image.replace(/(?::[\w.${}-]+)?(?:@.*)?$/, "");
@@ -10,6 +10,8 @@ export interface ImagesOptions {
   /** `--image`. */
   readonly image: string | undefined;
   readonly isResolving: boolean;
+  /** The cluster's services. */
+  readonly existing: readonly Deployed[];
   readonly isOnlyFile: boolean;
   readonly signal: AbortSignal;
 }
@@ -17,17 +19,18 @@ export interface ImagesOptions {
 /** Gives the images of a deploy their digests, so that all replicas, and a rollback, run the same. */
 export class Images {
   readonly #options: ImagesOptions;
-  readonly #resolved = new Map<string, Promise<string>>();
+  readonly #resolver: ImageResolver;
   /** Whether `--image` has replaced one. */
   isReplaced = false;
 
   constructor(options: ImagesOptions) {
     this.#options = options;
+    this.#resolver = new ImageResolver(options.existing, options.signal);
   }
 
   /** Edits `Image=` of a file, and returns it. */
-  async pin(file: ServiceFile): Promise<string | undefined> {
-    const { image: override, isResolving, isOnlyFile, signal } = this.#options;
+  async pin(file: ServiceFile, service: string): Promise<ResolvedImage | undefined> {
+    const { image: override, isResolving, isOnlyFile } = this.#options;
     for (const entry of file.values("Container", "AutoUpdate")) {
       file.warn(entry, "has no effect: a new image is a deploy");
       file.edit(entry, undefined);
@@ -42,11 +45,15 @@ export class Images {
     if (image === undefined || imageFile?.includes("ImageTag") === true) return undefined;
     if (override !== undefined && (isOnlyFile || repositoryOf(image) === repositoryOf(override)))
       [image, this.isReplaced] = [override, true];
-    const isLocal = image.startsWith("localhost/") || file.values("Container", "Pull").at(-1)?.value === "never";
+    const policy = file.values("Container", "Pull").at(-1)?.value;
+    const isLocal = image.startsWith("localhost/") || policy === "never";
+    let imageConfig: ResolvedImage["imageConfig"];
     if (/[%$]/.test(image)) file.warn(entry, "is resolved by each machine, since it has a variable; see --image");
-    else if (isResolving && !isLocal && !image.includes("@") && file.errors.length === 0) {
+    else if (isResolving && !isLocal && file.errors.length === 0) {
       try {
-        image = await this.#resolved.getOrInsertComputed(image, (name) => resolveDigest(name, signal));
+        ({ image, imageConfig } = await this.#resolver.resolve(service, image, {
+          keepsTag: policy === "missing" && image !== override,
+        }));
       } catch (error) {
         if (!(error instanceof CoreError)) throw error;
         const remedy =
@@ -55,9 +62,9 @@ export class Images {
       }
     }
     // A digest never changes, so a restart must not depend on the registry.
-    if (image.includes("@") && !isLocal)
+    if ((image.includes("@") && !isLocal) || (policy === "missing" && file.translated !== undefined))
       for (const pull of file.values("Container", "Pull")) file.edit(pull, undefined);
     file.edit(entry, image);
-    return image;
+    return { image, imageConfig };
   }
 }

@@ -67,6 +67,7 @@ export function translateContainer(out: Output): void {
     else out.flag(name, service.get(name));
   }
   if (pull?.text === "never") out.text("Pull", pull);
+  else if (pull?.text === "missing" || pull?.text === "if_not_present") out.text("Pull", pull, "missing");
   else if (pull?.text !== "always")
     pull?.warn("has no effect: each deploy asks the registry, unless it has --no-resolve-image");
   if (!/^(?:|runc|crun)$/.test(runtime?.text ?? ""))

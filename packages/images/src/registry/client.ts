@@ -145,7 +145,25 @@ export class RegistryClient implements Disposable {
 
   /** Returns the digest that a tag denotes: that of the index, if the image has one. @throws RegistryError, ContentError, ImageDocumentError */
   async digestOf(reference: ImageReference, endpoint: Endpoint, signal?: AbortSignal): Promise<Digest> {
-    return (await this.#manifest(endpoint, endpoint.tag ?? reference.tag ?? "latest", undefined, signal)).digest;
+    const tag = endpoint.tag ?? reference.tag ?? "latest";
+    // Docker Hub counts a GET against its rate limit, but not a HEAD.
+    try {
+      const headers = { accept: ACCEPT_MANIFESTS };
+      const response = await this.#session.request({
+        endpoint,
+        path: `manifests/${tag}`,
+        method: "HEAD",
+        headers,
+        signal,
+      });
+      await readBody(response, MANIFEST_BYTES_MAX);
+      const digest = String(response.headers["docker-content-digest"]);
+      if (/^sha256:[0-9a-f]{64}$/.test(digest)) return digest as Digest;
+    } catch (error) {
+      // Some registries do not support HEAD, and only the response to a GET explains a refusal.
+      if (isUnreachable(error) || signal?.aborted === true) throw error;
+    }
+    return (await this.#manifest(endpoint, tag, undefined, signal)).digest;
   }
 
   /** Fetches a small blob, such as a config. @throws RegistryError, ContentError */

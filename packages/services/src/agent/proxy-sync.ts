@@ -36,6 +36,7 @@ export class ProxySync {
     this.#options = options;
     this.#state = {
       bootId: options.host.state.bootId,
+      architecture: process.arch === "x64" ? "amd64" : process.arch,
       recipient: options.recipient,
       isEmbedded: options.isEmbedded,
       isAnnounced: false,

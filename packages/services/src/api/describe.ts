@@ -20,6 +20,8 @@ export function serviceEntities({ view, machineId }: Parts, records: Iterable<Se
     problem === undefined ? [] : `the proxy of ${view.nameOf(id)}: ${problem}`,
   );
   const warnings = [...keyWarnings(view), ...ofProxies, ...view.unreadableServices().map(explainUnreadable)];
+  const reported = [...new Set(view.fleet.machines().map(({ record }) => view.get("proxy", record.id)?.architecture))];
+  const architectures = reported.length > 0 && reported.every((one) => one !== undefined) ? reported.sort() : undefined;
   return Array.from(records, (record) => {
     const { name, address, generation, requested, phase, wanted, failure, history } = record;
     const seen = observe(view, record);
@@ -36,6 +38,7 @@ export function serviceEntities({ view, machineId }: Parts, records: Iterable<Se
       revision: wanted.revision,
       goodRevision: record.good?.revision,
       image: history.find(({ revision }) => revision === wanted.revision)?.image,
+      architectures,
       ...countReplicas(seen),
       replicas: seen.replicas.map(({ unit, index, revision, condition, reason, machineId: id }) => ({
         unit,

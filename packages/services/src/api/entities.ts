@@ -49,6 +49,8 @@ export interface ServiceEntity extends Pick<ServiceRecord, "name" | "address" | 
   readonly revision: number;
   readonly goodRevision?: number;
   readonly image?: string;
+  /** The CPU architectures in the cluster. Missing unless every machine has reported its own. */
+  readonly architectures?: readonly string[];
   readonly wanted: number;
   /** Without the surge replica. */
   readonly ready: number;

@@ -191,6 +191,8 @@ export const COLLECTIONS = {
   /** By machine, from `states/proxy/<machine>`. */
   proxy: z.object({
     bootId: z.string().optional(),
+    /** The CPU architecture of the machine, as images name it. */
+    architecture: z.string().optional(),
     recipient,
     peerPort: port.optional(),
     isEmbedded: z.boolean(),

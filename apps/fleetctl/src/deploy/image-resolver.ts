@@ -1,0 +1,78 @@
+import { inspectImage, resolveDigest } from "@keelson/images/internal";
+import type { ServiceEntity } from "@keelson/services/client";
+import type { Definition } from "@keelson/services/definition";
+import { CoreError } from "@keelson/types";
+
+/** Compared when the cluster has not reported its own. */
+const ARCHITECTURES = ["amd64", "arm64"];
+
+/** What the cluster knows about the image of a service. */
+export type Deployed = Pick<ServiceEntity, "name" | "image" | "history" | "architectures">;
+
+export type ResolvedImage = Pick<Definition, "imageConfig"> & { image: string };
+
+/** Reports whether a recorded image, such as `docker.io/library/redis:7@sha256:…`, has the name and tag in a file, such as `redis:7`. */
+function hasTag(recorded: string, name: string): boolean {
+  const spell = (text: string) =>
+    text
+      .replace(/@.*/, "")
+      .replace(/^docker\.io\/library\//, "docker.io/")
+      .replace(/:latest$/, "");
+  return [spell(recorded), spell(recorded).replace(/^[^/]+\//, "")].includes(spell(name.replace(/^library\//, "")));
+}
+
+/** Asks registries about the images of one deploy, once for each. */
+export class ImageResolver {
+  readonly #deployed: readonly Deployed[];
+  readonly #signal: AbortSignal;
+  readonly #digests = new Map<string, Promise<string>>();
+  readonly #inspected = new Map<string, ReturnType<typeof inspectImage>>();
+
+  constructor(deployed: readonly Deployed[], signal: AbortSignal) {
+    this.#deployed = deployed;
+    this.#signal = signal;
+  }
+
+  /**
+   * Returns an image with its digest. The digest of a tag changes whenever any architecture is rebuilt, so a service keeps the digest that it has while
+   * the cluster's machines would run the same. With `keepsTag` it keeps that digest without a comparison. @throws RegistryError
+   */
+  async resolve(service: string, name: string, { keepsTag = false } = {}): Promise<ResolvedImage> {
+    if (name.includes("@")) return await this.#describe(name).catch(ifUnavailable({ image: name }));
+    const recorded = this.#deployed.find((one) => one.name === service)?.image;
+    const previous = recorded?.includes("@") && hasTag(recorded, name) ? recorded : undefined;
+    if (previous !== undefined && keepsTag) return await this.resolve(service, previous);
+    const latest = await this.#digests.getOrInsertComputed(name, () => resolveDigest(name, this.#signal));
+    if (previous === undefined || previous === latest) return await this.#describe(latest);
+    const { manifests } = await this.#inspect(latest);
+    // The registry may have deleted the earlier image.
+    const before = await this.#inspect(previous).catch(ifUnavailable(undefined));
+    return await this.#describe(
+      manifests.length > 0 && before?.manifests.join() === manifests.join() ? previous : latest,
+    );
+  }
+
+  async #describe(image: string): Promise<ResolvedImage> {
+    const known = this.#deployed
+      .flatMap(({ history }) => history)
+      .find((entry) => entry.image === image && entry.imageConfig);
+    if (known !== undefined) return { image, imageConfig: known.imageConfig };
+    const run = (await this.#inspect(image)).config?.run;
+    return {
+      image,
+      imageConfig: run && { user: run.user, volumes: run.volumes.flatMap((path) => path.replace(/\/+$/, "") || []) },
+    };
+  }
+
+  #inspect(image: string): ReturnType<typeof inspectImage> {
+    const architectures = this.#deployed[0]?.architectures ?? ARCHITECTURES;
+    return this.#inspected.getOrInsertComputed(image, () => inspectImage(image, architectures, this.#signal));
+  }
+}
+
+const ifUnavailable =
+  <T>(fallback: T) =>
+  (error: unknown): T => {
+    if (error instanceof CoreError) return fallback;
+    throw error;
+  };
