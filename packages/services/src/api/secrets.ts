@@ -1,8 +1,8 @@
 import { ApiError } from "@keelson/fleet";
-import { isJsonObject, parseJsonObject } from "@keelson/types";
 import { checkServers } from "../core/deploy/checks.ts";
 import { ServiceError } from "../core/errors.ts";
 import { keyIdOf, specsOf } from "../core/names.ts";
+import { checkRegistryAuth } from "../core/registry-auth.ts";
 import {
   CONTENT_BYTES_MAX,
   REGISTRY_AUTH,
@@ -62,8 +62,7 @@ export async function setSecret(parts: Parts, name: string, value: Buffer): Prom
       `${JSON.stringify(name)} cannot be the name of a secret: use at most 128 letters, digits and _ . -`,
     );
   if (value.length > CONTENT_BYTES_MAX) throw new ServiceError(`a secret has at most ${CONTENT_BYTES_MAX} bytes`);
-  if (name === REGISTRY_AUTH && !isJsonObject(parseJsonObject(value.toString().replace(/^\uFEFF/, ""))?.["auths"]))
-    throw new ServiceError(`${name} needs JSON with "auths", as docker login and podman login write it`);
+  if (name === REGISTRY_AUTH) checkRegistryAuth(value.toString());
   checkServers(view);
   const changes: ChangeEntity[] = [];
   for (;;) {
