@@ -30,7 +30,7 @@ export interface Prerequisites {
 export function prerequisitesOf({ name, content }: UnitFile): Prerequisites | undefined {
   if (!content.includes("/rt-prepare ")) return undefined;
   const options = parseOptions(content);
-  const [first] = startCommands(options).filter(({ program }) => program !== "rt-create");
+  const [first] = startCommands(options).filter(({ program }) => !/^(?:rt-create|chown|chmod)$/.test(program));
   if (first?.program !== "rt-prepare") return undefined;
   const args = runtimeArguments(first).slice(1);
   const image = args.find((arg) => !arg.startsWith("-"));

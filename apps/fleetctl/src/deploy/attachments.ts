@@ -10,7 +10,8 @@ import {
   REPLICA_DIRECTORY,
   SECRET_NAME,
 } from "@keelson/services/definition";
-import { parseEnvironmentFile } from "@keelson/unit";
+import { parseEnvironmentFile, quoteWord } from "@keelson/unit";
+import { chooseDirectoryOwner, chooseOwner } from "./owners.ts";
 import type { ServiceFile } from "./service-file.ts";
 
 /** Reports whether a path is relative to its unit file. */
@@ -26,11 +27,21 @@ export class Attachments {
   readonly files: Definition["runtime"]["files"] = [];
   readonly secrets = new Set<string>();
   readonly #file: ServiceFile;
+  readonly #user: string | undefined;
+  /** The files of the tree that is being sent which other users may not read. */
+  readonly #private: { readonly path: string; readonly found: Stats }[] = [];
   #bytes = 0;
   #count = 0;
 
-  constructor(file: ServiceFile) {
+  constructor(file: ServiceFile, imageUser?: string) {
     this.#file = file;
+    const [user, group] = ["User", "Group"].map((key) => file.values("Container", key).at(-1)?.value);
+    this.#user = user === undefined ? imageUser : [user, group ?? []].flat().join(":");
+  }
+
+  /** Returns the `UID:GID` for the copy of a directory to which the container writes. */
+  chooseOwner(path: string): string {
+    return chooseDirectoryOwner(this.stat(path) ?? { uid: 0, gid: 0 }, this.#user);
   }
 
   /** Returns the path of a file beside the unit file. */
@@ -67,6 +78,7 @@ export class Attachments {
         ? this.#tree(this.locate(path), root)
         : [{ path: root, data: Buffer.from(text).toString("base64") }];
     this.add(path, entries);
+    this.#protect(path);
     return `${REPLICA_DIRECTORY}/${root}`;
   }
 
@@ -95,10 +107,38 @@ export class Attachments {
     }
   }
 
+  /** Has the unit restore the owners and modes of private files, such as keys. fleetd has no privilege for that, and writes all files as readable. */
+  #protect(source: string): void {
+    const [file, sent] = [this.#file, this.#private.splice(0)];
+    if (!file.isContainer) return;
+    const hasOtherIds = file
+      .entries("Container", "UserNS", "UIDMap", "SubUIDMap")
+      .some(({ value }) => value !== "host");
+    const groups = Map.groupBy(sent, ({ found }) => {
+      const owner = hasOtherIds ? undefined : chooseOwner(found, this.#user);
+      return owner && `${owner} ${(found.mode & 0o777).toString(8)}`;
+    });
+    for (const [key, files] of groups) {
+      if (key === undefined) {
+        file.warnings.push(
+          `${file.places[""]}: all users of the container can read ${source}, since the ID of its user is not known: set the user as UID:GID`,
+        );
+        continue;
+      }
+      const [owner, mode] = key.split(" ");
+      const paths = files
+        .map(({ path }) => quoteWord(`${REPLICA_DIRECTORY}/${path.replaceAll(/[%$]/g, "$&$&")}`))
+        .join(" ");
+      file.add("Service", "ExecStartPre", `/bin/chown ${owner} ${paths}`);
+      file.add("Service", "ExecStartPre", `/bin/chmod ${mode} ${paths}`);
+    }
+  }
+
   /** Follows symbolic links, whose targets the machines lack. */
   #tree(source: string, path: string): FileEntries {
     if (++this.#count > FILES_MAX) throw new Error(`a service has at most ${FILES_MAX} files; put more into its image`);
     const found = statSync(source);
+    if (found.isFile() && (found.mode & 0o004) === 0) this.#private.push({ path, found });
     if (!found.isDirectory())
       return [{ path, isExecutable: (found.mode & 0o100) !== 0, data: this.read(source).toString("base64") }];
     return [

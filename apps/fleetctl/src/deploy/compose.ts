@@ -104,10 +104,11 @@ export function attachTranslated(
     const sent =
       seed &&
       attempt(place, seed, () => attachments.sendTree(seed), ", or write the absolute path that it has on the machine");
+    const chosen = seed !== undefined && owner === "0:0" ? attachments.chooseOwner(seed) : owner;
     file.add(
       "Service",
       "ExecStartPre",
-      `${script("rt-create")} directory ${quoteWord(path.replaceAll(/[%$]/g, "$&$&"))} ${owner} ${sent ?? ""}`.trim(),
+      `${script("rt-create")} directory ${quoteWord(path.replaceAll(/[%$]/g, "$&$&"))} ${chosen} ${sent ?? ""}`.trim(),
     );
   }
 }

@@ -83,11 +83,16 @@ export function attachMounts(
     const volume = [service, ...(normalize(path).match(/[^/]*[^/.][^/]*/g) ?? [])]
       .join(".")
       .replaceAll(/[^\w.%-]/gu, (char) => `_${char.codePointAt(0)}`);
-    file.warn(entry, `becomes the volume ${volume}, which later deploys do not change; for configuration write :ro`);
+    file.warn(entry, `becomes the volume ${volume}, which pins the service; for configuration write :ro`);
     const seed = found === undefined ? undefined : attachments.send(entry, path);
+    const owner = attachments.chooseOwner(path);
     // An empty one starts as the directory of the image, with its owner.
     if (seed !== undefined && attachments.files.at(-1)?.entries.length !== 1)
-      file.add("Service", "ExecStartPre", `${script("rt-create")} seed ${VOLUME_DIRECTORY}/${volume} ${seed}`);
+      file.add(
+        "Service",
+        "ExecStartPre",
+        `${script("rt-create")} seed ${VOLUME_DIRECTORY}/${volume} ${seed}${owner === "0:0" ? "" : ` ${owner}`}`,
+      );
     return { source: volume, isVolume: true };
   };
   for (const entry of file.values("Container", "Volume")) {

@@ -94,11 +94,11 @@ async function define(
   { runtime, settings }: ServiceKeys,
   batch: Batch,
 ): Promise<Definition> {
-  const attachments = new Attachments(file);
   const after = takeDependencies(file, runtime.project, batch.services).filter((other) => other !== name);
   for (const entry of file.entries("Install")) file.edit(entry, undefined);
   if (runtime.isJob) prepareJob(file);
   const { image, imageConfig } = (file.isContainer ? await batch.images.pin(file, name) : undefined) ?? {};
+  const attachments = new Attachments(file, imageConfig?.user);
   if (file.translated !== undefined) attachTranslated(file, file.translated, attachments);
   attachServiceFiles(file, attachments);
   const { network, aliases } = file.isContainer

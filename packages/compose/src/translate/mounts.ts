@@ -52,7 +52,7 @@ export function translateMounts(project: Project, outputs: readonly Output[]): S
       }
       if (stat(source) !== undefined)
         node.warn(
-          `copies ${source} to ${onMachine(source)} once, and later deploys do not change it: for configuration write :ro`,
+          `copies ${source} to ${onMachine(source)}, which pins the service; later deploys update only the files that it has not changed: for configuration write :ro`,
         );
     } else if (source.startsWith(".") && stat(source) === undefined && isDirectory(mount)) {
       node.warn(`names ${source}, which does not exist: the container gets an empty directory`);

@@ -1,0 +1,33 @@
+import type { Stats } from "node:fs";
+
+/**
+ * Returns the `UID:GID` that a sent file gets on the machine, or undefined if the container could not be sure to read it.
+ *
+ * An owner that somebody has chosen with chown is kept, as with Compose. But the ID of the person who deploys means nothing on a server, so that person's
+ * files go to the user of the container.
+ *
+ * @param user the container's user; empty for root, and undefined if the image is unknown
+ */
+export function chooseOwner(
+  { uid, gid }: Pick<Stats, "uid" | "gid">,
+  user: string | undefined,
+  ownUid = process.getuid?.(),
+): string | undefined {
+  if (uid !== (ownUid ?? uid) && uid !== 0) return `${uid}:${gid}`;
+  if (isRoot(user)) return `${uid}:${gid}`;
+  const [, userId, groupId = "0"] = /^(\d+)(?::(\d+))?$/.exec(user ?? "") ?? [];
+  return userId && `${userId}:${groupId}`;
+}
+
+/** Returns the `UID:GID` of a directory to which a container writes. */
+export function chooseDirectoryOwner(
+  found: Pick<Stats, "uid" | "gid">,
+  user: string | undefined,
+  ownUid = process.getuid?.(),
+): string {
+  // root can write anyway, and the owner must not change with the person who deploys, or each of them would restart the service.
+  if (found.uid === ownUid && isRoot(user ?? "")) return "0:0";
+  return chooseOwner(found, user, ownUid) ?? `${found.uid}:${found.gid}`;
+}
+
+const isRoot = (user: string | undefined): boolean => user !== undefined && /^(?:|root|0)(?::|$)/.test(user);
