@@ -14,6 +14,8 @@ export interface Origin extends Place {
   /** Such as `!reset`. */
   readonly tag?: string;
   readonly isNumber?: boolean;
+  /** Whether a variable was replaced in the text, which may therefore contain a password. */
+  readonly hasVariables?: boolean;
 }
 
 /** A value of a Compose file with its place. It notes which of its keys were read, so that none is dropped silently. */

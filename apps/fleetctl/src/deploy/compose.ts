@@ -80,7 +80,7 @@ export async function projectFiles({ client }: Context, project: Project): Promi
 /** Attaches the variables, secrets and configs of a Compose service, and has its directories created. */
 export function attachTranslated(
   file: ServiceFile,
-  { secrets, directories }: TranslatedService,
+  { secrets, directories, variables }: TranslatedService,
   attachments: Attachments,
 ): void {
   const attempt = <T>({ path, line }: TranslatedService["place"], what: string, read: () => T, remedy = "") => {
@@ -99,6 +99,10 @@ export function attachTranslated(
       );
     });
     attachments.add(label, entries);
+  }
+  if (variables.size > 0) {
+    const lines = [...variables].map(([name, value]) => `${name}="${value.replaceAll(/["\\`$]/g, "\\$&")}"\n`);
+    file.add("Service", "EnvironmentFile", attachments.sendTree("command", lines.join("")));
   }
   for (const { path, owner, seed, place } of new Map(directories.map((one) => [one.path, one])).values()) {
     const sent =

@@ -60,7 +60,8 @@ export class YamlReader {
       const { value, isNumber } = isScalar(node) ? scalarOf(node) : { value: null };
       const expanded = value === null || lookup === undefined ? value : interpolate(value, lookup, place, file.report);
       this.#spend(Math.max(value?.length ?? 0, expanded?.length ?? 0), place);
-      return new Node(expanded, { ...origin, isNumber });
+      const hasVariables = value !== null && expanded !== value.replaceAll("$$", "$");
+      return new Node(expanded, { ...origin, isNumber, hasVariables });
     };
 
     return documents.map((document) => {

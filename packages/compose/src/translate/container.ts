@@ -1,3 +1,4 @@
+import { quoteWord } from "@keelson/unit";
 import type { Node } from "../node.ts";
 import type { Output } from "./output.ts";
 import { literal } from "./output.ts";
@@ -103,13 +104,19 @@ const joined = (node: Node, ...keys: string[]): string =>
 
 function translateCommand(out: Output): void {
   const [entrypoint, command] = [out.service.get("entrypoint"), out.service.get("command")];
-  const words = [entrypoint, command].flatMap((node) => node?.items.map(({ text }) => text) ?? []);
+  const words = [entrypoint, command].flatMap((node) => node?.items ?? []);
   if (entrypoint !== undefined) {
-    if (words[0] === "") words.shift();
+    if (words[0]?.text === "") words.shift();
     if (words.length === 0) entrypoint.refuse("is empty, so command must name the program");
-    else out.text("Entrypoint", entrypoint, JSON.stringify([words.shift()]));
+    else out.text("Entrypoint", entrypoint, JSON.stringify([words.shift()?.text]));
   } else if (words.length === 0) command?.warn("has no effect, since it is empty: the command of the image runs");
-  out.words("Exec", command ?? entrypoint ?? out.service, words);
+  if (words.length > 0)
+    out.add(
+      "Container",
+      "Exec",
+      words.map((word) => quoteWord(out.conceal(word))).join(" "),
+      command ?? entrypoint ?? out.service,
+    );
 }
 
 function translateHealth(out: Output): void {
@@ -133,9 +140,11 @@ function translateHealth(out: Output): void {
   if (retries?.text !== "0") out.text("HealthRetries", retries);
   if (test === undefined || words.length === 0) return early?.warn("has no effect without test");
   if (words[0] !== "CMD" && words[0] !== "CMD-SHELL") return test.refuse("must begin with CMD, CMD-SHELL or NONE");
-  out.text("HealthCmd", test, JSON.stringify(words));
+  const args = typeof test.value === "string" ? [test] : test.items.slice(1);
+  const command = `["${[words[0], ...args.map((arg) => out.conceal(arg, JSON.stringify(arg.text).slice(1, -1)))].join('","')}"]`;
+  out.add("Container", "HealthCmd", command, test);
   // Others reach the service only after the first success, which must not take a whole interval.
-  out.text("HealthStartupCmd", test, JSON.stringify(words));
+  out.add("Container", "HealthStartupCmd", command, test);
   out.text(
     "HealthStartupInterval",
     early ?? test,

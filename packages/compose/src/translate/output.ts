@@ -35,6 +35,8 @@ export interface TranslatedService {
   readonly volumeFiles: ReadonlyMap<string, string>;
   readonly secrets: readonly OwnSecret[];
   readonly directories: readonly Directory[];
+  /** Variables of the unit, to which its commands refer. They must travel encrypted. */
+  readonly variables: ReadonlyMap<string, string>;
 }
 
 const SECTIONS = ["Unit", "Container", "Service", "X-Fleet"] as const;
@@ -59,6 +61,7 @@ export class Output implements TranslatedService {
   readonly volumeFiles = new Map<string, string>();
   readonly secrets: OwnSecret[] = [];
   readonly directories: Directory[] = [];
+  readonly variables = new Map<string, string>();
   readonly #settings: (Line & { readonly section: string; readonly key: string })[] = [];
 
   constructor(project: Project, key: string, service: Node) {
@@ -82,6 +85,14 @@ export class Output implements TranslatedService {
   /** Adds a setting of [Container] that is a list of words. */
   words(key: string, from: Node, words: readonly string[]): void {
     if (words.length > 0) this.add("Container", key, words.map((word) => quoteWord(literal(word))).join(" "), from);
+  }
+
+  /** Returns a word of a command in the syntax of unit files. A word that may contain a password becomes a variable, which systemd replaces. */
+  conceal(from: Node, text = from.text): string {
+    if (from.origin.hasVariables !== true || text === "") return literal(text);
+    const name = `FLEET_WORD_${this.variables.size}`;
+    this.variables.set(name, text);
+    return `\${${name}}`;
   }
 
   flag(name: string, from: Node | undefined, text = from?.text): void {

@@ -134,3 +134,12 @@ it.each([
 ])("with %j a service may complete: %s", (lines, mayComplete) => {
   expect(translate(web(lines)).units[0]?.includes("RemainAfterExit=yes")).toBe(mayComplete);
 });
+
+it("keeps the values of variables in commands out of the unit file", () => {
+  const [unit] = translate(
+    web("command: [serve, '--pass=${PASSWORD}', $$HOME]\nhealthcheck: {test: ping -a $PASSWORD}"),
+    { ".env": "PASSWORD=hidden" },
+  ).units;
+  expect(unit).not.toContain("hidden");
+  expect(unit).toMatch(/Exec=serve "?\$\{FLEET_WORD_0\}"? "?\$\$HOME/);
+});
