@@ -153,5 +153,6 @@ function translateHealth(out: Output): void {
   out.text("Notify", test, "healthy");
   // Until Docker would call the container unhealthy, and five minutes for the pull.
   const checksMs = (period?.durationMs ?? 0) + (interval?.durationMs ?? 30_000) * (Number(retries?.text) || 3);
-  out.add("Service", "TimeoutStartSec", String(300 + Math.ceil(checksMs / 1_000)), check);
+  if (out.last("TimeoutStartSec") === undefined)
+    out.add("Service", "TimeoutStartSec", String(300 + Math.ceil(checksMs / 1_000)), check);
 }

@@ -12,6 +12,7 @@ export function translateLifecycle(out: Output): void {
   for (const [key, node] of service.get("x-fleet")?.fields ?? []) {
     if (!/^\w+$/.test(key) || key === "Project")
       node.refuse("is not a key of x-fleet; for the project use name: or -p");
+    else if (key === "TimeoutStartSec") out.add("Service", key, node.text, node);
     else for (const item of node.items) out.add("X-Fleet", key, item.text, item);
   }
   for (const [name, node] of service.get("depends_on")?.fields ?? []) {

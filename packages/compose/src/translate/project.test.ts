@@ -143,3 +143,8 @@ it("keeps the values of variables in commands out of the unit file", () => {
   expect(unit).not.toContain("hidden");
   expect(unit).toMatch(/Exec=serve "?\$\{FLEET_WORD_0\}"? "?\$\$HOME/);
 });
+
+it("lets x-fleet set the time for a start, even with a health check", () => {
+  const [unit] = translate(web("x-fleet: {TimeoutStartSec: 1h}\nhealthcheck: {test: ping}")).units;
+  expect(unit?.match(/(?:\[Service\]\n)?TimeoutStartSec=.*/g)).toEqual(["[Service]\nTimeoutStartSec=1h"]);
+});
