@@ -66,7 +66,7 @@ export function translateMounts(project: Project, outputs: readonly Output[]): S
     out.text("Volume", node, (isData ? onMachine(source) : source) + rest);
     if (isData || !(source.startsWith(".") || source.endsWith(".volume") || OF_MACHINE.test(source))) data.push(mount);
   }
-  return colocate(project, data);
+  return colocate(project, data, findLoopbackUsers(outputs));
 }
 
 const looksLikeFile = (path: string): boolean =>
@@ -164,15 +164,29 @@ function volumeOf(out: Output, node: Node, key: string): string | undefined {
   return `${name}.volume`;
 }
 
-/** The scheduler keeps the users of one volume together. Services that are tied by several volumes, or by nested directories, get one more that all share. */
-function colocate(project: Project, mounts: readonly Mount[]): Set<Output> {
+/** Returns the services that talk to each other over 127.0.0.1: those in the machine's network, and those that publish a port only there. */
+function findLoopbackUsers(outputs: readonly Output[]): Output[] {
+  const isOnHost = (out: Output) => out.last("Network") === "host";
+  const hasLoopbackPort = ({ service }: Output) =>
+    service.peek("ports")?.items.some((port) => /^(?:127\.|::1$)/.test(port.peek("host_ip")?.text ?? "")) === true;
+  // The author of a file that places its services has thought about several machines.
+  const isPlaced = (out: Output) =>
+    Number(out.last("Replicas") ?? 1) > 1 ||
+    ["Global", "Pin", "AtMostOnce", "MachineID", "MachineMetadata"].some((key) => out.last(key) !== undefined);
+  const users = outputs.filter((out) => (isOnHost(out) || hasLoopbackPort(out)) && !isPlaced(out));
+  return users.length > 1 && users.some(isOnHost) ? users : [];
+}
+
+/** The scheduler keeps the users of one volume together. Services that are tied by several volumes, by nested directories or as `neighbours`, get one more that all share. */
+function colocate(project: Project, mounts: readonly Mount[], neighbours: readonly Output[]): Set<Output> {
   const local = mounts.filter(({ out }) => ["Global", "Pin", "AtMostOnce"].every((key) => out.last(key) === undefined));
   const pins = ({ source, isReadOnly }: Mount) => !isReadOnly || !/^[./]/.test(source);
   const pinned = new Set<Output>();
-  for (const { out: first } of local.filter(pins)) {
+  for (const first of [...local.filter(pins).map(({ out }) => out), ...neighbours]) {
     if (pinned.has(first)) continue;
     const group = new Set([first]);
     for (const member of group) {
+      for (const other of neighbours.includes(member) ? neighbours : []) group.add(other);
       for (const own of local.filter(({ out }) => out === member))
         for (const other of local)
           if ((pins(own) || pins(other)) && (isWithin(own.source, other.source) || isWithin(other.source, own.source)))

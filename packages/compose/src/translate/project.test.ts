@@ -148,3 +148,11 @@ it("lets x-fleet set the time for a start, even with a health check", () => {
   const [unit] = translate(web("x-fleet: {TimeoutStartSec: 1h}\nhealthcheck: {test: ping}")).units;
   expect(unit?.match(/(?:\[Service\]\n)?TimeoutStartSec=.*/g)).toEqual(["[Service]\nTimeoutStartSec=1h"]);
 });
+
+it("keeps a proxy in the machine's network beside the application on its loopback port", () => {
+  const { units } = translate(`services:
+  proxy: {image: a, network_mode: host}
+  app: {image: a, ports: ["127.0.0.1:8080:80"]}
+  other: {image: a, ports: ["81:80"]}`);
+  expect(units.map((unit) => unit.includes("StateDirectory=rkt/projects/.pins/shop.app"))).toEqual([true, true, false]);
+});
