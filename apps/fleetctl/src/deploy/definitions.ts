@@ -130,6 +130,9 @@ async function define(
       aliases: [...new Set([...settings.aliases, ...aliases])],
     },
     after,
+    afterStart: after.filter((other) =>
+      file.translated?.afterStart.some((one) => serviceName(runtime.project, one) === other),
+    ),
     reliesOnRestarts: file.translated !== undefined,
     places: file.places,
   };

@@ -20,6 +20,7 @@ export function translateLifecycle(out: Output): void {
     node.ignore("restart", "the name of a service outlasts its deploys");
     if (!/^service_(?:started|healthy|completed_successfully)$/.test(condition?.text ?? ""))
       condition?.refuse("must be service_started, service_healthy or service_completed_successfully");
+    if (condition?.text === "service_started") out.afterStart.push(nameOf(name));
     if (project.services.has(name)) out.add("Unit", "After", `${nameOf(name)}.service`, node);
     else if (isRequired)
       project.report.refuse(node.origin, `depends_on names ${name}, which is not defined or needs --profile`);

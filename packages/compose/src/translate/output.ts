@@ -35,6 +35,8 @@ export interface TranslatedService {
   readonly volumeFiles: ReadonlyMap<string, string>;
   readonly secrets: readonly OwnSecret[];
   readonly directories: readonly Directory[];
+  /** The services in its `After=` that need only have started. */
+  readonly afterStart: readonly string[];
   /** Variables of the unit, to which its commands refer. They must travel encrypted. */
   readonly variables: ReadonlyMap<string, string>;
 }
@@ -62,6 +64,7 @@ export class Output implements TranslatedService {
   readonly secrets: OwnSecret[] = [];
   readonly directories: Directory[] = [];
   readonly variables = new Map<string, string>();
+  readonly afterStart: string[] = [];
   readonly #settings: (Line & { readonly section: string; readonly key: string })[] = [];
 
   constructor(project: Project, key: string, service: Node) {

@@ -95,7 +95,7 @@ export class Rollouts {
     });
   }
 
-  #timers({ record, replicas, isProjectStarting }: Observation, runUnit: RunUnit | undefined): Timers {
+  #timers({ record, replicas, isProjectStarting, dependency }: Observation, runUnit: RunUnit | undefined): Timers {
     const { name, phase, wanted } = record;
     const run = activeRun(record);
     if (phase === "destroying" || (run === undefined && (isSettled(phase) || phase === "paused"))) {
@@ -109,6 +109,7 @@ export class Rollouts {
         ? this.#view.unchanged("service", name).modRevision
         : [run.number, runUnit?.isRunning, runUnit?.bootId],
       isProjectStarting,
+      dependency?.hasStarted,
       ...replicas.map(({ changedAt }) => changedAt),
     ].join();
     const ready = replicas

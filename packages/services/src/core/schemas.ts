@@ -144,6 +144,8 @@ export const ServiceRecord = z.object({
   failure: Failure.optional(),
   /** Services whose deploys must end first. */
   after: z.array(name),
+  /** Services in `after` that are new, and that may need this one in order to become ready. It waits for them only briefly. */
+  afterStart: z.array(name).optional(),
   /** Units of `fleetctl start` that the first revision replaces. One with a replica's name `isInPlace`, and its file is revision 0. */
   takeover: z.array(
     z.object({ unit: z.string(), desired: z.string(), machineId: z.string().optional(), isInPlace: z.boolean() }),
@@ -274,6 +276,8 @@ export const Definition = z.object({
   /** Without `replicas` an existing service keeps its number. */
   settings: Settings.partial({ replicas: true }),
   after: list(name),
+  /** Services in `after` that need only have started, as with a plain `depends_on`. */
+  afterStart: list(name).optional(),
   /** Whether it may need services that `after` does not name. Compose files often rely on restarts until their database is up. */
   reliesOnRestarts: z.boolean().optional(),
   /** File and line of settings, such as `web.container:7` for `Host=shop.example`, and for the empty text the file. */

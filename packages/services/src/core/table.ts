@@ -126,7 +126,8 @@ function slotOf(
     hasOwnName && machine !== undefined
       ? { machine, container: here?.runtime.network === "bridge" ? here.address : undefined }
       : undefined;
-  if (here?.isReady !== true) return { peer: remotePeer(view, name, local.machineId, previous?.peer), direct };
+  if (here === undefined || !(here.isReady || isNeededEarly(view, name)))
+    return { peer: remotePeer(view, name, local.machineId, previous?.peer), direct };
   const ports = Object.fromEntries(routesOf(here.runtime, here.autoPort).map(({ id, port }) => [id, port]));
   const peer =
     local.peerPort === undefined
@@ -144,7 +145,11 @@ function remotePeer(view: ServiceView, name: UnitName, self: MachineId, previous
   if (unit?.requirements.service === undefined) return undefined;
   const { target: machineId } = unit;
   const states = view.fleet.states(name);
-  if (machineId !== undefined && machineId !== self && states.get(machineId)?.health === "healthy") {
+  if (
+    machineId !== undefined &&
+    machineId !== self &&
+    (states.get(machineId)?.health === "healthy" || isNeededEarly(view, name))
+  ) {
     const [address, port] = [addressOf(view, machineId), view.get("proxy", machineId)?.peerPort];
     if (address !== undefined && port !== undefined) return { machineId, address, port };
   }
@@ -153,6 +158,14 @@ function remotePeer(view: ServiceView, name: UnitName, self: MachineId, previous
   if (state !== undefined) return state.health === "healthy" ? previous : undefined;
   const hasLeft = machineId !== previous.machineId && view.get("proxy", previous.machineId) !== undefined;
   return hasLeft ? undefined : previous;
+}
+
+/** Reports whether a replica gets traffic before it is ready: its service is new, and a service that may have to initialize it has stopped waiting. */
+function isNeededEarly(view: ServiceView, unit: UnitName): boolean {
+  const service = parseReplicaUnit(unit)?.service ?? "";
+  const record = view.get("service", service);
+  if (record === undefined || record.good !== undefined || record.phase === "destroying") return false;
+  return view.listedServices().some(({ after, afterStart }) => after.length === 0 && afterStart?.includes(service));
 }
 
 /** A machine announces its own address, which must not break the configuration of others. */

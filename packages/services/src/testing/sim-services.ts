@@ -31,7 +31,7 @@ export type Behaviour = "run" | "fail" | "restart" | "hang" | "reject" | "unread
 
 export interface SimService
   extends Partial<Settings>,
-    Partial<Pick<Proposal, "name" | "after" | "reliesOnRestarts">>,
+    Partial<Pick<Proposal, "name" | "after" | "afterStart" | "reliesOnRestarts">>,
     Partial<Pick<Runtime, "isGlobal" | "isJob" | "spread" | "fenceMs">> {
   readonly version: number;
   readonly behaviour?: Behaviour;
@@ -51,6 +51,7 @@ export function proposalOf({
   declared,
   mounts = {},
   after,
+  afterStart,
   reliesOnRestarts,
   isGlobal = false,
   isJob,
@@ -93,6 +94,7 @@ export function proposalOf({
     },
     image: undefined,
     after,
+    afterStart,
     reliesOnRestarts,
   };
 }

@@ -286,3 +286,13 @@ it("refuses a service whose volumes are on different machines", async () => {
   expect(() => plan("a b")).toThrow("/var/lib/a is on m1, /var/lib/b is on m2");
   expect(plan("a c").changes).toHaveLength(1);
 });
+
+it("starts the task that makes a new service ready, and routes it there", async () => {
+  const { sim, fleet } = await start();
+  const web = { version: 1, replicas: 1, behaviour: "unready", timeoutMs: 300_000 } as const;
+  await fleet.drive(sim.deploy([web, { name: "init", version: 1, isJob: true, after: ["web"], afterStart: ["web"] }]));
+  await fleet.run(20_000);
+  expect([sim.serving(), sim.view.get("service", "init")?.runs]).toEqual([[], undefined]);
+  await fleet.until("the task has run", () => sim.view.get("service", "init")?.phase === "deployed");
+  for (const machine of fleet.machines) expect(sim.tableOf(machine)?.services[0]?.slots[1]?.peer).toBeDefined();
+});

@@ -31,6 +31,7 @@ export interface Proposal {
   /** Makes a revision even if nothing has changed. */
   readonly isRestart?: boolean;
   readonly after?: readonly string[];
+  readonly afterStart?: readonly string[];
   readonly reliesOnRestarts?: boolean;
   /** See `Definition.places`. */
   readonly places?: Readonly<Record<string, string>>;

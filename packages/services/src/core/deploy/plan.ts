@@ -63,6 +63,8 @@ export function planDeploy(
       ...change.record,
       after: after.filter((other) => records.get(other)?.phase === "deploying" || started.includes(other)),
     };
+    const afterStart = proposal.afterStart?.filter((other) => records.get(other)?.good === undefined) ?? [];
+    if (afterStart.length > 0) record.afterStart = afterStart;
     if (record.good === undefined && record.takeover.length === 0) {
       const planned = planTakeover(view, proposal, data.forgetData);
       record.takeover = planned.takeover;

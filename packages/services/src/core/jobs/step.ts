@@ -1,7 +1,7 @@
 import { formatDuration } from "@keelson/types";
 import { RUN, replicaUnit } from "../names.ts";
 import type { Observation, Step, Timers } from "../rollout/model.ts";
-import { act, destroy, fail, succeed } from "../rollout/step.ts";
+import { act, destroy, fail, hasWaitedEnough, succeed } from "../rollout/step.ts";
 import type { Run, ServiceRecord } from "../schemas.ts";
 import type { RunUnit } from "./observe.ts";
 import { activeRun, updateRun, withRun } from "./runs.ts";
@@ -43,6 +43,7 @@ export function stepJob(seen: Observation, unit: RunUnit | undefined, { idleMs }
       phase: "reverted",
       tick: nextTick(record.wanted.settings.schedule, Math.max(nowMs, record.tick?.fromMs ?? 0)),
     });
+  if (hasWaitedEnough(seen, { idleMs })) return act({ ...record, after: [] });
   return act(record.phase === "deploying" ? deployJob(seen, nowMs) : takeTick(record, nowMs));
 }
 

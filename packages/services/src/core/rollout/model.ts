@@ -48,8 +48,10 @@ export interface Observation {
   readonly maySurge: boolean;
   /** Whether another service of its project is still starting. Only in a deploy with `mayExit`. */
   readonly isProjectStarting: boolean;
-  /** A service in `after` whose deploy has not succeeded. */
-  readonly dependency: { readonly name: string; readonly hasFailed: boolean } | undefined;
+  /** A service in `after` whose deploy has not succeeded. `hasStarted`: all such services run, and are in `afterStart`. */
+  readonly dependency:
+    | { readonly name: string; readonly hasFailed: boolean; readonly hasStarted?: boolean }
+    | undefined;
 }
 
 /** Durations by the clock of the present controller. The next one starts them again. */

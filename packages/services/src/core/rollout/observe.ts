@@ -43,7 +43,8 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
   });
   const dependencies = record.after.flatMap((other) => {
     const phase = view.get("service", other)?.phase ?? "deployed";
-    return phase === "deployed" ? [] : { name: other, hasFailed: phase !== "deploying" };
+    const hasStarted = phase === "deploying" && record.afterStart?.includes(other) === true && isRunning(view, other);
+    return phase === "deployed" ? [] : { name: other, hasFailed: phase !== "deploying", hasStarted };
   });
   const isCalm =
     isSettled(record.phase) &&
@@ -63,8 +64,19 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
       wanted.runtime.isGlobal || move !== undefined || replicas.some(({ mustMove }) => mustMove)
         ? view.machinesFor(wanted)
         : [],
-    dependency: dependencies.find(({ hasFailed }) => hasFailed) ?? dependencies[0],
+    dependency:
+      dependencies.find(({ hasFailed }) => hasFailed) ??
+      dependencies.find(({ hasStarted }) => !hasStarted) ??
+      dependencies[0],
   };
+}
+
+/** Reports whether the program of a service runs, whether it is ready or not. */
+function isRunning(view: ServiceView, service: string): boolean {
+  return [...instancesOf(view, service)].some(
+    ({ name, target = "", requirements }) =>
+      !requirements.isRun && ["start", "running"].includes(view.fleet.states(name).get(target)?.subState ?? ""),
+  );
 }
 
 function isProjectStarting(view: ServiceView, own: ServiceRecord): boolean {

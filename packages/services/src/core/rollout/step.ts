@@ -12,6 +12,13 @@ const UNSCHEDULABLE_MS = 60_000;
 /** Time for which replicas with `mayExit` may still do so after the rest of their project has started. */
 const EXITS_MS = 45_000;
 
+/** Time for which a service waits for a dependency in `afterStart` that runs but is not ready. */
+const STARTED_MS = 30_000;
+
+/** Reports whether a service should start although its dependencies are not ready, since it may be the task that makes them ready. */
+export const hasWaitedEnough = ({ dependency }: Observation, { idleMs }: Pick<Timers, "idleMs">): boolean =>
+  dependency?.hasStarted === true && idleMs >= STARTED_MS;
+
 /** The deployment controller: returns the next writes for one service. A pure function. */
 export function stepService(seen: Observation, timers: Timers): Step {
   const { record, replicas, dependency } = seen;
@@ -28,7 +35,7 @@ export function stepService(seen: Observation, timers: Timers): Step {
     );
   if (record.isReverted && record.good === undefined)
     return record.phase === "reverting" ? undoTakeover(seen) : act(record);
-  if (dependency !== undefined) {
+  if (dependency !== undefined && !hasWaitedEnough(seen, timers)) {
     const hasFailed = dependency.hasFailed && record.phase === "deploying";
     return act(hasFailed ? fail(record, { reason: `the deploy of ${dependency.name} has failed` }) : record);
   }
