@@ -7,10 +7,7 @@ import { placeOf } from "./section.ts";
 
 /** Timeout of a start, which may have to pull the image. */
 const START_TIMEOUT = "15min";
-/**
- * Timeout of rt-kill, which implements StopTimeout=, and rt-stop together. It is all that ends an app that ignores SIGTERM before the service has
- * started, as with Notify=healthy, because systemd runs no ExecStop= then.
- */
+/** Timeout of rt-kill, which implements StopTimeout=, and rt-stop together. */
 const STOP_TIMEOUT = "70s";
 
 /** Options of {@link renderContainerUnit}. */
