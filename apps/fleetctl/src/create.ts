@@ -82,8 +82,7 @@ export async function createUnits(
       const isRolling =
         options.isBlocking === true &&
         unit?.desiredState === "launched" &&
-        unit.machineID !== undefined &&
-        !isGlobal({ name, options: source.options });
+        (isGlobal({ name, options: source.options }) ? isGlobal(unit) : unit.machineID !== undefined);
       if (isRolling) replacements.push({ unit, options: source.options });
       else await context.client.createUnit(name, source.options, unit === undefined ? "inactive" : undefined);
       if (unit === undefined) created.push(name);

@@ -3,7 +3,9 @@ import { formatErrorChain } from "@keelson/types";
 import { hashOptions, parseUnitName, type UnitOption } from "@keelson/unit";
 import { ifUnanswered } from "./if-unanswered.ts";
 import { CommandError, type Context } from "./io.ts";
+import { isGlobal } from "./names.ts";
 import { type Blocking, waitForActive, waitForState } from "./wait.ts";
+import { waitForGlobalRoll } from "./wait-global.ts";
 
 /** A started unit, and its new unit file. */
 export interface Replacement {
@@ -17,13 +19,15 @@ const templateOf = (name: string): string => parseUnitName(name).template ?? nam
  * Replaces started units, one instance of each template at a time, those that are down first. Different templates go together, since an instance
  * and its sidekick may need each other. Stops at the first failure. @throws CommandError
  */
-export async function replaceInTurn(
-  context: Context,
-  replacements: readonly Replacement[],
-  blocking: Blocking,
-): Promise<void> {
+export async function replaceInTurn(context: Context, all: readonly Replacement[], blocking: Blocking): Promise<void> {
+  const { client, io } = context;
+  for (const { unit, options } of all.filter((one) => isGlobal(one.unit))) {
+    await client.rollGlobalUnit(unit.name, options);
+    io.out(`Triggered global unit ${unit.name} start\n`);
+    await waitForGlobalRoll(context, unit.name, blocking);
+  }
+  const replacements = all.filter(({ unit }) => !isGlobal(unit));
   if (replacements.length === 0) return;
-  const { client } = context;
   const states = await client.states();
   const up = new Set(
     states

@@ -7,6 +7,8 @@ import { ATTEMPT_MS, type Blocking, CONFIRM_MS, POLL_MAX_MS, POLL_MIN_MS, patien
 
 /** Maximum time to wait for the machines, some of which may not respond. */
 const WAIT_MAX_MS = 30_000;
+/** Time without progress after which a failure on one machine counts as the end of a rolling replacement. */
+const STUCK_MS = 10_000;
 
 /**
  * Waits until a global unit is loaded or active on each machine that should run it, or has failed there. Prints a warning when it has failed
@@ -52,6 +54,44 @@ export async function waitForGlobal(
     }
     io.signal.throwIfAborted();
     await io.sleep(pauseMs);
+  }
+}
+
+/** Waits while the machines replace a global unit in turn. @throws CommandError when a failure or the timeout leaves some with the old version */
+export async function waitForGlobalRoll(context: Context, name: string, blocking: Blocking): Promise<void> {
+  const { io, client } = context;
+  const known = await client.machines().catch(ifUnanswered([]));
+  const patienceMs = blocking.attempts === 0 ? Number.POSITIVE_INFINITY : blocking.attempts * ATTEMPT_MS;
+  let progress = { waiting: 0, sinceMs: io.nowMs() };
+  for (;;) {
+    const [answer, states] = await patiently(io, progress.sinceMs + patienceMs, () =>
+      Promise.all([client.why(name).catch(ifUnanswered(undefined)), client.states({ unitName: name })]),
+    );
+    const machines = (answer?.machines ?? [])
+      .filter(({ isHere }) => isHere)
+      .map((machine) => {
+        const state = states.find(({ machineID }) => machineID === machine.id);
+        const isNew = machine.currentState === "launched";
+        const result = isNew && state?.health === "unhealthy" ? "is unhealthy" : startResult(machine, state);
+        return {
+          legend: namedLegend(machine.id, known),
+          isNew,
+          result,
+          isStarting: state?.systemdActiveState !== "active" || state.health === "starting",
+        };
+      });
+    const waiting = machines.filter(({ isNew, result }) => !isNew && result === undefined).map(({ legend }) => legend);
+    if (waiting.length === 0) return await waitForGlobal(context, name, "launched", blocking);
+    if (waiting.length !== progress.waiting) progress = { waiting: waiting.length, sinceMs: io.nowMs() };
+    const problems = machines.flatMap(({ legend, result }) => (result ? `\n  ${legend}  ${result}` : []));
+    // A machine on which the unit was already failing does not hold up the others.
+    const isStuck = problems.length > 0 && !machines.some(({ isStarting, result }) => isStarting && !result);
+    if (io.nowMs() - progress.sinceMs >= (isStuck ? Math.min(STUCK_MS, patienceMs) : patienceMs))
+      throw new CommandError(
+        `Error waiting for units: global unit ${name} has not started on all machines${problems.join("")}\nThe old version still runs on: ${waiting.join(" ")}`,
+      );
+    io.signal.throwIfAborted();
+    await io.sleep(POLL_MAX_MS);
   }
 }
 

@@ -18,6 +18,7 @@ import { StatePublisher } from "./publisher.ts";
 import type { AgentMemoryStore } from "./record.ts";
 import { Registration } from "./registration.ts";
 import { stateOf } from "./state.ts";
+import { awaitTurn } from "./turn.ts";
 import { Units } from "./units.ts";
 
 /** A machine's description of itself. */
@@ -93,6 +94,7 @@ export class Agent {
       manager,
       memory,
       launchProof,
+      awaitTurn: (name, signal) => awaitTurn(registry.view, clock, options.machine.id, name, signal),
       createdVolumes: (name) => registry.view.createdVolumes(name, options.machine.id),
       clock,
       random,

@@ -18,6 +18,8 @@ export interface OperationsOptions {
   readonly logger: Logger;
   /** Returns the volumes that must exist before a unit starts. Default: none. */
   readonly createdVolumes?: (name: UnitName) => readonly string[];
+  /** Resolves when a running unit may be replaced. Default: at once. */
+  readonly awaitTurn?: (name: UnitName, signal: AbortSignal) => Promise<void>;
   readonly hooks?: UnitHooks;
 }
 
@@ -64,7 +66,9 @@ export class Operations {
         await hooks?.prepare(file, signal);
         // Otherwise nothing is gained, and the start does the same.
         const status = this.#units.get(name)?.status;
-        if (status !== undefined && isRunning(status)) await manager.prepare?.(file, { signal });
+        if (status === undefined || !isRunning(status)) break;
+        await manager.prepare?.(file, { signal });
+        await this.#options.awaitTurn?.(name, signal);
         break;
       }
       case "find-dependents":

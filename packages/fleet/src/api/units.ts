@@ -118,7 +118,7 @@ export async function putUnit(context: ApiContext, request: ApiRequest, name: st
     });
     refuseReplica(unit?.requirements.service ?? parseRequirements(options, info).requirements.service, name);
     refuseServiceKeys(options);
-    await writer.putUnit(name, options, desiredState);
+    await writer.putUnit(name, options, desiredState, { isRolling: request.query.has("rolling") });
     sendJson(request.response, 201);
     return;
   }

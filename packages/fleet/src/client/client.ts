@@ -103,6 +103,11 @@ export class FleetClient {
     await this.#json("PUT", unitPath(name), { name, options, ...(desiredState === undefined ? {} : { desiredState }) });
   }
 
+  /** Replaces the unit file of a global unit on a tenth of its machines at a time. Machines of 0.4.0 and earlier do not wait for their turn. */
+  async rollGlobalUnit(name: string, options: readonly UnitOption[]): Promise<void> {
+    await this.#json("PUT", `${unitPath(name)}?rolling`, { name, options });
+  }
+
   async setDesiredState(name: string, desiredState: DesiredState): Promise<void> {
     await this.#json("PUT", unitPath(name), { name, desiredState });
   }

@@ -19,6 +19,8 @@ export interface UnitRecord {
   readonly targetRevision: Revision;
   /** Reason why the unit waits, as the engine wrote it. */
   readonly why?: string;
+  /** See {@link JobObject.replaceOrder}. */
+  readonly replaceOrder?: readonly MachineId[];
 }
 
 /** Value of `job/<n>/object`. */
@@ -26,6 +28,8 @@ export interface JobObject {
   readonly name: UnitName;
   /** SHA-1 of the unit file in hex. */
   readonly hash: string;
+  /** The order in which machines replace their running copies of a global unit. Without it, all do so at once. */
+  readonly replaceOrder?: readonly MachineId[];
 }
 
 /** Value of `machines/<id>/object`: the machine's description of itself. */
@@ -101,8 +105,8 @@ export function isSlowWhy(why: string): boolean {
 }
 
 /** Formats the record as upstream's JSON, with the hash as 20 numbers. */
-export function formatJobObject({ name, hash }: JobObject): string {
-  return JSON.stringify({ Name: name, UnitHash: [...Buffer.from(hash, "hex")] });
+export function formatJobObject({ name, hash, replaceOrder }: JobObject): string {
+  return JSON.stringify({ Name: name, UnitHash: [...Buffer.from(hash, "hex")], ReplaceOrder: replaceOrder });
 }
 
 /**
@@ -115,7 +119,12 @@ export function parseJobObject(text: string): JobObject | undefined {
   const bytes = json?.["UnitHash"];
   if (typeof name !== "string" || !Array.isArray(bytes) || bytes.length !== 20) return undefined;
   if (!bytes.every((byte) => Number.isInteger(byte) && byte >= 0 && byte < 256)) return undefined;
-  return { name, hash: Buffer.from(bytes).toString("hex") };
+  const order = json?.["ReplaceOrder"];
+  return {
+    name,
+    hash: Buffer.from(bytes).toString("hex"),
+    ...(Array.isArray(order) ? { replaceOrder: order.map(textOf) } : {}),
+  };
 }
 
 /** Formats a unit file as upstream's JSON. */

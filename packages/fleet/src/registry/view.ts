@@ -322,7 +322,7 @@ export class RegistryView {
     const old = this.#units.get(name);
     const { object, targetState, target, why } = this.#parts.get(name) ?? {};
     const isSame = old !== undefined && old.modRevision === object?.modRevision;
-    const hash = isSame ? old.hash : object && parseJobObject(object.value)?.hash;
+    const { hash, replaceOrder } = (isSame ? old : object && parseJobObject(object.value)) ?? {};
     this.#files.use(name, hash);
     const file = hash === undefined ? undefined : this.#files.get(hash);
     const isMissing = object === undefined || hash === undefined || file === undefined;
@@ -349,6 +349,7 @@ export class RegistryView {
       desired: parseDesired(targetState?.value ?? "") ?? "inactive",
       targetRevision: target?.modRevision ?? 0,
       ...(target === undefined ? {} : { target: target.value }),
+      ...(replaceOrder === undefined ? {} : { replaceOrder }),
       ...(why === undefined ? {} : { why: why.value }),
     };
     this.#units.set(name, unit);

@@ -11,12 +11,17 @@ import type { Registry } from "./registry.ts";
 const TRIES_MAX = 8;
 
 /** Returns the writes that give a unit its unit file. */
-export function unitFileWrites(keys: Keys, name: UnitName, options: readonly UnitOption[]): Write[] {
+export function unitFileWrites(
+  keys: Keys,
+  name: UnitName,
+  options: readonly UnitOption[],
+  replaceOrder?: readonly MachineId[],
+): Write[] {
   const hash = hashOptions(options);
   return [
     // Written even if it exists: the new revision refuses a concurrent transaction that deletes the file as unused.
     { type: "put", key: keys.unit(hash), value: formatUnitBlob(formatOptions(options)) },
-    { type: "put", key: keys.jobObject(name), value: formatJobObject({ name, hash }) },
+    { type: "put", key: keys.jobObject(name), value: formatJobObject({ name, hash, replaceOrder }) },
   ];
 }
 
@@ -36,14 +41,25 @@ export class RegistryWriter {
     this.#registry = registry;
   }
 
-  /** Creates a unit, or replaces the unit file of an existing one. Deletes the old file when no other unit uses it. */
-  putUnit(name: UnitName, options: readonly UnitOption[], desired: DesiredState | undefined): Promise<void> {
+  /** Creates a unit, or replaces the unit file of an existing one. Deletes the old file when no other unit uses it. With `isRolling`, the machines take turns. */
+  putUnit(
+    name: UnitName,
+    options: readonly UnitOption[],
+    desired: DesiredState | undefined,
+    { isRolling = false } = {},
+  ): Promise<void> {
     const hash = hashOptions(options);
     const { keys, view } = this.#registry;
     return this.attempt(() => {
       const unit = view.unit(name);
       const conditions: Condition[] = [{ key: keys.jobObject(name), modRevision: unit?.modRevision ?? 0 }];
-      const writes = unitFileWrites(keys, name, options);
+      const running = () =>
+        view
+          .statesOf(name)
+          .flatMap(({ state }) =>
+            state.activeState === "active" && state.health !== "unhealthy" ? state.machineId : [],
+          );
+      const writes = unitFileWrites(keys, name, options, isRolling ? running() : undefined);
       const state = desired ?? (unit === undefined ? "inactive" : undefined);
       if (state !== undefined) writes.push({ type: "put", key: keys.targetState(name), value: state });
       if (unit !== undefined && unit.hash !== hash) this.#release(unit, conditions, writes);
