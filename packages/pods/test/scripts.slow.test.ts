@@ -45,6 +45,23 @@ it.skipIf(!isRoot)("rt-create creates a network and volumes for several containe
   expect(await shell(work.path, script)).toBe("{}\n/run/rkt/net.d:\nshop.conflist\n\n/var/lib/v:\na\nb\n");
 });
 
+it.skipIf(!isRoot)(
+  "rt-create updates the sent files that the container has not changed, and follows no link",
+  async () => {
+    await using work = await tempDir("seed");
+    const script = `d=/var/lib/data; mkdir -p /run/sent/sub /run/outside; cd /run/sent
+    deploy() { for f in "$@"; do echo $v >"$f"; done; printf "\\0$v\\n" >db; $S/rt-create directory $d 5:6 /run/sent >>$T/log; }
+    v=one; deploy 'a b' edited deleted removed sub/x
+    rm removed; v=two; deploy edited
+    echo own >$d/edited; rm -r $d/deleted $d/sub; ln -s /run/outside $d/sub
+    mkdir new; v=three; deploy 'a b' edited deleted sub/x sub/y new/z
+    cd $d; grep -ra '' . /run/outside | tr -d '\\0' | sort; stat -c %u:%g 'a b' new new/z; grep -c 'is not updated' $T/log`;
+    expect(await shell(work.path, script)).toBe(
+      "./a b:three\n./db:two\n./edited:own\n./new/z:three\n5:6\n5:6\n5:6\n3\n",
+    );
+  },
+);
+
 describe.skipIf(!isRoot)("the subnet of a network", () => {
   /** `chosen NAME N` and `given NAME SUBNET [FIELDS]` create a network and print its subnet, or why it is refused. */
   const NETWORKS = `create() {
