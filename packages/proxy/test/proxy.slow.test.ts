@@ -26,7 +26,8 @@ async function startReplica(machine: LabMachine, name: string) {
     if (incoming.url === "/up") return void response.writeHead(state.healthStatus).end();
     seen.push(incoming.resume());
     if (incoming.url === "/slow") held.push(response);
-    else if (incoming.url === `/crash-${name}`) incoming.socket.destroy();
+    else if (incoming.url === `/crash-${name}` || incoming.url === "/crash") incoming.socket.destroy();
+    else if (incoming.url?.startsWith("/status-")) response.writeHead(Number(incoming.url.slice(-3))).end();
     else response.end(name);
   });
   http.on("upgrade", (_, socket) =>
@@ -160,6 +161,31 @@ function proxyContract(lab: () => Lab): void {
     expect(await answers(m1, { path: "/crash-b" })).toEqual(["a"]);
     expect(await answers(m1, { method: "POST", path: "/crash-b" })).toContain("502");
     expect([...a.seen, ...b.seen].filter(({ method }) => method === "POST")).toHaveLength(8);
+  });
+
+  it.each([
+    ["/crash", "502", 2],
+    ["/status-502", "502", 1],
+    ["/status-503", "503", 1],
+  ])("answers GET %s with %s after it has reached %i replicas", async (path, status, count) => {
+    const { m1, m2, a, b } = await deploy(lab());
+    const all = [a, b, await startReplica(m1, "c")];
+    await m1.proxy.apply(tableOn(m1, all), KEYS);
+    // In the second round, m2 passes its requests on.
+    for (const known of [all, [a]]) {
+      await m2.proxy.apply(tableOn(m2, known), KEYS);
+      // Fills the connection pools, also those of retries.
+      await answers(m1, { path: "/crash-b" });
+      expect(await answers(m1, { path })).toEqual([status]);
+      expect(all.flatMap(({ seen }) => seen.splice(0)).filter(({ url }) => url === path)).toHaveLength(8 * count);
+    }
+  });
+
+  it("retries a GET on several machines that refuse the connection", async () => {
+    const { m1, m2, a, b } = await deploy(lab());
+    const gone = { ...b, machine: { ...m2, peer: { ...m2.peer, port: 1 } } };
+    await m1.proxy.apply(tableOn(m1, [a, gone, gone]), KEYS);
+    expect(await answers(m1)).toEqual(["a"]);
   });
 
   it("ends a request that two machines pass to each other", async () => {

@@ -1,3 +1,4 @@
+import { NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
 import { DOMAIN, type Endpoint, isHttp, type ProxiedService, type Route, type RouteId } from "./table.ts";
 
 /** A backend of HAProxy. */
@@ -24,9 +25,17 @@ const MACHINE_CHECK = "check no-check-ssl inter 1s fastinter 100ms fall 3 rise 1
 /** The first refused connection takes a crashed replica out, so that its retry already goes elsewhere. */
 const REPLICA_CHECK = "check inter 1s downinter 250ms fall 3 rise 1 observe layer4 error-limit 1 on-error mark-down";
 
+/** Sample expressions for the start of a server name, by the content of its port field. */
+const NAME_STARTS = {
+  port: "var(sess.hops,0),concat(-,sess.port,-)",
+  zero: "var(sess.hops,0),concat(-0-)",
+  attempt: `${NOTE_ATTEMPT},and(0),concat(-,txn.attempt,-)`,
+} as const;
+type PortField = keyof typeof NAME_STARTS;
+
 /** Returns the options of a connection to another proxy. Its server name is `HOPS-PORT-ROUTE.fleet.internal`. */
-export function peerTls(directory: string, route: string, hasPort = true): string {
-  const sni = `var(sess.hops,0),concat(${hasPort ? "-,sess.port,-" : "-0-"}),concat(${route}.${DOMAIN})`;
+export function peerTls(directory: string, route: string, field: PortField = "port"): string {
+  const sni = `${NAME_STARTS[field]},concat(${route}.${DOMAIN})`;
   return `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required sni '${sni}'`;
 }
 
@@ -45,11 +54,11 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
   return routes.flatMap((route, position): Backend[] => {
     const own = `${name}-${route.id}`;
     const track = (i: number) => `track to-${name}-${routes[0]?.id}/r${i}`;
-    const peers = (prefix: string, options: (i: number) => string) =>
+    const peers = (prefix: string, field: PortField, options: (i: number) => string) =>
       slots.map(
         ({ peer, local }, i): Server => ({
           name: `${prefix}${i}`,
-          options: `${peerTls(directory, own, route.id === "all")} ${options(i)}`,
+          options: `${peerTls(directory, own, field)} ${options(i)}`,
           endpoint: prefix === "p" && local !== undefined ? undefined : peer,
           off: "drain",
           hasPort: true,
@@ -57,9 +66,13 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
       );
     // Otherwise each proxy holds back a server-sent event for 200 ms.
     const mode = isHttp(route.id) ? ["mode http", "option http-no-delay", "http-reuse always"] : [];
-    const to = peers("r", (i) => `${position === 0 ? MACHINE_CHECK : track(i)} on-marked-down shutdown-sessions`);
-    const backups = peers("p", (i) => `backup ${track(i)} on-marked-down shutdown-sessions`);
-    const retries = ["retry-on conn-failure empty-response 502 503", "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
+    const to = peers(
+      "r",
+      route.id === "all" ? "port" : "zero",
+      (i) => `${position === 0 ? MACHINE_CHECK : track(i)} on-marked-down shutdown-sessions`,
+    );
+    const backups = peers("p", "port", (i) => `backup ${track(i)} on-marked-down shutdown-sessions`);
+    const retries = [...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
     return [
       { name: `to-${own}`, settings: mode, servers: to },
       ...(isHttp(route.id)
@@ -67,7 +80,7 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
             {
               name: `get-${own}`,
               settings: [...mode, ...retries],
-              servers: peers("r", (i) => `tcp-ut 2500ms ${track(i)}`),
+              servers: peers("r", "attempt", (i) => `tcp-ut 2500ms ${track(i)}`),
             },
           ]
         : []),

@@ -1,5 +1,6 @@
 import { gatewayOf } from "./addresses.ts";
 import { peerTls } from "./backends.ts";
+import { FINAL_STATUS_RULES } from "./retries.ts";
 import { HOPS_MAX, isHttp, NAMES_PORT, PEER_PORT, type ProxyKeys, READY_PATH, routeOf, type Table } from "./table.ts";
 
 /** What the configuration needs to know of the machine. */
@@ -113,6 +114,7 @@ ${HTTP_OPTIONS}${bind(host, PEER_PORT, `ssl crt ${directory}/proxy.pem ca-file $
   tcp-request session set-var(sess.route) ssl_fc_sni,field(1,.),field(3,-,0)
   tcp-request content reject if { var(sess.hops) -m int gt ${HOPS_MAX + 1} }
   tcp-request content switch-mode http if ${IS_HTTP}
+${FINAL_STATUS_RULES}\
   use_backend current-worker if { stopping } ${IS_HTTP}
   use_backend replica-containers if { ${container} -m found }
   use_backend at-%[var(sess.route)]

@@ -13,14 +13,23 @@ export interface Upstream extends Endpoint {
 
 const REPEATABLE = ["GET", "HEAD"];
 
-/** Sends a request to the first server that accepts a connection. A GET or HEAD also goes to the next one if that fails later. Never rejects. */
+/** Marks a 502 or 503 that a proxy has produced, as opposed to an application. */
+const FROM_PROXY = "x-fleet-failure";
+
+/**
+ * Sends a request to the first server that accepts a connection. The caller's proxy (`isFirstHop`) also retries a GET or HEAD that reached no
+ * replica, and retries it once if its connection broke. Never rejects.
+ */
 export async function forward(
   incoming: IncomingMessage,
   response: ServerResponse,
   upstreams: readonly Upstream[],
+  isFirstHop: boolean,
 ): Promise<void> {
   const { method = "GET", url: path, headers } = incoming;
   const isRepeatable = REPEATABLE.includes(method) && !("content-length" in headers || "transfer-encoding" in headers);
+  const failure = isFirstHop ? {} : { [FROM_PROXY]: "yes" };
+  let breaksLeft = isRepeatable && isFirstHop ? 1 : 0;
   let socket: Socket | undefined;
   response.once("close", () => socket?.destroy());
   for (const [i, upstream] of upstreams.entries()) {
@@ -44,18 +53,23 @@ export async function forward(
       const [answer] = (await once(outgoing, "response")) as [IncomingMessage];
       const {
         statusCode = 502,
-        headers: { connection: _, ...rest },
+        headers: { connection: _, [FROM_PROXY]: fromProxy, ...rest },
       } = answer;
-      if (isRepeatable && [502, 503].includes(statusCode) && i < upstreams.length - 1) continue;
-      return await pipeline(answer, response.writeHead(statusCode, rest));
+      const mayRetry = isRepeatable && fromProxy !== undefined && i < upstreams.length - 1;
+      if (mayRetry && (statusCode === 503 || breaksLeft-- > 0)) continue;
+      return await pipeline(
+        answer,
+        response.writeHead(statusCode, fromProxy === undefined ? rest : { ...rest, ...failure }),
+      );
     } catch {
       if (response.headersSent) return void response.destroy();
-      if (isSent && !isRepeatable) return void response.writeHead(502).end("the replica closed the connection\n");
+      if (isSent && breaksLeft-- <= 0)
+        return void response.writeHead(502, failure).end("the replica closed the connection\n");
     } finally {
       socket?.destroy();
     }
   }
-  response.writeHead(503).end("no replica is ready\n");
+  response.writeHead(503, failure).end("no replica is ready\n");
 }
 
 /** Returns the items from position `turn` on, and then those before it. */

@@ -80,10 +80,15 @@ export class EmbeddedProxyServer implements Disposable {
     const peers = service.slots.flatMap(({ peer, local }) =>
       peer === undefined || (hops > 0 && local !== undefined) ? [] : { ...peer, headers },
     );
-    void forward(request, response, [
-      ...(hops === 0 ? [] : rotated(this.#replicas(service), turn)),
-      ...(hops <= HOPS_MAX ? rotated(peers, turn) : []),
-    ]);
+    void forward(
+      request,
+      response,
+      [
+        ...(hops === 0 ? [] : rotated(this.#replicas(service), turn)),
+        ...(hops <= HOPS_MAX ? rotated(peers, turn) : []),
+      ],
+      hops === 0,
+    );
   }
 
   #count(service: string, response: ServerResponse): void {
