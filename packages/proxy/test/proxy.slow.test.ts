@@ -10,6 +10,7 @@ import { debianTree, tempDir } from "@keelson/testkit";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { haproxyFiles, haproxyState } from "../src/core/haproxy-state.ts";
+import { CAPACITY } from "../src/core/limits.ts";
 import { nameFiles } from "../src/core/names.ts";
 import type { Ingress, ProxiedService, Table } from "../src/core/table.ts";
 import { tables } from "../src/core/testing.ts";
@@ -188,6 +189,17 @@ function proxyContract(lab: () => Lab): void {
     expect(await answers(m1)).toEqual(["a"]);
   });
 
+  it.each(["GET", "POST"])("ends a %s when its client leaves, and does not retry it", async (method) => {
+    const { m1, a, b } = await deploy(lab());
+    const leave = new AbortController();
+    const sent = [1, 2].map(() => ask(m1, { method, path: "/slow", signal: leave.signal }));
+    const closed = () => [...a.held, ...b.held].map((response) => response.closed);
+    await expect.poll(closed).toEqual([false, false]);
+    leave.abort();
+    await Promise.all(sent);
+    await expect.poll(closed).toEqual([true, true]);
+  });
+
   it("ends a request that two machines pass to each other", async () => {
     const { m1, m2, a, b } = await deploy(lab());
     await m1.proxy.apply(tableOn(m1, [undefined, b]), KEYS);
@@ -364,6 +376,24 @@ for (const suite of ["bookworm", "trixie"] as const) {
       const headers = { host: "shop.example", "x-forwarded-proto": "https", "x-forwarded-for": "192.0.2.1" };
       expect([await ask(m1, { headers }), await send(m1.connect(80, "10.9.0.1"), { headers })]).toEqual(["308", "a"]);
       expect(a.seen.at(-1)?.headers["x-forwarded-for"]).toBe("192.0.2.1, 10.9.0.1");
+    });
+
+    it("keeps the last connections of the ingress from a service that hangs", async () => {
+      const { m1, a } = await deploy(lab());
+      const api = serviceOn(m1, [await startReplica(m1, "api")], "api", "240.1.2.0");
+      const hosts = ["web", "api"].map((service) => ({ host: `${service}.example`, prefix: "", service }));
+      await m1.proxy.apply({ ...tableOn(m1, [a], { hosts }), services: [serviceOn(m1, [a]), api] }, KEYS);
+      const sockets = await Promise.all(Array.from({ length: CAPACITY.ingress - 100 }, () => m1.connect(80)));
+      onTestFinished(() => {
+        for (const socket of sockets) socket.resetAndDestroy();
+      });
+      const refused: string[] = [];
+      for (let i = 0; i < 120; i++)
+        void ask(m1, { method: "POST", path: "/slow", headers: { host: "web.example" } }).then((status) =>
+          refused.push(status),
+        );
+      await expect.poll(() => a.held.length + refused.length).toBe(120);
+      expect([...new Set(refused), await ask(m1, { headers: { host: "api.example" } })]).toEqual(["503", "api"]);
     });
 
     it("serves other machines only with the cluster's key", async () => {

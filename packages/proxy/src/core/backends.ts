@@ -1,3 +1,4 @@
+import { formatLimit } from "./limits.ts";
 import { NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
 import { DOMAIN, type Endpoint, isHttp, type ProxiedService, type Route, type RouteId } from "./table.ts";
 
@@ -24,6 +25,12 @@ export interface Server {
 const MACHINE_CHECK = "check no-check-ssl inter 1s fastinter 100ms fall 3 rise 1";
 /** The first refused connection takes a crashed replica out, so that its retry already goes elsewhere. */
 const REPLICA_CHECK = "check inter 1s downinter 250ms fall 3 rise 1 observe layer4 error-limit 1 on-error mark-down";
+
+/**
+ * Without `http-no-delay`, each proxy holds back a server-sent event for 200 ms. `abortonclose` ends a request when its client leaves; it is not for
+ * TCP, where a client may close its half of the connection and still wait for the response.
+ */
+const HTTP_SETTINGS = ["mode http", "option http-no-delay", "option abortonclose", "http-reuse always"];
 
 /** Sample expressions for the start of a server name, by the content of its port field. */
 const NAME_STARTS = {
@@ -64,8 +71,7 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
           hasPort: true,
         }),
       );
-    // Otherwise each proxy holds back a server-sent event for 200 ms.
-    const mode = isHttp(route.id) ? ["mode http", "option http-no-delay", "http-reuse always"] : [];
+    const mode = [...(isHttp(route.id) ? HTTP_SETTINGS : []), formatLimit(isHttp(route.id))];
     const to = peers(
       "r",
       route.id === "all" ? "port" : "zero",

@@ -1,5 +1,6 @@
 import { gatewayOf } from "./addresses.ts";
 import { peerTls } from "./backends.ts";
+import { CAPACITY, formatShare } from "./limits.ts";
 import { FINAL_STATUS_RULES } from "./retries.ts";
 import { HOPS_MAX, isHttp, NAMES_PORT, PEER_PORT, type ProxyKeys, READY_PATH, routeOf, type Table } from "./table.ts";
 
@@ -54,7 +55,7 @@ export function formatFrontends(table: Table, keys: ProxyKeys, host: HaproxyHost
 function defaults({ directory, user, threads }: HaproxyHost): string {
   return `global
 ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directory}/empty\n`}  nbthread ${threads}
-  maxconn 20000
+  maxconn ${CAPACITY.ingress + CAPACITY.names + CAPACITY.peers}
   no strict-limits
   noreuseport
   mworker-max-reloads 50
@@ -93,7 +94,9 @@ ${HTTP_OPTIONS}  bind ${gatewayOf(range)}:${NAMES_PORT}
   tcp-request session set-var(sess.route) dst,concat(:,sess.port),map(${directory}/routes.map)
   tcp-request session set-var(sess.project) src,map_ip(${directory}/subnets.map,default)
   tcp-request session reject unless { src ${range} } || ${isAllowed(":,sess.project")} || ${isAllowed(":*")}
+  tcp-request content ${formatShare("names")}
   tcp-request content switch-mode http if ${IS_HTTP}
+  http-request ${formatShare("names")}
   use_backend current-worker if { stopping } ${IS_HTTP}
   use_backend replica-machines if ${IS_REPLICA}
   use_backend get-%[var(sess.route)] if ${IS_HTTP} ${IS_REPEATABLE}
@@ -113,7 +116,9 @@ ${HTTP_OPTIONS}${bind(host, PEER_PORT, `ssl crt ${directory}/proxy.pem ca-file $
   tcp-request session set-var(sess.port) ssl_fc_sni,field(2,-)
   tcp-request session set-var(sess.route) ssl_fc_sni,field(1,.),field(3,-,0)
   tcp-request content reject if { var(sess.hops) -m int gt ${HOPS_MAX + 1} }
+  tcp-request content ${formatShare("peers")}
   tcp-request content switch-mode http if ${IS_HTTP}
+  http-request ${formatShare("peers")}
 ${FINAL_STATUS_RULES}\
   use_backend current-worker if { stopping } ${IS_HTTP}
   use_backend replica-containers if { ${container} -m found }
@@ -129,6 +134,7 @@ backend replica-containers
 const HANDOVER = `backend current-worker
   mode http
   option http-server-close
+  option abortonclose
   option http-no-delay
   http-request set-header x-fleet-route %[var(sess.route)]%[var(txn.route)]
   server own abns@fleet-proxy
@@ -153,7 +159,7 @@ function web(table: Table, keys: ProxyKeys, host: HaproxyHost): string {
     `  http-request redirect scheme https code 308 if ${hasCertificate(name)} !{ req.hdr(x-forwarded-proto) https } !{ ssl_fc }\n`;
   return `frontend ingress
   mode http
-${HTTP_OPTIONS}  maxconn 8000
+${HTTP_OPTIONS}  maxconn ${CAPACITY.ingress}
   timeout client 5m
 ${ports.map((port) => bind(host, port, port === HTTPS_PORT ? tls : "")).join("")}\
   acl trusted src,map_ip(${directory}/trusted.map) -m found
@@ -169,6 +175,7 @@ ${ports.map((port) => bind(host, port, port === HTTPS_PORT ? tls : "")).join("")
   http-request set-var(txn.host) req.hdr(host),field(1,:),field(1,/),rtrim(.),lower
   http-request set-var(txn.domain) var(txn.host),field(2,.,0)
   http-request set-var(txn.wildcard) str(*.),concat(,txn.domain)
+  http-request ${formatShare("ingress")}
   http-request set-var(txn.path) path
   http-request set-var(txn.route) ${route("txn.wildcard")}
   http-request set-var(txn.route) ${route("txn.host")}
@@ -186,7 +193,7 @@ function listeners({ ingress, services }: Table, host: HaproxyHost): string {
     const route = service && routeOf(service, target);
     if (route === undefined || host.takenPorts.includes(port)) return "";
     return `frontend listen-${port}
-  maxconn 8000
+  maxconn ${CAPACITY.ingress}
 ${isHttp(route.id) ? `  mode http\n${HTTP_OPTIONS}` : ""}${bind(host, port)}  tcp-request session set-var(sess.port) int(${target})
   tcp-request session set-var(sess.route) str(${name}-${route.id})
 ${isHttp(route.id) ? "  use_backend current-worker if { stopping }\n" : ""}  default_backend to-${name}-${route.id}
