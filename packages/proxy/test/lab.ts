@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import { run } from "@keelson/host/command";
-import { startProcess, tempDir } from "@keelson/testkit";
+import { type ProcessHandle, startProcess, tempDir } from "@keelson/testkit";
 import { issue } from "@keelson/tls/internal";
 import { nameFiles } from "../src/core/names.ts";
 import type { Endpoint, ProxyKeys, Table } from "../src/core/table.ts";
@@ -40,6 +40,8 @@ export interface LabMachine {
   readonly ingressPort: number;
   /** Of a HAProxy. */
   readonly options?: HaproxyOptions;
+  /** Returns what HAProxy has logged. */
+  readonly readLog?: () => string;
   connect(port: number, host?: string, localAddress?: string): Promise<Socket>;
   listen(port: number): Promise<Server>;
 }
@@ -111,15 +113,17 @@ export async function haproxyLab(parts: AsyncDisposableStack, tree: string): Pro
       "-S",
       `${path}/master.sock`,
     );
+    let started: ProcessHandle | undefined;
     const options = {
       directory: path,
       procNet: `/proc/${child.pid}/net`,
-      start: async () => void parts.use(startProcess("nsenter", [...enter, ...haproxy])),
+      start: async () => void (started = parts.use(startProcess("nsenter", [...enter, ...haproxy]))),
     };
     const ask = handlesOf(child);
     return {
       proxy: new Haproxy(options),
       options,
+      readLog: () => started?.stderr ?? "",
       peer: { machineId: `m${n}`, address, port: 49154 },
       ingressPort: 80,
       connect: (port, host = "127.0.0.1", localAddress?) => ask({ port, host, localAddress }),

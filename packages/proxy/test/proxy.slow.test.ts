@@ -29,6 +29,7 @@ async function startReplica(machine: LabMachine, name: string) {
     if (incoming.url === "/slow") held.push(response);
     else if (incoming.url === `/crash-${name}` || incoming.url === "/crash") incoming.socket.destroy();
     else if (incoming.url?.startsWith("/status-")) response.writeHead(Number(incoming.url.slice(-3))).end();
+    else if (incoming.url === "/cookies") response.setHeader("set-cookie", Array(150).fill("a=b")).end(name);
     else response.end(name);
   });
   http.on("upgrade", (_, socket) =>
@@ -394,6 +395,63 @@ for (const suite of ["bookworm", "trixie"] as const) {
         );
       await expect.poll(() => a.held.length + refused.length).toBe(120);
       expect([...new Set(refused), await ask(m1, { headers: { host: "api.example" } })]).toEqual(["503", "api"]);
+    });
+
+    it.each([80, 2526])("describes the client on port %i, whatever the client claims", async (port) => {
+      const { m1, a } = await deploy(lab());
+      const listeners = [{ port: 2526, service: "web", target: 8080 }];
+      await m1.proxy.apply(tableOn(m1, [a], { listeners, proxyProtocol: ["10.9.0.0/24"] }), KEYS);
+      const host = port === 80 ? "shop.example" : `shop.example:${port}`;
+      const claims = ["X-Forwarded-For", "X_Forwarded_For", "X-Forwarded_Host", "X_Real_IP", "Forwarded", "Proxy"];
+      const headers = { host, api_key: "kept", ...Object.fromEntries(claims.map((name) => [name, "claimed"])) };
+      expect(await send(m1.connect(port), { headers })).toBe("a");
+      expect(a.seen.at(-1)?.rawHeaders.join()).not.toContain("claimed");
+      expect(a.seen.at(-1)?.headers).toMatchObject({
+        api_key: "kept",
+        "x-forwarded-for": "127.0.0.1",
+        "x-forwarded-host": host,
+        "x-forwarded-port": String(port),
+      });
+      const sendProxied = async (address: string) => {
+        const socket = await m1.connect(port, address);
+        socket.write("PROXY TCP4 192.0.2.7 192.0.2.1 1234 80\r\n");
+        return await send(socket);
+      };
+      expect([await sendProxied("127.0.0.1"), await sendProxied("10.9.0.1")]).toEqual(["400", "a"]);
+      expect(a.seen.at(-1)?.headers["x-forwarded-for"]).toBe("192.0.2.7");
+    });
+
+    it("passes raw UTF-8 in a URL and many headers, but no other invalid syntax", async () => {
+      const { m1, a } = await deploy(lab());
+      expect(await ask(m1, { path: "/cookies" })).toMatch(/^[ab]$/);
+      // Unlike Node's HTTP server, this one accepts anything, so each 400 is the proxy's.
+      const lenient = (await m1.listen(0)).on("connection", (socket) =>
+        socket.on("error", () => {}).once("data", () => socket.end("HTTP/1.0 200 OK\r\n\r\n")),
+      );
+      onTestFinished(() => void lenient.close());
+      await m1.proxy.apply(tableOn(m1, [{ ...a, port: (lenient.address() as AddressInfo).port }]), KEYS);
+      for (const [head, status] of [
+        ["GET /?q=grüße HTTP/1.1", "200"],
+        ["GET http://shop.example/ HTTP/1.1", "200"],
+        ["GET http://other.example/ HTTP/1.1", "400"],
+        ["GET /a#b HTTP/1.1", "400"],
+        ["GET / HTTP/11.1", "400"],
+        ["GET / HTTP/1.1\r\nContent-Length : 0", "400"],
+        ["GET / HTTP/1.1\r\nA\0b: 0", "400"],
+      ]) {
+        for (const socket of [await m1.connect(80), await m1.connect(8080, ADDRESS)]) {
+          socket.write(`${head}\r\nHost: shop.example\r\nConnection: close\r\n\r\n`);
+          expect([head, (await text(socket)).split(" ")[1]]).toEqual([head, status]);
+        }
+      }
+    });
+
+    it("logs client, status, host and path of a failed request, but not its query", async () => {
+      const { m1 } = await deploy(lab());
+      await ask(m1, { path: "/status-?token=503" });
+      await expect
+        .poll(() => m1.readLog?.())
+        .toMatch(/client 127.0.0.1 status 503 ingress .* GET shop.example\/status-$/m);
     });
 
     it("serves other machines only with the cluster's key", async () => {

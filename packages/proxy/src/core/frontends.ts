@@ -1,5 +1,6 @@
 import { gatewayOf } from "./addresses.ts";
 import { peerTls } from "./backends.ts";
+import { formatForwardingRules, LOG_FORMAT, NOTE_REQUEST, RELAXED_PARSER, SYNTAX_RULES } from "./http-rules.ts";
 import { CAPACITY, formatShare } from "./limits.ts";
 import { FINAL_STATUS_RULES } from "./retries.ts";
 import { HOPS_MAX, isHttp, NAMES_PORT, PEER_PORT, type ProxyKeys, READY_PATH, routeOf, type Table } from "./table.ts";
@@ -19,7 +20,7 @@ const IS_HTTP = "{ var(sess.route) -m reg .-h[0-9]+$ }";
 const IS_REPLICA = "{ var(sess.route) -m reg .-r[0-9]+$ }";
 const IS_REPEATABLE = "{ method GET HEAD } !{ req.hdr(upgrade) -m found }";
 /** After a reload, an idle connection is closed by its next response, so that no request crosses the close. */
-const HTTP_OPTIONS = "  option idle-close-on-response\n  option http-ignore-probes\n";
+const HTTP_OPTIONS = `  option idle-close-on-response\n  option http-ignore-probes\n${RELAXED_PARSER}`;
 const HTTPS_PORT = 443;
 
 /** Returns the ports that the ingress needs. */
@@ -34,6 +35,10 @@ function webPorts({ ingress }: Pick<Table, "ingress">, { certificates }: ProxyKe
 
 function bind({ hasIpv6 }: HaproxyHost, port: number, options = ""): string {
   return `  bind :${port} ${options}\n${hasIpv6 ? `  bind :::${port} v6only ${options}\n` : ""}`;
+}
+
+function expectProxyProtocol({ directory }: HaproxyHost): string {
+  return `  tcp-request connection expect-proxy layer4 if { src,map_ip(${directory}/proxy-protocol.map) -m found }\n`;
 }
 
 /** Returns the configuration without the backends of services, for HAProxy 2.6 and later. */
@@ -58,6 +63,7 @@ ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directo
   maxconn ${CAPACITY.ingress + CAPACITY.names + CAPACITY.peers}
   no strict-limits
   noreuseport
+  tune.http.maxhdr 500
   mworker-max-reloads 50
   ssl-default-bind-options ssl-min-ver TLSv1.3
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
@@ -66,7 +72,7 @@ defaults
   log global
   option dontlog-normal
   option dontlognull
-  log-format "request failed: %ft %b/%s state %ts retries %rc times %Tw/%Tc/%Tt"
+  log-format "${LOG_FORMAT}"
   timeout connect 30s
   timeout check 5s
   timeout client 24d
@@ -97,6 +103,7 @@ ${HTTP_OPTIONS}  bind ${gatewayOf(range)}:${NAMES_PORT}
   tcp-request content ${formatShare("names")}
   tcp-request content switch-mode http if ${IS_HTTP}
   http-request ${formatShare("names")}
+${NOTE_REQUEST}${SYNTAX_RULES}\
   use_backend current-worker if { stopping } ${IS_HTTP}
   use_backend replica-machines if ${IS_REPLICA}
   use_backend get-%[var(sess.route)] if ${IS_HTTP} ${IS_REPEATABLE}
@@ -119,7 +126,7 @@ ${HTTP_OPTIONS}${bind(host, PEER_PORT, `ssl crt ${directory}/proxy.pem ca-file $
   tcp-request content ${formatShare("peers")}
   tcp-request content switch-mode http if ${IS_HTTP}
   http-request ${formatShare("peers")}
-${FINAL_STATUS_RULES}\
+${NOTE_REQUEST}${FINAL_STATUS_RULES}\
   use_backend current-worker if { stopping } ${IS_HTTP}
   use_backend replica-containers if { ${container} -m found }
   use_backend at-%[var(sess.route)]
@@ -141,6 +148,7 @@ const HANDOVER = `backend current-worker
 frontend old-workers
   mode http
   bind abns@fleet-proxy
+${RELAXED_PARSER}${NOTE_REQUEST}\
   http-request set-var(txn.route) req.hdr(x-fleet-route)
   http-request del-header x-fleet-route
   use_backend get-%[var(txn.route)] if ${IS_REPEATABLE}
@@ -162,16 +170,12 @@ function web(table: Table, keys: ProxyKeys, host: HaproxyHost): string {
 ${HTTP_OPTIONS}  maxconn ${CAPACITY.ingress}
   timeout client 5m
 ${ports.map((port) => bind(host, port, port === HTTPS_PORT ? tls : "")).join("")}\
-  acl trusted src,map_ip(${directory}/trusted.map) -m found
+${expectProxyProtocol(host)}${NOTE_REQUEST}${SYNTAX_RULES}\
   http-request return status 200 if { path ${READY_PATH} } { ${setting("ready")} -m found }
   http-request set-log-level silent if { path ${READY_PATH} }
   http-request return status 503 if { path ${READY_PATH} }
   http-request return status 200 content-type text/plain lf-string "%[path,field(-1,/)].%[${setting("thumbprint")}]" if { path_reg ^/[.]well-known/acme-challenge/[-_A-Za-z0-9]+$ } { ${setting("thumbprint")} -m found }
-  http-request del-header x-forwarded- -m beg unless trusted
-  http-request del-header forwarded unless trusted
-  http-request set-header x-real-ip %[src] unless trusted
-  http-request add-header x-forwarded-for %[src]
-  http-request set-header x-forwarded-proto %[ssl_fc,iif(https,http)] unless { req.hdr(x-forwarded-proto) -m found }
+${formatForwardingRules(directory)}\
   http-request set-var(txn.host) req.hdr(host),field(1,:),field(1,/),rtrim(.),lower
   http-request set-var(txn.domain) var(txn.host),field(2,.,0)
   http-request set-var(txn.wildcard) str(*.),concat(,txn.domain)
@@ -192,11 +196,17 @@ function listeners({ ingress, services }: Table, host: HaproxyHost): string {
     const service = services.find((one) => one.name === name);
     const route = service && routeOf(service, target);
     if (route === undefined || host.takenPorts.includes(port)) return "";
+    const http = `${HTTP_OPTIONS}${NOTE_REQUEST}${SYNTAX_RULES}${formatForwardingRules(host.directory)}\
+  use_backend current-worker if { stopping }
+  use_backend get-${name}-${route.id} if ${IS_REPEATABLE}
+`;
     return `frontend listen-${port}
+  mode ${isHttp(route.id) ? "http" : "tcp"}
   maxconn ${CAPACITY.ingress}
-${isHttp(route.id) ? `  mode http\n${HTTP_OPTIONS}` : ""}${bind(host, port)}  tcp-request session set-var(sess.port) int(${target})
+${bind(host, port)}${expectProxyProtocol(host)}\
+  tcp-request session set-var(sess.port) int(${target})
   tcp-request session set-var(sess.route) str(${name}-${route.id})
-${isHttp(route.id) ? "  use_backend current-worker if { stopping }\n" : ""}  default_backend to-${name}-${route.id}
+${isHttp(route.id) ? http : ""}  default_backend to-${name}-${route.id}
 `;
   });
   return sections.join("");

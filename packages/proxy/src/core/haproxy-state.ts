@@ -61,6 +61,7 @@ function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): Haproxy
     "hosts.map": new Map(ingress?.hosts.map(({ host, prefix, service }) => [`${host}${prefix}/`, `${service}-h0`])),
     "https.map": flags(Object.keys(keys.certificates)),
     "trusted.map": flags(ingress?.trusted ?? []),
+    "proxy-protocol.map": flags(ingress?.proxyProtocol ?? []),
     "ingress.map": settings,
   };
 }

@@ -24,7 +24,7 @@ export function checkTable({ range, services, subnets, ingress }: Table, keys?: 
     for (const text of texts)
       assert(text === undefined || SYNTAX[kind].test(text), `a ${kind} of the proxy's table is valid`, { text });
   };
-  check("subnet", range, ...Object.keys(subnets), ...(ingress?.trusted ?? []));
+  check("subnet", range, ...Object.keys(subnets), ...(ingress?.trusted ?? []), ...(ingress?.proxyProtocol ?? []));
   check("name", ...Object.values(subnets));
   check("host", ...Object.keys(keys?.certificates ?? {}));
   check("thumbprint", ingress?.thumbprint);

@@ -65,6 +65,8 @@ export interface Ingress {
   readonly listeners: readonly { readonly port: number; readonly service: string; readonly target: number }[];
   /** Networks of load balancers, whose forwarding headers are kept. */
   readonly trusted: readonly string[];
+  /** Networks of load balancers that start each connection with a header of the PROXY protocol. */
+  readonly proxyProtocol?: readonly string[];
   /** Of the ACME account, with which each machine answers all HTTP-01 challenges. */
   readonly thumbprint?: string;
   /** Whether {@link READY_PATH} answers 200. */

@@ -1,0 +1,49 @@
+// The rules for HTTP requests that are the same on every way into the cluster.
+
+/** Accepts raw UTF-8 in a URL, as curl sends it. Where requests enter the cluster, {@link SYNTAX_RULES} must follow. */
+export const RELAXED_PARSER = `.if version_atleast(3.1)
+  option accept-unsafe-violations-in-http-request
+.else
+  option accept-invalid-http-request
+.endif
+`;
+
+/**
+ * Refuses what else the relaxed parser accepts, and an application might read differently than the proxy: invalid header names, other protocol
+ * versions, a fragment, and an absolute URL that contradicts the Host header.
+ */
+export const SYNTAX_RULES = String.raw`  http-request set-var(txn.authority) req.fhdr(host),lower
+  http-request deny status 400 if { req.hdr_names(:) -m reg '[^-:!#$%&\x27*+.^_\x60|~0-9A-Za-z]' }
+  http-request deny status 400 if !{ req.ver 1.0 1.1 2.0 } || { url -m sub '#' }
+  http-request deny status 400 if !{ url -m beg / * } !{ url,field(3,/),field(1,?),lower,strcmp(txn.authority) eq 0 }
+`;
+
+/** Notes a request for {@link LOG_FORMAT}. The query is left out, because it often contains tokens. */
+export const NOTE_REQUEST = `  http-request set-var-fmt(txn.request) "%[method] %[base,bytes(0,500),regsub('[^!-~]',?,g)]"
+  http-after-response set-var(txn.status) status
+`;
+
+/** The log line of a failed request or TCP connection. */
+export const LOG_FORMAT =
+  "request failed: client %ci status %[var(txn.status)] %ft %b/%s state %ts retries %rc times %Tw/%Tc/%Tt %[var(txn.request)]";
+
+/**
+ * Returns the rules that describe the client to the application. Only a trusted load balancer may do that itself. CGI and its successors read `_`
+ * in a header name as `-` (RFC 3875, 4.1.18), and turn `Proxy` into the variable HTTP_PROXY; load balancers pass both on.
+ */
+export function formatForwardingRules(directory: string): string {
+  const setDefault = (name: string, value: string, condition = "") =>
+    `  http-request set-header x-forwarded-${name} ${value} if !{ req.hdr(x-forwarded-${name}) -m found } ${condition}`;
+  return `  acl trusted src,map_ip(${directory}/trusted.map) -m found
+  http-request del-header '^(proxy$|(?=.*[^-a-z0-9])x[^a-z0-9](forwarded[^a-z0-9]|real.ip$))' -m reg
+  http-request del-header x-forwarded- -m beg unless trusted
+  http-request del-header forwarded unless trusted
+  http-request set-header x-real-ip %[src] unless trusted
+  http-request add-header x-forwarded-for %[src]
+${setDefault("proto", "%[ssl_fc,iif(https,http)]")}
+${setDefault("host", "%[req.hdr(host)]")}
+${setDefault("port", "%[req.hdr(x-forwarded-host),field(-1,:)]", "{ req.hdr(x-forwarded-host) -m reg :[0-9]+$ }")}
+${setDefault("port", "443", "{ req.hdr(x-forwarded-proto) https }")}
+${setDefault("port", "80")}
+`;
+}
