@@ -7,6 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { replaceFile } from "@keelson/host/files";
 import { pathExists, readOptional } from "@keelson/host/optional";
 import { localBackend } from "./core/backends.ts";
+import { COMMAND_BYTES_MAX, type ConfirmedCommand, diffCertificates } from "./core/certificates.ts";
 import { ingressPorts } from "./core/frontends.ts";
 import { type HaproxyState, haproxyCommands, haproxyFiles, haproxyState } from "./core/haproxy-state.ts";
 import { PEER_PORT, type ProxyKeys, type RouteId, type Table } from "./core/table.ts";
@@ -32,7 +33,7 @@ const COMMANDS_PER_LINE = 20;
 /** What `set server addr` answers. All other commands answer only with errors. */
 const ADDRESS_CHANGED = /^(?:.*changed from|no need to change|nothing changed).*$/gm;
 
-/** Runs HAProxy by its files and its master socket. Changes of replicas need no reload. */
+/** Runs HAProxy by its files and its master socket. Changes of replicas and certificates need no reload. */
 export class Haproxy implements Proxy {
   readonly #options: HaproxyOptions;
   readonly #directory: ConfigDirectory;
@@ -61,10 +62,11 @@ export class Haproxy implements Proxy {
       hasIpv6: await pathExists(`${procNet}/tcp6`),
     });
     const commands = this.#applied && haproxyCommands(this.#applied, state);
-    if (commands?.length === 0 && isRunning) return { peerPort: PEER_PORT, takenPorts };
+    const renewals = diffCertificates((this.#applied ?? state).certificates, state.certificates, directory);
+    if (commands?.length === 0 && renewals.length === 0 && isRunning) return { peerPort: PEER_PORT, takenPorts };
     this.#applied = undefined;
     await this.#directory.write(haproxyFiles(state));
-    if (isRunning && commands !== undefined) await this.#send(commands);
+    if (isRunning && commands !== undefined && (await this.#sendCertificates(renewals))) await this.#send(commands);
     else if (!isRunning || (await this.#directory.isPending())) {
       // Recorded first: after a crash of fleetd, a port of this proxy must not count as taken.
       const record = (own: readonly number[]) =>
@@ -100,6 +102,15 @@ export class Haproxy implements Proxy {
     if (errors !== "") throw new ProxyError(`HAProxy refused a command: ${errors.slice(0, 200)}`);
   }
 
+  /** Reports whether HAProxy has confirmed all commands. Its answers are never logged, because they could quote a key. */
+  async #sendCertificates(commands: readonly ConfirmedCommand[]): Promise<boolean> {
+    for (const [command, confirmation] of commands) {
+      if (command.length > COMMAND_BYTES_MAX) return false;
+      if (!(await this.#exchange(`@1 ${command}\nquit\n`)).includes(confirmation)) return false;
+    }
+    return true;
+  }
+
   /** Starts or reloads HAProxy, and waits for the new worker. */
   async #load(isRunning: boolean): Promise<void> {
     if (!isRunning) {
@@ -133,15 +144,18 @@ export class Haproxy implements Proxy {
 
   async #ask(commands: readonly string[]): Promise<string> {
     let answers = "";
-    for (let i = 0; i < commands.length; i += COMMANDS_PER_LINE) {
-      const socket = connect(join(this.#options.directory, "master.sock"));
-      socket.setTimeout(ANSWER_MS, () => socket.destroy(new Error("timeout")));
-      socket.write(`${[...commands.slice(i, i + COMMANDS_PER_LINE), "quit"].join("; ")}\n`);
-      answers += await text(socket).catch((cause: unknown) => {
-        throw new ProxyError("HAProxy does not answer", {}, { cause });
-      });
-    }
+    for (let i = 0; i < commands.length; i += COMMANDS_PER_LINE)
+      answers += await this.#exchange(`${[...commands.slice(i, i + COMMANDS_PER_LINE), "quit"].join("; ")}\n`);
     return answers;
+  }
+
+  async #exchange(request: string): Promise<string> {
+    const socket = connect(join(this.#options.directory, "master.sock"));
+    socket.setTimeout(ANSWER_MS, () => socket.destroy(new Error("timeout")));
+    socket.write(request);
+    return await text(socket).catch((cause: unknown) => {
+      throw new ProxyError("HAProxy does not answer", {}, { cause });
+    });
   }
 }
 

@@ -454,6 +454,32 @@ for (const suite of ["bookworm", "trixie"] as const) {
         .toMatch(/client 127.0.0.1 status 503 ingress .* GET shop.example\/status-$/m);
     });
 
+    it("adds, renews and removes certificates without a reload, and serves the first one without SNI", async () => {
+      const { m1, a } = await deploy(lab());
+      const counts = new Set<string | undefined>();
+      for (const hosts of [["b.example"], ["a.example", "b.example", "*.c.example"], ["*.c.example"], ["b.example"]]) {
+        const certificates = Object.fromEntries(hosts.map((host) => [host, selfSigned(host).pem]));
+        await m1.proxy.apply(tableOn(m1, [a]), { ...KEYS, certificates });
+        counts.add(await reloads(m1));
+        for (const host of ["", "a.example", "b.example", "*.c.example"]) {
+          const servername = host.replace("*", "any");
+          const socket = connectTls({
+            socket: await m1.connect(443),
+            servername,
+            ALPNProtocols: ["h2"],
+            rejectUnauthorized: false,
+          });
+          await once(socket, "secureConnect");
+          expect(certificates[host] ?? Object.values(certificates)[0]).toContain(
+            String(socket.getPeerX509Certificate()),
+          );
+          expect(socket.alpnProtocol).toBe("h2");
+          socket.destroy();
+        }
+      }
+      expect(counts.size).toBe(1);
+    });
+
     it("serves other machines only with the cluster's key", async () => {
       const { m1 } = await deploy(lab());
       const call = async (pem?: string) =>

@@ -1,5 +1,6 @@
 import { gatewayOf } from "./addresses.ts";
 import { peerTls } from "./backends.ts";
+import { CERTIFICATE_LIST } from "./certificates.ts";
 import { formatForwardingRules, LOG_FORMAT, NOTE_REQUEST, RELAXED_PARSER, SYNTAX_RULES } from "./http-rules.ts";
 import { CAPACITY, formatShare } from "./limits.ts";
 import { FINAL_STATUS_RULES } from "./retries.ts";
@@ -159,7 +160,7 @@ function web(table: Table, keys: ProxyKeys, host: HaproxyHost): string {
   const { directory, takenPorts } = host;
   const ports = webPorts(table, keys).filter((port) => !takenPorts.includes(port));
   if (ports.length === 0) return "";
-  const tls = `ssl crt-list ${directory}/certificates.list strict-sni alpn h2,http/1.1 ssl-min-ver TLSv1.2`;
+  const tls = `ssl crt-list ${directory}/${CERTIFICATE_LIST} alpn h2,http/1.1 ssl-min-ver TLSv1.2`;
   const setting = (name: string) => `str(${name}),map(${directory}/ingress.map)`;
   const route = (name: string) => `var(${name}),concat(,txn.path,/),map_beg(${directory}/hosts.map)`;
   const hasCertificate = (name: string) => `{ var(${name}),map(${directory}/https.map) -m found }`;

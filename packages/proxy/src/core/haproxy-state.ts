@@ -1,5 +1,6 @@
 import { addressAt } from "./addresses.ts";
 import { type Backend, backendsOf, formatBackend } from "./backends.ts";
+import { type CertificateFiles, formatCertificates, listCertificates } from "./certificates.ts";
 import { formatFrontends, type HaproxyHost } from "./frontends.ts";
 import { checkTable } from "./syntax.ts";
 import type { ProxyKeys, Table } from "./table.ts";
@@ -13,24 +14,20 @@ export interface HaproxyState {
   readonly maps: Readonly<Record<string, ReadonlyMap<string, string>>>;
   /** Contents by the name of their file. */
   readonly keyFiles: Readonly<Record<string, string>>;
+  readonly certificates: CertificateFiles;
 }
 
 /** @throws AssertionError for an invalid table */
 export function haproxyState(table: Table, keys: ProxyKeys, host: HaproxyHost): HaproxyState {
   checkTable(table, keys);
   const { directory } = host;
-  const certificates = Object.entries(keys.certificates);
   return {
     directory,
     frontends: formatFrontends(table, keys, host),
     backends: table.services.flatMap((service) => backendsOf(service, directory)),
     maps: mapsOf(table, keys),
-    keyFiles: {
-      "proxy.pem": keys.own,
-      "trusted.pem": keys.trusted,
-      ...Object.fromEntries(certificates.map(([, pem], i) => [`host-${i}.pem`, pem])),
-      "certificates.list": certificates.map(([name], i) => `${directory}/host-${i}.pem ${name}\n`).join(""),
-    },
+    keyFiles: { "proxy.pem": keys.own, "trusted.pem": keys.trusted },
+    certificates: listCertificates(keys),
   };
 }
 
@@ -67,16 +64,24 @@ function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): Haproxy
 }
 
 /** Returns the files by name, the configuration last. They have the whole state, so that HAProxy can start without fleetd. */
-export function haproxyFiles({ frontends, backends, maps, keyFiles }: HaproxyState): Map<string, string> {
+export function haproxyFiles({
+  directory,
+  frontends,
+  backends,
+  maps,
+  keyFiles,
+  certificates,
+}: HaproxyState): Map<string, string> {
   const lines = (map: ReadonlyMap<string, string>) => [...map].map(([key, value]) => `${key} ${value}\n`).join("");
   return new Map([
     ...Object.entries(keyFiles),
+    ...formatCertificates(certificates, directory),
     ...Object.entries(maps).map(([name, map]) => [name, lines(map)] as const),
     ["haproxy.cfg", frontends + backends.map(formatBackend).join("")],
   ]);
 }
 
-/** Returns the commands that turn one state into another; undefined if that needs a reload. Servers are enabled before others are disabled. */
+/** Returns the commands that turn one state into another, except for its certificates; undefined if that needs a reload. Servers are enabled before others are disabled. */
 export function haproxyCommands(before: HaproxyState, after: HaproxyState): string[] | undefined {
   const shapeOf = ({ frontends, keyFiles, backends }: HaproxyState) =>
     JSON.stringify([
