@@ -123,7 +123,7 @@ export async function haproxyLab(parts: AsyncDisposableStack, tree: string): Pro
     return {
       proxy: new Haproxy(options),
       options,
-      readLog: () => started?.stderr ?? "",
+      readLog: () => (started?.lines() ?? []).map(({ text }) => text).join("\n"),
       peer: { machineId: `m${n}`, address, port: 49154 },
       ingressPort: 80,
       connect: (port, host = "127.0.0.1", localAddress?) => ask({ port, host, localAddress }),

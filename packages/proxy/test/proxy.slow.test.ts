@@ -300,6 +300,14 @@ for (const suite of ["bookworm", "trixie"] as const) {
       expect(await call("10.9.0.1")).toEqual(["b", "b", "b"]);
     });
 
+    it("delivers what a TCP client has sent before it closed its half of the connection", async () => {
+      const { m1, b } = await deploy(lab());
+      await m1.proxy.apply(tableOn(m1, [undefined, b]), KEYS);
+      for (const address of [ADDRESS, "240.1.1.2"])
+        (await m1.connect(b.port, address)).end("GET /last-words HTTP/1.0\r\n\r\n").resume();
+      await expect.poll(() => b.seen.filter(({ url }) => url === "/last-words").length).toBe(2);
+    });
+
     it("takes an unhealthy replica out and in again by itself", async () => {
       const { m1, b } = await deploy(lab());
       b.state.healthStatus = 500;

@@ -1,5 +1,5 @@
 import { formatLimit } from "./limits.ts";
-import { NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
+import { FINAL_STATUS_SETTINGS, formatRouteHeader, NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
 import { DOMAIN, type Endpoint, isHttp, type ProxiedService, type Route, type RouteId } from "./table.ts";
 
 /** A backend of HAProxy. */
@@ -26,11 +26,13 @@ const MACHINE_CHECK = "check no-check-ssl inter 1s fastinter 100ms fall 3 rise 1
 /** The first refused connection takes a crashed replica out, so that its retry already goes elsewhere. */
 const REPLICA_CHECK = "check inter 1s downinter 250ms fall 3 rise 1 observe layer4 error-limit 1 on-error mark-down";
 
+/** Without `http-no-delay`, each proxy holds back a server-sent event for 200 ms. */
+const HTTP_SETTINGS = ["mode http", "option http-no-delay", "http-reuse always"];
 /**
- * Without `http-no-delay`, each proxy holds back a server-sent event for 200 ms. `abortonclose` ends a request when its client leaves; it is not for
- * TCP, where a client may close its half of the connection and still wait for the response.
+ * `abortonclose` ends a request when its client leaves, and in HAProxy 2.6 it works only from the `defaults` section. A TCP client, however, may close
+ * its half of the connection and still wait for the response.
  */
-const HTTP_SETTINGS = ["mode http", "option http-no-delay", "option abortonclose", "http-reuse always"];
+export const TCP_SETTING = "no option abortonclose";
 
 /** Sample expressions for the start of a server name, by the content of its port field. */
 const NAME_STARTS = {
@@ -71,14 +73,14 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
           hasPort: true,
         }),
       );
-    const mode = [...(isHttp(route.id) ? HTTP_SETTINGS : []), formatLimit(isHttp(route.id))];
+    const mode = [...(isHttp(route.id) ? HTTP_SETTINGS : [TCP_SETTING]), formatLimit(isHttp(route.id))];
     const to = peers(
       "r",
       route.id === "all" ? "port" : "zero",
       (i) => `${position === 0 ? MACHINE_CHECK : track(i)} on-marked-down shutdown-sessions`,
     );
     const backups = peers("p", "port", (i) => `backup ${track(i)} on-marked-down shutdown-sessions`);
-    const retries = [...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
+    const retries = [formatRouteHeader(own), ...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
     return [
       { name: `to-${own}`, settings: mode, servers: to },
       ...(isHttp(route.id)
@@ -86,7 +88,7 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
             {
               name: `get-${own}`,
               settings: [...mode, ...retries],
-              servers: peers("r", "attempt", (i) => `tcp-ut 2500ms ${track(i)}`),
+              servers: peers("r", "attempt", (i) => `no-ssl-reuse tcp-ut 2500ms ${track(i)}`),
             },
           ]
         : []),
@@ -104,6 +106,7 @@ function localSettings({ healthPath }: ProxiedService, { id }: Route): string[] 
   return [
     "option allbackups",
     "timeout connect 5s",
+    ...(isHttp(id) ? FINAL_STATUS_SETTINGS : []),
     ...(id === "all" ? ["tcp-request content set-dst-port var(sess.port)"] : []),
     ...(id === "h0" && healthPath !== undefined ? check : []),
   ];

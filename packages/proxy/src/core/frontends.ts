@@ -1,9 +1,9 @@
 import { gatewayOf } from "./addresses.ts";
-import { peerTls } from "./backends.ts";
+import { peerTls, TCP_SETTING } from "./backends.ts";
 import { CERTIFICATE_LIST } from "./certificates.ts";
 import { formatForwardingRules, LOG_FORMAT, NOTE_REQUEST, RELAXED_PARSER, SYNTAX_RULES } from "./http-rules.ts";
 import { CAPACITY, formatShare } from "./limits.ts";
-import { FINAL_STATUS_RULES } from "./retries.ts";
+import { FINAL_STATUS_SETTINGS, NAMELESS_RULES } from "./retries.ts";
 import { HOPS_MAX, isHttp, NAMES_PORT, PEER_PORT, type ProxyKeys, READY_PATH, routeOf, type Table } from "./table.ts";
 
 /** What the configuration needs to know of the machine. */
@@ -81,6 +81,7 @@ defaults
   timeout tunnel 24d
   timeout http-request 1m
   timeout http-keep-alive 15m
+  option abortonclose
   option tcpka
   clitcpka-idle 30s
   clitcpka-intvl 10s
@@ -110,6 +111,7 @@ ${NOTE_REQUEST}${SYNTAX_RULES}\
   use_backend get-%[var(sess.route)] if ${IS_HTTP} ${IS_REPEATABLE}
   use_backend to-%[var(sess.route)]
 backend replica-machines
+  ${TCP_SETTING}
   tcp-request content set-dst var(sess.route),map(${directory}/machines.map)
   server any 0.0.0.0:${PEER_PORT} ${peerTls(directory, ",sess.route,")} no-ssl-reuse
 `;
@@ -126,12 +128,14 @@ ${HTTP_OPTIONS}${bind(host, PEER_PORT, `ssl crt ${directory}/proxy.pem ca-file $
   tcp-request content reject if { var(sess.hops) -m int gt ${HOPS_MAX + 1} }
   tcp-request content ${formatShare("peers")}
   tcp-request content switch-mode http if ${IS_HTTP}
+${NAMELESS_RULES}\
   http-request ${formatShare("peers")}
-${NOTE_REQUEST}${FINAL_STATUS_RULES}\
+${NOTE_REQUEST}\
   use_backend current-worker if { stopping } ${IS_HTTP}
   use_backend replica-containers if { ${container} -m found }
   use_backend at-%[var(sess.route)]
 backend replica-containers
+  ${TCP_SETTING}
   tcp-request content set-dst ${container}
   tcp-request content set-dst-port var(sess.port)
   server any 0.0.0.0
@@ -142,9 +146,9 @@ backend replica-containers
 const HANDOVER = `backend current-worker
   mode http
   option http-server-close
-  option abortonclose
   option http-no-delay
   http-request set-header x-fleet-route %[var(sess.route)]%[var(txn.route)]
+  ${FINAL_STATUS_SETTINGS.join("\n  ")}
   server own abns@fleet-proxy
 frontend old-workers
   mode http

@@ -19,13 +19,15 @@ export const SYNTAX_RULES = String.raw`  http-request set-var(txn.authority) req
 `;
 
 /** Notes a request for {@link LOG_FORMAT}. The query is left out, because it often contains tokens. */
-export const NOTE_REQUEST = `  http-request set-var-fmt(txn.request) "%[method] %[base,bytes(0,500),regsub('[^!-~]',?,g)]"
+export const NOTE_REQUEST = `  http-request set-var(txn.method) method
+  http-request set-var(txn.target) base
   http-after-response set-var(txn.status) status
+  http-after-response set-var(txn.status) var(txn.final)
 `;
 
 /** The log line of a failed request or TCP connection. */
 export const LOG_FORMAT =
-  "request failed: client %ci status %[var(txn.status)] %ft %b/%s state %ts retries %rc times %Tw/%Tc/%Tt %[var(txn.request)]";
+  "request failed: client %ci status %[var(txn.status)] %ft %b/%s state %ts retries %rc times %Tw/%Tc/%Tt %[var(txn.method)] %[var(txn.target),bytes(0,500),regsub('[^!-~]',?,g)]";
 
 /**
  * Returns the rules that describe the client to the application. Only a trusted load balancer may do that itself. CGI and its successors read `_`

@@ -14,24 +14,41 @@ const STATUS_HEADER = "x-fleet-status";
  * A sample expression that sets `txn.attempt` to 1 for the first attempt and to 2 for a retry. HAProxy 2.6 has no fetch for its retry counter, and
  * 3.0 evaluates a server name twice per attempt, so this compares times: `date` is constant within one turn of the event loop.
  */
-export const NOTE_ATTEMPT = "date(0,us),set-var(txn.began,ifnotset),sub(txn.began),bool,add(1),set-var(txn.attempt)";
+export const NOTE_ATTEMPT = "date(0,us),sub(txn.began),bool,add(1),set-var(txn.attempt)";
 
 /** Settings of a backend that retries requests. */
 export const RETRY_SETTINGS: readonly string[] = [
   "retry-on conn-failure empty-response 502 503",
+  "http-request set-var(txn.began) date(0,us)",
   ...[502, 503].map((status) => `http-response set-status ${status} if { res.hdr(${STATUS_HEADER}) -m str ${status} }`),
   `http-response del-header ${STATUS_HEADER}`,
 ];
 
+/** Returns the setting that names the route of a request for {@link NAMELESS_RULES}. */
+export const formatRouteHeader = (route: string): string => `http-request set-header x-fleet-route ${route}`;
+
 /**
- * Rules of the frontend for other proxies. Servers named `pN` are further proxies, which have applied these rules themselves. The connection of a
- * retry is not reused, because on a reused connection HAProxy reports a broken request by closing it, which the caller would retry again.
+ * Rules of the frontend for other proxies. If the first attempt used a pooled connection, Debian's HAProxy 2.6 and 3.0 do not set the server name for
+ * the retry. With `no-ssl-reuse` they send none, rather than the name of a cached session. So a connection without a name carries a retry.
  */
-export const FINAL_STATUS_RULES = `  acl may-retry var(sess.port) -m str 1 2
-  acl is-retry var(sess.port) -m str 2
-  http-response set-var(txn.final) status if may-retry { status 502 503 } !{ srv_name -m beg p }
-  http-after-response set-var(txn.final) status if is-retry { status 502 }
-  http-after-response set-header ${STATUS_HEADER} %[var(txn.final)] if { var(txn.final) -m found }
-  http-after-response set-status 599 if { var(txn.final) -m found }
-  http-after-response set-header connection close if is-retry
+export const NAMELESS_RULES = `  tcp-request content switch-mode http unless { ssl_fc_has_sni }
+  http-request set-var(sess.hops) int(1) unless { ssl_fc_has_sni }
+  http-request set-var(sess.port) str(2) unless { ssl_fc_has_sni }
+  http-request set-var(sess.route) req.hdr(x-fleet-route) unless { ssl_fc_has_sni }
+  http-request del-header x-fleet-route
 `;
+
+const [MAY_RETRY, IS_RETRY] = ["{ var(sess.port) -m str 1 2 }", "{ var(sess.port) -m str 2 }"];
+
+/**
+ * Settings of a backend that serves other proxies. Servers named `pN` are further proxies, which have applied these rules themselves. A retry gets
+ * new connections all the way, because on a reused connection HAProxy reports a broken request by closing it, which the caller would retry again.
+ */
+export const FINAL_STATUS_SETTINGS: readonly string[] = [
+  "http-reuse safe",
+  `http-response set-var(txn.final) status if { status 502 503 } ${MAY_RETRY} !{ srv_name -m beg p }`,
+  `http-after-response set-var(txn.final) status if { status 502 } ${IS_RETRY}`,
+  `http-after-response set-header ${STATUS_HEADER} %[var(txn.final)] if { var(txn.final) -m found }`,
+  "http-after-response set-status 599 if { var(txn.final) -m found }",
+  `http-after-response set-header connection close if ${IS_RETRY}`,
+];
