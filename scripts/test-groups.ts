@@ -66,6 +66,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   servers: { files: e2e("servers.long"), only: "BIOS and UEFI" },
   "servers-pxe": { files: e2e("servers.long"), only: "PXE and Secure Boot" },
   "services-compose": { files: e2e("services-compose.long") },
+  "services-data": { files: e2e("services-data.long") },
   "services-keys": { files: e2e("services-keys.long") },
   "services-month": { files: e2e("services-month.long") },
   "services-operations": { files: e2e("services-operations.long") },

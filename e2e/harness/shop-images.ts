@@ -1,4 +1,4 @@
-import { cp, mkdir, writeFile } from "node:fs/promises";
+import { chown, cp, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { findProgram } from "@keelson/image-builder";
 import { debianTree, type TempDir, tempDir } from "@keelson/testkit";
@@ -12,6 +12,7 @@ export const SHOP = join(ROOT, "e2e/application");
 const PACKAGES = {
   db: ["base-files", "coreutils", "curl", "dash", "postgresql-17", "sed"],
   cache: ["base-files", "valkey-server"],
+  redis: ["base-files", "coreutils", "dash", "redis-server"],
   nginx: ["base-files", "nginx"],
   web: ["base-files", "node-pg", "node-redis", "nodejs"],
 } as const;
@@ -71,7 +72,7 @@ export class ShopImages implements AsyncDisposable {
         ),
       );
     };
-    await Promise.all([images.#pushDatabase(), pushWeb()]);
+    await Promise.all([images.#pushPostgres(), pushWeb()]);
   }
 
   static async pushNginx(registry: TestRegistry): Promise<void> {
@@ -85,7 +86,46 @@ export class ShopImages implements AsyncDisposable {
     });
   }
 
-  /** As Docker Official Images are: a Dockerfile with a user and a volume. */
+  /** Pushes `redis:7`, with the volume, user and entrypoint of the official image. */
+  static async pushRedis(registry: TestRegistry): Promise<void> {
+    await using images = new ShopImages(registry, await tempDir("shop"));
+    const more = ["cmd=redis-server", "volume=/data", "workingdir=/data"];
+    await images.#pushLayers(await images.#officialLayers("redis", "data"), {
+      "redis:7": { entrypoint: ["/redis-entrypoint"], user: "", env: ["PATH=/usr/sbin:/usr/bin"], more },
+    });
+  }
+
+  /** Pushes `shop/db:17` and `shop/db:18`, with the volumes, user and entrypoint of the official images. Both contain Debian's PostgreSQL 17. */
+  async #pushPostgres(): Promise<void> {
+    const configure = (major: number, volume: string, data: string) => ({
+      entrypoint: ["/postgres-entrypoint"],
+      user: "",
+      env: [
+        "PATH=/usr/lib/postgresql/17/bin:/usr/sbin:/usr/bin",
+        "LANG=C.UTF-8",
+        `PG_MAJOR=${major}`,
+        `PGDATA=${data}`,
+      ],
+      more: ["cmd=postgres", "stopsignal=SIGINT", `volume=${volume}`],
+    });
+    await this.#pushLayers(await this.#officialLayers("db", "var/lib/postgresql"), {
+      "shop/db:17": configure(17, "/var/lib/postgresql/data", "/var/lib/postgresql/data"),
+      "shop/db:18": configure(18, "/var/lib/postgresql", "/var/lib/postgresql/18/docker"),
+    });
+  }
+
+  async #officialLayers(image: ImageName, dataDirectory: string): Promise<string[]> {
+    const root = this.#work.join(`official-${image}`);
+    await cp(join(SHOP, "official"), root, { recursive: true });
+    for (const directory of ["etc", dataDirectory]) await mkdir(join(root, directory), { recursive: true });
+    await chown(join(root, dataDirectory), 999, 999);
+    await writeFile(join(root, "etc/passwd"), PASSWD);
+    await writeFile(join(root, "etc/group"), GROUP);
+    await must("tar", ["--numeric-owner", "-cf", `${root}.tar`, "-C", root, "."], "/");
+    return [await this.#pack(image, `${root}-base.tar`), `${root}.tar`];
+  }
+
+  /** As podman builds a Dockerfile with a user and a volume. */
   async #pushDatabase(): Promise<void> {
     const context = this.#work.join("db");
     await cp(join(SHOP, "db"), context, { recursive: true });
@@ -141,7 +181,12 @@ export class ShopImages implements AsyncDisposable {
     configs: Readonly<
       Record<
         string,
-        { readonly entrypoint: readonly string[]; readonly user: string; readonly env?: readonly string[] }
+        {
+          readonly entrypoint: readonly string[];
+          readonly user: string;
+          readonly env?: readonly string[];
+          readonly more?: readonly string[];
+        }
       >
     >,
   ): Promise<void> {
@@ -154,9 +199,10 @@ export class ShopImages implements AsyncDisposable {
       const settings = [
         ...config.entrypoint.map((word) => `--config.entrypoint=${word}`),
         ...(config.env ?? []).map((variable) => `--config.env=${variable}`),
+        ...(config.more ?? []).map((setting) => `--config.${setting}`),
         `--config.user=${config.user}`,
       ];
-      await umoci("config", "--image", "layout:latest", ...settings);
+      await umoci("config", "--image", "layout:latest", "--clear=config.volume", ...settings);
       await this.#registry.copy(`oci:${work.join("layout")}:latest`, name);
     }
   }

@@ -1,5 +1,6 @@
 // The application of docs/guides/compose.md, on a single server.
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { COMPOSE_GUIDE_FILES } from "../harness/guide-files.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { blockWith } from "../harness/manual.ts";
 import type { MtlsSite } from "../harness/mtls-site.ts";
@@ -35,13 +36,7 @@ describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout:
   });
 
   it("answers through its proxy, and its worker works", async () => {
-    await cluster.write({
-      "compose.yaml": block("# compose.yaml"),
-      ".env": "API_KEY=key\nDB_PASSWORD='c0rrect $horse 100%'\n",
-      "shop.conf": "red\n",
-      "schema.sql": "CREATE TABLE IF NOT EXISTS posts (id text, sent boolean);\n",
-      "nginx.conf": "events {} http { server { listen 80; location / { proxy_pass http://web:8080; } } }\n",
-    });
+    await cluster.write(COMPOSE_GUIDE_FILES);
     expect(await site.sh(block("--dry-run"))).toMatch(/shop-migrate: revision 1 has run on m1.*^shop-web\s+2\/2/ms);
     expect(await curl("first -d x")).toMatch(/^1 red /);
     await site.eventually("fleetctl exec shop-db -- psql shop -Atc 'SELECT id FROM posts WHERE sent' | grep /first");
@@ -90,6 +85,8 @@ describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout:
     expect(await site.sh(`fleetctl exec shop-more -- sh -ec '${script}'`)).toBe(
       'a\n"b" ü \nseed\n50%i $HOME "q" \\ ;\n400\n',
     );
-    expect(await site.sh("fleetctl deploy --prune compose.yaml")).toContain("Destroyed shop-more");
+    const flags = (await cluster.failure("fleetctl deploy --prune compose.yaml")).match(/--forget-data \S+/g) ?? [];
+    expect(flags).toContain("--forget-data /srv/new");
+    expect(await site.sh(`fleetctl deploy --prune ${flags.join(" ")} compose.yaml`)).toContain("Destroyed shop-more");
   });
 });

@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { DEPLOY_GUIDE_FILES } from "../harness/guide-files.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { LoadProbe } from "../harness/load-probe.ts";
 import { blockWith } from "../harness/manual.ts";
@@ -61,14 +62,7 @@ describe.skipIf(reason !== undefined)("an application on three machines with mTL
   });
 
   it("is deployed as the guide says", async () => {
-    await cluster.write({
-      "db.container": block("# db.container"),
-      "web.container": block("# web.container"),
-      "web.env": "DATABASE_HOST=db\n",
-      "shop.conf": "red\n",
-      "password.txt": "correct horse",
-      "api-key.txt": "key-1",
-    });
+    await cluster.write(DEPLOY_GUIDE_FILES);
     expect(await site.sh(block("--dry-run"))).toMatch(
       /^web\s+3\/3\s+1\s+deployed\s+web.fleet.internal:8080,http:\/\/shop.example.com$/m,
     );
