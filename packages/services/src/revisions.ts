@@ -1,5 +1,6 @@
 import type { FleetStore } from "@keelson/fleet";
 import { parseJsonObject } from "@keelson/types";
+import type { Revision } from "./core/data/losses.ts";
 import { listStoredVolumes } from "./core/data/volumes.ts";
 import { ServiceError } from "./core/errors.ts";
 import { RevisionRecord } from "./core/schemas.ts";
@@ -18,18 +19,21 @@ export async function readRevision(
   return data;
 }
 
-/** Reads the unit files of the wanted revisions of those services that may have data. */
+/** Reads the wanted revisions of those services that may have data. */
 export async function readCurrentFiles(
   store: FleetStore,
   view: ServiceView,
   names: readonly string[],
-): Promise<Map<string, RevisionRecord["options"]>> {
-  const files = new Map<string, RevisionRecord["options"]>();
+): Promise<Map<string, Revision>> {
+  const files = new Map<string, Revision>();
   for (const name of names) {
-    const { wanted, phase } = view.get("service", name) ?? {};
+    const { wanted, phase, history } = view.get("service", name) ?? {};
     if (wanted === undefined || phase === "destroying") continue;
     if (wanted.hasVolumes || listStoredVolumes(view, name).length > 0)
-      files.set(name, (await readRevision(store, view, name, wanted.revision)).options);
+      files.set(name, {
+        options: (await readRevision(store, view, name, wanted.revision)).options,
+        imageConfig: history?.find(({ revision }) => revision === wanted.revision)?.imageConfig,
+      });
   }
   return files;
 }

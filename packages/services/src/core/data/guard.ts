@@ -6,7 +6,7 @@ import { replicaUnit } from "../names.ts";
 import { instancesOf } from "../rollout/observe.ts";
 import { requireUpgraded } from "../versions.ts";
 import type { ServiceView } from "../view.ts";
-import { explainLoss } from "./losses.ts";
+import { explainLoss, type Revision } from "./losses.ts";
 import { changePin, type PinChange } from "./pins.ts";
 import { isWithin, listStoredVolumes, listVolumes, nameVolume, type StoredVolume } from "./volumes.ts";
 import { findRivals } from "./writers.ts";
@@ -19,8 +19,8 @@ export interface DataOptions {
   readonly orphans?: readonly string[];
   /** Whether the command destroys the orphans. */
   readonly isPruning?: boolean;
-  /** The unit files of the wanted revisions, by service. */
-  readonly current?: ReadonlyMap<string, readonly UnitOption[]>;
+  /** The wanted revisions, by service. */
+  readonly current?: ReadonlyMap<string, Revision>;
   /** All services of the command, which may take several transactions. */
   readonly together?: readonly Pick<Proposal, "name" | "options" | "imageConfig">[];
 }
@@ -47,12 +47,8 @@ export function guardData(
   const pins = proposals.flatMap((proposal) => {
     const before = options.current?.get(proposal.name);
     const losses = findLosses(view, proposal, before);
-    const { history = [], wanted } = view.get("service", proposal.name) ?? {};
-    const { imageConfig } = history.find(({ revision }) => revision === wanted?.revision) ?? {};
     // A revision that was reverted may have left an unnamed volume that the service has never served from.
-    const inUse = losses.filter(
-      (loss) => before === undefined || explainLoss(loss, before, { options: before, imageConfig }) === undefined,
-    );
+    const inUse = losses.filter((loss) => before === undefined || explainLoss(loss, before, before) === undefined);
     problems.push(...findUnconfirmed(inUse).map((loss) => refusal(proposal, "", describe(view, loss)).message));
     return releasePins(view, proposal, losses);
   });
@@ -93,8 +89,8 @@ function findHeld(view: ServiceView, name: string, before: readonly UnitOption[]
   );
 }
 
-function findLosses(view: ServiceView, proposal: Proposal, before: readonly UnitOption[] | undefined): Loss[] {
-  const held = findHeld(view, proposal.name, before);
+function findLosses(view: ServiceView, proposal: Proposal, before: Revision | undefined): Loss[] {
+  const held = findHeld(view, proposal.name, before?.options);
   return held.flatMap((volume) => {
     const reason = explainLoss(volume, before, proposal);
     // The name of a destroyed service may be used for something else. Only a new volume in place of an old one is suspect.
@@ -109,12 +105,14 @@ function findLosses(view: ServiceView, proposal: Proposal, before: readonly Unit
 /** The data of an orphan is safe if one of the remaining services writes to it. A new writer must also find it at the usual path. */
 function findOrphanLosses(view: ServiceView, orphan: string, { current, together = [] }: DataOptions): Loss[] {
   const before = current?.get(orphan);
-  return findHeld(view, orphan, before).flatMap((volume) => {
+  return findHeld(view, orphan, before?.options).flatMap((volume) => {
     const isWriter = (name: string, file: readonly UnitOption[] = []) =>
       listVolumes(file, replicaUnit(name, 1)).some(({ path, isWritable }) => isWritable && isWithin(volume.path, path));
     const reasons = together
       .filter(({ name, options }) => isWriter(name, options))
-      .map((heir) => (isWriter(heir.name, current?.get(heir.name)) ? undefined : explainLoss(volume, before, heir)));
+      .map((heir) =>
+        isWriter(heir.name, current?.get(heir.name)?.options) ? undefined : explainLoss(volume, before, heir),
+      );
     return reasons.includes(undefined) ? [] : { ...volume, reason: reasons[0] ?? "would be left behind" };
   });
 }

@@ -18,6 +18,13 @@ it.each<[string, string, Record<string, string>, Record<string, string>, string[
 ])("recognizes %s", (_, path, before, after, declared, reason = undefined) => {
   const { options } = proposalOf({ version: 1, declared: [], mounts: before });
   expect(
-    explainLoss({ unit: "web@1.service", path }, options, proposalOf({ version: 2, declared, mounts: after })),
+    explainLoss({ unit: "web@1.service", path }, { options }, proposalOf({ version: 2, declared, mounts: after })),
   ).toEqual(reason && expect.stringContaining(reason));
+});
+
+it("recognizes an image that keeps its data elsewhere in the same volume", () => {
+  const revise = (declared: string) => proposalOf({ version: 1, declared: [declared], mounts: { "/pg": "db" } });
+  expect(explainLoss({ unit: "web@1.service", path: NAMED }, revise("/pg"), revise("/pg/data"))).toContain(
+    "in /pg/data instead of /pg",
+  );
 });
