@@ -1,7 +1,7 @@
 import { LeaseGoneError, type Session, StoreUnavailableError } from "@keelson/coordination";
 import { SystemRandom } from "@keelson/log/system";
 import { Backoff, type Clock, type Logger, type MachineId, type Random, sleep, VERSION } from "@keelson/types";
-import type { CauseKind, Job, Plan } from "../core/model.ts";
+import type { CauseKind, ClusterView, Job, Plan } from "../core/model.ts";
 import { Metrics } from "../metrics.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { FleetStore } from "../store.ts";
@@ -30,6 +30,15 @@ export interface EngineOptions {
 
 /** Changes within this time are handled by one plan. */
 const DEBOUNCE_MS = 5;
+/** Time for which the first machine that returns from a power cut waits for the others, instead of taking all their units. */
+const BOOT_MS = 60_000;
+
+/** Reports whether more machines with units are absent than machines are present. */
+function isMostlyAbsent({ jobs, machines }: ClusterView): boolean {
+  const present = new Set(machines.map(({ id }) => id));
+  const absent = new Set(jobs.flatMap(({ target }) => target ?? [])).difference(present);
+  return absent.size > Math.max(1, present.size);
+}
 
 /**
  * Schedules units while it is the elected leader of all engines. Everything it writes is conditional on its own
@@ -47,6 +56,8 @@ export class Engine {
   #awaitsStates = false;
   /** Time until which absent machines count as alive: they may have lost the store for a while, as this engine did. */
   #settledAtMs = 0;
+  /** Time until which this engine assumes that absent machines are still booting, if most are absent. */
+  #bootingUntilMs = 0;
 
   constructor(options: EngineOptions) {
     this.#options = {
@@ -127,6 +138,12 @@ export class Engine {
     if (!isCommitted) throw new LeaseGoneError("engine is no longer the leader");
     // The view must include the last writes, by a former leader or by this engine, before anything is decided.
     await registry.sync();
+    // After a power cut of the whole cluster, no unit has been scheduled since this machine registered.
+    const registered = registry.view.machine(machineId)?.modRevision ?? revision;
+    const isColdStart =
+      this.#leaderSinceMs === 0 &&
+      [...registry.view.eachUnit()].every(({ targetRevision }) => targetRevision < registered);
+    if (isColdStart && registry.view.unitCount > 0) this.#bootingUntilMs = clock.monotonicMs() + BOOT_MS;
     this.#isLeader = true;
     this.#leaderSinceMs = clock.wallMs();
     logger.info("engine became leader", { machineId });
@@ -141,6 +158,7 @@ export class Engine {
     using _ = registry.subscribe((topics) => (topics.has("schedule") || this.#awaitsStates) && changed.raise());
     const unsettledMs = this.#settledAtMs - clock.monotonicMs();
     using _later = clock.after(Math.max(0, unsettledMs), () => changed.raise());
+    using _booted = clock.after(Math.max(0, this.#bootingUntilMs - clock.monotonicMs()), () => changed.raise());
     changed.raise();
     while (!end.aborted) {
       await changed.wait(end);
@@ -156,7 +174,9 @@ export class Engine {
   async #round(mandate: Mandate, end: AbortSignal): Promise<boolean> {
     const { registry, clock, metrics } = this.#options;
     const startMs = clock.monotonicMs();
-    const view = { ...registry.view.cluster(), isSettled: startMs >= this.#settledAtMs };
+    const cluster = registry.view.cluster();
+    const isBooting = startMs < this.#bootingUntilMs && isMostlyAbsent(cluster);
+    const view = { ...cluster, isSettled: startMs >= this.#settledAtMs && !isBooting };
     const drained = new Set(view.machines.filter(({ cordon }) => cordon === "drain").map(({ id }) => id));
     const isUncreated = ({ name, desired, requirements }: Job) => {
       const pin = desired === "launched" ? view.pins?.get(name) : undefined;
