@@ -2,6 +2,7 @@ import type { ServicesContext } from "@keelson/fleet/internal";
 import type { Proxy } from "@keelson/proxy";
 import type { ProxyKeys, Table } from "@keelson/proxy/core";
 import { formatErrorChain } from "@keelson/types";
+import { NoKeyError } from "../core/errors.ts";
 import type { Collections } from "../core/schemas.ts";
 import { tableOf } from "../core/table.ts";
 import type { ServiceView } from "../core/view.ts";
@@ -22,6 +23,8 @@ export interface ProxySyncOptions extends ServicesContext {
 const REPEAT_MS = 3_000;
 /** Time for load balancers to notice that a machine is no longer ready. A drain waits for it. */
 const DEREGISTRATION_MS = 10_000;
+/** Time for which a missing key is no problem. At the first deploy, the controller must be elected and create the key. */
+const KEY_WAIT_MS = 60_000;
 
 /** Keeps the table of this machine's proxy up to date, and publishes the proxy's state. */
 export class ProxySync {
@@ -31,6 +34,7 @@ export class ProxySync {
   #applied = { text: "", atMs: 0 };
   #state: Collections["proxy"];
   #announcedUntilMs = 0;
+  #keylessSinceMs: number | undefined;
 
   constructor(options: ProxySyncOptions) {
     this.#options = options;
@@ -48,7 +52,10 @@ export class ProxySync {
       // Before, the states of this machine's replicas are not known.
       if (!this.#options.agent.isReady) return 100;
       // A dry run must not make the other machines load their services.
-      if (this.#options.view.fleet.hasServices) await this.sync();
+      if (this.#options.view.fleet.hasServices)
+        await this.sync().catch((error: unknown) => {
+          if (!this.#isAwaitingKey(error)) throw error;
+        });
       return REPEAT_MS;
     });
   }
@@ -74,13 +81,20 @@ export class ProxySync {
       await host.saveState();
     } catch (error) {
       this.#applied.text = "";
-      this.#state = { ...this.#state, problem: formatErrorChain(error).slice(0, 500) };
+      if (!this.#isAwaitingKey(error)) this.#state = { ...this.#state, problem: formatErrorChain(error).slice(0, 500) };
       throw error;
     } finally {
       const isAnnounced = clock.monotonicMs() < this.#announcedUntilMs;
       if (agent.isReady)
         agent.publishProxyState(JSON.stringify({ ...this.#state, peerPort: host.state.peerPort, isAnnounced }));
     }
+  }
+
+  #isAwaitingKey(error: unknown): boolean {
+    if (!(error instanceof NoKeyError)) return false;
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#keylessSinceMs ??= nowMs;
+    return nowMs - this.#keylessSinceMs < KEY_WAIT_MS;
   }
 
   async #apply(): Promise<void> {

@@ -13,6 +13,7 @@ import { expireHolds } from "../controller/holds.ts";
 import { Rollouts } from "../controller/rollouts.ts";
 import type { Proposal } from "../core/deploy/change.ts";
 import { type PlanOptions, planDeploy } from "../core/deploy/plan.ts";
+import { NoKeyError } from "../core/errors.ts";
 import type { Runtime, ServiceRecord, Settings } from "../core/schemas.ts";
 import { ServiceView } from "../core/view.ts";
 import { serviceFacts } from "../monitoring/facts.ts";
@@ -127,6 +128,8 @@ export class SimServices implements AsyncDisposable {
   readonly skewsMs = new Map<SimMachine, number>();
   /** Whether replicas with the behaviour `unready` have finished their slow start. */
   isEveryReplicaListening = false;
+  /** Whether machines can read the key of the proxies. */
+  hasProxyKey = true;
   #bootCount = 0;
   readonly #rng: Prng;
   readonly #boots = new WeakMap<UnitManager, Boot>();
@@ -247,7 +250,10 @@ export class SimServices implements AsyncDisposable {
       sessions: async () => this.#rng.below(3),
     };
     const view = new ServiceView(registry);
-    const keys = async () => ({ epoch: 1, own: "", trusted: "", certificates: {} });
+    const keys = async () => {
+      if (!this.hasProxyKey) throw new NoKeyError("no key");
+      return { epoch: 1, own: "", trusted: "", certificates: {} };
+    };
     const sync = new ProxySync({
       ...context,
       view,
