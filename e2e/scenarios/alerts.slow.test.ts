@@ -21,6 +21,11 @@ const SERIES = {
   'keelson_os_update_problem{instance="m2"}': "0x1152",
   'keelson_release_stopped{instance="builder",step="gate"}': "1x1152",
   'keelson_release_last_run_timestamp_seconds{instance="builder"}': "0x1152",
+  // Two certificates for six days, of which three days and one day are left.
+  'fleet_certificate_expiry_timestamp_seconds{host="fresh"}': "604800x1152",
+  'fleet_certificate_lifetime_seconds{host="fresh"}': "518400x1152",
+  'fleet_certificate_expiry_timestamp_seconds{host="overdue"}': "432000x1152",
+  'fleet_certificate_lifetime_seconds{host="overdue"}': "518400x1152",
 };
 const FIRING = {
   KeelsonEtcdAlmostFull: "m1",
@@ -40,6 +45,11 @@ it.skipIf(!prometheus.ok)(
       interval: "5m",
       input_series: Object.entries(SERIES).map(([series, values]) => ({ series, values })),
       promql_expr_test: [
+        {
+          expr: 'sum by (host) (ALERTS{alertstate="firing",alertname="FleetCertificateExpires"})',
+          eval_time: "4d",
+          exp_samples: [{ labels: '{host="overdue"}', value: 1 }],
+        },
         {
           expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing",alertname=~"Keelson.*"})',
           eval_time: "4d",

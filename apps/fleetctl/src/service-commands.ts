@@ -143,14 +143,24 @@ export function addServiceCommands(add: Add, program: Command): void {
           acme: text(f["acme"]),
           email: text(f["email"]),
           acmeCa: text(f["acmeCa"]),
+          acmeProfile: text(f["acmeProfile"]),
+          eabKid: text(f["eabKid"]),
+          eabSecret: text(f["eabSecret"]),
+          proxyProtocol: text(f["proxyProtocol"]),
+          renew: text(f["renew"]),
           isJson: f["output"] === "json",
         }),
     )
       .option("--machines <list>", "ingress machines, by name or id; empty for the servers")
       .option("--trust <cidrs>", "load balancers whose X-Forwarded headers are kept; empty for none")
+      .option("--proxy-protocol <cidrs>", "load balancers that send the PROXY protocol; empty for none")
       .option("--acme <url>", "order certificates from this ACME directory, and accept its terms of service; or off")
       .option("--email <address>", "contact for the ACME account")
-      .option("--acme-ca <file>", "CA bundle of a private ACME server"),
+      .option("--acme-ca <file>", "CA bundle of a private ACME server")
+      .option("--acme-profile <name>", "certificate profile of the CA, such as shortlived; empty for its default")
+      .option("--eab-kid <id>", "key identifier for external account binding, which some CAs require")
+      .option("--eab-secret <name>", "secret that contains the HMAC key for external account binding")
+      .option("--renew <hosts>", "order new certificates for these hosts now"),
   );
 }
 

@@ -488,6 +488,18 @@ for (const suite of ["bookworm", "trixie"] as const) {
       expect(counts.size).toBe(1);
     });
 
+    it("leaves challenges to the application while the cluster has no order for its host", async () => {
+      const { m1, a } = await deploy(lab());
+      const thumbprint = "t".repeat(43);
+      const fetchChallenge = async (token: string, ...challengeHosts: string[]) => {
+        await m1.proxy.apply(tableOn(m1, [a], { thumbprint, challengeHosts }), KEYS);
+        return await ask(m1, { path: `/.well-known/acme-challenge/${token}` });
+      };
+      expect(await fetchChallenge("token", "shop.example")).toBe(`token.${thumbprint}`);
+      expect(await fetchChallenge("token", "other.example")).toBe("a");
+      expect(await fetchChallenge("fleet-self-check")).toBe(`fleet-self-check.${thumbprint}`);
+    });
+
     it("serves other machines only with the cluster's key", async () => {
       const { m1 } = await deploy(lab());
       const call = async (pem?: string) =>

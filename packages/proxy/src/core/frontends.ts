@@ -4,7 +4,18 @@ import { CERTIFICATE_LIST } from "./certificates.ts";
 import { formatForwardingRules, LOG_FORMAT, NOTE_REQUEST, RELAXED_PARSER, SYNTAX_RULES } from "./http-rules.ts";
 import { CAPACITY, formatShare } from "./limits.ts";
 import { FINAL_STATUS_SETTINGS, NAMELESS_RULES } from "./retries.ts";
-import { HOPS_MAX, isHttp, NAMES_PORT, PEER_PORT, type ProxyKeys, READY_PATH, routeOf, type Table } from "./table.ts";
+import {
+  CHALLENGE_PATH,
+  HOPS_MAX,
+  isHttp,
+  NAMES_PORT,
+  PEER_PORT,
+  type ProxyKeys,
+  READY_PATH,
+  routeOf,
+  SELF_CHECK_TOKEN,
+  type Table,
+} from "./table.ts";
 
 /** What the configuration needs to know of the machine. */
 export interface HaproxyHost {
@@ -179,9 +190,12 @@ ${expectProxyProtocol(host)}${NOTE_REQUEST}${SYNTAX_RULES}\
   http-request return status 200 if { path ${READY_PATH} } { ${setting("ready")} -m found }
   http-request set-log-level silent if { path ${READY_PATH} }
   http-request return status 503 if { path ${READY_PATH} }
-  http-request return status 200 content-type text/plain lf-string "%[path,field(-1,/)].%[${setting("thumbprint")}]" if { path_reg ^/[.]well-known/acme-challenge/[-_A-Za-z0-9]+$ } { ${setting("thumbprint")} -m found }
-${formatForwardingRules(directory)}\
   http-request set-var(txn.host) req.hdr(host),field(1,:),field(1,/),rtrim(.),lower
+  acl own-challenge path ${CHALLENGE_PATH}${SELF_CHECK_TOKEN}
+  acl own-challenge var(txn.host),map(${directory}/challenges.map) -m found
+  acl own-challenge str(*),map(${directory}/challenges.map) -m found
+  http-request return status 200 content-type text/plain lf-string "%[path,field(-1,/)].%[${setting("thumbprint")}]" if { path_reg ^/[.]well-known/acme-challenge/[-_A-Za-z0-9]+$ } own-challenge { ${setting("thumbprint")} -m found }
+${formatForwardingRules(directory)}\
   http-request set-var(txn.domain) var(txn.host),field(2,.,0)
   http-request set-var(txn.wildcard) str(*.),concat(,txn.domain)
   http-request ${formatShare("ingress")}

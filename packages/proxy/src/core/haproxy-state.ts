@@ -59,6 +59,7 @@ function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): Haproxy
     "https.map": flags(Object.keys(keys.certificates)),
     "trusted.map": flags(ingress?.trusted ?? []),
     "proxy-protocol.map": flags(ingress?.proxyProtocol ?? []),
+    "challenges.map": flags(ingress?.challengeHosts ?? ["*"]),
     "ingress.map": settings,
   };
 }

@@ -1,6 +1,7 @@
 export { addressAt, ipv4Number, SERVICE_SUBNETS, serviceAddress, subnetsOverlap } from "./addresses.ts";
 export { SYNTAX } from "./syntax.ts";
 export {
+  CHALLENGE_PATH,
   DNS_PORT,
   DOMAIN,
   type Endpoint,
@@ -10,6 +11,7 @@ export {
   type ProxyKeys,
   type Route,
   type RouteId,
+  SELF_CHECK_TOKEN,
   type Slot,
   type Table,
 } from "./table.ts";

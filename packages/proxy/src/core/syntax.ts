@@ -26,7 +26,7 @@ export function checkTable({ range, services, subnets, ingress }: Table, keys?: 
   };
   check("subnet", range, ...Object.keys(subnets), ...(ingress?.trusted ?? []), ...(ingress?.proxyProtocol ?? []));
   check("name", ...Object.values(subnets));
-  check("host", ...Object.keys(keys?.certificates ?? {}));
+  check("host", ...Object.keys(keys?.certificates ?? {}), ...(ingress?.challengeHosts ?? []));
   check("thumbprint", ingress?.thumbprint);
   for (const { host, prefix, service } of ingress?.hosts ?? []) {
     check("host", host);

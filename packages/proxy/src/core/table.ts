@@ -67,14 +67,19 @@ export interface Ingress {
   readonly trusted: readonly string[];
   /** Networks of load balancers that start each connection with a header of the PROXY protocol. */
   readonly proxyProtocol?: readonly string[];
-  /** Of the ACME account, with which each machine answers all HTTP-01 challenges. */
+  /** Of the ACME account, with which each machine answers HTTP-01 challenges. */
   readonly thumbprint?: string;
+  /** The hosts whose challenges the ingress answers itself. Default: all. */
+  readonly challengeHosts?: readonly string[];
   /** Whether {@link READY_PATH} answers 200. */
   readonly isReady: boolean;
 }
 
 export const DOMAIN = "fleet.internal";
 export const READY_PATH = "/.fleet/ready";
+export const CHALLENGE_PATH = "/.well-known/acme-challenge/";
+/** The ingress answers this challenge for every host, so that the cluster can check that a host routes to it. */
+export const SELF_CHECK_TOKEN = "fleet-self-check";
 /** TLS between the proxies of machines. */
 export const PEER_PORT = 49154;
 /** The packet filter leads connections to services, and DNS queries, to these ports of the range's first address. */

@@ -118,6 +118,7 @@ export class ProxySync {
       epoch: keys.epoch,
       problem,
       thumbprint: isServing(table) ? table.ingress?.thumbprint : undefined,
+      challengeHosts: table.ingress?.challengeHosts?.slice(),
     };
   }
 

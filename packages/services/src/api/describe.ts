@@ -115,14 +115,26 @@ function endpointsOf(
   ];
 }
 
-/** Returns the state of the certificates from ACME. */
+/** Returns the state of the certificates from ACME, followed by those from secrets. */
 export function certificateEntities(view: ServiceView): CertificateEntity[] {
   const isOn = view.single("ingress")?.acme !== undefined;
-  return acmeHosts(view).flatMap((host) => {
-    const { issued, error } = view.get("certificate", host) ?? {};
-    if (isOn) return { host, untilMs: issued?.untilMs, error: error?.message, retryMs: error?.retryMs };
-    return issued === undefined ? [] : { host, untilMs: issued.untilMs, error: "ACME is turned off" };
+  const ordered = acmeHosts(view).flatMap((host): CertificateEntity | [] => {
+    const { issued, error, order, isRequested } = view.get("certificate", host) ?? {};
+    const current = { host, fromMs: issued?.fromMs, untilMs: issued?.untilMs };
+    if (isOn)
+      return {
+        ...current,
+        isOrdering: order !== undefined || isRequested,
+        error: error?.message,
+        retryMs: error?.retryMs,
+      };
+    return issued === undefined ? [] : { ...current, error: "ACME is turned off" };
   });
+  const fromSecrets = [...certificateContents(view)].flatMap(([host, content]) => {
+    const { provided } = view.get("certificate", host) ?? {};
+    return provided?.content === content ? { host, fromMs: provided.fromMs, untilMs: provided.untilMs } : [];
+  });
+  return [...ordered, ...fromSecrets];
 }
 
 /** Returns what an operator must do so that secrets can be read, now and after a restore. */

@@ -100,6 +100,9 @@ export interface CertificateEntity {
   readonly host: string;
   /** Undefined if there is none yet. */
   readonly untilMs?: number;
+  readonly fromMs?: number;
+  /** Whether a new certificate has been requested or is being ordered. */
+  readonly isOrdering?: boolean;
   /** The error of the last order, and the time of the next one. */
   readonly error?: string;
   readonly retryMs?: number;
@@ -113,6 +116,9 @@ export interface IngressEntity {
     readonly problem?: string;
   }[];
   readonly trusted: readonly string[];
+  /** Release 0.4.0 does not send it. */
+  readonly proxyProtocol?: readonly string[];
   readonly acme?: string;
+  readonly acmeProfile?: string;
   readonly certificates: readonly CertificateEntity[];
 }

@@ -10,8 +10,8 @@ import { replicaTargets } from "../monitoring/targets.ts";
 import type { TrafficLog } from "../monitoring/traffic-log.ts";
 import type { Parts } from "../parts.ts";
 import { deploy, destroy, existing, restart, rollback, scale, startRun } from "./changes.ts";
-import { certificateEntities, serviceEntities } from "./describe.ts";
-import type { IngressEntity } from "./entities.ts";
+import { serviceEntities } from "./describe.ts";
+import { ingressEntity, setIngress } from "./ingress.ts";
 import { listSecrets, removeSecret, setSecret } from "./secrets.ts";
 
 /** The most services of a deploy, each with the most files, in base64. */
@@ -77,43 +77,4 @@ export function serviceApi(
         : cause;
     }
   };
-}
-
-function ingressEntity({ view }: Parts): IngressEntity {
-  const { trusted = [], acme } = view.single("ingress") ?? {};
-  const machines = view.ingressMachines.map((id) => {
-    const [address, proxy] = [view.fleet.machine(id)?.record.publicIp, view.get("proxy", id)];
-    const cordon = Object.keys(view.fleet.cordonsOf(id)).length > 0 ? "cordoned" : undefined;
-    return {
-      name: view.nameOf(id),
-      address,
-      port: proxy?.isEmbedded === true ? proxy.peerPort : undefined,
-      problem: address === undefined ? "away" : (proxy?.problem ?? cordon),
-    };
-  });
-  return {
-    machines: machines.sort((a, b) => a.name.localeCompare(b.name)),
-    trusted,
-    acme: acme?.directory,
-    certificates: certificateEntities(view),
-  };
-}
-
-async function setIngress({ view, writer, keyring }: Parts, { acme, ...lists }: IngressRequest): Promise<void> {
-  await keyring.require();
-  await writer.attempt(() => {
-    const old = view.single("ingress");
-    const record = {
-      machines: [],
-      trusted: [],
-      ...old,
-      ...lists,
-      acme: acme === undefined ? old?.acme : (acme ?? undefined),
-    };
-    return {
-      conditions: [view.unchanged("cluster", "ingress")],
-      writes: [view.putSingle("ingress", record)],
-      then: undefined,
-    };
-  });
 }

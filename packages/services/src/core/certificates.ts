@@ -1,5 +1,4 @@
 import { keyIdOf, specsOf } from "./names.ts";
-import type { Collections } from "./schemas.ts";
 import type { ServiceView } from "./view.ts";
 
 /** Returns `Certificate=` by host: a secret, `none`, or undefined for ACME. Services may share a host, and a secret of one counts for all. */
@@ -32,39 +31,4 @@ export function acmeHosts(view: ServiceView): string[] {
 /** Reports whether the cluster has the key of a content. */
 export function isReadable(view: ServiceView, content: string): boolean {
   return view.single("keyring")?.keys.some(({ id }) => id === keyIdOf(content)) === true;
-}
-
-/** Reports whether a certificate is to be ordered: when a third of its time is left. A change of the settings ends the pause after an error. */
-export function isOrderDue(view: ServiceView, host: string, nowMs: number): boolean {
-  const { issued, error } = view.get("certificate", host) ?? {};
-  if (
-    error !== undefined &&
-    nowMs < error.retryMs &&
-    error.ingressRevision === view.unchanged("cluster", "ingress").modRevision
-  )
-    return false;
-  if (
-    issued === undefined ||
-    issued.directory !== view.single("ingress")?.acme?.directory ||
-    !isReadable(view, issued.content)
-  )
-    return true;
-  return nowMs >= issued.untilMs - (issued.untilMs - issued.fromMs) / 3;
-}
-
-/** Returns the record after a failed order. A CA limits failed validations, so their pauses grow faster than those of an unreachable one. */
-export function afterFailure(
-  view: ServiceView,
-  host: string,
-  failure: { message: string; isRefusal: boolean },
-  nowMs: number,
-): Collections["certificate"] {
-  const { issued, error } = view.get("certificate", host) ?? {};
-  const count = (error?.count ?? 0) + 1;
-  const pauseMs = Math.min(3_600_000, failure.isRefusal ? 15_000 * 4 ** count : 2_500 * 2 ** count);
-  const ingressRevision = view.unchanged("cluster", "ingress").modRevision;
-  return {
-    issued,
-    error: { message: failure.message.slice(0, 500), count, retryMs: nowMs + pauseMs, ingressRevision },
-  };
 }

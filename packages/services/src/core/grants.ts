@@ -42,7 +42,7 @@ export function unusedContents(view: ServiceView): string[] {
     ...view
       .all("certificate")
       .values()
-      .map(({ issued }) => issued?.content),
+      .flatMap(({ issued, order }) => [issued?.content, order?.key]),
     ...(view.single("proxy-keys")?.keys ?? []).map(({ content }) => content),
     view.single("acme-account")?.content,
   ]);

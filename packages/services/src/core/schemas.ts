@@ -171,6 +171,40 @@ export const ForeignServiceRecord = ServiceRecord.extend({
 export const RevisionRecord = z.object({ options, runtime: Runtime.optional(), safeguards: options.optional() });
 export type RevisionRecord = z.infer<typeof RevisionRecord>;
 
+const validity = { content: contentId, fromMs: z.number(), untilMs: z.number() };
+
+const CertificateRecord = z.object({
+  /** The certificate from ACME. The CA advises a renewal at `advisedMs`, and is asked again at `askMs`. */
+  issued: z
+    .object({ ...validity, directory: z.string(), advisedMs: z.number().optional(), askMs: z.number().optional() })
+    .optional(),
+  /** The certificate in the secret of `Certificate=`. */
+  provided: z.object(validity).optional(),
+  /** The order in progress, with its private key. It is stored before the CA is asked, and its URL before it is finalized. */
+  order: z
+    .object({
+      key: contentId,
+      directory: z.string(),
+      createdMs: z.number(),
+      url: z.string().optional(),
+      pollMs: z.number().optional(),
+    })
+    .optional(),
+  /** Set by `fleetctl ingress --renew`. */
+  isRequested: z.boolean().optional(),
+  error: z
+    .object({
+      message: z.string(),
+      count: z.int(),
+      retryMs: z.number(),
+      ingressRevision: z.number(),
+      /** The number of failed validations, and the time of the last one. */
+      validation: z.object({ count: z.int(), atMs: z.number() }).optional(),
+    })
+    .optional(),
+});
+export type CertificateRecord = z.infer<typeof CertificateRecord>;
+
 /** The records below `services/` that exist once for each name. */
 export const COLLECTIONS = {
   service: ServiceRecord,
@@ -181,13 +215,8 @@ export const COLLECTIONS = {
   grant: z.object({ recipient, key: z.string() }),
   /** By machine. Workers cannot write it, unlike their states. */
   holder: z.object({ recipient, version: z.string().optional() }),
-  /** By host name: the state of ACME. */
-  certificate: z.object({
-    issued: z.object({ content: contentId, directory: z.string(), fromMs: z.number(), untilMs: z.number() }).optional(),
-    error: z
-      .object({ message: z.string(), count: z.int(), retryMs: z.number(), ingressRevision: z.number() })
-      .optional(),
-  }),
+  /** By host name. */
+  certificate: CertificateRecord,
   /** By `<unit>/<machine>`: that machine may be running a replica with `AtMostOnce=`. `targetRevision` is of the `target` that scheduled it there. */
   hold: z.object({ fenceMs: z.number(), targetRevision: z.number() }),
   /** By machine, from `states/proxy/<machine>`. */
@@ -202,6 +231,8 @@ export const COLLECTIONS = {
     epoch: z.int().optional(),
     /** Set while the ingress answers challenges for this ACME account. */
     thumbprint: z.string().optional(),
+    /** The hosts whose challenges it answers. Default: all. */
+    challengeHosts: z.array(z.string()).optional(),
     /** Whether load balancers may still send requests to this machine. */
     isAnnounced: z.boolean(),
     problem: z.string().optional(),
@@ -213,7 +244,11 @@ const Acme = z.object({
   directory: z.url({ protocol: /^https$/ }),
   email: z.email().optional(),
   ca: z.string().max(65_536).optional(),
+  profile: z.string().max(100).optional(),
+  /** External account binding: the key identifier, and the secret that contains the HMAC key. */
+  eab: z.object({ keyId: z.string().min(1).max(1_024), secret: secretName }).optional(),
 });
+export type AcmeSettings = z.infer<typeof Acme>;
 
 /** The records `services/cluster/<name>`. */
 export const SINGLETONS = {
@@ -241,7 +276,12 @@ export const SINGLETONS = {
     removals: z.int(),
   }),
   /** Without `machines` the key holders are the ingress machines. */
-  ingress: z.object({ machines: z.array(z.string()), trusted: list(subnet), acme: Acme.optional() }),
+  ingress: z.object({
+    machines: z.array(z.string()),
+    trusted: list(subnet),
+    proxyProtocol: list(subnet).optional(),
+    acme: Acme.optional(),
+  }),
   "acme-account": z.object({ content: contentId, thumbprint: z.string().regex(SYNTAX.thumbprint) }),
 } as const;
 export type Singletons = { [Name in keyof typeof SINGLETONS]: z.infer<(typeof SINGLETONS)[Name]> };
@@ -296,6 +336,8 @@ export const DeployRequest = z.object({
   isPruning: z.boolean().optional(),
 });
 
-/** A missing field stays as it is. */
-export const IngressRequest = SINGLETONS.ingress.extend({ acme: Acme.nullable() }).partial();
+/** A missing field stays as it is. `renew` lists hosts whose certificates are to be ordered now. */
+export const IngressRequest = SINGLETONS.ingress
+  .extend({ acme: Acme.nullable(), renew: z.array(z.string()).max(100) })
+  .partial();
 export type IngressRequest = z.infer<typeof IngressRequest>;

@@ -3,6 +3,7 @@ import type { MachineId, UnitName } from "@keelson/types";
 import { hostNames, parseReplicaUnit, replicaUnit, routesOf, specsOf } from "./names.ts";
 import { instancesOf } from "./rollout/observe.ts";
 import type { Runtime, ServiceRecord } from "./schemas.ts";
+import { outdatedMachines } from "./versions.ts";
 import type { ServiceView } from "./view.ts";
 
 /** A replica on this machine. */
@@ -189,12 +190,22 @@ function ingressOf(view: ServiceView, records: readonly ServiceRecord[], machine
     for (const listener of spec.listeners) listeners.getOrInsert(listener.port, { ...listener, service: spec.service });
   }
   if (hosts.size > 0) for (const port of [80, 443]) listeners.delete(port);
-  const { trusted = [], acme } = view.single("ingress") ?? {};
+  const { trusted = [], proxyProtocol, acme } = view.single("ingress") ?? {};
   return {
     hosts: [...hosts.values()],
     listeners: [...listeners.values()].sort((a, b) => a.port - b.port),
     trusted,
+    proxyProtocol,
+    challengeHosts: listChallengeHosts(view),
     thumbprint: acme && view.single("acme-account")?.thumbprint,
     isReady: Object.keys(view.fleet.cordonsOf(machineId)).length === 0,
   };
+}
+
+/** Returns the hosts with an open order. Challenges for other hosts belong to applications. A controller of 0.4.0 does not record its orders. */
+function listChallengeHosts(view: ServiceView): string[] | undefined {
+  if (outdatedMachines(view).length > 0) return undefined;
+  return [...view.all("certificate")].flatMap(([host, { order }]) =>
+    order !== undefined && SYNTAX.host.test(host) ? host : [],
+  );
 }

@@ -43,8 +43,13 @@ export function serviceMetrics(parts: Parts): string {
     each("fleet_job_next_run_timestamp_seconds", "Next time of the schedule.", ({ job }) => seconds(job?.nextMs)),
     gauge(
       "fleet_certificate_expiry_timestamp_seconds",
-      "End of a certificate from ACME; 0 before the first.",
+      "End of a certificate of the ingress; 0 before the first.",
       certificateEntities(parts.view).map(({ host, untilMs = 0 }) => [{ host }, seconds(untilMs)]),
+    ),
+    gauge(
+      "fleet_certificate_lifetime_seconds",
+      "Time from the issuance of a certificate to its end.",
+      certificateEntities(parts.view).map(({ host, fromMs = 0, untilMs = 0 }) => [{ host }, seconds(untilMs - fromMs)]),
     ),
   ].join("");
 }

@@ -51,11 +51,14 @@ groups:
           summary: "{{ $labels.machine }} has left the cluster within the last day"
           description: "See: fleetctl events {{ $labels.machine }}"
       - alert: FleetCertificateExpires
-        expr: max by (host) (fleet_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        # A short-lived certificate is overdue only in the last quarter of its life.
+        expr: >-
+          max by (host) (fleet_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+          unless on (host) fleet_certificate_expiry_timestamp_seconds - time() > fleet_certificate_lifetime_seconds / 4
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.host }} has no certificate for the next week"
+          summary: "{{ $labels.host }} has no certificate, or its certificate expires soon"
           description: "See: fleetctl ingress"
       - alert: FleetClusterUnknown
         expr: absent(fleet_machine_up)

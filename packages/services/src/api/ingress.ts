@@ -1,0 +1,86 @@
+import type { Write } from "@keelson/coordination";
+import { acmeHosts } from "../core/certificates.ts";
+import { ServiceError } from "../core/errors.ts";
+import type { AcmeSettings, IngressRequest } from "../core/schemas.ts";
+import { requireUpgraded } from "../core/versions.ts";
+import type { ServiceView } from "../core/view.ts";
+import type { Parts } from "../parts.ts";
+import { certificateEntities } from "./describe.ts";
+import type { IngressEntity } from "./entities.ts";
+
+/** `GET /ingress`. */
+export function ingressEntity({ view }: Parts): IngressEntity {
+  const { trusted = [], proxyProtocol = [], acme } = view.single("ingress") ?? {};
+  const machines = view.ingressMachines.map((id) => {
+    const [address, proxy] = [view.fleet.machine(id)?.record.publicIp, view.get("proxy", id)];
+    const cordon = Object.keys(view.fleet.cordonsOf(id)).length > 0 ? "cordoned" : undefined;
+    return {
+      name: view.nameOf(id),
+      address,
+      port: proxy?.isEmbedded === true ? proxy.peerPort : undefined,
+      problem: address === undefined ? "away" : (proxy?.problem ?? cordon),
+    };
+  });
+  return {
+    machines: machines.sort((a, b) => a.name.localeCompare(b.name)),
+    trusted,
+    proxyProtocol,
+    acme: acme?.directory,
+    acmeProfile: acme?.profile,
+    certificates: certificateEntities(view),
+  };
+}
+
+/** `PUT /ingress`. */
+export async function setIngress(
+  parts: Pick<Parts, "view" | "writer" | "keyring" | "contents">,
+  { renew = [], ...changes }: IngressRequest,
+): Promise<void> {
+  const { view, writer, keyring } = parts;
+  const { acme, ...lists } = changes;
+  if (lists.proxyProtocol?.length) requireUpgraded(view, "--proxy-protocol");
+  if (acme?.profile) requireUpgraded(view, "--acme-profile");
+  if (acme?.eab !== undefined) await checkEab(parts, acme.eab.secret);
+  await keyring.require();
+  await writer.attempt(() => {
+    const old = view.single("ingress");
+    const record = { machines: [], trusted: [], ...old, ...lists, acme: mergeAcme(old?.acme, acme) };
+    const writes = [...new Set(renew)].map((host) => requestRenewal(view, record.acme, host));
+    // A write of the settings ends the pauses of all hosts, which a renewal of one host must not do.
+    if (Object.keys(changes).length > 0) writes.push(view.putSingle("ingress", record));
+    const conditions = [
+      view.unchanged("cluster", "ingress"),
+      ...renew.map((host) => view.unchanged("certificate", host)),
+    ];
+    return { conditions, writes, then: undefined };
+  });
+}
+
+/** While the CA stays the same, so do its profile and account binding. An empty profile selects the CA's default. */
+function mergeAcme(old: AcmeSettings | undefined, given: IngressRequest["acme"]): AcmeSettings | undefined {
+  if (!given) return given === null ? undefined : old;
+  const merged = { ...(old?.directory === given.directory ? old : {}), email: undefined, ca: undefined, ...given };
+  return { ...merged, profile: merged.profile || undefined };
+}
+
+async function checkEab({ view, contents }: Pick<Parts, "view" | "contents">, name: string): Promise<void> {
+  requireUpgraded(view, "--eab-kid");
+  const secret = view.get("secret", name);
+  if (secret === undefined || !/^\s*[\w+/-]+=*\s*$/.test((await contents.read(secret.content)).toString()))
+    throw new ServiceError(
+      `the secret ${name} must contain the HMAC key from your CA, in base64url: fleetctl secret set ${name} < FILE`,
+    );
+}
+
+function requestRenewal(view: ServiceView, acme: AcmeSettings | undefined, host: string): Write {
+  requireUpgraded(view, "--renew");
+  if (acme === undefined || !acmeHosts(view).includes(host))
+    throw new ServiceError(`the cluster does not order a certificate for ${host} by ACME (see: fleetctl ingress)`);
+  const { order, ...rest } = view.get("certificate", host) ?? {};
+  return view.put("certificate", host, {
+    ...rest,
+    order: order && { ...order, pollMs: undefined },
+    error: undefined,
+    isRequested: true,
+  });
+}
