@@ -12,6 +12,7 @@ import { activeRun, withRun } from "../core/jobs/runs.ts";
 import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, type ServiceRecord } from "../core/schemas.ts";
 import { explainUnreadable } from "../core/view.ts";
 import { certificateProblem } from "../ingress/certificate.ts";
+import { findMachineZone } from "../machine-zones.ts";
 import type { Parts } from "../parts.ts";
 import { readCurrentFiles, readRevision } from "../revisions.ts";
 import type { Draft } from "../secrets/contents.ts";
@@ -42,6 +43,7 @@ export async function commitChanges(
       ...options,
       current,
       nowMs: clock.wallMs(),
+      findZone: findMachineZone,
     });
     if (write !== undefined) writes.push(write);
     // Also without a write, the conditions prove that this machine's view is current.

@@ -14,6 +14,7 @@ import { stepService } from "../core/rollout/step.ts";
 import type { RevisionRecord } from "../core/schemas.ts";
 import type { ServiceView } from "../core/view.ts";
 import { reconcileLoop } from "../loop.ts";
+import { findMachineZone } from "../machine-zones.ts";
 import { readRevision } from "../revisions.ts";
 import type { Term } from "./election.ts";
 import { REBALANCE_MS, Rebalancer } from "./rebalancer.ts";
@@ -71,7 +72,7 @@ export class Rollouts {
     const unit = before.wanted.runtime.isJob && observeRun(view, name);
     const timers = this.#timers(seen, unit);
     const { record, actions: all } = before.wanted.runtime.isJob
-      ? stepJob(seen, unit, timers, this.#context.clock.wallMs())
+      ? stepJob(seen, unit, timers, this.#context.clock.wallMs(), findMachineZone)
       : stepService(seen, timers);
     if (record === before && all.length === 0) return;
     const actions = all.slice(0, ACTIONS_MAX);

@@ -4,6 +4,7 @@ import { FLEET_SECTION, hashOptions, parseRequirements, parseUnitName, type Unit
 import { listUnnamedTargets } from "../data/volumes.ts";
 import { ServiceError } from "../errors.ts";
 import { nextTick } from "../jobs/schedule.ts";
+import type { FindZone } from "../jobs/time-zone.ts";
 import { contentsOf, replicaUnit } from "../names.ts";
 import { replicaOptions } from "../replica-unit.ts";
 import { isWaitingForData } from "../rollout/model.ts";
@@ -68,7 +69,7 @@ export function freeAddress(name: string, range: string, taken: ReadonlySet<stri
 export function changeOf(
   old: ServiceRecord | undefined,
   proposal: Proposal,
-  given: { address: string; mayRevert: boolean; nowMs: number },
+  given: { address: string; mayRevert: boolean; nowMs: number; findZone?: FindZone },
 ): Change {
   const { name, options, runtime, settings, image, imageConfig } = proposal;
   const hash = hashOptions(replicaOptions({ options: [...options], runtime }, 0));
@@ -142,7 +143,7 @@ export function changeOf(
       JSON.stringify(good.settings.schedule) === JSON.stringify(settings.schedule) &&
       old?.tick !== undefined
         ? old.tick
-        : nextTick(settings.schedule, Math.max(given.nowMs, old?.tick?.fromMs ?? 0)),
+        : nextTick(settings.schedule, Math.max(given.nowMs, old?.tick?.fromMs ?? 0), given.findZone),
   };
   return { proposal, kind: isSame ? "settings" : "revision", record, cause };
 }

@@ -1,6 +1,7 @@
 import { type Condition, TXN_OPS_MAX, type Write } from "@keelson/coordination";
 import { type DataOptions, guardData } from "../data/guard.ts";
 import { ServiceError } from "../errors.ts";
+import type { FindZone } from "../jobs/time-zone.ts";
 import type { Definition } from "../schemas.ts";
 import { TRANSACTION_SERVICES_MAX } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
@@ -14,6 +15,7 @@ const TRANSACTION_BYTES_MAX = 1_400_000;
 
 export interface PlanOptions extends DataOptions {
   readonly nowMs: number;
+  readonly findZone?: FindZone;
   readonly mayRevert?: boolean;
   readonly range?: string;
   /** The services that earlier transactions of the same deploy have changed. */
@@ -34,7 +36,7 @@ export interface DeployPlan {
 export function planDeploy(
   view: ServiceView,
   proposals: readonly Proposal[],
-  { nowMs, mayRevert = true, range = view.range, isDryRun = false, started = [], ...data }: PlanOptions,
+  { nowMs, findZone, mayRevert = true, range = view.range, isDryRun = false, started = [], ...data }: PlanOptions,
 ): DeployPlan {
   checkRange(view, range);
   const records = new Map(view.listedServices().map((record) => [record.name, record]));
@@ -45,7 +47,7 @@ export function planDeploy(
     if (proposals.findIndex((other) => other.name === name) !== i)
       throw refusal(proposal, "", `another file also defines the service ${name}`);
     const address = records.get(name)?.address ?? freeAddress(name, range, taken);
-    const change = changeOf(records.get(name), proposal, { address, mayRevert, nowMs });
+    const change = changeOf(records.get(name), proposal, { address, mayRevert, nowMs, findZone });
     taken.add(address);
     records.set(name, change.record);
     return change;

@@ -6,6 +6,7 @@ import type { Run, ServiceRecord } from "../schemas.ts";
 import type { RunUnit } from "./observe.ts";
 import { activeRun, updateRun, withRun } from "./runs.ts";
 import { dueMsOf, nextTick } from "./schedule.ts";
+import type { FindZone } from "./time-zone.ts";
 
 /** Time for which a run waits for its start. A scheduled one outwaits the reboot of the machine with its volumes. */
 const [START_MS, SCHEDULED_START_MS] = [60_000, 3_600_000];
@@ -18,7 +19,13 @@ const SKEW_MS_MAX = 86_400_000;
  * A tick starts at most once: one write moves the tick ahead and adds the run, a run is claimed for one boot of one machine, and that machine
  * notes the start before it happens.
  */
-export function stepJob(seen: Observation, unit: RunUnit | undefined, { idleMs }: Timers, nowMs: number): Step {
+export function stepJob(
+  seen: Observation,
+  unit: RunUnit | undefined,
+  { idleMs }: Timers,
+  nowMs: number,
+  findZone: FindZone,
+): Step {
   const { record, replicas, stopping } = seen;
   if (record.phase === "destroying") return destroy(seen);
   const run = activeRun(record);
@@ -41,10 +48,10 @@ export function stepJob(seen: Observation, unit: RunUnit | undefined, { idleMs }
     return act({
       ...record,
       phase: "reverted",
-      tick: nextTick(record.wanted.settings.schedule, Math.max(nowMs, record.tick?.fromMs ?? 0)),
+      tick: nextTick(record.wanted.settings.schedule, Math.max(nowMs, record.tick?.fromMs ?? 0), findZone),
     });
   if (hasWaitedEnough(seen, { idleMs })) return act({ ...record, after: [] });
-  return act(record.phase === "deploying" ? deployJob(seen, nowMs) : takeTick(record, nowMs));
+  return act(record.phase === "deploying" ? deployJob(seen, nowMs) : takeTick(record, nowMs, findZone));
 }
 
 function resultOf({ claim, cause }: Run, unit: RunUnit | undefined, idleMs: number): RunUnit["result"] {
@@ -82,11 +89,14 @@ function deployJob({ record, dependency }: Observation, nowMs: number): ServiceR
 }
 
 /** The next tick is calculated from now, so missed ones become one run. A tick during a run is skipped. */
-function takeTick(record: ServiceRecord, nowMs: number): ServiceRecord {
+function takeTick(record: ServiceRecord, nowMs: number, findZone: FindZone): ServiceRecord {
   const tickMs = dueMsOf(record);
   const isSkewed = (record.tick?.fromMs ?? 0) > nowMs + SKEW_MS_MAX;
   if (tickMs === undefined || (nowMs < tickMs && !isSkewed)) return record;
-  const [next, run] = [{ ...record, tick: nextTick(record.wanted.settings.schedule, nowMs) }, activeRun(record)];
+  const [next, run] = [
+    { ...record, tick: nextTick(record.wanted.settings.schedule, nowMs, findZone) },
+    activeRun(record),
+  ];
   if (isSkewed) return next;
   return run === undefined
     ? withRun(next, { cause: "schedule", createdMs: nowMs, tickMs })
