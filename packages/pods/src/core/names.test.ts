@@ -1,8 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { cniChains } from "./cni.ts";
-import { parseHostsFile } from "./names.ts";
+import { inheritHosts, parseHostsFile } from "./names.ts";
 import { parseNetworkConfig } from "./network-config.ts";
 import { podLayout } from "./pod-files.ts";
+import { parseRunArguments } from "./run-arguments.ts";
 import { planOf } from "./testing.ts";
 
 it("reads /etc/hosts with comments, several names on a line and CRLF", () => {
@@ -73,4 +74,20 @@ describe("a pod", () => {
     expect(planOf(["--net=shop", "--dns=10.9.9.9", "one"], { networks }).dns.resolvConf).toBe("nameserver 10.9.9.9\n");
     expect(planOf(["--net=host", "one"], { networks }).dns.mode).toBe("host");
   });
+});
+
+it.each([
+  ["--net=fleet.shop", ["10.0.0.9 nas"]],
+  ["--net=fleet.shop --dns=10.0.0.53", ["240.1.2.0 db", "10.0.0.9 nas", "240.1.2.0 shop-db"]],
+  ["--net=backend", ["10.0.0.9 nas", "10.0.0.9 db"]],
+  ["--net=host", ["10.0.0.9 nas", "10.0.0.9 db", "240.1.1.0 db", "240.1.2.0 shop-db"]],
+])("lets no service of another project hide the names of a pod with %s", (flags, expected) => {
+  const text = `10.0.0.9 nas db
+# BEGIN services of fleet
+240.1.1.0 db.fleet.internal db.default.fleet.internal db
+240.1.2.0 shop-db.fleet.internal db.shop.fleet.internal shop-db
+# END services of fleet
+`;
+  const hosts = inheritHosts(text, parseRunArguments([...flags.split(" "), "one"]).request);
+  expect(hosts.flatMap(({ ip, name }) => (name.includes(".") ? [] : `${ip} ${name}`))).toEqual(expected);
 });

@@ -1,5 +1,5 @@
 import type { PodPlan } from "./plan.ts";
-import type { DnsRequest } from "./request.ts";
+import type { DnsRequest, PodRequest } from "./request.ts";
 import { isIp } from "./values.ts";
 
 /** A name that fits into a line of 127 characters of /etc/hosts beside any address. */
@@ -40,6 +40,28 @@ export function parseHostsFile(text: string): PodPlan["hosts"] {
     const [ip = "", ...names] = line.replace(/#.*/, "").trim().split(/\s+/);
     return isIp(ip) ? names.map((name) => ({ ip, name })) : [];
   });
+}
+
+/** The block that the script fleet-network keeps in the machine's /etc/hosts. */
+const SERVICES_BLOCK = /^# BEGIN services of fleet$.*?^# END services of fleet$/ms;
+
+/**
+ * Returns the entries of the machine's /etc/hosts for a pod. On the machine, `db` is a service of the default project, but for a pod the `db` of its
+ * own project or network must win. A pod therefore leaves fleet's services to the name server, unless it does not use that.
+ */
+export function inheritHosts(text: string, { net, dns }: Pick<PodRequest, "net" | "dns">): PodPlan["hosts"] {
+  const all = parseHostsFile(text);
+  if (net.kind !== "cni") return all;
+  const project = net.networks.find(({ name }) => name.startsWith("fleet."))?.name.slice("fleet.".length);
+  const suffix = `.${project}.fleet.internal`;
+  const own = all.flatMap(({ ip, name }) =>
+    project !== undefined && name.endsWith(suffix) ? { ip, name: name.slice(0, -suffix.length) } : [],
+  );
+  const ownNames = new Set(own.map(({ name }) => name));
+  const isOther = ({ name }: { name: string }) => !ownNames.has(name);
+  return dns.mode === "host"
+    ? parseHostsFile(text.replace(SERVICES_BLOCK, "")).filter(isOther)
+    : [...own, ...all.filter(isOther)];
 }
 
 /** Returns the DNS settings of a pod. The name servers of its networks replace those of the machine, but not those of the request. */

@@ -5,7 +5,7 @@ import { run } from "@keelson/host/command";
 import { pathExists } from "@keelson/host/optional";
 import { CAPABILITIES, parseBoundingSet } from "../core/capabilities.ts";
 import type { DeviceRequest } from "../core/devices.ts";
-import { parseHostsFile } from "../core/names.ts";
+import { inheritHosts } from "../core/names.ts";
 import type { AppRequest, PodRequest } from "../core/request.ts";
 import { LOCALTIME, type TimezonePlan, ZONE_DIRECTORY } from "../core/timezone.ts";
 import { RequestError } from "../errors.ts";
@@ -19,7 +19,8 @@ import { readText } from "./files.ts";
  * @throws RequestError when a profile or another device is missing
  */
 export async function withLocalFiles(request: PodRequest, onWarning?: (message: string) => void): Promise<PodRequest> {
-  const ofMachine = request.hasHostsOfMachine === true ? parseHostsFile((await readText("/etc/hosts")) ?? "") : [];
+  const ofMachine =
+    request.hasHostsOfMachine === true ? inheritHosts((await readText("/etc/hosts")) ?? "", request) : [];
   // As with podman: with the network of the machine, a container has its name, too.
   const isMachine = request.hasHostsOfMachine === true && request.net.kind === "host";
   return {
