@@ -32,6 +32,7 @@ export function translatePorts(out: Output, isPinned: boolean): void {
       published: first,
       host,
       protocol,
+      mode,
       isHttp: application === "http",
       isLocal: protocol !== "tcp" || host !== "" || mode === "host" || target.includes("-"),
     };
@@ -44,11 +45,18 @@ export function translatePorts(out: Output, isPinned: boolean): void {
     out.last("Global") === "true" ||
     ports.length > LISTENERS_MAX ||
     (isSingle && (isPinned || ports.some(({ isLocal }) => isLocal)));
-  for (const { node, target, published, host, protocol, isLocal } of ports) {
+  for (const { node, target, published, host, protocol, mode, isLocal } of ports) {
     if (Number(published) === 0)
       node.warn(`names no port of the machine, so only other services reach ${target}: write ${target}:${target}`);
     else if (isLocal || staysHere) out.text("PublishPort", node, `${host}${published}:${target}/${protocol}`);
-    else out.add("X-Fleet", "Listen", `${published}:${target}`, node);
+    else {
+      out.add("X-Fleet", "Listen", `${published}:${target}`, node);
+      // An application that admits only private addresses would otherwise admit everybody, unnoticed.
+      if (mode !== "ingress")
+        node.warn(
+          `passes port ${published} through the cluster's proxy, so every client appears to have a private address. To keep the addresses, write {published: ${published}, target: ${target}, mode: host}; to accept the proxy, write mode: ingress`,
+        );
+    }
   }
   // A replica is ready when this port answers. Of several, one may be unused; and a database may block a client that only connects.
   const isWeb = out.last("Host") !== undefined || out.last("HealthPath") !== undefined;

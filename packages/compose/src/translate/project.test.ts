@@ -156,3 +156,13 @@ it("keeps a proxy in the machine's network beside the application on its loopbac
   other: {image: a, ports: ["81:80"]}`);
   expect(units.map((unit) => unit.includes("StateDirectory=rkt/projects/.pins/shop.app"))).toEqual([true, true, false]);
 });
+
+it.each([
+  ['"8080:80"', 1],
+  ["{published: 8080, target: 80}", 1],
+  ["{published: 8080, target: 80, mode: ingress}", 0],
+  ["{published: 8080, target: 80, mode: host}", 0],
+])("gives the port %s %i warnings about client addresses", (port, count) => {
+  const { warnings } = translate(`services:\n  web:\n    image: web\n    ports: [${port}]\n`);
+  expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^compose.yaml:4: .*every client/)));
+});
