@@ -3,6 +3,7 @@ import { events } from "./commands/events.ts";
 import { exec } from "./commands/exec.ts";
 import { ingress } from "./commands/ingress.ts";
 import { runJob } from "./commands/jobs.ts";
+import { configureNetwork } from "./commands/network.ts";
 import { exportKey, importKey, listSecrets, rekey, removeSecrets, setSecret } from "./commands/secrets.ts";
 import { history, rollback, scale } from "./commands/services.ts";
 import type { Add, Flags } from "./commands.ts";
@@ -62,7 +63,7 @@ export function addServiceCommands(add: Add, program: Command): void {
       .option("--no-resolve-image", "do not ask the registry for the digest of a tag")
       .option(
         "--service-range <cidr>",
-        "the /12 for the addresses of services, at the first deploy (default: 240.0.0.0/12)",
+        "the /12 for the addresses of services, at the first deploy (default: a free one, such as 10.176.0.0/12)",
       ),
   );
   prints(
@@ -130,6 +131,25 @@ export function addServiceCommands(add: Add, program: Command): void {
       .description(
         "Manages the secrets of services. They are encrypted in etcd.\n\nExample:\n  fleetctl secret set db-password < password.txt",
       ),
+  );
+  addNetworking(add);
+}
+
+function addNetworking(add: Add): void {
+  prints(
+    add(
+      "network",
+      "show or configure the packet filter of the machines",
+      "Shows the address range of services, and what the machines' packet filter blocks. Flags change the settings.\n\nExample:\n  fleetctl network --metadata block --routing block",
+      (c, _, f) =>
+        configureNetwork(c, {
+          metadata: text(f["metadata"]),
+          routing: text(f["routing"]),
+          isJson: f["output"] === "json",
+        }),
+    )
+      .option("--metadata <action>", "block or allow access of containers to the cloud's metadata service")
+      .option("--routing <action>", "block or allow packets that other hosts route through a machine"),
   );
   prints(
     add(

@@ -44,6 +44,8 @@ export type ServiceCall =
   | "exportKey"
   | "importKey"
   | "rekey"
+  | "getNetwork"
+  | "setNetwork"
   | "getIngress"
   | "setIngress";
 

@@ -21,6 +21,14 @@ export async function listeningPorts(net: string, { hasLoopback = true } = {}): 
   );
 }
 
+/** Returns the IPv4 addresses with which this machine has TCP connections. */
+export async function listTcpPeers(): Promise<string[]> {
+  return [...(await rowsOf("/proc/net/tcp")), ...(await rowsOf("/proc/net/tcp6"))].flatMap(([, , remote = ""]) => {
+    const hex = /^(?:0{16}FFFF0000)?(\w{8}):/.exec(remote)?.[1];
+    return hex === undefined ? [] : Buffer.from(hex, "hex").reverse().join(".");
+  });
+}
+
 /** Returns the IPv4 routes of this machine, without default routes and the halves of them that VPNs add. */
 export async function machineRoutes(): Promise<{ readonly device: string; readonly subnet: string }[]> {
   return (await rowsOf("/proc/net/route")).flatMap(([device = "", destination = "", , , , , , mask = ""]) => {

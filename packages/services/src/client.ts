@@ -5,12 +5,13 @@ import type { AgentState } from "./agent/host.ts";
 import type {
   ChangesEntity,
   IngressEntity,
+  NetworkEntity,
   RunEntity,
   SecretsEntity,
   ServiceEntity,
   TrafficEntity,
 } from "./api/entities.ts";
-import type { DeployRequest, IngressRequest } from "./core/schemas.ts";
+import type { DeployRequest, IngressRequest, Singletons } from "./core/schemas.ts";
 
 export type * from "./api/entities.ts";
 
@@ -108,6 +109,14 @@ export class ServicesClient {
 
   rekey(isForgetting: boolean): Promise<void> {
     return this.#call("POST", "cluster-key/rotate", { isForgetting });
+  }
+
+  network(): Promise<NetworkEntity> {
+    return this.#call("GET", "network");
+  }
+
+  setNetwork(changes: Singletons["network"]): Promise<void> {
+    return this.#call("PUT", "network", changes);
   }
 
   ingress(): Promise<IngressEntity> {

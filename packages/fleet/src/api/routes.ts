@@ -85,6 +85,7 @@ export const ROUTES: readonly Route[] = [
   ofServices("/cluster-key", { PUT: ["unit-write", "importKey"] }),
   ofServices("/cluster-key/export", { POST: ["unit-write", "exportKey"] }),
   ofServices("/cluster-key/rotate", { POST: ["unit-write", "rekey"] }),
+  ofServices("/network", { GET: ["status", "getNetwork"], PUT: ["unit-write", "setNetwork"] }),
   ofServices("/ingress", { GET: ["status", "getIngress"], PUT: ["unit-write", "setIngress"] }),
 ];
 

@@ -20,7 +20,7 @@ export function nameFiles(table: Table, directory: string): Map<string, string> 
   return new Map([
     ["address", `${gateway}\n`],
     ["dnsmasq.conf", settings.map((line) => `${line}\n`).join("")],
-    ["rules.nft", packetFilter(table.range)],
+    ["rules.nft", packetFilter(table)],
     ["hosts", hostsOf(table)],
   ]);
 }
@@ -38,11 +38,33 @@ function hostsOf({ services }: Table): string {
   return lines.map((words) => `${words.join(" ")}\n`).join("");
 }
 
+/** The metadata services of most clouds, of Scaleway, of Alibaba Cloud, and Azure's WireServer. Some of these addresses also serve DNS and NTP. */
+const METADATA_CHAIN = `  chain metadata {
+    type filter hook forward priority -10
+    iifname "rkt*" ip daddr { 169.254.169.254, 169.254.42.42, 100.100.100.200, 168.63.129.16 } tcp dport != 53 reject with tcp reset
+  }
+`;
+
+/** Interfaces of pods that are on no bridge: those of CNI's ptp plugin, Calico and Cilium. */
+const POD_INTERFACES = ["veth*", "cali*", "lxc*", "cilium_*"];
+
+/** Containers need `ip_forward`, which would also let a neighbour on a public network use the machine as its gateway into a private one. */
+const ROUTING_CHAIN = `  chain routing {
+    type filter hook forward priority -10
+    ct state established,related accept
+    ct status dnat accept
+    meta iifkind "bridge" accept
+    meta oifkind "bridge" accept
+${POD_INTERFACES.map((name) => `    iifname "${name}" accept; oifname "${name}" accept\n`).join("")}\
+    drop
+  }
+`;
+
 /**
  * Returns the rules that lead to the proxy. They never change, so no conntrack entry is ever stale. Their priority is before that of the CNI
  * plugins, whose published ports match all local addresses. Only the proxy and published ports lead into the bridge of a project.
  */
-function packetFilter(range: string): string {
+function packetFilter({ range, blocksMetadata, blocksRouting }: Table): string {
   const gateway = gatewayOf(range);
   const services = `${serviceAddress(range, 0)}-${addressAt(serviceAddress(range, SERVICE_SUBNETS), -1)}`;
   return `table ip fleet
@@ -60,6 +82,7 @@ table ip fleet {
     ip daddr ${services} meta l4proto udp ct state new reject
   }
   chain projects { type filter hook forward priority -10; oifname "rktp*" ct state new ct status ! dnat drop; }
+${blocksMetadata === true ? METADATA_CHAIN : ""}${blocksRouting === true ? ROUTING_CHAIN : ""}\
 }
 `;
 }

@@ -7,6 +7,10 @@ export interface Table {
   readonly subnets: Readonly<Record<string, string>>;
   /** Undefined unless this is an ingress machine. */
   readonly ingress?: Ingress;
+  /** Whether containers are kept from the metadata service of the cloud. */
+  readonly blocksMetadata?: boolean;
+  /** Whether the machine forwards only the traffic of its containers and VMs. */
+  readonly blocksRouting?: boolean;
 }
 
 /** Certificates and keys, in PEM. */

@@ -99,7 +99,8 @@ export class ProxySync {
 
   async #apply(): Promise<void> {
     const { view, host, proxy, clock, machineId } = this.#options;
-    if (host.state.table === undefined && view.fleet.serviceEntries("service").size === 0) return;
+    const isUnused = view.fleet.serviceEntries("service").size === 0 && view.single("network") === undefined;
+    if (host.state.table === undefined && isUnused) return;
     const keys = await this.#options.keys(view.ingressMachines.includes(machineId));
     const table = this.#table();
     const text = JSON.stringify([table, keys]);

@@ -9,6 +9,7 @@ import { checkServers } from "../core/deploy/checks.ts";
 import { type PlanOptions, planDeploy, transactionsOf } from "../core/deploy/plan.ts";
 import { ServiceError } from "../core/errors.ts";
 import { activeRun, withRun } from "../core/jobs/runs.ts";
+import { listNetworkWarnings } from "../core/network.ts";
 import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, type ServiceRecord } from "../core/schemas.ts";
 import { explainUnreadable } from "../core/view.ts";
 import { certificateProblem } from "../ingress/certificate.ts";
@@ -18,6 +19,7 @@ import { readCurrentFiles, readRevision } from "../revisions.ts";
 import type { Draft } from "../secrets/contents.ts";
 import { keyWarnings } from "./describe.ts";
 import type { ChangeEntity, ChangesEntity } from "./entities.ts";
+import { initializeNetwork, proposeRange } from "./network.ts";
 
 /** What a request changes. */
 export interface Proposed {
@@ -57,7 +59,7 @@ export async function commitChanges(
   return {
     changes: changes.map((change) => changeEntity(parts, change)),
     displaced,
-    warnings: parts.isEmbedded ? [] : keyWarnings(view),
+    warnings: parts.isEmbedded ? [] : [...keyWarnings(view), ...listNetworkWarnings(view)],
   };
 }
 
@@ -92,8 +94,8 @@ export async function deploy(
 ): Promise<ChangesEntity> {
   const { view, isEmbedded } = parts;
   checkServers(view);
-  const problem =
-    isEmbedded || view.all("service").size > 0 ? undefined : await rangeProblem(options.range ?? view.range);
+  const range = options.range ?? (await proposeRange(parts));
+  const problem = isEmbedded || view.all("service").size > 0 ? undefined : await rangeProblem(range);
   if (problem !== undefined) throw new ServiceError(problem);
   const propose = async (batch: readonly Definition[], isTrial: boolean): Promise<Proposed> => {
     const drafts: Draft[] = [];
@@ -105,6 +107,7 @@ export async function deploy(
   const isTrial = view.single("keyring") === undefined;
   const checked = await commitChanges(parts, () => propose(services, isTrial), { ...options, isDryRun: true });
   if (options.isDryRun) return checked;
+  await initializeNetwork(parts, range);
   let done: ChangesEntity = { changes: [], warnings: [] };
   for (const batch of transactionsOf(services)) {
     const started = done.changes.flatMap(({ name, kind }) => (kind === "unchanged" ? [] : name));

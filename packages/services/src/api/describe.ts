@@ -3,6 +3,7 @@ import { acmeHosts, certificateContents } from "../core/certificates.ts";
 import { listStoredVolumes, nameVolume } from "../core/data/volumes.ts";
 import { dueMsOf } from "../core/jobs/schedule.ts";
 import { hostNames, replicaUnit, routesOf, SURGE, specsOf } from "../core/names.ts";
+import { listNetworkWarnings } from "../core/network.ts";
 import type { Observation } from "../core/rollout/model.ts";
 import { observe } from "../core/rollout/observe.ts";
 import { positionsOf } from "../core/rollout/replace.ts";
@@ -13,13 +14,21 @@ import { NO_CLUSTER_KEY } from "../secrets/keyring.ts";
 import type { CertificateEntity, JobEntity, ServiceEntity } from "./entities.ts";
 
 /** Returns the state of services. */
-export function serviceEntities({ view, machineId }: Parts, records: Iterable<ServiceRecord>): ServiceEntity[] {
+export function serviceEntities(
+  { view, machineId, isEmbedded }: Parts,
+  records: Iterable<ServiceRecord>,
+): ServiceEntity[] {
   const certificates = certificateEntities(view);
   const secure = new Set([...certificateContents(view).keys(), ...certificates.map(({ host }) => host)]);
   const ofProxies = [...view.all("proxy")].flatMap(([id, { problem }]) =>
     problem === undefined ? [] : `the proxy of ${view.nameOf(id)}: ${problem}`,
   );
-  const warnings = [...keyWarnings(view), ...ofProxies, ...view.unreadableServices().map(explainUnreadable)];
+  const warnings = [
+    ...keyWarnings(view),
+    ...ofProxies,
+    ...(isEmbedded ? [] : listNetworkWarnings(view)),
+    ...view.unreadableServices().map(explainUnreadable),
+  ];
   const reported = [...new Set(view.fleet.machines().map(({ record }) => view.get("proxy", record.id)?.architecture))];
   const architectures = reported.length > 0 && reported.every((one) => one !== undefined) ? reported.sort() : undefined;
   return Array.from(records, (record) => {

@@ -108,6 +108,14 @@ export interface CertificateEntity {
   readonly retryMs?: number;
 }
 
+export interface NetworkEntity {
+  /** Undefined in a new cluster, whose first deploy chooses it. */
+  readonly range?: string;
+  readonly blocksMetadata: boolean;
+  readonly blocksRouting: boolean;
+  readonly warnings: readonly string[];
+}
+
 export interface IngressEntity {
   readonly machines: readonly {
     readonly name: string;

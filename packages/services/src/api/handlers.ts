@@ -5,13 +5,14 @@ import type { ReplicaHost } from "../agent/host.ts";
 import type { Replicas } from "../agent/replicas.ts";
 import { NoKeyError, ServiceError } from "../core/errors.ts";
 import { RUN, replicaUnit } from "../core/names.ts";
-import { DeployRequest, IngressRequest, Settings } from "../core/schemas.ts";
+import { DeployRequest, IngressRequest, Settings, SINGLETONS } from "../core/schemas.ts";
 import { replicaTargets } from "../monitoring/targets.ts";
 import type { TrafficLog } from "../monitoring/traffic-log.ts";
 import type { Parts } from "../parts.ts";
 import { deploy, destroy, existing, restart, rollback, scale, startRun } from "./changes.ts";
 import { serviceEntities } from "./describe.ts";
 import { ingressEntity, setIngress } from "./ingress.ts";
+import { describeNetwork, setNetwork } from "./network.ts";
 import { listSecrets, removeSecret, setSecret } from "./secrets.ts";
 
 /** The most services of a deploy, each with the most files, in base64. */
@@ -65,6 +66,8 @@ export function serviceApi(
     importKey: async (request) => await keyring.import((await bodyOf(request, z.object({ file: z.string() }))).file),
     rekey: async (request) =>
       await keyring.rotate((await bodyOf(request, z.object({ isForgetting: z.boolean() }))).isForgetting),
+    getNetwork: () => describeNetwork(parts),
+    setNetwork: async (request) => await setNetwork(parts, await bodyOf(request, SINGLETONS.network)),
     getIngress: () => ingressEntity(parts),
     setIngress: async (request) => await setIngress(parts, await bodyOf(request, IngressRequest)),
   };

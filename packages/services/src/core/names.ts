@@ -2,6 +2,7 @@ import { DOMAIN, type RouteId } from "@keelson/proxy/core";
 import type { Runtime, ServiceRecord, Spec } from "./schemas.ts";
 
 export const DEFAULT_PROJECT = "default";
+/** The range of a cluster that has not stored one. */
 export const DEFAULT_RANGE = "240.0.0.0/12";
 /** Number of the surge replica. */
 export const SURGE = 0;

@@ -255,6 +255,8 @@ export const SINGLETONS = {
   /** Each transaction that depends on several records rewrites it, and is conditional on it. */
   serial: z.object({}),
   range: z.object({ subnet: z.cidrv4() }),
+  /** A missing field means that the operator of a cluster from before 0.5.0 has not decided yet, and nothing is blocked. */
+  network: z.object({ blocksMetadata: z.boolean(), blocksRouting: z.boolean() }).partial(),
   keyring: z.object({
     /** The newest first. `isExposed`: a machine that was removed has had it. */
     keys: z.array(z.object({ id: z.string(), isExposed: z.boolean() })),

@@ -45,6 +45,8 @@ export function tableOf(view: ServiceView, local: LocalState): Table {
     range: view.range,
     services,
     subnets: local.subnets,
+    blocksMetadata: view.single("network")?.blocksMetadata,
+    blocksRouting: view.single("network")?.blocksRouting,
     ingress: isIngress
       ? keepRules(ingressOf(view, records, local.machineId), local.previous?.ingress, frozen)
       : undefined,

@@ -1,0 +1,57 @@
+// The packet filter of one machine, between network namespaces that have no link to the host. The metadata service is a mock in one of them.
+import { mkdir, writeFile } from "node:fs/promises";
+import { resolve } from "node:path";
+import { run } from "@keelson/host/command";
+import { tempDir } from "@keelson/testkit";
+import { expect, it } from "vitest";
+import { nameFiles } from "../src/core/names.ts";
+import { EMPTY } from "./lab.ts";
+
+const isRoot = process.getuid?.() === 0;
+if (!isRoot) process.stdout.write("skipped: packet filter: network namespaces need root\n");
+
+const FLEET_NETWORK = resolve(import.meta.dirname, "../../../image/rootfs/usr/lib/keelson/fleet-network");
+const ISOLATED = ["unshare", "--net", "--pid", "--fork", "--mount-proc", "--kill-child", "sh", "-ec"] as const;
+
+/** Prints the connections that succeed. */
+const SCRIPT = `mount -t tmpfs none /run; cp -a /etc/alternatives /etc/protocols etc; mount --bind etc /etc; mkdir /run/fleet; cp -r dns /run/fleet
+attach() {
+  ip netns add $1; ip link add $2 up type veth peer eth0 netns $1; ip address add $4.1/24 dev $3
+  ip -n $1 address add $4.254/24 dev eth0; ip -n $1 link set eth0 up; ip -n $1 route add default via $4.1
+  for port in 53 80; do ip netns exec $1 busybox httpd -p $port -h dns; done
+}
+ip link add rktp0 up type bridge
+attach public eth0 eth0 192.0.2; attach private eth1 eth1 10.9.0; attach mock eth2 eth2 169.254.169
+attach container port0 rktp0 172.16.64; ip link set port0 master rktp0
+attach pod cali0 cali0 10.244.0
+echo 1 >/proc/sys/net/ipv4/ip_forward
+nft 'table ip ports { chain in { type nat hook prerouting priority -100; tcp dport 8080 dnat to 172.16.64.254:80; }; }'
+${FLEET_NETWORK} start
+try() { if \${2:+ip netns exec $2} curl -sfm 4 --noproxy '*' -o /dev/null http://$3/address; then echo $1; fi & }
+try routed public 10.9.0.254
+try published public 192.0.2.1:8080
+try outgoing container 10.9.0.254
+try kubernetes private 10.244.0.254
+try metadata container 169.254.169.254
+try dns container 169.254.169.254:53
+try machine "" 169.254.169.254
+wait`;
+
+it.skipIf(!isRoot).each([
+  ["without the settings, forwards everything", false, "", ["metadata", "routed"]],
+  ["blocks the metadata service and routing, but nothing else", true, "#net.ipv4.ip_forward=1", []],
+  ["still routes where the administrator has turned forwarding on", true, "net.ipv4.ip_forward = 1", ["routed"]],
+])("%s", async (_title, isBlocked, sysctl, further) => {
+  await using work = await tempDir("filter");
+  for (const name of ["etc", "dns"]) await mkdir(work.join(name));
+  await writeFile(work.join("etc/sysctl.conf"), `${sysctl}\n`);
+  for (const [name, text] of nameFiles(
+    { ...EMPTY, blocksMetadata: isBlocked, blocksRouting: isBlocked },
+    "/run/fleet/dns",
+  ))
+    await writeFile(work.join("dns", name), text);
+  const { stdout } = await run([...ISOLATED, SCRIPT], { cwd: work.path, timeoutMs: 60_000 });
+  expect(stdout.trim().split("\n").sort()).toEqual(
+    ["published", "outgoing", "kubernetes", "dns", "machine", ...further].sort(),
+  );
+});
