@@ -106,7 +106,8 @@ async function startCluster() {
   };
   const write = (one: Write) => commit([], [one]);
   await write(view.put("secret", "eab", { content: await contents.add(`${EAB_KEY}\n`), updatedMs: 0 }));
-  await setIngress(parts, { acme, machines: ["m1"] });
+  await write(view.put("holder", "m1", { recipient: identity.recipient, version: "0.5.0" }));
+  await setIngress(parts, { acme });
   const check = (_host: string, thumbprint: string) => checkChallenge(`127.0.0.1:${web.port}`, thumbprint);
   void maintainCertificates(parts, { signal: stop.signal, commit }, check);
   await expect.poll(() => view.single("acme-account")).toBeDefined();
