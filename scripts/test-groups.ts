@@ -70,6 +70,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "services-keys": { files: e2e("services-keys.long") },
   "services-month": { files: e2e("services-month.long") },
   "services-operations": { files: e2e("services-operations.long") },
+  "services-rolling-upgrade": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "84b5c568" } },
   "services-vms": { files: e2e("services-vms.long") },
   update: { files: e2e("update-story.long", "machines-page.slow") },
 };
@@ -102,6 +103,7 @@ const ROTATION: readonly string[] = [
   "services-keys",
   "services-compose",
   "services-operations",
+  "services-rolling-upgrade",
   "clouds",
   "release-canary",
 ];

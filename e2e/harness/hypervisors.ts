@@ -116,7 +116,7 @@ export class Containers implements Hypervisor {
     const network = this.#planOf(name);
     const [upper, rootfs] = [join(directory, "disk/upper"), join(directory, "rootfs")];
     await mkdir(upper, { recursive: true });
-    await symlink(this.#rootfsOf(this.earlier), rootfs);
+    await symlink(this.rootfsOf(this.earlier), rootfs);
     this.#links.set(name, rootfs);
     await writeFile(join(directory, "config"), config);
     // The first release with mTLS is also the first with this program.
@@ -142,14 +142,15 @@ export class Containers implements Hypervisor {
   async update(name: string, clone?: string): Promise<void> {
     const link = this.#links.get(name) ?? "";
     await rm(link);
-    await symlink(this.#rootfsOf(clone), link);
+    await symlink(this.rootfsOf(clone), link);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#parts.disposeAsync();
   }
 
-  #rootfsOf(clone: string | undefined): string {
+  /** Returns the root file system of the current version, or of a clone. */
+  rootfsOf(clone: string | undefined): string {
     return clone === undefined ? this.rootfs : join(clone, "out/image/rootfs");
   }
 

@@ -19,6 +19,8 @@ export interface ImageRecipe {
   readonly command: readonly string[];
   /** Exposed ports, such as `8080/tcp`. */
   readonly ports?: readonly string[];
+  /** Paths that the image declares with VOLUME. */
+  readonly volumes?: readonly string[];
   /** Size of an additional file of random bytes, which do not compress. */
   readonly ballastBytes?: number;
   /** A static busybox for arm64, which makes it an image for that architecture. */
@@ -101,6 +103,7 @@ export async function buildImage(work: TempDir, recipe: ImageRecipe): Promise<st
   const settings = [
     ...(recipe.arm64Busybox === undefined ? [] : ["--architecture", "arm64"]),
     ...recipe.command.flatMap((word) => ["--config.cmd", word]),
+    ...(recipe.volumes ?? []).flatMap((path) => ["--config.volume", path]),
     ...(recipe.ports ?? []).flatMap((port) => ["--config.exposedports", port]),
   ];
   await umoci("config", "--image", "layout:latest", ...settings);

@@ -1,5 +1,7 @@
 import { appendFile, writeFile } from "node:fs/promises";
 import { serviceAddress } from "@keelson/cluster";
+import type { ContainerMachine } from "@keelson/cluster/container";
+import { run } from "@keelson/host/command";
 import type { ServiceEntity } from "@keelson/services/client";
 import { Containers, fileEntry } from "./hypervisors.ts";
 import { MtlsSite } from "./mtls-site.ts";
@@ -12,6 +14,10 @@ const mirrorOf = (location: string): string[] => [
   `location = "${location}"`,
   "insecure = true",
 ];
+
+/** Copies the files of Keelson's packages and of their new dependencies. */
+const INSTALL = `cd "$1"; tar -c usr/lib/keelson usr/lib/rkt usr/lib/sysusers.d/keelson.conf usr/lib/systemd/system/fleet* | tar -xC "$0"
+  tar -c usr/bin usr/sbin usr/lib/iproute2 usr/lib/x86_64-linux-gnu | tar -xC "$0" --skip-old-files`;
 
 /** A cluster with mTLS of machines with systemd, and a registry that they and the operator know as `registry.example`. */
 export class ServiceSite {
@@ -51,6 +57,15 @@ export class ServiceSite {
     await Promise.all(names.map((name) => site.boot(name)));
     await site.sh(bootstrap);
     await site.eventually(`test $(fleetctl list-machines --no-legend | wc -l) = ${names.length}`);
+  }
+
+  /** Installs the current release, or that of a clone, on a running server. It works as on Debian, since a reboot would end the units. */
+  async install(name: string, clone?: string): Promise<void> {
+    const { site, containers } = this;
+    const root = `/proc/${(site.machine(name) as ContainerMachine).pid}/root`;
+    await run(["sh", "-ec", INSTALL, root, containers.rootfsOf(clone)], { timeoutMs: 300_000 });
+    await site.on(name, "systemd-sysusers; systemctl daemon-reload; systemctl restart etcd fleetd");
+    await site.eventually("osctl status; etcdctl endpoint health --cluster");
   }
 
   /** Writes files to the operator's directory. */

@@ -1,5 +1,3 @@
-import type { ContainerMachine } from "@keelson/cluster/container";
-import { run } from "@keelson/host/command";
 import { eventually } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { EARLIER, earlierClone } from "../harness/earlier.ts";
@@ -15,9 +13,6 @@ const reason =
 if (reason !== undefined) process.stdout.write(`skipped: services after an upgrade: ${reason}\n`);
 
 const NAMES = ["m1", "m2", "m3"];
-/** The files of Keelson's packages and of their new dependencies. The image is upgraded as a Debian server is, since a reboot would end the units. */
-const UPGRADE = `cd "$1"; tar -c usr/lib/keelson usr/lib/rkt usr/lib/sysusers.d/keelson.conf usr/lib/systemd/system/fleet* | tar -xC "$0"
-  tar -c usr/bin usr/sbin usr/lib/iproute2 usr/lib/x86_64-linux-gnu | tar -xC "$0" --skip-old-files`;
 
 // Each test goes on with the cluster of the previous one.
 describe.skipIf(reason !== undefined)("a cluster of a release without services", { timeout: 900_000 }, () => {
@@ -50,12 +45,7 @@ describe.skipIf(reason !== undefined)("a cluster of a release without services",
     const before = await cluster.invocations(NAMES);
     for (const name of NAMES) {
       expect(await cluster.failure("fleetctl deploy db.container")).toMatch(/^1: .*upgrade/);
-      await run(
-        ["sh", "-ec", UPGRADE, `/proc/${(site.machine(name) as ContainerMachine).pid}/root`, cluster.containers.rootfs],
-        { timeoutMs: 300_000 },
-      );
-      await site.on(name, "systemd-sysusers; systemctl daemon-reload; systemctl restart etcd fleetd");
-      await site.eventually("osctl status; etcdctl endpoint health --cluster");
+      await cluster.install(name);
     }
     expect([before.length, await cluster.invocations(NAMES)]).toEqual([4, before]);
   });

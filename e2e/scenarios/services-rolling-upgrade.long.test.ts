@@ -1,0 +1,181 @@
+// A cluster of release 0.4.0 with services, a secret, a job and a certificate is upgraded under load.
+import { TestCa, upstreamPackage } from "@keelson/testkit";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { EARLIER, earlierClone } from "../harness/earlier.ts";
+import { whyNot } from "../harness/kinds.ts";
+import { LoadProbe } from "../harness/load-probe.ts";
+import type { MtlsSite } from "../harness/mtls-site.ts";
+import { webImage, whyNoRegistry } from "../harness/registry.ts";
+import { ServiceSite, webFile } from "../harness/service-site.ts";
+
+const lack =
+  whyNot("container") ??
+  whyNoRegistry() ??
+  (EARLIER === undefined ? "npm run test:long -- services-rolling-upgrade runs it" : undefined);
+const pebble = lack === undefined ? await upstreamPackage("pebble", "trixie") : ({ ok: false, reason: lack } as const);
+if (!pebble.ok) process.stdout.write(`skipped: rolling upgrade of services: ${pebble.reason}\n`);
+
+const NAMES = ["m1", "m2", "m3"];
+const HOST = "shop.example.com";
+/** Answers with the secret and with the data of `db`, so that each request also crosses the proxies between two services. */
+const APPLICATION = `#!/bin/sh
+head -c "\${CONTENT_LENGTH:-0}" >/dev/null
+body="$(cat /run/secrets/token) $(wget -qO- http://db:8080/rows)"
+printf 'Content-Type: text/plain\\r\\nContent-Length: %s\\r\\n\\r\\n%s' "\${#body}" "$body"
+`;
+/** The named volume is mounted above the image's volume, so release 0.4.0 puts the data into an unnamed one. */
+const DATABASE_IMAGE = {
+  files: { "var/lib/x/data/rows": "empty\n" },
+  volumes: ["/var/lib/x/data"],
+  command: ["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", "/var/lib/x/data"],
+};
+
+// Each test goes on with the cluster of the previous one.
+describe.skipIf(!pebble.ok)("a cluster of release 0.4.0 with services", { timeout: 900_000 }, () => {
+  const parts = new AsyncDisposableStack();
+  let cluster: ServiceSite;
+  let site: MtlsSite;
+  let probe: LoadProbe;
+  let root: string;
+  /** The machine of `db`. */
+  let home: string;
+  const addressOf = (name: string) => cluster.containers.addressOf(name);
+  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { interval: 2_000, timeout: 180_000 });
+  const listReplicas = async () => (await cluster.invocations(NAMES)).filter((line) => /^(?:web|db)@/.test(line));
+  const listRuns = async () => (await cluster.status("tick")).job?.runs ?? [];
+  const readSerial = (name: string) =>
+    site.sh(`: | openssl s_client -connect ${addressOf(name)}:443 -servername ${HOST} | openssl x509 -noout -serial`);
+  const writeDatabase = (more = "") =>
+    cluster.write({ "db.container": webFile(`Volume=data:/var/lib/x\n${more}`, "", "registry.example/db:1") });
+
+  /** Sends GETs and POSTs to all machines during some work, and returns the distinct answers. No request may fail. */
+  async function loadDuring(work: () => Promise<unknown>): Promise<string[]> {
+    const urls = NAMES.map((name) => `https://${addressOf(name)}/cgi-bin/app`);
+    const { failures, answers } = await probe.during({ urls, rate: 10, ca: root }, work);
+    expect(failures).toEqual([]);
+    return Object.keys(answers).sort();
+  }
+
+  /** Installs the current release, or that of a clone, on one machine at a time. No replica may restart, and the job must keep running. */
+  async function installUnderLoad(names: readonly string[], clone?: string): Promise<void> {
+    const before = await listReplicas();
+    const answers = await loadDuring(async () => {
+      for (const name of names) {
+        await cluster.install(name, clone);
+        // Only the current release has this setting.
+        await soon(async () => (await site.on(name, "cat /run/fleet/proxy/haproxy.cfg")).includes("abortonclose")).toBe(
+          clone === undefined,
+        );
+        const last = (await listRuns()).at(-1)?.number ?? 0;
+        await soon(async () => (await listRuns()).findLast(({ end }) => end)?.number).toBeGreaterThan(last);
+        expect((await listRuns()).flatMap(({ end }) => end?.failure ?? [])).toEqual([]);
+      }
+    });
+    expect([answers, before.length, await listReplicas()]).toEqual([["first orders"], 4, before]);
+  }
+
+  async function startPebble(): Promise<void> {
+    new TestCa(site.work.path).issue("pebble", { hosts: [addressOf("m1")] });
+    const config = {
+      listenAddress: ":14000",
+      managementListenAddress: ":15000",
+      certificate: "pebble.crt",
+      privateKey: "pebble.key",
+      httpPort: 80,
+    };
+    await cluster.write({ "pebble.json": JSON.stringify({ pebble: config }) });
+    await site.sh(
+      `cp ${pebble.ok ? pebble.binary("pebble") : ""} .; tar -c pebble* | osctl exec -i -n m1 -- tar -xC /var/tmp`,
+    );
+    for (const name of NAMES) await site.on(name, `echo ${addressOf("m2")} ${HOST} >> /etc/hosts`);
+    await site.on(
+      "m1",
+      "systemd-run -q --working-directory=/var/tmp -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_AUTHZREUSE=0 /var/tmp/pebble -config pebble.json",
+    );
+    root = await site.eventually(`curl -sf --noproxy '*' --cacert ca.crt https://${addressOf("m1")}:15000/roots/0`);
+  }
+
+  beforeAll(async () => {
+    const clone = await earlierClone(EARLIER ?? "");
+    cluster = await ServiceSite.create(parts, NAMES);
+    site = cluster.site;
+    cluster.containers.earlier = clone;
+    probe = await LoadProbe.onHost(parts, site.timeline);
+    const { variables } = site;
+    site.variables = { ...variables, PATH: `${clone}/bin:${process.env["PATH"]}` };
+    await Promise.all([
+      cluster.registry.push("web:1", webImage("up")),
+      cluster.registry.push("db:1", DATABASE_IMAGE),
+      cluster.start(NAMES),
+    ]);
+    await startPebble();
+    await writeDatabase();
+    await cluster.write({
+      app: APPLICATION,
+      "web.container": webFile(
+        "Secret=token\nVolume=./app:/www/cgi-bin/app:ro",
+        `Replicas=3\nPort=8080/http\nHost=${HOST}`,
+      ),
+      "tick.service":
+        '[Service]\nType=oneshot\nLoadCredential=token\nExecStart=/bin/test -s %d/token\n[X-Fleet]\nSchedule="*/15 * * * * *"\n',
+    });
+    await site.sh(`chmod +x app; printf first | fleetctl secret set token
+      fleetctl ingress --acme https://${addressOf("m1")}:14000/dir --acme-ca ca.crt
+      fleetctl deploy db.container web.container tick.service
+      fleetctl exec db -- /bin/sh -c 'echo orders > /var/lib/x/data/rows' </dev/null`);
+    for (const name of NAMES)
+      await site.eventually(
+        `curl -sfk --noproxy '*' --resolve ${HOST}:443:${addressOf(name)} https://${HOST}/cgi-bin/app | grep orders`,
+      );
+    home = (await cluster.status("db")).replicas[0]?.machine ?? "";
+    await site.on(home, "cd /var/lib/rkt/volumes/data && ! grep -r orders .");
+    site.variables = variables;
+  }, 1_500_000);
+  afterAll(async () => await parts.disposeAsync());
+  afterEach(async ({ task }) => {
+    if (task.result?.state === "fail") await site?.keepEvidence("services-rolling-upgrade");
+  });
+
+  it("fails no request, restarts no replica and keeps its certificate while it is upgraded machine by machine", async () => {
+    const serial = await readSerial("m1");
+    await installUnderLoad(NAMES);
+    for (const name of NAMES) expect(await readSerial(name)).toBe(serial);
+  });
+
+  it("fails no request and restarts no replica while one machine is rolled back, and upgraded again", async () => {
+    await installUnderLoad([home], cluster.containers.earlier);
+    expect(await cluster.failure(`fleetctl ingress --renew ${HOST}`)).toMatch(/^1: .*upgrade/);
+    await installUnderLoad([home]);
+  });
+
+  it("keeps its network settings until the operator changes them", async () => {
+    const readRules = () => site.on("m2", "nft list table ip fleet");
+    expect(await readRules()).not.toMatch(/chain (?:metadata|routing)/);
+    expect((await cluster.status("web")).warnings.join()).toContain("fleetctl network --metadata block");
+    const answers = await loadDuring(async () => {
+      expect(await site.sh("fleetctl network --metadata block --routing block")).toContain("240.0.0.0/12");
+      await soon(readRules).toMatch(/chain metadata.*chain routing.*drop/s);
+    });
+    expect([answers, (await cluster.status("web")).warnings.join()]).toEqual([["first orders"], ""]);
+  });
+
+  it("renews its certificate and changes its secret under load", async () => {
+    const serial = await readSerial("m1");
+    const answers = await loadDuring(async () => {
+      await site.sh(`fleetctl ingress --renew ${HOST}; printf second | fleetctl secret set token`);
+      for (const name of NAMES) await soon(() => readSerial(name)).not.toBe(serial);
+    });
+    expect(answers).toEqual(["first orders", "second orders"]);
+  });
+
+  it("keeps the data that was in an unnamed volume through redeploys and garbage collection", async () => {
+    for (const round of [1, 2]) {
+      await writeDatabase(`Environment=ROUND=${round}`);
+      await site.sh("fleetctl deploy db.container");
+      await site.on(home, "rkt gc --grace-period=0s");
+      expect(await site.sh("fleetctl exec db -- /bin/sh -c 'echo $ROUND; cat /var/lib/x/data/rows' </dev/null")).toBe(
+        `${round}\norders\n`,
+      );
+    }
+  });
+});
