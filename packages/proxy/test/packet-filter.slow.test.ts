@@ -2,19 +2,24 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { run } from "@keelson/host/command";
-import { tempDir } from "@keelson/testkit";
+import { debianTree, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { nameFiles } from "../src/core/names.ts";
-import { EMPTY } from "./lab.ts";
+import { EMPTY, inTree } from "./lab.ts";
 
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) process.stdout.write("skipped: packet filter: network namespaces need root\n");
+// The older nft of the two supported releases.
+const tree =
+  process.getuid?.() === 0
+    ? await debianTree(["base-files", "dnsmasq-base", "haproxy", "nftables"], "bookworm")
+    : ({ ok: false, reason: "network namespaces need root" } as const);
+if (!tree.ok) process.stdout.write(`skipped: packet filter: ${tree.reason}\n`);
 
 const FLEET_NETWORK = resolve(import.meta.dirname, "../../../image/rootfs/usr/lib/keelson/fleet-network");
 const ISOLATED = ["unshare", "--net", "--pid", "--fork", "--mount-proc", "--kill-child", "sh", "-ec"] as const;
 
 /** Prints the connections that succeed. */
 const SCRIPT = `mount -t tmpfs none /run; cp -a /etc/alternatives /etc/protocols etc; mount --bind etc /etc; mkdir /run/fleet; cp -r dns /run/fleet
+PATH=$PWD:$PATH
 attach() {
   ip netns add $1; ip link add $2 up type veth peer eth0 netns $1; ip address add $4.1/24 dev $3
   ip -n $1 address add $4.254/24 dev eth0; ip -n $1 link set eth0 up; ip -n $1 route add default via $4.1
@@ -25,7 +30,7 @@ attach public eth0 eth0 192.0.2; attach private eth1 eth1 10.9.0; attach mock et
 attach container port0 rktp0 172.16.64; ip link set port0 master rktp0
 attach pod cali0 cali0 10.244.0
 echo 1 >/proc/sys/net/ipv4/ip_forward
-nft 'table ip ports { chain in { type nat hook prerouting priority -100; tcp dport 8080 dnat to 172.16.64.254:80; }; }'
+echo 'table ip ports { chain in { type nat hook prerouting priority -100; tcp dport 8080 dnat to 172.16.64.254:80; }; }' | nft -f -
 ${FLEET_NETWORK} start
 try() { if \${2:+ip netns exec $2} curl -sfm 4 --noproxy '*' -o /dev/null http://$3/address; then echo $1; fi & }
 try routed public 10.9.0.254
@@ -37,7 +42,7 @@ try dns container 169.254.169.254:53
 try machine "" 169.254.169.254
 wait`;
 
-it.skipIf(!isRoot).each([
+it.skipIf(!tree.ok).each([
   ["without the settings, forwards everything", false, "", ["metadata", "routed"]],
   ["blocks the metadata service and routing, but nothing else", true, "#net.ipv4.ip_forward=1", []],
   ["still routes where the administrator has turned forwarding on", true, "net.ipv4.ip_forward = 1", ["routed"]],
@@ -45,6 +50,11 @@ it.skipIf(!isRoot).each([
   await using work = await tempDir("filter");
   for (const name of ["etc", "dns"]) await mkdir(work.join(name));
   await writeFile(work.join("etc/sysctl.conf"), `${sysctl}\n`);
+  // The tree has no /proc, and so no /dev/stdin.
+  const nft = inTree(tree.ok ? tree.dir : "", work.path, "/usr/sbin/nft", "-f", work.join("input")).map(
+    (word) => `'${word}'`,
+  );
+  await writeFile(work.join("nft"), `#!/bin/sh\ncat >input; exec ${nft.join(" ")}\n`, { mode: 0o755 });
   for (const [name, text] of nameFiles(
     { ...EMPTY, blocksMetadata: isBlocked, blocksRouting: isBlocked },
     "/run/fleet/dns",
