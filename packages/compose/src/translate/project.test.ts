@@ -29,7 +29,7 @@ it("keeps values out of the unit, and systemd out of texts", () => {
   const { units, secrets, warnings, errors } = translate(PLAIN);
   expect(units[0]).toMatch(/^Exec=echo "\$\$A 5%%"\nSecret=_env.A,type=env,target=A\n.*^Listen=22:22\n/ms);
   expect(secrets).toMatchObject([{ text: "1" }, { text: "true" }, { text: "a$b" }]);
-  expect([...warnings, ...errors]).toEqual([]);
+  expect([...warnings, ...errors]).toEqual([expect.stringContaining("every client")]);
 });
 
 it.each(
@@ -46,7 +46,7 @@ it.each(
     anchors: `x-env: &env {A: 1, B: 0}\n${PLAIN.replace('A: "1"', "<<: *env")}`,
   }),
 )("gives the same result with %s", (_, text) => {
-  expect(translate(text)).toEqual(translate(PLAIN));
+  expect(translate(text)).toEqual({ ...translate(PLAIN), warnings: [expect.stringContaining("every client")] });
 });
 
 const levels = (line: (i: number) => string) => Array.from({ length: 30 }, (_, i) => line(i)).join("\n");
