@@ -49,7 +49,7 @@ export async function startWebDemo(host: ClusterHost, signal: AbortSignal): Prom
     const upstreams = running()
       .flatMap(({ name }) => ports.get(name) ?? [])
       .map((port) => ({ address: "127.0.0.1", port, headers: { host: "demo.localhost" } }));
-    void forward(request, response, rotated(upstreams, turn++));
+    void forward(request, response, rotated(upstreams, turn++), true);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const timer = setInterval(() => void refresh(), REFRESH_MS);
