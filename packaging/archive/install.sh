@@ -50,7 +50,7 @@ case ${1-} in
   on_units --quiet disable --now
   remove_files
   [ ! -d /run/systemd/system ] || systemctl daemon-reload
-  echo "The programs are removed. Settings are left in /etc/keelson, volumes in /var/lib/rkt/volumes, and the data of etcd in /var/lib/keelson."
+  echo "The programs are removed. Settings are left in /etc/keelson, volumes in /var/lib/rkt, and the data of etcd in /var/lib/keelson."
   exit
   ;;
 '') ;;

@@ -1,5 +1,6 @@
 // For programs that turn files into the definitions of services.
 export { SYNTAX } from "@keelson/proxy/core";
+export { isData, nameVolume, overlap } from "./core/data/volumes.ts";
 export { ADDRESS_VARIABLE, DEFAULT_PROJECT, projectNetwork, REPLICA_DIRECTORY, serviceName } from "./core/names.ts";
 export {
   CONTENT_BYTES_MAX,

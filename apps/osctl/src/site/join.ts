@@ -93,7 +93,7 @@ export function leaveCommand(io: Io): Command {
       const steps = [
         `stop the units of fleet on ${state.name}, and delete its keys`,
         `rename the data of etcd in ${machine.etcd.dataDirectory}`,
-        "keep all volumes in /var/lib/rkt/volumes",
+        "keep all volumes in /var/lib/rkt",
         "start an empty etcd without mTLS, through which local users can run units as root",
       ];
       if (await isApproved(io, steps, flags)) await machine.reset();

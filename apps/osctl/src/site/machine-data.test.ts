@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { requireForgotten } from "./machine-data.ts";
+import { nameData, requireForgotten } from "./machine-data.ts";
 
 const VOLUMES = [
   { path: "/var/lib/rkt/volumes/db", units: ["db@1.service"] },
@@ -12,4 +12,8 @@ it.each([[[]], [["db"]], [["db", "uploads"]], [["all"]]])("refuses a removal tha
 
 it.each(["db", "/var/lib/rkt/volumes/db"])("accepts a volume as %s", (name) => {
   expect(() => requireForgotten("m2", VOLUMES, [name, "/srv/uploads"])).not.toThrow();
+});
+
+it("names the unnamed volume of a replica as fleetctl does", () => {
+  expect(nameData("/var/lib/rkt/volumes/.units/db@1/%2Fdata")).toBe("db:/data");
 });

@@ -1,4 +1,5 @@
 import { type AdminClient, isTransient, isUnknownCall, type KnownMachine, type Volume } from "@keelson/admin-client";
+import { isData, nameVolume, overlap } from "@keelson/services/definition";
 import { patiently } from "../admin/common.ts";
 import { fleetOf } from "../admin/fleet.ts";
 import type { Io } from "../io.ts";
@@ -28,7 +29,8 @@ export async function findVolumes(
         return [];
       });
   const onDisk = asksMachine ? await askMachine() : [];
-  return [...new Map([...onDisk, ...pinned].map((volume) => [volume.path, volume])).values()];
+  const unpinned = onDisk.filter(({ path }) => !pinned.some((one) => overlap(one.path, path)));
+  return [...pinned, ...unpinned].filter(({ path }) => isData(path));
 }
 
 /** Finds the pinned volumes through a server of version 0.4.0, which reports them only for each unit. */
@@ -42,12 +44,15 @@ async function findVolumesByUnit(client: AdminClient, machineId: string): Promis
   return Array.from(found, ([path, units]) => ({ path, units }));
 }
 
-/** Returns the name of a named volume, and the path of any other. */
-export const nameVolume = (path: string): string => path.replace(/^\/var\/lib\/rkt\/volumes\/(?=[^/]+$)/, "");
+/** Returns what `fleetctl` calls a volume. The unnamed volume of a unit that is not a replica has only its path. */
+export function nameData(path: string): string {
+  const pod = /\/\.units\/([^/]+)\//.exec(path)?.[1];
+  return pod === undefined || /@\d+$/.test(pod) ? nameVolume({ unit: `${pod}.service`, path }) : path;
+}
 
 /** @throws Error unless the operator has named each volume of a machine, by its name or its path */
 export function requireForgotten(machine: string, volumes: readonly Volume[], forgotten: readonly string[]): void {
-  const left = volumes.filter(({ path }) => !forgotten.includes(path) && !forgotten.includes(nameVolume(path)));
+  const left = volumes.filter(({ path }) => !forgotten.includes(path) && !forgotten.includes(nameData(path)));
   if (left.length === 0) return;
   const lines = [
     `${machine} was not removed, because it may have the only copy of these volumes:`,
@@ -57,7 +62,7 @@ export function requireForgotten(machine: string, volumes: readonly Volume[], fo
     ),
     "To keep the data, copy it to another machine and move its unit there: see fleetctl move --help.",
     "If you have a copy, the disk is lost, or the same host will join again, repeat the command with:",
-    `  --forget-data ${volumes.map(({ path }) => nameVolume(path)).join(",")}`,
+    `  --forget-data ${volumes.map(({ path }) => nameData(path)).join(",")}`,
   ];
   throw new Error(lines.map(printable).join("\n"));
 }

@@ -7,7 +7,7 @@ import { fleetOf } from "../admin/fleet.ts";
 import { type RemovalFlags, revoke } from "../admin/removal.ts";
 import type { Io } from "../io.ts";
 import { printable } from "../terminal.ts";
-import { findVolumes, nameVolume, requireForgotten } from "./machine-data.ts";
+import { findVolumes, nameData, requireForgotten } from "./machine-data.ts";
 
 const ANSWER_MS = 10_000;
 /** Time for which all units that are left may be held back, before the drain is given up. */
@@ -42,7 +42,7 @@ export async function removeMachine(
   const isDone = await revoke(io, client, target, flags, {
     steps: [
       ...(isDraining ? [`drain ${name}`] : []),
-      ...volumes.map(({ path }) => `give up the volume ${nameVolume(path)}, which stays on the disk of ${name}`),
+      ...volumes.map(({ path }) => `give up the volume ${nameData(path)}, which stays on the disk of ${name}`),
     ],
     async run() {
       if (isDraining) await drainMachine(io, client, machine, cleanup);

@@ -1,8 +1,11 @@
 import { join } from "node:path";
 import { listOptional } from "@keelson/host/optional";
+import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
 import type { Handlers } from "./call.ts";
 
 const VOLUME_DIRECTORY = "/var/lib/rkt/volumes";
+/** Has the writable directories of each Compose project. */
+const PROJECT_DIRECTORY = "/var/lib/rkt/projects";
 
 /** The call that finds the data on a machine before it is removed. */
 export const VOLUMES: Handlers<"volumes"> = {
@@ -11,7 +14,7 @@ export const VOLUMES: Handlers<"volumes"> = {
     // The machine itself has to answer without etcd, too.
     if (machineId !== own) await registry.sync();
     const found = new Map<string, string[]>();
-    for (const [unit, pin] of view.cluster().pins ?? []) {
+    for (const [unit, pin] of view.pins()) {
       if (pin.machineId !== machineId) continue;
       for (const path of pin.volumes)
         found.getOrInsert(path, []).push(...(view.unit(unit) === undefined ? [] : [unit]));
@@ -30,9 +33,14 @@ async function listVolumes(isScratch: (pod: string) => boolean): Promise<string[
     (await listOptional(directory)).flatMap((name) =>
       name.startsWith(".") || name === "lost+found" ? [] : join(directory, name),
     );
-  const paths = await listPaths(VOLUME_DIRECTORY);
+  const paths = [...(await listPaths(VOLUME_DIRECTORY)), ...(await listPaths(PROJECT_DIRECTORY))];
   for (const pod of await listOptional(join(VOLUME_DIRECTORY, ".units")))
-    if (!isScratch(pod)) paths.push(...(await listPaths(join(VOLUME_DIRECTORY, ".units", pod))));
+    if (!isScratch(pod))
+      paths.push(
+        ...(await listPaths(join(VOLUME_DIRECTORY, ".units", pod))).filter(
+          (path) => !isScratchPath(unnamedVolumeTarget(path) ?? ""),
+        ),
+      );
   // fleetd cannot read a volume that belongs to the user of a container, so that counts as data.
   const contents = await Promise.allSettled(paths.map((path) => listOptional(path)));
   return paths.filter((_, i) => contents[i]?.status !== "fulfilled" || contents[i].value.length > 0);
