@@ -17,6 +17,7 @@ const EXCUSES: Readonly<Record<string, string>> = {
   "keelson-debug.service": "tests only: a root shell, on VMs whose operator asks for it by fw_cfg",
   "keelson-first-boot-done.service": "no daemon; removes two files at the first boot",
   "keelson-first-boot.service": "no daemon; creates a file at the first boot",
+  "keelson-guard-mounts.service": "no daemon; marks mount points as immutable, on machines with data disks",
   "keelson-power-button@.service": "reads only the power button, without capabilities; a sandbox would slow each boot",
   "keelson-journal.service": "tests only, under the same condition; namespaces would slow every VM of a test",
   "kubelet.service": "off until it is enabled; mounts the volumes of pods for the whole machine",

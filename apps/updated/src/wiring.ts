@@ -16,6 +16,7 @@ import {
   HttpGraphClient,
   kubeletCheck,
   LocalHealthGate,
+  mountsCheck,
   ostreePorts,
   readKeys,
   SignedGraphClient,
@@ -135,11 +136,11 @@ async function withDrain(lock: UpdateDeps["lock"], config: Config, { clock, logg
 function builtinChecks({ health, lock }: Config): () => Promise<readonly Check[]> {
   const findings = { isQuorumLost: false };
   const all = {
-    systemd: () => systemdCheck(),
+    systemd: () => [systemdCheck(), mountsCheck()],
     etcd: () => etcdCheck(etcdProbe(health.etcdEndpoint, lock.tls), findings),
     fleetd: () => fleetdCheck(health.fleetSocket, findings),
     kubelet: () => kubeletCheck({ url: health.kubeletUrl, runtimeSocket: health.runtimeSocket }),
   };
-  const checks = health.builtin.map((name) => all[name]());
+  const checks = health.builtin.flatMap((name) => all[name]());
   return async () => checks;
 }

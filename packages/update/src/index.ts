@@ -73,6 +73,7 @@ export { etcdCheck, etcdProbe, type MemberProbe } from "./health/etcd.ts";
 export { fleetdCheck } from "./health/fleetd.ts";
 export { type Check, type CheckSource, LocalHealthGate, type Verdict } from "./health/gate.ts";
 export { type KubeletCheckOptions, kubeletCheck } from "./health/kubelet.ts";
+export { mountsCheck } from "./health/mounts.ts";
 export { systemdCheck } from "./health/systemd.ts";
 export { AgentMetrics, type MetricsFacts } from "./metrics.ts";
 export type {

@@ -10,6 +10,7 @@ import { STORE_FULL } from "@keelson/fleet/internal";
 import { readKernelFile, readMountTable } from "@keelson/host/proc";
 import { phaseOf } from "@keelson/trust";
 import { VERSION } from "@keelson/types";
+import { describeMissingMounts } from "@keelson/update/client";
 import { START_ID } from "../addresses.ts";
 import { explainEtcdProblem } from "../core/problem.ts";
 import { parseServices, parseStat, pickDisks, SERVICE_PROPERTIES, unitOfCgroup } from "../core/proc.ts";
@@ -52,6 +53,7 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
       standby,
       problem:
         standby ??
+        describeMissingMounts() ??
         agent.diskProblem ??
         (isFull ? STORE_FULL : undefined) ??
         explainEtcdProblem(reconciler.problem, etcd) ??

@@ -8,6 +8,7 @@ export type { HistoryEntry } from "../core/memory.ts";
 export { updateProblem } from "../core/problem.ts";
 export type { StatusView } from "../core/status.ts";
 export { AgentApiError } from "../errors.ts";
+export { describeMissingMounts } from "../health/mounts.ts";
 
 /** Default path of the agent's socket. */
 export const AGENT_SOCKET = "/run/keelson/updated.sock";

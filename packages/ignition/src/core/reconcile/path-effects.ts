@@ -29,6 +29,10 @@ const RULES: readonly Rule[] = [
     pattern: /^\/etc\/fstab$/,
     effect: () => ({ ...RELOAD, later: "mount options of the root directory in /etc/fstab" }),
   },
+  {
+    pattern: /^\/etc\/(?:fstab$|systemd\/system\/.*\.mount(?:$|\.d\/))/,
+    effect: () => ({ waiting: ["keelson-guard-mounts.service"] }),
+  },
   { pattern: /^\/etc\/hostname$/, effect: hostName },
   {
     pattern: /^\/etc\/sysctl\.(?:conf$|d\/)/,
