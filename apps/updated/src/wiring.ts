@@ -18,6 +18,7 @@ import {
   LocalHealthGate,
   mountsCheck,
   ostreePorts,
+  proxyCheck,
   readKeys,
   SignedGraphClient,
   SystemdRebooter,
@@ -138,7 +139,7 @@ function builtinChecks({ health, lock }: Config): () => Promise<readonly Check[]
   const all = {
     systemd: () => [systemdCheck(), mountsCheck()],
     etcd: () => etcdCheck(etcdProbe(health.etcdEndpoint, lock.tls), findings),
-    fleetd: () => fleetdCheck(health.fleetSocket, findings),
+    fleetd: () => [fleetdCheck(health.fleetSocket, findings), proxyCheck(health.fleetSocket, findings)],
     kubelet: () => kubeletCheck({ url: health.kubeletUrl, runtimeSocket: health.runtimeSocket }),
   };
   const checks = health.builtin.flatMap((name) => all[name]());

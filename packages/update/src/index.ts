@@ -74,6 +74,7 @@ export { fleetdCheck } from "./health/fleetd.ts";
 export { type Check, type CheckSource, LocalHealthGate, type Verdict } from "./health/gate.ts";
 export { type KubeletCheckOptions, kubeletCheck } from "./health/kubelet.ts";
 export { mountsCheck } from "./health/mounts.ts";
+export { proxyCheck } from "./health/proxy.ts";
 export { systemdCheck } from "./health/systemd.ts";
 export { AgentMetrics, type MetricsFacts } from "./metrics.ts";
 export type {

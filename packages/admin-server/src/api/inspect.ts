@@ -9,7 +9,7 @@ import { ApiError } from "@keelson/fleet";
 import { STORE_FULL } from "@keelson/fleet/internal";
 import { readKernelFile, readMountTable } from "@keelson/host/proc";
 import { phaseOf } from "@keelson/trust";
-import { VERSION } from "@keelson/types";
+import { parseJsonObject, VERSION } from "@keelson/types";
 import { describeMissingMounts } from "@keelson/update/client";
 import { START_ID } from "../addresses.ts";
 import { explainEtcdProblem } from "../core/problem.ts";
@@ -58,6 +58,7 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
         (isFull ? STORE_FULL : undefined) ??
         explainEtcdProblem(reconciler.problem, etcd) ??
         fleet.problem() ??
+        describeProxyProblem(call) ??
         addresses.problem ??
         tokenProblem ??
         (existsSync(layout.rebooting) ? "it holds the reboot lock" : undefined),
@@ -113,6 +114,13 @@ async function measureDataDisk(): Promise<Status["disk"]> {
       totalBytes: fullest.blocks * fullest.bsize,
     }
   );
+}
+
+/** Returns the problem that this machine has published for its proxy, without loading the code of services. */
+function describeProxyProblem({ fleet, machineId }: Call): string | undefined {
+  const state = fleet.registry.view.serviceEntries("proxy").get(machineId);
+  const problem = parseJsonObject(state?.value ?? "")?.["problem"];
+  return typeof problem === "string" ? `its proxy has a problem: ${problem}` : undefined;
 }
 
 /** @throws ApiError on another system than Keelson OS */

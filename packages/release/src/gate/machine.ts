@@ -17,11 +17,28 @@ const FAILURES_MAX = 5;
 /** The status file, since a start of osctl takes seconds under emulation. */
 const LOOK = "systemctl show -P NRestarts updated; cat /run/keelson/update-status.json";
 
+/** A service without an image, since the machine can reach no registry. */
+const SERVICE = `[Service]
+ExecStart=/usr/lib/keelson/node -e "http.createServer((_, response) => response.end('served')).listen(process.env.PORT)"
+[X-Fleet]
+Port=auto/http`;
+
+/** Deploys the service, asks dnsmasq for its address, and calls it through HAProxy. */
+const CALL_SERVICE = `set -e; cd /run; cat >gate.service <<'END'
+${SERVICE}
+END
+fleetctl deploy gate.service
+address=$(/usr/lib/keelson/node -e 'dns.setServers([process.argv[1]]); dns.promises.resolve4("gate").then(([first]) => console.log(first))' "$(cat /run/fleet/dns/nameserver)")
+answer=$(curl -fsS --retry 20 --retry-delay 3 --retry-all-errors "http://$address/")
+fleetctl destroy gate
+echo "$answer"`;
+
 /** What must work on the candidate. A script passes if its output ends with `served`. */
 const WORKLOADS = {
   "etcd keeps a key":
     "export ETCDCTL_DIAL_TIMEOUT=2m ETCDCTL_COMMAND_TIMEOUT=2m; etcdctl put gate served && etcdctl get gate --print-value-only",
   "a container runs": `curl -fsS ${ISOLATED_SERVER_URL}/releases/${GATE_IMAGE} | rkt fetch - && systemd-run --quiet --wait --pipe rkt run localhost/gate:1`,
+  "a service answers by its name": CALL_SERVICE,
 };
 
 export interface GateMachineOptions {

@@ -18,6 +18,8 @@ export interface Check {
   readonly name: string;
   /** Whether the gate fails with this check. Other checks run once and are only reported. */
   readonly isRequired: boolean;
+  /** Name of a check without which this one cannot pass. If that check is excused, so is this one. */
+  readonly needs?: string;
   /** Runs the check once. A rejection counts as failed. */
   look(signal: AbortSignal): Promise<Verdict>;
 }
@@ -60,8 +62,9 @@ export class LocalHealthGate implements HealthGate {
   }
 
   async #run(check: Check, excused: readonly string[], until: AbortSignal) {
+    const isExcused = excused.some((name) => name === check.name || name === check.needs);
     const isRed = (verdict: Verdict) =>
-      !excused.includes(check.name) && failuresOf(check, verdict).some((name) => !excused.includes(name));
+      !isExcused && failuresOf(check, verdict).some((name) => !excused.includes(name));
     const startMs = this.#clock.monotonicMs();
     let verdict: Verdict = { outcome: "failed", detail: "no result before the deadline" };
     let hasAnswered = false;

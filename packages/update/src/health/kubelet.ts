@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { requestText } from "@keelson/host/http";
 import { UpdatePortError } from "../errors.ts";
 import type { Check } from "./gate.ts";
-import { type Systemctl, systemctl } from "./systemd.ts";
+import { readUptimeMs, type Systemctl, systemctl } from "./systemd.ts";
 
 const CALL_MS = 5_000;
 const BYTES_MAX = 64 * 1024;
@@ -39,9 +39,8 @@ export function kubeletCheck(options: KubeletCheckOptions, ask: Systemctl = syst
       const state = value("SubState");
       if (state === "dead" && value("UnitFileState") !== "enabled") return { outcome: "skipped", detail: "" };
       if (state !== "running") return { outcome: "failed", detail: `kubelet.service is not running (${state})` };
-      // Both are times of CLOCK_MONOTONIC.
-      const upMs = Number(process.hrtime.bigint()) / 1e6 - Number(value("ActiveEnterTimestampMonotonic")) / 1e3;
-      if (upMs < STABLE_MS) return { outcome: "failed", detail: "kubelet.service has only just been started" };
+      if (readUptimeMs(shown) < STABLE_MS)
+        return { outcome: "failed", detail: "kubelet.service has only just been started" };
       const { status } = await requestText({ url: new URL(url), timeoutMs: CALL_MS, bytesMax: BYTES_MAX, signal });
       if (status !== 200) return { outcome: "failed", detail: `GET ${url} is answered with ${status}` };
       await askStatus(runtimeSocket, signal).catch((cause: unknown) => {

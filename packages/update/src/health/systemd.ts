@@ -88,3 +88,10 @@ export function checkFailed(shown: string): Verdict {
   if (own.length > 0) return { outcome: "failed", detail: `failed: ${own.join(", ")}`, parts: own };
   return { outcome: "passed", detail: others.length === 0 ? "" : `failed, but not of the image: ${others.join(", ")}` };
 }
+
+/** Returns how long a unit has been active, from the output of `systemctl show`. */
+export function readUptimeMs(shown: string): number {
+  const [, enteredUs = "0"] = /^ActiveEnterTimestampMonotonic=(.*)$/m.exec(shown) ?? [];
+  // Both are times of CLOCK_MONOTONIC.
+  return Number(process.hrtime.bigint()) / 1e6 - Number(enteredUs) / 1e3;
+}
