@@ -1,3 +1,5 @@
+import { FlagError } from "@keelson/cli";
+
 /** What the machines of a site have in common. */
 export interface SiteSettings {
   readonly sshKeys: readonly string[];
@@ -12,24 +14,16 @@ export interface SiteSettings {
 export interface SiteMachine {
   readonly name: string;
   readonly role: "server" | "worker";
-  /** Such as `192.168.122.11/24`. Undefined for DHCP. */
+  /** Such as `192.168.122.11/24`, or with a network interface `192.168.122.11/24@eno1`. Undefined for DHCP. */
   readonly address?: string | undefined;
 }
 
 /** Returns the Butane file of a new machine. It has no secret. */
 export function butaneOf({ name, role, address }: SiteMachine, settings: SiteSettings): string {
-  const gateway = settings.gateway ?? firstAddressOf(address ?? "");
+  checkGateway(address, settings);
   const files = {
     "/etc/hostname": [name],
-    "/etc/systemd/network/10-lan.network": address && [
-      "[Match]",
-      "Type=ether",
-      "Kind=!*",
-      "[Network]",
-      `Address=${address}`,
-      `Gateway=${gateway}`,
-      `DNS=${settings.dns ?? gateway}`,
-    ],
+    "/etc/systemd/network/10-lan.network": address && formatNetwork(address, settings),
     "/etc/keelson/fleet.env": address && [`FLEET_PUBLIC_IP=${hostOf(address)}`],
     "/etc/keelson/update.env": settings.updateServer && [`UPDATED_CINCINNATI_BASE_URL=${settings.updateServer}`],
   };
@@ -51,7 +45,29 @@ export function butaneOf({ name, role, address }: SiteMachine, settings: SiteSet
   return `${lines.join("\n")}\n`;
 }
 
-/** Returns an address without the length of its prefix. */
+/** Returns the lines of a machine's .network file. */
+function formatNetwork(given: string, settings: SiteSettings): string[] {
+  const [address = "", device] = given.split("@");
+  const { gateway = firstAddressOf(address), dns = gateway } = settings;
+  const isInSubnet = firstAddressOf(address.replace(/^[^/]+/, gateway)) === firstAddressOf(address);
+  // keelson-uplink.service narrows these two lines to the interface that reaches the gateway.
+  const match =
+    device === undefined
+      ? ["Type=ether", "Kind=!*"]
+      : [`${device.includes(":") ? "PermanentMACAddress" : "Name"}=${device}`];
+  const routing = isInSubnet
+    ? [`Gateway=${gateway}`, `DNS=${dns}`]
+    : [`DNS=${dns}`, "[Route]", `Gateway=${gateway}`, "GatewayOnLink=yes"];
+  return ["[Match]", ...match, "[Network]", `Address=${address}`, ...routing];
+}
+
+/** @throws FlagError if the address has no subnet from which a gateway could be derived */
+export function checkGateway(address: string | undefined, { gateway }: Pick<SiteSettings, "gateway">): void {
+  if (gateway === undefined && address?.includes("/32"))
+    throw new FlagError(`${address} has no subnet, so it needs a gateway: use --gateway, or "gateway" in cluster.json`);
+}
+
+/** Returns an address without the length of its prefix and its interface. */
 export function hostOf(address: string): string {
   return address.replace(/\/.*/, "");
 }

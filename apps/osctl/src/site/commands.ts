@@ -9,6 +9,7 @@ import { followRotation } from "../admin/rotate.ts";
 import type { Io } from "../io.ts";
 import { bootstrapCluster } from "./bootstrap.ts";
 import type { SiteMachine } from "./butane.ts";
+import { hostOf } from "./butane.ts";
 import { type CreateFlags, createCluster, parseAddress, withNewClusterFlags } from "./create.ts";
 import { initCommand } from "./join.ts";
 import { recoverCluster } from "./recover.ts";
@@ -48,7 +49,7 @@ export function clusterCommand(io: Io): Command {
       .option("--servers <n>", "how many of them have a member of etcd (default: 3; of fewer machines, 1)", wholeNumber)
       .option(
         "--addresses <list>",
-        "an IPv4 address for each machine, with /24 unless you write another prefix (default: DHCP)",
+        "an IPv4 address for each machine, with /24 unless you write another prefix, and optionally @ and the name or MAC address of an interface (default: DHCP)",
       )
       .action((directory: string, flags: CreateFlags) => createCluster(directory, flags, io)),
     command(
@@ -109,7 +110,9 @@ async function add(io: Io, name: string, { site: directory, address, worker }: F
     throw new Error(`the cluster has a machine ${name}; osctl cluster replace ${name} makes a new one`);
   if (site === undefined && address !== undefined)
     throw new FlagError("--address is for a Butane file, and needs --site; osctl join has its own --address");
-  const twin = site?.machines.find((one) => one.name !== name && address !== undefined && one.address === address);
+  const twin = site?.machines.find(
+    (one) => one.name !== name && address !== undefined && hostOf(one.address ?? "") === hostOf(address),
+  );
   if (twin !== undefined) throw new FlagError(`${twin.name} has the address ${address}`);
   const earlier = site?.machines.find((one) => one.name === name);
   const machine = { name, role: worker === true ? "worker" : "server", address: address ?? earlier?.address } as const;

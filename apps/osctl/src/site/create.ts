@@ -8,7 +8,7 @@ import * as trust from "@keelson/trust";
 import type { Command } from "commander";
 import { ownName, readText } from "../admin/access.ts";
 import type { Io } from "../io.ts";
-import { hostOf, type SiteMachine } from "./butane.ts";
+import { checkGateway, hostOf, type SiteMachine } from "./butane.ts";
 import { passphraseFor, Site, shown } from "./site.ts";
 
 export const SERVERS_MAX = 7;
@@ -136,6 +136,7 @@ function machinesOf(flags: CreateFlags): SiteMachine[] {
     throw new FlagError(`--servers is not from 1 to ${Math.min(count, SERVERS_MAX)}`);
   if (addresses.length > 0 && new Set(addresses.map(hostOf)).size !== count)
     throw new FlagError(`--addresses needs ${count} different addresses, one for each machine`);
+  for (const address of addresses) checkGateway(address, flags);
   return Array.from({ length: count }, (_, i) => ({
     name: `m${i + 1}`,
     role: i < servers ? "server" : "worker",
@@ -143,9 +144,12 @@ function machinesOf(flags: CreateFlags): SiteMachine[] {
   }));
 }
 
-/** Returns an address with the length of its prefix, which is 24 unless it is given. @throws FlagError */
+/** Parses `ADDRESS[/PREFIX][@INTERFACE]`, and adds the prefix 24 if there is none. The interface is a name or a MAC address. @throws FlagError */
 export function parseAddress(text: string): string {
-  const [host = "", bits = "24", ...more] = text.split("/");
-  if (isIPv4(host) && /^(?:[1-9]|[12]\d|3[01])$/.test(bits) && more.length === 0) return `${host}/${bits}`;
-  throw new FlagError(`${JSON.stringify(text)} is not an address such as 192.168.122.11 or 10.0.0.11/16`);
+  const [, host = "", bits = "24", device = ""] =
+    /^([\d.]+)(?:\/([1-9]|[12]\d|3[0-2]))?(@(?:[\w.-]{1,15}|[\da-f]{2}(?::[\da-f]{2}){5}))?$/i.exec(text) ?? [];
+  if (isIPv4(host)) return `${host}/${bits}${device}`;
+  throw new FlagError(
+    `${JSON.stringify(text)} is not an address such as 192.168.122.11, 10.0.0.11/16 or 10.0.0.11@eno1`,
+  );
 }

@@ -52,6 +52,7 @@ const RULES: readonly Rule[] = [
       ...(type === "netdev" && does !== "add" ? { later: `the interface of ${path}` } : {}),
     }),
   },
+  { pattern: /^\/etc\/systemd\/network\/10-lan\.network$/, effect: () => ({ waiting: ["keelson-uplink.service"] }) },
   {
     pattern: /^\/etc\/systemd\/(resolved|timesyncd|journald|networkd)\.conf(?:$|\.d\/)/,
     effect: (_, name) => ({ units: [`systemd-${name}.service`] }),
