@@ -1,5 +1,5 @@
 import { mkdir, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { run } from "@keelson/host/command";
 import { textOf } from "../core/adapt/adapt.ts";
@@ -9,6 +9,10 @@ import type { Config } from "../core/schema.ts";
 const NETWORK_FILE = /^\/etc\/systemd\/network\/([^/]+\.(?:network|netdev))$/;
 const RUNTIME = "/run/systemd/network";
 const SERVICES = ["systemd-networkd.service", "systemd-resolved.service"];
+/** Files that can name time servers. */
+const TIME_FILE = /^\/etc\/systemd\/(?:timesyncd\.conf|network\/)/;
+const TIME_SETTINGS = "/run/systemd/timesyncd.conf.d/first-boot.conf";
+const TIME_SERVICE = "systemd-timesyncd.service";
 const WAIT_ONLINE = [
   "/usr/lib/systemd/systemd-networkd-wait-online",
   "--any",
@@ -28,6 +32,7 @@ export class EarlyNetwork {
    */
   async open(platform?: Config, config?: Config): Promise<void> {
     if (this.#files === undefined) await this.#start(networkFiles(platform));
+    if (config !== undefined) await startTimeSync(config);
     const own = networkFiles(config);
     if ([...own].every(([name, text]) => this.#files?.get(name) === text)) return;
     const { exitCode } = await run(WAIT_ONLINE, { check: false, timeoutMs: Infinity });
@@ -47,12 +52,27 @@ export class EarlyNetwork {
   async handOver(): Promise<void> {
     if (this.#files === undefined) return;
     await this.#removeFiles();
-    await run(["systemctl", "try-restart", ...SERVICES], { timeoutMs: Infinity, check: false });
+    await rm(TIME_SETTINGS, { force: true });
+    await run(["systemctl", "try-restart", ...SERVICES, TIME_SERVICE], { timeoutMs: Infinity, check: false });
   }
 
   async #removeFiles(): Promise<void> {
     for (const name of this.#files?.keys() ?? []) await rm(join(RUNTIME, name), { force: true });
   }
+}
+
+/**
+ * Starts to set the clock, with the time servers of a configuration, of DHCP, or of Debian. No certificate is valid on a machine whose hardware
+ * clock has lost the time. Nothing waits for an answer, because downloads are retried.
+ */
+async function startTimeSync({ storage }: Config): Promise<void> {
+  const lines = storage.files
+    .filter(({ path }) => TIME_FILE.test(path))
+    .flatMap((file) => textOf(file, gunzipSync, new Report())?.match(/^[ \t]*(?:Fallback)?NTP[ \t]*=.*/gm) ?? []);
+  await mkdir(dirname(TIME_SETTINGS), { recursive: true });
+  await writeFile(TIME_SETTINGS, ["[Time]", ...lines, ""].join("\n"), { mode: 0o644 });
+  // An image of the operator's may have masked the service.
+  await run(["systemctl", "restart", TIME_SERVICE], { timeoutMs: Infinity, check: false });
 }
 
 /** Returns the texts of the files for networkd that a configuration embeds, by name. */
