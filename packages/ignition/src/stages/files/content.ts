@@ -98,9 +98,9 @@ export class Contents implements Disposable {
   }
 }
 
-/** Returns a response with content. Answers below 500 are final. */
+/** Returns a response with content, which is empty for 204. Answers below 500 are final. */
 function checked(response: HttpResponse): HttpResponse {
-  if (response.status === 200) return response;
+  if (response.status === 200 || response.status === 204) return response;
   response.body.destroy();
   const problem = `${response.origin} answers ${response.status}`;
   throw response.status >= 500 ? new PassingFault(problem) : new ContentError(problem);
