@@ -128,3 +128,9 @@ it.each([
 ])("refuses %j", (partitions, message) => {
   expect(() => plan(partitions, [entry(1, 1, 9, "a"), entry(2, 10, 90)])).toThrow(message);
 });
+
+it("leaves a partition at sector 128 in its place for the start 0", () => {
+  const unaligned = { ...entry(1, 0, 0, "data"), start: 128, size: LAST - 127 };
+  const [changes] = plan([{ number: 1, label: "data", startMiB: 0, sizeMiB: 0 }], [unaligned], { first: 34 });
+  expect(changes).toBe("");
+});

@@ -103,7 +103,8 @@ function requested(
 ): { readonly start: number; readonly size: number } {
   const kept = wipePartitionEntry === true ? undefined : found;
   return {
-    start: startMiB === undefined ? (kept?.start ?? 0) : sectorsOfMib(startMiB, table),
+    // 0 asks for no particular start, and any other start than the present one would move the partition off its data.
+    start: startMiB ? sectorsOfMib(startMiB, table) : (kept?.start ?? 0),
     size: sizeMiB === undefined ? (kept?.size ?? 0) : sectorsOfMib(sizeMiB, table),
   };
 }
@@ -119,7 +120,8 @@ function changeOf(wanted: Wanted, table: PartitionTable): Change["does"] | undef
   const flags = isSizeOnly
     ? "resize to change it, or wipePartitionEntry to replace it"
     : "wipePartitionEntry to replace it";
-  throw new DiskConflict(`${nameOf(found)} exists and ${[...differences.values()].join(", ")}: set ${flags}`);
+  const warning = differences.has("start") ? ", which loses its data, or remove startMiB to keep it" : "";
+  throw new DiskConflict(`${nameOf(found)} exists and ${[...differences.values()].join(", ")}: set ${flags}${warning}`);
 }
 
 /** Returns what differs, by property. */
