@@ -197,3 +197,5 @@ xt_nfacct xt_osf xt_owner xt_physdev xt_pkttype xt_policy xt_quota xt_rateest xt
 xt_socket xt_state xt_statistic xt_string xt_tcpmss xt_tcpudp xt_time xt_u32 xts xxhash xxhash_generic xz_dec
 zlib_deflate zlib_inflate zonefs zram zsmalloc zstd zstd_common zstd_compress zstd_decompress
 `;
+export const MASKED = `
+`;

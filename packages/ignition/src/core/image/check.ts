@@ -75,6 +75,12 @@ export function checkAgainstImage(config: Config, files: EmbeddedFiles, image: I
         placeOf(unit, "name"),
         `there is no ${unit.name}, so this has no effect: ${remedyForUnit(unit.name)}`,
       );
+    const isReplaced = (unit.contents ?? "") !== "" || files.has(`/etc/systemd/system/${unit.name}`);
+    if (image.masked?.has(unit.name) && unit.enabled === true && !isReplaced)
+      report.warn(
+        placeOf(unit, "name"),
+        `the image masks ${unit.name}, so enabling it has no effect: remove it, or give it contents`,
+      );
   }
   for (const filesystem of config.storage.filesystems) {
     const program = formatCommand(filesystem, "")?.[0];

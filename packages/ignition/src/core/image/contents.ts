@@ -4,6 +4,8 @@ export interface ImageContents {
   readonly programs: ReadonlySet<string>;
   /** Names of the system's units and their aliases. */
   readonly units: ReadonlySet<string>;
+  /** Names of the units that the image masks. */
+  readonly masked?: ReadonlySet<string>;
   /** Names of loadable and built-in kernel modules, with `_` in place of `-`. */
   readonly modules: ReadonlySet<string>;
 }
