@@ -152,7 +152,9 @@ it("keeps a second card from getting the default route", () => {
   const text =
     "[connection]\ninterface-name=b\n[ipv4]\nmethod=auto\nnever-default=true\ngateway=10.0.0.1\n[ipv6]\nroute-metric=5\n";
   const { texts } = adapt([], [file("/etc/NetworkManager/system-connections/b", text)]);
-  expect(texts).toMatch(/IPv6AcceptRA=yes\n\n\[DHCPv4\]\nUseGateway=no\n\n\[IPv6AcceptRA\]\nRouteMetric=5\n$/);
+  expect(texts).toMatch(
+    /IPv6AcceptRA=yes\n\n\[DHCPv4\]\nUseGateway=no\nUseMTU=yes\n\n\[IPv6AcceptRA\]\nRouteMetric=5\n$/,
+  );
 });
 
 it.each([

@@ -85,7 +85,8 @@ it("translates a VLAN on a bond of two devices", () => {
   });
   expect(files).toEqual({
     "/etc/systemd/network/10-bond0.100.netdev": "[NetDev]\nName=bond0.100\nKind=vlan\n\n[VLAN]\nId=100\n",
-    "/etc/systemd/network/10-bond0.100.network": "[Match]\nName=bond0.100\n\n[Network]\nDHCP=yes\nIPv6AcceptRA=yes\n",
+    "/etc/systemd/network/10-bond0.100.network":
+      "[Match]\nName=bond0.100\n\n[Network]\nDHCP=yes\nIPv6AcceptRA=yes\n\n[DHCPv4]\nUseMTU=yes\n",
     "/etc/systemd/network/10-bond0.netdev":
       "[NetDev]\nName=bond0\nKind=bond\n\n[Bond]\nMode=active-backup\nMIIMonitorSec=100ms\n",
     "/etc/systemd/network/10-bond0.network":

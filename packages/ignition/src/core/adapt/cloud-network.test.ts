@@ -38,7 +38,7 @@ it("translates the network of Proxmox", () => {
       "50-eth0.network":
         "[Match]\nPermanentMACAddress=bc:24:11:00:00:01\n\n[Network]\nDHCP=ipv6\nIPv6AcceptRA=yes\nAddress=10.0.0.5/24\nGateway=10.0.0.1\nDNS=10.0.0.2\nDomains=lan\n",
       "50-eth1.network":
-        "[Match]\nPermanentMACAddress=bc:24:11:00:00:02\n\n[Network]\nDHCP=yes\nIPv6AcceptRA=yes\nDNS=10.0.0.2\nDomains=lan\n",
+        "[Match]\nPermanentMACAddress=bc:24:11:00:00:02\n\n[Network]\nDHCP=yes\nIPv6AcceptRA=yes\nDNS=10.0.0.2\nDomains=lan\n\n[DHCPv4]\nUseMTU=yes\n",
     },
     notes: [],
   });
@@ -63,7 +63,8 @@ it("translates version 2 with a VLAN on a bond, and names what it leaves out", (
 `);
   expect(files).toEqual({
     "50-nics.network": "[Match]\nDriver=virtio_net\n\n[Network]\nBond=bond0\n",
-    "50-eth9.network": "[Match]\nName=eth9\n\n[Network]\nDHCP=yes\nIPv6AcceptRA=yes\n\n[DHCPv4]\nUseDNS=no\n",
+    "50-eth9.network":
+      "[Match]\nName=eth9\n\n[Network]\nDHCP=yes\nIPv6AcceptRA=yes\n\n[DHCPv4]\nUseDNS=no\nUseMTU=yes\n",
     "50-bond0.netdev": "[NetDev]\nName=bond0\nKind=bond\n\n[Bond]\nMode=802.3ad\nMIIMonitorSec=100ms\n",
     "50-bond0.network": `[Match]
 Name=bond0

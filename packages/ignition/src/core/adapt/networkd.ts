@@ -145,7 +145,8 @@ function addressing(values: KeyFile): readonly string[] {
     lines.push(...fixed.lines);
     routes.push(...fixed.routes);
     lines.push(...listOf(get("dns")).map((server) => `DNS=${server}`));
-    if (isAuto[family]) routes.push(...automatic(family, get, get("dhcp-route-metric") ?? ownMetric));
+    if (isAuto[family])
+      routes.push(...automatic(family, get, get("dhcp-route-metric") ?? ownMetric, values.has("ethernet.mtu")));
     const domains = listOf(get("dns-search"));
     if (domains.length > 0) lines.push(`Domains=${domains.map((one) => one.replace(/^~?$/, "~.")).join(" ")}`);
   }
@@ -187,7 +188,12 @@ function fixedRouting(family: Family, values: KeyFile, ownMetric: string): { lin
 const when = (condition: boolean, line: string): string[] => (condition ? [line] : []);
 
 /** Returns the sections that say what to take from DHCP and from router advertisements. */
-function automatic(family: Family, get: (key: string) => string | undefined, metric: string): string[] {
+function automatic(
+  family: Family,
+  get: (key: string) => string | undefined,
+  metric: string,
+  hasMtu: boolean,
+): string[] {
   const ignoresRoutes = isOn(get("ignore-auto-routes"));
   const dns = when(isOn(get("ignore-auto-dns")), "UseDNS=no");
   const client = [
@@ -202,6 +208,8 @@ function automatic(family: Family, get: (key: string) => string | undefined, met
     ...when(metric !== "", `RouteMetric=${metric}`),
   ];
   const sections =
-    family === "ipv4" ? { DHCPv4: [...client, ...routing] } : { DHCPv6: client, IPv6AcceptRA: [...dns, ...routing] };
+    family === "ipv4"
+      ? { DHCPv4: [...client, ...routing, ...when(!hasMtu, "UseMTU=yes")] }
+      : { DHCPv6: client, IPv6AcceptRA: [...dns, ...routing] };
   return Object.entries(sections).flatMap(([name, lines]) => (lines.length === 0 ? [] : ["", `[${name}]`, ...lines]));
 }
