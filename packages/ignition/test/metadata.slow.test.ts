@@ -24,9 +24,8 @@ interface Service {
   readonly path: string;
   readonly header?: readonly [name: string, value: string];
   readonly isBase64?: boolean;
-  /** What the statuses 404 and 429 mean; without one, no configuration and a fault. */
+  /** What the status 404 means. By default, that there is no configuration. */
   readonly missing?: "repeat";
-  readonly limited?: "repeat";
 }
 
 /** The providers' documentation, and what upstream makes of the answers. */
@@ -45,7 +44,6 @@ const SERVICES: readonly Service[] = [
     header: ["metadata", "true"],
     isBase64: true,
     missing: "repeat",
-    limited: "repeat",
   },
   { name: "hetzner", vendor: "Hetzner", path: "/hetzner/v1/userdata" },
   { name: "digitalocean", vendor: "DigitalOcean", path: "/metadata/v1/user-data" },
@@ -58,10 +56,14 @@ const SERVICES: readonly Service[] = [
     path: "/opc/v2/instance/metadata/user_data",
     header: ["authorization", "Bearer Oracle"],
     isBase64: true,
-    limited: "repeat",
   },
   { name: "akamai", vendor: "Akamai", path: "/v1/user-data", header: ["metadata-token", "secret"], isBase64: true },
-  { name: "aliyun", vendor: "Alibaba Cloud ECS", path: "/latest/user-data" },
+  {
+    name: "aliyun",
+    vendor: "Alibaba Cloud ECS",
+    path: "/latest/user-data",
+    header: ["x-aliyun-ecs-metadata-token", "secret"],
+  },
   { name: "openstack", vendor: "OpenStack Nova", path: "/openstack/latest/user_data" },
 ];
 
@@ -104,7 +106,7 @@ const BEHAVIOURS: readonly (readonly [name: string, answer: Answer, outcome: (se
   ["has a fault for a while", first(3, status(500)), () => CONFIG],
   ["closes the connection in the middle", first(2, breaksOff), () => CONFIG],
   ["closes connections without an answer", first(2, (response) => response.destroy()), () => CONFIG],
-  ["limits requests", first(2, status(429)), ({ limited }) => (limited === "repeat" ? CONFIG : fault("answers 429"))],
+  ["limits requests", first(2, status(429)), () => CONFIG],
   [
     "knows nothing of the machine at first",
     first(2, status(404)),
@@ -128,7 +130,14 @@ interface Asked {
 async function ask(
   service: Service,
   answer: Answer,
-  options: { timeoutMs?: number; root?: string; token?: Answer; instance?: Answer; cmdline?: string } = {},
+  options: {
+    timeoutMs?: number;
+    root?: string;
+    token?: Answer;
+    instance?: Answer;
+    cmdline?: string;
+    values?: Readonly<Record<string, string>>;
+  } = {},
 ): Promise<Asked> {
   await using dir = await tempDir("metadata");
   const root = options.root ?? dir.path;
@@ -141,7 +150,7 @@ async function ask(
   await using server = await listen((request, response) => {
     if (request.method === "GET" && request.url !== service.path) {
       const [name = "host", value = request.headers.host] = service.header ?? [];
-      const body = INSTANCES[service.name]?.[request.url ?? ""];
+      const body = { ...INSTANCES[service.name], ...options.values }[request.url ?? ""];
       if (options.instance === undefined) return void response.end();
       return (request.headers[name] !== value ? status(401) : body === undefined ? status(404) : options.instance)(
         response,
@@ -198,7 +207,7 @@ it.each(
   expect([url, headers?.[name]]).toEqual([service.path, value]);
 });
 
-const [AWS, GCP, AZURE] = SERVICES as readonly [Service, Service, Service];
+const [AWS, GCP, AZURE, HETZNER] = SERVICES as readonly [Service, Service, Service, Service];
 
 it("asks without a token where the service has none", async () => {
   const { found, requests } = await ask(AWS, ok, { token: status(404) });
@@ -321,6 +330,61 @@ describe.each(SERVICES)("the keys and the host name of $name", (service) => {
 it("leaves out the keys of a project that the instance blocks", async () => {
   const instance: Answer = (response, body) => void response.end(body === "FALSE" ? "TRUE" : body);
   expect((await ask(GCP, ok, { instance })).found).toMatchObject({ sshKeys: [KEYS[0]] });
+});
+
+it.each([
+  { instance: "", project: "TRUE", keys: undefined },
+  { instance: "1", project: "false", keys: undefined },
+  { instance: "FALSE", project: "TRUE", keys: KEYS },
+])(
+  "follows OS Login, with $instance for the instance and $project for the project",
+  async ({ instance, project, keys }) => {
+    const values = {
+      "/computeMetadata/v1/instance/attributes/enable-oslogin": instance,
+      "/computeMetadata/v1/project/attributes/enable-oslogin": project,
+    };
+    const { found } = await ask(GCP, ok, { instance: ok, values });
+    expect(found).toMatchObject({ text: CONFIG });
+    expect((found as FoundConfig).sshKeys).toEqual(keys);
+  },
+);
+
+it.each([
+  ["hypervisor/uuid", "ec2e1916-9099-7caf-fd21-012345abcdef", CONFIG],
+  ["class/dmi/id/product_uuid", "45E12AEC-DCD1-B213-94ED-012345ABCDEF", CONFIG],
+  ["class/dmi/id/product_uuid", "12345678-DCD1-B213-94ED-012345ABCDEF", undefined],
+])("tells EC2 from other hosts with Xen by %s %s", async (path, uuid, want) => {
+  await using dir = await tempDir("xen");
+  writeFolder(dir.path, { [`sys/${path}`]: uuid });
+  const { found } = await ask({ ...AWS, vendor: "Xen" }, ok, { root: dir.path });
+  expect((found as FoundConfig | undefined)?.text).toBe(want);
+});
+
+const HETZNER_NETWORK = `version: 1
+config:
+- { type: physical, name: eth0, mac_address: "96:00:00:00:00:01", subnets: [
+    { type: dhcp, ipv4: true }, { type: static, ipv6: true, address: "2001:db8::1/64", gateway: "fe80::1" }] }`;
+
+it.each([
+  ["/2019-10-01/meta-data/mac", AWS, "02:00:00:00:00:01", /MACAddress=02:00:00:00:00:01.*DHCP=yes.*RouteMetric=100/s],
+  [
+    "/hetzner/v1/metadata/network-config",
+    HETZNER,
+    HETZNER_NETWORK,
+    /DHCP=ipv4.*Address=2001:db8::1\/64\nGateway=fe80::1/s,
+  ],
+])("configures the network from %s", async (path, service, body, want) => {
+  const { found } = await ask(service, ok, { instance: ok, values: { [path]: body } });
+  expect((found as FoundConfig).files?.[0]?.content).toMatch(want);
+});
+
+it("tries the second address of a service when the first one fails", async () => {
+  await using dir = await tempDir("metadata-ipv6");
+  writeFolder(dir.path, { "sys/class/dmi/id/sys_vendor": AWS.vendor });
+  await using broken = await listen((_, response) => void response.destroy());
+  await using working = await listen(({ url }, response) => void response.end(url === AWS.path ? CONFIG : ""));
+  const addresses = { aws: `http://127.0.0.1:${broken.port}`, "aws-ipv6": `http://127.0.0.1:${working.port}` };
+  expect(await soon(findConfig({ root: dir.path, addresses, log() {} }))).toMatchObject({ text: CONFIG });
 });
 
 it("takes the platform of the kernel command line before that of the firmware", async () => {

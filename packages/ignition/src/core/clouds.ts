@@ -1,4 +1,4 @@
-import type { Lookup } from "./instance.ts";
+import { type Lookup, openstackNetwork, preferInterface } from "./instance.ts";
 
 /** A cloud whose metadata service has the configuration that was given when a machine was created. */
 export interface Cloud {
@@ -14,27 +14,29 @@ export interface Cloud {
     readonly header: string;
   };
   readonly isBase64?: boolean;
-  /** Statuses that pass, in addition to those from 500 on. */
+  /** Statuses that pass, in addition to 408, 429 and those from 500 on. */
   readonly repeated?: readonly number[];
   /** A disc that has the configuration if the service has none: a file that marks it, and the one to read. */
   readonly disc?: { readonly device: string; readonly mark: string; readonly path: string };
   readonly hostname: Lookup;
   readonly keys: readonly Lookup[];
-  /** Path of the network, in OpenStack's format. */
-  readonly network?: string;
+  /** Path of the network's description, and its translation to cloud-init's format if it has another one. */
+  readonly network?: { readonly path: string; readonly translate?: (text: string) => string };
 }
 
 /** Its disk `config-2` has the same paths. */
 export const OPENSTACK: Cloud = {
   name: "openstack",
-  firmware: /^(?:OpenStack (?:Foundation|Nova|Compute)|OpenStack)$/,
+  firmware: /^(?:OpenStack (?:Foundation|Nova|Compute)|OpenStack|OpenTelekomCloud|HUAWEICLOUD|SAP CCloud VM)$/,
   path: "/openstack/latest/user_data",
   hostname: { path: "/openstack/latest/meta_data.json", json: ["hostname"] },
   keys: [{ path: "/openstack/latest/meta_data.json", json: ["public_keys"] }],
-  network: "/openstack/latest/network_data.json",
+  network: { path: "/openstack/latest/network_data.json", translate: openstackNetwork },
 };
 
 const GCP = "/computeMetadata/v1";
+/** With OS Login, IAM decides who may log in, and keys in the metadata grant nothing. The instance's setting overrides the project's. */
+const OS_LOGIN = [`${GCP}/instance/attributes/enable-oslogin`, `${GCP}/project/attributes/enable-oslogin`];
 
 /** Paths and headers are those of the providers' documentation. Their addresses are settings. */
 export const CLOUDS: readonly Cloud[] = [
@@ -49,6 +51,7 @@ export const CLOUDS: readonly Cloud[] = [
     path: "/2019-10-01/user-data",
     hostname: { path: "/2019-10-01/meta-data/hostname" },
     keys: [{ path: "/2019-10-01/meta-data/public-keys/", each: "/openssh-key" }],
+    network: { path: "/2019-10-01/meta-data/mac", translate: preferInterface },
   },
   {
     name: "gcp",
@@ -56,8 +59,11 @@ export const CLOUDS: readonly Cloud[] = [
     path: "/computeMetadata/v1/instance/attributes/user-data",
     hostname: { path: `${GCP}/instance/hostname` },
     keys: [
-      { path: `${GCP}/instance/attributes/ssh-keys` },
-      { path: `${GCP}/project/attributes/ssh-keys`, unless: `${GCP}/instance/attributes/block-project-ssh-keys` },
+      { path: `${GCP}/instance/attributes/ssh-keys`, unless: [OS_LOGIN] },
+      {
+        path: `${GCP}/project/attributes/ssh-keys`,
+        unless: [OS_LOGIN, [`${GCP}/instance/attributes/block-project-ssh-keys`]],
+      },
     ],
     headers: { "metadata-flavor": "Google" },
   },
@@ -69,7 +75,7 @@ export const CLOUDS: readonly Cloud[] = [
     keys: [{ path: "/metadata/instance/compute?api-version=2021-02-01", json: ["publicKeys"] }],
     headers: { metadata: "true" },
     isBase64: true,
-    repeated: [404, 410, 429],
+    repeated: [404, 410],
     disc: { device: "dev/sr0", mark: "ovf-env.xml", path: "CustomData.bin" },
   },
   {
@@ -78,6 +84,8 @@ export const CLOUDS: readonly Cloud[] = [
     path: "/hetzner/v1/userdata",
     hostname: { path: "/hetzner/v1/metadata/hostname" },
     keys: [{ path: "/hetzner/v1/metadata/public-keys", json: [] }],
+    // Only this has the IPv6 address.
+    network: { path: "/hetzner/v1/metadata/network-config" },
   },
   {
     name: "digitalocean",
@@ -115,7 +123,6 @@ export const CLOUDS: readonly Cloud[] = [
     keys: [{ path: "/opc/v2/instance/", json: ["metadata", "ssh_authorized_keys"] }],
     headers: { authorization: "Bearer Oracle" },
     isBase64: true,
-    repeated: [429],
   },
   {
     name: "akamai",
@@ -129,6 +136,11 @@ export const CLOUDS: readonly Cloud[] = [
   {
     name: "aliyun",
     firmware: /^Alibaba Cloud/,
+    token: {
+      path: "/latest/api/token",
+      headers: { "x-aliyun-ecs-metadata-token-ttl-seconds": "21600" },
+      header: "x-aliyun-ecs-metadata-token",
+    },
     path: "/latest/user-data",
     hostname: { path: "/latest/meta-data/hostname" },
     keys: [{ path: "/latest/meta-data/public-keys/", each: "/openssh-key" }],

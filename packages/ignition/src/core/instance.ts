@@ -10,8 +10,8 @@ export interface Lookup {
   readonly json?: readonly string[];
   /** The answer lists names, and the values are at the path with a name and this suffix. */
   readonly each?: string;
-  /** A path whose answer `true` says that the value does not count. */
-  readonly unless?: string;
+  /** Switches that disable the value. Each is a list of paths, of which the first with an answer decides. */
+  readonly unless?: readonly (readonly string[])[];
 }
 
 /** Returns all strings of an answer at or below the keys of a lookup. @throws SyntaxError */
@@ -81,4 +81,25 @@ export function openstackNetwork(text: string): string {
       .map(subnetOf),
   }));
   return JSON.stringify({ version: 1, config });
+}
+
+/** Returns a network of cloud-init in which the interface with this MAC address has the preferred default route. */
+export function preferInterface(mac: string): string {
+  const primary = {
+    match: { macaddress: mac.trim() },
+    dhcp4: true,
+    dhcp6: true,
+    "dhcp4-overrides": { "route-metric": 100 },
+  };
+  return JSON.stringify({ version: 2, ethernets: { primary } });
+}
+
+/** Returns the addresses and ranges that GCE's load balancers forward to a machine, from its `network-interfaces`. @throws SyntaxError */
+export function parseForwardedAddresses(text: string): string[] {
+  return itemsOf(JSON.parse(text))
+    .flatMap((item) =>
+      ["forwardedIps", "forwardedIpv6s", "targetInstanceIps"].flatMap((key) => itemsOf(objectOf(item)[key])),
+    )
+    .map(textOf)
+    .filter((address) => /^[\da-f.:]+(?:\/\d+)?$/i.test(address));
 }

@@ -18,16 +18,17 @@ export interface MetadataRequest extends Pick<HttpRequest, "method" | "body"> {
 export class MetadataService implements Disposable {
   readonly what: string;
   readonly #cloud: Cloud;
-  readonly #address: string;
+  readonly #addresses: readonly string[];
+  #failures = 0;
   // The service belongs to the host of this machine: no proxy leads to it.
   readonly #client = new HttpClient({ idleMs: ANSWER_MS, env: {} });
   #headers: Readonly<Record<string, string>> | undefined;
 
-  /** @param address such as `http://[fd00::1]` */
-  constructor(cloud: Cloud, address: string) {
+  /** @param addresses such as `http://[fd00::1]`. When one is unreachable, the next one is tried */
+  constructor(cloud: Cloud, ...addresses: readonly string[]) {
     this.what = `the metadata service of ${cloud.name}`;
     this.#cloud = cloud;
-    this.#address = address;
+    this.#addresses = addresses;
   }
 
   /** Returns the configuration that was given when the machine was created; undefined if there is none. */
@@ -50,8 +51,14 @@ export class MetadataService implements Disposable {
 
   async #send(request: MetadataRequest, search: Search): Promise<Buffer | undefined> {
     const { signal } = search;
-    const url = new URL(request.path, this.#address);
-    const send = async () => await bodyOf(this.#cloud, await this.#client.send({ ...request, url, signal }), url);
+    const send = async () => {
+      const url = new URL(request.path, this.#addresses[this.#failures % this.#addresses.length]);
+      const response = await this.#client.send({ ...request, url, signal }).catch((error: unknown) => {
+        this.#failures++;
+        throw error;
+      });
+      return await bodyOf(this.#cloud, response, url);
+    };
     return await repeatRequest(this.what, send, { signal, log: (message) => void (search.status = message) });
   }
 
@@ -66,7 +73,8 @@ async function bodyOf(cloud: Cloud, response: HttpResponse, url: URL): Promise<B
   const content = await readAll(body, BYTES_MAX).catch((cause: unknown) => {
     throw new PassingFault("the answer broke off", {}, { cause });
   });
-  if (status >= 500 || cloud.repeated?.includes(status) === true) throw new PassingFault(`status ${status}`);
+  if (status >= 500 || status === 408 || status === 429 || cloud.repeated?.includes(status) === true)
+    throw new PassingFault(`status ${status}`);
   if (status === 404 || status === 204) return undefined;
   if (status !== 200) throw new SourceError(`${cloud.name}: ${url.href} answers ${status}`);
   if (content === undefined) throw new SourceError(`${cloud.name}: the configuration has more than 16 MiB`);

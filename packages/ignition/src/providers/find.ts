@@ -18,7 +18,7 @@ import { readGuestinfo } from "./vmware.ts";
 export interface FindOptions extends SearchOptions {
   /** Root directory of the machine. */
   readonly root: string;
-  /** Addresses of metadata services by the name of the cloud. Without one a cloud is not asked. */
+  /** Addresses of metadata services by the name of the cloud. Without one a cloud is not asked. `NAME-ipv6` is a second address. */
   readonly addresses: Readonly<Record<string, string>>;
   /** How long a disk may take to appear that nothing promises. Default 10 s. */
   readonly anyDiskMs?: number;
@@ -74,7 +74,7 @@ export async function findConfig(options: FindOptions): Promise<FoundConfig | un
   }
   if (cloud === undefined) return undefined;
   await options.openNetwork?.();
-  return await fromCloud(root, cloud.cloud, cloud.address, search);
+  return await fromCloud(root, cloud.cloud, cloud.addresses, search);
 }
 
 function contentOf(root: string, path: string): Uint8Array | undefined {
@@ -138,8 +138,8 @@ async function fromConfigDrive(
   label: string,
   log: (message: string) => void,
 ): Promise<FoundConfig | undefined> {
-  const { path, hostname, network = path } = OPENSTACK;
-  const files = await readDisk(labelled(root, label), [path, hostname.path, network]);
+  const { path, hostname, network } = OPENSTACK;
+  const files = await readDisk(labelled(root, label), [path, hostname.path, network?.path ?? path]);
   if (files === undefined) return undefined;
   const instance = await readInstance(
     OPENSTACK,
@@ -161,11 +161,13 @@ function cloudOf({
   root,
   addresses,
   log,
-}: FindOptions): { readonly cloud: Cloud; readonly address: string } | undefined {
+}: FindOptions): { readonly cloud: Cloud; readonly addresses: readonly string[] } | undefined {
   const platform = platformOf(root);
   if (platform === undefined || LOCAL_PLATFORMS.includes(platform)) return undefined;
   const [cloud, address] = [CLOUDS.find(({ name }) => name === platform), addresses[platform]];
-  if (cloud !== undefined && address !== undefined) return { cloud, address };
+  const ipv6 = addresses[`${platform}-ipv6`];
+  if (cloud !== undefined && address !== undefined)
+    return { cloud, addresses: ipv6 === undefined ? [address] : [address, ipv6] };
   log(`not asking ${platform}: the settings have no address of its metadata service`);
   return undefined;
 }
@@ -173,11 +175,11 @@ function cloudOf({
 async function fromCloud(
   root: string,
   cloud: Cloud,
-  address: string,
+  addresses: readonly string[],
   search: Search,
 ): Promise<FoundConfig | undefined> {
   const { log, signal } = search;
-  using service = new MetadataService(cloud, address);
+  using service = new MetadataService(cloud, ...addresses);
   const answer = await service.userData(search);
   const config = answer === undefined ? await fromDisc(root, cloud, log) : chooseConfig([[service.what, answer]], log);
   search[Symbol.dispose]();

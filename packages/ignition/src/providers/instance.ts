@@ -1,7 +1,7 @@
 import { formatErrorChain } from "@keelson/types";
 import { cloudNetworkFiles } from "../core/adapt/cloud-network.ts";
 import type { Cloud } from "../core/clouds.ts";
-import { hostNameOf, type Lookup, openstackNetwork, sshKeysOf, valuesOf } from "../core/instance.ts";
+import { hostNameOf, type Lookup, sshKeysOf, valuesOf } from "../core/instance.ts";
 import type { FoundConfig } from "./found.ts";
 
 /** A machine with a configuration can do without these, so it waits only this long for them. */
@@ -31,8 +31,8 @@ export async function readInstance(
 }
 
 async function lookUp(lookup: Lookup, read: ReadText): Promise<string[]> {
-  const { path, each, unless } = lookup;
-  if (unless !== undefined && (await read({ path: unless })).trim().toLowerCase() === "true") return [];
+  const { path, each, unless = [] } = lookup;
+  for (const paths of unless) if (await isSwitchedOn(paths, read)) return [];
   const answer = await read(lookup);
   if (each === undefined) return valuesOf(answer, lookup);
   // Lines such as `0=laptop` or `0/`.
@@ -40,9 +40,20 @@ async function lookUp(lookup: Lookup, read: ReadText): Promise<string[]> {
   return await Array.fromAsync(names.slice(0, KEYS_MAX), (name) => read({ path: path + name + each }));
 }
 
+/** Reads the first of these paths that has a value. */
+async function isSwitchedOn(paths: readonly string[], read: ReadText): Promise<boolean> {
+  for (const path of paths) {
+    const value = (await read({ path })).trim();
+    if (value !== "") return /^(?:true|t|yes|y|1)$/i.test(value);
+  }
+  return false;
+}
+
 async function readNetwork({ network }: Cloud, read: ReadText, log: (message: string) => void) {
-  const text = network === undefined ? "" : await read({ path: network });
+  if (network === undefined) return [];
+  const { path, translate } = network;
+  const text = await read({ path });
   const files =
-    text === "" ? [] : cloudNetworkFiles(openstackNetwork(text), (problem) => log(`${network}: ${problem}`));
+    text === "" ? [] : cloudNetworkFiles(translate?.(text) ?? text, (problem) => log(`${path}: ${problem}`));
   return files.map((file) => ({ path: `/etc/systemd/network/${file.name}`, content: file.text }));
 }

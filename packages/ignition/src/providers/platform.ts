@@ -17,7 +17,21 @@ export function platformOf(root: string): string | undefined {
   const given = kernelArgument(root, "ignition.platform.id");
   if (given) return ALIASES[given] ?? given;
   const names = DMI.map((name) => readKernelFile(join(root, "sys/class/dmi/id", name)).trim());
-  return [...CLOUDS, { name: "vmware", firmware: /^VMware/ }].find(({ firmware }) =>
+  const named = [...CLOUDS, { name: "vmware", firmware: /^VMware/ }].find(({ firmware }) =>
     names.some((name) => firmware.test(name)),
-  )?.name;
+  );
+  return named?.name ?? (isEc2OnXen(root) ? "aws" : undefined);
+}
+
+/** Older types of EC2 name only Xen as their vendor. Their UUID begins with `ec2`, in either byte order. */
+function isEc2OnXen(root: string): boolean {
+  const read = (path: string) =>
+    readKernelFile(join(root, "sys", path))
+      .trim()
+      .toLowerCase();
+  if (read("hypervisor/uuid").startsWith("ec2")) return true;
+  if (read("class/dmi/id/sys_vendor") !== "xen") return false;
+  return (
+    read("class/dmi/id/bios_version").includes("amazon") || /^(?:ec2|....2.ec-)/.test(read("class/dmi/id/product_uuid"))
+  );
 }
