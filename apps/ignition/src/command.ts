@@ -5,6 +5,7 @@ import { bootCommand } from "./commands/boot.ts";
 import { explainCommand } from "./commands/explain.ts";
 import { findCommand } from "./commands/find.ts";
 import { fromButaneCommand } from "./commands/from-butane.ts";
+import { syncCloudCommand } from "./commands/sync-cloud.ts";
 import { validateCommand } from "./commands/validate.ts";
 
 process.stdout.on("error", () => process.exit());
@@ -12,7 +13,15 @@ process.stdout.on("error", () => process.exit());
 const program = new Command("ignition").description(
   "Checks, explains, translates and applies configurations of machines.",
 );
-for (const create of [validateCommand, explainCommand, fromButaneCommand, applyCommand, findCommand, bootCommand])
+for (const create of [
+  validateCommand,
+  explainCommand,
+  fromButaneCommand,
+  applyCommand,
+  findCommand,
+  bootCommand,
+  syncCloudCommand,
+])
   program.addCommand(create());
 addStandardCommands(program);
 for (const command of [program, ...program.commands]) command.exitOverride();

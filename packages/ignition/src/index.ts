@@ -16,6 +16,7 @@ export { FilesDirectory } from "./files-directory.ts";
 export { configForMachine, wholeConfig } from "./for-machine.ts";
 export { readImageContents } from "./image-contents.ts";
 export { type ConfigureOptions, configureMachine } from "./machine/configure.ts";
+export { syncWithCloud } from "./providers/check-in.ts";
 export { type FindOptions, findConfig } from "./providers/find.ts";
 export { type FoundConfig, formatFound } from "./providers/found.ts";
 export { readApplied, saveApplied } from "./reconcile/applied.ts";

@@ -3,9 +3,8 @@ import { Bootlog, PARTITION_NAMES, SectorFile } from "@keelson/boot";
 import { EXIT } from "@keelson/cli";
 import { configureMachine } from "@keelson/ignition";
 import { Command } from "commander";
+import { readMetadataAddresses } from "../metadata-addresses.ts";
 
-/** The address of each cloud's metadata service. */
-const METADATA = "/usr/lib/keelson/metadata.json";
 /** The command of keelson-configure.service. */
 export function bootCommand(): Command {
   return new Command("boot")
@@ -15,9 +14,7 @@ export function bootCommand(): Command {
     )
     .action(async () => {
       try {
-        const hosts = JSON.parse(readFileSync(METADATA, "utf8")) as Record<string, string>;
-        const addresses = Object.fromEntries(Object.entries(hosts).map(([cloud, host]) => [cloud, `http://${host}`]));
-        const from = await configureMachine({ addresses, log });
+        const from = await configureMachine({ addresses: readMetadataAddresses(), log });
         log(from === undefined ? "this machine has no configuration" : "this machine is configured");
       } catch (error) {
         const reason = error instanceof Error ? error.message : String(error);

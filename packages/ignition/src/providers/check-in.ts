@@ -3,6 +3,7 @@ import { formatErrorChain } from "@keelson/types";
 import { CLOUDS } from "../core/clouds.ts";
 import { MetadataService } from "./cloud.ts";
 import type { FindOptions } from "./find.ts";
+import { routeForwardedAddresses } from "./forwarded-addresses.ts";
 import { SourceError } from "./found.ts";
 import { OPTIONAL_MS } from "./instance.ts";
 import { platformOf } from "./platform.ts";
@@ -21,6 +22,13 @@ export async function checkIn(options: FindOptions): Promise<void> {
   } catch (error) {
     options.log(`the check-in at ${platform} has failed: ${formatErrorChain(error)}`);
   }
+}
+
+/** Does what a cloud expects of a running machine: reports to Azure that it has booted, or accepts the addresses of GCE's load balancers. */
+export async function syncWithCloud(options: FindOptions): Promise<void> {
+  const platform = platformOf(options.root);
+  if (platform === "azure") await reportReady(options);
+  if (platform === "gcp") await routeForwardedAddresses(options);
 }
 
 /** Without this, Azure ends the deployment with `OSProvisioningTimedOut`. It ejects its disc then. */
