@@ -1,6 +1,7 @@
 import { readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { BootControl } from "@keelson/boot";
+import { pathExists } from "@keelson/host/optional";
 import { readBootId } from "@keelson/host/proc";
 import type { Sysroot } from "@keelson/ostree";
 import {
@@ -65,12 +66,13 @@ export async function makeDeps(config: Config, outside: Surroundings): Promise<U
       await plain.markGood();
       // Stops the deadline for trials (keelson-trial-deadline).
       await rm(TRIAL_MARK, { force: true });
-      try {
-        const { updateLoaders } = await import("@keelson/boot");
-        if (await updateLoaders(config.paths.esp)) logger.info("boot loader updated");
-      } catch (error) {
-        logger.warn("boot loader not updated; the next update tries again", { error });
-      }
+    },
+    updateLoader: async () => {
+      const { updateLoaders } = await import("@keelson/boot");
+      if (!(await updateLoaders(config.paths.esp))) return false;
+      logger.info("boot loader updated");
+      // A BIOS does not use these files.
+      return await pathExists("/sys/firmware/efi");
     },
   };
   const { puller, deployer } = ostreePorts({

@@ -1,4 +1,5 @@
 // Debian's shim, and the Secure Boot keys of Debian's OVMF.
+import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -20,6 +21,17 @@ async function updateTo(time: number, shim: string | Uint8Array = `shim ${time}`
   await write(`${UEFI_LOADERS_PATH}/grubx64.efi`, `grub ${time}`);
   await write("usr/lib/os-release", `KEELSON_SOURCE_TIME=${time}\n`);
   return await updateLoaders(work.path, work.path);
+}
+
+/** Computes the Authenticode hash, which leaves out the checksum, the signatures and their directory entry. */
+function hashProgram(program: Buffer): Buffer {
+  const header = program.readUInt32LE(0x3c);
+  const ranges = [
+    [0, header + 88],
+    [header + 92, header + 168],
+    [header + 176, program.readUInt32LE(header + 168)],
+  ];
+  return hash("sha256", Buffer.concat(ranges.map((range) => program.subarray(...range))), "buffer");
 }
 
 const installed = (name: string) => readFile(work.join("EFI/BOOT", name), "utf8");
@@ -62,5 +74,12 @@ it.skipIf(!tree.ok || !existsSync(`${KEYS}.ms.fd`))("installs no shim that the f
   await expect(updateTo(2, shim)).rejects.toThrow("does not trust the CA");
   expect(await installed("grubx64.efi")).toBe("grub 1");
   await trust("ms");
+  const revoke = (list: Buffer) =>
+    write("sys/firmware/efi/efivars/dbx-d719b2cb-3d3a-4596-a3bc-dad00e67656f", Buffer.concat([Buffer.alloc(4), list]));
+  for (const list of [hashProgram(shim), await readFile(`${KEYS}.ms.fd`)]) {
+    await revoke(list);
+    await expect(updateTo(2, shim)).rejects.toThrow("dbx revokes the new BOOTX64.EFI");
+  }
+  await revoke(hash("sha256", "another program", "buffer"));
   expect(await updateTo(2, shim)).toBe(true);
 });

@@ -123,11 +123,7 @@ export class Effects {
         return this.#reboot(effect, emit);
       case "mark-good":
         return this.#attempt(
-          async () => {
-            await boot.markGood();
-            await boot.recordStage("good", "").catch(() => {});
-            emit({ type: "marked-good" });
-          },
+          () => this.#markGood(emit),
           (reason) => emit({ type: "mark-good-failed", reason }),
         );
       case "share-denial":
@@ -137,6 +133,17 @@ export class Effects {
           this.#ports.logger.warn("failed to remove old deployments", { error });
         });
     }
+  }
+
+  async #markGood(emit: (event: OpEvent) => void): Promise<void> {
+    const { boot, logger } = this.#ports;
+    await boot.markGood();
+    await boot.recordStage("good", "").catch(() => {});
+    const hasNewLoader = await boot.updateLoader?.().catch((error: unknown) => {
+      logger.warn("boot loader not updated; the next update tries again", { error });
+      return false;
+    });
+    emit({ type: "marked-good", hasNewLoader });
   }
 
   async #askGraph(isEager: boolean, agent: Agent): Promise<void> {

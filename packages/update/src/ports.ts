@@ -73,6 +73,8 @@ export interface BootPort {
   arm(deployment: string): Promise<void>;
   /** Marks the booted entry good, so that it stays the default. Idempotent. */
   markGood(): Promise<void>;
+  /** Installs the boot loader of the booted version, which is marked good. Returns whether the next boot uses a new one. */
+  updateLoader?(): Promise<boolean>;
   /** Selects the previous entry for the next boot, and writes `reason` to the boot log. Idempotent. */
   goBack(reason: string): Promise<void>;
   /** Records the progress of this boot in the boot log. Callers ignore errors. */

@@ -38,6 +38,8 @@ export interface Attempt {
   readonly reason?: string;
   /** Whether the denial was published. It is published once, since an operator may lift it before the attempt ends. */
   readonly isShared?: boolean;
+  /** Whether the version has replaced the boot loader, so that the machine must boot once more before it releases the lock. */
+  readonly hasNewLoader?: boolean;
 }
 
 /** An update or rollback of this machine. */
@@ -169,6 +171,7 @@ function parseAttempt(value: unknown, where: string): Attempt {
     ...reasonOf(o, where),
     ...(excused === undefined ? {} : { excused }),
     ...(o["isShared"] === true ? { isShared: true } : {}),
+    ...(o["hasNewLoader"] === true ? { hasNewLoader: true } : {}),
   };
 }
 

@@ -628,3 +628,18 @@ describe("commands", () => {
     ["unhealthy, but with a command", start().on(RED).agent, "now", undefined],
   ])("%s: refused or not", (_title, agent, name, want) => expect(whyNot(agent, name)).toBe(want));
 });
+
+it("boots a new boot loader, and is healthy again, before it releases the lock", () => {
+  const booted = deployed(2);
+  const trial = start({ booted, isTrial: true }, attempt("armed", { excused: ["own"] }));
+  expect(trial.on(GREEN, { type: "marked-good", hasNewLoader: true }).shown).toBe("rebooting: reboot wait 600s");
+  const saved = parseMemory(encodeMemory(trial.agent.memory));
+  // A restart of the agent does not replace the reboot.
+  expect(start({ booted }, saved).shown).toBe("rebooting: reboot wait 600s");
+
+  const after = start({ booted, bootId: "boot-2" }, saved);
+  expect(after.effects).toMatchObject([{ do: "resume-lock" }, { do: "run-gate", excused: ["own"] }]);
+  expect(after.on(RED).shown).not.toContain("release-lock");
+  expect(after.on({ type: "tick" }, GREEN).shown).toBe("good: release-lock");
+  expect(after.on({ type: "released" }).step).toBeUndefined();
+});

@@ -49,7 +49,7 @@ export type Phase =
       readonly candidate: Candidate;
       readonly step: "clearing" | "preflight" | "finishing";
     }
-  | { readonly state: "rebooting"; readonly why: "update" | "failed" }
+  | { readonly state: "rebooting"; readonly why: "update" | "failed" | "loader" }
   | {
       readonly state: "verifying";
       readonly step: "gate" | "marking" | "returning";
@@ -174,7 +174,7 @@ export type OpEvent =
   | { readonly type: "went-back" }
   | { readonly type: "go-back-failed"; readonly reason: string }
   | { readonly type: "reboot-failed"; readonly reason: string }
-  | { readonly type: "marked-good" }
+  | { readonly type: "marked-good"; readonly hasNewLoader?: boolean }
   | { readonly type: "mark-good-failed"; readonly reason: string }
   | { readonly type: "shared" }
   | { readonly type: "share-failed"; readonly reason: string }

@@ -146,10 +146,10 @@ export function verify(agent: Agent, memory: Memory): Step {
 }
 
 /** Records the new version as good before the lock is released. */
-export function markedGood(agent: Agent, moment: Moment): Step {
+export function markedGood(agent: Agent, moment: Moment, hasNewLoader = false): Step {
   const { kind, target, from } = attemptOf(agent);
   const entry = historyOf(agent, kind === "update" ? "updated" : "reverted", target, moment);
-  let memory = addHistory(atStep(agent, "good"), entry);
+  let memory = addHistory(atStep(agent, "good", hasNewLoader ? { hasNewLoader } : {}), entry);
   if (kind === "rollback") {
     // The operator asked to leave the version on this machine only, so the denial is not shared.
     const { machine } = agent.policy;
@@ -161,7 +161,13 @@ export function markedGood(agent: Agent, moment: Moment): Step {
       scope: "machine",
     });
   }
+  if (hasNewLoader) return tryNewLoader(agent, memory);
   return enterPhase(agent, { state: "good", failures: 0 }, [{ do: "release-lock" }], memory);
+}
+
+/** Reboots while the lock is still held. If the firmware cannot start the new boot loader, the lock expires, which denies the version to all other machines. */
+export function tryNewLoader(agent: Agent, memory: Memory): Step {
+  return reboot(agent, "loader", memory, "test of the new boot loader");
 }
 
 /** Handles a rollback: denies the version on this machine, then on all machines, and only then releases the lock. */
@@ -191,7 +197,7 @@ export function settleRollback(agent: Agent, attempt: Attempt, moment: Moment): 
   return enterPhase(agent, { state: "rolled-back", step: "sharing", failures: 0 }, [resume, share], memory);
 }
 
-export function reboot(agent: Agent, why: "update" | "failed", memory: Memory, reason: string): Step {
+export function reboot(agent: Agent, why: PhaseOf<"rebooting">["why"], memory: Memory, reason: string): Step {
   const again: Effect = { do: "wait", ms: REBOOT_AGAIN_MS };
   const effect: Effect = { do: "reboot", needsLock: why === "update", reason };
   return enterPhase(agent, { state: "rebooting", why }, [effect, again], memory);

@@ -76,6 +76,8 @@ function starting(agent: Agent, moment: Moment): Handlers {
   };
   return {
     gate: ({ isGreen, reason }) => {
+      if (isGreen && agent.memory.attempt?.hasNewLoader)
+        return enterPhase(agent, { state: "good", failures: 0 }, [{ do: "release-lock" }]);
       if (isGreen) return enterPhase(agent, { state: "starting" }, [{ do: "release-lock" }]);
       const note = `this machine is unhealthy: ${reason}`;
       const wait: Effect = { do: "wait", ms: retryMs(policy, UNWELL, moment) };
@@ -189,8 +191,8 @@ function rebooting(agent: Agent, phase: PhaseOf<"rebooting">, moment: Moment): H
     "reboot-failed": ({ reason }) => {
       const { kind, target, deployment, reboots } = attemptOf(agent);
       const ms = retryMs(agent.policy, 1, moment);
-      // The machine is unhealthy, so the only remedy is a rollback.
-      if (phase.why === "failed") return enterPhase(agent, phase, [{ do: "wait", ms }]);
+      // Only an update can be postponed. A rollback and the test of a boot loader are retried.
+      if (phase.why !== "update") return enterPhase(agent, phase, [{ do: "wait", ms }]);
       const candidate: Candidate = { kind, target, deployment, failures: reboots };
       return postpone(agent, candidate, `could not reboot: ${reason}`, ms, "held");
     },
@@ -209,7 +211,8 @@ function verifying(agent: Agent, phase: PhaseOf<"verifying">, moment: Moment): H
         ? enterPhase(agent, { state: "verifying", step: "marking", failures: 0 }, [{ do: "mark-good" }])
         : gateRed(agent, reason, moment),
     "mark-good-failed": ({ reason }) => again(`the boot entry cannot be marked good: ${reason}`),
-    "marked-good": () => markedGood({ ...agent, boot: { ...agent.boot, isTrial: false } }, moment),
+    "marked-good": ({ hasNewLoader }) =>
+      markedGood({ ...agent, boot: { ...agent.boot, isTrial: false } }, moment, hasNewLoader),
     "went-back": () => reboot(agent, "failed", agent.memory, attemptOf(agent).reason ?? "health gate"),
     "go-back-failed": ({ reason }) =>
       // The boot loader counts the tries itself, so plain reboots also end in the old version, only later.

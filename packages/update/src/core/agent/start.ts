@@ -1,7 +1,7 @@
 import type { Target } from "../choose.ts";
 import { type Attempt, EMPTY_MEMORY, hasLeft, type Memory, withAttempt } from "../memory.ts";
 import type { Agent, BootFacts, Effect, Moment, Policy, Step } from "./model.ts";
-import { enterPhase, markedGood, runGate, settleRollback, takeLock, verify } from "./moves.ts";
+import { enterPhase, markedGood, runGate, settleRollback, takeLock, tryNewLoader, verify } from "./moves.ts";
 
 /** Number of reboots into a version that never came up, after which it is abandoned even if the boot loader does not report a failure. */
 const REBOOTS_MAX = 3;
@@ -63,6 +63,7 @@ function withOpenAttempt(agent: Agent, attempt: Attempt, moment: Moment): Step {
     }
     case "good":
       if (!isOnTarget) return checkSelf(agent, withAttempt(memory, undefined));
+      if (attempt.hasNewLoader) return isSameBoot ? tryNewLoader(agent, memory) : checkSelf(agent);
       return enterPhase(agent, { state: "good", failures: 0 }, [{ do: "release-lock" }]);
     case "rolled-back":
       // The operator may have chosen the denied version in the boot menu, and the agent respects that.
