@@ -69,6 +69,23 @@ export function layOutRoutes(stream: StreamReleases, architecture: string = DEFA
   return { places, byCommit, stretches };
 }
 
+/**
+ * Places a release that the stream does not list, by its version: after the last release that does not have a higher one. Barriers after that
+ * place apply as usual.
+ */
+export function placeUnlisted({ places }: Routes, release: Pick<Release, "version" | "commit">): Place {
+  const position = places.findLastIndex(({ node }) => !isHigher(node.version, release.version));
+  const stretch = places.slice(0, position + 1).filter(({ node }) => node.metadata[KEY.barrier] === "true").length;
+  return { node: toNode(release, -1), position, stretch };
+}
+
+/** Compares versions with their numbers by value. `1.0.0-rc1` is below `1.0.0`, and `1.0.0+20270301.1` above it. */
+function isHigher(version: string, other: string): boolean {
+  const toKey = (text: string) =>
+    `${text.replaceAll(/\d+/g, (digits) => digits.padStart(64, "0")).replaceAll(/[-~]/g, "!")}#`;
+  return toKey(version) > toKey(other);
+}
+
 /** Selects the newest offered targets for a machine on a release or, without one, for all. */
 export function selectTargets(
   routes: Routes,

@@ -1,7 +1,7 @@
 import type { Graph, GraphNode } from "./graph-node.ts";
 import { architectureOf, type Release, type StreamReleases } from "./release.ts";
-import { layOutRoutes, selectedGraph, selectTargets } from "./routes.ts";
-import { openShare } from "./throttle.ts";
+import { layOutRoutes, placeUnlisted, type Routes, selectedGraph, selectTargets } from "./routes.ts";
+import { isOffered, openShare, type ThrottleInput } from "./throttle.ts";
 
 // What a machine concludes from the signed metadata of its stream. The graph has no signature, so it only decides when an update is installed.
 
@@ -14,20 +14,21 @@ export interface Running {
   readonly architecture: string;
 }
 
+/** A machine that checks for updates. */
+interface Asking extends Running, Omit<ThrottleInput, "nowS"> {
+  readonly version: string;
+}
+
+interface Checked {
+  readonly graph: Graph;
+  readonly problem?: string;
+}
+
 /** Returns the updates of a graph that the metadata offers, too, and how the graph contradicts the metadata. */
-export function checkGraph(
-  graph: Graph,
-  stream: StreamReleases,
-  running: Running,
-  nowS: number,
-): { readonly graph: Graph; readonly problem?: string } {
+export function checkGraph(graph: Graph, stream: StreamReleases, running: Asking, nowS: number): Checked {
   const routes = layOutRoutes(stream, running.architecture);
   const from = routes.byCommit.get(running.commit);
-  if (from === undefined)
-    return {
-      graph: { nodes: [], edges: [] },
-      problem: `its version is not in the stream ${stream.stream}, so it gets no updates`,
-    };
+  if (from === undefined) return offerToUnlisted(routes, stream.stream, running, nowS);
   const offered = graph.edges.flatMap(([start, end]) =>
     graph.nodes[start]?.payload === running.commit ? (graph.nodes[end] ?? []) : [],
   );
@@ -54,6 +55,24 @@ export function checkGraph(
   if (due !== undefined && offered.length === 0)
     return { graph: checked, problem: `the update server withholds ${due.version}` };
   return { graph: checked };
+}
+
+/**
+ * Returns the updates for a version that the stream lacks, as after the loss of a builder. The server has no graph for it, so the machine applies
+ * the rollouts itself. The pull still refuses a commit that is not newer than the running one.
+ */
+function offerToUnlisted(routes: Routes, stream: string, running: Asking, nowS: number): Checked {
+  const from = placeUnlisted(routes, running);
+  const graph = selectedGraph(
+    routes,
+    selectTargets(routes, from, (node) => isOffered(node, { ...running, nowS })),
+  );
+  if (graph.edges.length > 0) return { graph };
+  const problem =
+    routes.places.length === 0
+      ? `the stream ${stream} has no version for its flavor (${running.architecture}); publish one with osctl publish --flavor`
+      : `its version is not in the stream ${stream}, so it gets no updates until a higher version is offered`;
+  return { graph: { nodes: [], edges: [] }, problem };
 }
 
 /** Returns why metadata with a valid signature must not replace what a machine has accepted before. */

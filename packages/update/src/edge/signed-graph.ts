@@ -66,7 +66,13 @@ export class SignedGraphClient implements GraphClient {
   }
 
   async #check(query: GraphQuery, signal: AbortSignal): Promise<Graph> {
-    const running = { commit: query.osChecksum, architecture: query.basearch };
+    const running = {
+      commit: query.osChecksum,
+      architecture: query.basearch,
+      version: query.osVersion,
+      nodeId: query.nodeUuid,
+      wariness: query.rolloutWariness,
+    };
     this.#running = running;
     if (this.#accepted === undefined) await this.#load();
     const graph = await this.#graphs.fetch(query, signal);

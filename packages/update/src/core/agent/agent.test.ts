@@ -136,7 +136,7 @@ describe("idle", () => {
     [
       "unknown",
       { kind: "unknown" },
-      "idle (the update server does not know the version that runs here; publish it in this stream, too): wait 300s",
+      "idle (the update server does not know the version that runs here; publish it in this stream, or a higher version): wait 300s",
     ],
     ["a dead end", { kind: "deadend", reason: "eol" }, "idle (this version is a dead end: eol): wait 300s"],
     [

@@ -241,7 +241,7 @@ function noteOfChoice(choice: Exclude<Choice, { kind: "update" }>): string | und
     case "deadend":
       return `this version is a dead end: ${choice.reason}`;
     case "unknown":
-      return "the update server does not know the version that runs here; publish it in this stream, too";
+      return "the update server does not know the version that runs here; publish it in this stream, or a higher version";
   }
 }
 
