@@ -1576,6 +1576,9 @@ importers:
         specifier: workspace:*
         version: link:../types
     devDependencies:
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))

@@ -1,6 +1,7 @@
 export { type LocalEntry, type LocalFiles, noLocalFiles } from "./core/butane/local-files.ts";
 export type { TranslateOptions } from "./core/butane/translate.ts";
 export { formatConfig, type ReadResult, readConfig } from "./core/config.ts";
+export { mustFormat, parseSignature, type Signature } from "./core/disks/filesystem.ts";
 export { DiskConflict } from "./core/disks/partitions.ts";
 export { explainConfig } from "./core/explain.ts";
 export type { ImageContents } from "./core/image/contents.ts";
@@ -12,6 +13,7 @@ export type { Applied, NodeState } from "./core/reconcile/state.ts";
 export { isAccessPath } from "./core/reconcile/undo.ts";
 export { type Finding, formatFinding, type Place, type Position, Report } from "./core/report.ts";
 export type { Config } from "./core/schema.ts";
+export { listDevices } from "./devices.ts";
 export { FilesDirectory } from "./files-directory.ts";
 export { configForMachine, wholeConfig } from "./for-machine.ts";
 export { readImageContents } from "./image-contents.ts";

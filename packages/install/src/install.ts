@@ -2,9 +2,11 @@ import { realpath, stat } from "node:fs/promises";
 import { ESP_PATHS, PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
 import { ifMissing, pathExists } from "@keelson/host/optional";
 import { formatErrorChain } from "@keelson/types";
+import { checkDevices, readRegions } from "./contents.ts";
 import { chooseDisk, type Disk, describeDisk } from "./core/choice.ts";
+import { describeOtherLosses } from "./core/contents.ts";
 import { InstallError } from "./core/errors.ts";
-import { type Layout, planLayout } from "./core/layout.ts";
+import { describeLayout, type Layout, planLayout } from "./core/layout.ts";
 import { LIVE_DIRECTORY, listDisks } from "./disks.ts";
 import { readPartitions } from "./table.ts";
 import { tool } from "./tool.ts";
@@ -22,6 +24,8 @@ export interface InstallRequest extends Pick<WriteOptions, "image" | "config" | 
 export interface InstallPlan extends InstallRequest {
   readonly disk: Disk;
   readonly layout: Layout;
+  /** Lines for the operator: what is deleted, kept and created, and warnings. */
+  readonly description: readonly string[];
 }
 
 /** Chooses the disk and places the partitions. It changes nothing. @throws {InstallError} */
@@ -48,7 +52,10 @@ export async function planInstall(request: InstallRequest): Promise<InstallPlan>
     throw new InstallError(
       `${describeDisk(twin)} has Keelson OS, too, and a boot could mix them up: remove it, or erase it with wipefs --all`,
     );
-  return { ...request, disk, layout };
+  const regions = await readRegions(disk);
+  const warnings = request.config === undefined ? [] : await checkDevices(request.config, regions, layout);
+  const description = [...describeOtherLosses(regions, layout), ...describeLayout(layout), ...warnings];
+  return { ...request, disk, layout, description };
 }
 
 /** Reads the partitions of an image and of a target, and places the system. */

@@ -4,7 +4,6 @@ import { pathExists, readOptional } from "@keelson/host/optional";
 import {
   describeContents,
   describeDisk,
-  describeLayout,
   formatSize,
   InstallError,
   install,
@@ -80,9 +79,9 @@ async function installOn(choice: string, flags: InstallFlags, io: Io): Promise<v
   if (!(await pathExists(image)))
     throw new InstallError(`there is no ${image}: boot a medium of osctl image, or use --image`);
   const plan = await planInstall({ choice, image, keep, volumeId, config: await configOf(flags, io) });
-  const { disk, layout } = plan;
+  const { disk, description } = plan;
   const loss = `All ${keep.length > 0 ? "other " : ""}data on this disk will be lost.`;
-  io.out(printable([`Install Keelson OS on ${describeDisk(disk)}:`, ...describeLayout(layout), loss, ""].join("\n")));
+  io.out(printable([`Install Keelson OS on ${describeDisk(disk)}:`, ...description, loss, ""].join("\n")));
   if (flags.dryRun) return;
   if (!flags.yes && !hasTerminal()) throw new FlagError("there is no terminal to ask on: add --yes");
   if (!flags.yes && !(await isConfirmed(io, "Install?"))) {

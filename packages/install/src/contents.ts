@@ -1,0 +1,77 @@
+import { realpath } from "node:fs/promises";
+import { SECTOR_BYTES } from "@keelson/boot/core";
+import { ifMissing, pathExists } from "@keelson/host/optional";
+import { listDevices, mustFormat, parseSignature, readConfig } from "@keelson/ignition";
+import type { Disk } from "./core/choice.ts";
+import { checkSurvives, findRegion, type Region } from "./core/contents.ts";
+import { InstallError } from "./core/errors.ts";
+import type { Layout } from "./core/layout.ts";
+import { LIVE_DIRECTORY } from "./disks.ts";
+import { tool } from "./tool.ts";
+
+/** Output of `sfdisk --json`. */
+interface Printed {
+  readonly partitiontable?: {
+    readonly id?: string;
+    readonly partitions?: readonly { node: string; start: number; size: number; name?: string; uuid?: string }[];
+  };
+}
+
+/** Reads what a disk contains from the disk itself, since the kernel and udev may not know its partitions. */
+export async function readRegions({ path, bytes }: Pick<Disk, "path" | "bytes">): Promise<Region[]> {
+  const probe = async (offset: number, size: number) =>
+    parseSignature(
+      await tool(["blkid", "--probe", "--output=export", `--offset=${offset}`, `--size=${size}`, path], {
+        check: false,
+      }),
+    );
+  const [json = "{}"] = /\{.*/s.exec(await tool(["sfdisk", "--json", path], { check: false })) ?? [];
+  const { id = "", partitions = [] } = (JSON.parse(json) as Printed).partitiontable ?? {};
+  const regions: Region[] = [{ number: undefined, path, bytes, name: "", id: "", signature: await probe(0, bytes) }];
+  for (const { node, start, size, name = "", uuid } of partitions) {
+    const number = Number(/\d+$/.exec(node)?.[0]);
+    regions.push({
+      number,
+      path: node,
+      bytes: size * SECTOR_BYTES,
+      name,
+      id: uuid ?? `${id.replace("0x", "")}-${number.toString(16).padStart(2, "0")}`,
+      signature: await probe(start * SECTOR_BYTES, size * SECTOR_BYTES),
+    });
+  }
+  return regions;
+}
+
+/**
+ * Checks the devices of a configuration before the disk is erased, and returns warnings for the plan.
+ * @throws {InstallError | DiskConflict} if the installation would delete one, or the first boot would refuse one
+ */
+export async function checkDevices(text: string, regions: readonly Region[], layout: Layout): Promise<string[]> {
+  const { config } = readConfig(text);
+  if (config === undefined) throw new InstallError("the configuration has errors: check it with ignition validate");
+  const { disks, filesystems } = config.storage;
+  const created = disks.flatMap(({ partitions }) => partitions.map(({ label }) => `/dev/disk/by-partlabel/${label}`));
+  const isComplete = config.ignition.config.merge.length === 0 && !config.ignition.config.replace.source;
+  const warnings = isComplete ? [] : ["The configuration includes other files, whose disks are not checked."];
+  for (const name of listDevices(config)) {
+    const region = findRegion(regions, { name, path: await realpath(name).catch(ifMissing(name)) });
+    const filesystem = filesystems.find(({ device, format }) => device === name && format);
+    if (region !== undefined) {
+      checkSurvives(name, region, layout);
+      if (filesystem !== undefined && mustFormat(filesystem, region.signature) && region.signature !== undefined)
+        warnings.push(`The first boot ERASES ${name}, because the configuration sets wipe_filesystem.`);
+    } else if (
+      filesystem &&
+      isComplete &&
+      /by-partlabel\/[\w-]+$/.test(name) &&
+      !created.includes(name) &&
+      !(await pathExists(name))
+    ) {
+      const problem = `first boot needs ${name}, which no disk has: create the partition, or remove it from the configuration`;
+      // Another system may be writing a disk for another machine.
+      if (await pathExists(LIVE_DIRECTORY)) throw new InstallError(`the ${problem}`);
+      warnings.push(`The ${problem}.`);
+    }
+  }
+  return warnings;
+}
