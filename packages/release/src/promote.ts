@@ -3,12 +3,12 @@ import { makeDeltas, setHead } from "@keelson/image-builder/internal";
 import { openRepo, updateSummary } from "@keelson/ostree";
 import { architectureOf, ofArchitecture } from "@keelson/update/release";
 import { withdraw } from "./core/promotion.ts";
-import { offered, promoted, unpromoted, versionsOf } from "./core/streams.ts";
+import { hastenRollout, newestOf, offered, promoted, unpromoted, versionsOf } from "./core/streams.ts";
 import type { ReleaseDirectory } from "./directory.ts";
 import { ReleaseError } from "./errors.ts";
 import type { ReleaseOptions } from "./options.ts";
 
-/** Offers a version of `testing` in `stable`, as the same commit. @throws {ReleaseError} it does not wait there */
+/** Offers a version of `testing` in `stable`, as the same commit, or shortens its rollout there. @throws {ReleaseError} it does not wait there */
 export async function promoteVersion(
   directory: ReleaseDirectory,
   version: string,
@@ -21,8 +21,16 @@ export async function promoteVersion(
     );
   const rollout = { start_epoch: Math.floor(Date.now() / 1_000), duration_minutes: Math.ceil(rolloutS / 60) };
   const releases = unpromoted(streams).filter((each) => each.version === version);
-  if (releases.length === 0 && versionsOf(streams.stable).at(-1) === version)
-    return progress.step(`${version} is in stable already`);
+  if (
+    releases.length === 0 &&
+    [versionsOf(streams.stable).at(-1), newestOf(streams.stable).version].includes(version)
+  ) {
+    if (hastenRollout(streams.stable, version, rollout) === streams.stable)
+      return progress.step(`${version} is in stable already, and reaches all machines within that time`);
+    await directory.change("stable", ({ stable }) => hastenRollout(stable, version, rollout));
+    const when = rolloutS === 0 ? "now" : `within ${rollout.duration_minutes} minutes`;
+    return progress.step(`${version} is offered to all machines of stable ${when}`);
+  }
   if (releases.length === 0)
     throw new ReleaseError(`${version} is no version of testing that is newer than those of stable`);
   progress.step(`promote ${version} to stable`);
@@ -38,7 +46,7 @@ export async function promoteVersion(
     await setHead(repo, "stable", release);
   }
   await updateSummary(repo);
-  await directory.change("stable", (now) => promoted(now, version, rollout));
+  await directory.change("stable", (now) => hastenRollout(promoted(now, version, rollout), version, rollout));
   await directory.reconcile();
 }
 

@@ -104,6 +104,27 @@ export function promoted(streams: Streams, version: string, rollout: Rollout): S
   return { ...stable, pending: stable.pending?.filter((id) => !closed.has(id)) };
 }
 
+/**
+ * Makes the rollout of a version end no later than `wanted` would, and likewise the rollouts of the barriers on the way to it. No machine loses
+ * an offer that it has. Returns the same object if nothing changes.
+ */
+export function hastenRollout(stream: StreamReleases, version: string, wanted: Rollout): StreamReleases {
+  const endOf = ({ start_epoch = 0, duration_minutes = 0 }: Rollout) => start_epoch + 60 * duration_minutes;
+  const order = versionsOf(stream);
+  const updates = stream.updates.map((update) => {
+    const { rollout, barrier } = update;
+    const isOnTheWay = barrier !== undefined && order.indexOf(update.version) < order.indexOf(version);
+    if (update.version !== version && !isOnTheWay) return update;
+    if (rollout === undefined) return barrier === undefined ? { ...update, rollout: wanted } : update;
+    const isPaused = rollout.duration_minutes === undefined && (rollout.start_percentage ?? 1) < 1;
+    if (!isPaused && endOf(rollout) <= endOf(wanted)) return update;
+    const start_epoch = Math.min(rollout.start_epoch ?? 0, wanted.start_epoch ?? 0);
+    const duration_minutes = wanted.duration_minutes && Math.floor((endOf(wanted) - start_epoch) / 60);
+    return { ...update, rollout: { ...rollout, start_epoch, duration_minutes } };
+  });
+  return updates.every((update, i) => update === stream.updates[i]) ? stream : { ...stream, updates };
+}
+
 /** Returns `BASE+DAY.N`, with the base of the newest version and the first number that is free. */
 export function nextVersion(stream: StreamReleases, day: string): string {
   const { releases, retired = [] } = stream;
