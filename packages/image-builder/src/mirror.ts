@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { readOptional } from "@keelson/host/optional";
 import { ImageBuildError } from "./errors.ts";
 import { runTool } from "./run-tool.ts";
 
@@ -9,6 +10,7 @@ export interface AptSource {
   readonly label: string;
 }
 
+const ARCHIVE_URL = /^(https?|file|ftp):\/\/?\S+$/;
 const FORMAT = "$(REPO_URI)\t$(RELEASE)\t$(ORIGIN)\t$(LABEL)\t$(COMPONENT)";
 
 /** Parses the output of `apt-get indextargets` in the format above. */
@@ -73,7 +75,25 @@ export function debianSources(
 
 /** Returns the sources of the host's apt. */
 export async function hostSources(): Promise<AptSource[]> {
-  return parseTargets(await runTool(["apt-get", "indextargets", "--format", FORMAT, "Created-By: Packages"]));
+  const targets = parseTargets(await runTool(["apt-get", "indextargets", "--format", FORMAT, "Created-By: Packages"]));
+  const sources: AptSource[] = [];
+  for (const target of targets) {
+    // Debian's cloud images name a file with a list of mirrors.
+    const [, list] = /^mirror\+file:\/*(\/.*?)\/?$/.exec(target.uri) ?? [];
+    const uri = list === undefined ? target.uri : chooseFromList((await readOptional(decodeURI(list))) ?? "");
+    if (uri !== undefined && ARCHIVE_URL.test(uri)) sources.push({ ...target, uri });
+  }
+  return sources;
+}
+
+/** Returns the preferred mirror of a list of apt-transport-mirror(1). Mirrors that have only a part of the archive are ignored. */
+export function chooseFromList(text: string): string | undefined {
+  const mirrors = text.split("\n").flatMap((line) => {
+    const [uri = "", ...tags] = line.trim().split(/\s+/);
+    if (!ARCHIVE_URL.test(uri) || tags.some((tag) => !tag.startsWith("priority:"))) return [];
+    return { uri, priority: Number(tags[0]?.split(":")[1] ?? Number.MAX_SAFE_INTEGER) };
+  });
+  return mirrors.toSorted((a, b) => a.priority - b.priority)[0]?.uri;
 }
 
 /** Returns the mirror for a build: the given one, else that of the host. @throws {ImageBuildError} when there is none */
@@ -90,7 +110,7 @@ function mirrorOf(options: MirrorOptions, host: readonly AptSource[]): string {
 }
 
 function checkUrl(flag: string, url: string): string {
-  if (/^(https?|file|ftp):\/\/?\S+$/.test(url)) return url;
+  if (ARCHIVE_URL.test(url)) return url;
   throw new ImageBuildError(`${flag} ${JSON.stringify(url)} is not a URL such as https://HOST/debian`);
 }
 

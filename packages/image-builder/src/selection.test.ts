@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { parseList } from "./definition.ts";
 import { missingLibraries, parseReadelf } from "./elf.ts";
 import { isExcluded } from "./glob.ts";
-import { chooseMirror, debianSources, parseTargets, pickOptions } from "./mirror.ts";
+import { chooseFromList, chooseMirror, debianSources, parseTargets, pickOptions } from "./mirror.ts";
 import { moduleClosure, moduleName, parseModulesDep } from "./modules.ts";
 
 describe("modules", () => {
@@ -120,4 +120,12 @@ describe("the mirror", () => {
     const dump = "APT::Architecture\tamd64\nAcquire::http::Proxy\thttp://p.invalid:1\nAcquire::Check-Date\t\n";
     expect(pickOptions(dump)).toEqual(['Acquire::http::Proxy "http://p.invalid:1";']);
   });
+});
+
+it.each([
+  ["# comment\n\nhttps://a.example/debian\r\nhttps://b.example/debian\n", "https://a.example/debian"],
+  ["http://a.example/\nhttp://b.example/\tpriority:2\nfile:/part\tpriority:1 type:index", "http://b.example/"],
+  ["", undefined],
+])("chooses the preferred complete mirror of list %#", (list, want) => {
+  expect(chooseFromList(list)).toBe(want);
 });
