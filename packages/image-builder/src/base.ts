@@ -13,8 +13,10 @@ import { EFI_NAMES } from "./flavor.ts";
 import {
   checkChanges,
   compareLock,
+  findOlder,
   formatLock,
   isKernel,
+  mergeNewest,
   type PackageLock,
   parseLock,
   pinPreferences,
@@ -56,6 +58,8 @@ export interface PackageOptions extends MirrorOptions {
   readonly debs?: string | undefined;
   /** Takes the place of the lock file. */
   readonly lock?: PackageLock | undefined;
+  /** Packages of the previous version. Unless the build is pinned, they replace older ones of the lock file. */
+  readonly previousLock?: PackageLock | undefined;
 }
 
 interface BaseOptions extends PackageOptions {
@@ -87,10 +91,12 @@ export async function buildBase(
   // The newer packages that an earlier build has installed for this lock.
   const successorPath = join(cacheDir, `successor-${keyOf(definition.packages, lock ?? null)}.json`);
   const successor = lock === undefined || isPinned ? undefined : await readLock(successorPath);
+  const own = successor ?? lock;
+  const wanted = own === undefined || isPinned ? own : keepNewer(own, options);
   const base = await reducedLayer({
     definition,
     cacheDir,
-    lock: successor ?? lock,
+    lock: wanted,
     source: (directory) => findSource(definition, isPinned ? lock : undefined, directory, options),
     progress,
     signal: options.signal,
@@ -109,6 +115,15 @@ export async function buildBase(
     progress.warn("to record these versions: osctl build --update-lock");
   }
   return base;
+}
+
+/** Raises a lock to the packages of the previous version, so that no cached layer takes its fixes back. */
+function keepNewer(lock: PackageLock, { previousLock, progress }: BaseOptions): PackageLock {
+  if (previousLock?.suite !== lock.suite) return lock;
+  const names = findOlder(previousLock, lock).map(({ name }) => name);
+  if (names.length === 0) return lock;
+  progress.step(`keep the previous version's updates of ${names.join(", ")}`);
+  return mergeNewest(previousLock, lock);
 }
 
 /** Returns the source of the newest packages, or of the `pinned` ones: the kept .deb files if all are there, else the mirrors. */

@@ -113,13 +113,29 @@ export function byStableName(lock: PackageLock | undefined): Map<string, LockedP
 
 /** Describes the packages that are older than the locked ones. */
 export function olderPackages(locked: PackageLock, got: PackageLock): string[] {
+  return findOlder(locked, got).map((older) => describeChange({ kind: "changed", ...older }));
+}
+
+/** Returns the packages that are older than the locked ones. */
+export function findOlder(locked: PackageLock, got: PackageLock): { name: string; from: string; to: string }[] {
   const before = byStableName(locked);
   return [...byStableName(got)].flatMap(([name, { version: to }]) => {
     const from = before.get(name)?.version;
-    return from !== undefined && compareVersions(to, from) < 0
-      ? describeChange({ kind: "changed", name, from, to })
-      : [];
+    return from !== undefined && compareVersions(to, from) < 0 ? { name, from, to } : [];
   });
+}
+
+/** Returns `minimum` with those packages of `lock` that are newer. */
+export function mergeNewest(minimum: PackageLock, lock: PackageLock): PackageLock {
+  const kernel = Object.keys(lock.packages).find(isKernel) ?? "";
+  const packages = Object.entries(minimum.packages).map(([name, least]) => {
+    const ownName = isKernel(name) ? kernel : name;
+    const own = lock.packages[ownName];
+    return own !== undefined && compareVersions(own.version, least.version) > 0
+      ? ([ownName, own] as const)
+      : ([name, least] as const);
+  });
+  return { ...minimum, packages: Object.fromEntries(packages) };
 }
 
 /** @throws {PackageLockError} a package is older than the locked one, and so can lack its security fixes */

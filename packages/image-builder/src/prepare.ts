@@ -11,6 +11,7 @@ import { buildBase } from "./base.ts";
 import type { BuildInfo } from "./build-info.ts";
 import { hashTree, keyOf } from "./cache-key.ts";
 import type { NewAccounts } from "./create-accounts.ts";
+import { compareVersions } from "./debian-version.ts";
 import { type ImageDefinition, readDefinition } from "./definition.ts";
 import { findExtensions } from "./extension.ts";
 import type { Flavor } from "./flavor.ts";
@@ -45,6 +46,8 @@ export interface SourceOptions extends VariantOptions, PackageOptions {
   readonly suite?: string | undefined;
   /** Default: the Node of the source. */
   readonly node?: ImageNode | undefined;
+  /** Node of the previous version, which replaces an older one of the source. `extract` returns the path of the program. */
+  readonly previousNode?: { readonly version: string; extract(): Promise<string> } | undefined;
   /** Users and groups of an earlier version. Those that the source lacks keep their ids. */
   readonly accounts?: Accounts | undefined;
   readonly progress?: Progress;
@@ -86,7 +89,7 @@ export async function prepareParts(options: SourceOptions, inherited: readonly T
   const definition = applyVariant(read, options);
   const native = read.settings.architecture === "arm64" ? await forArm64(source, cacheDir, progress) : source;
   const base = await buildBase(definition, read.settings.suite, { ...options, cacheDir, progress, isReadOnly });
-  const node = options.node ?? (await native.node());
+  const node = await chooseNewerNode(options.node ?? (await native.node()), options);
   if (!isReadOnly) progress.step("bundle the programs");
   const programs = await native.programs();
   const info = {
@@ -120,6 +123,12 @@ export async function prepareParts(options: SourceOptions, inherited: readonly T
   const isExperiment = overlay !== undefined || definition.settings.suite !== read.settings.suite;
   const newAccounts = isExperiment || isReadOnly ? "ignore" : options.frozen === true ? "refuse" : "record";
   return { ...parts, overlay, trust, extensions, newAccounts, inputs, progress, signal };
+}
+
+async function chooseNewerNode(own: ImageNode, { previousNode, progress }: SourceOptions): Promise<ImageNode> {
+  if (previousNode === undefined || compareVersions(previousNode.version, own.version) <= 0) return own;
+  progress?.step(`keep the previous version's Node ${previousNode.version}`);
+  return { version: previousNode.version, path: await previousNode.extract() };
 }
 
 function applyVariant(read: ImageDefinition, options: SourceOptions): ImageDefinition {

@@ -1,5 +1,5 @@
 import type { KeyObject } from "node:crypto";
-import { mkdir } from "node:fs/promises";
+import { mkdir, mkdtempDisposable } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import {
   generateDelta,
@@ -25,6 +25,7 @@ import {
   type StreamReleases,
 } from "@keelson/update/release";
 import { accountsOf, changedIds } from "./accounts.ts";
+import { findBaseline, inheritFixes, listDowngrades, listReopened } from "./baseline.ts";
 import { buildCommit } from "./build.ts";
 import { buildInfoOf } from "./build-info.ts";
 import { imageRef, openBuildRepo } from "./build-repo.ts";
@@ -59,6 +60,8 @@ export interface PublishOptions extends SourceOptions {
   readonly commit?: string | undefined;
   /** Names of extensions of the version before that this one lacks on purpose. */
   readonly droppedExtensions?: readonly string[] | undefined;
+  /** Whether the version may have older Debian packages or an older Node than the version before. */
+  readonly allowOlder?: boolean | undefined;
   /** Number of earlier releases that get a delta to this one. Default 3. */
   readonly deltas?: number | undefined;
   /** How the version is offered, or a change of that. Default: as before, and a new version to all machines at once. */
@@ -102,11 +105,13 @@ export async function publishImage(given: PublishOptions): Promise<PublishedRele
   const before = ofArchitecture(whole, architecture);
   const position = before.releases.findIndex((release) => release.version === version);
   const earlier = await findEarlier(root, whole, version, architecture);
+  const baseline = await findBaseline(root, whole, { version, architecture });
   const commit =
-    options.commit === undefined ? (await buildCommit(options, earlier)).commit : await existingCommit(options);
+    options.commit === undefined ? await buildVersion(options, earlier, baseline) : await existingCommit(options);
   if (position < 0) await checkSuccessor(options, commit, earlier, key);
+  if (position < 0 && baseline !== undefined) await checkDowngrades(options, commit, baseline);
   // Checks the limits of the agents before anything is written.
-  encodeForAgents(announced(whole, options, commit, []));
+  encodeForAgents(announced(whole, options, commit, {}));
   progress.step(`publish ${version} as commit ${commit.slice(0, 12)}`);
   await mkdir(join(root, "releases"), { recursive: true });
   await using repo = await initRepo(join(root, "repo"), { mode: "archive" });
@@ -121,10 +126,44 @@ export async function publishImage(given: PublishOptions): Promise<PublishedRele
   if (position < 0) await writeDocuments([repo, commit], flavored(version, options.flavor), notes, root);
   if (position < 0 || position === before.releases.length - 1) await setHead(repo, stream, { commit, architecture });
   await updateSummary(repo);
+  // The last release can be a withdrawn one, whose fixes would otherwise count for this version.
+  const reopens = await listReopened(root, position < 0 ? [baseline ?? [], older.slice(-1)].flat() : [], [
+    repo,
+    commit,
+  ]);
   // The metadata is read again, since another process may have published or retired versions meanwhile.
-  await changeStream(root, stream, privateKey, (now) => announced(now, options, commit, notes.fixes));
+  await changeStream(root, stream, privateKey, (now) =>
+    announced(now, options, commit, { fixes: notes.fixes, reopens }),
+  );
   const trusts = (await trustedKeysOf(repo, commit)).map(({ name }) => name);
   return { version, commit, stream, deltas: made, trusts, publishMs: Math.round(performance.now() - startedMs) };
+}
+
+/** Builds a version with the fixes of its baseline. A version that a stream already has is built with its own packages and Node. */
+async function buildVersion(options: PublishOptions, earlier: Earlier, baseline: Release | undefined): Promise<string> {
+  const { root, version, flavor = "vm", cacheDir = defaultCacheDir() } = options;
+  const same = (await releasesOfOthers(root, "")).find(
+    (each) => each.version === version && architectureOf(each) === FLAVORS[flavor],
+  );
+  const previous = same ?? (options.allowOlder ? undefined : baseline);
+  await mkdir(cacheDir, { recursive: true });
+  await using work = await mkdtempDisposable(join(cacheDir, "node.work-"));
+  const inherited = previous && (await inheritFixes(root, previous, work.path));
+  return (await buildCommit({ ...options, ...inherited }, earlier)).commit;
+}
+
+/** @throws {ImageBuildError} if a commit has older software than its baseline, unless that is allowed */
+async function checkDowngrades(options: PublishOptions, commit: string, baseline: Release): Promise<void> {
+  const { root, version, cacheDir = defaultCacheDir() } = options;
+  await using built = await openBuildRepo(cacheDir);
+  const older = await listDowngrades(root, baseline, [built, commit]);
+  if (older.length === 0) return;
+  const problem = `${version} has older software than ${baseline.version}, and so can lack security fixes: ${older.join("; ")}`;
+  if (options.allowOlder) return options.progress?.warn(problem);
+  throw new ImageBuildError(
+    `${problem}. Publish it from an up-to-date mirror, without --commit, --frozen, --debs and --snapshot, or add --allow-older`,
+    { version },
+  );
 }
 
 /** An existing commit names its own flavor. */
@@ -201,11 +240,19 @@ function announced(
   before: StreamReleases,
   options: PublishOptions,
   commit: string,
-  fixes: readonly string[],
+  { fixes, reopens }: Pick<Release, "fixes" | "reopens">,
 ): StreamReleases {
   const { version, metadata, update, expires } = options;
   const timestamp = before.releases.find((release) => release.commit === commit)?.timestamp ?? nowSeconds();
-  const release = { version, commit, timestamp, architecture: FLAVORS[options.flavor ?? "vm"], metadata, fixes };
+  const release = {
+    version,
+    commit,
+    timestamp,
+    architecture: FLAVORS[options.flavor ?? "vm"],
+    metadata,
+    fixes,
+    reopens,
+  };
   const offered = before.updates.find((known) => known.version === version) ?? { rollout: {} };
   const offer = typeof update === "function" ? update(offered) : (update ?? offered);
   const closed = new Set(fixes);

@@ -30,19 +30,24 @@ export async function readRecipe(
   directory: string,
   definition: Pick<ImageDefinition, "kernelArguments">,
 ): Promise<Recipe> {
-  const [node = ""] = await extract(version, "usr/lib/keelson", directory, (name) => name === "node");
-  await chmod(node, 0o755);
   const info = await buildInfoOf(...version);
   const defaults = definition.kernelArguments.split(" ");
   const others = (await argumentsOf(version)).split(" ").filter((word) => !defaults.includes(word));
   const options = {
-    node: await nodeAt(node),
+    node: await nodeAt(await extractNode(version, directory)),
     accounts: await accountsOf(...version),
     extensions: await extract(version, EXTENSIONS_DIRECTORY, directory),
     trust: await extract(version, KEYS_DIRECTORY, directory, (name) => name.endsWith(".pub")),
     kernelArguments: info === undefined ? others.join(" ") || undefined : info.kernelArguments,
   };
   return { options, time: (await loadCommit(...version)).timestamp };
+}
+
+/** Copies the Node of a version to a directory, and returns its path. */
+export async function extractNode(version: Located, directory: string): Promise<string> {
+  const [node = ""] = await extract(version, "usr/lib/keelson", directory, (name) => name === "node");
+  await chmod(node, 0o755);
+  return node;
 }
 
 /** Writes `disk.img` and `vmlinuz` of a published version to a directory. Its boot loaders are those of `options`. */

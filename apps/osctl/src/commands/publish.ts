@@ -16,6 +16,7 @@ interface PublishFlags extends SourceFlags {
   barrier?: string;
   deadend?: string;
   dropExtension?: string[];
+  allowOlder?: boolean;
   json?: boolean;
 }
 
@@ -38,6 +39,10 @@ export function publishCommand(io: Io): Command {
     .option("--barrier <reason>", "require older machines to update to this version first")
     .option("--deadend <reason>", "offer no further updates to machines with this version")
     .option("--drop-extension <name...>", "extensions of the version before that this one lacks on purpose")
+    .option(
+      "--allow-older",
+      "accept older packages or an older Node than the version before, which reopens their CVE ids",
+    )
     .option("--json", "print the result as JSON");
   return addSourceOptions(command).action(async (flags: PublishFlags) => {
     const release = await publishImage({
@@ -49,6 +54,7 @@ export function publishCommand(io: Io): Command {
       commit: flags.commit,
       deltas: flags.deltas,
       droppedExtensions: flags.dropExtension,
+      allowOlder: flags.allowOlder,
       update: (before) => changeOffer(before, flags),
     });
     io.out(flags.json === true ? `${JSON.stringify(release, null, 2)}\n` : describeRelease(release));

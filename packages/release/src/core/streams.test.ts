@@ -1,6 +1,6 @@
 import { addRelease, emptyStream } from "@keelson/update/release";
 import { expect, it } from "vitest";
-import { hastenRollout } from "./streams.ts";
+import { hastenRollout, promoted } from "./streams.ts";
 
 const makeRelease = (version: string) => ({ version, commit: version.repeat(64), timestamp: 0 });
 
@@ -16,4 +16,14 @@ it.each([
   );
   const { updates } = hastenRollout(stream, "3", { start_epoch: 3_600, duration_minutes: minutes });
   expect(updates.map((update) => update.rollout?.duration_minutes)).toEqual(want);
+});
+
+it("does not credit a promoted version with a skipped fix that it has taken back", () => {
+  const stable = addRelease(emptyStream("stable"), makeRelease("1"));
+  const fixed = addRelease(stable, { ...makeRelease("2"), fixes: ["CVE-1", "CVE-2"] });
+  const testing = addRelease(fixed, { ...makeRelease("3"), reopens: ["CVE-2"] });
+  expect(promoted({ stable, testing }, "3", {}).releases.at(-1)).toMatchObject({
+    fixes: ["CVE-1"],
+    reopens: ["CVE-2"],
+  });
 });

@@ -85,16 +85,19 @@ function withStable({ testing, stable }: Streams): StreamReleases {
 /** Returns `stable` with a release of `testing`. It gets the fixes of those that it skips; barriers are not skipped. */
 export function promoted(streams: Streams, version: string, rollout: Rollout): StreamReleases {
   let { stable } = streams;
-  const skipped = new Map<string, Set<string>>();
+  // By architecture: whether the last release that names an id has closed it.
+  const skipped = new Map<string, Map<string, boolean>>();
   const waiting = unpromoted(streams);
   for (const release of waiting.slice(0, waiting.findLastIndex((each) => each.version === version) + 1)) {
-    const fixes = skipped.getOrInsert(architectureOf(release), new Set());
-    for (const id of release.fixes ?? []) fixes.add(id);
+    const fixes = skipped.getOrInsert(architectureOf(release), new Map());
+    for (const id of release.fixes ?? []) fixes.set(id, true);
+    for (const id of release.reopens ?? []) fixes.set(id, false);
+    const listIds = (isClosed: boolean) => [...fixes.keys()].filter((id) => fixes.get(id) === isClosed).toSorted();
     const update = streams.testing.updates.find((each) => each.version === release.version);
     if (release.version !== version && update?.barrier === undefined) continue;
     stable = addRelease(
       stable,
-      { ...release, fixes: [...fixes].toSorted() },
+      { ...release, fixes: listIds(true), reopens: listIds(false) },
       { ...update, version: release.version, rollout },
     );
     fixes.clear();

@@ -28,6 +28,8 @@ export interface Release {
   readonly metadata?: Readonly<Record<string, string>>;
   /** CVE ids that it closes since the release before it. */
   readonly fixes?: readonly string[];
+  /** CVE ids that it opens again, because it has older packages than an earlier release. */
+  readonly reopens?: readonly string[];
 }
 
 /** Rollout of a release: the share of machines that may install it, over time. */
@@ -60,6 +62,7 @@ export interface RetiredRelease {
   /** Version of the next release that is not retired. Machines update to it or to a newer one. */
   readonly next: string;
   readonly fixes?: readonly string[];
+  readonly reopens?: readonly string[];
 }
 
 /**
@@ -218,6 +221,7 @@ function parseRelease(value: unknown, index: number): Release {
     architecture,
     metadata,
     fixes: optional(o["fixes"], `${where}.fixes`, parseFixes),
+    reopens: optional(o["reopens"], `${where}.reopens`, parseFixes),
   };
 }
 
@@ -231,6 +235,7 @@ function parseRetired(value: unknown, index: number): RetiredRelease {
     architecture,
     next: checkVersion(o["next"], `${where}.next`),
     fixes: optional(o["fixes"], `${where}.fixes`, parseFixes),
+    reopens: optional(o["reopens"], `${where}.reopens`, parseFixes),
   };
 }
 

@@ -62,7 +62,14 @@ function linkToNext(stream: StreamReleases, staying: ReadonlySet<Release>): Reti
     }
     const named = architecture === undefined ? {} : { architecture };
     for (const old of before.splice(0)) {
-      retired.push({ version: old.version, commit: old.commit, ...named, next: version, fixes: old.fixes });
+      retired.push({
+        version: old.version,
+        commit: old.commit,
+        ...named,
+        next: version,
+        fixes: old.fixes,
+        reopens: old.reopens,
+      });
     }
   }
   return retired;

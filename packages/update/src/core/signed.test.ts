@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { chooseUpdate } from "./choose.ts";
 import { addRelease, emptyStream, type ReleaseUpdate } from "./release.ts";
-import { checkGraph } from "./signed.ts";
+import { checkGraph, cveState, fixesOf } from "./signed.ts";
 
 const UPDATES: readonly ReleaseUpdate[] = [
   { version: "1.0.0", rollout: {} },
@@ -28,4 +28,16 @@ it.each([
   const { graph, problem } = checkGraph({ nodes: [], edges: [] }, STREAM, running, 60);
   const choice = chooseUpdate(graph, running, { denied: [], allowDowngrade: false });
   expect(choice.kind === "update" ? choice.target.version : problem).toContain(want);
+});
+
+it("counts an id as open from the release that takes its fix back until the release that restores it", () => {
+  const changes = [{}, { fixes: ["CVE-1"] }, { reopens: ["CVE-1"] }, {}, { fixes: ["CVE-1"] }];
+  const releases = STREAM.releases.map((release, i) => ({ ...release, ...changes[i] }));
+  const listStates = (listed: typeof releases) =>
+    listed.map(
+      ({ commit }) =>
+        cveState(fixesOf({ ...STREAM, releases: listed }, { commit, architecture: "x86_64" }), "CVE-1").state,
+    );
+  expect(listStates(releases.slice(0, 4))).toEqual(["open", "fixed", "open", "open"]);
+  expect(listStates(releases)).toEqual(["open", "fixed", "open", "open", "fixed"]);
 });

@@ -99,15 +99,24 @@ export function fixesOf(stream: StreamReleases, running: Running): Fixes | undef
     .flatMap((release) => [...(retired.get(release.version) ?? []).filter(isOurs), release]);
   const own = all.findIndex(({ commit }) => commit === running.commit);
   if (own < 0) return undefined;
-  const named = (releases: typeof all) =>
-    releases.flatMap(({ version, fixes = [] }) => fixes.map((id) => [id, version] as const));
-  return {
-    open: new Map<string, string | undefined>([
-      ...(stream.pending ?? []).map((id) => [id, undefined] as const),
-      ...named(all.slice(own + 1)),
-    ]),
-    closed: new Map(named(all.slice(0, own + 1))),
-  };
+  const open = new Map<string, string | undefined>();
+  const closed = new Map<string, string>();
+  for (const { version, fixes = [], reopens = [] } of all.slice(0, own + 1)) {
+    for (const id of fixes) {
+      closed.set(id, version);
+      open.delete(id);
+    }
+    for (const id of reopens) {
+      closed.delete(id);
+      open.set(id, undefined);
+    }
+  }
+  const later = all.slice(own + 1);
+  // A later release that closes these again only restores what this one has.
+  const restored = new Set(later.flatMap(({ reopens = [] }) => reopens.filter((id) => closed.has(id))));
+  for (const id of stream.pending ?? []) if (!restored.has(id)) open.set(id, undefined);
+  for (const { version, fixes = [] } of later) for (const id of fixes) if (!restored.has(id)) open.set(id, version);
+  return { open, closed };
 }
 
 /** Whether a machine has the fix for a CVE id. `unknown`: the notes of no release name it. */
