@@ -43,7 +43,9 @@ export function imageCommand(io: Io): Command {
       await using pinned = (await lstat(from)).isSymbolicLink() ? await pinImage(from) : undefined;
       const image = pinned?.directory ?? from;
       const manifest = await readManifest(image);
-      const { output = `${flavored(`keelson-${manifest.version}`, manifest.flavor)}.${format}` } = flags;
+      const {
+        output = `${flavored(`keelson-${manifest.version}`, manifest.flavor)}.${format === "gce" ? "tar.gz" : format}`,
+      } = flags;
       await makeMedium({
         image,
         format,

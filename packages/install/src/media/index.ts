@@ -13,10 +13,13 @@ import { hostTool, type MediumOptions } from "./options.ts";
 
 export { FORMATS, type Format } from "./options.ts";
 
-/** Arguments of `qemu-img convert`. Azure takes only a fixed VHD of whole MiB, and vSphere only a VMDK for streams. */
+/**
+ * Arguments of `qemu-img convert`. Azure takes only a fixed VHD of whole MiB, and vSphere only a VMDK for streams.
+ * Of the controllers that a VMDK can name, every flavor has a driver only for IDE.
+ */
 const CONVERSIONS = {
   qcow2: ["qcow2", "-c"],
-  vmdk: ["vmdk", "-o", "subformat=streamOptimized,adapter_type=lsilogic"],
+  vmdk: ["vmdk", "-o", "subformat=streamOptimized,adapter_type=ide"],
   vhd: ["vpc", "-o", "subformat=fixed,force_size"],
 } as const;
 /** Some clouds want whole GiB. */
@@ -65,5 +68,12 @@ async function writeDisk(options: MediumOptions, work: string): Promise<string[]
       cwd: work,
       signal,
     });
+  // GCE imports exactly this kind of archive.
+  if (format === "gce")
+    await hostTool(
+      "tar",
+      ["tar", "--format=oldgnu", "--sparse", "--transform=s/raw/disk.raw/", "-czf", format, "raw"],
+      { cwd: work, signal },
+    );
   return [join(work, format)];
 }

@@ -3,7 +3,7 @@ import { findProgram } from "@keelson/image-builder";
 import { InstallError } from "../core/errors.ts";
 import { tool } from "../tool.ts";
 
-export const FORMATS = ["raw", "qcow2", "vmdk", "vhd", "iso", "pxe"] as const;
+export const FORMATS = ["raw", "qcow2", "vmdk", "vhd", "gce", "iso", "pxe"] as const;
 export type Format = (typeof FORMATS)[number];
 
 export interface MediumOptions {
