@@ -14,6 +14,7 @@ export { describeNotes } from "./notes.ts";
 export { defaultCacheDir, type SourceOptions, type VariantOptions } from "./prepare.ts";
 export { type Progress, silentProgress, stderrProgress } from "./progress.ts";
 export { type Offer, type PublishedRelease, type PublishOptions, publishImage } from "./publish.ts";
+export { unpackPublishedImage } from "./published-image.ts";
 export { nextVersion, Releases, type SetPublishOptions } from "./releases.ts";
 export { type RetiredImages, type RetireOptions, retireImages } from "./retire.ts";
 export { sourceVersion } from "./source.ts";

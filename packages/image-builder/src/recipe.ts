@@ -36,8 +36,8 @@ export async function readRecipe(
   const options = {
     node: await nodeAt(await extractNode(version, directory)),
     accounts: await accountsOf(...version),
-    extensions: await extract(version, EXTENSIONS_DIRECTORY, directory),
-    trust: await extract(version, KEYS_DIRECTORY, directory, (name) => name.endsWith(".pub")),
+    extensions: await extractFiles(version, EXTENSIONS_DIRECTORY, directory),
+    trust: await extractFiles(version, KEYS_DIRECTORY, directory, (name) => name.endsWith(".pub")),
     kernelArguments: info === undefined ? others.join(" ") || undefined : info.kernelArguments,
   };
   return { options, time: (await loadCommit(...version)).timestamp };
@@ -45,7 +45,7 @@ export async function readRecipe(
 
 /** Copies the Node of a version to a directory, and returns its path. */
 export async function extractNode(version: Located, directory: string): Promise<string> {
-  const [node = ""] = await extract(version, "usr/lib/keelson", directory, (name) => name === "node");
+  const [node = ""] = await extractFiles(version, "usr/lib/keelson", directory, (name) => name === "node");
   await chmod(node, 0o755);
   return node;
 }
@@ -55,7 +55,7 @@ export async function makeDiskOf(
   version: Located,
   directory: string,
   options: SourceOptions,
-): Promise<{ readonly busybox: string }> {
+): Promise<{ readonly busybox: string; readonly bootOptions: string }> {
   const [repo, checksum] = version;
   const parts = await prepareParts({ ...options, progress: silentProgress });
   await using built = await openBuildRepo(parts.cacheDir);
@@ -71,8 +71,11 @@ export async function makeDiskOf(
     base: { ...parts.base, kernel: join(modules, kernel, "vmlinuz") },
     definition: { ...parts.definition, kernelArguments: await argumentsOf(version) },
   };
-  await makeDisk(published, directory, { checksum, initramfs: await readFile(join(modules, kernel, "initramfs.img")) });
-  return parts.base;
+  const disk = await makeDisk(published, directory, {
+    checksum,
+    initramfs: await readFile(join(modules, kernel, "initramfs.img")),
+  });
+  return { busybox: parts.base.busybox, bootOptions: disk.options };
 }
 
 async function argumentsOf(version: Located): Promise<string> {
@@ -83,7 +86,7 @@ async function argumentsOf(version: Located): Promise<string> {
 }
 
 /** Copies files of a directory in a commit, and returns their paths. */
-async function extract(
+export async function extractFiles(
   [repo, commit]: Located,
   from: string,
   to: string,

@@ -1,18 +1,30 @@
-import { lstat } from "node:fs/promises";
-import { resolve } from "node:path";
+import { lstat, mkdir, mkdtempDisposable } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { FlagError } from "@keelson/cli";
 import { pathExists } from "@keelson/host/optional";
-import { defaultOutput, type Flavor, flavored, ImageBuildError, pinImage, readManifest } from "@keelson/image-builder";
+import {
+  defaultCacheDir,
+  defaultOutput,
+  type Flavor,
+  flavored,
+  ImageBuildError,
+  pinImage,
+  readManifest,
+  unpackPublishedImage,
+} from "@keelson/image-builder";
 import { FORMATS, type Format, makeMedium } from "@keelson/install/media";
 import { Command, Option } from "commander";
 import type { Io } from "../io.ts";
 import { keepOption } from "./install.ts";
 import { readMachineFile } from "./machine-file.ts";
-import { flavorOption } from "./source.ts";
+import { flavorOption, sourceOptions } from "./source.ts";
 
 interface ImageFlags {
   readonly format: Format;
   readonly flavor?: Flavor;
   readonly from?: string;
+  readonly repo?: string;
+  readonly version?: string;
   readonly output?: string;
   readonly config?: string;
   readonly disk?: string;
@@ -29,6 +41,10 @@ export function imageCommand(io: Io): Command {
     )
     .addOption(flavorOption("metal for iso and pxe, else vm"))
     .option("--from <dir>", "directory of osctl build (default: that of the flavor)")
+    .addOption(
+      new Option("--repo <dir>", "take a published version from this directory of the update server").conflicts("from"),
+    )
+    .option("--version <version>", "version to take from --repo (default: the newest one of stable)")
     .option("-o, --output <path>", "file, or directory for pxe (default: keelson-VERSION.FORMAT)")
     .option("--config <file>", "Butane or Ignition file to put inside")
     .option("--disk <choice>", "install on this disk without a question, as in osctl install")
@@ -36,12 +52,8 @@ export function imageCommand(io: Io): Command {
     .action(async (flags: ImageFlags) => {
       const { format, disk, keep = [], flavor = format === "iso" || format === "pxe" ? "metal" : "vm" } = flags;
       const config = flags.config === undefined ? undefined : await readMachineFile(flags.config, io);
-      const from = resolve(flags.from ?? defaultOutput(io.repository, flavor));
-      if (!(await pathExists(from)))
-        throw new ImageBuildError(`no image in ${from}: run osctl build --flavor ${flavor}`);
-      // A build may replace the link meanwhile. A copy of the directory stays.
-      await using pinned = (await lstat(from)).isSymbolicLink() ? await pinImage(from) : undefined;
-      const image = pinned?.directory ?? from;
+      await using cleanup = new AsyncDisposableStack();
+      const image = await openImage({ ...flags, flavor }, io, cleanup);
       const manifest = await readManifest(image);
       const {
         output = `${flavored(`keelson-${manifest.version}`, manifest.flavor)}.${format === "gce" ? "tar.gz" : format}`,
@@ -59,4 +71,23 @@ export function imageCommand(io: Io): Command {
       io.out(`${output}\n`);
       if (disk !== undefined) io.err(`Any machine that boots it loses the data on its disk ${disk}.\n`);
     });
+}
+
+/** Returns the directory of the built or the published image. It stays unchanged until `cleanup` is disposed. */
+async function openImage(
+  { repo, version, flavor, ...flags }: ImageFlags,
+  io: Io,
+  cleanup: AsyncDisposableStack,
+): Promise<string> {
+  if (repo !== undefined) {
+    await mkdir(defaultCacheDir(), { recursive: true });
+    const { path } = cleanup.use(await mkdtempDisposable(join(defaultCacheDir(), "published.work-")));
+    await unpackPublishedImage(resolve(repo), path, sourceOptions({ version, flavor }, io));
+    return path;
+  }
+  if (version !== undefined) throw new FlagError("--version needs --repo, such as /srv/updates");
+  const from = resolve(flags.from ?? defaultOutput(io.repository, flavor));
+  if (!(await pathExists(from))) throw new ImageBuildError(`no image in ${from}: run osctl build --flavor ${flavor}`);
+  // A build may replace the link meanwhile. A copy of the directory stays.
+  return (await lstat(from)).isSymbolicLink() ? cleanup.use(await pinImage(from)).directory : from;
 }
