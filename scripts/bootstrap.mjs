@@ -63,6 +63,7 @@ const TEST_PACKAGES = [
   "fish",
   "gpg",
   "gpg-agent",
+  "gpgv",
   "lintian",
   "openssl",
   "shellcheck",

@@ -1,4 +1,4 @@
-// npm run dist [-- [--version VERSION] [--output DIRECTORY] [deb | archive | image | keelson-etcd | ...]]
+// npm run dist [-- [--version VERSION] [--output DIRECTORY] [--update-node] [deb | archive | image | keelson-etcd | ...]]
 //
 // Makes the packages of the programs in dist/: all, or those of a kind, or single Debian packages.
 import { createHash } from "node:crypto";
@@ -15,7 +15,7 @@ import { buildDeb } from "./packaging/debian.ts";
 import { buildOciImage, PROGRAMS } from "./packaging/oci-image.ts";
 import { BUILDER, LOCAL_CLUSTERS, PACKAGES } from "./packaging/packages.ts";
 import { componentsOfArchive, componentsOfPackage } from "./packaging/sbom.ts";
-import { prepareSources } from "./packaging/sources.ts";
+import { prepareSources, type Sources } from "./packaging/sources.ts";
 import { fillTree } from "./packaging/tree.ts";
 
 const DEBS = [...PACKAGES, BUILDER];
@@ -34,8 +34,7 @@ const TOOLS: Readonly<Record<string, string>> = {
 const OURS = /^(keelson-.*\.(deb|tar|tar\.zst|cdx\.json)|SHA256SUMS)$/;
 
 /** Builds what `wanted` names: `archive`, `image` and Debian packages. */
-async function build(wanted: ReadonlySet<string>, output: string, version: string | undefined): Promise<void> {
-  const sources = await prepareSources(version);
+async function build(wanted: ReadonlySet<string>, output: string, sources: Sources): Promise<void> {
   await mkdir(output, { recursive: true });
   for await (const name of glob("{,builder/,sbom/}*", { cwd: output }))
     if (OURS.test(basename(name))) await rm(join(output, name));
@@ -96,13 +95,17 @@ const KINDS: Readonly<Record<string, readonly string[]>> = {
   image: ["image"],
   deb: PACKAGE_NAMES,
 };
-const USAGE = `usage: npm run dist [-- [--version VERSION] [--output DIRECTORY] [NAME...]]
+const USAGE = `usage: npm run dist [-- [--version VERSION] [--output DIRECTORY] [--update-node] [NAME...]]
 names: ${[...Object.keys(KINDS), ...PACKAGE_NAMES].join(", ")}
 `;
 
 function parse(argv: readonly string[]) {
   try {
-    const options = { version: { type: "string" }, output: { type: "string" } } as const;
+    const options = {
+      version: { type: "string" },
+      output: { type: "string" },
+      "update-node": { type: "boolean" },
+    } as const;
     const { values, positionals } = parseArgs({ args: [...argv], options, allowPositionals: true });
     const names = positionals.length > 0 ? positionals : Object.keys(KINDS);
     const isKnown = (name: string) => Object.hasOwn(KINDS, name) || PACKAGE_NAMES.includes(name);
@@ -123,5 +126,9 @@ if (wanted === undefined) {
   process.exitCode = 1;
 } else {
   const files = new Set(wanted.names.flatMap((name) => KINDS[name] ?? name));
-  await build(files, resolve(wanted.output ?? join(ROOT, "dist")), wanted.version);
+  await build(
+    files,
+    resolve(wanted.output ?? join(ROOT, "dist")),
+    await prepareSources(wanted.version, wanted["update-node"]),
+  );
 }

@@ -6,6 +6,7 @@ import { fetchArm64Node } from "../../packages/image-builder/src/arm64.ts";
 import { defaultCacheDir } from "../../packages/image-builder/src/prepare.ts";
 import { buildNode, bundlePrograms, IMAGE_APPS, type Programs } from "../../packages/image-builder/src/programs.ts";
 import type { Progress } from "../../packages/image-builder/src/progress.ts";
+import { prepareNewestNode } from "../../packages/release/src/node.ts";
 import { ROOT } from "../lib.ts";
 
 /** What all packages are made of. */
@@ -27,9 +28,12 @@ const progress: Progress = {
   warn: (text) => void process.stderr.write(`dist: warning: ${text}\n`),
 };
 
-export async function prepareSources(version: string | undefined): Promise<Sources> {
+/** @param updatesNode whether to take the newest signed release of Node instead of the workspace's */
+export async function prepareSources(version: string | undefined, updatesNode = false): Promise<Sources> {
   const cacheDir = defaultCacheDir();
-  const { path: node, version: nodeVersion } = await buildNode(ROOT, cacheDir, progress);
+  const { path: node, version: nodeVersion } = updatesNode
+    ? await prepareNewestNode({ signal: new AbortController().signal }, cacheDir, progress)
+    : await buildNode(ROOT, cacheDir, progress);
   progress.step("bundle the programs");
   // Two calls, so that the first one uses the bundles that a build of the image has cached.
   const image = await bundlePrograms(ROOT, cacheDir, progress);
@@ -45,7 +49,8 @@ export async function prepareSources(version: string | undefined): Promise<Sourc
     nodeVersion,
     nodeArm64: await fetchArm64Node(nodeVersion, cacheDir, progress),
     programs,
-    version: version ?? (await versionOf(commit)),
+    // apt installs the packages only if their version is higher.
+    version: version ?? `${await versionOf(commit)}${updatesNode ? `+node${nodeVersion.slice(1)}` : ""}`,
     epoch: commit.epoch,
   };
 }

@@ -2,6 +2,7 @@ export { stopsOf } from "./core/state.ts";
 export { ReleaseDirectory } from "./directory.ts";
 export { ReleaseError } from "./errors.ts";
 export { askMachines } from "./machines.ts";
+export { prepareNewestNode } from "./node.ts";
 export type { ReleaseOptions } from "./options.ts";
 export { promoteVersion, withdrawVersion } from "./promote.ts";
 export { rebuildVersion } from "./rebuild.ts";

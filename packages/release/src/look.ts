@@ -71,7 +71,7 @@ export async function look(
 
   const recipe = await readRecipe([repo, base.commit], join(work, flavored("recipe", flavor)), definition);
   const node = compareVersions(sourceNode.version, recipe.options.node.version) > 0 ? sourceNode : recipe.options.node;
-  const [asked] = await Promise.allSettled([newerNode(node.version, options.npmRegistry, signal)]);
+  const [asked] = await Promise.allSettled([newerNode(node.version, options)]);
   const newer = asked.status === "fulfilled" ? asked.value : undefined;
   const { version: nodeVersion } = newer ?? node;
 

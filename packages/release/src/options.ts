@@ -1,15 +1,14 @@
 import type { Progress } from "@keelson/image-builder";
 import type { MirrorOptions } from "@keelson/image-builder/internal";
 import type { Policy, Report } from "./core/promotion.ts";
+import type { NodeOptions } from "./node.ts";
 
 /** Settings of a run. */
-export interface ReleaseOptions extends MirrorOptions, Policy {
+export interface ReleaseOptions extends MirrorOptions, NodeOptions, Policy {
   /** Path of a source archive, or of a clone. */
   readonly repository: string;
   /** A run keeps its files in `release` below it, and removes what it finds there. */
   readonly cacheDir: string;
-  /** URL of the npm registry, or `none`. Default: that of the host's npm. */
-  readonly npmRegistry?: string | undefined;
   /** Each gets a VM in the gate. */
   readonly firmwares: readonly ("bios" | "uefi")[];
   /** Duration of a rollout in `stable`. */

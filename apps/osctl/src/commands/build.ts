@@ -16,7 +16,7 @@ export function buildCommand(io: Io): Command {
     .option("--output <dir>", "directory of the image (default: out/image)")
     .option("--json", "print the manifest as JSON")
     .action(async (flags: BuildFlags) => {
-      const manifest = await buildImage({ ...sourceOptions(flags, io), output: flags.output });
+      const manifest = await buildImage({ ...(await sourceOptions(flags, io)), output: flags.output });
       const output = flags.output ?? defaultOutput(io.repository, flags.flavor);
       io.out(flags.json === true ? `${JSON.stringify(manifest, null, 2)}\n` : summary(manifest, output));
     });

@@ -82,7 +82,7 @@ async function openImage(
   if (repo !== undefined) {
     await mkdir(defaultCacheDir(), { recursive: true });
     const { path } = cleanup.use(await mkdtempDisposable(join(defaultCacheDir(), "published.work-")));
-    await unpackPublishedImage(resolve(repo), path, sourceOptions({ version, flavor }, io));
+    await unpackPublishedImage(resolve(repo), path, await sourceOptions({ version, flavor }, io));
     return path;
   }
   if (version !== undefined) throw new FlagError("--version needs --repo, such as /srv/updates");

@@ -46,7 +46,7 @@ export function publishCommand(io: Io): Command {
     .option("--json", "print the result as JSON");
   return addSourceOptions(command).action(async (flags: PublishFlags) => {
     const release = await publishImage({
-      ...sourceOptions(flags, io),
+      ...(await sourceOptions(flags, io)),
       root: flags.repo,
       version: flags.version,
       privateKey: await readFile(flags.key, "utf8"),

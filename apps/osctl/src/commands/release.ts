@@ -25,14 +25,18 @@ import { printable } from "../terminal.ts";
 import { hasProfile } from "./place.ts";
 import { printReleaseStatus } from "./release-text.ts";
 import { count } from "./retire.ts";
-import { flavorOption, mirrorOptions, type SourceFlags } from "./source.ts";
+import { flavorOption, mirrorOptions, nodeOptions, type SourceFlags } from "./source.ts";
 
 /** Variables for the timer and for a person alike. */
 const SETTINGS_FILE = "/etc/keelson/release.env";
 const CREDENTIAL = "/etc/credstore.encrypted/keelson-release.key";
 const FIRMWARES = ["bios", "uefi"] as const;
 
-interface ReleaseFlags extends Pick<ReleaseOptions, "mirror" | "securityMirror" | "keyring" | "npmRegistry" | "keep"> {
+interface ReleaseFlags
+  extends Pick<
+    ReleaseOptions,
+    "mirror" | "securityMirror" | "keyring" | "npmRegistry" | "nodeMirror" | "nodeKeyring" | "keep"
+  > {
   readonly repo: string;
   readonly key?: string;
   readonly cache?: string;
@@ -121,10 +125,7 @@ function settings(): Option[] {
       .default(FIRMWARES, FIRMWARES.join()),
     new Option("--keep <n>", "number of versions that each stream keeps").argParser(count).default(100),
     ...mirrorOptions(),
-    new Option(
-      "--npm-registry <url>",
-      "registry with new versions of Node, or none (default: that of this host's npm)",
-    ),
+    ...nodeOptions(),
     new Option("--cache <dir>", "directory for builds and VMs (default: ~/.cache/keelson)"),
   ];
 }
