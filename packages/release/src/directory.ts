@@ -103,7 +103,7 @@ async function checkKey(root: string, { stable }: Streams, privateKey: string): 
     throw new ReleaseError(`machines that run ${version} do not trust this key: use one with which it was built`);
 }
 
-function metricsOf({ ranAt, lookedAt, stops }: State): string {
+function metricsOf({ ranAt, lookedAt, stops, notices = [] }: State): string {
   const registry = new Registry();
   registry.gauge("keelson_release_last_run_timestamp_seconds", "Start of the last osctl release.", () => ranAt ?? []);
   registry.gauge(
@@ -114,5 +114,6 @@ function metricsOf({ ranAt, lookedAt, stops }: State): string {
   registry.gauge("keelson_release_stopped", "Whether a step has stopped; osctl release status has the reason.", () =>
     STEPS.map((step) => [{ step }, Number(stops[step] !== undefined)] as const),
   );
+  registry.gauge("keelson_release_notices", "Number of notices in osctl release status.", () => notices.length);
   return registry.render();
 }

@@ -20,7 +20,9 @@ import type { Repo } from "@keelson/ostree";
 import { formatErrorChain } from "@keelson/types";
 import type { StreamReleases } from "@keelson/update/release";
 import { ofArchitecture, type Release } from "@keelson/update/release";
+import { listAdvisories } from "./advisories.ts";
 import { newestPackages } from "./archive.ts";
+import { listAgeNotices } from "./core/notices.ts";
 import type { State } from "./core/state.ts";
 import { newestOf } from "./core/streams.ts";
 import { ReleaseError } from "./errors.ts";
@@ -40,6 +42,8 @@ export interface Inputs {
   readonly newerNode: NodeRelease | undefined;
   /** Why it is unknown whether there is one. Debian's fixes do not wait for that. */
   readonly nodeProblem: string | undefined;
+  /** What only a newer Keelson can fix. */
+  readonly notices: readonly string[];
 }
 
 /** Compares the newest version of a flavor with the archives and with the source. `work` is a directory of this run. @throws unless the archives are up to date */
@@ -85,11 +89,13 @@ export async function look(
     ...(info?.node === nodeVersion || asked.status === "rejected" ? [] : [`Node ${nodeVersion}`]),
     ...(info?.source === source.id ? [] : [`Keelson ${source.version}`]),
   ];
+  const bundled = (await source.programs()).bundles.flatMap(({ packages }) => packages);
   return {
     id: keyOf(base.commit, last.commit, source.id, news),
     news,
     base,
     options: { ...recipe.options, repository: archive, flavor, node, lock, mirror, securityMirror, keyring, signal },
+    notices: [...listAgeNotices(source, nodeVersion, Date.now() / 1_000), ...(await listAdvisories(bundled, options))],
     newerNode: newer,
     nodeProblem: asked.status === "rejected" ? formatErrorChain(asked.reason) : undefined,
   };

@@ -119,6 +119,9 @@ class Run {
     );
     const nodeProblem = flavors.find((inputs) => inputs.nodeProblem)?.nodeProblem;
     await this.#stop(nodeProblem);
+    const notices = [...new Set(flavors.flatMap((inputs) => inputs.notices))];
+    for (const notice of notices) progress.warn(notice);
+    await directory.save({ notices });
     if (nodeProblem === undefined) await directory.save({ lookedAt: nowS() });
     await directory.reconcile();
     const news = [...new Set(flavors.flatMap((inputs) => inputs.news))];

@@ -30,5 +30,6 @@ export function printReleaseStatus(io: Io, status: ReleaseStatus): void {
     ["Metadata expires:", expires === undefined ? "never" : formatTime(expires)],
     ["Canaries:", canaries.join(", ") || "none"],
     ...stopsOf(status).map(([name, reason]) => [`Stopped at ${name}:`, reason]),
+    ...(status.notices ?? []).map((notice) => ["Notice:", notice]),
   ]);
 }

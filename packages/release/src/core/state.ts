@@ -28,6 +28,8 @@ export const State = z.object({
   /** The step that runs, or at which the last run was killed. */
   step: z.enum(STEPS).optional(),
   stops: z.partialRecord(z.enum(STEPS), z.string().optional()).default({}),
+  /** What only a newer Keelson can fix, as of the last run. */
+  notices: z.array(z.string()).optional(),
   attempt: Attempt.optional(),
   /** CVE ids that the last build closes, until it is published. */
   pending: z.array(z.string()).readonly().default([]),
