@@ -24,7 +24,7 @@ ExecStart=/usr/lib/keelson/node -e "http.createServer((_, response) => response.
 Port=auto/http`;
 
 /** Deploys the service, asks dnsmasq for its address, and calls it through HAProxy. */
-const CALL_SERVICE = `set -e; cd /run; cat >gate.service <<'END'
+export const CALL_SERVICE = `set -e; cd /run; cat >gate.service <<'END'
 ${SERVICE}
 END
 fleetctl deploy gate.service
