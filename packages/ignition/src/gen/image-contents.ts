@@ -56,10 +56,11 @@ hibernate.target hwclock.service hybrid-sleep.target initrd-cleanup.service init
 initrd-root-device.target initrd-root-fs.target initrd-switch-root.service initrd-switch-root.target
 initrd-udevadm-cleanup-db.service initrd-usr-fs.target initrd.target integritysetup-pre.target integritysetup.target
 iscsid.service iscsid.socket keelson-admin.service keelson-apply-undo.service keelson-boot-deadline.service
-keelson-boot-deadline.timer keelson-boot-report.service keelson-configure.service keelson-configure.target
-keelson-debug.service keelson-esp-check.service keelson-first-boot-done.service keelson-first-boot.service
-keelson-grow.service keelson-hello.service keelson-hostname.service keelson-journal.service
-keelson-power-button@.service keelson-trial-deadline.service keelson-trial-deadline.timer kexec.target
+keelson-boot-deadline.timer keelson-boot-report.service keelson-cloud.service keelson-cloud.timer
+keelson-configure.service keelson-configure.target keelson-debug.service keelson-esp-check.service
+keelson-first-boot-done.service keelson-first-boot.service keelson-grow.service keelson-guard-mounts.service
+keelson-hello.service keelson-hostname.service keelson-journal.service keelson-power-button@.service
+keelson-trial-deadline.service keelson-trial-deadline.timer keelson-uplink.service kexec.target
 kmod-static-nodes.service kmod.service kubelet.service ldconfig.service local-fs-pre.target local-fs.target
 mdadm-grow-continue@.service mdadm-last-resort@.service mdadm-last-resort@.timer mdmon@.service modprobe@.service
 multi-user.target network-online.target network-pre.target network.target nfs-client.target nfs-common.service
@@ -198,4 +199,21 @@ xt_socket xt_state xt_statistic xt_string xt_tcpmss xt_tcpudp xt_time xt_u32 xts
 zlib_deflate zlib_inflate zonefs zram zsmalloc zstd zstd_common zstd_compress zstd_decompress
 `;
 export const MASKED = `
+apt-daily-upgrade.timer apt-daily.timer console-getty.service container-getty@.service cryptdisks-early.service
+cryptdisks.service dbus-org.freedesktop.locale1.service dbus-org.freedesktop.login1.service debug-shell.service
+dev-hugepages.mount dev-mqueue.mount dpkg-db-backup.timer e2scrub_all.timer e2scrub_reap.service emergency.service
+getty-static.service getty.target getty@.service hwclock.service kmod-static-nodes.service ldconfig.service
+modprobe@.service nfs-common.service proc-sys-fs-binfmt_misc.automount rescue.service run-lock.mount
+serial-getty@.service sudo.service sys-fs-fuse-connections.mount sys-kernel-config.mount sys-kernel-debug.mount
+sys-kernel-tracing.mount systemd-ask-password-console.path systemd-ask-password-console.service
+systemd-ask-password-wall.path systemd-ask-password-wall.service systemd-binfmt.service systemd-confext.service
+systemd-creds.socket systemd-firstboot.service systemd-growfs-root.service systemd-hibernate-clear.service
+systemd-hostnamed.socket systemd-hwdb-update.service systemd-initctl.socket systemd-journal-catalog-update.service
+systemd-journald-audit.socket systemd-localed.service systemd-logind.service systemd-machine-id-commit.service
+systemd-networkd-persistent-storage.service systemd-pcrextend.socket systemd-pcrlock.socket systemd-pcrmachine.service
+systemd-pcrphase-sysinit.service systemd-pcrphase.service systemd-pstore.service systemd-random-seed.service
+systemd-remount-fs.service systemd-rfkill.service systemd-rfkill.socket systemd-sysext.socket
+systemd-tmpfiles-setup-dev-early.service systemd-tmpfiles-setup-dev.service systemd-tpm2-setup-early.service
+systemd-tpm2-setup.service systemd-udev-load-credentials.service systemd-update-done.service
+systemd-user-sessions.service x11-common.service
 `;
