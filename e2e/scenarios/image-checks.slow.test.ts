@@ -22,6 +22,7 @@ list_writable() { for path in absent absent/old lost optional; do if touch /var/
 sed /^ConditionVirtualization/d /usr/lib/systemd/system/keelson-guard-mounts.service >/etc/systemd/system/keelson-guard-mounts.service
 mount --mkdir -t tmpfs tmpfs /var/t; mkdir -p /var/t/absent/old /var/t/optional
 add absent rw RequiredBy; add lost rw WantedBy; add optional nofail WantedBy
+add self bind,noexec RequiredBy; sed -i 's|What=tmpfs|What=/var/t/self|' /etc/systemd/system/var-t-self.mount
 systemctl daemon-reload; systemctl start var-t-lost.mount; guard; list_writable
 systemctl stop var-t-lost.mount; list_writable
 sort /run/keelson/required-mounts
