@@ -106,7 +106,13 @@ it("pulls an update, writes the boot entry, requests a reboot, and marks the ver
       booted: { version: "2.0.0", onTrial: false },
       previous: { version: "1.0.0" },
       last: { text: "updated from 1.0.0 to 2.0.0" },
-      health: { green: true, checks: [{ name: "systemd", outcome: "passed" }] },
+      health: {
+        green: true,
+        checks: [
+          { name: "systemd", outcome: "passed" },
+          { name: "mounts", outcome: "passed" },
+        ],
+      },
     });
     expect((await client.history()).map((h) => h.text)).toEqual(["updated from 1.0.0 to 2.0.0"]);
     // Other users can read the status and the origin of the deployment, so they have no password.
