@@ -39,10 +39,13 @@ export class ServiceView {
   }
 
   /** Returns the records of a kind, sorted by name. */
-  all<K extends keyof Collections>(kind: K): Map<string, Collections[K]> {
+  all<K extends keyof Collections>(
+    kind: K,
+    read = (name: string) => this.get(kind, name),
+  ): Map<string, Collections[K]> {
     const found = new Map<string, Collections[K]>();
     for (const name of [...this.fleet.serviceEntries(kind).keys()].sort()) {
-      const record = this.get(kind, name);
+      const record = read(name);
       if (record !== undefined) found.set(name, record);
     }
     return found;
@@ -61,7 +64,7 @@ export class ServiceView {
 
   /** Returns {@link listedService} for all services, sorted by name. */
   listedServices(): ServiceRecord[] {
-    return [...this.fleet.serviceEntries("service").keys()].sort().flatMap((name) => this.listedService(name) ?? []);
+    return [...this.all("service", (name) => this.listedService(name)).values()];
   }
 
   single<N extends keyof Singletons>(name: N): Singletons[N] | undefined {
