@@ -192,6 +192,16 @@ describe.skipIf(problem !== undefined)("pods under real systemd", () => {
     await ended(await start(`--port=${port}`, "busybox", "--", "true"));
   });
 
+  it("gives a pod the smallest MTU of the machine's networks", async () => {
+    await machine.sh(
+      "ip link add narrow mtu 1450 up type veth peer far; ip link set far up; ip address add 192.0.2.1/30 dev narrow",
+    );
+    const uuid = await start("busybox", "--", "cat", "/sys/class/net/eth0/mtu");
+    await ended(uuid);
+    await machine.sh("ip link delete narrow");
+    expect((await journal(uuid)).split("\n")).toContain("1450");
+  });
+
   it("frees what a network holds when its namespace is gone before anybody could", async () => {
     const uuid = await start("--port=80:8081", "busybox", "--", "sleep", "1000");
     const rules = `iptables -t nat -S | grep -c ${uuid}`;
