@@ -23,6 +23,7 @@ import {
 } from "@keelson/unit";
 import { isBusError } from "./errors.ts";
 import { readJournal, searchJournal } from "./journalctl.ts";
+import { removeLeftovers } from "./leftovers.ts";
 import { namesOf, Ownership } from "./ownership.ts";
 import { prerequisitesOf, pullImage } from "./prepare.ts";
 import { Systemd } from "./systemd.ts";
@@ -139,7 +140,12 @@ export class SystemdUnitManager implements UnitManager {
       for (const name of mine) {
         await this.#files.remove(name);
         this.#published.delete(name);
-        if (!isForeign && !isTemplate(parseUnitName(name))) await this.#resetFailed(systemd, name);
+        if (isForeign || isTemplate(parseUnitName(name))) continue;
+        await this.#resetFailed(systemd, name);
+        await removeLeftovers(systemd, this.#root, name, await this.#files.names()).catch((error: unknown) => {
+          // A unit that never started has no slice.
+          this.#log.debug("leftovers of a unit were not removed", { unit: name, error });
+        });
       }
       await this.#relinkInstances(systemd, mine);
     });

@@ -107,6 +107,13 @@ export class Systemd {
     await this.#manager("ResetFailedUnit", "s", [name]);
   }
 
+  /** Stops a slice that systemd has created implicitly, unless it has processes. A unit that starts in it meanwhile keeps running. */
+  async stopEmptySlice(name: string): Promise<void> {
+    const [processes] = await this.#manager<[readonly unknown[]]>("GetUnitProcesses", "s", [name]);
+    if (processes.length === 0 && (await this.originOf(name)).fragmentPath === "")
+      await this.#manager("StopUnit", "ss", [name, "ignore-dependencies"]);
+  }
+
   async originOf(name: string): Promise<UnitOrigin> {
     const [loadState, fragmentPath] = await this.#unitProperties(name, ["LoadState", "FragmentPath"]);
     return { loadState: loadState as LoadState, fragmentPath: fragmentPath ?? "" };

@@ -36,6 +36,20 @@ describe.skipIf(problem !== undefined)("SystemdUnitManager", () => {
     expect(await sh("ls -A /run/fleet/units; ls /run/systemd/system/linked.service 2>&1 >/dev/null | wc -l")).toBe("1");
   });
 
+  it("leaves neither a slice nor a file when the last instance of a template is unloaded", async () => {
+    const names = ["my-app@1.service", "my-app@2.service"];
+    await manager.load(names.map((name) => ({ name, content: `${SLEEPER}LogExtraFields=APP=mine\n` })));
+    for (const name of names) await manager.start(name);
+    const listLeftovers = () =>
+      sh("systemctl list-units --all --no-legend 'system-my*'; ls /run/systemd/units | grep my-app");
+    for (const name of names) {
+      expect(await listLeftovers()).toMatch(/slice +loaded +active.*log-extra-fields/s);
+      await manager.stop(name);
+      await manager.unload([name]);
+    }
+    await expect.poll(listLeftovers).toBe("");
+  });
+
   it("never reports a new invocation with the state of the one that failed before it", async () => {
     const name = "again.service";
     await manager.load([{ name, content: `[Unit]\nStartLimitIntervalSec=0\n${SLEEPER}` }]);
