@@ -72,6 +72,8 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "services-operations": { files: e2e("services-operations.long") },
   "services-rolling-upgrade": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "84b5c568" } },
   "services-vms": { files: e2e("services-vms.long") },
+  soak: { files: e2e("soak.long") },
+  "soak-machines": { files: e2e("soak-machines.long") },
   update: { files: e2e("update-story.long", "machines-page.slow") },
 };
 
@@ -106,6 +108,8 @@ const ROTATION: readonly string[] = [
   "services-rolling-upgrade",
   "clouds",
   "release-canary",
+  "soak",
+  "soak-machines",
 ];
 
 /** Returns the group that CI runs for this commit, chosen by the number of commits. */
