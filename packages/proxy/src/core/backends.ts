@@ -101,8 +101,8 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
   });
 }
 
-function localSettings({ healthPath }: ProxiedService, { id }: Route): string[] {
-  const check = ["option httpchk", `http-check send meth GET uri ${healthPath} ver HTTP/1.1 hdr host localhost`];
+function localSettings({ healthPath, healthHost = "localhost" }: ProxiedService, { id }: Route): string[] {
+  const check = ["option httpchk", `http-check send meth GET uri ${healthPath} ver HTTP/1.1 hdr host ${healthHost}`];
   return [
     "option allbackups",
     "timeout connect 5s",

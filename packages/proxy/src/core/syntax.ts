@@ -33,10 +33,11 @@ export function checkTable({ range, services, subnets, ingress }: Table, keys?: 
     check("prefix", prefix);
     check("name", service);
   }
-  for (const { name, address, names, callers, healthPath, slots } of services) {
+  for (const { name, address, names, callers, healthPath, healthHost, slots } of services) {
     check("name", name, ...callers.filter((caller) => caller !== "*"));
     check("host", ...names);
     check("healthPath", healthPath);
+    check("host", healthHost);
     check("address", address);
     for (const { peer, local, direct } of slots)
       check("address", peer?.address, local?.address, direct?.machine, direct?.container);

@@ -32,6 +32,8 @@ export interface ProxiedService {
   readonly callers: readonly string[];
   /** Checked on the first HTTP route. */
   readonly healthPath?: string;
+  /** The Host header of that check. Default: localhost. */
+  readonly healthHost?: string;
   readonly routes: readonly Route[];
   /** By the number of the replica. More slots need a reload, other contents do not. */
   readonly slots: readonly Slot[];

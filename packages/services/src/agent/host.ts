@@ -12,6 +12,8 @@ export interface Installed extends Address {
   readonly hash: string;
   readonly runtime: Runtime;
   readiness: Readiness;
+  /** See `LocalReplica.healthHost`. */
+  healthHost?: string;
   /** See `ReplicaInfo.awaitedPorts`. */
   readonly awaitedPorts?: readonly number[];
   /** See `HealthReport.unnamedVolumes`. Known once its container has started. */
@@ -56,5 +58,5 @@ export interface ReplicaHost {
   /** Returns the TCP ports that are open to other hosts in the network of a process. No connection is made, since a database may block a client that only connects. */
   readOpenPorts(pid: number): Promise<ReadonlySet<number>>;
   /** Checks a port, or a path on it. Returns the problem, if any. Never rejects. */
-  probe(address: string, port: number, path: string | undefined): Promise<string | undefined>;
+  probe(address: string, port: number, path: string | undefined, hostHeader?: string): Promise<string | undefined>;
 }

@@ -184,7 +184,12 @@ export class MachineHost implements ReplicaHost {
     return listeningPorts(`/proc/${pid}/net`, { hasLoopback: false });
   }
 
-  async probe(host: string, port: number, path: string | undefined): Promise<string | undefined> {
+  async probe(
+    host: string,
+    port: number,
+    path: string | undefined,
+    hostHeader = "localhost",
+  ): Promise<string | undefined> {
     const closed = `nothing listens on port ${port}${host === "127.0.0.1" ? "" : " of the container's address"}`;
     if (path === undefined) return (await probeTcp(`tcp://${host}:${port}`, PROBE_MS)) === "open" ? undefined : closed;
     const request = get({
@@ -192,7 +197,7 @@ export class MachineHost implements ReplicaHost {
       port,
       path,
       agent: false,
-      headers: { host: "localhost" },
+      headers: { host: hostHeader },
       signal: AbortSignal.timeout(PROBE_MS),
     });
     request.on("error", () => {}); // also after the response has begun

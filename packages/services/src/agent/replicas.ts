@@ -16,6 +16,7 @@ import { Admission } from "./admission.ts";
 import { FailureLogs } from "./failure-logs.ts";
 import { requireFreeVolumes } from "./handover.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
+import { checkAwaitedPorts, probeReplica } from "./probes.ts";
 
 export interface ReplicasOptions extends ServicesContext {
   readonly view: ServiceView;
@@ -225,23 +226,9 @@ export class Replicas implements Hooks {
     }
   }
 
-  /** Returns the problem of a container that has not opened any of its published ports yet. Never rejects. */
-  async #checkAwaitedPorts(name: UnitName, { awaitedPorts = [], readiness }: Installed): Promise<string | undefined> {
-    const { host, manager } = this.#options;
-    if (awaitedPorts.length === 0 || readiness.health === "healthy") return undefined;
-    try {
-      const { mainPid } = await manager.status(name);
-      const open = mainPid === undefined ? new Set() : await host.readOpenPorts(mainPid);
-      if (awaitedPorts.some((port) => open.has(port))) return undefined;
-      return `nothing listens on port ${awaitedPorts.join(" or ")} of the container's address`;
-    } catch (error) {
-      return `its ports cannot be read: ${formatErrorChain(error)}`;
-    }
-  }
-
   /** Checks a replica while it is up. */
   async #check(name: UnitName, replica: Installed): Promise<void> {
-    const { host, clock, agent, signal, sync } = this.#options;
+    const { clock, agent, signal, sync } = this.#options;
     const { healthPath } = replica.runtime;
     const port = routesOf(replica.runtime, replica.autoPort).find(({ id }) =>
       healthPath === undefined ? id !== "all" : id === "h0",
@@ -252,8 +239,8 @@ export class Replicas implements Hooks {
       const { invocationId } = replica.readiness;
       const problem =
         port === undefined
-          ? await this.#checkAwaitedPorts(name, replica)
-          : await host.probe(replica.address, port, healthPath);
+          ? await checkAwaitedPorts(this.#options, name, replica)
+          : await probeReplica(this.#options, name, replica, port);
       if (!isDue() || invocationId !== replica.readiness.invocationId) continue;
       this.#set(name, replica, noteCheck(replica.readiness, problem, clock.wallMs()));
       if (replica.unrouted !== undefined) {

@@ -13,6 +13,8 @@ export interface LocalReplica {
   /** The port of `Port=auto`. */
   readonly autoPort?: number;
   readonly isReady: boolean;
+  /** The Host header with which its health check passes, if it refuses `localhost`. */
+  readonly healthHost?: string;
 }
 
 /** What only this machine knows. */
@@ -95,6 +97,8 @@ function serviceOf(
     ...units.flatMap((unit) => local.replicas.get(unit)?.runtime ?? []),
   ];
   const healthPaths = new Set(runtimes.map(({ healthPath }) => healthPath));
+  const ready = units.flatMap((unit) => local.replicas.get(unit) ?? []).filter(({ isReady }) => isReady);
+  const healthHosts = [...new Set(ready.map(({ healthHost }) => healthHost))];
   const byId = Map.groupBy(
     runtimes.flatMap((runtime) => routesOf(runtime)),
     ({ id }) => id,
@@ -109,7 +113,8 @@ function serviceOf(
     names: [...new Set(specs.flatMap((spec) => hostNames(name, spec)))],
     callers: [...new Set(specs.flatMap(({ runtime, settings }) => [runtime.project, ...settings.allowFrom]))],
     // One path serves all replicas. While revisions disagree, the proxy checks only the port.
-    healthPath: healthPaths.size === 1 ? [...healthPaths][0] : undefined,
+    healthPath: healthPaths.size === 1 && healthHosts.length <= 1 ? [...healthPaths][0] : undefined,
+    healthHost: ready.length === 0 ? previous?.healthHost : healthHosts[0],
     routes: routes.sort((a, b) => (rank(a) < rank(b) ? -1 : 1)),
     slots: units.map((unit, i) => slotOf(view, unit, local, previous?.slots[i], byId.has("all"))),
   };
