@@ -11,6 +11,8 @@ export interface Load {
   readonly rate: number;
   /** Sends only GET /. */
   readonly isStatic?: boolean;
+  /** Default: a new path for each request. */
+  readonly path?: string;
   /** Uses only origins whose `/.fleet/ready` answers. */
   readonly isBalancer?: boolean;
   readonly ca?: string;

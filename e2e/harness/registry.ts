@@ -110,10 +110,16 @@ export async function buildImage(work: TempDir, recipe: ImageRecipe): Promise<st
   return `oci:${work.join("layout")}:latest`;
 }
 
+/** The only path at which a {@link webImage} accepts POST. */
+export const POST_PATH = "/cgi-bin/post";
+
 /** Describes a web server that responds with `text` on `port`. */
 export function webImage(text: string, port = 8080): ImageRecipe {
   return {
-    files: { "www/index.html": `${text}\n` },
+    files: {
+      "www/index.html": `${text}\n`,
+      [`www${POST_PATH}`]: `#!/bin/sh\nread -r body\nprintf 'Content-Type: text/plain\\r\\n\\r\\n'\nexec /bin/busybox cat /www/index.html\n`,
+    },
     command: ["/bin/busybox", "httpd", "-f", "-v", "-p", String(port), "-h", "/www"],
     ports: [`${port}/tcp`],
   };
@@ -127,7 +133,7 @@ async function writeRootfs(rootfs: string, recipe: ImageRecipe): Promise<void> {
   await writeFile(join(rootfs, "etc/passwd"), "root:x:0:0:root:/:/bin/sh\n");
   for (const [path, content] of Object.entries(recipe.files ?? {})) {
     await mkdir(join(rootfs, path, ".."), { recursive: true });
-    await writeFile(join(rootfs, path), content);
+    await writeFile(join(rootfs, path), content, { mode: content.startsWith("#!") ? 0o755 : 0o644 });
   }
   if (recipe.ballastBytes !== undefined) await writeFile(join(rootfs, "ballast"), randomBytes(recipe.ballastBytes));
 }

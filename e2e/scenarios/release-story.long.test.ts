@@ -11,6 +11,7 @@ import { whyNot } from "../harness/kinds.ts";
 import { type Lan, whyNoLan } from "../harness/lan.ts";
 import { LoadProbe } from "../harness/load-probe.ts";
 import { blockWith } from "../harness/manual.ts";
+import { POST_PATH } from "../harness/registry.ts";
 import { ROOT } from "../harness/tools.ts";
 import { NAMES, UpdatingSite } from "../harness/updating-site.ts";
 
@@ -103,7 +104,7 @@ it.skipIf(reason !== undefined)(
     await waitForBuilder(/no news/);
 
     const probe = await LoadProbe.onHost(parts, timeline);
-    const { failures } = await probe.during({ urls, rate: 2, isStatic: true, isBalancer: true }, async () => {
+    const { failures } = await probe.during({ urls, rate: 2, path: POST_PATH, isBalancer: true }, async () => {
       await archive.upload("netbase", `Fix ${CVE}.`, addFile("usr/share/netbase/fixed", "yes"));
       timeline.add("archive", `has the fix for ${CVE}`);
       await waitForBuilder(/write the notes/);

@@ -3,7 +3,7 @@ import { whyNot } from "../harness/kinds.ts";
 import { whyNoLan } from "../harness/lan.ts";
 import { LoadProbe } from "../harness/load-probe.ts";
 import { blockWith } from "../harness/manual.ts";
-import { whyNoRegistry } from "../harness/registry.ts";
+import { POST_PATH, whyNoRegistry } from "../harness/registry.ts";
 import { NAMES, UpdatingSite } from "../harness/updating-site.ts";
 
 const reason = whyNot("qemu") ?? whyNoRegistry() ?? (await whyNoLan());
@@ -26,7 +26,7 @@ it.skipIf(reason !== undefined)(
 
     await machines.publish("2.0.0");
     const probe = await LoadProbe.onHost(parts, site.timeline);
-    const { failures } = await probe.during({ urls, rate: 5, isStatic: true, isBalancer: true }, () =>
+    const { failures } = await probe.during({ urls, rate: 5, path: POST_PATH, isBalancer: true }, () =>
       machines.follow("runs 2.0.0", (status) => status.startsWith("2.0.0 idle"), UPDATE_MS),
     );
     expect(failures).toEqual([]);

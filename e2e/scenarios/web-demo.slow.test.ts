@@ -16,12 +16,16 @@ it("the application of npm start answers through the commands of the README", as
   const [, url = ""] = await cluster.waitForLine(/three replicas answers at (\S+)\/$/, 300_000);
   const probe = await LoadProbe.onHost(parts, new Timeline());
   const results: string[] = [];
-  const { failures, answers } = await probe.during({ urls: [url], rate: 20, isStatic: true }, async () => {
-    for (const line of blockWith("examples/web", "../README").trim().split("\n")) {
+  const [failures, answers]: [unknown[], object] = [[], {}];
+  for (const line of blockWith("examples/web", "../README").trim().split("\n")) {
+    // A power cut may lose a POST that is under way. Nothing else may.
+    const seen = await probe.during({ urls: [url], rate: 20, isStatic: line.includes(" kill ") }, async () => {
       const { code, stdout, stderr } = await runProcess("sh", ["-c", line], options);
       results.push(`${code}: ${stdout}${stderr}`);
-    }
-  });
+    });
+    failures.push(...seen.failures);
+    Object.assign(answers, seen.answers);
+  }
   expect(results).toEqual(
     [/^0: /, /^0: .*3 of 3 ready/s, /^1: .*VERSION is not set.*revision 2 serves/s, /^0: /].map((pattern) =>
       expect.stringMatching(pattern),

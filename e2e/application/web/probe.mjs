@@ -40,6 +40,7 @@ async function send(url, { method = "GET", isKept = false, timeoutMs = 60_000 })
 
 async function one(own, n) {
   const { urls, isBalancer, isStatic } = own.settings;
+  const { path = isStatic ? "/" : `/${randomUUID()}${n % 23 === 0 ? "slow" : ""}` } = own.settings;
   const usable = urls.filter((url) => !isBalancer || ready.has(url));
   const [url, method, isKept, atMs] = [
     usable[(n >> 2) % usable.length],
@@ -48,7 +49,7 @@ async function one(own, n) {
     Date.now(),
   ];
   try {
-    const answer = await send(`${url}/${isStatic ? "" : randomUUID() + (n % 23 === 0 ? "slow" : "")}`, {
+    const answer = await send(url + path, {
       method,
       isKept,
     });
