@@ -28,8 +28,8 @@ export const UNIT_OPTIONS = [
   "--experimental.nodeLoader=false",
 ];
 
-/** Files that boot VMs. Under emulation these need the whole host. */
-const EMULATED = /[/-]vms\.|\/named-cluster\./;
+/** Files that need the whole host: they boot emulated VMs, or must lose no request with the timeouts that users get. */
+const ALONE = /[/-]vms\.|\/(?:named-cluster|services-promises|web-demo)\./;
 
 export const isUnitTest = (file: string): boolean => /^[^/]+\/[^/]+\/src\//.test(file);
 
@@ -59,7 +59,7 @@ export function filesAt(path: string): string[] {
 /** Returns the runs for some files: unit tests, then tests of programs, then those that need the whole host. */
 export function suitesOf(files: readonly string[], options: readonly string[] = []): Suite[] {
   const rest = [...new Set(files)].filter((file) => !isUnitTest(file));
-  const isAlone = (file: string) => tierOf(file) === "long" || EMULATED.test(file);
+  const isAlone = (file: string) => tierOf(file) === "long" || ALONE.test(file);
   return [
     { title: "unit tests", files: files.filter(isUnitTest), options: UNIT_OPTIONS },
     // One more than there are cores, because many of these tests wait for leases and elections.

@@ -6,7 +6,7 @@
 //   npm test -- unit                the unit tests; `integration` is the quick and slow tests in `test/` of all packages
 //   npm test -- packages/mvcc e2e/scenarios/process.test.ts -t NAME
 //                                   files or folders; the first option and all after it go to vitest
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { staticChecks } from "./check.ts";
 import { isDryRun, killPrograms, ROOT, report, run, stepsAtOnce } from "./lib.ts";
@@ -25,6 +25,11 @@ interface Plan {
 
 /** A failure of these files is a fault, also if it does not repeat. */
 const NEVER_REPEATED = /\/sim\/|durab|power-cut|crash|\/(?:kill|faults|full-disk|lost-disk)\./;
+
+/** Reports whether a file counts lost requests. A second run must not hide that it has lost one. */
+const countsRequests = (file: string): boolean =>
+  /\/services-|^packages\/proxy\//.test(file) ||
+  /\b(?:LoadProbe|WebProber|CheckedLoad)\b/.test(readFileSync(join(ROOT, file), "utf8"));
 
 /** Duration above which a file of the quick tier is reported. Three files share two cores. */
 const QUICK_FILE_MS = 20_000;
@@ -90,7 +95,7 @@ async function repeatFailed(first: readonly FileResult[], { suites, env }: Plan)
   let results = first;
   const flaky: string[] = [];
   for (const file of new Set(first.filter((result) => hasFailed(result) && result.file !== undefined).map(nameOf))) {
-    if (NEVER_REPEATED.test(file) || stoppedBy !== undefined) continue;
+    if (NEVER_REPEATED.test(file) || countsRequests(file) || stoppedBy !== undefined) continue;
     const { options = [] } = suites.find((suite) => suite.files.includes(file)) ?? {};
     const second = await runSuite({ title: `${file}, once more`, files: [file], options }, env);
     const [failure] = first.filter((result) => nameOf(result) === file).flatMap((result) => result.failures);

@@ -61,7 +61,8 @@ function timing(heartbeatMs: number, ttlS: number): string {
 
 /** Machines as containers with the image's systemd. They have no first boot, so the files of their configuration are written before it. */
 export class Containers implements Hypervisor {
-  readonly files = timing(150, 10);
+  /** Longer timeouts, for a host that runs several tests at once. A test that has the host to itself empties this. */
+  files = timing(150, 10);
   readonly patienceMs = 120_000;
   readonly #parts: AsyncDisposableStack;
   readonly #network: ClusterNetwork;
