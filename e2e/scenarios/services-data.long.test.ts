@@ -105,7 +105,7 @@ describe.skipIf(reason !== undefined)("services with data on three machines", { 
       await site.sh(block("RELEASE=2") + block("createdb"));
       expect(
         await cluster.failure("sed 's/data:/rows:/' compose.yaml >other.yaml; fleetctl deploy other.yaml"),
-      ).toMatch(/^1: .*--forget-data shop\d+_data/);
+      ).toMatch(/^1: .*--forget-data shop\d+_data/s);
       await site.sh("sed -i -E 's/^( +)db:/\\1postgres:/; s/(HOST[:=] ?)db/\\1postgres/' compose.yaml");
       expect(await cluster.failure("fleetctl deploy .")).toMatch(/^1: .*add --prune/s);
       await site.sh("fleetctl deploy --prune .");
