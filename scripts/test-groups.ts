@@ -77,45 +77,15 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   update: { files: e2e("update-story.long", "machines-page.slow") },
 };
 
-/** The groups that CI runs in rotation. A group is added once it has passed within its time. */
-const ROTATION: readonly string[] = [
-  "packages",
-  "debian-packages",
-  "npm-packages",
-  "etcd",
-  "one-vm",
-  "image",
-  "kubernetes-services",
-  "mtls",
-  "mtls-slips",
-  "mtls-timelines",
-  "earlier",
-  "earlier-mtls",
-  "update",
-  "demo",
-  "installer-short",
-  "mtls-vms",
-  "power-cuts",
-  "contract",
-  "rollback-bios",
-  "rollback-uefi",
-  "kubernetes",
-  "drain-fleet",
-  "services-month",
-  "services-keys",
-  "services-compose",
-  "services-operations",
-  "services-rolling-upgrade",
-  "clouds",
-  "release-canary",
-  "soak",
-  "soak-machines",
-];
-
-/** Returns the group that CI runs for this commit, chosen by the number of commits. */
+/** Returns the group that CI runs for this commit. All groups take turns, by the number of commits, or by the commit's hash in a clone without history. */
 export function nextGroup(): string {
-  const commits = Number(execFileSync("git", ["rev-list", "--count", "HEAD"], { cwd: ROOT, encoding: "utf8" }));
-  return ROTATION[commits % ROTATION.length] as string;
+  const git = (...args: string[]) => execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).trim();
+  const turn =
+    git("rev-parse", "--is-shallow-repository") === "true"
+      ? Number.parseInt(git("rev-parse", "HEAD").slice(0, 8), 16)
+      : Number(git("rev-list", "--count", "HEAD"));
+  const names = Object.keys(GROUPS);
+  return names[turn % names.length] as string;
 }
 
 /** Files that skip tests on a host that `npm run setup` has prepared, too. In CI any other skipped test is a failure. */

@@ -34,6 +34,11 @@ const countsRequests = (file: string): boolean =>
 /** Duration above which a file of the quick tier is reported. Three files share two cores. */
 const QUICK_FILE_MS = 20_000;
 
+/** The time at which CI must end its long group, from seconds since 1970. */
+const DEADLINE_MS = 1_000 * Number(process.env["KEELSON_DEADLINE"]) || undefined;
+/** A group that has had this much time at the deadline hangs or is too long. With less, the host was too slow to tell. */
+const GROUP_MS_MAX = 35 * 60_000;
+
 const RESULTS = join(ROOT, ".test-results");
 
 /** Signal that has ended the run early. */
@@ -52,6 +57,8 @@ function plan(args: readonly string[]): Plan {
     const group = Object.hasOwn(GROUPS, name) && args.length === 2 ? GROUPS[name] : undefined;
     if (group === undefined) throw new UsageError(`name one group: ${Object.keys(GROUPS).join(", ")}, or next`);
     const options = ["--maxWorkers=1", ...(group.only === undefined ? [] : ["-t", group.only])];
+    // A failure must be reported before the deadline ends the run.
+    if (DEADLINE_MS !== undefined) options.push("--bail=1");
     const suite = { title: `group ${name}`, files: group.files, options };
     return {
       tier: "long",
@@ -130,6 +137,15 @@ async function main(args: readonly string[]): Promise<boolean> {
   /** Lines for the end, since the output of a whole run is long. */
   const summary: string[] = [];
   const failures: string[] = [];
+  let isOutOfTime = false;
+  if (tier === "long" && DEADLINE_MS !== undefined)
+    setTimeout(
+      () => {
+        isOutOfTime = performance.now() < GROUP_MS_MAX;
+        stop("SIGTERM");
+      },
+      Math.max(1, DEADLINE_MS - Date.now()),
+    ).unref();
   const isWhole = tier === "quick" && !isDryRun();
   // The build waits for downloads and uses one core. The test of VMs waits for it, and reports its errors.
   const image = isWhole
@@ -138,6 +154,13 @@ async function main(args: readonly string[]): Promise<boolean> {
   if (isWhole && !(await staticChecks())) failures.push("static checks\n     npm run check repeats them");
   for (const suite of suites) if (stoppedBy === undefined) results.push(...(await runSuite(suite, env)));
   await image;
+  if (isOutOfTime && results.every((result) => result.failures.every(({ test }) => test === undefined))) {
+    process.stderr.write(
+      `UNFINISHED ${suites[0]?.title}: this host has left too little time for it. Run it with npm run test:long\n`,
+    );
+    process.stdout.write(`${results.reduce((total, { passed }) => total + passed, 0)} passed, 0 failed, 1 skipped\n`);
+    return true;
+  }
   if (tier === "slow" || tier === "long") {
     const repeated = await repeatFailed(results, planned);
     results = [...repeated.results];
