@@ -15,11 +15,12 @@ it.each<[string, string, Record<string, string>, Record<string, string>, string[
   ["an unnamed volume inside a named one", UNNAMED, { "/pg": "db" }, { "/pg": "db" }, ["/pg/data"]],
   ["an unnamed volume that gets a name", UNNAMED, {}, { "/pg/data": "db" }, ["/pg/data"], "hidden by"],
   ["an image that declares another path", UNNAMED, {}, {}, ["/pg"], "no volume at /pg/data"],
-])("recognizes %s", (_, path, before, after, declared, reason = undefined) => {
+])("recognizes %s", (_, path, before, after, declared, reason = "nothing is lost") => {
   const { options } = proposalOf({ version: 1, declared: [], mounts: before });
   expect(
-    explainLoss({ unit: "web@1.service", path }, { options }, proposalOf({ version: 2, declared, mounts: after })),
-  ).toEqual(reason && expect.stringContaining(reason));
+    explainLoss({ unit: "web@1.service", path }, { options }, proposalOf({ version: 2, declared, mounts: after })) ??
+      "nothing is lost",
+  ).toContain(reason);
 });
 
 it("recognizes an image that keeps its data elsewhere in the same volume", () => {
