@@ -60,7 +60,11 @@ export class ImageResolver {
     const run = (await this.#inspect(image)).config?.run;
     return {
       image,
-      imageConfig: run && { user: run.user, volumes: run.volumes.flatMap((path) => path.replace(/\/+$/, "") || []) },
+      imageConfig: run && {
+        user: run.user,
+        dataDirectory: run.env.findLast((one) => one.startsWith("PGDATA="))?.slice("PGDATA=".length),
+        volumes: run.volumes.flatMap((path) => path.replace(/\/+$/, "") || []),
+      },
     };
   }
 

@@ -88,7 +88,12 @@ const Failure = z.object({
 export type Failure = z.infer<typeof Failure>;
 
 /** What a deploy needs from the configuration of an image. */
-const ImageConfig = z.object({ volumes: list(z.string().max(1_024)), user: z.string().max(512) });
+const ImageConfig = z.object({
+  volumes: list(z.string().max(1_024)),
+  user: z.string().max(512),
+  /** The value of `PGDATA`. */
+  dataDirectory: z.string().max(1_024).optional(),
+});
 export type ImageConfig = z.infer<typeof ImageConfig>;
 
 const HistoryEntry = z.object({

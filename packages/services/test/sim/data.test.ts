@@ -95,3 +95,10 @@ it("reverts a replica that exits on its volume, with a warning about the data", 
   await deploy([{ ...NAMED, version: 2, behaviour: "fail" }]);
   expect(record()).toMatchObject({ phase: "reverted", failure: { data: "changed" } });
 });
+
+it("warns if the image keeps its database outside of the volume", async () => {
+  const { sim } = await start(NAMED);
+  const describe = (dataDirectory: string) =>
+    describeData(sim.view, { ...proposalOf(NAMED), imageConfig: { volumes: [], user: "", dataDirectory } });
+  expect([describe("/data/pg"), describe("/home/pg")]).toEqual([[], [expect.stringContaining("in no volume")]]);
+});

@@ -3,7 +3,7 @@ import { type Proposal, requirementsOf } from "../deploy/change.ts";
 import { replicaUnit } from "../names.ts";
 import { explainOutdated } from "../versions.ts";
 import type { ServiceView } from "../view.ts";
-import { listStoredVolumes, listUnnamedTargets, listVolumes, overlap } from "./volumes.ts";
+import { isWithin, listStoredVolumes, listUnnamedTargets, listVolumes, overlap } from "./volumes.ts";
 
 /** Returns why the unnamed volumes of a service do not pin it; undefined if they do. */
 export function explainNotKept(proposal: Proposal): string | undefined {
@@ -45,5 +45,13 @@ export function describeData(view: ServiceView, proposal: Proposal): string[] {
       imageConfig?.volumes.some((one) => overlap(one, target))
     )
       notes.push(`all ${settings.replicas} replicas write to ${path}, which would corrupt a database`);
+  // Some images that derive from PostgreSQL's keep the database at a path of their own, and declare no volume there.
+  const { dataDirectory, volumes = [] } = imageConfig ?? {};
+  const kept = [...volumes, ...first.flatMap(({ target }) => target ?? [])];
+  const isOverridden = options.some(({ value }) => value.includes("PGDATA"));
+  if (dataDirectory && first.length > 0 && !isOverridden && !kept.some((path) => isWithin(dataDirectory, path)))
+    notes.push(
+      `the image keeps its database in ${dataDirectory}, which is in no volume and is lost at every restart: mount the volume there`,
+    );
   return notes;
 }
