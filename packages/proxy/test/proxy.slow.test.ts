@@ -422,10 +422,11 @@ for (const suite of ["bookworm", "trixie"] as const) {
       });
       const sendProxied = async (address: string) => {
         const socket = await m1.connect(port, address);
-        socket.write("PROXY TCP4 192.0.2.7 192.0.2.1 1234 80\r\n");
-        return await send(socket);
+        // In one write, or the proxy may refuse the first line and close the connection before the request is sent.
+        socket.write("PROXY TCP4 192.0.2.7 192.0.2.1 1234 80\r\nGET / HTTP/1.0\r\nHost: shop.example\r\n\r\n");
+        return (await text(socket)).split(" ")[1];
       };
-      expect([await sendProxied("127.0.0.1"), await sendProxied("10.9.0.1")]).toEqual(["400", "a"]);
+      expect([await sendProxied("127.0.0.1"), await sendProxied("10.9.0.1")]).toEqual(["400", "200"]);
       expect(a.seen.at(-1)?.headers["x-forwarded-for"]).toBe("192.0.2.7");
     });
 
