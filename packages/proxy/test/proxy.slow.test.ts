@@ -503,16 +503,18 @@ for (const suite of ["bookworm", "trixie"] as const) {
 
     it("serves other machines only with the cluster's key", async () => {
       const { m1 } = await deploy(lab());
-      const call = async (pem?: string) =>
-        await send(
-          connectTls({
-            socket: await m1.connect(49154, "10.9.0.2"),
-            servername: "0-0-web-h0.fleet.internal",
-            ca: KEYS.trusted,
-            cert: pem,
-            key: pem,
-          }),
-        );
+      const call = async (pem?: string) => {
+        const socket = connectTls({
+          socket: await m1.connect(49154, "10.9.0.2"),
+          servername: "0-0-web-h0.fleet.internal",
+          ca: KEYS.trusted,
+          cert: pem,
+          key: pem,
+        });
+        // Node's HTTP client would refuse the socket if the server's part of the handshake had already arrived.
+        socket.write("GET / HTTP/1.0\r\n\r\n");
+        return (await text(socket).catch(() => "")).split("\r\n\r\n")[1] ?? "closed";
+      };
       expect([await call(KEYS.own), await call(), await call(selfSigned("*.fleet.internal").pem)]).toEqual([
         "b",
         "closed",

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { Agent, type AgentOptions, type RequestOptions } from "node:http";
 import type { Agent as HttpsAgent } from "node:https";
 import type { Duplex } from "node:stream";
@@ -112,8 +113,18 @@ export class Agents implements Disposable {
       const signal = AbortSignal.any([late, dialSignal, this.#disposed.signal]);
       try {
         const socket = await connectThroughSocks(proxy, host ?? "", Number(port), signal);
+        if (!isTls(agent)) return socket;
         // The agent for HTTPS adds TLS to a socket that it gets.
-        return isTls(agent) ? (connectDirectly({ ...options, socket } as DialOptions) as Duplex) : socket;
+        const secure = connectDirectly({ ...options, socket } as DialOptions) as Duplex;
+        secure.on("error", () => {}); // reported below, or by the request
+        // Node's HTTP client refuses a connected socket with unread data, which a fast server's part of the handshake would be.
+        await once(secure, "secureConnect", { signal }).catch((error: unknown) => {
+          secure.destroy();
+          throw error;
+        });
+        // A check of the certificate may just have refused the server.
+        if (secure.errored !== null) throw secure.errored;
+        return secure;
       } catch (cause) {
         if (!late.aborted) throw cause;
         throw new HttpError("timeout", `the proxy ${proxy.host} did not answer within ${idleMs} ms`);
