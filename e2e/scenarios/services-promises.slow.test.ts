@@ -20,7 +20,7 @@ const describeApp = (version: string) => `#!/bin/sh
 [ "$HTTP_HOST" = ${HOST} ] || { printf 'Status: 400 Bad Request\\r\\n\\r\\n'; exit; }
 read -r body; read -r key </run/secrets/key
 /bin/busybox sleep 0.3
-printf 'Content-Type: text/plain\\r\\n\\r\\n%s' "${version} $key"
+printf 'Content-Type: text/plain\\r\\n\\r\\n%s\\n' "${version} $key"
 `;
 
 const COMPOSE = `name: shop
@@ -110,7 +110,7 @@ describe.skipIf(!pebble.ok)("a Compose project on three servers", { timeout: 600
     await site.sh(`fleetctl ingress --acme https://${at}:14000/dir --email ops@example.com --acme-ca ca.crt`);
     for (const name of NAMES)
       expect(await curl(`--cacert root.crt --resolve ${HOST}:443:${addressOf(name)} https://${HOST}${PATH}`)).toBe(
-        "2 new",
+        "2 new\n",
       );
   });
 });
