@@ -37,6 +37,8 @@ list() { printf '%s\\n' "$@" >$pod/apps/app/volumes; }
 fill() { $S/rt-volumes start $pod app; }
 `;
 
+if (!isRoot) process.stdout.write("skipped: the scripts of pods: a mount namespace needs root\n");
+
 it.skipIf(!isRoot)("rt-create creates a network and volumes for several containers at the same time", async () => {
   await using work = await tempDir("create");
   const script = `for i in $(seq 10); do
