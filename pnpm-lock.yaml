@@ -1968,6 +1968,9 @@ importers:
       '@keelson/unit':
         specifier: workspace:*
         version: link:../unit
+      '@keelson/volumes':
+        specifier: workspace:*
+        version: link:../volumes
       age-encryption:
         specifier: 'catalog:'
         version: 0.3.1
@@ -2153,6 +2156,31 @@ importers:
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@types/node@26.6.6)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/volumes:
+    dependencies:
+      '@keelson/fleet':
+        specifier: workspace:*
+        version: link:../fleet
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
+      '@keelson/types':
+        specifier: workspace:*
+        version: link:../types
+      '@keelson/unit':
+        specifier: workspace:*
+        version: link:../unit
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    devDependencies:
+      '@keelson/testkit':
+        specifier: workspace:*
+        version: link:../testkit
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@types/node@26.6.6)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@26.6.6)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))

@@ -60,6 +60,26 @@ export const SERVICE_CALLS = {
   setNetwork: define("PUT", "/network", "unit-write", "NetworkRequest", "NoContent"),
   getIngress: define("GET", "/ingress", "status", "Empty", "IngressEntity"),
   setIngress: define("PUT", "/ingress", "unit-write", "IngressRequest", "NoContent"),
+  listVolumes: define("GET", "/volumes", "status", "Empty", "VolumesEntity"),
+  moveVolume: define("POST", "/volumes/move", "unit-run", "MoveRequest", "OperationsEntity"),
+  removeVolume: define("POST", "/volumes/remove", "unit-write", "RemoveVolumeRequest", "OperationsEntity"),
+  exportVolume: define("POST", "/volumes/export", "unit-write", "VolumeRequest", "OperationsEntity"),
+  importVolume: define("POST", "/volumes/import", "unit-write", "ImportRequest", "OperationsEntity"),
+  undoVolume: define("POST", "/volumes/undo", "unit-write", "UndoRequest", "OperationsEntity"),
+  listOperations: define("GET", "/operations", "status", "Empty", "OperationsEntity"),
+  getOperation: define("GET", "/operations/:name", "status", "Empty", "OperationEntity"),
+  cancelOperation: define("DELETE", "/operations/:name", "unit-run", "Empty", "OperationEntity"),
+  listBackups: define("GET", "/backups", "status", "BackupsQuery", "BackupsEntity"),
+  getBackupStatus: define("GET", "/backups/status", "status", "Empty", "BackupStatusEntity", {
+    ifNoServices: { isActive: false, problems: [] },
+  }),
+  runBackup: define("POST", "/backups/run", "unit-run", "VolumesRequest", "OperationsEntity"),
+  testBackup: define("POST", "/backups/test", "unit-run", "VolumesRequest", "OperationsEntity"),
+  restoreBackup: define("POST", "/backups/restore", "unit-write", "RestoreRequest", "OperationsEntity"),
+  configureBackups: define("PUT", "/backups/settings", "unit-write", "ConfigureBackupsRequest", "OperationsEntity"),
+  resumeBackups: define("POST", "/backups/resume", "unit-write", "Empty", "OperationsEntity"),
+  exportBackupKey: define("POST", "/backups/key", "unit-write", "BackupKeyRequest", "BackupKeyEntity"),
+  recoverCluster: define("POST", "/backups/recover", "unit-write", "RecoverRequest", "NoContent"),
 } satisfies Record<string, ServiceCallSpec>;
 
 export type ServiceCall = keyof typeof SERVICE_CALLS;

@@ -33,6 +33,8 @@ export interface Services {
   call(call: ServiceCall, request: ApiRequest, name: string): Promise<unknown>;
   /** Returns the keys of secrets for a recovery file, encrypted to its CA; undefined if this machine cannot open them. */
   sealKeys?(caKey: string): Promise<string | undefined>;
+  /** Answers a request for `/fleet/v1/volume-data/<path>`, which carries the contents of volumes. @throws ApiError */
+  serveData?(request: ApiRequest, path: string): Promise<void>;
   facts(): Iterable<Fact>;
   /** Returns the metrics of this machine's proxy, and with `hasCluster` those of all services. */
   metrics(hasCluster: boolean): string;

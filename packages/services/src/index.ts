@@ -5,6 +5,7 @@ import { makeDirectories, replaceFile } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
 import { EmbeddedProxy, SystemProxy } from "@keelson/proxy";
 import { Backoff, formatErrorChain } from "@keelson/types";
+import type { OpenVolumeHost } from "@keelson/volumes";
 import { MachineHost } from "./agent/machine-host.ts";
 import { proxyKeyReader } from "./agent/proxy-keys.ts";
 import { ProxySync } from "./agent/proxy-sync.ts";
@@ -33,6 +34,8 @@ export interface ServicesOptions {
   readonly proxySocket?: string;
   /** Returns undefined in a cluster without mTLS. */
   readonly membership?: () => Membership | undefined;
+  /** Default: this machine can neither back up nor move volumes. */
+  readonly openVolumeHost?: OpenVolumeHost;
 }
 
 /** Opens the services of one fleetd. Waits for the unit manager. */

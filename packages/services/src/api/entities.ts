@@ -2,14 +2,11 @@
 // Responses do not reuse the schemas of stored records, whose limits and enumerations a later release may extend.
 import * as z from "zod";
 import { DeployRequest, ServiceRecord, Settings, SINGLETONS } from "../core/schemas.ts";
+import { code, list, number, text, texts } from "./fields.ts";
+import { OperationEntity, VolumeEntity } from "./volume-entities.ts";
 
 export { DeployRequest, IngressRequest } from "../core/schemas.ts";
-
-const list = <T extends z.ZodType>(item: T) => z.array(item).readonly();
-const [text, number, texts] = [z.string(), z.number(), list(z.string())];
-/** One of the known codes, or one that a later release has added. */
-const code = <const Known extends string>(...known: Known[]): z.ZodType<Known | (string & {})> =>
-  z.enum(known).or(text);
+export * from "./volume-entities.ts";
 
 export const Empty = z.object({});
 /** Today's server sends no body. The client ignores one. */
@@ -17,7 +14,9 @@ export const NoContent = z.unknown();
 export const KeyFile = z.object({ file: text });
 
 export const ScaleRequest = Settings.pick({ replicas: true });
-export const RollbackRequest = DeployRequest.pick({ forgetData: true }).extend({ revision: z.int().min(1) });
+export const RollbackRequest = DeployRequest.pick({ forgetData: true, skipsBackup: true }).extend({
+  revision: z.int().min(1),
+});
 export const SecretRequest = z.object({ value: z.base64() });
 export const RekeyRequest = z.object({ isForgetting: z.boolean() });
 export const NetworkRequest = SINGLETONS.network;
@@ -131,7 +130,16 @@ export const ServiceEntity = z.object({
   waitsFor: text.optional(),
   failure: FailureEntity.optional(),
   /** The volumes on which its replicas have run, with the names of their machines. Missing in 0.4.0. */
-  volumes: list(z.object({ name: text, path: text, machine: text })).optional(),
+  volumes: list(z.object({ name: text, path: text, machine: text, details: VolumeEntity.optional() })).optional(),
+  /** The backup before the last deploy. The deploy waits while it `isPending`. Afterwards `restoreCommands` would bring the data back, or `error` is set. */
+  backup: z
+    .object({
+      isPending: z.boolean(),
+      operation: OperationEntity.optional(),
+      restoreCommands: texts,
+      error: text.optional(),
+    })
+    .optional(),
   /** Where it can be reached. */
   endpoints: texts,
   certificates: list(CertificateEntity),

@@ -61,6 +61,9 @@ export const TUNING_LIMITS = {
 
 const within = ({ min, max }: { min: number; max: number }) => z.int().min(min).max(max).optional();
 
+const Schedule = z.object({ cron: z.string().max(200), zone: z.string().max(100) });
+const command = list(z.string().max(4_096)).min(1);
+
 /** What changes without a restart. */
 export const Settings = z.object({
   replicas: z.int().min(0).max(REPLICAS_MAX),
@@ -73,7 +76,7 @@ export const Settings = z.object({
   surge: z.boolean().optional(),
   /** Time for a replica to become ready. */
   timeoutMs: z.int().min(1),
-  schedule: z.object({ cron: z.string().max(200), zone: z.string().max(100) }).optional(),
+  schedule: Schedule.optional(),
   /** Number of replicas that a rollout replaces at a time. Default: a tenth, rounded up. */
   parallelism: within(TUNING_LIMITS.parallelism),
   /** Time for which the first replica of a revision must stay ready before the others get it. */
@@ -83,6 +86,14 @@ export const Settings = z.object({
   healthTimeoutMs: within(TUNING_LIMITS.healthTimeoutMs),
   /** Number of consecutive failed health checks that take a replica out of traffic. */
   healthRetries: within(TUNING_LIMITS.healthRetries),
+  /** True means daily. Default: daily, but not for paths of the host. */
+  backup: z.union([z.boolean(), Schedule]).optional(),
+  /** Directories that a backup reads in place, as the service sees them. */
+  backupLive: list(z.string().max(1_024)).optional(),
+  backupCommand: command.optional(),
+  restoreCheck: command.optional(),
+  /** Whether a drain moves the replicas together with their volumes. */
+  migrate: z.boolean().optional(),
 });
 export type Settings = z.infer<typeof Settings>;
 
@@ -102,6 +113,11 @@ export const SETTING_KEYS: Readonly<Record<keyof Settings, string>> = {
   healthIntervalMs: "HealthIntervalSec",
   healthTimeoutMs: "HealthTimeoutSec",
   healthRetries: "HealthRetries",
+  backup: "Backup",
+  backupLive: "BackupLive",
+  backupCommand: "BackupCommand",
+  restoreCheck: "RestoreCheck",
+  migrate: "Migrate",
 };
 
 /** The settings that release 0.4.0 knows. It silently drops all others. */
@@ -389,6 +405,8 @@ export const DeployRequest = z.object({
   forgetData: list(z.string()).optional(),
   orphans: z.array(name).max(DEPLOY_SERVICES_MAX).optional(),
   isPruning: z.boolean().optional(),
+  /** `--no-backup`. */
+  skipsBackup: z.boolean().optional(),
 });
 
 /** A missing field stays as it is. `renew` lists hosts whose certificates are to be ordered now. */

@@ -1,0 +1,3 @@
+export * from "./location.ts";
+export * from "./reports.ts";
+export type * from "./tasks.ts";

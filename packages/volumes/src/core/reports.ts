@@ -1,0 +1,53 @@
+// What a machine tells the controller. A worker machine could send anything, so every field is bounded.
+import * as z from "zod";
+
+export const MESSAGE_LENGTH_MAX = 2_000;
+/** Maximum number of directories in an inventory. */
+export const INVENTORY_MAX = 1_000;
+
+const count = z.number().min(0);
+const message = z.string().transform((text) => text.slice(0, MESSAGE_LENGTH_MAX));
+
+/** `activity` is a few words for users, such as `uploading`. A task whose progress does not change for an hour is given up. */
+export const Progress = z.object({ activity: message, doneBytes: count.optional(), totalBytes: count.optional() });
+export type Progress = z.infer<typeof Progress>;
+
+/** The backup of one volume. `files` and `sizeBytes` count regular files, and a restore must arrive at the same figures. */
+export const Snapshot = z.object({
+  snapshot: z.string().regex(/^[0-9a-f]{8,64}$/),
+  files: count,
+  sizeBytes: count,
+  /** Set if files changed while they were read. It says why no consistent copy could be made, and names the remedies. */
+  inconsistency: message.optional(),
+});
+export type Snapshot = z.infer<typeof Snapshot>;
+
+/** The comment of each task says which fields it sets. */
+export const TaskResult = z
+  .object({
+    /** By volume. */
+    snapshots: z.record(z.string(), Snapshot),
+    pauseMs: count,
+    sizeBytes: count,
+    /** The volumes of which the machine now has an old copy. */
+    setAside: z.array(z.string()),
+    /** Why a restore test could only compare the files. */
+    filesOnly: message,
+    /** Why the off-site part failed, although the local part succeeded. */
+    offSiteError: message,
+  })
+  .partial();
+export type TaskResult = z.infer<typeof TaskResult>;
+
+/** The state of a task. It is running until it has a result or an error. */
+export const TaskReport = z.object({ progress: Progress, result: TaskResult, error: message }).partial();
+export type TaskReport = z.infer<typeof TaskReport>;
+
+export const Inventory = z.object({
+  /** Free space on the disks for volumes and for repositories. */
+  volumeRoomBytes: count,
+  repositoryRoomBytes: count,
+  /** The volumes that exist, with their disk usage. */
+  volumes: z.array(z.object({ path: z.string().max(4_096), sizeBytes: count })).max(INVENTORY_MAX),
+});
+export type Inventory = z.infer<typeof Inventory>;

@@ -1,0 +1,113 @@
+// The work that the controller gives to machines. Every task may be interrupted at any moment and run again, also after it has succeeded.
+// A task that has succeeded is durable.
+import type { MachineId, UnitName } from "@keelson/types";
+
+/** A directory, or rarely a single file. It has the same path on every machine. */
+export interface VolumeRef {
+  /** Matches `[a-z0-9-]+`. It is also the name of the volume's repository, on servers and off-site. */
+  readonly id: string;
+  readonly path: string;
+  /** Whether a move skips the volume if it does not exist. Otherwise a missing volume is an error. */
+  readonly isOptional?: boolean;
+}
+
+/** A unit that uses some of a task's volumes. It need not be running or loaded. */
+export interface VolumeUser {
+  readonly unit: UnitName;
+  /** The task's volumes as the unit sees them. `target` is the mount point in its container, and `name` is what users call the volume. */
+  readonly mounts: readonly { readonly name: string; readonly path: string; readonly target?: string }[];
+  /** `BackupLive=`, as paths of the machine. Each is a volume or lies inside one. */
+  readonly livePaths: readonly string[];
+  /** `BackupCommand=` and `RestoreCheck=`, split into words. */
+  readonly backupCommand?: readonly string[];
+  readonly restoreCheck?: readonly string[];
+  /** What a ready replica answers on, besides the health check of its container. */
+  readonly probe?: { readonly port: number; readonly path?: string };
+  /** Whether it may need other services in order to become ready. */
+  readonly hasDependencies: boolean;
+  readonly timeoutMs: number;
+}
+
+/** Where a snapshot is read. A copy of a snapshot is found by the id of its original. */
+export type SnapshotSource =
+  /** The volume's repository on a server, or with `isFetched` the one that `fetch` has filled for this operation. */
+  | { readonly serverId: MachineId; readonly isFetched?: boolean }
+  /** Only given to servers. Nothing is written there, not even a lock. */
+  | { readonly location: string };
+
+/** `repository` is the id of the volume from which the snapshots were taken. */
+export interface SnapshotList {
+  readonly repository: string;
+  readonly snapshots: readonly string[];
+}
+
+export interface VolumeRestore extends VolumeRef {
+  readonly repository: string;
+  readonly snapshot: string;
+  readonly source: SnapshotSource;
+  readonly files: number;
+  readonly sizeBytes: number;
+}
+
+interface OnVolumes<Volume = VolumeRef> {
+  readonly volumes: readonly Volume[];
+}
+
+interface InUse extends OnVolumes {
+  readonly users: readonly VolumeUser[];
+}
+
+/** The arguments of each task. An *incoming* directory belongs to one operation and volume, and an *old copy* is named after the operation that left it. */
+export interface Tasks {
+  /** Checks that the volumes can be installed here: there is room, none is a mount point, and unless `mayReplace` no path holds data. */
+  "check-target": OnVolumes & { readonly sizeBytes: number; readonly mayReplace: boolean };
+  /** Copies volumes that are in use to the incoming directories of another machine. It trusts nothing that an earlier attempt has sent. */
+  send: InUse & { readonly targetId: MachineId };
+  /** Sends what has changed since `send`, after the users have stopped. Fails if anything still writes. Sets `sizeBytes` to the volumes' size. */
+  "finish-send": OnVolumes & { readonly targetId: MachineId };
+  /** Fails if a container that fleet does not manage has mounted one of the volumes. fleet's units have stopped. */
+  "check-unused": OnVolumes;
+  /** Fails unless the volumes have the old copy `copy`. */
+  "check-copy": OnVolumes & { readonly copy: string };
+  /** Turns what is at each path into an old copy, and renames the incoming directory, or the old copy `copy`, into its place. Sets `setAside`. */
+  install: OnVolumes & { readonly copy?: string };
+  /** Turns what is at each path, if anything, into an old copy. Sets `setAside`. */
+  "set-aside": OnVolumes;
+  /** Deletes old copies, and with `isWhole` the volumes themselves, after the check of `check-unused`. */
+  remove: OnVolumes & { readonly copies: readonly string[]; readonly isWhole: boolean };
+
+  /** Makes a consistent copy of one volume, and sends it to a client as a tar file. Sets `sizeBytes` and `pauseMs`. */
+  export: InUse;
+  /** Unpacks the tar file of a client into the incoming directory of one volume. Sets `sizeBytes`. */
+  import: OnVolumes;
+  /** Starts isolated copies of the users on the incoming directories, and runs `RestoreCheck=`. May set `filesOnly`. */
+  trial: InUse;
+
+  /** Creates this server's repositories if they are missing, and removes stale locks. */
+  "open-repositories": { readonly repositories: readonly string[] };
+  /** Stores one consistent copy of all volumes on a server, which may be this machine. Sets `snapshots` and `pauseMs`. */
+  backup: InUse & { readonly serverId: MachineId };
+  /** Fills the incoming directories, and compares the number and size of the files. */
+  restore: OnVolumes<VolumeRestore>;
+  /** Copies snapshots from this server to an off-site location. */
+  upload: { readonly lists: readonly SnapshotList[]; readonly location: string };
+  /** Copies snapshots from off-site locations into temporary repositories, for a machine that cannot read them there. */
+  fetch: { readonly lists: readonly (SnapshotList & { readonly location: string })[] };
+  /** Deletes all snapshots but those in `keep` and frees their space, on this server or at `location`. A missing repository is skipped, and an empty local one is deleted. */
+  prune: { readonly keep: readonly SnapshotList[]; readonly location?: string };
+  /** Stores etcd's snapshot and the cluster keys on this server and at `location`, and thins out the earlier ones. Sets `sizeBytes`, and may set `offSiteError`. */
+  "save-state": { readonly location?: string };
+  /** Checks that this server can write to a location and finds the cluster's repository there. With `mayCreate` it creates that first. */
+  "check-location": { readonly location: string; readonly mayCreate: boolean };
+}
+
+export type Task = { [Type in keyof Tasks]: { readonly type: Type } & Tasks[Type] }[keyof Tasks];
+
+/** A task for one machine. Both ids match `[a-z0-9-]+`. */
+export interface Assignment {
+  readonly id: string;
+  /** Names the incoming directories, old copies and temporary files of the task. */
+  readonly operation: string;
+  readonly machineId: MachineId;
+  readonly task: Task;
+}
