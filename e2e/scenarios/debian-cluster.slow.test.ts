@@ -232,12 +232,13 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
 
   it("leave their data but no certificates when the packages are purged", async () => {
     await on("m1", "install -D /etc/passwd /var/lib/rkt/projects/shop/data/row");
+    await on("m1", "install -D /etc/passwd /var/lib/fleet/backups/db/config");
     const purge = "apt-get purge -y 'keelson-*'";
     expect(await on("m1", `mkdir -p ${VOLUMES}/db; echo row >${VOLUMES}/db/table; ${purge}`)).toContain(
       `${VOLUMES}/db`,
     );
     expect(await on("m1", `cat ${VOLUMES}/db/table; ls /var/lib/keelson; ls /var/lib/rkt; ls /var/lib/fleet`)).toBe(
-      "row\netcd\nprojects\nvolumes\nmachine.key\n",
+      "row\netcd\nprojects\nvolumes\nbackups\nmachine.key\n",
     );
     await on("m1", "test ! -e /etc/keelson; ! getent group etcd fleet-proxy | grep . && ! pgrep dnsmasq");
   });

@@ -102,7 +102,7 @@ export function leaveCommand(io: Io): Command {
       const steps = [
         `stop the units of fleet on ${state.name}, and delete its keys`,
         `rename the data of etcd in ${machine.etcd.dataDirectory}`,
-        "keep all volumes in /var/lib/rkt",
+        "keep all volumes in /var/lib/rkt, and all backups in /var/lib/fleet/backups",
         "start an empty etcd without mTLS, through which local users can run units as root",
       ];
       if (await isApproved(io, steps, flags)) await machine.reset();
