@@ -54,6 +54,9 @@ const UPSTREAM_PACKAGES = [
   "python3-etcd3",
   "python3-etcd3gw",
   "dnsmasq-base",
+  "openssh-client",
+  "restic",
+  "rsync",
 ];
 // Programs that people run to start the image elsewhere: 6 MB.
 const PAGE_PACKAGES = ["cloud-image-utils", "virtinst", "xorriso"];

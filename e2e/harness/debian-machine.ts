@@ -12,6 +12,7 @@ export type DebianSuite = "bookworm" | "trixie";
 const INSTALLED = ["curl", "dbus", "iproute2", "netbase", "openssl", "passwd", "systemd", "systemd-sysv"];
 /** Packages in apt's cache, which can be installed without a network: dependencies of ours, and upstream's etcd. */
 const CACHED = [
+  "ca-certificates",
   "containernetworking-plugins",
   "crun",
   "dnsmasq-base",
@@ -21,7 +22,10 @@ const CACHED = [
   "iptables",
   "libatomic1",
   "nftables",
+  "openssh-client",
   "procps",
+  "restic",
+  "rsync",
   "zstd",
 ];
 

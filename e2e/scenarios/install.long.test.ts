@@ -87,8 +87,8 @@ describe.skipIf(problem !== undefined).each(suites)("on %s", (suite) => {
 describe.skipIf(problem !== undefined || !IS_FULL).each(suites)("all packages on %s", (suite) => {
   it("install, restart their services in an upgrade, and leave only the data after purge", async () => {
     await using machine = await DebianMachine.boot(suite, built.path);
-    // haproxy depends on it, and apt does not remove it again.
-    await machine.run("apt-get -q -y install adduser");
+    // Dependencies that apt does not remove again, or that leave directories behind.
+    await machine.run("apt-get -q -y install adduser ca-certificates openssh-client");
     const before = await machine.run(LIST_FILES);
 
     await machine.run("apt-get -q -y install /packages/old/*.deb");
