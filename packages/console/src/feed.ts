@@ -2,6 +2,7 @@ import { type Clock, formatErrorChain, sleep } from "@keelson/types";
 import { changesOf, type Seen } from "./core/activity.ts";
 import { pageOf } from "./core/page.ts";
 import { pageServices } from "./core/services.ts";
+import { presentStorage } from "./core/volumes.ts";
 import type { ConsoleSource } from "./source.ts";
 import { isReadOnly, type ServiceSource } from "./source.ts";
 
@@ -102,10 +103,12 @@ export class Feed implements Disposable {
     const { services, labels } = pageServices(this.#services.services, !isReadOnly(source));
     if (found === undefined && services.length > 0)
       labels.unshift({ text: "services: no answer, shown as they were", tone: "bad" });
+    const storage = presentStorage(this.#services.storage ?? { volumes: [], problems: [] }, clock.wallMs());
     return {
       ...page,
-      labels: [...labels, ...page.labels],
+      labels: [...labels, ...storage.labels, ...page.labels],
       services,
+      storage,
       changes: changes.sort((a, b) => b.atMs - a.atMs).slice(0, CHANGES_MAX),
     };
   }

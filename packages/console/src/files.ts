@@ -11,6 +11,7 @@ const MAP = readFileSync(new URL("./page/map.mjs", import.meta.url), "utf8");
 const MAP_LAYOUT = readFileSync(new URL("./page/map-layout.mjs", import.meta.url), "utf8");
 const SERVICES = readFileSync(new URL("./page/services.mjs", import.meta.url), "utf8");
 const SERVICES_CSS = readFileSync(new URL("./page/services.css", import.meta.url), "utf8");
+const VOLUMES = readFileSync(new URL("./page/volumes.mjs", import.meta.url), "utf8");
 const GRAPH = readFileSync(new URL("./page/graph.mjs", import.meta.url), "utf8");
 const LOG = readFileSync(new URL("./page/log.mjs", import.meta.url), "utf8");
 const SERVER = readFileSync(new URL("./page/server.mjs", import.meta.url), "utf8");
@@ -34,6 +35,7 @@ export const FILES: ReadonlyMap<string, StaticFile> = new Map([
   ["/map-layout.mjs", script(MAP_LAYOUT)],
   ["/services.mjs", script(SERVICES)],
   ["/services.css", { type: "text/css", text: SERVICES_CSS }],
+  ["/volumes.mjs", script(VOLUMES)],
   ["/graph.mjs", script(GRAPH)],
   ["/log.mjs", script(LOG)],
   ["/server.mjs", script(SERVER)],

@@ -1,11 +1,14 @@
 import type { ServiceAction, ServiceState } from "./core/services.ts";
 import type { Action, ClusterState, UnitAction } from "./core/state.ts";
+import type { StorageState } from "./core/volumes.ts";
 
 /** Source of a cluster's services and of the events that it has stored. */
 export interface ServiceSource {
   /** Without `isWatched` no page is open, and the traffic is not needed. */
   look(isWatched: boolean): Promise<{
     readonly services: readonly ServiceState[];
+    /** Default: the page shows no volumes. */
+    readonly storage?: StorageState;
     readonly events: readonly {
       readonly atMs: number;
       readonly kind: string;

@@ -1,6 +1,7 @@
 // For programs that talk to fleetd: nothing of the daemon is loaded.
 import { ApiError, type FleetClient, SERVICE_CALLS, type ServiceCall } from "@keelson/fleet/client";
 import type {
+  BackupStatusEntity,
   ChangesEntity,
   IngressEntity,
   NetworkEntity,
@@ -115,6 +116,14 @@ export class ServicesClient {
 
   async rekey(isForgetting: boolean): Promise<void> {
     await this.call("rekey", { isForgetting });
+  }
+
+  /** Reports the backups as inactive if this fleetd does not support them, as in release 0.4.0. */
+  async readBackupStatus(): Promise<BackupStatusEntity> {
+    return await this.call("getBackupStatus", {}).catch((error: unknown) => {
+      if (error instanceof ApiError && [404, 501].includes(error.status)) return { isActive: false, problems: [] };
+      throw error;
+    });
   }
 
   network(): Promise<NetworkEntity> {

@@ -1,6 +1,6 @@
 import { type ClusterEvent, ClusterJournal, type FleetClient, formatEntry } from "@keelson/fleet/client";
-import { forEachParallel } from "@keelson/types";
-import { ServicesClient } from "./client.ts";
+import { forEachParallel, formatErrorChain } from "@keelson/types";
+import { type BackupStatusEntity, ServicesClient, type VolumesEntity } from "./client.ts";
 import { TRAFFIC_STEP_MS } from "./monitoring/traffic-step.ts";
 
 const POINTS = 120;
@@ -9,6 +9,8 @@ const LAG_MS = 1_000;
 const EVENTS_KEPT = 200;
 const LOG_LINES = 300;
 const REQUESTS_MAX = 8;
+/** Pause between two reads of the volumes. */
+const STORAGE_PAUSE_MS = 2_000;
 
 /** The traffic of a service in one step, over all machines. */
 interface Sum {
@@ -19,7 +21,7 @@ interface Sum {
   totalMs: number;
 }
 
-/** Follows the services of a cluster, with their traffic and the events. It is the `ServiceSource` of the web page. */
+/** Follows the services of a cluster, with their traffic, volumes and events. It is the `ServiceSource` of the web page. */
 export class ServiceWatch {
   readonly #client: () => FleetClient;
   /** By service and time. */
@@ -30,21 +32,26 @@ export class ServiceWatch {
   #isGathering = false;
   #events: { events: ClusterEvent[]; after: number } = { events: [], after: 0 };
   #isReadingEvents = false;
+  #storage: (VolumesEntity & Pick<BackupStatusEntity, "problems">) | undefined;
+  /** Time of the next read of the volumes. It is infinite while a read is under way. */
+  #storageDueMs = 0;
 
   /** @param client returns the client of a fleetd that answers */
   constructor(client: () => FleetClient) {
     this.#client = client;
   }
 
-  /** Waits neither for other machines nor for etcd: traffic and events are those of earlier calls. Only with `isWatched` are all machines asked. */
+  /** Waits neither for other machines nor for etcd: traffic, volumes and events come from earlier calls. Only with `isWatched` are all machines asked. */
   async look(isWatched: boolean) {
     const services = await new ServicesClient(this.#client()).services();
     // A failure is repaired by a later call.
     if (isWatched && services.length > 0) this.#gatherTraffic().catch(() => {});
     this.#readEvents().catch(() => {});
+    if (isWatched && performance.now() >= this.#storageDueMs) void this.#readStorage();
     return {
       services: services.map((service) => ({ ...service, traffic: this.#seriesOf(service.name) })),
       events: this.#events.events,
+      storage: this.#storage,
     };
   }
 
@@ -83,6 +90,24 @@ export class ServiceWatch {
     using _ = { [Symbol.dispose]: () => (this.#isReadingEvents = false) };
     const { events, after } = await this.#client().events(this.#events.after);
     this.#events = { events: [...this.#events.events, ...events].slice(-EVENTS_KEPT), after };
+  }
+
+  async #readStorage(): Promise<void> {
+    this.#storageDueMs = Number.POSITIVE_INFINITY;
+    try {
+      const client = new ServicesClient(this.#client());
+      const { isActive, problems } = await client.readBackupStatus();
+      // Listing the volumes would make fleetd load the code for services in a cluster that has none.
+      this.#storage = { volumes: isActive ? (await client.call("listVolumes", {})).volumes : [], problems };
+    } catch (error) {
+      const errors = this.#storage?.problems.filter(({ severity }) => severity === "error") ?? [];
+      const message = `this list may be out of date: ${formatErrorChain(error)}`;
+      this.#storage = {
+        volumes: this.#storage?.volumes ?? [],
+        problems: [...errors, { severity: "warning", message }],
+      };
+    }
+    this.#storageDueMs = performance.now() + STORAGE_PAUSE_MS;
   }
 
   async #gatherTraffic(): Promise<void> {

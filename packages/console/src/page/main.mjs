@@ -6,9 +6,11 @@ import { drawMachines, drawUnits } from "./machines.mjs";
 import { drawMap } from "./map.mjs";
 import { notice, receive } from "./server.mjs";
 import { drawServices } from "./services.mjs";
+import { drawVolumes } from "./volumes.mjs";
 
 /** @import { PageService } from "../core/services.ts" */
-/** @typedef {{ readonly services: readonly PageService[], readonly changes: readonly { readonly atMs: number, readonly text: string }[] }} Changes */
+/** @import { PageStorage } from "../core/volumes.ts" */
+/** @typedef {{ readonly services: readonly PageService[], readonly storage: PageStorage, readonly changes: readonly { readonly atMs: number, readonly text: string }[] }} Changes */
 
 /** @type {(Page & Changes) | { readonly problem: string } | undefined} */
 let last;
@@ -34,6 +36,7 @@ function draw(page) {
     },
   );
   drawServices(shown.services);
+  drawVolumes(page.storage);
   drawMap(shown);
   const listed = shown.table?.flatMap((one) => machines.find((machine) => machine.name === one) ?? []);
   byId("machines").classList.toggle("table", listed !== undefined);
