@@ -26,6 +26,17 @@ const SERIES = {
   'fleet_certificate_lifetime_seconds{host="fresh"}': "518400x1152",
   'fleet_certificate_expiry_timestamp_seconds{host="overdue"}': "432000x1152",
   'fleet_certificate_lifetime_seconds{host="overdue"}': "518400x1152",
+  // Two servers report the same failure. The volume "retried" has failed too recently for an alert.
+  'fleet_volume_failed{instance="m1",volume="db",machine="m3",step="off_site"}': "1x1152",
+  'fleet_volume_failed{instance="m2",volume="db",machine="m3",step="off_site"}': "1x1152",
+  'fleet_volume_failed{instance="m1",volume="db",machine="m3",step="backup"}': "0x1152",
+  'fleet_volume_failed{instance="m1",volume="retried",machine="m3",step="backup"}': "0x1149 1x2",
+  'fleet_volume_overdue{instance="m1",volume="db",machine="m3",step="backup"}': "0x1152",
+  'fleet_volume_overdue{instance="m1",volume="db",machine="m3",step="restore_test"}': "1x1152",
+  'fleet_state_failed{instance="m1",step="backup"}': "1x1152",
+  'fleet_state_failed{instance="m1",step="off_site"}': "0x1152",
+  'fleet_state_overdue{instance="m1",step="backup"}': "0x1152",
+  'fleet_state_overdue{instance="m1",step="off_site"}': "1x1152",
 };
 const FIRING = {
   KeelsonEtcdAlmostFull: "m1",
@@ -36,7 +47,7 @@ const FIRING = {
 };
 
 it.skipIf(!prometheus.ok)(
-  "the rules fire for a full etcd, a stale machine and a stopped builder",
+  "the rules fire for a full etcd, missing backups, a stale machine and a stopped builder",
   { timeout: 300_000 },
   async () => {
     if (!prometheus.ok) return;
@@ -45,6 +56,16 @@ it.skipIf(!prometheus.ok)(
       interval: "5m",
       input_series: Object.entries(SERIES).map(([series, values]) => ({ series, values })),
       promql_expr_test: [
+        {
+          expr: 'sum by (alertname, volume, step) (ALERTS{alertstate="firing",alertname=~".*Backup.*"})',
+          eval_time: "4d",
+          exp_samples: [
+            '{alertname="FleetVolumeBackupFailed",volume="db",step="off_site"}',
+            '{alertname="FleetVolumeBackupOverdue",volume="db",step="restore_test"}',
+            '{alertname="FleetStateBackupFailed",step="backup"}',
+            '{alertname="FleetStateBackupOverdue",step="off_site"}',
+          ].map((labels) => ({ labels, value: 1 })),
+        },
         {
           expr: 'sum by (host) (ALERTS{alertstate="firing",alertname="FleetCertificateExpires"})',
           eval_time: "4d",

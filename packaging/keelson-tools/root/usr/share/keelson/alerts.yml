@@ -67,6 +67,38 @@ groups:
         annotations:
           summary: "No server reports the cluster, so other alerts cannot fire"
           description: "See: osctl status"
+  # The label step is backup, off_site or restore_test. The Failed alerts wait for the first retry, which comes after 15 minutes.
+  # The Overdue alerts follow the age of the last success, so they also fire if nothing is attempted.
+  - name: backups
+    rules:
+      - alert: FleetVolumeBackupFailed
+        expr: max by (volume, machine, step) (fleet_volume_failed) == 1
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.step }} step has failed for the volume {{ $labels.volume }} on {{ $labels.machine }}"
+          description: "See: fleetctl backup status"
+      - alert: FleetVolumeBackupOverdue
+        expr: max by (volume, machine, step) (fleet_volume_overdue) == 1
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The {{ $labels.step }} step is overdue for the volume {{ $labels.volume }} on {{ $labels.machine }}"
+          description: "See: fleetctl backup status"
+      - alert: FleetStateBackupFailed
+        expr: max by (step) (fleet_state_failed) == 1
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.step }} step has failed for the state of the cluster"
+          description: "See: fleetctl backup status"
+      - alert: FleetStateBackupOverdue
+        expr: max by (step) (fleet_state_overdue) == 1
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The {{ $labels.step }} step is overdue for the state of the cluster"
+          description: "See: fleetctl backup status"
   - name: etcd
     rules:
       # The first ratio is from fleetd in a cluster with mTLS, the second from an etcd that Prometheus scrapes directly.
