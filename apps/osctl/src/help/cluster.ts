@@ -64,7 +64,8 @@ export const CLUSTER_HELP = {
       key and tokens. This also works if the machine is offline.
 
       If the machine has volumes, the command lists them and stops, because they may be the only copy of your data.
-      Copy the data elsewhere, then name the volumes with --forget-data.`,
+      Move them with fleetctl drain --migrate, or give them up with --forget-data. The command also lists backups that
+      only this machine stores, and requires --forget-data if they are the last copy of a volume.`,
     args: ["name of the machine"],
     examples: ["osctl cluster remove m4 --dry-run", "osctl cluster remove m4"],
   },

@@ -4,6 +4,7 @@ import { patiently } from "../admin/common.ts";
 import { fleetOf } from "../admin/fleet.ts";
 import type { Io } from "../io.ts";
 import { printable } from "../terminal.ts";
+import { describeLostBackups, type LostBackups } from "./machine-backups.ts";
 
 const ANSWER_MS = 30_000;
 
@@ -50,19 +51,34 @@ export function nameData(path: string): string {
   return pod === undefined || /@\d+$/.test(pod) ? nameVolume({ unit: `${pod}.service`, path }) : path;
 }
 
-/** @throws Error unless the operator has named each volume of a machine, by its name or its path */
-export function requireForgotten(machine: string, volumes: readonly Volume[], forgotten: readonly string[]): void {
-  const left = volumes.filter(({ path }) => !forgotten.includes(path) && !forgotten.includes(nameData(path)));
-  if (left.length === 0) return;
+/** @throws Error unless the operator has named, by name or path, each volume of a machine and each volume whose last copy is a backup there */
+export function requireForgotten(
+  machine: string,
+  volumes: readonly Volume[],
+  forgotten: readonly string[],
+  backups: readonly LostBackups[] = [],
+): void {
+  const isForgotten = (path: string) => forgotten.includes(path) || forgotten.includes(nameData(path));
+  const left = volumes.filter(({ path }) => !isForgotten(path));
+  const lastCopies = backups.filter(({ isLastCopy }) => isLastCopy);
+  const leftBackups = lastCopies.filter(
+    ({ volume, path = volume }) => !forgotten.includes(volume) && !isForgotten(path),
+  );
+  if (left.length === 0 && leftBackups.length === 0) return;
+  const names = new Set([...volumes.map(({ path }) => nameData(path)), ...lastCopies.map(({ volume }) => volume)]);
   const lines = [
     `${machine} was not removed, because it may have the only copy of these volumes:`,
     ...left.map(
       ({ path, units }) =>
         `  ${path} (${units.length === 0 ? "no unit is pinned to it" : `used by ${units.join(", ")}`})`,
     ),
-    "To keep the data, copy it to another machine and move its unit there: see fleetctl move --help.",
+    ...leftBackups.map((lost) => `  ${describeLostBackups(lost)} (no other copy is available)`),
+    ...(left.length === 0
+      ? []
+      : [`To move the volumes that are in use to other machines, run: fleetctl drain --migrate ${machine}`]),
+    "To restore a volume on another machine, run: fleetctl backup restore VOLUME --machine MACHINE",
     "If you have a copy, the disk is lost, or the same host will join again, repeat the command with:",
-    `  --forget-data ${volumes.map(({ path }) => nameData(path)).join(",")}`,
+    `  --forget-data ${[...names].join(",")}`,
   ];
   throw new Error(lines.map(printable).join("\n"));
 }

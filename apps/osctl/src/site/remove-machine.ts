@@ -7,6 +7,7 @@ import { fleetOf } from "../admin/fleet.ts";
 import { type RemovalFlags, revoke } from "../admin/removal.ts";
 import type { Io } from "../io.ts";
 import { printable } from "../terminal.ts";
+import { describeLostBackups, findLostBackups } from "./machine-backups.ts";
 import { findVolumes, nameData, requireForgotten } from "./machine-data.ts";
 
 const ANSWER_MS = 10_000;
@@ -33,16 +34,18 @@ export async function removeMachine(
   const isUp = !target.isCompromised && (await isAnswering(client, machine));
   const checkData = async () => {
     const found = await findVolumes(io, client, machine, isUp);
-    requireForgotten(name, found, flags.forgetData ?? []);
-    return found;
+    const lost = await findLostBackups(io, client, machine, target.isCompromised);
+    requireForgotten(name, found, flags.forgetData ?? [], lost);
+    return { volumes: found, backups: lost };
   };
-  const volumes = await checkData();
+  const { volumes, backups } = await checkData();
   const isDraining = isUp && flags.drain !== false;
   await using cleanup = new AsyncDisposableStack();
   const isDone = await revoke(io, client, target, flags, {
     steps: [
       ...(isDraining ? [`drain ${name}`] : []),
       ...volumes.map(({ path }) => `give up the volume ${nameData(path)}, which stays on the disk of ${name}`),
+      ...backups.map((lost) => `give up ${describeLostBackups(lost)}, which only ${name} stores`),
     ],
     async run() {
       if (isDraining) await drainMachine(io, client, machine, cleanup);
@@ -54,8 +57,10 @@ export async function removeMachine(
   if (isDone && machine.key === keyIdOf(client.profile.key)) cleanup.move();
   for (const unit of new Set(isDone ? volumes.flatMap(({ units }) => units) : []))
     io.err(
-      `${printable(unit)} stays down until its machine joins again, or until you move it: see fleetctl move --help\n`,
+      `${printable(unit)} stays down until its machine joins again, or until you restore its data elsewhere: see fleetctl backup restore --help\n`,
     );
+  if (isDone && backups.some(({ isLastCopy }) => !isLastCopy))
+    io.err(`Warning: the backups on ${name} are no longer available. Make new ones with: fleetctl backup run\n`);
   return isDone;
 }
 
