@@ -65,7 +65,8 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
       await on("m3", "dpkg-query -Wf '${Version}' keelson-fleet"),
     ];
     expect(status.match(/\S+(?= +server +(?:leader|follower))/g)).toEqual([build, build, build]);
-    expect(status).toContain("no recovery file");
+    expect(status).not.toContain("Warning");
+    expect(await on("m3", "osctl trust status")).toContain("no recovery file");
     const address = /\/([\d.]+)/.exec(await on("m1", "fleetctl list-units"))?.[1];
     await eventually("m1", `curl -sf http://${address}:8080/hostname`).not.toBe("");
   });

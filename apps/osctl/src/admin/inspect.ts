@@ -1,12 +1,15 @@
 import type { AdminClient, Connection, Status } from "@keelson/admin-client";
 import { type CommandHelp, EXIT, formatAge, formatBytes } from "@keelson/cli";
+import { ServicesClient } from "@keelson/services/client";
 import { isMachineRole } from "@keelson/trust";
 import type { Command } from "commander";
 import { MONITORING_HELP } from "../help/monitoring.ts";
 import type { Io } from "../io.ts";
 import { Site } from "../site/site.ts";
+import { reportBackupProblems } from "./backups.ts";
 import { type Answer, askAll, chosen, type MachineFlags, machineCommand, openClient, printAnswers } from "./common.ts";
 import { cveId, printCve } from "./cve.ts";
+import { fleetOf } from "./fleet.ts";
 import { checkRecoveryFile } from "./rotate.ts";
 
 const LOOK_MS = 20_000;
@@ -61,6 +64,16 @@ async function notJoined(io: Io, client: AdminClient): Promise<Answer<never>[]> 
     }));
 }
 
+/** Prints the problems of the backups, and sets the exit code if one of them is an error. */
+async function checkBackups(io: Io, client: AdminClient): Promise<void> {
+  // No server has answered, which is already reported.
+  if (client.info === undefined) return;
+  // Backups do not need a recovery file, so only a file that a rotation has outdated is worth a warning here.
+  const { lacksRecoveryFile } = client.info;
+  for (const warning of checkRecoveryFile({ lacksRecoveryFile })) io.err(`${warning}\n`);
+  if (await reportBackupProblems(io, new ServicesClient(fleetOf(client)))) process.exitCode = EXIT.failed;
+}
+
 /** Creates the commands that print a table of what machines answer. */
 export function inspectCommands(io: Io): Command[] {
   const look = <T>(
@@ -111,9 +124,9 @@ export function inspectCommands(io: Io): Command[] {
           ];
         },
       },
-      (client) => {
-        for (const warning of checkRecoveryFile(client.info)) io.err(`${warning}\n`);
-        return notJoined(io, client);
+      async (client) => {
+        await checkBackups(io, client);
+        return await notJoined(io, client);
       },
     ).option("--cve <id>", "list the Keelson OS machines that do not have the fix for this CVE", cveId),
     look("services", MONITORING_HELP.services, (connection) => connection.call("services", {}, LOOK_MS), {

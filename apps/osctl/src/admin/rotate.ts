@@ -108,6 +108,6 @@ async function keepEarlierFile(io: Io, path: string, next: string): Promise<void
 export function checkRecoveryFile({ lacksRecoveryFile, hasNoRecoveryFile }: Partial<ClusterInfo> = {}): string[] {
   if (lacksRecoveryFile !== true && hasNoRecoveryFile !== true) return [];
   return [
-    "Warning: there is no recovery file for the current CA, so you could not restore the secrets in a snapshot. Create one with: osctl trust recovery",
+    "Warning: there is no recovery file for the current CA. You need one to log in after losing all admin keys, or to restore the secrets in a manual etcd snapshot. Create it with: osctl trust recovery",
   ];
 }

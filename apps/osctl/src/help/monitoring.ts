@@ -8,7 +8,8 @@ export const MONITORING_HELP = {
       to check a cluster. CERT is the time until the machine's certificate expires, and AGE is the age of its OS
       version.
 
-      The exit code is 1 if a machine has a problem or does not answer.`,
+      Unless you select machines, it also reports problems with backups. The exit code is 1 if a machine has a problem
+      or does not answer, or if a backup has failed or is overdue. Warnings do not change the exit code.`,
     examples: ["osctl status", "osctl status --cve CVE-2026-1234"],
   },
   services: {
