@@ -4,10 +4,18 @@ import { slugify } from "../links.ts";
 const SECTIONS = [
   ["Overview", "", ["index", "concepts", "requirements", "downloads"]],
   ["Get started", "start/", ["tutorial", "debian", "client", "local", "os"]],
-  ["Guides", "guides/", ["deploy", "compose", "units", "containers", "install", "configure", "updates"]],
+  [
+    "Guides",
+    "guides/",
+    ["deploy", "compose", "database", "backups", "units", "containers", "install", "configure", "updates"],
+  ],
   ["Operate", "operate/", ["machines", "access", "monitoring", "console", "recovery", "upgrade"]],
   ["Migrate", "migrate/", []],
-  ["Reference", "reference/", ["services", "compose", "fleetctl-commands", "osctl", "osctl-commands"]],
+  [
+    "Reference",
+    "reference/",
+    ["services", "compose", "data", "backups", "fleetctl-commands", "osctl", "osctl-commands"],
+  ],
   ["Internals", "internals/", []],
   ["Design decisions", "adr/", []],
 ] as const;
