@@ -11,6 +11,7 @@ import { prepareJob, takeDependencies } from "./lifecycle.ts";
 import { readUnitSpecs } from "./read-units.ts";
 import { takeServiceKeys } from "./service-keys.ts";
 import type { ServiceSpec } from "./spec.ts";
+import { checkVolumeKeys } from "./volume-keys.ts";
 
 /** Passes the port that was chosen for `Port=auto` to the container. */
 const PORT_ASSIGNMENT = "PORT=${PORT}";
@@ -50,7 +51,9 @@ export async function readDefinitions(
   const definitions: Definition[] = [];
   for (const { spec, keys, name } of heads) {
     try {
-      definitions.push(await define(spec, name, keys, batch));
+      const definition = await define(spec, name, keys, batch);
+      checkVolumeKeys(spec, definition);
+      definitions.push(definition);
     } catch (error) {
       if (!(error instanceof CoreError)) throw error;
       const hasPosition = error instanceof DeployError || error.details["file"] !== undefined;

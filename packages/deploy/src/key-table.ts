@@ -3,6 +3,7 @@ import {
   type Definition,
   METADATA_KEY,
   PORTS_MAX,
+  parseSchedule,
   REPLICAS_MAX,
   SECRET_NAME,
   SYNTAX,
@@ -10,16 +11,8 @@ import {
 } from "@keelson/services/definition";
 import { parseBoolean } from "@keelson/unit";
 import { defaultTo, type Reader, readDuration, readList, readNumber, readOne } from "./key-readers.ts";
-import {
-  acceptPattern,
-  DAY_MS,
-  parseDuration,
-  parseFence,
-  parseHost,
-  parseListener,
-  parsePort,
-  parseSchedule,
-} from "./key-values.ts";
+import { acceptPattern, DAY_MS, parseDuration, parseFence, parseHost, parseListener, parsePort } from "./key-values.ts";
+import { readBackup, readCommand, readLivePaths } from "./volume-keys.ts";
 
 export const NAME_RULE = "at most 48 lowercase letters, digits, - and _";
 
@@ -119,6 +112,11 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
     part: "settings",
     read: readNumber(TUNING_LIMITS.healthRetries),
   },
+  backup: { key: "Backup", part: "settings", read: readBackup },
+  backupLive: { key: "BackupLive", part: "settings", read: readLivePaths },
+  backupCommand: { key: "BackupCommand", part: "settings", read: readCommand },
+  restoreCheck: { key: "RestoreCheck", part: "settings", read: readCommand },
+  migrate: { key: "Migrate", part: "settings", read: readBoolean },
   isJob: {
     key: "Type",
     section: "Service",

@@ -26,17 +26,6 @@ export function parseFence(text: string): number | undefined {
   return ms >= FENCE_MS_MIN && ms <= FENCE_MS_MAX ? ms : undefined;
 }
 
-/** fleetd checks the fields. Of six, the first is the second. */
-export function parseSchedule(text: string): Definition["settings"]["schedule"] {
-  const words = text.replaceAll(/["']/g, " ").trim().split(/\s+/);
-  const hasZone = words.length > 1 && /^(?!(?:sun|mon|tue|wed|thu|fri|sat)(?![a-z]))[a-z]{2}/i.test(words.at(-1) ?? "");
-  const zone = (hasZone ? words.pop() : undefined) ?? "UTC";
-  const cron = words.join(" ").replace(/^(?=[a-z]+$)/, "@");
-  return text.length <= 100 && (cron.startsWith("@") || words.length === 5 || words.length === 6)
-    ? { cron, zone }
-    : undefined;
-}
-
 export function parsePort(text: string): Definition["runtime"]["ports"][number] | undefined {
   const [, number = "", protocol] = /^(\w+)(?:\/(http|tcp))?$/.exec(text.toLowerCase()) ?? [];
   const port = number === "auto" ? 0 : parseInteger(number, 1, 65_535);

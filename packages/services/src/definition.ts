@@ -1,6 +1,7 @@
 // For programs that turn files into the definitions of services.
 export { SYNTAX } from "@keelson/proxy/core";
-export { isData, nameVolume, overlap } from "./core/data/volumes.ts";
+export { isData, listUnnamedTargets, nameVolume, overlap } from "./core/data/volumes.ts";
+export { parseSchedule } from "./core/jobs/parse-schedule.ts";
 export { ADDRESS_VARIABLE, DEFAULT_PROJECT, projectNetwork, REPLICA_DIRECTORY, serviceName } from "./core/names.ts";
 export {
   CONTENT_BYTES_MAX,
@@ -18,3 +19,10 @@ export {
   TUNING_LIMITS,
 } from "./core/schemas.ts";
 export { secretFiles } from "./core/secret-files.ts";
+export {
+  BACKUP_SYNTAX,
+  checkLivePath,
+  checkUnitSettings,
+  explainUnpinned,
+  readUnitSettings,
+} from "./core/volumes/unit-settings.ts";

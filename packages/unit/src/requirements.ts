@@ -65,6 +65,11 @@ const KNOWN = new Set([
   "MinAvailable",
   "Pin",
   "Reserve",
+  // The scheduler ignores these four keys, which configure backups.
+  "Backup",
+  "BackupLive",
+  "BackupCommand",
+  "RestoreCheck",
   "X-ConditionMachineID",
   "X-ConditionMachineBootID",
   "X-ConditionMachineOf",

@@ -1,6 +1,6 @@
-import { parseSize } from "@keelson/unit";
+import { parseSize, quoteWord } from "@keelson/unit";
 import type { Node } from "../node.ts";
-import { nameOf, type Output } from "./output.ts";
+import { literal, nameOf, type Output } from "./output.ts";
 
 /** Ids of the cluster's machines, by name. */
 export type Machines = ReadonlyMap<string, string>;
@@ -13,6 +13,7 @@ export function translateLifecycle(out: Output): void {
     if (!/^\w+$/.test(key) || key === "Project")
       node.refuse("is not a key of x-fleet; for the project use name: or -p");
     else if (key === "TimeoutStartSec") out.add("Service", key, node.text, node);
+    else if (key === "BackupCommand" || key === "RestoreCheck") out.add("X-Fleet", key, formatCommand(node), node);
     else for (const item of node.items) out.add("X-Fleet", key, item.text, item);
   }
   for (const [name, node] of service.get("depends_on")?.fields ?? []) {
@@ -40,6 +41,17 @@ export function translateLifecycle(out: Output): void {
     if (isNever) restart?.warn("has no effect after a failure: for one attempt write deploy: {mode: replicated-job}");
   } else if (!/^(?:|always|any|unless-stopped)$/.test(restart?.text ?? ""))
     restart?.warn("has no effect: a replica with ports or a health check always restarts");
+}
+
+/** Turns a command, which is a string or a list of words, into one line of a unit file. */
+function formatCommand(node: Node): string {
+  const { items } = node;
+  if (items.some(({ origin }) => origin.hasVariables))
+    node.warn(
+      "is stored unencrypted, including the values of its variables; to read a password from the environment of the container, write sh -c '... $$NAME'",
+    );
+  if (Array.isArray(node.value)) return items.map(({ text }) => quoteWord(literal(text))).join(" ");
+  return literal(items[0]?.text.trim() ?? "");
 }
 
 function isJob(out: Output): boolean {
