@@ -6,8 +6,12 @@ import { runProgram } from "./program.ts";
 
 const interrupted = new AbortController();
 process.once("SIGINT", () => interrupted.abort());
-// The reader may close the pipe early: `fleetctl list-units | head -1`.
-process.stdout.on("error", () => process.exit());
+process.stdout.on("error", (error: NodeJS.ErrnoException) => {
+  // The reader may close the pipe early: `fleetctl list-units | head -1`.
+  if (["EPIPE", "ECONNRESET", "EOF"].includes(error.code ?? "")) process.exit();
+  process.stderr.write(`cannot write to standard output: ${error.message}\n`);
+  process.exit(1);
+});
 
 const argv = process.argv.slice(2);
 process.exitCode = await runProgram(argv, await withCluster("fleetctl", process.env, argv), {
