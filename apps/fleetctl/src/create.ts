@@ -17,6 +17,7 @@ import { CommandError, type Context, type Io } from "./io.ts";
 import { isContainerFile, isGlobal, unitName, withType } from "./names.ts";
 import { checkRelativePaths } from "./relative-paths.ts";
 import type { Replacement } from "./rolling-replace.ts";
+import { activateBackups, checkBackupKeys } from "./unit-backups.ts";
 import { type Blocking, waitForState } from "./wait.ts";
 
 /** Options of submit, load and start. */
@@ -48,6 +49,7 @@ export async function createUnits(
   const created: string[] = [];
   const needed: ContainerUnit[] = [];
   const replacements: Replacement[] = [];
+  let usesBackups = false;
   const deployed = new Map<string, Promise<unknown>>();
   const isDeployed = async (name: string) =>
     (await deployed.getOrInsertComputed(name, () => context.services.service(name))) !== undefined;
@@ -70,6 +72,8 @@ export async function createUnits(
       const isWritten = unit === undefined || mayReplace(context, unit, source, command, options);
       if (isWritten) {
         warn(context, name, source.options, options.strict);
+        for (const one of [{ name, options: source.options }, ...(source.needed ?? [])])
+          if (await checkBackupKeys(one.name, one.options)) usesBackups = true;
         await checkRelativePaths(context.io, source.relativePaths ?? []);
       }
       sources.set(name, { unit, source, isWritten });
@@ -91,6 +95,7 @@ export async function createUnits(
   } catch (error) {
     throw new CommandError(`Error creating units: ${formatErrorChain(error)}`);
   }
+  if (usesBackups) await activateBackups(context);
   await waitForState(context, created, "inactive", command, { isBlocking: true, attempts: 5 });
   return { needed, replacements };
 }

@@ -7,3 +7,7 @@ export function ifUnanswered<T>(value: T): (error: unknown) => T {
     return value;
   };
 }
+
+/** Reports whether an error means that the server is too old for a request, or is not set up for it. */
+export const isUnsupported = (error: unknown): boolean =>
+  error instanceof ApiError && [404, 501].includes(error.status);
