@@ -8,11 +8,10 @@ import { configureNetwork } from "./commands/network.ts";
 import { exportKey, importKey, listSecrets, rekey, removeSecrets, setSecret } from "./commands/secrets.ts";
 import { history, rollback, scale } from "./commands/services.ts";
 import type { Add, Flags } from "./commands.ts";
+import { prints, repeated, text } from "./flags.ts";
 import { SERVICE_HELP } from "./help/services.ts";
 import { SINCE_HELP } from "./since.ts";
 
-const text = (value: Flags[string]) => (typeof value === "string" ? value : undefined);
-const repeated = (value: string, earlier?: string) => (earlier === undefined ? value : `${earlier},${value}`);
 const blocking = (flags: Flags) => ({ isBlocking: flags["block"] !== false });
 const blocks = (command: Command) =>
   command.option("--no-block", "return without waiting; the cluster completes the deploy");
@@ -21,8 +20,10 @@ const forgetData = () =>
     "--forget-data <volume>",
     "continue even though the service will no longer see the data in this volume; no files are deleted (repeatable)",
   ).argParser(repeated);
-const prints = (command: Command) =>
-  command.addOption(new Option("-o, --output <form>", "output format").choices(["text", "json"]).default("text"));
+const NO_BACKUP = [
+  "--no-backup",
+  "skip the backup that precedes a change that could alter the data in volumes",
+] as const;
 
 /** Adds the commands for services, secrets and the ingress, with their flags and help. */
 export function addServiceCommands(add: Add, program: Command): void {
@@ -46,6 +47,7 @@ export function addServiceCommands(add: Add, program: Command): void {
           },
           forgetData: text(f["forgetData"])?.split(","),
           isPruning: f["prune"] === true,
+          skipsBackup: f["backup"] === false,
           isPrinting: f["print"] === true,
         }),
     )
@@ -66,6 +68,7 @@ export function addServiceCommands(add: Add, program: Command): void {
       )
       .option("--prune", "destroy the project's services that are no longer in the Compose file")
       .addOption(forgetData())
+      .option(...NO_BACKUP)
       .option("--print", "print the Compose file as .container files, without deploying")
       .option("--no-revert", "do not revert a failed deploy, so that you can examine the failed replica")
       .option("--no-resolve-image", "use image tags as they are, without asking the registry for their digests")
@@ -79,8 +82,14 @@ export function addServiceCommands(add: Add, program: Command): void {
   );
   blocks(
     add("rollback <service-and-revision...>", SERVICE_HELP.rollback, (c, a, f) =>
-      rollback(c, a, { ...blocking(f), forgetData: text(f["forgetData"])?.split(",") }),
-    ).addOption(forgetData()),
+      rollback(c, a, {
+        ...blocking(f),
+        forgetData: text(f["forgetData"])?.split(","),
+        skipsBackup: f["backup"] === false,
+      }),
+    )
+      .addOption(forgetData())
+      .option(...NO_BACKUP),
   );
   blocks(add("scale <service=replicas...>", SERVICE_HELP.scale, (c, a, f) => scale(c, a, blocking(f))));
   add("run <job>", SERVICE_HELP.run, (c, [name = ""], f) => runJob(c, name, blocking(f))).option(

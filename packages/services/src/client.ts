@@ -60,8 +60,13 @@ export class ServicesClient {
     return this.call("scale", { replicas }, name);
   }
 
-  rollback(name: string, revision: number, forgetData?: readonly string[]): Promise<ChangesEntity> {
-    return this.call("rollback", { revision, forgetData: forgetData?.slice() }, name);
+  rollback(
+    name: string,
+    revision: number,
+    forgetData?: readonly string[],
+    skipsBackup?: boolean,
+  ): Promise<ChangesEntity> {
+    return this.call("rollback", { revision, forgetData: forgetData?.slice(), skipsBackup }, name);
   }
 
   restart(name: string): Promise<ChangesEntity> {

@@ -24,6 +24,7 @@ export interface DeployFlags extends Following, Omit<ReadOptions, "existing" | "
   readonly compose: Omit<ProjectOptions, "paths">;
   readonly forgetData: string[] | undefined;
   readonly isPruning: boolean;
+  readonly skipsBackup: boolean;
   readonly isPrinting: boolean;
 }
 
@@ -74,6 +75,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     range,
     forgetData,
     isPruning,
+    skipsBackup: flags.skipsBackup,
     orphans: orphans.map(({ name }) => name),
   };
   const pruned = isPruning ? orphans : [];

@@ -5,6 +5,7 @@ import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { describeSchedule, hasLastRunFailed, runsTable } from "../job-text.ts";
 import { unitName } from "../names.ts";
+import { formatFacts, listVolumeFacts } from "../volume-text.ts";
 import { POLL_MAX_MS, patiently } from "../wait.ts";
 import { describeCertificate } from "./ingress.ts";
 import { EXIT_NOT_ACTIVE } from "./inspect.ts";
@@ -74,7 +75,7 @@ export async function history(context: Context, name: string, isJson: boolean): 
 export async function rollback(
   context: Context,
   [arg = "", given, ...more]: readonly string[],
-  following: Following & { readonly forgetData?: readonly string[] },
+  following: Following & { readonly forgetData?: readonly string[]; readonly skipsBackup?: boolean },
 ): Promise<number> {
   if (more.length > 0 || (given !== undefined && !/^[1-9]\d{0,8}$/.test(given)))
     throw new CommandError("Name one service and, optionally, a revision number. For example: fleetctl rollback web 5");
@@ -85,7 +86,8 @@ export async function rollback(
       : Number(given);
   if (revision === undefined)
     throw new CommandError(`${name} has no earlier revision that was deployed (see: fleetctl history ${name})`);
-  return await follow(context, await context.services.rollback(name, revision, following.forgetData), following);
+  const started = await context.services.rollback(name, revision, following.forgetData, following.skipsBackup);
+  return await follow(context, started, following);
 }
 
 /** Runs `fleetctl scale`. */
@@ -129,17 +131,21 @@ export function serviceStatus(
   { output }: { readonly output: string },
 ): number {
   const { name, ready, wanted, revision, phase, image, endpoints, waitsFor, replicas, job } = service;
+  // Replicas that share a volume each list it.
+  const volumes = new Map(
+    service.volumes?.map(({ path, machine, details }) => [`${path}@${machine}`, details] as const),
+  );
   const facts = [
     ["State", `${phase}, revision ${revision}${waitsFor === undefined ? "" : `, waiting for ${waitsFor}`}`],
     job === undefined ? ["Ready", `${ready} of ${wanted}`] : ["Schedule", describeSchedule(job)],
     ["Image", image],
     ["Endpoints", endpoints.join(", ")],
     ["Volumes", [...new Set(service.volumes?.map((one) => `${one.name} on ${one.machine}`))].join(", ")],
+    ...[...volumes.values()].flatMap((details) => (details === undefined ? [] : listVolumeFacts(details))),
     ["Failure", service.failure && describeFailure(service)],
     ...service.certificates.map((certificate) => ["TLS", describeCertificate(certificate)]),
     ...service.warnings.map((warning) => ["Warning", warning]),
   ];
-  const lines = facts.map(([label = "", value]) => (value ? `${label.padStart(10)}: ${value}\n` : ""));
   const rows = replicas.map((one) => [
     one.unit,
     one.machine ?? "-",
@@ -148,6 +154,6 @@ export function serviceStatus(
   ]);
   const table =
     job === undefined ? spacedTable([["REPLICA", "MACHINE", "REVISION", "STATE"], ...rows]) : runsTable(job);
-  io.out(output === "json" ? `${JSON.stringify(service, null, 2)}\n` : `● ${name}\n${lines.join("")}\n${table}`);
+  io.out(output === "json" ? `${JSON.stringify(service, null, 2)}\n` : `● ${name}\n${formatFacts(facts)}\n${table}`);
   return ready < wanted || hasLastRunFailed(job) ? EXIT_NOT_ACTIVE : 0;
 }

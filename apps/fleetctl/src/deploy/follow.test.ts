@@ -50,6 +50,27 @@ it.each<[string, Partial<ServiceEntity>[], RegExp]>([
     [{ phase: "failed", failure: { code: "clean-exit", reason: "ended" } }],
     /^3 .*Type=oneshot/s,
   ],
+  [
+    "prints nothing about a short backup",
+    [{ phase: "deploying", waitsFor: "a backup", backup: { isPending: true, restoreCommands: [] } }, {}],
+    /^0 web: moved\nweb: 1 of 1 ready/,
+  ],
+  [
+    "warns if the deploy continues without its backup",
+    [{ backup: { isPending: false, restoreCommands: [], error: "the disk is full" } }],
+    /^0 .*WARNING: web has no backup.*the disk is full/s,
+  ],
+  [
+    "shows how to restore data that a failed deploy may have changed",
+    [
+      {
+        phase: "reverted",
+        failure: { reason: "ended", data: "changed" },
+        backup: { isPending: false, restoreCommands: ["fleetctl backup restore db --id b1"] },
+      },
+    ],
+    /^1 .*run:\s+fleetctl backup restore db --id b1$/s,
+  ],
 ])("%s", async (_, answers, expected) => {
   const lines: string[] = [];
   const print = (text: string) => lines.push(text.trim());

@@ -3,6 +3,7 @@ import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { describeSchedule } from "../job-text.ts";
 import { POLL_MAX_MS, patiently } from "../wait.ts";
+import { BackupReporter } from "./backup.ts";
 
 export interface Following {
   readonly isBlocking: boolean;
@@ -65,7 +66,7 @@ export function describeFailure({ requested, goodRevision, failure }: ServiceEnt
 
 async function followOne(
   { io, services }: Context,
-  { name, generation, revision }: ChangeEntity,
+  { name, kind, generation, revision }: ChangeEntity,
   next: (name: string) => Promise<ServiceEntity | undefined>,
   shownWarnings: readonly string[],
 ): Promise<number> {
@@ -74,6 +75,8 @@ async function followOne(
   const printed = new Set<string>();
   let sinceMs = new Map<string, number>();
   let hasFailed = false;
+  // After a change of settings, such as scaling, the service still reports the backup of an earlier deploy.
+  const backup = kind === "settings" ? undefined : new BackupReporter(io);
   while (!io.signal.aborted) {
     const service = await next(name);
     if (
@@ -84,7 +87,8 @@ async function followOne(
       io.err(`${name}: revision ${revision} was superseded by another command`);
       return 1;
     }
-    const lines = progressOf(service);
+    backup?.update(service);
+    const lines = service.backup?.isPending ? [] : progressOf(service);
     sinceMs = new Map(lines.map(({ text }) => [text, sinceMs.get(text) ?? io.nowMs()]));
     for (const { text, afterMs } of lines) {
       if (printed.has(text) || io.nowMs() - (sinceMs.get(text) ?? 0) < afterMs) continue;
@@ -107,6 +111,7 @@ async function followOne(
     for (const warning of listProxyWarnings(service, shownWarnings)) io.err(`WARNING: ${warning}`);
     if (phase !== "deployed") {
       io.err(`${name}: ${outcomeOf(service)}`);
+      backup?.suggestRestore(service);
       return job !== undefined || phase === "reverted" || (phase === "paused" && ready > 0) ? 1 : EXIT_DOWN;
     }
     const run = job?.runs.findLast((one) => one.revision === revision);

@@ -14,6 +14,8 @@ export const SERVICE_HELP = {
       revision does not become ready. A service with a volume is briefly down, because its old version has to stop
       before the new one starts. The cluster finishes the deploy even if you interrupt this command.
 
+      Before a new image or a job can change the data in volumes that have backups, the cluster backs them up.
+
       The exit code is 1 if the deploy was refused or reverted, and 3 if it failed and no working revision is running.`,
     args: ["Compose files, a directory that contains one, or .container and .service files"],
     examples: [
