@@ -8,6 +8,7 @@ import { type Add, addCommands, type Flags } from "./commands.ts";
 import { GROUPS } from "./help/groups.ts";
 import { CommandError, type Context, type Io } from "./io.ts";
 import { addServiceCommands } from "./service-commands.ts";
+import { addVolumeCommands } from "./volume-commands.ts";
 
 /** Flags of fleet's SSH tunnels and etcd driver, accepted for older scripts and ignored. */
 const IGNORED = [
@@ -129,6 +130,7 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
     });
   };
   addServiceCommands(add, program);
+  addVolumeCommands(add, program);
   addCommands(add);
   program.commandsGroup(GROUPS.other).helpCommand("help [command]", "show the help for a command");
   // With their arguments, the names would leave no room for the summaries.

@@ -3,11 +3,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { FleetdOptions } from "@keelson/fleet";
 import { FakeUnitManager, Fleetd, MemoryAgentMemory, MemoryEtcd, MemoryStore } from "@keelson/fleet/testing";
 import { SystemClock } from "@keelson/log/system";
-// Otherwise a test loads it, with the globals of zod.
+// Otherwise a test loads them, with the globals of zod.
 import "@keelson/deploy/container-units";
+import "@keelson/services/definition";
+import { ApiError, type ServiceCall } from "@keelson/fleet/client";
+import { type OperationEntity, ServicesClient, type VolumeEntity } from "@keelson/services/client";
 import { eventually } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
-import { afterAll, beforeAll, beforeEach } from "vitest";
+import { afterAll, beforeAll, beforeEach, onTestFinished, vi } from "vitest";
+import type { Io } from "./io.ts";
 import { runProgram } from "./program.ts";
 
 export const IDS = ["113f16a7aaaaaaaaaaaaaaaaaaaaaaaa", "2222222222222222aaaaaaaaaaaaaaaa"];
@@ -61,7 +65,7 @@ export class TestFleet {
     await eventually(() => this.fleets.every((fleet) => fleet.registry.view.machines().length === 2));
   }
 
-  async fleetctl(line: string, env: Record<string, string> = {}) {
+  async fleetctl(line: string, env: Record<string, string> = {}, io: Partial<Io> = {}) {
     const [out, err]: [string[], string[]] = [[], []];
     const argv = line === "" ? [] : line.split(" ");
     // Only pauses take time: a process that stands still for a while, as on a busy machine, must not use up fleetctl's timeouts.
@@ -85,6 +89,7 @@ export class TestFleet {
         },
         nowMs: () => nowMs,
         signal: new AbortController().signal,
+        ...io,
       },
     );
     return { exitCode, stdout: out.join(""), stderr: err.join("") };
@@ -92,3 +97,41 @@ export class TestFleet {
 }
 
 export const ok = (stdout: string, stderr = "") => ({ exitCode: 0, stdout, stderr });
+
+/** Answers calls of the services API until the test ends; other calls get status 404. Returns the answered requests. */
+export function answerCalls(answers: Partial<Record<ServiceCall, () => unknown>>): [ServiceCall, unknown][] {
+  const requests: [ServiceCall, unknown][] = [];
+  const spy = vi.spyOn(ServicesClient.prototype, "call").mockImplementation(async (call, input) => {
+    const answer = answers[call];
+    if (answer === undefined) throw new ApiError(404, "not found");
+    requests.push([call, input]);
+    return (await answer()) as never;
+  });
+  onTestFinished(() => spy.mockRestore());
+  return requests;
+}
+
+export const RUNNING: OperationEntity = {
+  id: "7",
+  kind: "move",
+  cause: "user",
+  subject: "db",
+  createdMs: 0,
+  activity: "copying",
+  canCancel: true,
+};
+export const SUCCEEDED: OperationEntity = { ...RUNNING, end: { atMs: 1, isSuccess: true, message: "done" } };
+export const FAILED: OperationEntity = { ...RUNNING, end: { atMs: 1, isSuccess: false, message: "the disk is full" } };
+export const VOLUME: VolumeEntity = {
+  id: "v1",
+  name: "db",
+  path: "/var/lib/rkt/volumes/db",
+  machineId: IDS[0] ?? "",
+  machine: "m1",
+  state: "in-use",
+  usedBy: ["db@1.service"],
+  backup: {},
+  test: {},
+  oldCopies: [],
+  problems: [],
+};

@@ -1,0 +1,138 @@
+import type { CommandHelp } from "@keelson/cli";
+import { GROUPS } from "./groups.ts";
+
+const VOLUME_OR_SERVICE = "a volume, or a service or unit to select all of its volumes";
+const SEVERAL_VOLUMES = "volumes, services or units (default: all volumes that have backups turned on)";
+
+/** Help texts of `fleetctl volume`. */
+export const VOLUME_HELP = {
+  volume: {
+    summary: "list, export, import and remove volumes",
+    group: GROUPS.services,
+    description: `A volume is a directory on one machine in which a service stores its data. Refer to a volume by the
+      name that fleetctl volume list shows. If several machines have a volume with that name, write NAME@MACHINE.
+
+      To move a service and its volumes to another machine, use fleetctl move. For backups, see fleetctl backup.`,
+    examples: ["fleetctl volume list", "fleetctl volume export db db.tar"],
+  },
+  list: {
+    summary: "list the volumes and their last backups",
+    description: `Lists the volumes on all machines, with their sizes and the units that use them. The last three
+      columns show when a backup, an off-site copy and a restore test last succeeded. Problems are printed on standard
+      error.
+
+      A volume that nothing uses stays on its machine until you remove it with fleetctl volume rm.`,
+    examples: ["fleetctl volume list", "fleetctl volume list -o json"],
+  },
+  rm: {
+    summary: "delete a volume that is no longer used",
+    description: `Deletes a volume and its files, without asking for confirmation. You cannot remove a volume while a
+      service or unit uses it. Its backups are kept unless you add --backups.
+
+      With --old-copies, this command only frees the disk space of the copies that are kept for fleetctl volume undo.`,
+    args: ["name of the volume"],
+    examples: ["fleetctl volume rm cache", "fleetctl volume rm --old-copies db"],
+  },
+  export: {
+    summary: "save a volume as a tar archive",
+    description: `Writes a consistent copy of a volume as a tar archive. Services that use the volume keep running,
+      apart from a short pause. The archive is not encrypted.
+
+      If you name a file, only you can read it, and it is created or replaced only when the archive is complete.`,
+    args: ["name of the volume, optionally followed by a file (default: standard output)"],
+    examples: ["fleetctl volume export db db.tar", "fleetctl volume export db | gzip > db.tar.gz"],
+  },
+  import: {
+    summary: "replace a volume's contents with a tar archive",
+    description: `Replaces the contents of a volume with a tar archive, or creates the volume if it does not exist.
+      Services that use the volume keep running until the whole archive has been unpacked, and then restart with the
+      new data. To get the previous contents back, use fleetctl volume undo.`,
+    args: ["name of the volume, optionally followed by a file (default: standard input)"],
+    examples: ["fleetctl volume import db db.tar", "fleetctl volume import --machine m2 uploads < uploads.tar"],
+  },
+  undo: {
+    summary: "undo the last restore, import or move",
+    description: `Returns a volume to the old copy that its last restore, import or move left behind, and restarts the
+      services that use it. The old copy does not contain anything that was written since. The current contents become
+      the old copy in turn, so running the command again brings them back.
+
+      An old copy is deleted after 7 days, provided that the volume has been backed up since.`,
+    args: [VOLUME_OR_SERVICE],
+    examples: ["fleetctl volume undo db"],
+  },
+  operations: {
+    summary: "list running and recent operations",
+    description: `Lists the backups, restore tests, restores, moves and other operations on volumes that are running
+      or have ended recently, with their progress or result.`,
+    examples: ["fleetctl volume operations"],
+  },
+  cancel: {
+    summary: "cancel a running operation",
+    description: `Cancels an operation, just as Ctrl-C does in the command that started it. Once a restore, import or
+      move has switched to the new data, it can no longer be cancelled. Let it finish, and then use fleetctl volume
+      undo.`,
+    args: ["an ID from fleetctl volume operations"],
+    examples: ["fleetctl volume cancel 3f9a1c2e"],
+  },
+} satisfies Record<string, CommandHelp>;
+
+/** Help texts of `fleetctl backup`. */
+export const BACKUP_HELP = {
+  backup: {
+    summary: "back up and restore volumes",
+    group: GROUPS.services,
+    description: `By default, the cluster backs up the volumes of services every day, and tests every week that they
+      can be restored. It also backs up its own state. Backups are encrypted, and are stored on another server if
+      there is one.
+
+      To survive the loss of all servers, set up off-site copies with fleetctl backup configure, and keep the key file
+      in a safe place outside the cluster.`,
+    examples: ["fleetctl backup status", "fleetctl backup run", "fleetctl backup restore db"],
+  },
+  run: {
+    summary: "make a backup now",
+    description: `Backs up volumes now, followed by the cluster's own state. Services keep running, apart from a short
+      pause that makes the copy consistent. Press Ctrl-C to cancel; earlier backups are not affected.`,
+    args: [SEVERAL_VOLUMES],
+    examples: ["fleetctl backup run", "fleetctl backup run db uploads"],
+  },
+  list: {
+    summary: "list the backups",
+    description: `Lists the backups that you can restore, oldest first, in your local time. A backup is marked as
+      inconsistent if files changed while they were being read. Such a backup is restored only if you give its ID.`,
+    args: [`${VOLUME_OR_SERVICE} (default: all volumes)`],
+    examples: ["fleetctl backup list db"],
+  },
+  test: {
+    summary: "test that backups can be restored",
+    description: `Restores the newest backup to a temporary directory, from the off-site copy if there is one. The
+      test then starts a copy of the service on that data, without network access, and runs its RestoreCheck= command.
+      The running service and its volumes are not changed.
+
+      If the service cannot be started in isolation, only the restored files are checked, and the result says so.`,
+    args: [SEVERAL_VOLUMES],
+    examples: ["fleetctl backup test db"],
+  },
+  status: {
+    summary: "show the settings and problems of backups",
+    description: `Shows where backups are stored, how many are kept, and when the cluster's own state was last backed
+      up, followed by the problems of all volumes.
+
+      The exit code is 1 if a backup, an off-site copy or a restore test has failed or is overdue.`,
+    examples: ["fleetctl backup status"],
+  },
+  restore: {
+    summary: "restore a volume from a backup",
+    description: `Replaces the contents of a volume with a backup, by default the newest consistent one. Services that
+      use the volume keep running until the backup has been unpacked, and then restart with the restored data. To get
+      the previous contents back, use fleetctl volume undo.
+
+      If the volume's machine is lost, remove it with osctl cluster remove, and choose a new machine with --machine.`,
+    args: [VOLUME_OR_SERVICE],
+    examples: [
+      "fleetctl backup restore db",
+      "fleetctl backup restore db --at 2026-12-28 --machine m2",
+      "fleetctl backup restore staging_db --from shop_db",
+    ],
+  },
+} satisfies Record<string, CommandHelp>;

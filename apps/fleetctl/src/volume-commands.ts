@@ -1,0 +1,108 @@
+import { describeCommand } from "@keelson/cli";
+import type { OperationEntity } from "@keelson/services/client";
+import { type Command, Option } from "commander";
+import { findMachine } from "./commands/machines.ts";
+import { listBackups, listOperations, listVolumes, showBackupStatus } from "./commands/volume-lists.ts";
+import type { Action, Add, Flags } from "./commands.ts";
+import { prints, repeated, text } from "./flags.ts";
+import { BACKUP_HELP, VOLUME_HELP } from "./help/volumes.ts";
+import { CommandError, type Context } from "./io.ts";
+import { cancelOperation, followOperations } from "./operations.ts";
+import { parseAt } from "./since.ts";
+
+const NO_BLOCK = ["--no-block", "return without waiting; the cluster completes the operation"] as const;
+const FORCE = [
+  "--force",
+  "continue although the volume's machine is offline; make sure first that it is powered off",
+] as const;
+
+const addListFlags = (command: Command) => prints(command).option("--no-legend", "omit the column headers");
+const readListFlags = (flags: Flags) => ({ isJson: flags["output"] === "json", hasLegend: flags["legend"] !== false });
+
+async function readMachineFlag({ client }: Context, flags: Flags): Promise<string | undefined> {
+  const wanted = text(flags["machine"]);
+  return wanted === undefined ? undefined : findMachine(await client.machines(), wanted).id;
+}
+
+/** Returns an action that starts operations and follows them. */
+function operate(
+  start: (...args: Parameters<Action>) => Promise<{ readonly operations: readonly OperationEntity[] }>,
+): Action {
+  return async (context, args, flags) => {
+    const { operations } = await start(context, args, flags);
+    if (operations.length === 0) context.io.err("There is nothing to do (see: fleetctl volume list)");
+    return await followOperations(context, operations, { isBlocking: flags["block"] !== false });
+  };
+}
+
+/** Adds the commands for volumes and backups, with their flags and help. */
+export function addVolumeCommands(add: Add, program: Command): void {
+  addVolumes(add, describeCommand(program.command("volume"), VOLUME_HELP.volume));
+  addBackups(add, describeCommand(program.command("backup"), BACKUP_HELP.backup));
+}
+
+function addVolumes(add: Add, parent: Command): void {
+  const remove = operate((c, [volume = ""], f) =>
+    c.services.call("removeVolume", {
+      volume,
+      scope: f["oldCopies"] ? "old-copies" : f["backups"] ? "everything" : "volume",
+    }),
+  );
+  const undo = operate((c, [volume = ""], f) =>
+    c.services.call("undoVolume", { volume, isForced: f["force"] === true }),
+  );
+  const cancel: Action = async (c, [id = ""]) => {
+    const { isCancelled, line } = await cancelOperation(c, id);
+    if (!isCancelled) throw new CommandError(line);
+    c.io.out(`${line}\n`);
+    return 0;
+  };
+  addListFlags(add("list", VOLUME_HELP.list, (c, _, f) => listVolumes(c, readListFlags(f)), parent)).alias("ls");
+  add("rm <volume>", VOLUME_HELP.rm, remove, parent)
+    .option("--backups", "also delete all backups of the volume")
+    .addOption(new Option("--old-copies", "keep the volume, and delete only its old copies").conflicts("backups"))
+    .option(...NO_BLOCK);
+  add("undo <volume>", VOLUME_HELP.undo, undo, parent)
+    .option(...FORCE)
+    .option(...NO_BLOCK);
+  addListFlags(add("operations", VOLUME_HELP.operations, (c, _, f) => listOperations(c, readListFlags(f)), parent));
+  add("cancel <id>", VOLUME_HELP.cancel, cancel, parent);
+}
+
+function addBackups(add: Add, parent: Command): void {
+  const run = operate((c, a) => c.services.call("runBackup", { volumes: [...a] }));
+  const list: Action = (c, [volume], f) => listBackups(c, volume, readListFlags(f));
+  const testRestore = operate((c, a) => c.services.call("testBackup", { volumes: [...a] }));
+  const restore = operate(async (c, [volume = ""], f) => {
+    // An unset variable in a script must not select the newest backup.
+    if (f["id"] === "") throw new CommandError("--id needs the ID of a backup (see: fleetctl backup list)");
+    return await c.services.call("restoreBackup", {
+      volume,
+      backup: text(f["id"]),
+      atMs: f["at"] === undefined ? undefined : parseAt(String(f["at"])),
+      from: text(f["from"]),
+      machineId: await readMachineFlag(c, f),
+      isForced: f["force"] === true,
+      forgetData: text(f["forgetData"])?.split(","),
+    });
+  });
+  add("run [volumes...]", BACKUP_HELP.run, run, parent).option(...NO_BLOCK);
+  addListFlags(add("list [volume]", BACKUP_HELP.list, list, parent)).alias("ls");
+  add("test [volumes...]", BACKUP_HELP.test, testRestore, parent).option(...NO_BLOCK);
+  prints(add("status", BACKUP_HELP.status, (c, _, f) => showBackupStatus(c, f["output"] === "json"), parent));
+  add("restore <volume>", BACKUP_HELP.restore, restore, parent)
+    .option(
+      "--at <time>",
+      "use the newest backup up to this local time, such as '2026-12-28 03:00' or '2h ago'; a date means the end of that day",
+    )
+    .addOption(new Option("--id <id>", "use this backup from fleetctl backup list").conflicts("at"))
+    .option("--from <volume>", "use a backup of this other volume")
+    .option("--machine <id>", "restore on this machine (name, ID or ID prefix), and run the volume's services there")
+    .option(...FORCE)
+    .option(
+      "--forget-data <volume>",
+      "let this volume, which has no backup, start empty on the new machine (repeatable)",
+      repeated,
+    )
+    .option(...NO_BLOCK);
+}
