@@ -2,9 +2,10 @@ import type { CommandHelp } from "@keelson/cli";
 import { JOURNAL_LINES_MAX } from "@keelson/fleet/client";
 import { parseGoDuration } from "@keelson/types";
 import { type Command, Option } from "commander";
+import { drain } from "./commands/drain.ts";
 import { cat, status, why } from "./commands/inspect.ts";
 import { journal } from "./commands/journal.ts";
-import { destroy, load, move, restart, start, stop, submit, unload } from "./commands/lifecycle.ts";
+import { destroy, load, restart, start, stop, submit, unload } from "./commands/lifecycle.ts";
 import {
   list,
   listMachines,
@@ -17,7 +18,8 @@ import {
   STATE_FIELDS,
   UNIT_FIELDS,
 } from "./commands/lists.ts";
-import { cordon, drain, uncordon } from "./commands/machines.ts";
+import { cordon, uncordon } from "./commands/machines.ts";
+import { move } from "./commands/move.ts";
 import { destroyService, refuseService, serviceStatus, unitsOrServices } from "./commands/services.ts";
 import { follow } from "./deploy/follow.ts";
 import { MACHINE_HELP } from "./help/machines.ts";
@@ -139,16 +141,26 @@ function addLifecycle(add: Add): void {
   );
   blocks(
     add("move [unit-and-machine...]", UNIT_HELP.move, (c, a, f) =>
-      move(c, a, blocking(f), f["forgetData"] === true),
-    ).option("--forget-data", "start with empty volumes if the new machine does not have the unit's data"),
+      move(c, a, { ...blocking(f), forgetData: f["forgetData"] === true, maxPauseMs: parseMaxPause(f["maxPause"]) }),
+    )
+      .option("--forget-data", "copy no data, and start with empty volumes if the new machine does not have them")
+      .option(
+        "--max-pause <duration>",
+        "give up and restart the unit where it was if copying keeps it stopped for this long (default: 25s)",
+      ),
   );
 }
 
 function addMaintenance(add: Add): void {
   add("cordon [machine...]", MACHINE_HELP.cordon, cordon);
   add("drain [machine...]", MACHINE_HELP.drain, (c, a, f) =>
-    drain(c, a, { isBlocking: f["block"] !== false, timeoutMs: timeoutOf(f["timeout"]) }),
+    drain(c, a, {
+      isBlocking: f["block"] !== false,
+      timeoutMs: timeoutOf(f["timeout"]),
+      isMigrating: f["migrate"] === true,
+    }),
   )
+    .option("--migrate", "also move units that have volumes, together with their data")
     .option("--no-block", "return without waiting; the drain continues until you run fleetctl uncordon")
     .option(
       "--timeout <duration>",
@@ -165,6 +177,13 @@ function timeoutOf(text: unknown): number {
   const duration = parseGoDuration(String(text));
   if (duration.ms !== undefined && duration.ms >= 0) return duration.ms;
   throw new CommandError(`--timeout is not a duration such as 90s or 5m: ${String(text)}`);
+}
+
+function parseMaxPause(text: Flags[string]): number | undefined {
+  if (text === undefined) return undefined;
+  const { ms } = parseGoDuration(String(text));
+  if (ms !== undefined && ms >= 1_000 && ms <= 86_400_000) return Math.round(ms);
+  throw new CommandError(`--max-pause is not a duration from 1s to 24h: ${String(text)}`);
 }
 
 function addInspection(add: Add): void {

@@ -1,4 +1,4 @@
-import { type DesiredState, moveUnit, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
+import { type DesiredState, type UnitEntity, type UnitStateEntity } from "@keelson/fleet/client";
 import { formatErrorChain } from "@keelson/types";
 import { parseRequirements, parseUnitName } from "@keelson/unit";
 import { type CreateOptions, createUnits } from "../create.ts";
@@ -8,7 +8,6 @@ import { replaceInTurn } from "../rolling-replace.ts";
 import { type Blocking, waitForActive, waitForGone, waitForState } from "../wait.ts";
 import { waitForGlobal, waitForGlobalStop } from "../wait-global.ts";
 import { warnOfUnsetVariables } from "../warn-unset.ts";
-import { findMachine } from "./machines.ts";
 
 /** Maximum number of units that are requested one by one; for more, the whole list is read. */
 const LOOKUPS_MAX = 16;
@@ -162,36 +161,6 @@ export async function restart(context: Context, args: readonly string[], blockin
     await waitForActive(context, [unit.name], blocking);
   }
   return exitCode;
-}
-
-/** `fleetctl move UNIT MACHINE`: waits until the unit is in its desired state there. */
-export async function move(
-  context: Context,
-  args: readonly string[],
-  blocking: Blocking,
-  forgetData: boolean,
-): Promise<number> {
-  const { client, io } = context;
-  const [unit, wanted] = args;
-  if (unit === undefined || wanted === undefined || args.length > 2)
-    throw new CommandError("One unit and one machine must be provided");
-  const name = await findUnitToMove(context, unit);
-  const machine = findMachine(await client.machines(), wanted);
-  await moveUnit(client, name, machine.id, io.signal, { forgetData });
-  const state = (await client.unit(name))?.desiredState === "loaded" ? "loaded" : "launched";
-  await waitForState(context, [name], state, "move", blocking);
-  if (state === "launched") await waitForActive(context, [name], blocking);
-  return 0;
-}
-
-/** Returns the named unit, or the only replica of the service with that name. */
-async function findUnitToMove({ client, services }: Context, given: string): Promise<string> {
-  const name = unitName(given);
-  if ((await client.unit(name)) !== undefined) return name;
-  const replicas = (await services.service(name.replace(/\.service$/, "")))?.replicas.map(({ unit }) => unit) ?? [];
-  if (replicas.length > 1)
-    throw new CommandError(`the service ${given} has several replicas: name one of ${replicas.join(", ")}`);
-  return replicas[0] ?? name;
 }
 
 const isRun = ({ name, options }: UnitEntity): boolean =>

@@ -1,7 +1,6 @@
-import type { CordonEntity, MachineEntity } from "@keelson/fleet/client";
+import type { MachineEntity } from "@keelson/fleet/client";
 import { CommandError, type Context } from "../io.ts";
 import { namedLegend } from "../legend.ts";
-import { POLL_MAX_MS } from "../wait.ts";
 
 /** Finds a machine by its name, its id or the start of its id. @throws CommandError */
 export function findMachine(machines: readonly MachineEntity[], wanted: string): MachineEntity {
@@ -12,7 +11,8 @@ export function findMachine(machines: readonly MachineEntity[], wanted: string):
   return machine;
 }
 
-async function oneMachine({ client }: Context, args: readonly string[]) {
+/** Finds the machine that the only argument names. @throws CommandError */
+export async function oneMachine({ client }: Context, args: readonly string[]) {
   const [wanted = ""] = args;
   if (wanted === "" || args.length > 1) throw new CommandError("One machine must be provided");
   const machine = findMachine(await client.machines(), wanted);
@@ -40,67 +40,4 @@ export async function uncordon(context: Context, args: readonly string[], isForc
   }
   io.out(`${label} uncordoned\n`);
   return 0;
-}
-
-/** Flags of `fleetctl drain`. */
-export interface DrainFlags {
-  readonly isBlocking: boolean;
-  /** Time for which budgets may hold back all units that are left; 0 for no limit. */
-  readonly timeoutMs: number;
-}
-
-/** Runs `fleetctl drain`. A drain that cannot end, or is interrupted, is undone. */
-export async function drain(context: Context, args: readonly string[], flags: DrainFlags): Promise<number> {
-  const { client, io } = context;
-  const { id, label, cordon: before } = await oneMachine(context, args);
-  const { units } = await client.cordonOf(id);
-  await client.cordon(id, { drain: true });
-  if (!flags.isBlocking) {
-    io.out(`Triggered drain of machine ${id}\n`);
-    return 0;
-  }
-  const problem = await waitForEmpty(context, id, units, flags.timeoutMs);
-  if (problem === undefined) {
-    io.out(`${label} drained\n`);
-    return 0;
-  }
-  if (before?.operator === undefined) await client.uncordon(id);
-  else await client.cordon(id, { drain: before.operator === "drain" });
-  throw new CommandError(`${label} is not drained: ${problem}. The drain was cancelled.`);
-}
-
-/** Prints each unit that has left. Returns why it gave up. */
-async function waitForEmpty(
-  { client, io }: Context,
-  id: string,
-  first: CordonEntity["units"],
-  timeoutMs: number,
-): Promise<string | undefined> {
-  let [before, changedMs, said] = [first, io.nowMs(), ""];
-  while (!io.signal.aborted) {
-    const { units } = await client.cordonOf(id);
-    const left = before.filter(({ name }) => !units.some((unit) => unit.name === name));
-    for (const { name } of left) {
-      const isPinned = first.some((unit) => unit.name === name && unit.isPinned === true);
-      io.out(
-        name === "ingress"
-          ? "Load balancers have had time to see that /.fleet/ready fails\n"
-          : isPinned
-            ? `Unit ${name} has stopped until uncordon: its volumes are on this machine\n`
-            : `Unit ${name} has left\n`,
-      );
-    }
-    before = units;
-    const [next] = units;
-    if (next === undefined) return undefined;
-    if (left.length > 0 || units.some(({ blocker }) => blocker === undefined)) changedMs = io.nowMs();
-    else {
-      const problem = `${next.name} cannot leave: ${next.blocker}`;
-      if (timeoutMs > 0 && io.nowMs() - changedMs >= timeoutMs) return problem;
-      if (problem !== said) io.err(`Waiting: ${problem}`);
-      said = problem;
-    }
-    await io.sleep(POLL_MAX_MS);
-  }
-  return "interrupted";
 }

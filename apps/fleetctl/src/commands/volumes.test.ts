@@ -1,6 +1,7 @@
+import { ApiError } from "@keelson/fleet/client";
 import { eventually } from "@keelson/testkit";
 import { beforeEach, expect, it } from "vitest";
-import { IDS, ok, TestFleet } from "../testing.ts";
+import { answerCalls, FAILED, IDS, ok, SUCCEEDED, TestFleet, VOLUME } from "../testing.ts";
 
 const fleet = new TestFleet();
 const fleetctl = fleet.fleetctl.bind(fleet);
@@ -56,4 +57,47 @@ it("a container does not start after its volume is lost, also under another name
   expect(running()).toEqual([[], []]);
   expect(await fleetctl("move --forget-data backup.service 113f")).toMatchObject({ exitCode: 0 });
   expect(running()).toEqual([["backup.service"], []]);
+});
+
+it("move copies the volumes of a running unit, and uses existing copies only for a stopped one", async () => {
+  disks[1]?.add(volume);
+  const requests = answerCalls({ moveVolume: () => ({ operations: [SUCCEEDED] }) });
+  expect(await fleetctl("move --max-pause 1m db 2222")).toEqual(ok("db: done\n"));
+  await fleetctl("stop db");
+  expect(await fleetctl("move db 2222")).toMatchObject({
+    exitCode: 0,
+    stderr: expect.stringContaining("existing copies"),
+  });
+  expect(requests).toEqual([["moveVolume", { volume: "db.service", machineId: IDS[1], maxPauseMs: 60_000 }]]);
+});
+
+it("move explains why the cluster cannot copy the volumes", async () => {
+  answerCalls({ moveVolume: () => Promise.reject(new ApiError(501, "moves need mTLS")) });
+  expect((await fleetctl("move db 2222")).stderr).toMatch(/moves need mTLS\n.*lacks volumes/);
+});
+
+it("drain --migrate removes its cordon if a move fails", async () => {
+  answerCalls({ moveVolume: () => ({ operations: [FAILED] }) });
+  expect(await fleetctl("drain --migrate 113f")).toMatchObject(refusal("db.service could not be moved"));
+  expect((await fleetctl("list-machines --no-legend --fields cordon")).stdout).toBe("-\n-\n");
+  expect(running()).toEqual([["db.service"], []]);
+});
+
+it("drain --migrate moves pinned units, and then the volumes of jobs that are not running", async () => {
+  const volumes = [{ ...VOLUME, usedBy: ["job@1.service"] }];
+  const moves = [() => fleetctl("move --forget-data db 2222"), async () => volumes.pop()];
+  const requests = answerCalls({
+    listVolumes: () => ({ volumes }),
+    async moveVolume() {
+      await moves.shift()?.();
+      return { operations: [SUCCEEDED] };
+    },
+  });
+  const result = await fleetctl("drain --migrate 113f");
+  await fleetctl("uncordon 113f");
+  expect(result).toEqual(ok("db: done\ndb: done\nMachine 113f16a7... drained\n"));
+  expect(requests.filter(([call]) => call === "moveVolume").map(([, input]) => input)).toEqual([
+    { volume: "db.service" },
+    { volume: "v1" },
+  ]);
 });

@@ -26,9 +26,12 @@ export const MACHINE_HELP = {
 
       A unit that has volumes on the machine, or that fits no other machine, is stopped and waits. Global units keep
       running, but the replicas of global services stop. If the drain times out or you interrupt it, the machine
-      accepts units as it did before.`,
+      accepts units as it did before.
+
+      A service with Migrate=true moves together with its volumes, and stops only if that fails. To retire a machine,
+      add --migrate, which first moves all volumes that are in use. If one of these moves fails, the drain is cancelled.`,
     args: ["name, ID or ID prefix of one machine"],
-    examples: ["fleetctl drain m2"],
+    examples: ["fleetctl drain m2", "fleetctl drain --migrate m2"],
   },
   uncordon: {
     summary: "let a machine accept units again",

@@ -6,7 +6,7 @@ export const UNIT_HELP = {
   status: {
     summary: "show the state of a service or unit",
     group: GROUPS.both,
-    description: `For a service, shows its replicas, endpoints, volumes and certificates, and the outcome of its last
+    description: `For a service, shows its replicas, endpoints, volumes, backups and certificates, and the outcome of its last
       deploy. For a unit, shows its systemd state and its last ten log lines; a global unit is shown for every
       machine. Start here when something does not work.
 
@@ -55,9 +55,12 @@ export const UNIT_HELP = {
     description: `Stops a replica or unit and starts it on the machine that you name. Units that must run on the same
       machine move with it. If a service has only one replica, you can name the service.
 
-      This command does not copy data. If the unit has local volumes, stop it with fleetctl stop and copy the volumes
-      to the new machine first. Otherwise the move is refused, unless you add --forget-data to start with empty
-      volumes.`,
+      If the unit has volumes, they are copied while it runs, and it stops only while the last changes are copied. Other
+      units that use these volumes move too. The old machine keeps its copy for fleetctl volume undo. Press Ctrl-C to
+      cancel the move; --block-attempts does not limit the copying.
+
+      Copying needs a cluster with mTLS. You can also stop the unit and copy the volumes yourself: if the unit is stopped
+      or its machine is offline, and the new machine already has all the volumes, those copies are used.`,
     args: ["a service, replica or unit, followed by the name, ID or ID prefix of a machine"],
     examples: ["fleetctl move web@1.service m2", "fleetctl move db m3"],
   },
