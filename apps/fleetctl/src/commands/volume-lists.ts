@@ -62,6 +62,7 @@ export async function listBackups(
     VOLUME: (backup) => backup.volume,
     TIME: ({ atMs }) => formatTime(atMs),
     SIZE: ({ sizeBytes }) => formatSize(sizeBytes),
+    PAUSE: ({ pauseMs }) => (pauseMs === undefined ? "" : `${(pauseMs / 1_000).toFixed(1)}s`),
     CAUSE: ({ cause }) => cause,
     STORED: ({ server, isOffSite }) => [server, isOffSite && "off-site"].filter(Boolean).join(","),
     NOTES: ({ isConsistent, isTested }) =>
