@@ -317,6 +317,9 @@ importers:
       '@keelson/unit':
         specifier: workspace:*
         version: link:../../packages/unit
+      '@keelson/volumes':
+        specifier: workspace:*
+        version: link:../../packages/volumes
       commander:
         specifier: 'catalog:'
         version: 15.1.0
@@ -580,6 +583,9 @@ importers:
       '@keelson/vm':
         specifier: workspace:*
         version: link:../../packages/vm
+      '@keelson/volumes':
+        specifier: workspace:*
+        version: link:../../packages/volumes
       commander:
         specifier: 'catalog:'
         version: 15.1.0
@@ -2162,6 +2168,9 @@ importers:
 
   packages/volumes:
     dependencies:
+      '@keelson/etcd-client':
+        specifier: workspace:*
+        version: link:../etcd-client
       '@keelson/fleet':
         specifier: workspace:*
         version: link:../fleet

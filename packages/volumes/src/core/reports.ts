@@ -31,6 +31,8 @@ export const TaskResult = z
     sizeBytes: count,
     /** The volumes of which the machine now has an old copy. */
     setAside: z.array(z.string()),
+    /** The earlier snapshots that could not be uploaded, because they are missing or damaged. */
+    skipped: z.array(Snapshot.shape.snapshot),
     /** Why a restore test could only compare the files. */
     filesOnly: message,
     /** Why the off-site part failed, although the local part succeeded. */

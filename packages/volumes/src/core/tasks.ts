@@ -83,14 +83,14 @@ export interface Tasks {
   /** Starts isolated copies of the users on the incoming directories, and runs `RestoreCheck=`. May set `filesOnly`. */
   trial: InUse;
 
-  /** Creates this server's repositories if they are missing, and removes stale locks. */
-  "open-repositories": { readonly repositories: readonly string[] };
+  /** Creates this server's repositories if they are missing, and removes stale locks. Repairs the `damaged` ones (see `reportsDamage`). */
+  "open-repositories": { readonly repositories: readonly string[]; readonly damaged?: readonly string[] };
   /** Stores one consistent copy of all volumes on a server, which may be this machine. Sets `snapshots` and `pauseMs`. */
   backup: InUse & { readonly serverId: MachineId };
   /** Fills the incoming directories, and compares the number and size of the files. */
   restore: OnVolumes<VolumeRestore>;
-  /** Copies snapshots from this server to an off-site location. */
-  upload: { readonly lists: readonly SnapshotList[]; readonly location: string };
+  /** Copies snapshots from this server to an off-site location, after repairing the `damaged` repositories there. Each list ends with its newest snapshot. May set `skipped`. */
+  upload: { readonly lists: readonly SnapshotList[]; readonly location: string; readonly damaged?: readonly string[] };
   /** Copies snapshots from off-site locations into temporary repositories, for a machine that cannot read them there. */
   fetch: { readonly lists: readonly (SnapshotList & { readonly location: string })[] };
   /** Deletes all snapshots but those in `keep` and frees their space, on this server or at `location`. A missing repository is skipped, and an empty local one is deleted. */

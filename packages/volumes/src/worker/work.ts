@@ -1,3 +1,4 @@
+import type { EtcdClientOptions } from "@keelson/etcd-client";
 import type { MachineId } from "@keelson/types";
 import type { Assignment, Location, Progress, TaskResult, Tasks } from "../core/index.ts";
 
@@ -14,6 +15,8 @@ export interface WorkOrder {
   readonly peers: Readonly<Record<MachineId, { readonly name: string; readonly url: string }>>;
   /** The file with this machine's certificate and key, and the file with the cluster's CAs. */
   readonly tls?: { readonly identityFile: string; readonly caFile: string };
+  /** How fleetd reaches etcd. Only for `save-state`. */
+  readonly etcd?: Pick<EtcdClientOptions, "tls" | "credentials"> & { readonly endpoints: readonly string[] };
   /** Only on servers, and only as far as the task needs them. */
   readonly secrets: {
     readonly backupKey?: string;

@@ -1,0 +1,5 @@
+// For fleetctl and osctl: what it takes to read backups without a cluster.
+export { formatAssignment, formatKeyFile, parseKeyFile, parseLocationVariables } from "./core/key-file.ts";
+export { findLocationProblem, type Location, locateRepository } from "./core/location.ts";
+export { derivePassword, nameStateRepository } from "./restic/passwords.ts";
+export { type ClusterState, readNewestState } from "./restic/read-state.ts";

@@ -1,0 +1,87 @@
+// Copies snapshots between this server and off-site locations.
+import { join } from "node:path";
+import { listOptional } from "@keelson/host/optional";
+import type { SnapshotList, TaskResult, Tasks } from "../core/index.ts";
+import { whileRoom } from "../files/room.ts";
+import type { Work } from "../worker/work.ts";
+import { runShared } from "./off-site.ts";
+import { nameStateRepository } from "./passwords.ts";
+import { repairRepository } from "./repair.ts";
+import { openLocal, reachLocal, reachOffSite, requireBackupKey } from "./repositories.ts";
+import { isDirectory, isFailure, type Repository, runRestic } from "./run.ts";
+import { findCopies } from "./snapshots.ts";
+
+/** The repository of the cluster's state marks a location. Where it is missing, nothing else is created. */
+export async function checkLocation({ location, mayCreate }: Tasks["check-location"], work: Work): Promise<TaskResult> {
+  const repository = await reachOffSite(location, nameStateRepository(requireBackupKey(work)), work);
+  if (join(repository.url).startsWith(join(work.repositoryDirectory, "/")))
+    throw new Error(`${work.repositoryDirectory} holds the backups inside the cluster. Choose another directory`);
+  try {
+    // restic writes and deletes a lock for this.
+    await runShared(repository, ["cat", "config"], work, { activity: "checking the location" });
+  } catch (error) {
+    if (!isFailure(error, "missing")) throw error;
+    if (!mayCreate) throw explainMissingLocation(repository);
+    await runRestic(repository, ["init"], work);
+  }
+  return {};
+}
+
+export function explainMissingLocation(state: Repository): Error {
+  const advice = isDirectory(state) ? "The same directory must be mounted on all servers. " : "";
+  return new Error(
+    `${state.label} does not exist. ${advice}If the backups there were deleted, run fleetctl backup configure --to again`,
+  );
+}
+
+/** Runs a restic that adds data. If the repository is a directory, the reserve of its disk stays free. */
+export const addData: typeof runRestic = async (repository, args, context, options) => {
+  const add = (signal: AbortSignal) => runShared(repository, args, { ...context, signal }, options);
+  await (isDirectory(repository) ? whileRoom(repository.url, context.signal, add) : add(context.signal));
+};
+
+export async function uploadSnapshots(task: Tasks["upload"], work: Work): Promise<TaskResult> {
+  const skipped: string[] = [];
+  for (const list of task.lists) skipped.push(...(await uploadList(list, task, work)));
+  return skipped.length === 0 ? {} : { skipped };
+}
+
+/** Returns the earlier snapshots that are deleted or damaged on this server. They must not keep the newest one from leaving the cluster. */
+async function uploadList(
+  { repository: name, snapshots }: SnapshotList,
+  task: Tasks["upload"],
+  work: Work,
+): Promise<string[]> {
+  const newest = snapshots.at(-1);
+  if (newest === undefined) return [];
+  const [from, target] = [reachLocal(name, work), await reachOffSite(task.location, name, work)];
+  const stored = await listOptional(join(from.url, "snapshots"));
+  // restic would only warn about a missing snapshot, and exit with 0.
+  let ids = snapshots.filter((id) => stored.some((file) => file.startsWith(id)));
+  if (!ids.includes(newest))
+    throw new Error(`${from.label} no longer contains the snapshot ${newest.slice(0, 8)}. Run fleetctl backup run`);
+  const copy = () => addData(target, ["copy", "--no-lock", "--", ...ids], work, { from, activity: "uploading" });
+  try {
+    if (task.damaged?.includes(name)) await repairRepository(target, work);
+    await copy();
+  } catch (error) {
+    if (isFailure(error, "missing")) {
+      await checkLocation({ location: task.location, mayCreate: false }, work);
+      await runRestic(target, ["init"], work);
+    } else if (isFailure(error, "damaged") && ids.length > 1) ids = [newest];
+    else throw error;
+    await copy();
+  }
+  return snapshots.filter((id) => !ids.includes(id));
+}
+
+export async function fetchSnapshots({ lists }: Tasks["fetch"], work: Work): Promise<TaskResult> {
+  for (const { repository: name, snapshots, location } of lists) {
+    if (snapshots.length === 0) continue;
+    const [from, target] = [await reachOffSite(location, name, work), reachLocal(name, work, true)];
+    const ids = await findCopies(from, snapshots, work);
+    await openLocal(target, work);
+    await addData(target, ["copy", "--no-lock", "--", ...ids], work, { from, activity: "downloading" });
+  }
+  return {};
+}

@@ -1,0 +1,87 @@
+import { join } from "node:path";
+import { formatErrorChain } from "@keelson/types";
+import type { SnapshotList, TaskResult, Tasks } from "../core/index.ts";
+import { measureRoom } from "../files/room.ts";
+import type { Work } from "../worker/work.ts";
+import { checkLocation } from "./copy.ts";
+import { runShared } from "./off-site.ts";
+import { listFiles } from "./paths.ts";
+import { deleteLocal, openLocal, reachLocal, reachOffSite } from "./repositories.ts";
+import { isDirectory, isFailure, type Repository } from "./run.ts";
+import { listSnapshots, matchesId } from "./snapshots.ts";
+
+const NEARLY_FULL_BYTES = 100 * 2 ** 20;
+const activity = "deleting expired backups";
+
+export async function pruneRepositories({ keep, location }: Tasks["prune"], work: Work): Promise<TaskResult> {
+  const errors: string[] = [];
+  for (const list of keep) {
+    try {
+      await (location === undefined ? pruneLocal(list, work) : pruneOffSite(list, location, work));
+    } catch (error) {
+      if (!isFailure(error, "damaged")) throw error;
+      errors.push(formatErrorChain(error));
+    }
+  }
+  if (errors.length === 0) return {};
+  throw new Error(
+    `restic frees no space while a snapshot lacks data. If the next backup does not heal it, find the snapshot with restic check, and remove it with restic forget (see fleetctl backup env). ${errors.join("; ")}`,
+  );
+}
+
+async function pruneLocal({ repository: name, snapshots }: SnapshotList, work: Work): Promise<void> {
+  const repository = reachLocal(name, work);
+  if (snapshots.length === 0) return await deleteLocal(repository);
+  const stored = await Array.fromAsync(listFiles(join(repository.url, "snapshots")), (file) => ({ id: file.name }));
+  if (stored.length === 0) return;
+  await openLocal(repository, work);
+  await forgetOthers(repository, stored, snapshots, work);
+}
+
+async function pruneOffSite(
+  { repository: name, snapshots }: SnapshotList,
+  location: string,
+  work: Work,
+): Promise<void> {
+  const repository = await reachOffSite(location, name, work);
+  try {
+    await forgetOthers(repository, await listSnapshots(repository, work), snapshots, work);
+  } catch (error) {
+    if (!isFailure(error, "missing")) throw error;
+    // The backups in a directory that is not mounted must not be reported as deleted.
+    await checkLocation({ location, mayCreate: false }, work);
+  }
+}
+
+async function forgetOthers(
+  repository: Repository,
+  stored: readonly { readonly id: string }[],
+  kept: readonly string[],
+  work: Work,
+): Promise<void> {
+  const expired = stored.filter((snapshot) => !kept.some((id) => matchesId(snapshot, id))).map(({ id }) => id);
+  // If none of the snapshots to keep is here, the expired ones are the only backups in this place.
+  if (kept.length > 0 && expired.length === stored.length) return;
+  const command = expired.length === 0 ? ["prune"] : ["forget", "--prune", ...expired];
+  await runShared(repository, [...command, ...(await limitRepacking(repository))], work, { activity });
+}
+
+/** restic writes new packs before it deletes the old ones. Returns the flag that keeps this out of the disk's reserve. */
+export async function limitRepacking(repository: Repository): Promise<string[]> {
+  if (!isDirectory(repository)) return [];
+  return [`--max-repack-size=${Math.floor((await measureSpare(repository)) / 2)}`];
+}
+
+/** Frees what failed backups have uploaded, if the disk is nearly full. Pruning follows only a success, which that data could prevent for ever. */
+export async function reclaimSpace(repository: Repository, work: Work): Promise<void> {
+  if ((await measureSpare(repository)) > NEARLY_FULL_BYTES) return;
+  // If this fails, the backup will report the cause.
+  await Promise.allSettled([
+    runShared(repository, ["prune", "--max-repack-size=0"], work, { activity: "freeing space" }),
+  ]);
+}
+
+async function measureSpare({ url }: Repository): Promise<number> {
+  const { freeBytes, reserveBytes } = await measureRoom(url);
+  return Math.max(0, freeBytes - reserveBytes);
+}

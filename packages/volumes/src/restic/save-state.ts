@@ -1,0 +1,120 @@
+import { stat, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { ignoreMissing } from "@keelson/host/optional";
+import { formatErrorChain } from "@keelson/types";
+import type { TaskResult, Tasks } from "../core/index.ts";
+import type { Work } from "../worker/work.ts";
+import { addData, explainMissingLocation } from "./copy.ts";
+import { runShared } from "./off-site.ts";
+import { nameStateRepository } from "./passwords.ts";
+import { limitRepacking } from "./prune.ts";
+import { restoreState, STATE_FILES, type StateManifest } from "./read-state.ts";
+import { repairRepository } from "./repair.ts";
+import { openLocal, reachLocal, reachOffSite, requireBackupKey } from "./repositories.ts";
+import { isFailure, makeScratch, type Repository } from "./run.ts";
+
+const DAY_MS = 86_400_000;
+const SNAPSHOT_MS = 900_000;
+/** Only servers write these snapshots, so their times can be trusted. */
+const RETENTION = ["--keep-last=5", "--keep-hourly=24", "--keep-daily=7", "--keep-weekly=4", "--keep-monthly=6"];
+/** Arguments: the manifest, which is in memory, and a command that sees it in its working directory. */
+const SHOW_MANIFEST = [
+  "unshare",
+  "--mount",
+  "sh",
+  "-ec",
+  `mount -n --bind "$1" ${STATE_FILES.manifest}; shift; exec "$@"`,
+  "sh",
+];
+const activity = "saving the cluster's state";
+
+export async function saveState({ location }: Tasks["save-state"], work: Work): Promise<TaskResult> {
+  await using scratch = await makeScratch(work);
+  const sizeBytes = await writeState(scratch.path, work);
+  const name = nameStateRepository(requireBackupKey(work));
+  const local = reachLocal(name, work);
+  const saveLocally = async () => {
+    await openLocal(local, work);
+    await storeState(local, scratch.path, join(local.url, ".maintained"), work);
+  };
+  // A full or damaged disk here is one more reason to make the off-site copy.
+  const [saved] = await Promise.allSettled([saveLocally()]);
+  let offSiteError: string | undefined;
+  if (location !== undefined) {
+    const offSite = await reachOffSite(location, name, work);
+    await storeState(offSite, scratch.path, join(local.url, ".maintained-off-site"), work).catch((error: unknown) => {
+      work.signal.throwIfAborted();
+      offSiteError = formatErrorChain(isFailure(error, "missing") ? explainMissingLocation(offSite) : error);
+    });
+  }
+  if (saved.status === "rejected") throw saved.reason;
+  return { sizeBytes, offSiteError };
+}
+
+/** Returns the size of etcd's snapshot. */
+async function writeState(directory: string, work: Work): Promise<number> {
+  const { clusterKeys } = work.secrets;
+  if (clusterKeys === undefined) throw new Error("this machine does not have the cluster's keys");
+  const manifest: StateManifest = {
+    version: 1,
+    createdMs: Date.now(),
+    machineId: work.assignment.machineId,
+    clusterKeys,
+  };
+  await writeFile(join(work.runtimeDirectory, STATE_FILES.manifest), `${JSON.stringify(manifest)}\n`, { mode: 0o600 });
+  await writeFile(join(directory, STATE_FILES.manifest), "");
+  const path = join(directory, STATE_FILES.etcd);
+  await saveEtcdSnapshot(path, work);
+  return (await stat(path)).size;
+}
+
+async function saveEtcdSnapshot(path: string, { etcd, signal: stopped }: Work): Promise<void> {
+  // No other task needs this large module.
+  const { EtcdClient } = await import("@keelson/etcd-client");
+  const signal = AbortSignal.any([stopped, AbortSignal.timeout(SNAPSHOT_MS)]);
+  let cause: unknown;
+  for (const endpoint of etcd?.endpoints ?? []) {
+    await using client = new EtcdClient({ ...etcd, endpoints: [endpoint] });
+    const download = async function* () {
+      for await (const { blob } of client.cluster.snapshot(client.cluster.endpoints[0] ?? "", { signal })) yield blob;
+    };
+    try {
+      // After a linearizable read, this member has the records of the backups that have just been made.
+      await client.range("/", { signal });
+      return await writeFile(path, download(), { mode: 0o600 });
+    } catch (error) {
+      cause = error;
+    }
+  }
+  throw new Error("cannot take a snapshot of etcd", { cause });
+}
+
+/** Stores the state. Once a day, as the time of the file `stamp` tells, it also tests the restore and deletes expired snapshots. */
+async function storeState(repository: Repository, directory: string, stamp: string, work: Work): Promise<void> {
+  const wrapper = [...SHOW_MANIFEST, join(work.runtimeDirectory, STATE_FILES.manifest)];
+  const store = () =>
+    addData(repository, ["backup", "--force", ...Object.values(STATE_FILES)], work, {
+      cwd: directory,
+      wrapper,
+      activity,
+    });
+  const maintainedMs = (await stat(stamp).catch(ignoreMissing))?.mtimeMs;
+  const isDue = maintainedMs !== undefined && Math.abs(Date.now() - maintainedMs) > DAY_MS;
+  try {
+    await store();
+    await using scratch = await makeScratch(work);
+    if (isDue) await restoreState(repository, "latest", { ...work, operationDirectory: scratch.path });
+  } catch (error) {
+    if (!isFailure(error, "damaged")) throw error;
+    await repairRepository(repository, work);
+    await store();
+  }
+  if (isDue) {
+    const forget = ["forget", "--prune", "--group-by=", ...RETENTION, ...(await limitRepacking(repository))];
+    await runShared(repository, forget, work, { activity }).catch((error: unknown) => {
+      // The newest state is intact. restic frees space again when the damaged snapshot has expired.
+      if (!isFailure(error, "damaged")) throw error;
+    });
+  }
+  if (isDue || maintainedMs === undefined) await writeFile(stamp, `${new Date().toISOString()}\n`);
+}

@@ -1,0 +1,36 @@
+import * as z from "zod";
+import { type Repository, type ResticContext, runRestic } from "./run.ts";
+
+const StoredSnapshot = z.object({ id: z.string(), original: z.string().optional(), time: z.string() });
+type StoredSnapshot = z.infer<typeof StoredSnapshot>;
+
+/** Returns the snapshots of a repository, the newest first. It writes nothing there. */
+export async function listSnapshots(repository: Repository, context: ResticContext): Promise<StoredSnapshot[]> {
+  let json = "[]";
+  await runRestic(repository, ["snapshots", "--json", "--no-lock"], context, {
+    onLine(line) {
+      if (line.startsWith("[{")) json = line;
+    },
+  });
+  const snapshots = z.array(StoredSnapshot).parse(JSON.parse(json));
+  return snapshots.sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
+}
+
+/** Reports whether a snapshot is the recorded one, or a copy of it. restic 0.14 reports only the first eight digits of a new id. */
+export function matchesId({ id, original }: Omit<StoredSnapshot, "time">, recorded: string): boolean {
+  return id.startsWith(recorded) || original?.startsWith(recorded) === true;
+}
+
+/** Returns the ids that the copies of some snapshots have in a repository. @throws Error if one is missing */
+export async function findCopies(
+  repository: Repository,
+  recorded: readonly string[],
+  context: ResticContext,
+): Promise<string[]> {
+  const snapshots = await listSnapshots(repository, context);
+  return recorded.map((id) => {
+    const copy = snapshots.find((snapshot) => matchesId(snapshot, id));
+    if (copy !== undefined) return copy.id;
+    throw new Error(`${repository.label} does not contain the snapshot ${id.slice(0, 8)}. Choose another backup`);
+  });
+}
