@@ -38,7 +38,9 @@ function operate(
 /** Adds the commands for volumes and backups, with their flags and help. */
 export function addVolumeCommands(add: Add, program: Command): void {
   addVolumes(add, describeCommand(program.command("volume"), VOLUME_HELP.volume));
-  addBackups(add, describeCommand(program.command("backup"), BACKUP_HELP.backup));
+  const backup = describeCommand(program.command("backup"), BACKUP_HELP.backup);
+  addBackups(add, backup);
+  addBackupSettings(add, backup);
 }
 
 function addVolumes(add: Add, parent: Command): void {
@@ -105,4 +107,27 @@ function addBackups(add: Add, parent: Command): void {
       repeated,
     )
     .option(...NO_BLOCK);
+}
+
+function addBackupSettings(add: Add, parent: Command): void {
+  const load = () => import("./commands/backup-settings.ts");
+  add("configure", BACKUP_HELP.configure, async (c, _, f) => (await load()).configureBackups(c, f), parent)
+    .option("--to <url>", "off-site location, or 'none' to stop making off-site copies")
+    .option("--env-file <file>", "for S3: file with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+    .option("--cacert <file>", "for S3: certificate of the storage's private CA")
+    .option("--ssh-key <file>", "for SFTP: private SSH key without a passphrase")
+    .option("--known-hosts <file>", "for SFTP: host keys of the server, as ssh-keyscan prints them")
+    .option("--machine <id>", "server that stores the backups inside the cluster, or 'auto'")
+    .option("--keep-hourly <n>", "number of hourly backups to keep (initially 24)")
+    .option("--keep-daily <n>", "number of daily backups to keep (initially 7)")
+    .option("--keep-weekly <n>", "number of weekly backups to keep (initially 4)")
+    .option("--keep-monthly <n>", "number of monthly backups to keep (initially 6)");
+  add("export-key", BACKUP_HELP.exportKey, async (c) => (await load()).exportBackupKey(c), parent);
+  add(
+    "env <volume>",
+    BACKUP_HELP.env,
+    async (c, [volume = ""]) => (await load()).printBackupVariables(c, volume),
+    parent,
+  );
+  add("resume", BACKUP_HELP.resume, async (c) => (await load()).resumeBackups(c), parent);
 }

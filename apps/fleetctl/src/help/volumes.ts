@@ -135,4 +135,41 @@ export const BACKUP_HELP = {
       "fleetctl backup restore staging_db --from shop_db",
     ],
   },
+  configure: {
+    summary: "set up off-site copies and retention",
+    description: `Changes the cluster's backup settings. Settings that you leave out stay as they are.
+
+      With --to, all backups are also copied to S3, to an SFTP server, or to a directory that all servers have mounted.
+      The command checks the location and prints the key file, which you need to restore a lost cluster. Redirect it
+      to a file, because it is not printed on a terminal.
+
+      Write an SFTP location as sftp:USER@HOST:/DIRECTORY or, with a port, as sftp://USER@HOST:PORT//DIRECTORY.`,
+    examples: [
+      "fleetctl backup configure --to s3:https://s3.example.com/backups/prod --env-file s3.env > prod.backup-key",
+      "fleetctl backup configure --to /mnt/backups/prod > prod.backup-key",
+      "fleetctl backup configure --keep-daily 14",
+    ],
+  },
+  exportKey: {
+    summary: "print the key file",
+    description: `Prints the key file. It contains the key of all backups, the off-site location and its credentials.
+      Keep it secret, and store it outside the cluster. osctl cluster init --from-backup restores a lost cluster from it.`,
+    examples: ["fleetctl backup export-key > prod.backup-key"],
+  },
+  env: {
+    summary: "print the variables with which restic reads a volume's backups",
+    description: `Prints shell commands that set the repository, the password and the credentials for restic. They
+      refer to the off-site copy if there is one. Use restic only to read, because the cluster keeps its own list of backups.`,
+    args: ["volume whose backups you want to read"],
+    examples: ["fleetctl backup env db > restic.env"],
+  },
+  resume: {
+    summary: "turn on the backups of a restored cluster",
+    description: `A cluster that was restored with --from-backup makes no backups until you run this command. New
+      off-site copies go below a new prefix, so the backups of the lost cluster stay untouched.
+
+      The command prints a new key file, unless its output is a terminal. Store it, because the old key file only leads
+      to the old backups.`,
+    examples: ["fleetctl backup resume > new.backup-key"],
+  },
 } satisfies Record<string, CommandHelp>;
