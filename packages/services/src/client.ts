@@ -13,6 +13,7 @@ import type {
 import type { CallInput, CallResponse } from "./api/validation.ts";
 
 export type * from "./api/entities.ts";
+export type { CallInput, CallResponse };
 
 /** The calls of fleet's API for services, secrets and the ingress. Changes return when they are recorded; the cluster then carries them out. */
 export class ServicesClient {

@@ -14,8 +14,15 @@ export const CLUSTER_HELP = {
   init: {
     summary: "start a new cluster on this machine",
     description: `Makes this machine the first server of a new cluster. Run it as root. Unless you choose --servers 1,
-      it prints a token that is valid for 24 hours. Copy the token to the other servers and run osctl join there.`,
-    examples: ["osctl cluster init > join.token", "osctl cluster init --servers 1"],
+      it prints a token that is valid for 24 hours. Copy the token to the other servers and run osctl join there.
+
+      With --from-backup, the new cluster gets the services, secrets and volumes of a lost one. The backups are only
+      read. If the command is interrupted, run it again.`,
+    examples: [
+      "osctl cluster init > join.token",
+      "osctl cluster init --servers 1",
+      "osctl cluster init --from-backup prod.backup-key > join.token",
+    ],
   },
   create: {
     summary: "write the files for a Keelson OS cluster",
@@ -33,7 +40,10 @@ export const CLUSTER_HELP = {
       steps that are already done.
 
       If the machines use DHCP and their names do not resolve, list their addresses. If the addresses change later,
-      run the command again with the new ones.`,
+      run the command again with the new ones.
+
+      With --from-backup, the new cluster gets the services, secrets and volumes of a lost one. This computer needs
+      restic for that. If the backups are in a directory, the first machine must have it at the same path.`,
     args: ["current addresses of the machines (default: the addresses or names in the cluster's directory)"],
     examples: ["osctl cluster bootstrap", "osctl cluster bootstrap 192.168.122.11 192.168.122.12 192.168.122.13"],
   },

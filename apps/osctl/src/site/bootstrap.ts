@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { createReadStream, existsSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { access, readFile, rm } from "node:fs/promises";
 import {
   AdminClient,
@@ -23,26 +23,30 @@ import {
 import { formatErrorChain } from "@keelson/types";
 import { TOKEN_MS } from "../admin/access.ts";
 import { say, until, untilReady } from "../admin/common.ts";
-import { copyOutput, prefixed } from "../admin/exec.ts";
 import type { Io } from "../io.ts";
+import { downloadBackup } from "./backup-flags.ts";
 import { hostOf, type SiteMachine } from "./butane.ts";
 import { caKeyFile } from "./create.ts";
+import type { BackupFlags } from "./from-backup.ts";
 import { relocate } from "./relocate.ts";
+import { restoreSnapshot } from "./restore-snapshot.ts";
 import { Site } from "./site.ts";
 
 /** `osctl cluster bootstrap`: gives the first machine the CA, lets the others join, and tells machines of changed addresses. Each step is skipped if it has been done. */
 export async function bootstrapCluster(
   given: readonly string[],
-  flags: { readonly site?: string; readonly snapshot?: string },
+  flags: BackupFlags & { readonly site?: string; readonly snapshot?: string },
   io: Io,
 ): Promise<void> {
   const profile = await Profile.open(process.env);
   // New addresses can be named on any admin's computer.
-  const needsSite = given.length === 0 || (flags.site ?? profile.known.site ?? flags.snapshot) !== undefined;
+  const needsSite =
+    given.length === 0 || (flags.site ?? profile.known.site ?? flags.snapshot ?? flags.fromBackup) !== undefined;
   const site = needsSite ? await Site.open(profile, flags.site) : undefined;
   const planned = site?.machines ?? [];
   const client = new AdminClient(profile, io.signal);
   if (flags.snapshot !== undefined) await access(flags.snapshot);
+  await using backup = await downloadBackup(io, flags);
   const places = parseAddresses(
     (given.length > 0 ? given : planned.map(({ name, address }) => hostOf(address ?? name))).join(","),
   );
@@ -51,6 +55,7 @@ export async function bootstrapCluster(
   await sendCa(io, client, places, ({ key, proof }) => proof === firstProof(secret, key));
   // The records of a snapshot have machines that are gone, so names do not tell who has joined.
   if (flags.snapshot !== undefined) await restoreSnapshot(io, client, first.name, flags.snapshot);
+  await backup?.restore(client, first.name);
   const pending = new Set(planned);
   await until(io, async () => {
     const { answers, tried, silent } = await search(io, client, places);
@@ -78,6 +83,7 @@ export async function bootstrapCluster(
   await client.addAliases();
   const names = (site ?? client).machines.map(({ name }) => name).join(", ");
   io.out(`The cluster ${profile.known.name} runs, with ${names}. osctl status shows them.\n`);
+  await backup?.follow(client);
 }
 
 /** Greets the machines at the given addresses, and those that are not among them at those that they had before. */
@@ -143,19 +149,6 @@ export async function sendCa(
       : "the first machine is starting etcd";
   });
   await rm(caKeyFile(profile));
-}
-
-/** Replaces the data of a new cluster, whose only machine is `name`, with a snapshot. */
-export async function restoreSnapshot(io: Io, client: AdminClient, name: string, snapshot: string): Promise<void> {
-  await untilReady(io, client, name);
-  const connection = client.server();
-  const { startId } = await connection.call("status", {});
-  await copyOutput(connection.stream("restore", {}, createReadStream(snapshot)), prefixed(io, name));
-  await until(io, async () => {
-    const status = await connection.call("status", {});
-    return status.startId === startId ? `${name}: fleetd is stopping` : status.problem && `${name}: ${status.problem}`;
-  });
-  say(io, `${name} has the data of ${snapshot}`);
 }
 
 /** Has the cluster accept the token of a machine that waits, and waits until the machine has joined. */

@@ -8,6 +8,7 @@ import { isApproved, withRemovalFlags } from "../admin/removal.ts";
 import { followRotation } from "../admin/rotate.ts";
 import { CLUSTER_HELP } from "../help/cluster.ts";
 import type { Io } from "../io.ts";
+import { addBackupFlags } from "./backup-flags.ts";
 import { bootstrapCluster } from "./bootstrap.ts";
 import type { SiteMachine } from "./butane.ts";
 import { hostOf } from "./butane.ts";
@@ -61,7 +62,7 @@ export function clusterCommand(io: Io): Command {
         "comma-separated IPv4 addresses, one per machine, as ADDRESS[/PREFIX][@INTERFACE]; the prefix is 24 if omitted, and the interface is a name or MAC address (default: DHCP)",
       )
       .action((directory: string, flags: CreateFlags) => createCluster(directory, flags, io)),
-    command("bootstrap [addresses...]", CLUSTER_HELP.bootstrap)
+    addBackupFlags(command("bootstrap [addresses...]", CLUSTER_HELP.bootstrap))
       .option("--snapshot <file>", "restore this backup from etcdctl snapshot save")
       .addOption(siteOption())
       .action((addresses: string[], flags: Flags) => bootstrapCluster(addresses, flags, io)),

@@ -9,10 +9,12 @@ import { isApproved, type RemovalFlags, withRemovalFlags } from "../admin/remova
 import { CLUSTER_HELP } from "../help/cluster.ts";
 import type { Io } from "../io.ts";
 import { askSecret } from "../terminal.ts";
-import { restoreSnapshot } from "./bootstrap.ts";
+import { addBackupFlags, downloadBackup } from "./backup-flags.ts";
 import { SERVERS_MAX } from "./create.ts";
+import type { BackupFlags } from "./from-backup.ts";
+import { restoreSnapshot } from "./restore-snapshot.ts";
 
-interface InitFlags extends EnrollOptions {
+interface InitFlags extends EnrollOptions, BackupFlags {
   readonly name: string;
   readonly servers: number;
   readonly snapshot?: string;
@@ -24,7 +26,7 @@ const loadEnroll = () => import("@keelson/admin-server/enroll");
 /** Creates `osctl cluster init`. */
 export function initCommand(io: Io): Command {
   const init = command("init", CLUSTER_HELP.init);
-  return withEnrollFlags(init, "its address on the default route")
+  return addBackupFlags(withEnrollFlags(init, "its address on the default route"))
     .option("--name <name>", "name of the cluster", "default")
     .option(
       "--servers <n>",
@@ -38,24 +40,30 @@ export function initCommand(io: Io): Command {
       if (snapshot !== undefined) await checkSnapshot(snapshot);
       const { LocalMachine, initCluster } = await loadEnroll();
       await using machine = await LocalMachine.open();
+      await using backup = await downloadBackup(io, options);
+      if (backup !== undefined) await checkSnapshot(backup.snapshot);
       await initCluster(machine, name, { ...options, force: options.force ?? snapshot !== undefined });
       const { client, own } = await untilJoined(io, machine);
       if (snapshot !== undefined) await restoreSnapshot(io, client, own, snapshot);
+      await backup?.restore(client, own);
       const info = await client.cluster();
-      if (info.hasNoRecoveryFile === true)
+      if (info.hasNoRecoveryFile === true && backup === undefined)
         io.err(
           "To restore a backup you will need a recovery file. Write it with osctl trust recovery FILE, and keep it elsewhere.\n",
         );
       const uses = servers - info.machines.filter(({ role }) => role === "server").length;
-      if (uses < 1)
-        return io.err(
-          "To get a token for another machine, run osctl cluster add NAME or osctl cluster replace NAME.\n",
-        );
-      printToken(io, await makeToken(io, client, { role: "server", uses, forMs: TOKEN_MS }));
-      io.err(
-        `The token lets ${uses} more ${uses === 1 ? "server" : "servers"} join within 24 hours. Copy it to each new server as a file, and run: osctl join FILE\n`,
-      );
+      await inviteServers(io, client, uses);
+      await backup?.follow(client);
     });
+}
+
+async function inviteServers(io: Io, client: AdminClient, uses: number): Promise<void> {
+  if (uses < 1)
+    return io.err("To get a token for another machine, run osctl cluster add NAME or osctl cluster replace NAME.\n");
+  printToken(io, await makeToken(io, client, { role: "server", uses, forMs: TOKEN_MS }));
+  io.err(
+    `The token lets ${uses} more ${uses === 1 ? "server" : "servers"} join within 24 hours. Copy it to each new server as a file, and run: osctl join FILE\n`,
+  );
 }
 
 /** Creates `osctl join`. */

@@ -1,0 +1,76 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { AdminClient } from "@keelson/admin-client";
+import { EXIT, formatBytes } from "@keelson/cli";
+import { ApiError, type ServiceCall } from "@keelson/fleet/client";
+import { type CallInput, type CallResponse, ServicesClient, type VolumeEntity } from "@keelson/services/client";
+import { say, until } from "../admin/common.ts";
+import { fleetOf } from "../admin/fleet.ts";
+import type { Io } from "../io.ts";
+import { printable } from "../terminal.ts";
+
+const POLL_MS = 500;
+const PROGRESS_MS = 10_000;
+/** Time in which the cluster starts the next restore, if it can. */
+const IDLE_MS = 10_000;
+
+/** Makes a call that is safe to repeat, and waits for a fleetd that is still starting. */
+export async function callServices<Call extends ServiceCall>(
+  io: Io,
+  client: AdminClient,
+  call: Call,
+  input: CallInput<Call>,
+): Promise<CallResponse<Call>> {
+  const answer = Promise.withResolvers<CallResponse<Call>>();
+  await until(io, async () => {
+    try {
+      answer.resolve(await new ServicesClient(fleetOf(client)).call(call, input));
+      return undefined;
+    } catch (error) {
+      if (error instanceof ApiError && [0, 503].includes(error.status)) return error.message;
+      throw error;
+    }
+  });
+  return await answer.promise;
+}
+
+/** Shows the restores that the cluster can do with its present machines, and then the next steps. A failed restore sets the exit code 1. */
+export async function followRecovery(io: Io, client: AdminClient): Promise<void> {
+  const lost = await followRestores(io, client).catch((error: unknown) => {
+    if (io.signal.aborted) io.err("The cluster continues to restore the volumes (see: fleetctl volume operations).\n");
+    throw error;
+  });
+  for (const { severity, message } of lost.flatMap(({ problems }) => problems)) {
+    io.err(`${printable(message)}\n`);
+    if (severity === "error") process.exitCode = EXIT.failed;
+  }
+  if ((await callServices(io, client, "getBackupStatus", {})).isSuspended !== true) return;
+  const names = printable(lost.map(({ name }) => name).join(", "));
+  io.err(`${lost.length === 0 ? "The cluster and its volumes are restored." : `The cluster's state is restored. Still to be restored: ${names} (see: fleetctl volume list).`}
+When all machines have joined:
+  1. Check your application with fleetctl list-services, and point its DNS records at the new servers.
+  2. Unless this is a drill, turn the backups on again: fleetctl backup resume > NEW_KEY_FILE
+`);
+}
+
+/** Returns the volumes that are still lost when nothing more happens. */
+async function followRestores(io: Io, client: AdminClient): Promise<VolumeEntity[]> {
+  const shown = new Map<string | undefined, { activity: string; atMs: number }>();
+  for (let activeMs = performance.now(); ; await sleep(POLL_MS, undefined, { signal: io.signal })) {
+    const { volumes } = await callServices(io, client, "listVolumes", {});
+    const nowMs = performance.now();
+    for (const { id, name, machine, state, operation } of volumes) {
+      if (operation?.cause !== "recovery" || operation.end !== undefined || state !== "lost") {
+        if (state !== "lost" && shown.delete(id)) say(io, `${name}: restored on ${machine}`);
+        continue;
+      }
+      activeMs = nowMs;
+      const { activity, doneBytes } = operation;
+      const last = shown.get(id);
+      if (last?.activity === activity && nowMs - last.atMs < PROGRESS_MS) continue;
+      shown.set(id, { activity, atMs: nowMs });
+      say(io, `${name}: ${activity}${doneBytes === undefined ? "" : ` (${formatBytes(doneBytes)})`}`);
+    }
+    const lost = volumes.filter(({ state }) => state === "lost");
+    if (lost.length === 0 || nowMs - activeMs > IDLE_MS) return lost;
+  }
+}

@@ -1,0 +1,161 @@
+// `--from-backup`: turns a new cluster with one server into the cluster of a backup.
+import { mkdtempDisposable, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import type { AdminClient } from "@keelson/admin-client";
+import { formatAge } from "@keelson/cli";
+import { replaceFile } from "@keelson/host/files";
+import { ignoreMissing, readOptional } from "@keelson/host/optional";
+import { formatErrorChain, parseJsonObject } from "@keelson/types";
+import {
+  type ClusterState,
+  type Location,
+  nameStateRepository,
+  parseKeyFile,
+  readNewestState,
+} from "@keelson/volumes/recovery";
+import * as z from "zod";
+import { readText } from "../admin/access.ts";
+import { patiently, say, untilReady } from "../admin/common.ts";
+import { fleetOf } from "../admin/fleet.ts";
+import type { Io } from "../io.ts";
+import { callServices, followRecovery } from "./follow-recovery.ts";
+import { restoreSnapshot } from "./restore-snapshot.ts";
+
+/** A running cluster saves its state every hour. */
+const STALE_MS = 2 * 86_400_000;
+
+/** How far the recovery has come, so that a repeated command never restores the snapshot over a cluster that is already in use. */
+const RecoveryRecord = z.object({
+  serverKey: z.string(),
+  repository: z.string(),
+  stage: z.enum(["started", "restored", "recovered"]),
+  /** The keys of the lost machines. */
+  lostKeys: z.array(z.string()),
+});
+type RecoveryRecord = z.infer<typeof RecoveryRecord>;
+
+export interface BackupFlags {
+  readonly fromBackup?: string | undefined;
+  readonly repository?: string | undefined;
+  readonly singleServer?: boolean | undefined;
+}
+
+interface Source {
+  readonly state: ClusterState;
+  readonly location: Location;
+  readonly repository: string;
+  readonly flags: BackupFlags;
+}
+
+/** The newest backup of a cluster's state, downloaded and verified. */
+export class ClusterBackup implements AsyncDisposable {
+  readonly #io: Io;
+  readonly #source: Source;
+  readonly #files: AsyncDisposable;
+
+  private constructor(io: Io, source: Source, files: AsyncDisposable) {
+    this.#io = io;
+    this.#source = source;
+    this.#files = files;
+  }
+
+  /** Changes neither this machine nor the backups. */
+  static async download(io: Io, keyFile: string, flags: BackupFlags): Promise<ClusterBackup> {
+    await using files = new AsyncDisposableStack();
+    try {
+      const key = parseKeyFile(await readText(keyFile), keyFile);
+      const location =
+        flags.repository === undefined ? key.location : { url: resolve(flags.repository), variables: {} };
+      if (location === undefined)
+        throw new Error(
+          `${keyFile} names no off-site location. Add --repository with a copy of a server's /var/lib/fleet/backups`,
+        );
+      // etcd's snapshot may be too large for a /tmp in memory, and the credentials should not reach a disk.
+      const operationDirectory = files.use(await makeTemporary("/var/tmp")).path;
+      const runtimeDirectory = files.use(await makeTemporary("/dev/shm")).path;
+      const context = { operationDirectory, runtimeDirectory, signal: io.signal, report() {} };
+      say(io, `reading the backups at ${location.url}`);
+      const state = await readNewestState(location, key.backupKey, context, (warning) =>
+        say(io, `WARNING: ${warning}`),
+      );
+      const ageMs = Math.max(0, Date.now() - state.createdMs);
+      say(io, `found the cluster's state of ${new Date(state.createdMs).toISOString()} (${formatAge(ageMs)} ago)`);
+      if (ageMs > STALE_MS)
+        say(io, "WARNING: if the cluster was running after that, look for a newer key file with another location");
+      return new ClusterBackup(
+        io,
+        { state, location, repository: nameStateRepository(key.backupKey), flags },
+        files.move(),
+      );
+    } catch (error) {
+      throw new Error(`${formatErrorChain(error)}. Nothing was changed`);
+    }
+  }
+
+  /** The path of etcd's snapshot. */
+  get snapshot(): string {
+    return this.#source.state.snapshot;
+  }
+
+  /** Restores the state on the new cluster's first server, and removes the lost machines, so that new ones can take their names. */
+  async restore(client: AdminClient, server: string): Promise<void> {
+    const io = this.#io;
+    const { state, location, flags } = this.#source;
+    await untilReady(io, client, server);
+    const path = join(client.profile.directory, "from-backup.json");
+    let record = await this.#readRecord(client, server, path);
+    const save = async (changes: Partial<RecoveryRecord>) => {
+      record = { ...record, ...changes };
+      await replaceFile(path, JSON.stringify(record), { mode: 0o600 });
+    };
+    if (record.stage === "started") {
+      await save({});
+      await restoreSnapshot(io, client, server, state.snapshot, "the backup");
+      const { machines } = await patiently(io, () => client.cluster());
+      await save({ stage: "restored", lostKeys: machines.filter(({ name }) => name !== server).map(({ key }) => key) });
+    }
+    if (record.stage === "recovered" && (await callServices(io, client, "getBackupStatus", {})).isSuspended !== true)
+      return;
+    await callServices(io, client, "recoverCluster", {
+      clusterKeys: state.clusterKeys,
+      location,
+      formerServerId: flags.repository === undefined ? undefined : state.machineId,
+      waitMs: flags.singleServer === true ? 0 : undefined,
+    });
+    for (const { name } of client.machines.filter(({ key }) => record.lostKeys.includes(key))) {
+      await patiently(io, () =>
+        client.server(name).call("revoke", { type: "machine", name, isCompromised: false, dryRun: false }),
+      );
+      say(io, `removed the lost machine ${name}; a new machine may take its name`);
+    }
+    await save({ stage: "recovered" });
+  }
+
+  /** Follows the restores of the volumes, and prints the next steps. */
+  async follow(client: AdminClient): Promise<void> {
+    await followRecovery(this.#io, client);
+  }
+
+  async #readRecord(client: AdminClient, server: string, path: string): Promise<RecoveryRecord> {
+    const { repository } = this.#source;
+    const serverKey = client.machines.find(({ name }) => name === server)?.key ?? "";
+    const saved = RecoveryRecord.safeParse(parseJsonObject((await readOptional(path)) ?? "")).data;
+    if (saved?.serverKey === serverKey && saved.repository === repository) return saved;
+    const { isActive } = await callServices(this.#io, client, "getBackupStatus", {});
+    if (isActive || client.machines.length > 1 || (await fleetOf(client).units()).length > 0)
+      throw new Error(
+        `${server} belongs to a cluster that is in use, so nothing was changed. To restore one of its volumes, use fleetctl backup restore. To replace the whole cluster, use new machines, or first run osctl leave on this one`,
+      );
+    return { serverKey, repository, stage: "started", lostKeys: [] };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#files[Symbol.asyncDispose]();
+  }
+}
+
+async function makeTemporary(preferred: string) {
+  const parent = (await stat(preferred).catch(ignoreMissing))?.isDirectory() ? preferred : tmpdir();
+  return await mkdtempDisposable(join(parent, "keelson-backup-"));
+}
