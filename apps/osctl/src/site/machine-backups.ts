@@ -63,8 +63,9 @@ export interface Copies {
 /** Returns the backups that only `machine` stores. A volume on an offline machine does not count as a copy, because its disk may be lost. */
 export function selectLostBackups(machine: Member, { machines, backups, volumes }: Copies): LostBackups[] {
   const others = machines.filter(({ name }) => name !== machine.name);
+  // A fleetd that has not seen a server online calls it by the start of its id.
   const isOn = ({ name, machineId }: Member, server: string | undefined) =>
-    server !== undefined && (server === name || server === machineId);
+    server !== undefined && (server === name || server === machineId?.slice(0, 8));
   return [...Map.groupBy(backups, ({ volumeId }) => volumeId)].flatMap(([id, all]) => {
     const lost = all.filter(({ server, isOffSite }) => isOn(machine, server) && !isOffSite);
     if (lost[0] === undefined) return [];
