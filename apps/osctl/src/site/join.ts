@@ -47,10 +47,6 @@ export function initCommand(io: Io): Command {
       if (snapshot !== undefined) await restoreSnapshot(io, client, own, snapshot);
       await backup?.restore(client, own);
       const info = await client.cluster();
-      if (info.hasNoRecoveryFile === true && backup === undefined)
-        io.err(
-          "To restore a backup you will need a recovery file. Write it with osctl trust recovery FILE, and keep it elsewhere.\n",
-        );
       const uses = servers - info.machines.filter(({ role }) => role === "server").length;
       await inviteServers(io, client, uses);
       await backup?.follow(client);
