@@ -118,7 +118,9 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: 1_500_000 }, () =
   it("leads from an empty server to three that serve the guestbook by HTTPS", async () => {
     await follow(TUTORIAL);
     await expectGuestbook();
-    // The other pages show a cluster without the warning about this file.
+    // The other pages show a cluster without the warnings about its backups. All servers share /disk.
+    await servers.on("m1", blockWith("--to /mnt/backups", "guides/backups").replace("/mnt/backups", "/disk"));
+    await servers.on("m1", "fleetctl backup run; fleetctl backup test");
     await servers.on("m1", blockWith("osctl trust recovery prod.recovery\n", "operate/recovery"));
   });
 
