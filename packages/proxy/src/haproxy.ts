@@ -93,6 +93,12 @@ export class Haproxy implements Proxy {
     return rows.reduce((sum, row) => sum + (row[1] === `r${slot}` ? Number(row[4]) : 0), 0);
   }
 
+  async countUpgraded(service: string, routes: readonly RouteId[]): Promise<number> {
+    const { workers } = await this.#processes(true);
+    const commands = workers.flatMap((pid) => routes.map((id) => `@!${pid} show table upgraded key ${service}-${id}`));
+    return (await this.#ask(commands)).matchAll(/ conn_cur=(\d+)/g).reduce((sum, [, count]) => sum + Number(count), 0);
+  }
+
   async traffic(): Promise<ReadonlyMap<string, Traffic>> {
     return parseTraffic(await this.#ask(["@1 show stat -1 2 -1"]));
   }

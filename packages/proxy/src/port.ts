@@ -29,6 +29,8 @@ export interface Proxy {
   apply(table: Table, keys: ProxyKeys): Promise<ProxyStatus>;
   /** Returns the number of HTTP requests and TCP connections that a replica on this machine has on some routes. @throws ProxyError */
   sessions(service: string, slot: number, routes: readonly RouteId[]): Promise<number>;
+  /** Returns how many sessions of a service's replicas on this machine are upgraded connections, such as WebSockets. Missing if the proxy supports none. @throws ProxyError */
+  countUpgraded?(service: string, routes: readonly RouteId[]): Promise<number>;
   /** Returns the traffic since the last start or reload, by service. @throws ProxyError */
   traffic(): Promise<ReadonlyMap<string, Traffic>>;
 }

@@ -52,6 +52,10 @@ export class SystemProxy implements Proxy {
     return this.#haproxy.sessions(service, slot, routes);
   }
 
+  countUpgraded(service: string, routes: readonly RouteId[]): Promise<number> {
+    return this.#haproxy.countUpgraded(service, routes);
+  }
+
   traffic(): Promise<ReadonlyMap<string, Traffic>> {
     return this.#haproxy.traffic();
   }

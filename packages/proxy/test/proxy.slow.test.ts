@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { rename, writeFile } from "node:fs/promises";
-import { createServer, type IncomingMessage, type RequestOptions, request, type ServerResponse } from "node:http";
+import type { RequestOptions } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
@@ -8,104 +8,15 @@ import { connect as connectTls } from "node:tls";
 import { run } from "@keelson/host/command";
 import { debianTree, tempDir } from "@keelson/testkit";
 import fc from "fast-check";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { haproxyFiles, haproxyState } from "../src/core/haproxy-state.ts";
 import { CAPACITY } from "../src/core/limits.ts";
 import { nameFiles } from "../src/core/names.ts";
-import type { Ingress, ProxiedService, Table } from "../src/core/table.ts";
 import { tables } from "../src/core/testing.ts";
 import { Haproxy } from "../src/haproxy.ts";
-import { EMPTY, embeddedLab, haproxyLab, inTree, KEYS, type Lab, type LabMachine, selfSigned } from "./lab.ts";
-
-const ADDRESS = "240.1.1.0";
-
-/** Starts a replica that answers with its name. It keeps the responses to /slow, and echoes after an upgrade. */
-async function startReplica(machine: LabMachine, name: string, port = 0) {
-  const [held, seen, sockets] = [[] as ServerResponse[], [] as IncomingMessage[], new Set<Socket>()];
-  const state = { healthStatus: 200, checks: 0 };
-  const http = createServer((incoming, response) => {
-    if (incoming.url === "/up") state.checks++;
-    if (incoming.url === "/up") return void response.writeHead(state.healthStatus).end();
-    seen.push(incoming.resume());
-    if (incoming.url === "/slow") held.push(response);
-    else if (incoming.url === `/crash-${name}` || incoming.url === "/crash") incoming.socket.destroy();
-    else if (incoming.url?.startsWith("/status-")) response.writeHead(Number(incoming.url.slice(-3))).end();
-    else if (incoming.url === "/cookies") response.setHeader("set-cookie", Array(150).fill("a=b")).end(name);
-    else response.end(name);
-  });
-  http.on("upgrade", (_, socket) =>
-    socket
-      .on("error", () => {})
-      .pipe(socket)
-      .write("HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n"),
-  );
-  const server = (await machine.listen(port)).on(
-    "connection",
-    (socket) => sockets.add(socket) && http.emit("connection", socket),
-  );
-  const stop = () => {
-    server.close();
-    for (const socket of sockets) socket.destroy();
-  };
-  onTestFinished(stop);
-  return { machine, port: (server.address() as AddressInfo).port, held, seen, state, stop };
-}
-type Replica = Awaited<ReturnType<typeof startReplica>>;
-
-function serviceOn(
-  here: LabMachine,
-  replicas: readonly (Replica | undefined)[],
-  name = "web",
-  address = ADDRESS,
-): ProxiedService {
-  const slots = [undefined, ...replicas, undefined, undefined, undefined].slice(0, 4).map((replica) => {
-    if (replica === undefined) return {};
-    const local = replica.machine === here ? { address: "127.0.0.1", ports: { h0: replica.port, all: 0 } } : undefined;
-    return {
-      peer: replica.machine.peer,
-      local,
-      direct: { machine: replica.machine.peer.address, container: local?.address },
-    };
-  });
-  return {
-    name,
-    address,
-    names: [name],
-    callers: ["default"],
-    healthPath: "/up",
-    routes: [
-      { id: "h0", ports: [8080] },
-      { id: "all", ports: [0] },
-    ],
-    slots,
-  };
-}
-
-function tableOn(here: LabMachine, replicas: readonly (Replica | undefined)[], ingress: Partial<Ingress> = {}): Table {
-  const hosts = [{ host: "shop.example", prefix: "", service: "web" }];
-  return {
-    ...EMPTY,
-    services: [serviceOn(here, replicas)],
-    ingress: { hosts, listeners: [], trusted: [], isReady: true, ...ingress },
-  };
-}
-
-/** Returns the body of a response with status 200, else the status or `closed`. */
-async function send(socket: Socket | Promise<Socket>, options: RequestOptions = {}): Promise<string> {
-  try {
-    const connection = await socket;
-    const outgoing = request({ headers: { host: "shop.example" }, ...options, createConnection: () => connection });
-    const [response] = (await once(outgoing.end(options.method === "POST" ? "body" : undefined), "response")) as [
-      IncomingMessage,
-    ];
-    const body = await text(response);
-    return response.statusCode === 200 ? body : String(response.statusCode);
-  } catch {
-    return "closed";
-  }
-}
-
-const ask = (machine: LabMachine, options?: RequestOptions) => send(machine.connect(machine.ingressPort), options);
+import { describeHaproxyHolds, describeHolds } from "./holds.ts";
+import { embeddedLab, haproxyLab, inTree, KEYS, type Lab, type LabMachine, selfSigned } from "./lab.ts";
+import { ADDRESS, ask, send, serviceOn, startReplica, tableOn } from "./traffic.ts";
 
 /** Returns the distinct answers to several requests. */
 async function answers(machine: LabMachine, options?: RequestOptions): Promise<string[]> {
@@ -126,12 +37,18 @@ function useLab(open: (parts: AsyncDisposableStack) => Promise<Lab>): () => Lab 
   const parts = new AsyncDisposableStack();
   let lab: Lab;
   beforeAll(async () => void (lab = await open(parts)));
+  afterEach(({ task }) => {
+    if (task.result?.state === "fail")
+      for (const { readLog } of lab) process.stdout.write(`${readLog?.().slice(-3_000) ?? ""}\n`);
+  });
   afterAll(() => parts.disposeAsync());
   return () => lab;
 }
 
 /** What every implementation of the port `Proxy` does. */
 function proxyContract(lab: () => Lab): void {
+  describeHolds(lab);
+
   it("balances over the machines, and replaces a client's X-Forwarded-For", async () => {
     const { m1, b } = await deploy(lab());
     expect(
@@ -279,6 +196,7 @@ for (const suite of ["bookworm", "trixie"] as const) {
     });
 
     proxyContract(lab);
+    describeHaproxyHolds(lab);
 
     it("carries HTTP, any TCP port, and the names of replicas, for the projects that may call", async () => {
       const { m1, b } = await deploy(lab());

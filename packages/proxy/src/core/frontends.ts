@@ -1,6 +1,7 @@
 import { gatewayOf } from "./addresses.ts";
 import { peerTls, TCP_SETTING } from "./backends.ts";
 import { CERTIFICATE_LIST } from "./certificates.ts";
+import { formatDeadlineLookup, formatHoldSections, formatRequestHold, HOLD_CONNECTION, HOLD_SCRIPT } from "./holds.ts";
 import { formatForwardingRules, LOG_FORMAT, NOTE_REQUEST, RELAXED_PARSER, SYNTAX_RULES } from "./http-rules.ts";
 import { CAPACITY, formatShare } from "./limits.ts";
 import { FINAL_STATUS_SETTINGS, NAMELESS_RULES } from "./retries.ts";
@@ -59,7 +60,8 @@ export function formatFrontends(table: Table, keys: ProxyKeys, host: HaproxyHost
     defaults(host),
     names(table, host),
     peers(host),
-    HANDOVER,
+    formatHandover(host),
+    formatHoldSections(host.directory),
     web(table, keys, host),
     listeners(table, host),
   ].join("");
@@ -79,6 +81,7 @@ ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directo
   mworker-max-reloads 50
   ssl-default-bind-options ssl-min-ver TLSv1.3
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
+  lua-load ${directory}/${HOLD_SCRIPT}
   log stderr format short daemon info
 defaults
   log global
@@ -113,11 +116,13 @@ ${HTTP_OPTIONS}  bind ${gatewayOf(range)}:${NAMES_PORT}
   tcp-request session set-var(sess.route) dst,concat(:,sess.port),map(${directory}/routes.map)
   tcp-request session set-var(sess.project) src,map_ip(${directory}/subnets.map,default)
   tcp-request session reject unless { src ${range} } || ${isAllowed(":,sess.project")} || ${isAllowed(":*")}
+${formatDeadlineLookup(directory)}\
   tcp-request content ${formatShare("names")}
   tcp-request content switch-mode http if ${IS_HTTP}
   http-request ${formatShare("names")}
-${NOTE_REQUEST}${SYNTAX_RULES}\
+${NOTE_REQUEST}${SYNTAX_RULES}${formatRequestHold(directory, "sess.route")}\
   use_backend current-worker if { stopping } ${IS_HTTP}
+${HOLD_CONNECTION} !${IS_HTTP}
   use_backend replica-machines if ${IS_REPLICA}
   use_backend get-%[var(sess.route)] if ${IS_HTTP} ${IS_REPEATABLE}
   use_backend to-%[var(sess.route)]
@@ -128,6 +133,10 @@ backend replica-machines
 `;
 }
 
+/**
+ * The connection of a held request is closed after its response. If the replica has moved meanwhile, the caller's proxy would otherwise keep it
+ * in its pool, and go on sending requests through this machine. The table `upgraded` counts the WebSockets of local replicas.
+ */
 function peers(host: HaproxyHost): string {
   const { directory } = host;
   const container = `var(sess.route),map(${directory}/containers.map)`;
@@ -136,15 +145,21 @@ ${HTTP_OPTIONS}${bind(host, PEER_PORT, `ssl crt ${directory}/proxy.pem ca-file $
   tcp-request session set-var(sess.hops) ssl_fc_sni,field(1,-),add(1)
   tcp-request session set-var(sess.port) ssl_fc_sni,field(2,-)
   tcp-request session set-var(sess.route) ssl_fc_sni,field(1,.),field(3,-,0)
+${formatDeadlineLookup(directory)}\
   tcp-request content reject if { var(sess.hops) -m int gt ${HOPS_MAX + 1} }
   tcp-request content ${formatShare("peers")}
   tcp-request content switch-mode http if ${IS_HTTP}
 ${NAMELESS_RULES}\
   http-request ${formatShare("peers")}
-${NOTE_REQUEST}\
+${NOTE_REQUEST}${formatRequestHold(directory, "sess.route")}\
+  http-response track-sc1 var(sess.route) table upgraded if { status 101 } { srv_name -m beg r }
+  http-after-response set-header connection close if { var(txn.held) -m found } !{ status 101 }
   use_backend current-worker if { stopping } ${IS_HTTP}
+${HOLD_CONNECTION} !${IS_HTTP}
   use_backend replica-containers if { ${container} -m found }
   use_backend at-%[var(sess.route)]
+backend upgraded
+  stick-table type string len 64 size 64k expire 1m store conn_cur
 backend replica-containers
   ${TCP_SETTING}
   tcp-request content set-dst ${container}
@@ -154,7 +169,7 @@ backend replica-containers
 }
 
 /** A worker from before a reload takes no commands, so its table is stale. It passes the last request of each connection to the current one. */
-const HANDOVER = `backend current-worker
+const formatHandover = ({ directory }: HaproxyHost): string => `backend current-worker
   mode http
   option http-server-close
   option http-no-delay
@@ -167,6 +182,8 @@ frontend old-workers
 ${RELAXED_PARSER}${NOTE_REQUEST}\
   http-request set-var(txn.route) req.hdr(x-fleet-route)
   http-request del-header x-fleet-route
+${formatRequestHold(directory, "txn.route")}\
+  use_backend current-worker if { stopping }
   use_backend get-%[var(txn.route)] if ${IS_REPEATABLE}
   use_backend to-%[var(txn.route)]
 `;
@@ -204,6 +221,7 @@ ${formatForwardingRules(directory)}\
   http-request set-var(txn.route) ${route("txn.host")}
   http-request return status 404 content-type text/plain string "no service has this host and path\\n" unless { var(txn.route) -m found }
 ${ports.includes(HTTPS_PORT) ? redirect("txn.host") + redirect("txn.wildcard") : ""}\
+${formatRequestHold(directory, "txn.route")}\
   use_backend current-worker if { stopping }
   use_backend get-%[var(txn.route)] if ${IS_REPEATABLE}
   use_backend to-%[var(txn.route)]
@@ -216,16 +234,18 @@ function listeners({ ingress, services }: Table, host: HaproxyHost): string {
     const route = service && routeOf(service, target);
     if (route === undefined || host.takenPorts.includes(port)) return "";
     const http = `${HTTP_OPTIONS}${NOTE_REQUEST}${SYNTAX_RULES}${formatForwardingRules(host.directory)}\
+${formatRequestHold(host.directory, "sess.route")}\
   use_backend current-worker if { stopping }
   use_backend get-${name}-${route.id} if ${IS_REPEATABLE}
 `;
+    const tcp = `${formatDeadlineLookup(host.directory)}${HOLD_CONNECTION}\n`;
     return `frontend listen-${port}
   mode ${isHttp(route.id) ? "http" : "tcp"}
   maxconn ${CAPACITY.ingress}
 ${bind(host, port)}${expectProxyProtocol(host)}\
   tcp-request session set-var(sess.port) int(${target})
   tcp-request session set-var(sess.route) str(${name}-${route.id})
-${isHttp(route.id) ? http : ""}  default_backend to-${name}-${route.id}
+${isHttp(route.id) ? http : tcp}  default_backend to-${name}-${route.id}
 `;
   });
   return sections.join("");

@@ -2,8 +2,9 @@ import { addressAt } from "./addresses.ts";
 import { type Backend, backendsOf, formatBackend } from "./backends.ts";
 import { type CertificateFiles, formatCertificates, listCertificates } from "./certificates.ts";
 import { formatFrontends, type HaproxyHost } from "./frontends.ts";
+import { formatHoldScript, HOLD_SCRIPT } from "./holds.ts";
 import { checkTable } from "./syntax.ts";
-import type { ProxyKeys, Table } from "./table.ts";
+import type { ProxiedService, ProxyKeys, Table } from "./table.ts";
 
 /** A table in HAProxy's terms. */
 export interface HaproxyState {
@@ -53,6 +54,7 @@ function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): Haproxy
     "machines.map": machines,
     "containers.map": containers,
     "routes.map": routes,
+    "holds.map": new Map(services.flatMap(listHolds)),
     "subnets.map": new Map(Object.entries(subnets)),
     "callers.map": flags(services.flatMap(({ address, callers }) => callers.map((caller) => `${address}:${caller}`))),
     "hosts.map": new Map(ingress?.hosts.map(({ host, prefix, service }) => [`${host}${prefix}/`, `${service}-h0`])),
@@ -62,6 +64,12 @@ function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): Haproxy
     "challenges.map": flags(ingress?.challengeHosts ?? ["*"]),
     "ingress.map": settings,
   };
+}
+
+function listHolds({ name, routes, holdUntilMs }: ProxiedService): [route: string, seconds: string][] {
+  return holdUntilMs === undefined
+    ? []
+    : routes.map(({ id }) => [`${name}-${id}`, String(Math.ceil(holdUntilMs / 1_000))]);
 }
 
 /** Returns the files by name, the configuration last. They have the whole state, so that HAProxy can start without fleetd. */
@@ -78,6 +86,7 @@ export function haproxyFiles({
     ...Object.entries(keyFiles),
     ...formatCertificates(certificates, directory),
     ...Object.entries(maps).map(([name, map]) => [name, lines(map)] as const),
+    [HOLD_SCRIPT, formatHoldScript(directory)],
     ["haproxy.cfg", frontends + backends.map(formatBackend).join("")],
   ]);
 }

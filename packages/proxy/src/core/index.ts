@@ -7,6 +7,7 @@ export {
   DOMAIN,
   type Endpoint,
   type HealthCheck,
+  HOLD_MS,
   type Ingress,
   isHttp,
   type ProxiedService,

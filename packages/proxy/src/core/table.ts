@@ -49,6 +49,8 @@ export interface ProxiedService {
   readonly routes: readonly Route[];
   /** By the number of the replica. More slots need a reload, other contents do not. */
   readonly slots: readonly Slot[];
+  /** Set while a replica is expected soon. Until this time of the machine's clock, requests and new connections wait for a table without it. */
+  readonly holdUntilMs?: number;
 }
 
 /**
@@ -105,6 +107,12 @@ export const NAMES_PORT = 49155;
 export const DNS_PORT = 49156;
 /** Number of times that a machine without a ready replica passes a request on. */
 export const HOPS_MAX = 2;
+/** Maximum time for which requests and new connections wait for a replica. */
+export const HOLD_MS = 30_000;
+/** Maximum number of requests or connections that wait for one route in one proxy. */
+export const HELD_MAX = 5_000;
+/** Waiting requests are released at this interval, the oldest first. All at once, they would overflow the listen queue of the new replica. */
+export const RELEASE_INTERVAL_MS = 2;
 
 export const isHttp = (id: RouteId): boolean => id.startsWith("h");
 

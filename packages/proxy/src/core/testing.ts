@@ -29,6 +29,7 @@ const service = fc.record({
   healthCheck: optional(
     fc.record({ intervalMs: checkMs, timeoutMs: checkMs, retries: fc.integer({ min: 1, max: 100 }) }),
   ),
+  holdUntilMs: optional(fc.nat()),
   routes: fc.subarray([...ROUTES]),
   slots: fc.array(
     fc.record({

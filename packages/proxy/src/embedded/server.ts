@@ -2,8 +2,9 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
 import { listenOnSocket } from "@keelson/host/socket";
-import { HOPS_MAX, type ProxiedService, READY_PATH, type Table } from "../core/table.ts";
+import { HELD_MAX, HOPS_MAX, type ProxiedService, READY_PATH, RELEASE_INTERVAL_MS, type Table } from "../core/table.ts";
 import type { Traffic } from "../port.ts";
 import { forward, rotated, type Upstream } from "./balancer.ts";
 
@@ -11,6 +12,7 @@ export { forward, rotated } from "./balancer.ts";
 
 const HOPS = "x-fleet-hops";
 const SERVICE = "x-fleet-service";
+const HOLD_POLL_MS = 100;
 
 /**
  * The proxy of a machine without systemd, in the process of its unit manager. It serves the first HTTP port of each service on loopback, at
@@ -29,6 +31,8 @@ export class EmbeddedProxyServer implements Disposable {
   );
   /** Requests under way, by `SERVICE/SLOT`. */
   readonly #sessions = new Map<string, number>();
+  /** Number of waiting requests, by service. */
+  readonly #held = new Map<string, number>();
   readonly #turns = new Map<string, number>();
   readonly #counted = new Map<string, Traffic>();
   #table: Table | undefined;
@@ -72,6 +76,26 @@ export class EmbeddedProxyServer implements Disposable {
     if (service === undefined) return void response.writeHead(404).end("no service has this host and path\n");
     const hops = Number(request.headers[HOPS] ?? 0);
     if (hops === 0) this.#count(service.name, response);
+    if (service.holdUntilMs === undefined) this.#forward(service, hops, request, response);
+    else void this.#hold(service, response).then((current) => this.#forward(current, hops, request, response));
+  }
+
+  /** Waits until the hold of a service has ended or the client has left, and returns the service as it is then. */
+  async #hold(service: ProxiedService, response: ServerResponse): Promise<ProxiedService> {
+    const { name } = service;
+    const find = () => this.#table?.services.find((one) => one.name === name);
+    const position = this.#held.get(name) ?? 0;
+    if (position >= HELD_MAX) return service;
+    this.#held.set(name, position + 1);
+    while ((find()?.holdUntilMs ?? 0) > Date.now() && !response.destroyed) await delay(HOLD_POLL_MS);
+    if (find()?.slots.some(({ peer }) => peer !== undefined)) await delay(position * RELEASE_INTERVAL_MS);
+    const left = (this.#held.get(name) ?? 1) - 1;
+    if (left === 0) this.#held.delete(name);
+    else this.#held.set(name, left);
+    return find() ?? service;
+  }
+
+  #forward(service: ProxiedService, hops: number, request: IncomingMessage, response: ServerResponse): void {
     const client = { "x-forwarded-for": request.socket.remoteAddress ?? "", "x-forwarded-proto": "http" };
     const headers = { ...(hops === 0 ? client : {}), [HOPS]: String(hops + 1), [SERVICE]: service.name };
     const key = `${service.name} ${hops === 0}`;

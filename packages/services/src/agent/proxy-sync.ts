@@ -124,11 +124,22 @@ export class ProxySync {
   }
 
   #table(): Table {
-    const { view, host, machineId } = this.#options;
+    const { view, host, machineId, clock } = this.#options;
     const { peerPort, subnets, table: previous } = host.state;
     const replicas = Object.entries(host.state.replicas).map(
-      ([unit, one]) => [unit, { ...one, isReady: one.readiness.health === "healthy" }] as const,
+      ([unit, one]) =>
+        [
+          unit,
+          { ...one, isReady: one.readiness.health === "healthy", isUnhealthy: one.readiness.health === "unhealthy" },
+        ] as const,
     );
-    return tableOf(view, { machineId, peerPort, subnets: { ...subnets }, previous, replicas: new Map(replicas) });
+    return tableOf(view, {
+      machineId,
+      nowMs: clock.wallMs(),
+      peerPort,
+      subnets: { ...subnets },
+      previous,
+      replicas: new Map(replicas),
+    });
   }
 }

@@ -1,7 +1,7 @@
 import { StoreUnavailableError } from "@keelson/coordination";
 import type { HealthReport, Services, ServicesContext } from "@keelson/fleet/internal";
 import type { Proxy } from "@keelson/proxy";
-import { isHttp } from "@keelson/proxy/core";
+import { HOLD_MS, isHttp } from "@keelson/proxy/core";
 import { formatErrorChain, sleep, type UnitName } from "@keelson/types";
 import { hashOptions, parseOptions, REPLICA_SECTION, type UnitFile, type UnitStatus } from "@keelson/unit";
 import { NoKeyError, NotYetError } from "../core/errors.ts";
@@ -31,6 +31,8 @@ export interface ReplicasOptions extends ServicesContext {
 /** Longest sleep between two health checks without a look at the replica and its settings. */
 const WAKE_MS = 1_000;
 const DRAIN_POLL_MS = 50;
+/** Time for open requests while new ones are held. The rest of the hold is needed to stop and start the replica. */
+const HELD_DRAIN_MS = HOLD_MS / 3;
 const KEY_POLL_MS = 200;
 
 type Hooks = Services["hooks"];
@@ -270,15 +272,19 @@ export class Replicas implements Hooks {
     const { host, proxy, clock, sync } = this.#options;
     const { service = "", index = 0 } = parseReplicaUnit(name) ?? {};
     await sync();
+    const { slots = [], holdUntilMs } = host.state.table?.services.find((one) => one.name === service) ?? {};
+    const isHeld = holdUntilMs !== undefined;
     // The TCP clients of the last replica have nowhere else to go.
-    const hasOthers =
-      host.state.table?.services.find((one) => one.name === service)?.slots.some(({ peer }) => peer !== undefined) ===
-      true;
+    const hasOthers = slots.some(({ peer }) => peer !== undefined);
     const routes = routesOf(runtime).flatMap(({ id }) => (hasOthers || isHttp(id) ? id : []));
-    const endMs = clock.monotonicMs() + runtime.drainMs;
+    // A user who allows more time than the whole hold prefers the open requests to the new ones.
+    const isShortened = isHeld && runtime.drainMs <= HOLD_MS;
+    const endMs = clock.monotonicMs() + (isShortened ? Math.min(runtime.drainMs, HELD_DRAIN_MS) : runtime.drainMs);
     while (routes.length > 0 && clock.monotonicMs() < endMs && signal?.aborted !== true) {
       await sleep(clock, DRAIN_POLL_MS, signal);
-      if ((await proxy.sessions(service, index, routes)) === 0) return;
+      const sessions = await proxy.sessions(service, index, routes);
+      // WebSockets do not end by themselves, so waiting for them would only prolong the pause.
+      if (sessions === 0 || (isHeld && sessions === (await proxy.countUpgraded?.(service, routes)))) return;
     }
   }
 }

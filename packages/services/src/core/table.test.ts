@@ -18,6 +18,7 @@ const CONTAINER = propose(PUBLIC, {
 const build = ({ view }: TestCluster, previous?: Table, local?: LocalReplica) =>
   tableOf(view, {
     machineId: "m1",
+    nowMs: 0,
     peerPort: 49154,
     replicas: new Map(local && [[UNIT, local]]),
     subnets: {},

@@ -4,6 +4,7 @@ import { mergeHealthChecks } from "./health-check.ts";
 import { hostNames, parseReplicaUnit, replicaUnit, routesOf, specsOf } from "./names.ts";
 import { instancesOf } from "./rollout/observe.ts";
 import type { Runtime, ServiceRecord } from "./schemas.ts";
+import { findHoldDeadline } from "./traffic-hold.ts";
 import { outdatedMachines } from "./versions.ts";
 import type { ServiceView } from "./view.ts";
 
@@ -14,6 +15,8 @@ export interface LocalReplica {
   /** The port of `Port=auto`. */
   readonly autoPort?: number;
   readonly isReady: boolean;
+  /** Whether it has exited or fails its checks, as opposed to being stopped or started. */
+  readonly isUnhealthy?: boolean;
   /** The Host header with which its health check passes, if it refuses `localhost`. */
   readonly healthHost?: string;
 }
@@ -21,6 +24,7 @@ export interface LocalReplica {
 /** What only this machine knows. */
 export interface LocalState {
   readonly machineId: MachineId;
+  readonly nowMs: number;
   readonly peerPort: number | undefined;
   readonly replicas: ReadonlyMap<UnitName, LocalReplica>;
   readonly subnets: Table["subnets"];
@@ -60,7 +64,7 @@ export function tableOf(view: ServiceView, local: LocalState): Table {
 function refreshSlots(view: ServiceView, service: ProxiedService, local: LocalState): ProxiedService {
   const hasOwnName = service.routes.some(({ id }) => id === "all");
   const slots = service.slots.map((slot, i) => slotOf(view, replicaUnit(service.name, i), local, slot, hasOwnName));
-  return { ...service, slots };
+  return { ...service, slots, holdUntilMs: undefined };
 }
 
 /** Adds the hosts and ports that some services had in the previous table, unless another service has taken them. */
@@ -108,6 +112,7 @@ function serviceOf(
     ([id, same]): Route => ({ id, ports: [...new Set(same.map(({ exposed }) => exposed))] }),
   );
   const rank = ({ id }: Route) => (id === "all" ? "z" : id);
+  const slots = units.map((unit, i) => slotOf(view, unit, local, previous?.slots[i], byId.has("all")));
   return {
     name,
     address,
@@ -118,7 +123,8 @@ function serviceOf(
     healthHost: ready.length === 0 ? previous?.healthHost : healthHosts[0],
     healthCheck: mergeHealthChecks(specs),
     routes: routes.sort((a, b) => (rank(a) < rank(b) ? -1 : 1)),
-    slots: units.map((unit, i) => slotOf(view, unit, local, previous?.slots[i], byId.has("all"))),
+    slots,
+    holdUntilMs: findHoldDeadline(view, record, local, slots, previous),
   };
 }
 
