@@ -5,11 +5,12 @@ export { shownMetadata } from "./api/entities.ts";
 export { requireJson } from "./api/http.ts";
 export { gauge } from "./cluster-metrics.ts";
 export { reservedBy, shortage } from "./core/capacity.ts";
-export { isMovable, isMovableReplica, type Leaver } from "./core/drain.ts";
+export { isMovable, isMovableReplica, type Leaver, leaversOf } from "./core/drain.ts";
 export type { Fact } from "./core/events.ts";
 export { SERVICES_METADATA } from "./core/model.ts";
+export { pinnedVolumes } from "./core/pins.ts";
 export { type Misplaced, misplacedReplicas } from "./core/spread.ts";
-export { HOLD_PREFIX, PROXY_STATE } from "./registry/keys.ts";
+export { HOLD_PREFIX, PROXY_STATE, VOLUMES_STATE } from "./registry/keys.ts";
 export {
   formatMachine,
   formatPin,

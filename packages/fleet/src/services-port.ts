@@ -14,7 +14,7 @@ import { aborted } from "./time.ts";
 export interface ServicesContext {
   readonly registry: Registry;
   readonly manager: UnitManager;
-  readonly agent: Pick<Agent, "republish" | "publishProxyState" | "isReady">;
+  readonly agent: Pick<Agent, "republish" | "publishProxyState" | "publishState" | "refresh" | "listUnits" | "isReady">;
   readonly machineId: MachineId;
   readonly hasEngine: boolean;
   readonly ttlMs: number;
@@ -27,7 +27,8 @@ export interface ServicesContext {
 
 /** The part of fleetd that `@keelson/services` implements. */
 export interface Services {
-  readonly hooks: Omit<UnitHooks, "loaded">;
+  readonly hooks: Omit<UnitHooks, "loaded" | "isPaused">;
+  readonly isPaused?: UnitHooks["isPaused"];
   run(signal: AbortSignal): Promise<void>;
   /** Returns the body of the response. @throws ApiError */
   call(call: ServiceCall, request: ApiRequest, name: string): Promise<unknown>;
@@ -100,6 +101,10 @@ export class LazyServices implements UnitHooks {
 
   onStatus(name: UnitName, status: UnitStatus | undefined): void {
     this.#services?.hooks.onStatus(name, status);
+  }
+
+  isPaused(name: UnitName): boolean {
+    return this.#services?.isPaused?.(name) === true;
   }
 
   healthOf(name: UnitName): HealthReport | undefined {

@@ -190,8 +190,26 @@ export class Agent {
 
   /** Publishes the state of the machine's proxy. */
   publishProxyState(value: string): void {
+    this.publishState(PROXY_STATE, value);
+  }
+
+  /** Publishes the state of a part of the machine that is not a unit. */
+  publishState(part: string, value: string): void {
     const { registry, machine } = this.#options;
-    this.#publisher.setKey(registry.keys.state(PROXY_STATE, machine.id), value);
+    this.#publisher.setKey(registry.keys.state(part, machine.id), value);
+  }
+
+  /** Asks the hooks again which units are paused. */
+  refresh(): void {
+    this.#version = undefined;
+    this.#update();
+  }
+
+  /** Returns the units of this machine. `isAtRest`: the agent has stopped the unit, and is not about to start it. */
+  listUnits(): { readonly name: UnitName; readonly isAtRest: boolean }[] {
+    return this.#units
+      .all()
+      .map((unit) => ({ name: unit.name, isAtRest: unit.wanted?.state !== "launched" && isSettled(unit) }));
   }
 
   /** Leaves the cluster. Call it after {@link run} has returned. */
@@ -206,6 +224,7 @@ export class Agent {
     await Promise.all([this.#options.registry.loaded(signal), this.#registered.promise]);
     await this.#options.hooks?.loaded();
     if (signal.aborted) return;
+    this.refresh();
     await this.#units.run(signal);
   }
 
@@ -233,7 +252,8 @@ export class Agent {
     for (const unit of view.unitsFor(id)) {
       const { name, hash, raw, desired, requirements, target } = unit;
       const isHere = requirements.global ? globals.has(name) : target === id;
-      if (isHere && desired !== "inactive") wanted.set(name, { hash, raw, state: desired });
+      if (isHere && desired !== "inactive")
+        wanted.set(name, { hash, raw, state: this.#options.hooks?.isPaused?.(name) ? "loaded" : desired });
     }
     this.#units.setWanted(wanted);
     // A replica whose unit file was changed and changed back has a new revision to confirm.

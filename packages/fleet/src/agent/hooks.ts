@@ -14,6 +14,8 @@ export interface UnitHooks {
   drainAnd(name: UnitName, stop: () => Promise<unknown>, signal?: AbortSignal): Promise<void>;
   /** Receives each status of a unit; undefined when the unit has left the machine. */
   onStatus(name: UnitName, status: UnitStatus | undefined): void;
+  /** Reports whether any kind of unit must stay stopped, because one of its volumes is being moved or replaced. */
+  isPaused?(name: UnitName): boolean;
   /** Returns undefined for a unit that is no replica. */
   healthOf(name: UnitName): HealthReport | undefined;
 }

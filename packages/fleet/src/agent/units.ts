@@ -82,6 +82,10 @@ export class Units {
     return this.#units.get(name);
   }
 
+  all(): Unit[] {
+    return [...this.#units.values()];
+  }
+
   /** Sets the units that should be on this machine. */
   setWanted(wanted: ReadonlyMap<UnitName, WantedUnit>): void {
     const names = new Set([...this.#units.keys(), ...wanted.keys()]);

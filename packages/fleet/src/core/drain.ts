@@ -79,7 +79,7 @@ const isLeftToController = ({ requirements }: Job): boolean =>
   requirements.isRun === true || isMovableReplica(requirements);
 
 /** Takes units off machines that are being drained, as far as their budgets allow. Global units stay. */
-export function dropDrained(board: Board, evictions: Map<UnitName, Cause>): void {
+export function dropDrained(board: Board, evictions: Map<UnitName, Cause>, migrating?: ReadonlySet<UnitName>): void {
   const { singles } = board.relations;
   const slots = [...board.slots.values()].filter(({ machine, units }) => machine.cordon === "drain" && units.size > 0);
   if (slots.length === 0) return;
@@ -88,7 +88,7 @@ export function dropDrained(board: Board, evictions: Map<UnitName, Cause>): void
     const here = [...units].flatMap((name) => singles.get(name) ?? []);
     const hasReplicas = here.some(isLeftToController);
     for (const group of groupsOf(here, board.relations)) {
-      if (group.some(isLeftToController)) continue;
+      if (group.some((job) => isLeftToController(job) || migrating?.has(job.name))) continue;
       // A surge replica may need the database of this machine to become ready.
       if (hasReplicas && group.some(({ requirements }) => !isMovable(requirements))) continue;
       if (budgets.blocker(group) !== undefined) continue;
@@ -126,7 +126,7 @@ export function leaversOf(view: ClusterView, machineId: MachineId): Leaver[] {
       isUp: job.isUp === true,
       hasBudget: job.requirements.service !== undefined || budgets.hasOne(job),
       ...(blocker === undefined ? {} : { blocker }),
-      ...(homes.of(job) === undefined ? {} : { isPinned: true as const }),
+      ...(homes.of(job) === undefined || view.migrating?.has(job.name) ? {} : { isPinned: true as const }),
     }));
   });
 }

@@ -3,7 +3,7 @@ import type { MachineId } from "@keelson/types";
 /** Something that has happened in the cluster. */
 export interface ClusterEvent {
   readonly atMs: number;
-  readonly kind: "machine" | "unit" | "service" | "certificate" | "cluster";
+  readonly kind: "machine" | "unit" | "service" | "certificate" | "volume" | "cluster";
   readonly name: string;
   /** For programs, such as `Scheduled`. */
   readonly reason: string;

@@ -33,7 +33,7 @@ export function* keepOrEvict(view: ClusterView, board: Board): Steps<Evictions> 
   yield* dropEnemies(stay, board, evictions);
   dropReplaced(board, evictions);
   dropExcess(board, evictions);
-  dropDrained(board, evictions);
+  dropDrained(board, evictions, view.migrating);
   yield* board.settleGlobals();
   dropOrphans(stay, board, evictions);
   return evictions;

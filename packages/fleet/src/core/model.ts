@@ -54,6 +54,8 @@ export interface ClusterView {
   readonly machines: readonly Machine[];
   /** By unit. Default: none. */
   readonly pins?: ReadonlyMap<UnitName, Pin>;
+  /** The pinned units that a drain leaves to the controller, which moves them with their volumes. Default: none. */
+  readonly migrating?: ReadonlySet<UnitName>;
   /**
    * False while an absent machine may still be alive, because the store was unreachable a moment ago. Units then stay
    * scheduled to absent machines. Default true.

@@ -6,6 +6,9 @@ export const DEFAULT_KEY_PREFIX = "/_coreos.com/fleet/";
 /** Stands for the unit in the key `states/<n>/<machine>` of a machine's proxy. It is no unit name, and earlier releases ignore the value. */
 export const PROXY_STATE = "proxy";
 
+/** The same for the report of a machine about its volumes. */
+export const VOLUMES_STATE = "volumes";
+
 /** Precedes the unit in the key `states/<n>/<machine>` of a machine's hold on a replica with `AtMostOnce=`. Workers may write only such keys. */
 export const HOLD_PREFIX = "hold=";
 

@@ -5,7 +5,7 @@ import { isUnitName, parseRequirements, parseUnitName } from "@keelson/unit";
 import type { ClusterView, Job, Machine, Pin } from "../core/model.ts";
 import { withUnnamedVolumes } from "../core/pins.ts";
 import type { Keys } from "./keys.ts";
-import { HOLD_PREFIX, PROXY_STATE } from "./keys.ts";
+import { HOLD_PREFIX, PROXY_STATE, VOLUMES_STATE } from "./keys.ts";
 import { type Cordons, type MachineEntry, MachineTable } from "./machine-table.ts";
 import {
   lastChangeOf,
@@ -213,7 +213,18 @@ export class RegistryView {
   cluster(self?: MachineRecord): ClusterView {
     const records = this.machines().map((machine) => machine.record);
     const all = self === undefined ? records : [...records.filter((machine) => machine.id !== self.id), self];
-    return { ...this.#clusterOf(this.#units.values(), all), pins: new Map(this.#pins) };
+    return {
+      ...this.#clusterOf(this.#units.values(), all),
+      pins: new Map(this.#pins),
+      migrating: this.#listMigrating(),
+    };
+  }
+
+  #listMigrating(): ReadonlySet<UnitName> | undefined {
+    const units = parseJsonObject(this.serviceEntries("cluster").get("migrating")?.value ?? "{}")?.["units"];
+    // A server that was rolled back to 0.4.0 may be the controller, and would never move them.
+    const hasOldServer = this.engines().some((id) => this.machine(id)?.record.version.startsWith("0.4."));
+    return Array.isArray(units) && !hasOldServer ? new Set(units.map(String)) : undefined;
   }
 
   /** Returns the part of {@link cluster} for one machine, whose key may be missing at the moment. */
@@ -255,7 +266,10 @@ export class RegistryView {
     if (kind === "job" && leaf !== undefined) return this.#applyJob(name, leaf, entry);
     if (kind === "unit" && leaf === undefined) return this.#applyBlob(name, entry);
     if (kind === "pins" && leaf === undefined) return this.#applyPin(name, entry);
-    if ((kind === "services" || (kind === "states" && name === PROXY_STATE)) && leaf !== undefined)
+    if (
+      (kind === "services" || (kind === "states" && [PROXY_STATE, VOLUMES_STATE].includes(name))) &&
+      leaf !== undefined
+    )
       return this.#applyService(name, leaf, entry);
     if (kind === "states" && name.startsWith(HOLD_PREFIX))
       return this.#applyService("hold", `${name.slice(HOLD_PREFIX.length)}/${leaf}`, entry);
@@ -297,7 +311,7 @@ export class RegistryView {
     const entries = this.#serviceEntries.getOrInsertComputed(kind, () => new Map());
     if (entry === undefined) entries.delete(name);
     else entries.set(name, entry);
-    return "states";
+    return kind === "cluster" && name === "migrating" ? "schedule" : "states";
   }
 
   #applyPin(name: UnitName, entry: Entry | undefined): Topic {
