@@ -1953,6 +1953,9 @@ importers:
 
   packages/services:
     dependencies:
+      '@keelson/cli':
+        specifier: workspace:*
+        version: link:../cli
       '@keelson/coordination':
         specifier: workspace:*
         version: link:../coordination

@@ -1,4 +1,5 @@
 import { FleetClient } from "@keelson/fleet/client";
+import { Prng, SimClock } from "@keelson/testkit";
 import { expect, it, vi } from "vitest";
 import { createDescriber } from "./api/describe.ts";
 import { parseRequest } from "./api/validation.ts";
@@ -10,7 +11,14 @@ const cluster = new TestCluster()
   .run()
   .setMachine("m2", {}, { problem: "port 80 is taken" })
   .update({ failure: { reason: "exited with status 0" } });
-const SERVICE = createDescriber({ view: cluster.view, machineId: "m1", isEmbedded: true })(cluster.read());
+const SERVICE = createDescriber({
+  view: cluster.view,
+  machineId: "m1",
+  isEmbedded: true,
+  clock: new SimClock(),
+  random: new Prng(1),
+  membership: () => undefined,
+})(cluster.read());
 
 function answerWith(body: unknown) {
   const fleet = new FleetClient({ endpoint: "http://127.0.0.1:1" });

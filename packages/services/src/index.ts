@@ -4,7 +4,6 @@ import type { Services, ServicesContext } from "@keelson/fleet/internal";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
 import { EmbeddedProxy, SystemProxy } from "@keelson/proxy";
-import { Backoff, formatErrorChain } from "@keelson/types";
 import type { OpenVolumeHost } from "@keelson/volumes";
 import { MachineHost } from "./agent/machine-host.ts";
 import { proxyKeyReader } from "./agent/proxy-keys.ts";
@@ -18,7 +17,7 @@ import { expireHolds } from "./controller/holds.ts";
 import { maintainKeys } from "./controller/keys.ts";
 import { Rollouts } from "./controller/rollouts.ts";
 import { explainUnreadable, ServiceView } from "./core/view.ts";
-import { reconcileLoop } from "./loop.ts";
+import { reconcileLoop, retrying } from "./loop.ts";
 import { serviceFacts } from "./monitoring/facts.ts";
 import { serviceMetrics } from "./monitoring/metrics.ts";
 import { TrafficLog } from "./monitoring/traffic-log.ts";
@@ -26,6 +25,10 @@ import type { Parts } from "./parts.ts";
 import { type AgeKey, formatKeys, newKey, parseKeys } from "./secrets/age.ts";
 import { Contents } from "./secrets/contents.ts";
 import { Keyring, type Membership } from "./secrets/keyring.ts";
+import { controlVolumes, readSituation } from "./volumes/controller.ts";
+import { requireSettings } from "./volumes/keys.ts";
+import { formatVolumeMetrics, listVolumeFacts } from "./volumes/monitoring.ts";
+import { openVolumes } from "./volumes/open.ts";
 
 export interface ServicesOptions {
   /** Gets the machine's key, which must survive reboots. */
@@ -41,13 +44,13 @@ export interface ServicesOptions {
 /** Opens the services of one fleetd. Waits for the unit manager. */
 export async function openServices(
   context: ServicesContext,
-  { stateDirectory, proxySocket, membership = () => undefined }: ServicesOptions,
+  { stateDirectory, proxySocket, membership = () => undefined, openVolumeHost }: ServicesOptions,
 ): Promise<Services> {
   const { registry, manager, machineId, hasEngine } = context;
   const [view, writer] = [new ServiceView(registry), new RegistryWriter(registry)];
   const proxy = proxySocket === undefined ? new SystemProxy() : new EmbeddedProxy(proxySocket);
   const isEmbedded = proxy instanceof EmbeddedProxy;
-  const host = await retrying(context, async () => {
+  const host = await retrying(context, "services", async () => {
     const loaded = new Set((await manager.list()).map(({ name }) => name));
     return await MachineHost.open(isEmbedded ? await proxy.runtimeDirectory() : "/run", loaded, () => view.range);
   });
@@ -72,16 +75,21 @@ export async function openServices(
   });
   const replicas = new Replicas({ ...parts, host, proxy, sync: () => proxySync.sync() });
   const traffic = new TrafficLog(proxy, context.clock);
+  const volumes = openVolumes(parts, (unit, signal) => replicas.prefetch(unit, signal), openVolumeHost);
   return {
     hooks: replicas,
+    isPaused: volumes.isPaused,
+    serveData: (request, path) => volumes.serve(request, path),
     call: serviceApi(parts, { replicas, host, traffic }),
     sealKeys: (caKey) => keyring.seal(caKey),
-    facts: () => serviceFacts(view),
-    metrics: (hasCluster) => traffic.metrics() + (hasCluster ? serviceMetrics(parts) : ""),
+    facts: () => [...serviceFacts(view), ...listVolumeFacts(view)],
+    metrics: (hasCluster) =>
+      traffic.metrics() + (hasCluster ? serviceMetrics(parts) + formatVolumeMetrics(readSituation(parts)) : ""),
     explainDrain: (id, leavers) => explainDrain(view, id, leavers),
     async run(signal) {
       await Promise.all([
         proxySync.run(signal),
+        volumes.run(signal),
         traffic.run(signal),
         logUnreadable(parts, signal),
         pruneHost(parts, host, signal),
@@ -131,6 +139,7 @@ async function holdKey(parts: Parts, signal: AbortSignal): Promise<void> {
     await Promise.all([
       new Rollouts(parts, view, term).run(),
       expireHolds(parts, view, term),
+      controlVolumes(parts, term, () => requireSettings(parts)),
       maintainKeys(parts, term),
       maintainCertificates(parts, term),
     ]);
@@ -155,15 +164,4 @@ async function machineKey(directory: string): Promise<{ identity: AgeKey; save: 
     }));
   await save().catch(() => {});
   return { identity, save };
-}
-
-async function retrying<T>({ clock, random, logger, signal }: ServicesContext, action: () => Promise<T>): Promise<T> {
-  for (const backoff = new Backoff({ clock, random, minMs: 200, maxMs: 5_000 }); ; await backoff.wait(signal)) {
-    signal.throwIfAborted();
-    try {
-      return await action();
-    } catch (error) {
-      logger.warn("services cannot start, retrying", { error: formatErrorChain(error) });
-    }
-  }
 }

@@ -1,5 +1,5 @@
 import { type ServicesContext, Signal } from "@keelson/fleet/internal";
-import { formatErrorChain, sleep } from "@keelson/types";
+import { Backoff, formatErrorChain, sleep } from "@keelson/types";
 
 /** Changes within this time are handled by one round. */
 const DEBOUNCE_MS = 10;
@@ -29,6 +29,22 @@ export async function reconcileLoop(
       if (reason !== logged && !signal.aborted) logger.warn(`${what} failed, retrying`, { error: reason });
       logged = reason;
       await sleep(clock, RETRY_MS, signal);
+    }
+  }
+}
+
+/** Repeats the start of a part until it succeeds. Rejects when fleetd stops. */
+export async function retrying<T>(
+  { clock, random, logger, signal }: ServicesContext,
+  what: string,
+  action: () => Promise<T>,
+): Promise<T> {
+  for (const backoff = new Backoff({ clock, random, minMs: 200, maxMs: 5_000 }); ; await backoff.wait(signal)) {
+    signal.throwIfAborted();
+    try {
+      return await action();
+    } catch (error) {
+      logger.warn(`${what} cannot start, retrying`, { error: formatErrorChain(error) });
     }
   }
 }

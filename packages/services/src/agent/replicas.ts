@@ -84,6 +84,18 @@ export class Replicas implements Hooks {
     });
   }
 
+  /** Checks that a unit could start on this machine, and pulls its image. */
+  async prefetch(unit: UnitFile, signal: AbortSignal): Promise<void> {
+    const { view, manager, machineId } = this.#options;
+    try {
+      await this.prepare(unit, signal);
+      await manager.prepare?.(unit, { signal });
+    } finally {
+      if (this.#installed[unit.name] === undefined && view.fleet.unit(unit.name)?.target !== machineId)
+        this.onStatus(unit.name, undefined);
+    }
+  }
+
   async install(unit: UnitFile, signal: AbortSignal): Promise<void> {
     const { host, manager, sync } = this.#options;
     const { name } = unit;

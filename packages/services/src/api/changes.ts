@@ -12,6 +12,7 @@ import { activeRun, withRun } from "../core/jobs/runs.ts";
 import { listNetworkWarnings } from "../core/network.ts";
 import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, type ServiceRecord } from "../core/schemas.ts";
 import { explainUnreadable } from "../core/view.ts";
+import { describeProtection } from "../core/volumes/deploys.ts";
 import { certificateProblem } from "../ingress/certificate.ts";
 import { findMachineZone } from "../machine-zones.ts";
 import type { Parts } from "../parts.ts";
@@ -76,6 +77,7 @@ function changeEntity({ view, isEmbedded }: Parts, { kind, cause, record, propos
   };
   const notes = [
     ...describeData(view, proposal),
+    ...(isEmbedded || proposal.places === undefined ? [] : describeProtection(view, proposal)),
     ...(takeover.length > 0 ? [`takes over ${takeover.map(({ unit }) => unit).join(", ")}`] : []),
     ...(kind === "revision" && good !== undefined && noSurge !== undefined
       ? [`no surge replica, since ${noSurge}`]
@@ -203,7 +205,7 @@ export function scale(parts: Parts, name: string, replicas: number): Promise<Cha
 export function rollback(
   parts: Parts,
   name: string,
-  { revision, forgetData }: { revision: number; forgetData?: string[] },
+  { revision, ...options }: { revision: number; forgetData?: string[]; skipsBackup?: boolean },
 ): Promise<ChangesEntity> {
   return commitChanges(
     parts,
@@ -224,7 +226,7 @@ export function rollback(
         ],
       };
     },
-    { forgetData },
+    options,
   );
 }
 

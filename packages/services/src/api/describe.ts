@@ -1,6 +1,6 @@
 import type { MachineId } from "@keelson/types";
 import { acmeHosts, certificateContents } from "../core/certificates.ts";
-import { listStoredVolumes, nameVolume } from "../core/data/volumes.ts";
+import { isWithin, listStoredVolumes, nameVolume, type StoredVolume } from "../core/data/volumes.ts";
 import { dueMsOf } from "../core/jobs/schedule.ts";
 import { hostNames, replicaUnit, routesOf, SURGE, specsOf } from "../core/names.ts";
 import { listNetworkWarnings } from "../core/network.ts";
@@ -10,16 +10,23 @@ import { observe } from "../core/rollout/observe.ts";
 import { positionsOf } from "../core/rollout/replace.ts";
 import type { ServiceRecord } from "../core/schemas.ts";
 import { explainUnreadable, type ServiceView } from "../core/view.ts";
+import { listVolumesOn } from "../core/volumes/usage.ts";
 import type { Parts } from "../parts.ts";
 import { NO_CLUSTER_KEY } from "../secrets/keyring.ts";
+import { readSituation } from "../volumes/controller.ts";
+import { describeDeployBackup, describeVolume } from "../volumes/describe.ts";
 import type { CertificateEntity, JobEntity, ServiceEntity } from "./entities.ts";
 
 /** Returns a function that describes services. What they have in common is calculated once. */
-export function createDescriber({
-  view,
-  machineId,
-  isEmbedded,
-}: Pick<Parts, "view" | "machineId" | "isEmbedded">): (record: ServiceRecord) => ServiceEntity {
+export function createDescriber(
+  parts: Pick<Parts, "view" | "machineId" | "isEmbedded" | "clock" | "random" | "membership">,
+): (record: ServiceRecord) => ServiceEntity {
+  const { view, machineId, isEmbedded } = parts;
+  const situation = readSituation(parts);
+  const findDetails = (stored: StoredVolume) => {
+    const volume = listVolumesOn(view, stored.machineId).find(({ path }) => isWithin(stored.path, path));
+    return volume && describeVolume(situation, volume);
+  };
   const certificates = certificateEntities(view);
   const secure = new Set([...certificateContents(view).keys(), ...certificates.map(({ host }) => host)]);
   // fleetctl 0.4.0 recognizes these warnings by their first two words.
@@ -67,7 +74,9 @@ export function createDescriber({
         name: nameVolume(volume),
         path: volume.path,
         machine: view.nameOf(volume.machineId),
+        details: findDetails(volume),
       })),
+      backup: describeDeployBackup(view, record),
       waitsFor: seen.dependency?.name,
       failure: failure && {
         ...failure,

@@ -8,19 +8,14 @@ import { RUN, replicaUnit } from "../core/names.ts";
 import { replicaTargets } from "../monitoring/targets.ts";
 import type { TrafficLog } from "../monitoring/traffic-log.ts";
 import type { Parts } from "../parts.ts";
+import { createVolumeHandlers } from "../volumes/api.ts";
+import { importKey } from "../volumes/recover.ts";
 import { deploy, destroy, existing, restart, rollback, scale, startRun } from "./changes.ts";
 import { createDescriber } from "./describe.ts";
 import { ingressEntity, setIngress } from "./ingress.ts";
 import { describeNetwork, setNetwork } from "./network.ts";
 import { listSecrets, removeSecret, setSecret } from "./secrets.ts";
-import { type CallRequest, type CallResponse, parseRequest } from "./validation.ts";
-
-type Handlers = {
-  readonly [Call in ServiceCall]: (
-    request: CallRequest<Call>,
-    name: string,
-  ) => CallResponse<Call> | Promise<CallResponse<Call>>;
-};
+import { type Handlers, parseRequest } from "./validation.ts";
 
 /** Returns the body of a request, or its query. The values of a repeated parameter are joined with commas. */
 async function readInput({ method, raw, query }: ApiRequest, bytesMax = 2 << 20): Promise<unknown> {
@@ -38,6 +33,7 @@ export function serviceApi(
 ): Services["call"] {
   const { view, keyring } = parts;
   const handlers: Handlers = {
+    ...createVolumeHandlers(parts),
     listServices: () => ({ services: view.listedServices().map(createDescriber(parts)) }),
     getService: (_, name) => createDescriber(parts)(view.listedService(name) ?? existing(parts, name)),
     deploy: (request) => deploy(parts, request),
@@ -54,7 +50,7 @@ export function serviceApi(
     setSecret: ({ value }, name) => setSecret(parts, name, Buffer.from(value, "base64")),
     removeSecret: (_, name) => removeSecret(parts, name),
     exportKey: async () => ({ file: await keyring.export() }),
-    importKey: ({ file }) => keyring.import(file),
+    importKey: ({ file }) => importKey(parts, file),
     rekey: ({ isForgetting }) => keyring.rotate(isForgetting),
     getNetwork: () => describeNetwork(parts),
     setNetwork: (request) => setNetwork(parts, request),

@@ -12,6 +12,13 @@ export type CallInput<Call extends ServiceCall> = Inputs[Calls[Call]["request"]]
 export type CallRequest<Call extends ServiceCall> = Outputs[Calls[Call]["request"]];
 export type CallResponse<Call extends ServiceCall> = Outputs[Calls[Call]["response"]];
 
+export type Handlers = {
+  readonly [Call in ServiceCall]: (
+    request: CallRequest<Call>,
+    name: string,
+  ) => CallResponse<Call> | Promise<CallResponse<Call>>;
+};
+
 const SCHEMAS: { [Name in keyof Outputs]: z.ZodType<Outputs[Name]> } = entities;
 
 const describeIssue = ({ issues: [first] }: z.ZodError): string =>

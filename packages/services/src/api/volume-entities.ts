@@ -112,6 +112,7 @@ export const VolumeEntity = z.object({
 });
 export type VolumeEntity = z.infer<typeof VolumeEntity>;
 export const VolumesEntity = z.object({ volumes: list(VolumeEntity) });
+export type VolumesEntity = z.infer<typeof VolumesEntity>;
 
 export const BackupEntity = z.object({
   /** Volumes that were copied at the same instant share it. */

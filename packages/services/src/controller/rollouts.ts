@@ -13,6 +13,7 @@ import { observe } from "../core/rollout/observe.ts";
 import { stepService } from "../core/rollout/step.ts";
 import type { RevisionRecord } from "../core/schemas.ts";
 import type { ServiceView } from "../core/view.ts";
+import { isOnHold } from "../core/volumes/queue.ts";
 import { reconcileLoop } from "../loop.ts";
 import { findMachineZone } from "../machine-zones.ts";
 import { readRevision } from "../revisions.ts";
@@ -68,6 +69,8 @@ export class Rollouts {
       await this.#term.commit([pin.condition, view.unchanged("service", name)], [pin.write]);
       return;
     }
+    // The time on hold does not count against a deploy.
+    if (isOnHold(view, name)) return void this.#since.delete(name);
     const seen = observe(view, before, this.#rebalancer.dueOf(name));
     const unit = before.wanted.runtime.isJob && observeRun(view, name);
     const timers = this.#timers(seen, unit);

@@ -4,6 +4,7 @@ import { contentsOf } from "./names.ts";
 import { replicaInfo } from "./replica-unit.ts";
 import { REGISTRY_AUTH } from "./schemas.ts";
 import type { ServiceView } from "./view.ts";
+import { listOpen } from "./volumes/queue.ts";
 
 export const grantName = (machineId: MachineId, content: string): string => `${machineId}.${content}`;
 
@@ -13,9 +14,16 @@ export function wantedGrants(view: ServiceView): Map<string, { readonly recipien
   const holders = view.single("keyring")?.holders ?? [];
   const registryAuth = view.get("secret", REGISTRY_AUTH)?.content;
   const { ingressMachines } = view;
+  const operations = listOpen(view);
   for (const [machineId, { recipient }] of view.all("proxy")) {
     if (holders.includes(recipient)) continue;
-    const runtimes = [...view.fleet.unitsFor(machineId)].flatMap(({ options }) => replicaInfo(options)?.runtime ?? []);
+    // A replica that moves with its volumes is prepared before it stops.
+    const arriving = operations
+      .flatMap(({ plan }) => (plan?.targetId === machineId && plan.units) || [])
+      .flatMap((unit) => view.fleet.unit(unit) ?? []);
+    const runtimes = [...view.fleet.unitsFor(machineId), ...arriving].flatMap(
+      ({ options }) => replicaInfo(options)?.runtime ?? [],
+    );
     const contents = [
       ...(view.single("proxy-keys")?.keys ?? []).map(({ content }) => content),
       ...runtimes.flatMap(contentsOf),

@@ -1,6 +1,7 @@
 // The records in etcd and the bodies of requests. Their texts reach the proxy's configuration, so each has its syntax.
 import { SYNTAX } from "@keelson/proxy/core";
 import * as z from "zod";
+import { BackupSettings, DeployBackup, MachineReport, OperationRecord, VolumeRecord } from "./volumes/records.ts";
 
 export const REPLICAS_MAX = 255;
 /** Maximum size of a secret, and of all files of a service. */
@@ -225,6 +226,11 @@ export const ServiceRecord = z.object({
   runs: z.array(Run).optional(),
   /** The next time of a job's schedule after `fromMs`. */
   tick: z.object({ fromMs: z.number(), dueMs: z.number() }).optional(),
+  /** Set by every deploy since release 0.5.0, so that an upgrade alone does not begin to pause services for backups. */
+  hasBackups: z.boolean().optional(),
+  /** Whether other services wait for it while it waits for none, as with a database. Its restore test then expects it to become ready. */
+  startsAlone: z.boolean().optional(),
+  backup: DeployBackup.optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 
@@ -277,6 +283,10 @@ export type CertificateRecord = z.infer<typeof CertificateRecord>;
 /** The records below `services/` that exist once for each name. */
 export const COLLECTIONS = {
   service: ServiceRecord,
+  volume: VolumeRecord,
+  operation: OperationRecord,
+  /** By machine, from `states/volumes/<machine>`. */
+  volumes: MachineReport,
   secret: z.object({ content: contentId, updatedMs: z.number() }),
   /** Lists `files/<id>` of the data prefix. */
   content: z.object({}),
@@ -323,6 +333,11 @@ export type AcmeSettings = z.infer<typeof Acme>;
 export const SINGLETONS = {
   /** Each transaction that depends on several records rewrites it, and is conditional on it. */
   serial: z.object({}),
+  /** The same for new records of volumes. */
+  "volume-serial": z.object({}),
+  backup: BackupSettings,
+  /** The pinned units that a drain moves with their volumes. The engine reads it, and does not stop them. */
+  migrating: z.object({ units: z.array(z.string()) }),
   range: z.object({ subnet: z.cidrv4() }),
   /** A missing field means that the operator of a cluster from before 0.5.0 has not decided yet, and nothing is blocked. */
   network: z.object({ blocksMetadata: z.boolean(), blocksRouting: z.boolean() }).partial(),

@@ -1,6 +1,6 @@
 import type { Condition, Entry, Write } from "@keelson/coordination";
 import type { Keys, RegistryView } from "@keelson/fleet";
-import { HOLD_PREFIX, SERVICES_METADATA } from "@keelson/fleet/internal";
+import { HOLD_PREFIX, SERVICES_METADATA, VOLUMES_STATE } from "@keelson/fleet/internal";
 import { type MachineId, parseJsonObject } from "@keelson/types";
 import { metadataMatches } from "@keelson/unit";
 import type * as z from "zod";
@@ -116,6 +116,7 @@ export class ServiceView {
   }
 
   key(kind: Kind, name: string): string {
+    if (kind === VOLUMES_STATE) return this.keys.state(kind, name);
     if (kind === "hold") return `${this.keys.prefix}states/${HOLD_PREFIX}${name}`;
     return `${this.keys.prefix}services/${kind}/${name}`;
   }

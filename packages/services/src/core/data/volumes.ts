@@ -11,7 +11,7 @@ import { parseReplicaUnit, replicaUnit } from "../names.ts";
 import type { ImageConfig } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
 
-const NAMED = "/var/lib/rkt/volumes/";
+export const NAMED = "/var/lib/rkt/volumes/";
 /** Empty directories that only keep the services of a Compose project on one machine. */
 const MARKERS = "/var/lib/rkt/projects/.pins/";
 

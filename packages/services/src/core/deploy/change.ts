@@ -128,6 +128,8 @@ export function changeOf(
     wanted: specOf(proposal, revision),
     good,
     proven: old?.proven,
+    hasBackups: old?.hasBackups,
+    startsAlone: old?.startsAlone,
     mayRevert: given.mayRevert,
     isReverted: false,
     after: old?.after ?? [],

@@ -5,6 +5,7 @@ import type { FindZone } from "../jobs/time-zone.ts";
 import type { Definition } from "../schemas.ts";
 import { TRANSACTION_SERVICES_MAX } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
+import { enableBackups, planDeployBackup } from "../volumes/deploys.ts";
 import { type Change, changeOf, freeAddress, type Proposal, refusal } from "./change.ts";
 import { checkCluster, checkRange, checkService, competesWith } from "./checks.ts";
 import { chooseSafeguards } from "./safeguards.ts";
@@ -17,6 +18,7 @@ export interface PlanOptions extends DataOptions {
   readonly nowMs: number;
   readonly findZone?: FindZone;
   readonly mayRevert?: boolean;
+  readonly skipsBackup?: boolean;
   readonly range?: string;
   /** The services that earlier transactions of the same deploy have changed. */
   readonly started?: readonly string[];
@@ -36,7 +38,16 @@ export interface DeployPlan {
 export function planDeploy(
   view: ServiceView,
   proposals: readonly Proposal[],
-  { nowMs, findZone, mayRevert = true, range = view.range, isDryRun = false, started = [], ...data }: PlanOptions,
+  {
+    nowMs,
+    findZone,
+    mayRevert = true,
+    range = view.range,
+    isDryRun = false,
+    started = [],
+    skipsBackup,
+    ...data
+  }: PlanOptions,
 ): DeployPlan {
   checkRange(view, range);
   const records = new Map(view.listedServices().map((record) => [record.name, record]));
@@ -47,7 +58,11 @@ export function planDeploy(
     if (proposals.findIndex((other) => other.name === name) !== i)
       throw refusal(proposal, "", `another file also defines the service ${name}`);
     const address = records.get(name)?.address ?? freeAddress(name, range, taken);
-    const change = changeOf(records.get(name), proposal, { address, mayRevert, nowMs, findZone });
+    const change = enableBackups(
+      changeOf(records.get(name), proposal, { address, mayRevert, nowMs, findZone }),
+      proposals,
+      skipsBackup,
+    );
     taken.add(address);
     records.set(name, change.record);
     return change;
@@ -63,6 +78,7 @@ export function planDeploy(
     // In a deploy of several transactions, an earlier service may have failed by now.
     const record = {
       ...change.record,
+      backup: skipsBackup ? undefined : planDeployBackup(view, change),
       after: after.filter((other) => records.get(other)?.phase === "deploying" || started.includes(other)),
     };
     const afterStart = proposal.afterStart?.filter((other) => records.get(other)?.good === undefined) ?? [];

@@ -1,0 +1,138 @@
+// The backup before a deploy, and what a deploy tells the user about backups and reboots.
+import { unnamedVolumeTarget } from "@keelson/unit";
+import { explainNotKept } from "../data/notes.ts";
+import { listUnnamedTargets, listVolumes } from "../data/volumes.ts";
+import { type Change, type Proposal, requirementsOf } from "../deploy/change.ts";
+import { parseReplicaUnit, replicaUnit } from "../names.ts";
+import { advance } from "../rollout/states.ts";
+import type { ServiceRecord } from "../schemas.ts";
+import type { ServiceView } from "../view.ts";
+import { findLocation, hasOutdatedServer, listServers } from "./machines.ts";
+import { findSchedule, groupForBackup, readSettings } from "./policy.ts";
+import { createOperation, listOpen } from "./queue.ts";
+import type { DeployBackup, VolumeRecord } from "./records.ts";
+import type { Situation, Transaction } from "./transaction.ts";
+import { formatName, isCopyable, isManaged, listUsers, readVolumes } from "./usage.ts";
+
+/** Adds what backups need to know to the record of a change, even if the file is unchanged. `--no-backup` also releases a deploy that is waiting. */
+export function enableBackups(change: Change, together: readonly Proposal[], skipsBackup = false): Change {
+  const { record, proposal } = change;
+  const isAwaited = together.some(({ after }) => after?.includes(record.name));
+  const startsAlone = (!proposal.after?.length && (isAwaited || record.startsAlone)) || undefined;
+  const backup = skipsBackup && record.backup?.isPending ? undefined : record.backup;
+  const isSame = record.hasBackups === true && startsAlone === record.startsAlone && backup === record.backup;
+  return isSame ? change : { ...change, record: { ...record, hasBackups: true, startsAlone, backup } };
+}
+
+/** Returns the backup that a change needs: a new image may migrate its own data, and a job the data of the services that it runs after. */
+export function planDeployBackup(view: ServiceView, { proposal, kind, record }: Change): DeployBackup | undefined {
+  const { name, image, runtime, settings, after = [] } = proposal;
+  const old = view.get("service", name);
+  if (kind !== "revision") return old?.backup?.isPending === true ? old.backup : undefined;
+  const running = record.history.find(({ revision }) => revision === record.good?.revision);
+  const isRun = runtime.isJob === true && settings.schedule === undefined && settings.replicas > 0;
+  const hasNewImage = running !== undefined && running.image !== image && settings.backup !== false;
+  const services = [...(isRun || hasNewImage ? [name] : []), ...(isRun ? after : [])];
+  if (services.length === 0 || hasOutdatedServer(view)) return undefined;
+  const isAffected = (volume: VolumeRecord) =>
+    listUsers(view, volume).some((unit) => services.includes(parseReplicaUnit(unit)?.service ?? "")) &&
+    findSchedule(view, volume, { isDeploying: true }) !== undefined;
+  const volumes = [...view.all("volume").values()].filter(isAffected).map(({ id }) => id);
+  return volumes.length === 0 ? undefined : { volumes, isPending: true };
+}
+
+/** Starts the backup for which a deploy waits, or lets the deploy go on when it is done. */
+export function backUpForDeploys(situation: Situation, change: Transaction): void {
+  for (const record of situation.view.all("service").values()) {
+    if (record.phase !== "deploying" || record.backup?.isPending !== true) continue;
+    const next = (record.backup.operations === undefined ? start : settle)(situation, change, record, record.backup);
+    if (next !== record) return change.put("service", record.name, next);
+  }
+}
+
+function start(situation: Situation, change: Transaction, record: ServiceRecord, backup: DeployBackup): ServiceRecord {
+  const { view } = situation;
+  const operations = groupForBackup(view, readVolumes(view, backup.volumes)).map((volumes) => {
+    // A database and its migration job need the same backup.
+    const shared = listOpen(view).find(
+      (other) =>
+        other.cause === "deploy" &&
+        other.plan?.phases.includes("backup") !== false &&
+        volumes.every(({ id }) => other.volumes.includes(id)),
+    );
+    const operation = shared ?? createOperation(situation, { kind: "backup", cause: "deploy", volumes });
+    change.put("operation", operation.id, operation);
+    return operation.id;
+  });
+  return { ...record, backup: { ...backup, operations } };
+}
+
+/** The deploy does not wait for the off-site copy. */
+function settle({ view }: Situation, _: Transaction, record: ServiceRecord, backup: DeployBackup): ServiceRecord {
+  const operations = (backup.operations ?? []).flatMap((id) => view.get("operation", id) ?? []);
+  let error: string | undefined;
+  for (const volume of readVolumes(view, backup.volumes)) {
+    const made = volume.backups.find(({ id }) => backup.operations?.includes(id));
+    const operation = operations.find(({ volumes }) => volumes.includes(volume.id));
+    if (made === undefined && operation !== undefined && operation.end === undefined) return record;
+    const reason =
+      made === undefined ? (operation?.end?.message ?? "its result is no longer known") : made.inconsistency;
+    if (reason !== undefined) error ??= `${formatName(volume)}: ${reason}`;
+  }
+  const settled = { ...record, backup: { ...backup, isPending: false, error } };
+  const users = readVolumes(view, backup.volumes).flatMap((volume) => listUsers(view, volume));
+  // Scripts from before there were backups must keep working.
+  const isRequired =
+    view.single("backup")?.isConfigured === true || users.some((unit) => Boolean(readSettings(view, unit).backup));
+  if (error === undefined || !isRequired) return settled;
+  const reason = `the backup before the deploy failed (${error}). To deploy without one, add --no-backup`;
+  return advance({ ...settled, mayRevert: true }, "fail", { reason });
+}
+
+/** Returns what a user should know about the safety of a service's data. Backups are mentioned only for a new volume. */
+export function describeProtection(view: ServiceView, proposal: Proposal): string[] {
+  const { name, options, settings, runtime } = proposal;
+  const unit = replicaUnit(name, 1);
+  const paths = listVolumes(options, unit).flatMap(({ path, isWritable }) => (isWritable ? path : []));
+  const hasUnnamed = explainNotKept(proposal) === undefined && listUnnamedTargets(proposal).length > 0;
+  if ((paths.length === 0 && !hasUnnamed) || requirementsOf(proposal).isPinned === false) return [];
+  if (runtime.isGlobal) return paths.some(isManaged) ? ["the volumes of a global service are not backed up"] : [];
+  const known = view.get("service", name)?.good === undefined ? [] : (view.fleet.pin(unit)?.created ?? []);
+  const isKnown = paths.every((path) => known.includes(path)) && (!hasUnnamed || known.some(unnamedVolumeTarget));
+  const state = listVolumes(
+    options.filter((option) => option.name === "StateDirectory"),
+    unit,
+  ).map(({ path }) => path);
+  const skipped = paths.filter(
+    (path) => !isCopyable(path) || !(settings.backup || isManaged(path) || state.includes(path)),
+  );
+  const notes = skipped.map(
+    (path) => `${path} is not backed up${isCopyable(path) ? "; set Backup=true to include paths of the host" : ""}`,
+  );
+  if (skipped.length < paths.length || hasUnnamed) notes.push(describeDestination(view, proposal));
+  return [...(isKnown || settings.backup === false ? [] : notes), ...describeDowntime(view, proposal)];
+}
+
+function describeDestination(view: ServiceView, { settings }: Proposal): string {
+  const backups = typeof settings.backup === "object" ? "backups" : "daily backups";
+  const isShared = listServers(view).filter((id) => view.get("volumes", id)?.canTransfer).length > 1;
+  const inside = `${backups} go to ${isShared ? "another server" : "this cluster's own disk"}`;
+  const location = findLocation(view);
+  return location === undefined
+    ? `${inside}; none leaves the cluster (see: fleetctl backup configure --help)`
+    : `${inside} and to ${location.url}`;
+}
+
+function describeDowntime(view: ServiceView, proposal: Proposal): string[] {
+  const { settings, runtime } = proposal;
+  const [first, second] = [requirementsOf(proposal), requirementsOf(proposal, 2)];
+  const isSpread =
+    settings.replicas > 1 &&
+    (first.conflicts.length > 0 || !first.volumes?.some((path) => second.volumes?.includes(path)));
+  if (runtime.isJob || settings.replicas === 0 || settings.migrate !== undefined || isSpread) return [];
+  const remedy =
+    view.fleet.machines().length > 1
+      ? "set Migrate=true to move it first"
+      : "to avoid that, add a machine and set Migrate=true";
+  return [`it will be down while the machine with its data reboots; ${remedy}`];
+}

@@ -1,0 +1,90 @@
+// The queue of operations, and what it means for the units.
+import type { MachineId, UnitName } from "@keelson/types";
+import { parseReplicaUnit } from "../names.ts";
+import type { ServiceView } from "../view.ts";
+import type { OperationRecord, Phase, VolumeRecord } from "./records.ts";
+import type { Situation } from "./transaction.ts";
+import { formatName, readVolumes } from "./usage.ts";
+
+export type Order = Pick<OperationRecord, "kind" | "cause"> & {
+  readonly volumes: readonly VolumeRecord[];
+  readonly request?: OperationRecord["request"];
+};
+
+export function createOperation(
+  { view, nowMs, createId }: Situation,
+  { kind, cause, volumes, request = {} }: Order,
+): OperationRecord {
+  return {
+    id: createId(),
+    number:
+      1 +
+      Math.max(
+        0,
+        ...view
+          .all("operation")
+          .values()
+          .map(({ number }) => number),
+      ),
+    kind,
+    cause,
+    subject: volumes.map(formatName).sort().join(", ") || (kind === "state" ? "cluster state" : "backups"),
+    createdMs: nowMs,
+    volumes: volumes.map(({ id }) => id).sort(),
+    request,
+  };
+}
+
+/** Returns the operations that have not ended, in the order of the queue. */
+export const listOpen = (view: ServiceView): OperationRecord[] =>
+  [...view.all("operation").values()].filter(({ end }) => end === undefined).sort((a, b) => a.number - b.number);
+
+/** Returns the current phase of a running operation. */
+export const readPhase = ({ plan, end }: OperationRecord): Phase | undefined =>
+  end === undefined ? plan?.phases[0] : undefined;
+
+/** Reports whether an operation has not changed a volume yet. */
+export const canCancel = (operation: OperationRecord): boolean =>
+  operation.end === undefined && !["install", "start", "remove", "set-aside"].includes(readPhase(operation) ?? "");
+
+/** Operations without volumes all use the repository of the cluster's state. */
+export const conflicts = (a: OperationRecord, b: OperationRecord): boolean =>
+  a.id !== b.id && (a.volumes.some((id) => b.volumes.includes(id)) || a.volumes.length + b.volumes.length === 0);
+
+/** Returns the operation for which a queued one waits. */
+export function findPredecessor(view: ServiceView, operation: OperationRecord): OperationRecord | undefined {
+  return listOpen(view).find(
+    (other) =>
+      operation.request.after?.includes(other.id) === true ||
+      (conflicts(operation, other) &&
+        (other.plan !== undefined || (other.number < operation.number && other.request.after === undefined))),
+  );
+}
+
+/** Returns the paths on which no unit of a machine may run at the moment, and the further units that are stopped with their users. */
+export function listPauses(view: ServiceView, machineId: MachineId): { paths: string[]; units: UnitName[] } {
+  const stopping = listOpen(view).filter((operation) => {
+    const [phase, { plan, request }] = [readPhase(operation), operation];
+    return plan?.sourceId === machineId && (phase === "stop" || (phase === "remove" && request.scope !== "old-copies"));
+  });
+  const outdated = [...view.all("volume").values()].filter(
+    (volume) =>
+      (volume.machineId === machineId && (volume.incoming !== undefined || volume.isLost === true)) ||
+      volume.oldCopies.some((copy) => copy.machineId === machineId && copy.isInPlace),
+  );
+  return {
+    paths: [...outdated, ...stopping.flatMap(({ volumes }) => readVolumes(view, volumes))].map(({ path }) => path),
+    units: stopping.flatMap(({ plan }) => plan?.units ?? []),
+  };
+}
+
+/** Reports whether the deployment controller must leave a service alone, because it waits for a backup or is stopped for an operation. */
+export function isOnHold(view: ServiceView, service: string): boolean {
+  const record = view.get("service", service);
+  if (record?.phase === "deploying" && record.backup?.isPending === true) return true;
+  return listOpen(view).some(
+    (operation) =>
+      ["stop", "install"].includes(readPhase(operation) ?? "") &&
+      operation.plan?.units?.some((unit) => parseReplicaUnit(unit)?.service === service),
+  );
+}

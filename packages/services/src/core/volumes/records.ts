@@ -1,0 +1,240 @@
+// The records of volumes and backups in etcd. docs/internals/volumes.md explains how they work together.
+import { Inventory, Snapshot, TaskReport } from "@keelson/volumes/core";
+import * as z from "zod";
+
+const [text, number, flag] = [z.string(), z.number(), z.boolean().optional()];
+const texts = z.array(text);
+
+const Cause = z.enum(["user", "schedule", "deploy", "drain", "update", "recovery"]);
+const Failure = z.object({ message: text, atMs: number });
+
+const Backup = Snapshot.extend({
+  /** The id of the operation that made it. */
+  id: text,
+  /** By the controller's clock. The time in the snapshot is not used, since a worker could forge it. */
+  atMs: number,
+  cause: Cause,
+  pauseMs: number.optional(),
+  image: text.optional(),
+  /** The server and the off-site location that have it. */
+  serverId: text.optional(),
+  location: text.optional(),
+  tested: z.object({ atMs: number, filesOnly: text.optional() }).optional(),
+});
+export type Backup = z.infer<typeof Backup>;
+
+/** What a volume contained before an operation replaced or moved it. */
+const OldCopy = z.object({
+  operation: text,
+  machineId: text,
+  atMs: number,
+  /** Set until the machine has renamed it. Until then no unit may start on that path. */
+  isInPlace: flag,
+  /** Whether a move left it, so that it has nothing that the volume did not get. */
+  isMoved: flag,
+});
+export type OldCopy = z.infer<typeof OldCopy>;
+
+/** `services/volume/<id>`. */
+export const VolumeRecord = z.object({
+  id: text,
+  path: text,
+  machineId: text,
+  machineName: text,
+  /** Set from the commit of an operation until the machine has installed the new data. Meanwhile no unit may start on the volume. */
+  incoming: z.object({ operation: text, copy: text.optional(), isOptional: flag }).optional(),
+  oldCopies: z.array(OldCopy),
+  /** The oldest first. */
+  backups: z.array(Backup),
+  /** The servers that may have a repository for it. */
+  servers: texts,
+  /** When its scheduled backups were turned on. */
+  scheduledMs: number.optional(),
+  prunedMs: number.optional(),
+  /** The activities whose last attempt has failed. */
+  failures: z
+    .object({
+      backup: Failure,
+      offSite: Failure,
+      prune: Failure,
+      test: Failure,
+      tidy: Failure,
+      recovery: Failure,
+      drain: Failure,
+    })
+    .partial(),
+  /** These two remember what unit files have said, since a job or a stopped service has no unit. */
+  formerUsers: texts.optional(),
+  isStateDirectory: flag,
+  /** Whether it belonged to the cluster from whose backup this one was started, and has not been restored yet. */
+  isLost: flag,
+  isRemoved: flag,
+});
+export type VolumeRecord = z.infer<typeof VolumeRecord>;
+export type Activity = keyof VolumeRecord["failures"];
+
+/** An age file for one of the cluster keys. It is not stored as a content, because release 0.4.0 would delete that as unused. */
+const Sealed = z.object({ keyId: text, file: text });
+export type Sealed = z.infer<typeof Sealed>;
+
+const StoredLocation = z.object({
+  id: text,
+  url: text,
+  createdMs: number,
+  sealed: Sealed,
+  /** Whether it belongs to the cluster from whose backup this one was started. That cluster may still be running. */
+  isReadOnly: flag,
+  /** Set if only this server can reach it. */
+  machineId: text.optional(),
+});
+export type StoredLocation = z.infer<typeof StoredLocation>;
+
+const Retention = z.object({ hourly: number, daily: number, weekly: number, monthly: number });
+export type Retention = z.infer<typeof Retention>;
+
+const SettingsChange = z.object({
+  location: StoredLocation.nullish(),
+  serverId: text.nullish(),
+  retention: Retention.partial().optional(),
+});
+export type SettingsChange = z.infer<typeof SettingsChange>;
+
+const Outcome = z.object({ succeededMs: number, failure: Failure }).partial();
+
+/** `services/cluster/backup`. */
+export const BackupSettings = z.object({
+  createdMs: number,
+  key: Sealed,
+  /** The current off-site location, and earlier ones that still have backups. */
+  locations: z.array(StoredLocation),
+  location: text.optional(),
+  serverId: text.optional(),
+  retention: Retention,
+  /** Whether the operator has run `fleetctl backup configure`. */
+  isConfigured: flag,
+  /** Whether a key file with the current location and credentials has been saved. */
+  isExported: flag,
+  /** Set in a cluster that was started from a backup, until `fleetctl backup resume`. */
+  isSuspended: flag,
+  /** `clusterId` tells a repeated request from the next recovery. Lost volumes wait for machines with their old names until `waitUntilMs`. */
+  recovery: z.object({ clusterId: text, waitUntilMs: number }).optional(),
+  /** The backups of the cluster's own state. `isStale`: a volume has been backed up or moved since the last one began. */
+  state: z.object({
+    backup: Outcome,
+    offSite: Outcome,
+    startedMs: number.optional(),
+    isStale: flag,
+    machineNames: texts.optional(),
+  }),
+});
+export type BackupSettings = z.infer<typeof BackupSettings>;
+
+const Phase = z.enum([
+  ...(["open", "backup", "upload", "prune", "prune-off-site"] as const),
+  ...(["check-target", "pull", "send", "fetch", "restore", "import", "check-copy", "trial"] as const),
+  ...(["wait", "stop", "install", "start"] as const),
+  ...(["export", "remove", "set-aside", "save-state", "create-location", "check-location"] as const),
+]);
+export type Phase = z.infer<typeof Phase>;
+
+/** What was asked for. volume-entities.ts describes the fields that come from users. */
+const Request = z
+  .object({
+    machineId: text,
+    maxPauseMs: number,
+    isForced: z.boolean(),
+    backup: text,
+    atMs: number,
+    /** Ids of volumes. */
+    from: text,
+    forgetData: texts,
+    scope: z.enum(["volume", "old-copies", "everything"]),
+    settings: SettingsChange,
+    /** For a backup: only repeat the upload. For a restore: the copy in the cluster could not be read. */
+    isOffSite: z.boolean(),
+    /** Operations that must end first. */
+    after: texts,
+  })
+  .partial();
+
+const Restore = z.object({
+  volume: text,
+  repository: text,
+  backup: Backup,
+  source: z.union([z.object({ serverId: text, isFetched: flag }), z.object({ location: text })]),
+});
+export type Restore = z.infer<typeof Restore>;
+
+/** What the controller decides when an operation leaves the queue. */
+const Plan = z.object({
+  /** The current phase and the remaining ones. */
+  phases: z.array(Phase),
+  /** The machine that has the volumes, unless it is lost; the one that gets them; and the server that helps. */
+  sourceId: text.optional(),
+  targetId: text.optional(),
+  serverId: text.optional(),
+  /** For the phases that run on several machines. */
+  machines: texts.optional(),
+  location: text.optional(),
+  /** The units that stop for the operation. */
+  units: texts.optional(),
+  restores: z.array(Restore).optional(),
+  /** The old copies that it concerns, by the ids of their operations. */
+  copies: texts.optional(),
+});
+export type Plan = z.infer<typeof Plan>;
+
+/** `services/operation/<id>`. */
+export const OperationRecord = z.object({
+  id: text,
+  /** Its place in the queue. */
+  number,
+  kind: z.enum([
+    "backup",
+    "test",
+    "move",
+    "restore",
+    "import",
+    "export",
+    "undo",
+    "remove",
+    "state",
+    "configure",
+    "tidy",
+  ]),
+  cause: Cause,
+  subject: text,
+  createdMs: number,
+  /** No two operations run on one volume at the same time. */
+  volumes: texts,
+  request: Request,
+  /** Missing while it is queued. */
+  plan: Plan.optional(),
+  /** When the current phase began, and when the units were told to stop. */
+  phaseMs: number.optional(),
+  stoppedMs: number.optional(),
+  sizeBytes: number.optional(),
+  isCancelled: flag,
+  end: z.object({ atMs: number, isSuccess: z.boolean(), message: text }).optional(),
+});
+export type OperationRecord = z.infer<typeof OperationRecord>;
+
+/** `states/volumes/<machine>`, under the machine's lease. A machine without one takes part in no operation. */
+export const MachineReport = z.object({
+  /** Changes whenever the agent starts, and with it all tasks. */
+  instance: text,
+  canTransfer: z.boolean(),
+  inventory: Inventory.optional(),
+  /** By assignment. */
+  tasks: z.record(text, TaskReport),
+});
+export type MachineReport = z.infer<typeof MachineReport>;
+
+/** The backup before a deploy, as a part of the service's record. */
+export const DeployBackup = z.object({
+  volumes: texts,
+  isPending: z.boolean(),
+  operations: texts.optional(),
+  error: text.optional(),
+});
+export type DeployBackup = z.infer<typeof DeployBackup>;

@@ -1,0 +1,47 @@
+import { expect, it } from "vitest";
+import { HOUR_MS } from "./policy.ts";
+import type { Backup } from "./records.ts";
+import { applyRetention, DEFAULT_RETENTION } from "./retention.ts";
+
+const at = (hour: number, more: Partial<Backup> = {}): Backup => ({
+  id: String(hour),
+  snapshot: "",
+  files: 1,
+  sizeBytes: 1,
+  atMs: hour * HOUR_MS,
+  cause: "schedule",
+  ...more,
+});
+
+function addYear(first: Backup[], more: Partial<Backup> = {}): Backup[] {
+  let kept = first;
+  for (let hour = 10; hour < 8_760; hour++) kept = applyRetention([...kept, at(hour, more)], DEFAULT_RETENTION);
+  return kept;
+}
+
+it("thins a year of hourly backups to the last day and a few older ones", () => {
+  const hours = addYear([])
+    .map(({ id }) => 8_759 - Number(id))
+    .reverse();
+  expect(hours.slice(0, 30)).toEqual([...Array(24).keys(), 24, 48, 72, 96, 120, 144]);
+  expect(hours.length).toBeLessThanOrEqual(24 + 7 + 4 + 6);
+  expect(hours.at(-1)).toBeGreaterThan(4 * 30 * 24);
+});
+
+it("keeps the last tested backup, the last off-site ones, and the ones that a deploy or a user has asked for", () => {
+  const special = [
+    at(1, { tested: { atMs: 0 } }),
+    at(2, { location: "s3" }),
+    at(3, { cause: "deploy" }),
+    at(4, { cause: "user" }),
+  ];
+  expect(addYear([at(0), ...special]).slice(0, 4)).toEqual(special);
+});
+
+it("never gives up a good backup for inconsistent ones", () => {
+  expect(addYear([at(0)], { inconsistency: "changed" })[0]).toEqual(at(0));
+});
+
+it("keeps the newest backup even if all counts are 0", () => {
+  expect(applyRetention([at(0), at(1)], { hourly: 0, daily: 0, weekly: 0, monthly: 0 })).toEqual([at(1)]);
+});

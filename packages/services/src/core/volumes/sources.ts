@@ -1,0 +1,79 @@
+// Chooses the backups that a restore or a restore test reads, and where it reads them.
+import type { MachineId } from "@keelson/types";
+import { ServiceError } from "../errors.ts";
+import type { ServiceView } from "../view.ts";
+import { isOnline, listServers } from "./machines.ts";
+import type { Backup, OperationRecord, Plan, Restore, VolumeRecord } from "./records.ts";
+import { formatName, listPins, readVolumes } from "./usage.ts";
+
+// oxlint-disable-next-line no-restricted-globals -- it reads no clock
+export const formatTime = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace("T", " ")} UTC`;
+
+export const isConsistent = ({ inconsistency }: Backup): boolean => inconsistency === undefined;
+
+/** Returns the earlier volumes with the same path. They have the backups of a service that was started again without its data. */
+export const listAncestors = (view: ServiceView, volume: VolumeRecord): VolumeRecord[] =>
+  [...view.all("volume").values()]
+    .filter((other) => other.id !== volume.id && other.path === volume.path && listPins(view, other).length === 0)
+    .sort((a, b) => (b.backups.at(-1)?.atMs ?? 0) - (a.backups.at(-1)?.atMs ?? 0));
+
+/** @throws ServiceError */
+function chooseBackup(
+  view: ServiceView,
+  volume: VolumeRecord,
+  { kind, request }: OperationRecord,
+): Omit<Restore, "source"> {
+  const { backup: id, atMs = Infinity, from } = request;
+  const ancestors = kind === "test" ? [] : listAncestors(view, volume);
+  const origins = from === undefined ? [volume, ...ancestors] : readVolumes(view, [from]);
+  for (const origin of origins) {
+    const backup = origin.backups.findLast((one) =>
+      id === undefined ? isConsistent(one) && one.atMs <= atMs : one.id === id,
+    );
+    if (backup !== undefined) return { volume: volume.id, repository: origin.id, backup };
+  }
+  const [origin = volume] = origins;
+  const name = formatName(origin);
+  if (origin.backups.length === 0 && kind === "test")
+    throw new ServiceError(`${name} has no backup yet: run fleetctl backup run ${name}`);
+  if (origin.backups.length === 0 && request.machineId !== undefined)
+    throw new ServiceError(
+      `${name} has no backup. To restore the other volumes of its service and leave it empty, use fleetctl backup restore with --forget-data ${name}. If there are none, use fleetctl move --forget-data`,
+    );
+  const wanted =
+    id === undefined ? `consistent backup${atMs === Infinity ? "" : ` up to ${formatTime(atMs)}`}` : `backup ${id}`;
+  throw new ServiceError(`${name} has no ${wanted} (see: fleetctl backup list ${name})`);
+}
+
+/**
+ * Plans the phases that fill the incoming directories from backups. A restore prefers the copy in the cluster, which is faster. A test prefers the
+ * off-site copy, since that is all that a disaster leaves.
+ *
+ * @throws ServiceError
+ */
+export function planRestores(
+  view: ServiceView,
+  operation: OperationRecord,
+  volumes: readonly VolumeRecord[],
+  targetId: MachineId,
+): Plan {
+  const servers = listServers(view);
+  const prefersOffSite = operation.kind === "test" || operation.request.isOffSite === true;
+  let serverId: MachineId | undefined;
+  const restores = volumes.map((volume): Restore => {
+    const chosen = chooseBackup(view, volume, operation);
+    const { backup } = chosen;
+    const location = view.single("backup")?.locations.find(({ id }) => id === backup.location);
+    const readers = location === undefined ? [] : servers.filter((id) => (location.machineId ?? id) === id);
+    if (backup.serverId !== undefined && isOnline(view, backup.serverId) && !(prefersOffSite && readers.length > 0))
+      return { ...chosen, source: { serverId: backup.serverId } };
+    if (location !== undefined && readers.includes(targetId)) return { ...chosen, source: { location: location.id } };
+    serverId ??= readers[0];
+    if (serverId !== undefined && readers.includes(serverId))
+      return { ...chosen, source: { serverId, isFetched: true } };
+    throw new ServiceError(
+      `the backup ${backup.id} of ${formatName(volume)} is only on a server that is offline. Start that server, or choose another backup with --id (see: fleetctl backup list)`,
+    );
+  });
+  return { phases: serverId === undefined ? ["restore"] : ["fetch", "restore"], targetId, serverId, restores };
+}

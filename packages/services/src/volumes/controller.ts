@@ -1,0 +1,128 @@
+import type { ServicesContext } from "@keelson/fleet/internal";
+import { parseJsonObject } from "@keelson/types";
+import type { Term } from "../controller/election.ts";
+import type { ServiceView } from "../core/view.ts";
+import { backUpForDeploys } from "../core/volumes/deploys.ts";
+import { migrate } from "../core/volumes/migration.ts";
+import { listOpen, readPhase } from "../core/volumes/queue.ts";
+import { recoverVolumes } from "../core/volumes/recovery.ts";
+import { startScheduled } from "../core/volumes/schedule.ts";
+import { stepOperation } from "../core/volumes/step.ts";
+import { startTidy } from "../core/volumes/tidy.ts";
+import { type Situation, Transaction } from "../core/volumes/transaction.ts";
+import { expireOperations, recordVolumes, refreshVolumes } from "../core/volumes/upkeep.ts";
+import { reconcileLoop } from "../loop.ts";
+import { findMachineZone } from "../machine-zones.ts";
+import type { Parts } from "../parts.ts";
+
+/** Each of these looks at all volumes and adds at most a few writes. A write starts the next round. */
+const DUTIES = [
+  recordVolumes,
+  refreshVolumes,
+  startTidy,
+  recoverVolumes,
+  backUpForDeploys,
+  migrate,
+  startScheduled,
+  expireOperations,
+];
+/** The duties run at most this often, however busy the registry is. */
+const DUTY_MS = 200;
+const [BUSY_MS, IDLE_MS] = [500, 15_000];
+
+type Context = ServicesContext & Pick<Parts, "view" | "membership">;
+
+export function readSituation({
+  view,
+  clock,
+  random,
+  membership,
+}: Pick<Context, "view" | "clock" | "random" | "membership">): Situation {
+  return {
+    view,
+    nowMs: clock.wallMs(),
+    removed: membership()?.removed ?? [],
+    findZone: findMachineZone,
+    createId: () =>
+      random
+        .below(2 ** 32)
+        .toString(16)
+        .padStart(8, "0"),
+  };
+}
+
+/** Reports whether a later release has written volumes or operations that this one does not understand, and therefore must not get in the way of. */
+export function hasUnreadable(view: ServiceView): boolean {
+  const isOpen = ([id, { value }]: [string, { value: string }]) =>
+    !view.get("operation", id) && parseJsonObject(value)?.["end"] === undefined;
+  return (
+    view.all("volume").size < view.fleet.serviceEntries("volume").size ||
+    view.fleet.serviceEntries("operation").entries().some(isOpen)
+  );
+}
+
+/** Carries out the operations on volumes during one term, and starts the ones that are due. `prepare` creates the backup key. */
+export async function controlVolumes(context: Context, term: Term, prepare: () => Promise<unknown>): Promise<void> {
+  await Promise.all([runOperations(context, term), runDuties(context, term, prepare)]);
+}
+
+async function commit(term: Term, { conditions, writes }: Transaction): Promise<boolean> {
+  return writes.length > 0 && (await term.commit(conditions, writes));
+}
+
+function runOperations(context: Context, term: Term): Promise<void> {
+  const { view, clock, logger } = context;
+  let since = new Map<string, number>();
+  return reconcileLoop(context, "operation on volumes", term.signal, async () => {
+    const [before, errors]: [typeof since, unknown[]] = [since, []];
+    since = new Map();
+    for (const { id } of listOpen(view)) {
+      const operation = view.get("operation", id);
+      if (
+        operation === undefined ||
+        operation.end !== undefined ||
+        (operation.plan === undefined && hasUnreadable(view))
+      )
+        continue;
+      const nowMs = clock.monotonicMs();
+      const measure = (fact: string) =>
+        nowMs - since.getOrInsertComputed(`${id} ${fact}`, (key) => before.get(key) ?? nowMs);
+      try {
+        if (!(await commit(term, stepOperation(readSituation(context), operation, measure)))) continue;
+        const next = view.get("operation", id) ?? operation;
+        logger.info("operation has advanced", {
+          id,
+          kind: next.kind,
+          subject: next.subject,
+          phase: readPhase(next),
+          result: next.end?.message,
+        });
+      } catch (error) {
+        // One operation must not hold up the others.
+        errors.push(error);
+      }
+    }
+    if (errors.length > 0) throw errors[0];
+    return listOpen(view).length > 0 ? BUSY_MS : IDLE_MS;
+  });
+}
+
+function runDuties(context: Context, term: Term, prepare: () => Promise<unknown>): Promise<void> {
+  const { view, clock } = context;
+  let lastMs = -Infinity;
+  return reconcileLoop(context, "upkeep of volumes", term.signal, async () => {
+    if (view.fleet.serviceEntries("volumes").size === 0) return IDLE_MS;
+    if (hasUnreadable(view))
+      throw new Error("a later release has written records of volumes that this one cannot read: upgrade this server");
+    const restMs = lastMs + DUTY_MS - clock.monotonicMs();
+    if (restMs > 0) return restMs;
+    await prepare();
+    for (const duty of DUTIES) {
+      const change = new Transaction(view);
+      duty(readSituation(context), change);
+      await commit(term, change);
+    }
+    lastMs = clock.monotonicMs();
+    return IDLE_MS;
+  });
+}

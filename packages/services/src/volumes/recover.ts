@@ -1,0 +1,75 @@
+// Adapts the records of a lost cluster, which etcd's snapshot has brought back, to the new one.
+import { keyWarnings } from "../api/describe.ts";
+import type { CallRequest } from "../api/validation.ts";
+import { ServiceError } from "../core/errors.ts";
+import { listServers } from "../core/volumes/machines.ts";
+import { MINUTE_MS } from "../core/volumes/policy.ts";
+import { listOpen } from "../core/volumes/queue.ts";
+import { listPinnedWithoutData, markLost } from "../core/volumes/recovery.ts";
+import { suspend } from "../core/volumes/settings.ts";
+import type { Parts } from "../parts.ts";
+import { deriveIdentity, parseKeys } from "../secrets/age.ts";
+import { NO_CLUSTER_KEY } from "../secrets/keyring.ts";
+import { readSituation } from "./controller.ts";
+import { decide, sealLocation } from "./keys.ts";
+
+/** Time for the operator to join the other servers under their old names. */
+const WAIT_MS = 10 * MINUTE_MS;
+
+/** Keeps a cluster that was started from a snapshot away from the backups of the cluster that the snapshot came from. */
+async function suspendBackups(parts: Parts): Promise<void> {
+  await decide(parts, ({ view }, change) => {
+    const settings = view.single("backup");
+    if (settings !== undefined) change.putSingle("backup", suspend(settings));
+  });
+  for (const { id } of listOpen(parts.view)) await decide(parts, (_, change) => change.put("operation", id, undefined));
+}
+
+/** `fleetctl secret import-key`. If no online server has the key, this cluster was started from a snapshot. */
+export async function importKey(parts: Parts, file: string): Promise<void> {
+  const { view, keyring, hasEngine } = parts;
+  const isRestored = hasEngine && keyWarnings(view).includes(NO_CLUSTER_KEY) && (await keyring.keys()).length === 0;
+  if (isRestored && view.single("backup")?.location !== undefined) await suspendBackups(parts);
+  await keyring.import(file);
+}
+
+/** Each step can be repeated. The keys come last, since the controller starts as soon as it has them. */
+export async function recoverCluster(parts: Parts, request: CallRequest<"recoverCluster">): Promise<void> {
+  const { view, registry, keyring, machineId, membership } = parts;
+  await registry.sync();
+  const [caKey] = membership()?.caKeys ?? [];
+  const clusterId = caKey === undefined ? machineId : (await deriveIdentity(caKey)).recipient;
+  if (view.single("backup")?.recovery?.clusterId !== clusterId) await adoptRecords(parts, request, clusterId);
+  await keyring.import(request.clusterKeys);
+}
+
+async function adoptRecords(
+  parts: Parts,
+  { clusterKeys, location, formerServerId, waitMs }: CallRequest<"recoverCluster">,
+  clusterId: string,
+): Promise<void> {
+  const { view, machineId } = parts;
+  const [old, [key]] = [view.single("backup"), await parseKeys(clusterKeys)];
+  if (old === undefined || key === undefined) throw new ServiceError("this cluster was not started from a backup");
+  if (listServers(view).some((id) => id !== machineId))
+    throw new ServiceError("this cluster is running, and needs no recovery");
+  // The operator may have edited the key file, for example because the credentials have changed.
+  const id = formerServerId === undefined ? (old.location ?? "recovered") : `server-${formerServerId}`;
+  const source = { ...(await sealLocation(parts, key, location)), id, machineId: formerServerId && machineId };
+  const rescued = formerServerId === undefined ? undefined : { serverId: formerServerId, location: id };
+  await suspendBackups(parts);
+  for (const volume of view.all("volume").keys())
+    await decide(parts, (_, change) => change.updateVolumes([volume], (record) => markLost(record, rescued)));
+  for (const unit of listPinnedWithoutData(readSituation(parts)))
+    await decide(parts, (_, change) => change.unpin(unit));
+  await decide(parts, ({ nowMs }, change) => {
+    const isLost = (machine: string) => machine !== machineId && view.fleet.machine(machine) === undefined;
+    for (const holder of view.all("holder").keys().filter(isLost)) change.put("holder", holder, undefined);
+    const ingress = view.single("ingress");
+    if (ingress?.machines.some(isLost)) change.putSingle("ingress", { ...ingress, machines: [] });
+    const hasOldName = old.state.machineNames?.includes(view.nameOf(machineId)) === true;
+    const recovery = { clusterId, waitUntilMs: nowMs + (waitMs ?? (hasOldName ? WAIT_MS : 0)) };
+    const locations = [...old.locations.filter((one) => one.id !== id), source];
+    change.putSingle("backup", suspend({ ...old, locations, recovery, serverId: undefined }));
+  });
+}
