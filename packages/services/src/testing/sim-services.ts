@@ -18,6 +18,9 @@ import type { Runtime, ServiceRecord, Settings } from "../core/schemas.ts";
 import { ServiceView } from "../core/view.ts";
 import { serviceFacts } from "../monitoring/facts.ts";
 import { readCurrentFiles } from "../revisions.ts";
+import { VolumeAgent } from "../volumes/agent.ts";
+import { controlVolumes } from "../volumes/controller.ts";
+import type { SimDisks } from "./sim-disks.ts";
 import { SimFences } from "./sim-fences.ts";
 
 /** What a machine loses with its power, but not with its fleetd. */
@@ -32,7 +35,7 @@ export type Behaviour = "run" | "fail" | "restart" | "hang" | "reject" | "unread
 
 export interface SimService
   extends Partial<Settings>,
-    Partial<Pick<Proposal, "name" | "after" | "afterStart" | "reliesOnRestarts">>,
+    Partial<Pick<Proposal, "name" | "image" | "after" | "afterStart" | "reliesOnRestarts">>,
     Partial<Pick<Runtime, "isGlobal" | "isJob" | "spread" | "fenceMs">> {
   readonly version: number;
   readonly behaviour?: Behaviour;
@@ -47,6 +50,7 @@ export interface SimService
 export function proposalOf({
   name = "web",
   version,
+  image,
   behaviour = "run",
   text = "",
   declared,
@@ -93,7 +97,7 @@ export function proposalOf({
       timeoutMs: 8_000,
       ...settings,
     },
-    image: undefined,
+    image,
     after,
     afterStart,
     reliesOnRestarts,
@@ -132,6 +136,11 @@ export class SimServices implements AsyncDisposable {
   isEveryReplicaListening = false;
   /** Whether machines can read the key of the proxies. */
   hasProxyKey = true;
+  /** Without disks, the machines take part in no operation on volumes. */
+  readonly disks: SimDisks | undefined;
+  /** The machines that the operator has removed. */
+  readonly removed: string[] = [];
+  readonly membership = () => ({ caKeys: [], removed: this.removed });
   #bootCount = 0;
   readonly #rng: Prng;
   readonly #boots = new WeakMap<UnitManager, Boot>();
@@ -267,6 +276,8 @@ export class SimServices implements AsyncDisposable {
     });
     const contents = { read: async () => Buffer.alloc(0), readFiles: async () => [] };
     const replicas = new Replicas({ ...context, view, host, proxy, contents, sync: () => sync.sync() });
+    const volumes = new VolumeAgent({ ...context, view, prefetch: (...args) => replicas.prefetch(...args) });
+    const disk = this.disks?.open(machine.id, (name) => effect(name, () => {}));
     const control = () =>
       whileElected(context, signal, (term) => {
         this.leader = machine;
@@ -282,6 +293,8 @@ export class SimServices implements AsyncDisposable {
         };
         return Promise.all([
           new Rollouts({ ...context, clock: skewed }, view, crashing).run(),
+          disk &&
+            controlVolumes({ ...context, clock: skewed, view, membership: this.membership }, crashing, async () => {}),
           expireHolds(context, view, crashing),
         ]);
       });
@@ -293,8 +306,9 @@ export class SimServices implements AsyncDisposable {
         onStatus: (...args) => replicas.onStatus(...args),
         healthOf: (name) => replicas.healthOf(name),
       },
+      isPaused: (name) => volumes.isPaused(name),
       async run() {
-        await Promise.all([sync.run(signal), hasEngine && control()]);
+        await Promise.all([sync.run(signal), disk && volumes.run(disk, signal), hasEngine && control()]);
       },
       facts: () => serviceFacts(view),
       metrics: () => "",

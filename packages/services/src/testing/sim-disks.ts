@@ -1,0 +1,143 @@
+import { type Clock, type MachineId, sleep } from "@keelson/types";
+import type { VolumeHost } from "@keelson/volumes";
+import type { Assignment, SnapshotList, Task, TaskResult, VolumeRef } from "@keelson/volumes/core";
+
+/** Stands for a directory that is only partly copied. */
+const TORN = -1;
+
+/** The disks and repositories of a simulated cluster. A directory's content is one number, and a snapshot's id is that number, too. */
+export class SimDisks {
+  /** By `MACHINE PATH`, followed by `incoming OPERATION` or `old OPERATION` for copies. */
+  readonly directories = new Map<string, number>();
+  /** By `PLACE VOLUME`, where the place is a server or `off-site`. */
+  readonly repositories = new Map<string, Set<string>>();
+  /** All tasks that have begun. */
+  readonly history: Assignment[] = [];
+  /** Returns how long a task takes, or throws to make it fail. */
+  onTask: (assignment: Assignment) => number = () => 200;
+  /** Makes backups inconsistent. */
+  inconsistency: string | undefined;
+  readonly #installed = new Set<string>();
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** `checkpoint` is called wherever a crash would matter. It never returns if the machine crashes there. */
+  open(machineId: MachineId, checkpoint: (name: string) => Promise<void>): VolumeHost {
+    const listOwn = () => [...this.directories.keys()].map((key) => key.split(" ")).filter(([id]) => id === machineId);
+    return {
+      canTransfer: true,
+      run: async (assignment, signal) => {
+        const { task } = assignment;
+        const pause = async () => {
+          await checkpoint(task.type);
+          await sleep(this.#clock, this.onTask(assignment), signal);
+          signal.throwIfAborted();
+        };
+        this.history.push(assignment);
+        const result = await this.#perform(assignment, pause);
+        await checkpoint(task.type);
+        return result;
+      },
+      scan: async () => ({
+        volumeRoomBytes: 1e9,
+        repositoryRoomBytes: 1e9,
+        volumes: listOwn().flatMap(([, path = "", kind]) => (kind === undefined ? { path, sizeBytes: 1_000 } : [])),
+      }),
+      clean: async (isNeeded) => {
+        for (const words of listOwn())
+          if (words[2] === "incoming" && !isNeeded(words[3] ?? "")) this.directories.delete(words.join(" "));
+      },
+      serve: async () => {},
+    };
+  }
+
+  async #perform(assignment: Assignment, pause: () => Promise<void>): Promise<TaskResult> {
+    const { task, machineId, operation } = assignment;
+    if (!("volumes" in task)) {
+      await pause();
+      this.#changeRepositories(machineId, task);
+      return {};
+    }
+    const snapshots: TaskResult["snapshots"] = {};
+    for (const volume of task.volumes) {
+      await this.#changeVolume(assignment, volume, pause);
+      if (task.type !== "backup") continue;
+      const snapshot = String(this.#read(`${machineId} ${volume.path}`)).padStart(8, "0");
+      this.#list(task.serverId, volume.id).add(snapshot);
+      snapshots[volume.id] = { snapshot, files: 1, sizeBytes: 1_000, inconsistency: this.inconsistency };
+    }
+    const setAside = task.volumes.flatMap(({ id, path }) =>
+      this.directories.has(`${machineId} ${path} old ${operation}`) ? id : [],
+    );
+    return { snapshots, setAside };
+  }
+
+  async #changeVolume(
+    { task, machineId, operation }: Assignment,
+    { id, path }: VolumeRef,
+    pause: () => Promise<void>,
+  ): Promise<void> {
+    const { directories } = this;
+    const own = `${machineId} ${path}`;
+    const [incoming, old] = [
+      `${"targetId" in task ? task.targetId : machineId} ${path} incoming ${operation}`,
+      `${own} old ${operation}`,
+    ];
+    const fill = async (content: number) => {
+      directories.set(incoming, TORN);
+      await pause();
+      directories.set(incoming, content);
+    };
+    if (task.type === "send" || task.type === "finish-send") return await fill(this.#read(own));
+    if (task.type === "import") return await fill(0);
+    for (const { repository, snapshot, source } of task.type === "restore"
+      ? task.volumes.filter((one) => one.id === id)
+      : []) {
+      const place = "serverId" in source && !source.isFetched ? source.serverId : "off-site";
+      if (!this.#list(place, repository).has(snapshot)) throw new Error(`${place} lacks the snapshot`);
+      await fill(Number(snapshot));
+    }
+    if (task.type === "install" && !this.#installed.has(old)) {
+      const next = task.copy === undefined ? incoming : `${own} old ${task.copy}`;
+      this.#read(next);
+      this.#rename(own, old);
+      await pause();
+      this.#rename(next, own);
+      this.#installed.add(old);
+    }
+    await pause();
+    if (task.type === "set-aside") this.#rename(own, old);
+    if (task.type === "check-copy") this.#read(`${own} old ${task.copy}`);
+    if (task.type === "check-target" && !task.mayReplace && directories.has(own)) throw new Error(`${own} exists`);
+    if (task.type === "remove")
+      for (const key of [...task.copies.map((copy) => `${own} old ${copy}`), ...(task.isWhole ? [own] : [])])
+        directories.delete(key);
+  }
+
+  #changeRepositories(machineId: MachineId, task: Task): void {
+    const update = (place: string, lists: readonly SnapshotList[], how: "union" | "intersection") => {
+      for (const { repository, snapshots } of lists)
+        this.repositories.set(`${place} ${repository}`, this.#list(place, repository)[how](new Set(snapshots)));
+    };
+    if (task.type === "upload") update("off-site", task.lists, "union");
+    if (task.type === "prune") update(task.location === undefined ? machineId : "off-site", task.keep, "intersection");
+  }
+
+  #list(place: string, repository: string): Set<string> {
+    return this.repositories.getOrInsert(`${place} ${repository}`, new Set());
+  }
+
+  #read(key: string): number {
+    const content = this.directories.get(key);
+    if (content === undefined) throw new Error(`${key} is missing`);
+    return content;
+  }
+
+  #rename(from: string, to: string): void {
+    if (this.directories.has(from)) this.directories.set(to, this.#read(from));
+    this.directories.delete(from);
+  }
+}
