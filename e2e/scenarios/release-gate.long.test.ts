@@ -11,6 +11,7 @@ if (reason !== undefined) process.stdout.write(`skipped: the gate of releases: $
 describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, () => {
   const parts = new AsyncDisposableStack();
   let builder: Builder;
+  let published: string[] = [];
   beforeAll(async () => void (builder = await Builder.create(parts)), 1_800_000);
   afterAll(() => parts.disposeAsync(), 600_000);
 
@@ -30,7 +31,8 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
     await builder.archive.upload("busybox-static", "Fix CVE-2099-0001.");
     await builder.archive.upload("netbase", "Fix CVE-2099-0002.");
     await builder.must("release");
-    const [version] = await builder.offered("testing");
+    published = await builder.offered("testing");
+    const [version] = published;
     expect(await builder.offered("stable")).toEqual([]);
     expect(await builder.must("release status")).toMatch(/\+\d{8}\.1 .* testing +CVE-2099-0001 CVE-2099-0002 /);
     expect(await builder.must(`diff --repo served 1.0.0 ${version}`)).toMatch(
@@ -39,7 +41,6 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
   });
 
   it("stops a package with which the agent passes its health checks, but can never update again", async () => {
-    const before = await builder.offered("testing");
     await builder.archive.upload(
       "netbase",
       "Add a sandbox.",
@@ -49,6 +50,6 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
       ),
     );
     expect(await builder.stopped()).toMatch(/Stopped at gate: .* one more update: abandoned /);
-    expect(await builder.offered("testing")).toEqual(before);
+    expect(await builder.offered("testing")).toEqual(published);
   });
 });
