@@ -9,6 +9,7 @@ const SIMULATIONS: Record<string, { folder: string; test: string }> = {
   fleet: { folder: "packages/fleet", test: "fleet-chaos" },
   services: { folder: "packages/services", test: "services-chaos" },
   data: { folder: "packages/services", test: "services-data" },
+  volumes: { folder: "packages/services", test: "services-volumes" },
   fences: { folder: "packages/services", test: "services-fences" },
   schedules: { folder: "packages/services", test: "services-schedules" },
   update: { folder: "packages/update", test: "update-crashes" },

@@ -13,7 +13,7 @@ const ALL_FAULTS = [
 
 it("never has two writers, an outdated copy or an empty volume, whichever party crashes in whichever phase", async () => {
   const seen = new Set<string>();
-  const { seedsRun } = await withSeeds("volumes", {
+  const { seedsRun } = await withSeeds("services-volumes", {
     seeds: 6,
     async run(run) {
       for (const type of await runVolumeCrashes(run)) seen.add(type);
