@@ -21,8 +21,8 @@ export interface VolumeUser {
   /** `BackupCommand=` and `RestoreCheck=`, split into words. */
   readonly backupCommand?: readonly string[];
   readonly restoreCheck?: readonly string[];
-  /** What a ready replica answers on, besides the health check of its container. */
-  readonly probe?: { readonly port: number; readonly path?: string };
+  /** What a ready replica answers on, besides the health check of its container. `host` is tried if it refuses `localhost`. */
+  readonly probe?: { readonly port: number; readonly path?: string; readonly host?: string };
   /** Whether it may need other services in order to become ready. */
   readonly hasDependencies: boolean;
   readonly timeoutMs: number;
