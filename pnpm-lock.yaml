@@ -2180,6 +2180,9 @@ importers:
       '@keelson/host':
         specifier: workspace:*
         version: link:../host
+      '@keelson/oci':
+        specifier: workspace:*
+        version: link:../oci
       '@keelson/types':
         specifier: workspace:*
         version: link:../types

@@ -206,12 +206,17 @@ export class FleetClient {
     throw this.#lost(undefined);
   }
 
-  async *#lines(request: Omit<HttpRequest, "url"> & { readonly path: string }): AsyncIterable<string> {
+  #lines(request: Omit<HttpRequest, "url"> & { readonly path: string }): AsyncIterable<string> {
+    return linesOf(this.stream(request));
+  }
+
+  /** Makes any call, and yields the body of its response as it arrives. `path` is relative to `/fleet/v1/`. @internal */
+  async *stream(request: Omit<HttpRequest, "url"> & { readonly path: string }): AsyncIterable<Uint8Array> {
     // A unit may print nothing for hours.
     const response = await this.#send({ ...request, bodyIdleMs: 0 });
     if (response.status !== 200) throw toError(response, await this.#read(response), this.endpoint);
     try {
-      yield* linesOf(response.body);
+      yield* response.body;
     } catch (cause) {
       request.signal?.throwIfAborted();
       throw this.#lost(cause);
