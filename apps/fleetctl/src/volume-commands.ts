@@ -18,6 +18,7 @@ const FORCE = [
 
 const addListFlags = (command: Command) => prints(command).option("--no-legend", "omit the column headers");
 const readListFlags = (flags: Flags) => ({ isJson: flags["output"] === "json", hasLegend: flags["legend"] !== false });
+const loadArchiveCommands = () => import("./commands/volume-archive.ts");
 
 async function readMachineFlag({ client }: Context, flags: Flags): Promise<string | undefined> {
   const wanted = text(flags["machine"]);
@@ -50,6 +51,9 @@ function addVolumes(add: Add, parent: Command): void {
       scope: f["oldCopies"] ? "old-copies" : f["backups"] ? "everything" : "volume",
     }),
   );
+  const download: Action = async (c, a) => await (await loadArchiveCommands()).exportVolume(c, a);
+  const upload: Action = async (c, a, f) =>
+    await (await loadArchiveCommands()).importVolume(c, a, await readMachineFlag(c, f));
   const undo = operate((c, [volume = ""], f) =>
     c.services.call("undoVolume", { volume, isForced: f["force"] === true }),
   );
@@ -64,6 +68,11 @@ function addVolumes(add: Add, parent: Command): void {
     .option("--backups", "also delete all backups of the volume")
     .addOption(new Option("--old-copies", "keep the volume, and delete only its old copies").conflicts("backups"))
     .option(...NO_BLOCK);
+  add("export <volume-and-file...>", VOLUME_HELP.export, download, parent);
+  add("import <volume-and-file...>", VOLUME_HELP.import, upload, parent).option(
+    "--machine <id>",
+    "put the volume on this machine (name, ID or ID prefix)",
+  );
   add("undo <volume>", VOLUME_HELP.undo, undo, parent)
     .option(...FORCE)
     .option(...NO_BLOCK);
