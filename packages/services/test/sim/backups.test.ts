@@ -83,6 +83,21 @@ it.each([
   expect(problems()).toBe("");
 });
 
+it("repairs both repositories once, after a restore test has met damaged data", async () => {
+  const { sim, backUp } = await start([DATABASE], OFF_SITE);
+  sim.disks.onTask = ({ task }) => {
+    if (task.type === "restore") throw new Error("the repository is damaged");
+    return 10;
+  };
+  await sim.skip(9 * DAY_MS);
+  sim.disks.onTask = () => 10;
+  sim.disks.history.length = 0;
+  await backUp();
+  await backUp();
+  const repairs = sim.disks.history.flatMap(({ task }) => ("damaged" in task && task.damaged?.length ? task.type : []));
+  expect(repairs).toEqual(["open-repositories", "upload"]);
+});
+
 it("alerts on the age of the last backup when none is even attempted", async () => {
   const { sim, backUp, problems } = await start([DATABASE]);
   await backUp();

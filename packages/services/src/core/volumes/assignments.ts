@@ -44,18 +44,25 @@ const listSnapshots = (volumes: readonly VolumeRecord[], isIncluded: (backup: Ba
     snapshots: backups.filter(isIncluded).map(({ snapshot }) => snapshot),
   }));
 
+const listDamaged = (volumes: readonly VolumeRecord[]) =>
+  volumes.flatMap(({ id, needsRepair }) => (needsRepair ? id : []));
+
 const listFilled = ({ operation, volumes, refs }: Scene): VolumeRef[] =>
   refs.filter(({ id }) => volumes.some((volume) => volume.id === id && isFilled(operation, volume)));
 
 const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
-  open: ({ serverId, operation }) => [[serverId, { type: "open-repositories", repositories: operation.volumes }]],
+  open: ({ serverId, operation, volumes }) => [
+    [serverId, { type: "open-repositories", repositories: operation.volumes, damaged: listDamaged(volumes) }],
+  ],
   backup: ({ view, sourceId, serverId = "", volumes, refs }) => [
     [sourceId, { type: "backup", volumes: refs, users: describeUsers(view, volumes), serverId }],
   ],
   upload(scene) {
     const { serverId, location, volumes } = scene;
     const lists = listSnapshots(volumes, (backup) => needsUpload(scene, backup));
-    return location === undefined ? [] : [[serverId, { type: "upload", lists, location }]];
+    return location === undefined
+      ? []
+      : [[serverId, { type: "upload", lists, location, damaged: listDamaged(volumes) }]];
   },
   prune: ({ machines = [], volumes }) =>
     machines.map((id) => [id, { type: "prune", keep: listSnapshots(volumes, ({ serverId }) => serverId === id) }]),

@@ -51,6 +51,8 @@ export const VolumeRecord = z.object({
   /** When its scheduled backups were turned on. */
   scheduledMs: number.optional(),
   prunedMs: number.optional(),
+  /** Set when a task has met damaged data, which later backups would reuse. The next backup repairs the repositories first. */
+  needsRepair: flag,
   /** The activities whose last attempt has failed. */
   failures: z
     .object({

@@ -26,11 +26,14 @@ export const EFFECTS: Partial<Record<Phase, (success: Success) => void>> = {
   open: ({ change, operation, plan: { serverId = "" } }) =>
     change.updateVolumes(operation.volumes, ({ servers }) => ({ servers: [...new Set([...servers, serverId])] })),
   backup: recordBackup,
-  upload({ change, operation, plan }) {
+  upload({ change, operation, plan, result: { skipped = [] } }) {
     change.updateVolumes(operation.volumes, (volume) => ({
       backups: volume.backups.map((one) =>
-        needsUpload(plan, one) ? { ...one, location: plan.location ?? one.location } : one,
+        needsUpload(plan, one) && !skipped.includes(one.snapshot)
+          ? { ...one, location: plan.location ?? one.location }
+          : one,
       ),
+      needsRepair: undefined,
       failures: clear(volume, "offSite"),
     }));
     change.updateState({ isStale: true });
@@ -97,6 +100,7 @@ function recordBackup({ view, change, operation, plan, result, nowMs }: Success)
     return {
       backups: applyRetention([...volume.backups, backup], view.single("backup")?.retention ?? DEFAULT_RETENTION),
       prunedMs: volume.prunedMs ?? nowMs,
+      needsRepair: plan.location === undefined ? undefined : volume.needsRepair,
       failures: clear(volume, "backup"),
     };
   });

@@ -64,7 +64,12 @@ function isBackupDue(situation: Situation, volume: VolumeRecord): boolean {
   return last.serverId === undefined || (last.serverId === machineId && chooseServer(view, volume) !== machineId);
 }
 
-function isUploadDue(situation: Situation, { backups, failures: { offSite }, isRemoved }: VolumeRecord): boolean {
+function isUploadDue(
+  situation: Situation,
+  { backups, failures: { offSite }, isRemoved, needsRepair }: VolumeRecord,
+): boolean {
+  // A repair downloads the whole repository, and needs a new backup to replace what is damaged.
+  if (needsRepair) return false;
   const [last, location] = [backups.at(-1), findLocation(situation.view)];
   if (last === undefined || location === undefined || last.location === location.id || isRemoved) return false;
   const hasNewCredentials = (offSite?.atMs ?? 0) < location.createdMs && location.createdMs < situation.nowMs;

@@ -1,7 +1,7 @@
 // The state machine of an operation. docs/internals/volumes.md describes its phases, and what follows a crash in each.
 import { lastChangeOf } from "@keelson/fleet/internal";
 import { formatDuration, type UnitName } from "@keelson/types";
-import type { TaskReport, TaskResult } from "@keelson/volumes/core";
+import { reportsDamage, type TaskReport, type TaskResult } from "@keelson/volumes/core";
 import { ServiceError } from "../errors.ts";
 import { findStarting } from "../rollout/failure.ts";
 import { observe } from "../rollout/observe.ts";
@@ -111,6 +111,11 @@ function proceed(step: Step, plan: Plan, measure: Stopwatch): void {
   if (phase === "save-state") return recordState(step, plan, reports);
   const failed = reports.find(({ error }) => error !== undefined);
   if (failed === undefined) return succeed(step, plan, reports[0]?.result ?? {});
+  // Pruning also fails for data that an earlier repair could not bring back.
+  if (reportsDamage(failed.error) && !phase.startsWith("prune"))
+    step.change.updateVolumes(plan.restores?.map(({ repository }) => repository) ?? operation.volumes, () => ({
+      needsRepair: true,
+    }));
   const hasFallback = plan.restores?.some(
     ({ source, backup }) => "serverId" in source && !source.isFetched && backup.location,
   );
