@@ -52,25 +52,27 @@ When all machines have joined:
 `);
 }
 
-/** Returns the volumes that are still lost when nothing more happens. */
+/** Returns the volumes that services still wait for when nothing more happens. */
 async function followRestores(io: Io, client: AdminClient): Promise<VolumeEntity[]> {
-  const shown = new Map<string | undefined, { activity: string; atMs: number }>();
+  const shown = new Map<string, { activity: string; atMs: number }>();
   for (let activeMs = performance.now(); ; await sleep(POLL_MS, undefined, { signal: io.signal })) {
     const { volumes } = await callServices(io, client, "listVolumes", {});
+    const { operations } = await callServices(io, client, "listOperations", {});
+    const restores = operations.filter(({ cause }) => cause === "recovery");
     const nowMs = performance.now();
-    for (const { id, name, machine, state, operation } of volumes) {
-      if (operation?.cause !== "recovery" || operation.end !== undefined || state !== "lost") {
-        if (state !== "lost" && shown.delete(id)) say(io, `${name}: restored on ${machine}`);
-        continue;
-      }
-      activeMs = nowMs;
-      const { activity, doneBytes } = operation;
+    for (const { id, subject, activity, doneBytes, end } of restores) {
       const last = shown.get(id);
-      if (last?.activity === activity && nowMs - last.atMs < PROGRESS_MS) continue;
+      if (end !== undefined && shown.delete(id)) {
+        say(io, `${subject}: ${end.message}`);
+        if (!end.isSuccess) process.exitCode = EXIT.failed;
+      }
+      if (end !== undefined || (last?.activity === activity && nowMs - last.atMs < PROGRESS_MS)) continue;
       shown.set(id, { activity, atMs: nowMs });
-      say(io, `${name}: ${activity}${doneBytes === undefined ? "" : ` (${formatBytes(doneBytes)})`}`);
+      say(io, `${subject}: ${activity}${doneBytes === undefined ? "" : ` (${formatBytes(doneBytes)})`}`);
     }
-    const lost = volumes.filter(({ state }) => state === "lost");
-    if (lost.length === 0 || nowMs - activeMs > IDLE_MS) return lost;
+    const lost = volumes.filter(({ state, usedBy }) => state === "lost" && usedBy.length > 0);
+    if (lost.some(({ operation }) => operation !== undefined && operation.end === undefined)) activeMs = nowMs;
+    // A service that has its volumes may be unable to start until the others are back, too.
+    if (lost.length === 0 ? restores.every(({ end }) => end !== undefined) : nowMs - activeMs > IDLE_MS) return lost;
   }
 }
