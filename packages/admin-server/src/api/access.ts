@@ -12,6 +12,9 @@ import type { Dispatcher } from "./dispatch.ts";
 
 type Request = Omit<ApiRequest, "rights">;
 
+/** A backup makes thousands of these requests. The call that started it has been logged. */
+const MACHINE_TRANSFER = /^\/fleet\/v1\/volume-data\/[^/]+\/(?:rsync|restic)\//;
+
 /** The other side of a connection. `plaintext`: without TLS, which the TLS mode allows. */
 interface Client {
   readonly who: Identity | "plaintext" | undefined;
@@ -39,7 +42,7 @@ export class RoleAccess implements ApiAccess {
     // A browser shows its user's certificate for any page that sends a request here.
     if (certificate !== undefined && raw.headers.origin !== undefined) throw new ApiError(403, "web pages may not ask");
     if (path !== CERTIFICATE_PATH && !path.startsWith(ADMIN_PATH)) {
-      if (method !== "GET" && typeof who === "object") {
+      if (method !== "GET" && typeof who === "object" && !MACHINE_TRANSFER.test(path)) {
         response.once(
           "close",
           () =>
@@ -59,6 +62,11 @@ export class RoleAccess implements ApiAccess {
   rightsOf(raw: IncomingMessage): Rights {
     const { who } = this.#clientOf(raw.socket);
     return who === "plaintext" ? ALL_RIGHTS : this.#rightsOf(raw, who);
+  }
+
+  identifyMachine(raw: IncomingMessage): string | undefined {
+    const { who } = this.#clientOf(raw.socket);
+    return typeof who === "object" && (who.role === "server" || who.role === "worker") ? who.machineId : undefined;
   }
 
   #rightsOf(raw: IncomingMessage, who: Identity | undefined): (action: Action) => string | undefined {

@@ -43,4 +43,6 @@ export interface ApiAccess {
   serve(context: ApiContext, request: Omit<ApiRequest, "rights">, path: string): Promise<boolean>;
   /** Returns the rights of the client. @throws ApiError if it has none */
   rightsOf(request: IncomingMessage): Rights;
+  /** Returns the machine whose certificate the client has. */
+  identifyMachine?(request: IncomingMessage): MachineId | undefined;
 }

@@ -27,6 +27,8 @@ export interface ApiRequest {
   /** Aborts when the client disconnects or the server closes. */
   readonly signal: AbortSignal;
   readonly rights: Rights;
+  /** Set if the client has the certificate of a machine. */
+  readonly callerMachineId?: string | undefined;
 }
 
 /** Sends a JSON response. A response with status 204 has no body. */

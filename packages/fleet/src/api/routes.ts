@@ -13,6 +13,7 @@ import { placeUnit } from "./place.ts";
 import { serviceHandler } from "./services.ts";
 import { getState, listStates } from "./states.ts";
 import { deleteUnit, getUnit, listUnits, putUnit, whyUnit } from "./units.ts";
+import { serveVolumeData, VOLUME_DATA } from "./volume-data.ts";
 import { unitVolumes } from "./volumes.ts";
 
 type Handler = (context: ApiContext, request: ApiRequest, name: string) => void | Promise<void>;
@@ -39,7 +40,7 @@ function listServiceRoutes(): Route[] {
   });
 }
 
-/** All calls below `/fleet/v1`. */
+/** All calls below `/fleet/v1`, except for the transfers of `volume-data.ts`. */
 export const ROUTES: readonly Route[] = [
   {
     path: "/discovery",
@@ -81,6 +82,7 @@ const PATTERNS = ROUTES.map((one) => [new RegExp(`^${one.path.replace(":name", "
 /** Handles a request below `/fleet/v1` or `/v1-alpha`; `path` is the rest of its path. @throws ApiError */
 export async function route(context: ApiContext, request: ApiRequest, path: string): Promise<void> {
   if (path === "") throw new ApiError(405, "");
+  if (path.startsWith(VOLUME_DATA)) return await serveVolumeData(context, request, path.slice(VOLUME_DATA.length));
   for (const [pattern, { methods, refusal }] of PATTERNS) {
     const match = pattern.exec(path);
     if (match === null) continue;

@@ -11,6 +11,7 @@ import type { ApiContext } from "./context.ts";
 import { sendError, sendJson } from "./http.ts";
 import { route } from "./routes.ts";
 import { ApiSockets } from "./sockets.ts";
+import { VOLUME_DATA } from "./volume-data.ts";
 
 /** Time for the body of a request. */
 const BODY_MS = 300_000;
@@ -48,7 +49,7 @@ export class ApiServer implements AsyncDisposable {
     const gone = new AbortController();
     response.on("close", () => gone.abort()).on("error", () => gone.abort());
     // The input of a command lasts as long as its output, so the limit holds only until the response begins.
-    using _ = this.#context.clock.after(BODY_MS, () => raw.complete || response.headersSent || raw.destroy());
+    using bodyLimit = this.#context.clock.after(BODY_MS, () => raw.complete || response.headersSent || raw.destroy());
     response.setHeader("Server", `fleetd/${VERSION}`);
     try {
       const url = new URL(raw.url ?? "/", "http://fleet");
@@ -56,11 +57,17 @@ export class ApiServer implements AsyncDisposable {
       const received = { method: raw.method ?? "GET", query: url.searchParams, raw, response, signal };
       const { access } = this.#context;
       if (access !== undefined && (await access.serve(this.#context, received, url.pathname))) return;
-      const request = { ...received, rights: access?.rightsOf(raw) ?? ALL_RIGHTS };
+      const request = {
+        ...received,
+        rights: access?.rightsOf(raw) ?? ALL_RIGHTS,
+        callerMachineId: access?.identifyMachine?.(raw),
+      };
       demand(request, "status");
       if (this.#serveOwn(url.pathname, response)) return;
       this.#checkAvailable(response);
       const path = /^\/(?:fleet\/v1|v1-alpha)(\/.*)?$/.exec(url.pathname);
+      // The upload of a volume takes as long as it needs.
+      if (path?.[1]?.startsWith(VOLUME_DATA)) bodyLimit[Symbol.dispose]();
       if (path !== null) await route(this.#context, request, (path[1] ?? "").replace(/\/$/, ""));
       else throw new ApiError(url.pathname === "/" ? 405 : 404, "");
     } catch (error) {
