@@ -387,6 +387,9 @@ importers:
       '@keelson/unit':
         specifier: workspace:*
         version: link:../../packages/unit
+      '@keelson/volumes':
+        specifier: workspace:*
+        version: link:../../packages/volumes
       commander:
         specifier: 'catalog:'
         version: 15.1.0
@@ -394,6 +397,9 @@ importers:
       '@keelson/etcd':
         specifier: workspace:*
         version: link:../../packages/etcd
+      '@keelson/pods':
+        specifier: workspace:*
+        version: link:../../packages/pods
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../../packages/testkit
@@ -2180,6 +2186,9 @@ importers:
       '@keelson/host':
         specifier: workspace:*
         version: link:../host
+      '@keelson/log':
+        specifier: workspace:*
+        version: link:../log
       '@keelson/oci':
         specifier: workspace:*
         version: link:../oci

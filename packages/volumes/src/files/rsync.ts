@@ -1,0 +1,119 @@
+import { spawn } from "node:child_process";
+import { addAbortListener, once } from "node:events";
+import type { Duplex } from "node:stream";
+import { escapePattern } from "../core/paths.ts";
+import { DisturbedError } from "./freezer.ts";
+import { type Baseline, isUnchanged, type Listing, listFiles } from "./listing.ts";
+import type { View } from "./view.ts";
+
+const FLAGS = [
+  "-aAX",
+  "--numeric-ids",
+  "--modify-window=-1",
+  "--whole-file",
+  "--info=progress2",
+  "--no-human-readable",
+];
+/** rsync reaches another machine through a remote shell. This one connects it to descriptor 3, so no local port is opened. */
+const TUNNEL_FLAGS = [
+  "--rsh=sh -c 'exec 4<&0; cat <&4 >&3 & exec cat <&3'",
+  "--compress-choice=zstd",
+  "--compress-level=1",
+];
+/** Exit codes for files that have changed or vanished while they were read. */
+const PARTIAL = [23, 24];
+
+export interface Destination {
+  /** In rsync's syntax. */
+  readonly path: string;
+  /** Connects rsync to the daemon on another machine, and resolves when the daemon has exited. */
+  readonly tunnel?: (stream: Duplex, signal: AbortSignal) => Promise<void>;
+  readonly onBytes?: (doneBytes: number) => void;
+}
+
+/** Copies a volume that is in use. {@link copyChanges} corrects whatever this pass gets wrong. */
+export async function preCopy(view: View, to: Destination, listing: Listing, signal: AbortSignal): Promise<void> {
+  // With --sparse, rsync writes in small pieces, which is much slower.
+  await runRsync(view, to, listing.hasSparseFiles ? ["--sparse"] : [], signal, { tolerated: PARTIAL });
+}
+
+/**
+ * Makes a pre-copy equal to a volume that is at rest, and returns the volume's listing.
+ * @param isRepeated whether an earlier call may have created hard links in the copy
+ * @throws DisturbedError if the volume has changed meanwhile
+ */
+export async function copyChanges(
+  view: View,
+  to: Destination,
+  baseline: Baseline,
+  signal: AbortSignal,
+  isRepeated = false,
+): Promise<Listing> {
+  const listing = await listFiles(view, signal, baseline);
+  await requireRest(view, listing, signal, async () => {
+    for (const [isSparse, files] of Map.groupBy(listing.changed, (file) => file.isSparse)) {
+      const how = isSparse ? ["--sparse"] : isRepeated ? [] : ["--inplace"];
+      const which = view.isFile ? [] : ["--from0", "--files-from=-"];
+      const input = Buffer.from(files.map(({ name }) => `${name}\0`).join(""), "latin1");
+      await runRsync(view, to, [...how, ...which, "--force", "--ignore-times"], signal, { input });
+    }
+    // Hard links come last: --inplace would write through a link that the volume no longer has.
+    await copyAttributes(view, to, signal);
+  });
+  return listing;
+}
+
+/** Copies directories, links and attributes, and deletes what the volume no longer has. */
+export async function copyAttributes(view: View, to: Destination, signal: AbortSignal): Promise<void> {
+  await runRsync(view, to, ["--hard-links", "--sparse", "--delete"], signal);
+}
+
+/** Runs a copy. @throws DisturbedError if the volume differs from its listing afterwards, which also explains a failure of the copy */
+export async function requireRest(
+  view: View,
+  listing: Listing,
+  signal: AbortSignal,
+  copy: () => Promise<void>,
+): Promise<void> {
+  const [outcome] = await Promise.allSettled([copy()]);
+  if (!(await isUnchanged(view, listing, signal)))
+    throw new DisturbedError("a process outside of the volume's units writes to it");
+  if (outcome.status === "rejected") throw outcome.reason;
+}
+
+async function runRsync(
+  view: View,
+  to: Destination,
+  flags: readonly string[],
+  signal: AbortSignal,
+  { input, tolerated = [] }: { readonly input?: Buffer; readonly tolerated?: readonly number[] } = {},
+): Promise<void> {
+  signal.throwIfAborted();
+  const excluded = view.excluded.map((path) => `--exclude=/${escapePattern(path)}/*`);
+  const paths = [view.path, to.path].map((path) => (view.isFile ? path : `${path}/`));
+  const child = spawn("rsync", [...FLAGS, ...(to.tunnel ? TUNNEL_FLAGS : []), ...flags, ...excluded, ...paths], {
+    stdio: ["pipe", "pipe", "pipe", to.tunnel ? "pipe" : "ignore"],
+    detached: true,
+  });
+  const kill = () => {
+    if (child.pid !== undefined && child.exitCode === null && child.signalCode === null)
+      process.kill(-child.pid, "SIGKILL");
+  };
+  using _ = addAbortListener(signal, kill);
+  let errors = "";
+  child.stderr?.on("data", (chunk: Buffer) => {
+    errors = (errors + chunk.toString()).slice(0, 1_000);
+  });
+  child.stdout?.on("data", (chunk: Buffer) => {
+    const done = /.*\r *(\d+) +\d+%/s.exec(chunk.toString())?.[1];
+    if (done !== undefined) to.onBytes?.(Number(done));
+  });
+  // rsync may exit without reading the list.
+  child.stdin?.on("error", () => {}).end(input);
+  const tunnel = to.tunnel?.(child.stdio[3] as Duplex, signal);
+  tunnel?.catch(kill);
+  const [code] = await once(child, "close");
+  signal.throwIfAborted();
+  await tunnel;
+  if (code !== 0 && !tolerated.includes(code)) throw new Error(`rsync failed: ${errors.trim() || `exit code ${code}`}`);
+}
