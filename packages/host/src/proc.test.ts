@@ -4,7 +4,7 @@ import { parseMountTable } from "./proc.ts";
 it("parses mounts with optional fields and escaped spaces", () => {
   const text = "30 1 8:1 / /my\\040data rw shared:1 master:2 - ext4 /dev/sda1 rw\n31 1 0:5 / /run rw - tmpfs  rw\n";
   expect(parseMountTable(text)).toEqual([
-    { number: "8:1", mount: "/my data", type: "ext4", device: "/dev/sda1" },
-    { number: "0:5", mount: "/run", type: "tmpfs", device: "" },
+    { number: "8:1", root: "/", mount: "/my data", type: "ext4", device: "/dev/sda1" },
+    { number: "0:5", root: "/", mount: "/run", type: "tmpfs", device: "" },
   ]);
 });

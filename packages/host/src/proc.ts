@@ -21,6 +21,8 @@ export function readBootId(): string {
 export interface Mount {
   /** `MAJOR:MINOR`. */
   readonly number: string;
+  /** The directory of the file system that is mounted, which is `/` except for bind mounts. */
+  readonly root: string;
   readonly mount: string;
   readonly type: string;
   /** The source, which for most file systems is a path below /dev. */
@@ -36,9 +38,9 @@ export function readMountTable(pid: number | "self" = "self"): Mount[] {
 export function parseMountTable(text: string): Mount[] {
   return (text.match(/[^\n]+/g) ?? []).map((line) => {
     const fields = line.split(" ").map(unescapeOctal);
-    const [, , number = "", , mount = ""] = fields;
+    const [, , number = "", root = "", mount = ""] = fields;
     const [type = "", device = ""] = fields.slice(fields.indexOf("-") + 1);
-    return { number, mount, type, device };
+    return { number, root, mount, type, device };
   });
 }
 

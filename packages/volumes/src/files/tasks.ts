@@ -1,0 +1,94 @@
+import { lstat, opendir } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { syncPath } from "@keelson/host/files";
+import { ignoreMissing, listOptional } from "@keelson/host/optional";
+import type { TaskResult, VolumeRef } from "../core/index.ts";
+import { isWithin, keepOutermost } from "../core/paths.ts";
+import type { TaskHandlers, Work } from "../worker/work.ts";
+import { requireRenamable, requireUnused } from "./checks.ts";
+import { forgetVolume, installVolumes, isPresent, setAside } from "./install.ts";
+import { checkStore, findCopy } from "./layout.ts";
+import { resolvePath } from "./resolve.ts";
+import { requireRoom } from "./room.ts";
+import { removeTree } from "./tools.ts";
+
+/** The tasks that check, rename and delete the volumes of this machine. */
+export const FILE_TASKS: TaskHandlers<
+  "check-target" | "check-unused" | "check-copy" | "install" | "set-aside" | "remove"
+> = {
+  async "check-target"({ volumes, sizeBytes, mayReplace }) {
+    for (const volume of volumes) {
+      requireRenamable(volume);
+      const path = resolvePath(volume.path);
+      if (!mayReplace && (await holdsData(path)))
+        throw new Error(
+          `${volume.path} already contains data on this machine. Rename it there, or delete it with fleetctl volume rm`,
+        );
+      await requireRoom(path, sizeBytes);
+    }
+    return {};
+  },
+
+  async "check-unused"({ volumes }) {
+    await requireUnused(volumes);
+    return {};
+  },
+
+  async "check-copy"({ volumes, copy }) {
+    for (const volume of keepOutermost(volumes)) {
+      requireRenamable(volume);
+      const path = findCopy("old", volume, copy);
+      if (!volume.isOptional && !(await isPresent(path)))
+        throw new Error(`the old copy of ${volume.path} is no longer at ${path}`);
+    }
+    return {};
+  },
+
+  async install({ volumes, copy }, work) {
+    await installVolumes(keepOutermost(volumes), copy, work);
+    return await reportOldCopies(volumes, work);
+  },
+
+  async "set-aside"({ volumes }, work) {
+    for (const volume of volumes) requireRenamable(volume);
+    for (const volume of keepOutermost(volumes)) await setAside(volume, work.assignment.operation);
+    return await reportOldCopies(volumes, work);
+  },
+
+  async remove({ volumes, copies, isWhole }, { signal }) {
+    const remove = async (path: string) => {
+      await removeTree(path, signal);
+      await syncPath(dirname(path)).catch(ignoreMissing);
+    };
+    if (isWhole) {
+      for (const volume of volumes) requireRenamable(volume);
+      await requireUnused(volumes);
+    }
+    for (const volume of volumes) {
+      for (const copy of copies.map((operation) => findCopy("old", volume, operation))) {
+        await checkStore(copy);
+        for (const name of await listOptional(dirname(copy)))
+          if (`${name}.`.startsWith(`${basename(copy)}.`)) await remove(join(dirname(copy), name));
+      }
+      if (!isWhole) continue;
+      await remove(resolvePath(volume.path));
+      await forgetVolume(volume);
+    }
+    return {};
+  },
+};
+
+async function holdsData(path: string): Promise<boolean> {
+  const found = await lstat(path).catch(ignoreMissing);
+  if (!found?.isDirectory()) return found !== undefined && found.size > 0;
+  await using directory = await opendir(path);
+  return (await directory.read()) !== null;
+}
+
+async function reportOldCopies(volumes: readonly VolumeRef[], { assignment }: Work): Promise<TaskResult> {
+  const ids: string[] = [];
+  for (const outer of keepOutermost(volumes))
+    if (await isPresent(findCopy("old", outer, assignment.operation)))
+      ids.push(...volumes.flatMap(({ id, path }) => (isWithin(path, outer.path) ? id : [])));
+  return { setAside: ids };
+}
