@@ -1,5 +1,7 @@
+import { resolve } from "node:path";
 import type { AdminServer } from "@keelson/admin-server";
 import type { OpenServices } from "@keelson/fleet/internal";
+import type { OpenVolumeHost } from "@keelson/volumes";
 import type { Config } from "./config.ts";
 
 /** Returns the socket of the proxy that runs in the process of an embedded unit manager. */
@@ -12,8 +14,20 @@ export function servicesOf(
 ): OpenServices | undefined {
   if (manager.kind === "systemd" && manager.busAddress !== undefined) return undefined;
   const proxySocket = manager.kind === "embedded" ? proxySocketOf(manager.socketPath) : undefined;
+  const openVolumeHost: OpenVolumeHost = async (cluster) =>
+    await (await import("@keelson/volumes")).openVolumeHost(cluster, {
+      stateDirectory: resolve(stateDirectory),
+      runtimeDirectory: "/run/fleet/volumes",
+      workerCommand: [process.execPath, ...process.argv.slice(1, 2), "volume-worker"],
+      tls: admin && { identityFile: admin.files.certFile, caFile: admin.files.caFile },
+    });
   return async (context) => {
     const { openServices } = await import("@keelson/services");
-    return await openServices(context, { stateDirectory, proxySocket, membership: () => admin?.membership });
+    return await openServices(context, {
+      stateDirectory,
+      proxySocket,
+      membership: () => admin?.membership,
+      ...(manager.kind === "systemd" ? { openVolumeHost } : {}),
+    });
   };
 }

@@ -1,1 +1,2 @@
+export { openVolumeHost } from "./host/host.ts";
 export type * from "./port.ts";
