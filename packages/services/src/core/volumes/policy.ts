@@ -103,7 +103,9 @@ export function describeUsers(view: ServiceView, volumes: readonly VolumeRecord[
       livePaths: backupLive.flatMap((live) => translatePath(live, mounts) ?? []),
       backupCommand,
       restoreCheck,
-      probe: port ? { port, path: healthPath } : undefined,
+      probe: port
+        ? { port, path: healthPath, host: service?.wanted.settings.hosts[0]?.host.replace("*", "www") }
+        : undefined,
       // Files rarely list all that a service needs. One that others depend on, such as a database, usually starts alone.
       hasDependencies:
         service?.startsAlone !== true &&
