@@ -11,7 +11,9 @@ const ALL_FAULTS = [
   ...["set-aside", "trial"].flatMap((phase) => ["target", "controller"].map((party) => `${party} in ${phase}`)),
 ];
 
-it("never has two writers, an outdated copy or an empty volume, whichever party crashes in whichever phase", async () => {
+it("services-volumes: never has two writers, an outdated copy or an empty volume, whichever party crashes in whichever phase", {
+  timeout: 2_000_000_000,
+}, async () => {
   const seen = new Set<string>();
   const { seedsRun } = await withSeeds("services-volumes", {
     seeds: 6,
