@@ -1,12 +1,5 @@
-import { formatAge } from "@keelson/cli";
+import { formatAge, formatSize } from "@keelson/cli";
 import type { OperationEntity, VolumeEntity } from "@keelson/services/client";
-
-/** Formats a size in the style of `du -h`, such as `80M` or `1.3G`. */
-export function formatSize(bytes: number): string {
-  const exponent = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  const value = bytes / 1_024 ** exponent;
-  return value.toFixed(exponent > 0 && value < 9.95 ? 1 : 0) + "BKMGT".charAt(exponent);
-}
 
 /** Describes the last success of a backup, an off-site copy or a restore test, and whether an attempt has failed since. */
 export function describeOutcome(outcome: VolumeEntity["test"] | undefined, ifNever = "never"): string {

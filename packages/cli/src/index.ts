@@ -10,7 +10,7 @@ export { ETCD_EXIT, ExitError, FlagError, UnknownCommandError } from "./core/err
 export { type Flag, invalidValue } from "./core/flags.ts";
 export { type GoCommandLine, type GoFlag, goFlagUsage, parseGoFlags } from "./core/go-flags.ts";
 export { isGoValue, parseGoBool, parseGoInteger, type ValueKind } from "./core/go-values.ts";
-export { formatAge, formatAgo, formatBytes } from "./core/quantities.ts";
+export { formatAge, formatAgo, formatBytes, formatSize } from "./core/quantities.ts";
 export {
   flagOfSetting,
   parseDuration,

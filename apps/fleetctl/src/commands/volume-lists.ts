@@ -1,9 +1,9 @@
 // The commands that show volumes, backups and operations.
-import { spacedTable } from "@keelson/cli";
+import { formatSize, spacedTable } from "@keelson/cli";
 import type { VolumeEntity } from "@keelson/services/client";
 import type { Context, Io } from "../io.ts";
 import { formatTime } from "../since.ts";
-import { describeActivity, describeOutcome, formatFacts, formatProblems, formatSize } from "../volume-text.ts";
+import { describeActivity, describeOutcome, formatFacts, formatProblems } from "../volume-text.ts";
 
 interface ListFormat {
   readonly isJson: boolean;

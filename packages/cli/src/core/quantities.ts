@@ -14,6 +14,13 @@ function halfToEven(value: number): number {
   return value % 1 === 0.5 && rounded % 2 === 1 ? rounded - 1 : rounded;
 }
 
+/** Formats a size in the style of `du -h`, such as `80M` or `1.3G`. */
+export function formatSize(bytes: number): string {
+  const exponent = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  const value = bytes / 1_024 ** exponent;
+  return value.toFixed(exponent > 0 && value < 9.95 ? 1 : 0) + "BKMGT".charAt(exponent);
+}
+
 /** Formats an age in one unit: `45s`, `3m`, `2h`, `5d`. */
 export function formatAge(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000));

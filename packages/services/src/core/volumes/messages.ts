@@ -1,5 +1,5 @@
 // What users read about an operation.
-import { formatBytes } from "@keelson/cli/quantities";
+import { formatSize } from "@keelson/cli/quantities";
 import type { ServiceView } from "../view.ts";
 import type { OperationRecord, Phase } from "./records.ts";
 import type { Success } from "./results.ts";
@@ -52,7 +52,7 @@ export function summarize(success: Success): { isSuccess: boolean; message: stri
   const sizeBytes = operation.sizeBytes ?? backups.reduce((sum, backup) => sum + (backup.sizeBytes ?? 0), 0);
   return {
     isSuccess: true,
-    message: describeSuccess(success, formatBytes(sizeBytes), formatSeconds(backups[0]?.pauseMs ?? 0)),
+    message: describeSuccess(success, formatSize(sizeBytes), formatSeconds(backups[0]?.pauseMs ?? 0)),
   };
 }
 
