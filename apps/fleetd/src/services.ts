@@ -9,7 +9,7 @@ export const proxySocketOf = (managerSocket: string): string => `${managerSocket
 
 /** Returns what loads the services once the cluster has one. Undefined under a user's systemd, which cannot run the proxy. */
 export function servicesOf(
-  { manager, stateDirectory }: Config,
+  { manager, stateDirectory, etcd }: Config,
   admin: AdminServer | undefined,
 ): OpenServices | undefined {
   if (manager.kind === "systemd" && manager.busAddress !== undefined) return undefined;
@@ -20,6 +20,11 @@ export function servicesOf(
       runtimeDirectory: "/run/fleet/volumes",
       workerCommand: [process.execPath, ...process.argv.slice(1, 2), "volume-worker"],
       tls: admin && { identityFile: admin.files.certFile, caFile: admin.files.caFile },
+      locateEtcd: () => ({
+        endpoints: admin?.etcd.cluster.endpoints ?? etcd.servers,
+        tls: admin?.files ?? etcd.tls,
+        credentials: etcd.credentials,
+      }),
     });
   return async (context) => {
     const { openServices } = await import("@keelson/services");

@@ -23,6 +23,8 @@ export interface VolumeHostOptions {
   readonly workerCommand: readonly string[];
   /** Missing in a cluster without mTLS. */
   readonly tls?: WorkOrder["tls"];
+  /** Returns how fleetd reaches etcd at the moment. */
+  readonly locateEtcd?: () => WorkOrder["etcd"];
 }
 
 /** Opens the disks of this machine, which must run systemd. Resolves when no task of an earlier fleetd runs any more. */
@@ -61,6 +63,7 @@ class SystemVolumeHost implements VolumeHost {
       ...this.#findDirectories(assignment),
       peers: this.#findPeers(assignment),
       tls: this.#options.tls,
+      etcd: assignment.task.type === "save-state" ? this.#options.locateEtcd?.() : undefined,
       secrets: await collectSecrets(assignment.task, this.#cluster),
     };
     return await this.#findRunner(assignment).run(order, signal, onProgress);
