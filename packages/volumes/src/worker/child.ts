@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { PassThrough } from "node:stream";
 import { linesOf } from "@keelson/host/lines";
 
 /** Starts a program with which the caller exchanges lines. `ended` resolves with the end of its error output. */
@@ -13,7 +14,8 @@ export function startChild([file, ...args]: readonly [string, ...string[]]) {
   });
   // A write fails if the program has ended, which the caller learns from the end of its output.
   child.stdin.on("error", () => {});
-  const lines = linesOf(child.stdout);
+  // The buffer lets the program close even if nobody reads its last lines.
+  const lines = linesOf(child.stdout.pipe(new PassThrough()));
   return {
     input: child.stdin,
     readLine: async () => (await lines.next()).value ?? undefined,
