@@ -64,7 +64,10 @@ export async function commitChanges(
   };
 }
 
-function changeEntity({ view, isEmbedded }: Parts, { kind, cause, record, proposal }: Change): ChangeEntity {
+function changeEntity(
+  { view, isEmbedded, membership }: Parts,
+  { kind, cause, record, proposal }: Change,
+): ChangeEntity {
   const { name, generation, wanted, good, takeover } = record;
   const { runtime, settings, noSurge } = wanted;
   const unsupported = {
@@ -77,7 +80,9 @@ function changeEntity({ view, isEmbedded }: Parts, { kind, cause, record, propos
   };
   const notes = [
     ...describeData(view, proposal),
-    ...(isEmbedded || proposal.places === undefined ? [] : describeProtection(view, proposal)),
+    ...(isEmbedded || proposal.places === undefined
+      ? []
+      : describeProtection(view, proposal, membership() !== undefined)),
     ...(takeover.length > 0 ? [`takes over ${takeover.map(({ unit }) => unit).join(", ")}`] : []),
     ...(kind === "revision" && good !== undefined && noSurge !== undefined
       ? [`no surge replica, since ${noSurge}`]

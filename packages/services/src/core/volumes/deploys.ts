@@ -7,7 +7,7 @@ import { parseReplicaUnit, replicaUnit } from "../names.ts";
 import { advance } from "../rollout/states.ts";
 import type { ServiceRecord } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
-import { findLocation, hasOutdatedServer, listServers } from "./machines.ts";
+import { findLocation, hasOutdatedServer } from "./machines.ts";
 import { findSchedule, groupForBackup, readSettings } from "./policy.ts";
 import { createOperation, listOpen } from "./queue.ts";
 import type { DeployBackup, VolumeRecord } from "./records.ts";
@@ -90,7 +90,7 @@ function settle({ view }: Situation, _: Transaction, record: ServiceRecord, back
 }
 
 /** Returns what a user should know about the safety of a service's data. Backups are mentioned only for a new volume. */
-export function describeProtection(view: ServiceView, proposal: Proposal): string[] {
+export function describeProtection(view: ServiceView, proposal: Proposal, hasMtls = true): string[] {
   const { name, options, settings, runtime } = proposal;
   const unit = replicaUnit(name, 1);
   const paths = listVolumes(options, unit).flatMap(({ path, isWritable }) => (isWritable ? path : []));
@@ -109,18 +109,18 @@ export function describeProtection(view: ServiceView, proposal: Proposal): strin
   const notes = skipped.map(
     (path) => `${path} is not backed up${isCopyable(path) ? "; set Backup=true to include paths of the host" : ""}`,
   );
-  if (skipped.length < paths.length || hasUnnamed) notes.push(describeDestination(view, proposal));
+  if (skipped.length < paths.length || hasUnnamed) notes.push(describeDestination(view, proposal, hasMtls));
   return [...(isKnown || settings.backup === false ? [] : notes), ...describeDowntime(view, proposal)];
 }
 
-function describeDestination(view: ServiceView, { settings }: Proposal): string {
+function describeDestination(view: ServiceView, { settings }: Proposal, hasMtls: boolean): string {
   const backups = typeof settings.backup === "object" ? "backups" : "daily backups";
-  const isShared = listServers(view).filter((id) => view.get("volumes", id)?.canTransfer).length > 1;
-  const inside = `${backups} go to ${isShared ? "another server" : "this cluster's own disk"}`;
+  const isShared = hasMtls && view.fleet.engines().length > 1;
+  const inside = `${backups} ${isShared ? "go to another server" : "stay on the server's disk"}`;
   const location = findLocation(view);
   return location === undefined
     ? `${inside}; none leaves the cluster (see: fleetctl backup configure --help)`
-    : `${inside} and to ${location.url}`;
+    : `${inside}, with a copy at ${location.url}`;
 }
 
 function describeDowntime(view: ServiceView, proposal: Proposal): string[] {
