@@ -2,6 +2,7 @@ import { chmod, chown, mkdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { run } from "@keelson/host/command";
+import { planBackupDirectories } from "../core/backup-directories.ts";
 import type { VolumeRef, VolumeUser } from "../core/index.ts";
 import { formatWeight, nameUnit, stopUnits, WEIGHTS, wrapInUnit } from "../worker/units.ts";
 import type { Work } from "../worker/work.ts";
@@ -26,13 +27,16 @@ export async function runBackupCommand(
   volumes: readonly VolumeRef[],
   work: Work,
 ): Promise<VolumeRef[]> {
+  if (backupCommand === undefined) return [];
+  // It prints nothing for a unit that is not loaded.
+  const { stdout: unitFile } = await run(["systemctl", "cat", "--", unit], { check: false });
   const targets = new Map<VolumeRef, string>();
-  for (const { name, path } of mounts) {
+  for (const [path, directory] of planBackupDirectories({ unit, mounts, backupCommand }, unitFile)) {
     const volume = volumes.find((one) => one.path === path);
-    if (volume !== undefined) targets.getOrInsert(volume, join("/run/backup", join("/", name)));
+    if (volume !== undefined) targets.set(volume, directory);
   }
   const [first] = targets.values();
-  if (backupCommand === undefined || first === undefined) return [];
+  if (first === undefined) return [];
   const words = backupCommand.map((word) =>
     word.replaceAll(/\$(?:BACKUP_DIRECTORY\b|\{BACKUP_DIRECTORY\})/g, () => first),
   );
