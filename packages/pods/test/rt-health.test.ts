@@ -68,6 +68,7 @@ async function runScript(argv: readonly string[], results: string): Promise<{ st
       RKT_RUN: join(root, "run"),
       RKT_UPTIME: join(root, "uptime"),
       NOTIFY_SOCKET: "x",
+      INVOCATION_ID: "own",
     },
   });
   const steps = (await readFile(join(root, "log"), "utf8")).trimEnd().split("\n");
@@ -108,3 +109,17 @@ it.each([
   const argv = [COMMAND, ...flags];
   expect(await runScript(argv, results)).toEqual(expected(argv, results));
 });
+
+it.each([
+  ["100000 other own", "healthy"],
+  ["99999 own", "unhealthy"],
+  ["100000 other", "unhealthy"],
+])(
+  "rt-health ignores a failure only during a pause of its own service: the thaw %j leaves it %s",
+  async (thaw, status) => {
+    await mkdir(join(root, "run"));
+    await writeFile(join(root, "run/thawed"), `${thaw}\n`);
+    const { state } = await runScript([COMMAND, "--health-retries=1", "--health-on-failure=kill"], "-+");
+    expect(state).toContain(`status=${status}\n`);
+  },
+);
