@@ -1,5 +1,5 @@
 // Measures and deletes files without starting a worker.
-import { lstat, readdir, rmdir } from "node:fs/promises";
+import { lstat, opendir, readdir, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "@keelson/host/command";
 import { ifMissing, isMissing, listOptional } from "@keelson/host/optional";
@@ -57,9 +57,20 @@ async function findVolumes(known: readonly string[]): Promise<string[]> {
   for (const path of pending) {
     if (known.includes(path)) continue;
     if (known.some((other) => isBelow(other, path))) pending.push(...(await listDirectories(path)));
-    else found.push(path);
+    else if (await mayHoldFiles(path)) found.push(path);
   }
   return found;
+}
+
+/** Returns false for the empty parent directories that remain after a volume has moved away. */
+async function mayHoldFiles(directory: string): Promise<boolean> {
+  try {
+    for await (const entry of await opendir(directory))
+      if (!entry.isDirectory() || (await mayHoldFiles(join(directory, entry.name)))) return true;
+    return false;
+  } catch {
+    return true; // fleetd cannot read a directory that belongs to the user of a container.
+  }
 }
 
 async function listDirectories(directory: string): Promise<string[]> {
