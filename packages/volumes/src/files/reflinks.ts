@@ -20,7 +20,10 @@ export async function cloneFiles(view: View, target: string, signal: AbortSignal
   // `auto`, because btrfs cannot clone a file that has copy-on-write turned off.
   const copy = ["cp", "--archive", "--reflink=auto"] as const;
   await requireRest(view, await listFiles(view, signal), signal, async () => {
-    if (view.excluded.length === 0) return void (await runTool([...copy, "-T", view.path, target], signal));
+    if (view.excluded.length === 0) {
+      await runTool([...copy, "-T", view.path, target], signal);
+      return;
+    }
     // cp cannot exclude anything, so find descends towards the excluded directories, and hands it everything beside that way.
     const match = (path: string) => ["-path", `./${escapePattern(path)}`];
     const tests = view.excluded.flatMap((path) => [...match(path), "-prune", "-o"]);

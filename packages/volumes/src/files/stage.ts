@@ -84,7 +84,9 @@ async function openSource(
   const view = await openView(stack, volume, work.runtimeDirectory);
   const staging = findCopy("staging", volume, work.assignment.operation);
   // After an interruption `clean` deletes it, so that nobody has to wait.
-  stack.defer(async () => void (work.signal.aborted || (await removeTree(staging))));
+  stack.defer(async () => {
+    if (!work.signal.aborted) await removeTree(staging);
+  });
   const excluded: string[] = [];
   for (const { path } of keepOutermost([...new Set(livePaths)].map((one) => ({ path: one })))) {
     if (!isBelow(path, volume.path)) continue;

@@ -40,7 +40,9 @@ export async function bindMount(
     const options = `bind,private,nosymfollow,nodev,nosuid,${mode}`;
     await run(["mount", "--no-canonicalize", "--no-mtab", "-o", options, pinned, target + path.slice(source.length)]);
     if (path === source)
-      stack.defer(async () => void (await run(["umount", "--no-canonicalize", "--no-mtab", "--lazy", target])));
+      stack.defer(async () => {
+        await run(["umount", "--no-canonicalize", "--no-mtab", "--lazy", target]);
+      });
   }
 }
 

@@ -26,7 +26,8 @@ export async function receiveStep({ volume, step }: Receipt, work: Work): Promis
   await checkStore(directory);
   switch (step) {
     case "reset":
-      return void (await resetIncoming(volume, work));
+      await resetIncoming(volume, work);
+      return;
     case "copy":
       return await whileRoom(directory, work.signal, (signal) => runDaemon(directory, { ...work, signal }));
     case "sync":
