@@ -64,9 +64,14 @@ export class RoleAccess implements ApiAccess {
     return who === "plaintext" ? ALL_RIGHTS : this.#rightsOf(raw, who);
   }
 
-  identifyMachine(raw: IncomingMessage): string | undefined {
+  identifyMachine(raw: IncomingMessage, fleet: ApiContext): string | undefined {
     const { who } = this.#clientOf(raw.socket);
-    return typeof who === "object" && (who.role === "server" || who.role === "worker") ? who.machineId : undefined;
+    if (typeof who !== "object" || (who.role !== "server" && who.role !== "worker")) return undefined;
+    if (who.machineId !== undefined || who.role === "worker") return who.machineId;
+    // The certificate that a server signs for itself contains only its name. Engines come first, because a worker could register under that name.
+    const { view } = fleet.registry;
+    const ids = [...view.engines(), ...view.machines().map(({ record }) => record.id)];
+    return ids.find((id) => view.machine(id)?.record.name === who.name);
   }
 
   #rightsOf(raw: IncomingMessage, who: Identity | undefined): (action: Action) => string | undefined {

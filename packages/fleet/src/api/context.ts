@@ -44,5 +44,5 @@ export interface ApiAccess {
   /** Returns the rights of the client. @throws ApiError if it has none */
   rightsOf(request: IncomingMessage): Rights;
   /** Returns the machine whose certificate the client has. */
-  identifyMachine?(request: IncomingMessage): MachineId | undefined;
+  identifyMachine?(request: IncomingMessage, context: ApiContext): MachineId | undefined;
 }

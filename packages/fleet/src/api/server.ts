@@ -60,7 +60,7 @@ export class ApiServer implements AsyncDisposable {
       const request = {
         ...received,
         rights: access?.rightsOf(raw) ?? ALL_RIGHTS,
-        callerMachineId: access?.identifyMachine?.(raw),
+        callerMachineId: access?.identifyMachine?.(raw, this.#context),
       };
       demand(request, "status");
       if (this.#serveOwn(url.pathname, response)) return;
