@@ -63,6 +63,8 @@ const PAGE_PACKAGES = ["cloud-image-utils", "virtinst", "xorriso"];
 const ALL_PACKAGES = [...VM_PACKAGES, ...SYSTEMD_PACKAGES, ...LOADER_PACKAGES, ...DIST_PACKAGES, ...UPSTREAM_PACKAGES];
 // Programs that only tests run. The browser opens the web page: 100 MB to download, 300 MB installed.
 const TEST_PACKAGES = ["chromium-headless-shell", "curl", "fish", "lintian", "openssl", "shellcheck", "strace", "zsh"];
+// The databases and the file system that the tests of volumes copy.
+const VOLUME_PACKAGES = ["mariadb-client-core", "mariadb-server-core", "postgresql", "xfsprogs"];
 // For the long group arm64.
 const ARM64_PACKAGES = ["arch-test", "qemu-efi-aarch64", "qemu-system-arm", "qemu-user-static"];
 const MEDIA_PACKAGES = [...VM_PACKAGES, ...LOADER_PACKAGES, "qemu-utils", "xorriso"];
@@ -71,7 +73,7 @@ const releasesImages =
   args.some((arg) => /^(images|arm64-disk)$/.test(arg)) ||
   !args.some((arg) => /^(apt|archives|client|examples|libraries|manual|keelson-[a-z]+)$/.test(arg));
 const PACKAGES = {
-  setup: [...ALL_PACKAGES, ...PAGE_PACKAGES, ...RELEASE_PACKAGES, ...TEST_PACKAGES],
+  setup: [...ALL_PACKAGES, ...PAGE_PACKAGES, ...RELEASE_PACKAGES, ...TEST_PACKAGES, ...VOLUME_PACKAGES],
   test: args.length === 0 ? [...VM_PACKAGES, ...LOADER_PACKAGES] : args.includes("arm64") ? ARM64_PACKAGES : [],
   bench: [...ALL_PACKAGES, "nghttp2-client"],
   dist: DIST_PACKAGES,

@@ -79,6 +79,9 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "soak-machines": { files: e2e("soak-machines.long") },
   tutorial: { files: e2e("tutorial.long") },
   update: { files: e2e("update-story.long", "machines-page.slow") },
+  "volume-copies": {
+    files: ["apps/fleetd/test/volumes/copies.long.test.ts", "apps/fleetd/test/volumes/host.slow.test.ts"],
+  },
 };
 
 /** Returns the group that CI runs for this commit. All groups take turns, by the number of commits, or by the commit's hash in a clone without history. */
