@@ -1,5 +1,5 @@
 // `--from-backup`: turns a new cluster with one server into the cluster of a backup.
-import { mkdtempDisposable, stat } from "node:fs/promises";
+import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import type { AdminClient } from "@keelson/admin-client";
@@ -72,8 +72,8 @@ export class ClusterBackup implements AsyncDisposable {
           `${keyFile} names no off-site location. Add --repository with a copy of a server's /var/lib/fleet/backups`,
         );
       // etcd's snapshot may be too large for a /tmp in memory, and the credentials should not reach a disk.
-      const operationDirectory = files.use(await makeTemporary("/var/tmp")).path;
-      const runtimeDirectory = files.use(await makeTemporary("/dev/shm")).path;
+      const operationDirectory = await makeTemporary(files, "/var/tmp");
+      const runtimeDirectory = await makeTemporary(files, "/dev/shm");
       const context = { operationDirectory, runtimeDirectory, signal: io.signal, report() {} };
       say(io, `reading the backups at ${location.url}`);
       const state = await readNewestState(location, key.backupKey, context, (warning) =>
@@ -155,7 +155,7 @@ export class ClusterBackup implements AsyncDisposable {
   }
 }
 
-async function makeTemporary(preferred: string) {
+async function makeTemporary(files: AsyncDisposableStack, preferred: string): Promise<string> {
   const parent = (await stat(preferred).catch(ignoreMissing))?.isDirectory() ? preferred : tmpdir();
-  return await mkdtempDisposable(join(parent, "keelson-backup-"));
+  return files.adopt(await mkdtemp(join(parent, "keelson-backup-")), (path) => rm(path, { recursive: true }));
 }

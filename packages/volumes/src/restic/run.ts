@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { addAbortListener, once } from "node:events";
-import { mkdir, mkdtempDisposable } from "node:fs/promises";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "@keelson/host/command";
 import { linesOf } from "@keelson/host/lines";
@@ -76,7 +76,9 @@ export async function isRecentRestic(): Promise<boolean> {
 /** Creates a directory for temporary files on the disk. */
 export async function makeScratch({ operationDirectory }: ResticContext): Promise<AsyncDisposable & { path: string }> {
   await mkdir(operationDirectory, { recursive: true, mode: 0o700 });
-  return await mkdtempDisposable(join(operationDirectory, "restic-"));
+  // The client package also runs on Node 22, which lacks mkdtempDisposable.
+  const path = await mkdtemp(join(operationDirectory, "restic-"));
+  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
 }
 
 /** Runs restic, which has exited when the promise settles. @throws ResticError for any exit code but 0, so also for an incomplete backup */
