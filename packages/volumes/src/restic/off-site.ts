@@ -24,6 +24,7 @@ export async function reachLocation(
     return join(directory, file);
   };
   const flags = location.caCertificate === undefined ? [] : [`--cacert=${await write("ca", location.caCertificate)}`];
+  const sshLog = join(directory, "ssh.log");
   const server = parseSftpUrl(location.url);
   if (server !== undefined) {
     const settings = [
@@ -39,12 +40,13 @@ export async function reachLocation(
       "ConnectTimeout 30",
       "ServerAliveInterval 15",
     ];
-    flags.push(`--option=sftp.command=ssh -F '${await write("config", settings.join("\n"))}' ${server.host} -s sftp`);
+    const config = await write("config", settings.join("\n"));
+    flags.push(`--option=sftp.command=ssh -E '${sshLog}' -F '${config}' ${server.host} -s sftp`);
   }
   const url = locateRepository(location.url, name);
   // restic knows only the older name of this variable.
   const variables = { AWS_DEFAULT_REGION: location.variables["AWS_REGION"] ?? "", ...location.variables };
-  return { url, label: url, password: derivePassword(backupKey, name), flags, variables };
+  return { url, label: url, password: derivePassword(backupKey, name), flags, variables, sshLog };
 }
 
 /** Like `runRestic`, for a repository that other servers use, too. It waits a while for their locks, and removes only stale ones. */

@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "@keelson/host/command";
 import { linesOf } from "@keelson/host/lines";
+import { readOptional } from "@keelson/host/optional";
 import { explainResticFailure, type ResticFailure } from "../core/restic-failures.ts";
 import type { Work } from "../worker/work.ts";
 import { readUsage, STALL_MS, Watchdog } from "./watchdog.ts";
@@ -24,6 +25,8 @@ export interface Repository {
   readonly password: string;
   readonly flags?: readonly string[];
   readonly variables?: Readonly<Record<string, string>>;
+  /** The file to which ssh writes its errors. restic may exit before it has passed them on. */
+  readonly sshLog?: string;
 }
 
 interface ResticOptions {
@@ -109,9 +112,12 @@ export async function runRestic(
   context.signal.throwIfAborted();
   const { code, errors, isStalled } = await supervise(argv, env, context, options);
   context.signal.throwIfAborted();
+  if (code === 0) return;
   if (code === 127) throw new Error(NOT_INSTALLED);
+  const sshLog = repository.sshLog ?? from?.sshLog;
+  if (sshLog !== undefined) errors.push(...((await readOptional(sshLog))?.match(/.+/g) ?? []));
   const label = from === undefined ? repository.label : `copying ${from.label} to ${repository.label}`;
-  if (code !== 0) throw new ResticError(label, errors.length > 0 || isStalled ? errors : ["it was killed"], isStalled);
+  throw new ResticError(label, errors.length > 0 || isStalled ? errors : ["it was killed"], isStalled);
 }
 
 async function supervise(
