@@ -22,6 +22,11 @@ const KEPT_MAX = 100;
 
 /** Runs `fleetctl backup configure`. */
 export async function configureBackups(context: Context, flags: Flags): Promise<number> {
+  const change = () => changeSettings(context, flags);
+  return await ((flags["to"] ?? "none") === "none" ? change() : changeLocation(context, change));
+}
+
+async function changeSettings(context: Context, flags: Flags): Promise<number> {
   const { io, services, client } = context;
   const [location, retention, machine] = [await readLocation(io, flags), readRetention(flags), flags["machine"]];
   const machineId =
@@ -31,15 +36,16 @@ export async function configureBackups(context: Context, flags: Flags): Promise<
         ? null
         : findMachine(await client.machines(), machine).id;
   const { operations } = await services.call("configureBackups", { location, machineId, retention });
-  const exitCode = await followOperations(context, operations, { quietStdout: true });
   if (operations.length === 0) io.err("The backup settings are saved (see: fleetctl backup status)");
-  return location ? await offerKeyFile(context, exitCode) : exitCode;
+  return await followOperations(context, operations, { quietStdout: true });
 }
 
 /** Runs `fleetctl backup resume`. */
 export async function resumeBackups(context: Context): Promise<number> {
-  const { operations } = await context.services.call("resumeBackups", {});
-  return await offerKeyFile(context, await followOperations(context, operations, { quietStdout: true }));
+  return await changeLocation(context, async () => {
+    const { operations } = await context.services.call("resumeBackups", {});
+    return await followOperations(context, operations, { quietStdout: true });
+  });
 }
 
 /** Runs `fleetctl backup export-key`. */
@@ -88,13 +94,22 @@ export async function printBackupVariables({ io, services }: Context, volume: st
   return 0;
 }
 
-/** Prints the key file after a change of the settings, but not on a terminal, where nobody has asked to see it. */
-async function offerKeyFile(context: Context, exitCode: number): Promise<number> {
+/** Makes a change and prints the new key file, but not on a terminal, where nobody has asked to see it. */
+async function changeLocation(context: Context, change: () => Promise<number>): Promise<number> {
   const { io } = context;
-  if (exitCode !== 0) io.err(`No key file was written. To get one for the current settings, run: ${EXPORT}`);
-  else if (io.streams?.stdout.isTTY) io.err(`Now save the new key file, and store it outside the cluster: ${EXPORT}`);
-  else await exportBackupKey(context);
-  return exitCode;
+  const isTerminal = io.streams?.stdout.isTTY === true;
+  let exitCode = 1;
+  try {
+    exitCode = await change();
+  } finally {
+    // The shell has already emptied the file, which may have been the only copy of the key.
+    if (exitCode !== 0 && !isTerminal)
+      io.err(`No key file was written. To get one for the current settings, run: ${EXPORT}`);
+  }
+  if (exitCode !== 0) return exitCode;
+  if (!isTerminal) return await exportBackupKey(context);
+  io.err(`Now save the new key file, and store it outside the cluster: ${EXPORT}`);
+  return 0;
 }
 
 /** If the output is redirected to a file, only its owner can read that, and it is on the disk afterwards. */
