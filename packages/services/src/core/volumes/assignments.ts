@@ -64,8 +64,13 @@ const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
       ? []
       : [[serverId, { type: "upload", lists, location, damaged: listDamaged(volumes) }]];
   },
-  prune: ({ machines = [], volumes }) =>
-    machines.map((id) => [id, { type: "prune", keep: listSnapshots(volumes, ({ serverId }) => serverId === id) }]),
+  prune: ({ view, machines = [], volumes }) =>
+    machines.map((id) => {
+      // After a recovery with --repository, the rescued backups may be in this server's own repositories.
+      const rescued = view.single("backup")?.locations.filter(({ machineId }) => machineId === id) ?? [];
+      const isHere = ({ serverId, location }: Backup) => serverId === id || rescued.some((one) => one.id === location);
+      return [id, { type: "prune", keep: listSnapshots(volumes, isHere) }];
+    }),
   "prune-off-site": ({ serverId, location, volumes }) =>
     location === undefined ? [] : [[serverId, { type: "prune", keep: listSnapshots(volumes, () => true), location }]],
 
