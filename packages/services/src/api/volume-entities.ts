@@ -45,7 +45,7 @@ export const ConfigureBackupsRequest = z.object({
 export const BackupKeyRequest = z.object({ isSaved: flag });
 export const BackupKeyEntity = z.object({ backupKey: text, location: Location.optional() });
 
-/** Follows the restore of etcd's snapshot. Repeating it changes nothing. */
+/** Follows the restore of etcd's snapshot. Repeating it changes nothing, except that `waitMs: 0` ends the wait. */
 export const RecoverRequest = z.object({
   clusterKeys: text,
   /** Where the state was read. */

@@ -40,6 +40,13 @@ export async function recoverCluster(parts: Parts, request: CallRequest<"recover
   const [caKey] = membership()?.caKeys ?? [];
   const clusterId = caKey === undefined ? machineId : (await deriveIdentity(caKey)).recipient;
   if (view.single("backup")?.recovery?.clusterId !== clusterId) await adoptRecords(parts, request, clusterId);
+  else
+    await decide(parts, ({ nowMs }, change) => {
+      // The operator has decided not to wait for the other machines after all.
+      const settings = view.single("backup");
+      if (settings !== undefined && request.waitMs === 0)
+        change.putSingle("backup", { ...settings, recovery: { clusterId, waitUntilMs: nowMs } });
+    });
   await keyring.import(request.clusterKeys);
 }
 
