@@ -85,6 +85,13 @@ export {
 export { type DebianTree, debianTree } from "./upstream/debian-tree.ts";
 export { commandOf, upstreamEtcdctlCommands } from "./upstream/etcdctl-commands.ts";
 export {
+  S3_CREDENTIALS,
+  type StorageServer,
+  startS3Server,
+  startSftpServer,
+  whyNoStorageServers,
+} from "./upstream/storage-servers.ts";
+export {
   type EtcdVersion,
   runEtcdctl,
   startUpstreamEtcd,
