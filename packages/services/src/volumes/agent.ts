@@ -11,6 +11,7 @@ import {
   type TaskResult,
 } from "@keelson/volumes/core";
 import { hasEnded } from "../agent/fence.ts";
+import { overlap } from "../core/data/volumes.ts";
 import type { ServiceView } from "../core/view.ts";
 import { type AgentAssignment, listAssignments } from "../core/volumes/assignments.ts";
 import { HOUR_MS, MINUTE_MS } from "../core/volumes/policy.ts";
@@ -186,11 +187,13 @@ export class VolumeAgent {
     if (needsQuiet) while (!signal.aborted && !(await this.#isQuiet(paths))) await sleep(clock, STOP_POLL_MS, signal);
     signal.throwIfAborted();
     const result = await host.run({ ...rest, task }, signal, onProgress);
-    if (takesAway) this.#removals++;
-    if (takesAway && this.#inventory !== undefined)
+    if (!takesAway) return result;
+    this.#removals++;
+    this.#scanDue.raise();
+    if (this.#inventory !== undefined)
       this.#inventory = {
         ...this.#inventory,
-        volumes: this.#inventory.volumes.filter(({ path }) => !paths.includes(path)),
+        volumes: this.#inventory.volumes.filter(({ path }) => !paths.some((gone) => overlap(path, gone))),
       };
     return result;
   }
