@@ -138,7 +138,7 @@ function planSwitch(subject: Subject, targetId: MachineId, fill: readonly Phase[
   const sourceId = !hasNoSource && isOnline(view, machineId) ? machineId : undefined;
   if (sourceId === undefined && !hasNoSource && operation.request.isForced !== true)
     throw new ServiceError(
-      `${machineName} is offline, but it may only be cut off and still be writing to ${operation.subject}. Remove it with osctl cluster remove, or make sure that it is switched off and add --force`,
+      `${machineName} is offline, but it may only be cut off and still be writing to ${formatName(first)}. Remove it with osctl cluster remove, or make sure that it is switched off and add --force`,
     );
   // Without a source the service is down anyway, so nothing is gained by pulling its image first.
   return {

@@ -4,12 +4,19 @@ import { parseReplicaUnit } from "../names.ts";
 import type { ServiceView } from "../view.ts";
 import type { OperationRecord, Phase, VolumeRecord } from "./records.ts";
 import type { Situation } from "./transaction.ts";
-import { formatName, readVolumes } from "./usage.ts";
+import { formatName, formatUnit, listUsers, readVolumes } from "./usage.ts";
 
 export type Order = Pick<OperationRecord, "kind" | "cause"> & {
   readonly volumes: readonly VolumeRecord[];
   readonly request?: OperationRecord["request"];
 };
+
+/** Returns the names of some volumes, or more briefly the unit whose volumes they all are. */
+function nameSubject(view: ServiceView, volumes: readonly VolumeRecord[]): string {
+  const [first = [], ...others] = volumes.map((volume) => listUsers(view, volume));
+  const owner = others.length === 0 ? undefined : first.find((unit) => others.every((users) => users.includes(unit)));
+  return owner === undefined ? volumes.map(formatName).sort().join(", ") : formatUnit(owner);
+}
 
 export function createOperation(
   { view, nowMs, createId }: Situation,
@@ -28,7 +35,7 @@ export function createOperation(
       ),
     kind,
     cause,
-    subject: volumes.map(formatName).sort().join(", ") || (kind === "state" ? "cluster state" : "backups"),
+    subject: nameSubject(view, volumes) || (kind === "state" ? "cluster state" : "backups"),
     createdMs: nowMs,
     volumes: volumes.map(({ id }) => id).sort(),
     request,

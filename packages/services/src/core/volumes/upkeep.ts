@@ -15,6 +15,7 @@ const ENDED_KEPT = 50;
 export function createVolume({ view, createId }: Situation, machineId: MachineId, path: string): VolumeRecord {
   const words =
     formatName({ path })
+      .replace(/^\/var\/lib\/(?:rkt\/projects)?/, "")
       .toLowerCase()
       .slice(-30)
       .match(/[a-z0-9]+/g) ?? [];
