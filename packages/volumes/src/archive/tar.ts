@@ -3,14 +3,7 @@ import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
 
 /** ACLs and file capabilities are extended attributes, too. An SELinux label only has a meaning on its own machine. */
-const FLAGS = [
-  "--file=-",
-  "--blocking-factor=128",
-  "--numeric-owner",
-  "--xattrs",
-  "--xattrs-include=*",
-  "--xattrs-exclude=security.selinux",
-];
+const FLAGS = ["--file=-", "--numeric-owner", "--xattrs", "--xattrs-include=*", "--xattrs-exclude=security.selinux"];
 const MESSAGE_LENGTH = 600;
 
 /**
