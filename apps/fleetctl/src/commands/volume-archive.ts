@@ -130,7 +130,12 @@ async function runTransfer(
     const { subject, kind, end } = operation;
     // The last bytes may still be on their way when the machine reports its success.
     if (end?.isSuccess) await carrying;
-    if (outcome.failure === undefined || (end === undefined && io.signal.aborted)) return operation;
+    if (
+      outcome.failure === undefined ||
+      end?.message.endsWith(outcome.failure.reason) ||
+      (end === undefined && io.signal.aborted)
+    )
+      return operation;
     if (end === undefined) await abandonOperation(context, operation);
     else if (!end.isSuccess || kind === "import") io.err(`${subject}: ${end.message}`);
     throw new CommandError(`${subject}: the transfer failed: ${outcome.failure.reason}`);
