@@ -14,6 +14,13 @@ export interface Group {
 
 const e2e = (...names: string[]) => names.map((name) => `e2e/scenarios/${name}.test.ts`);
 
+/** Five of twenty power cuts. `installer-short` runs the other tests of the file. */
+const cutInstallations = (part: number): Group => ({
+  files: e2e("installer.long"),
+  only: "starts a live system|installs after a plan|power cuts",
+  env: { KEELSON_PART: `${part}/4` },
+});
+
 export const GROUPS: Readonly<Record<string, Group>> = {
   arm64: { files: e2e("arm64.long") },
   clouds: { files: e2e("clouds.long") },
@@ -35,8 +42,10 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     env: { KEELSON_FAULTS: "20", KEELSON_INTEROP: "full", KEELSON_SCALE: "full" },
   },
   image: { files: e2e("first-boot-network.long", "kernel-features.long", "rebuild.long") },
-  // Twenty power cuts. The short group runs the other tests of the file.
-  installer: { files: e2e("installer.long"), only: "starts a live system|installs after a plan|power cuts" },
+  installer: cutInstallations(1),
+  "installer-2": cutInstallations(2),
+  "installer-3": cutInstallations(3),
+  "installer-4": cutInstallations(4),
   "installer-short": { files: e2e("installer.long"), isShort: true },
   kubernetes: { files: e2e("kubernetes-vms.long", "pods.long") },
   "kubernetes-services": { files: e2e("kubernetes-services.long") },
