@@ -25,6 +25,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   arm64: { files: e2e("arm64.long") },
   clouds: { files: e2e("clouds.long") },
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
+  database: { files: e2e("database.long") },
   "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.slow") },
   demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
   distribution: { files: e2e("distribution.long", "manual-site.long") },
@@ -92,6 +93,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "volume-copies": {
     files: ["apps/fleetd/test/volumes/copies.long.test.ts", "apps/fleetd/test/volumes/host.slow.test.ts"],
   },
+  volumes: { files: e2e("volumes.long") },
 };
 
 /** Returns the group that CI runs for this commit. All groups take turns, by the number of commits, or by the commit's hash in a clone without history. */

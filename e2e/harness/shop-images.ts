@@ -14,6 +14,7 @@ const PACKAGES = {
   cache: ["base-files", "valkey-server"],
   redis: ["base-files", "coreutils", "dash", "redis-server", "sed"],
   node: ["base-files", "dash", "libc-bin", "nodejs"],
+  python: ["base-files", "dash", "python3"],
   nginx: ["base-files", "nginx"],
   web: ["base-files", "node-pg", "node-redis", "nodejs"],
 } as const;
@@ -93,6 +94,20 @@ export class ShopImages implements AsyncDisposable {
     await images.#pushLayers([await images.#pack("node", images.#work.join("node.tar"))], {
       "node:24-slim": { entrypoint: [], user: "", env: ["PATH=/usr/bin"], more: ["cmd=node"] },
     });
+  }
+
+  /** Pushes `notes:1` and `notes:2`, two releases of an application with SQLite. */
+  static async pushNotes(registry: TestRegistry): Promise<void> {
+    await using images = new ShopImages(registry, await tempDir("shop"));
+    const layer = await images.#pack("python", images.#work.join("python.tar"));
+    await must("tar", ["-rf", layer, "./notes.py"], join(SHOP, "notes"));
+    const configure = (release: number) => ({
+      entrypoint: ["python3", "/notes.py"],
+      user: "0",
+      env: ["PATH=/usr/bin", `RELEASE=${release}`],
+      more: ["volume=/unnamed"],
+    });
+    await images.#pushLayers([layer], { "notes:1": configure(1), "notes:2": configure(2) });
   }
 
   /** Pushes `redis:7`, with the volume, user and entrypoint of the official image. */
