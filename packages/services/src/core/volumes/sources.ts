@@ -25,7 +25,10 @@ function chooseBackup(
 ): Omit<Restore, "source"> {
   const { backup: id, atMs = Infinity, from } = request;
   const ancestors = kind === "test" ? [] : listAncestors(view, volume);
-  const origins = from === undefined ? [volume, ...ancestors] : readVolumes(view, [from]);
+  const origins =
+    from === undefined
+      ? [volume, ...ancestors]
+      : readVolumes(view, [from]).flatMap((one) => [one, ...(one.isRemoved ? [] : listAncestors(view, one))]);
   for (const origin of origins) {
     const backup = origin.backups.findLast((one) =>
       id === undefined ? isConsistent(one) && one.atMs <= atMs : one.id === id,
