@@ -67,7 +67,7 @@ async function uploadList(
   } catch (error) {
     if (isFailure(error, "missing")) {
       await checkLocation({ location: task.location, mayCreate: false }, work);
-      await runRestic(target, ["init"], work);
+      await runRestic(target, ["init"], work, { activity: "creating the repository" });
     } else if (isFailure(error, "damaged") && ids.length > 1) ids = [newest];
     else throw error;
     await copy();

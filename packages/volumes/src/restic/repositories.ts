@@ -4,12 +4,16 @@ import { basename, dirname, join } from "node:path";
 import { makeDirectories, syncPath } from "@keelson/host/files";
 import { HttpClient, readBody } from "@keelson/host/http";
 import { listOptional, pathExists } from "@keelson/host/optional";
+import { parseJsonObject } from "@keelson/types";
+import * as z from "zod";
 import type { SnapshotSource } from "../core/index.ts";
 import type { Work } from "../worker/work.ts";
 import { reachLocation } from "./off-site.ts";
 import { derivePassword } from "./passwords.ts";
 import { findRepository, UPLOADS } from "./paths.ts";
 import { type Repository, runRestic } from "./run.ts";
+
+const Refusal = z.object({ error: z.object({ message: z.string() }) });
 
 export function requireBackupKey({ secrets }: Work): string {
   if (secrets.backupKey === undefined) throw new Error("this machine does not have the backup key");
@@ -43,7 +47,10 @@ export async function reachSource(source: SnapshotSource, name: string, work: Wo
   using client = new HttpClient({ ca, cert: identity, key: identity, env: {}, keepAlive: false });
   const response = await client.send({ url: new URL("password", url), signal });
   const body = (await readBody(response, 4_096)).toString();
-  if (response.status !== 200) throw new Error(`cannot open ${label}: ${body}`);
+  if (response.status !== 200) {
+    const reason = Refusal.safeParse(parseJsonObject(body)).data?.error.message || `status ${response.status}`;
+    throw new Error(`cannot open ${label}: ${reason}`);
+  }
   const flags = [`--cacert=${tls.caFile}`, `--tls-client-cert=${tls.identityFile}`];
   return { url: `rest:${url}`, label, password: body, flags };
 }
