@@ -1,4 +1,5 @@
 import { ApiError, moveUnit } from "@keelson/fleet/client";
+import type { ServiceEntity } from "@keelson/services/client";
 import { ifUnanswered, isUnsupported } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { unitName } from "../names.ts";
@@ -21,6 +22,19 @@ export async function move(context: Context, args: readonly string[], flags: Mov
   const name = await findUnitToMove(context, unit);
   const machines = await client.machines();
   const machineId = findMachine(machines, wanted).id;
+  const moveVolumes = async (volume: string) => {
+    const { operations } = await services.call("moveVolume", { volume, machineId, maxPauseMs });
+    return await followOperations(context, operations, flags);
+  };
+  const idle = await findIdleService(context, name);
+  if (idle !== undefined) {
+    if (idle.volumes.length === 0)
+      throw new CommandError(`${unit} is not running and has no volumes, so there is nothing to move`);
+    if (forgetData)
+      throw new CommandError(`${unit} is not running, so it can only move with its volumes: leave out --forget-data`);
+    return await moveVolumes(name.replace(/\.service$/, ""));
+  }
+
   const home = forgetData ? undefined : (await client.volumes(name))?.machineID;
   const needsData = home !== undefined && home !== machineId;
   const isHomeOnline = machines.some(({ id }) => id === home);
@@ -28,8 +42,7 @@ export async function move(context: Context, args: readonly string[], flags: Mov
   let obstacle: string | undefined;
   if (needsData && (await needsCopying(context, name, isHomeOnline ? home : undefined, machineId))) {
     try {
-      const { operations } = await services.call("moveVolume", { volume: name, machineId, maxPauseMs });
-      return await followOperations(context, operations, flags);
+      return await moveVolumes(name);
     } catch (error) {
       if (!isUnsupported(error)) throw error;
       if (error instanceof ApiError && error.status === 501) obstacle = error.message;
@@ -76,4 +89,11 @@ async function findUnitToMove({ client, services }: Context, given: string): Pro
   if (replicas.length > 1)
     throw new CommandError(`the service ${given} has several replicas: name one of ${replicas.join(", ")}`);
   return replicas[0] ?? name;
+}
+
+/** Returns the service to which a name refers if it has no unit, like a job between its runs or a service that is scaled to 0. */
+async function findIdleService({ client, services }: Context, name: string): Promise<ServiceEntity | undefined> {
+  if ((await client.unit(name)) !== undefined) return undefined;
+  const service = await services.service(name.replace(/(?:@\d+)?\.service$/, ""));
+  return service?.replicas.every(({ unit }) => unit === name) ? service : undefined;
 }

@@ -71,6 +71,21 @@ it("move copies the volumes of a running unit, and uses existing copies only for
   expect(requests).toEqual([["moveVolume", { volume: "db.service", machineId: IDS[1], maxPauseMs: 60_000 }]]);
 });
 
+it("move takes the volumes of a service that has no unit", async () => {
+  const volumes = [VOLUME];
+  const requests = answerCalls({
+    getService: () => ({ replicas: [], volumes }),
+    moveVolume: () => ({ operations: [SUCCEEDED] }),
+  });
+  for (const name of ["job", "job@1"]) {
+    expect(await fleetctl(`move ${name} 2222`)).toEqual(ok("db: done\n"));
+    expect(requests.at(-1)).toMatchObject(["moveVolume", { volume: name, machineId: IDS[1] }]);
+  }
+  expect(await fleetctl("move --forget-data job 2222")).toMatchObject(refusal("leave out --forget-data"));
+  volumes.pop();
+  expect(await fleetctl("move job 2222")).toMatchObject(refusal("nothing to move"));
+});
+
 it("move explains why the cluster cannot copy the volumes", async () => {
   answerCalls({ moveVolume: () => Promise.reject(new ApiError(501, "moves need mTLS")) });
   expect((await fleetctl("move db 2222")).stderr).toMatch(/moves need mTLS\n.*lacks volumes/);
