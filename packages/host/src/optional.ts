@@ -1,5 +1,6 @@
-// Files that may be missing. All other errors are thrown: an unreadable file is not an empty one.
-import { readdir, readFile, stat } from "node:fs/promises";
+// Files that may be missing. No other error is ignored: an unreadable file is not an empty one.
+import { opendir, readdir, readFile, stat } from "node:fs/promises";
+import { join } from "node:path";
 
 /** Reports whether an error means that a path does not exist. */
 export function isMissing(error: unknown): boolean {
@@ -31,4 +32,15 @@ export async function listOptional(path: string): Promise<string[]> {
 /** Reports whether a path exists. Follows symbolic links. */
 export async function pathExists(path: string): Promise<boolean> {
   return (await stat(path).catch(ignoreMissing)) !== undefined;
+}
+
+/** Returns false if a directory is missing or contains only empty directories. One that cannot be read may hold files. */
+export async function mayHoldFiles(directory: string): Promise<boolean> {
+  try {
+    for await (const entry of await opendir(directory))
+      if (!entry.isDirectory() || (await mayHoldFiles(join(directory, entry.name)))) return true;
+    return false;
+  } catch (error) {
+    return !isMissing(error);
+  }
 }

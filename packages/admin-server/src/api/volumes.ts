@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { listOptional } from "@keelson/host/optional";
+import { listOptional, mayHoldFiles } from "@keelson/host/optional";
 import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
 import type { Handlers } from "./call.ts";
 
@@ -27,7 +27,7 @@ export const VOLUMES: Handlers<"volumes"> = {
   },
 };
 
-/** Returns the volumes on this machine's disk that are not empty, whether or not a unit still uses them. */
+/** Returns the volumes on this machine's disk that contain files, whether or not a unit still uses them. */
 async function listVolumes(isScratch: (pod: string) => boolean): Promise<string[]> {
   const listPaths = async (directory: string) =>
     (await listOptional(directory)).flatMap((name) =>
@@ -42,6 +42,6 @@ async function listVolumes(isScratch: (pod: string) => boolean): Promise<string[
         ),
       );
   // fleetd cannot read a volume that belongs to the user of a container, so that counts as data.
-  const contents = await Promise.allSettled(paths.map((path) => listOptional(path)));
-  return paths.filter((_, i) => contents[i]?.status !== "fulfilled" || contents[i].value.length > 0);
+  const hasFiles = await Promise.all(paths.map(mayHoldFiles));
+  return paths.filter((_, i) => hasFiles[i]);
 }

@@ -1,8 +1,8 @@
 // Measures and deletes files without starting a worker.
-import { lstat, opendir, readdir, rmdir } from "node:fs/promises";
+import { lstat, readdir, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "@keelson/host/command";
-import { ifMissing, isMissing, listOptional } from "@keelson/host/optional";
+import { ifMissing, isMissing, listOptional, mayHoldFiles } from "@keelson/host/optional";
 import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
 import { INVENTORY_MAX, type Inventory } from "../core/index.ts";
 import { isBelow, PROJECT_DIRECTORY, VOLUME_DIRECTORY } from "../core/paths.ts";
@@ -60,17 +60,6 @@ async function findVolumes(known: readonly string[]): Promise<string[]> {
     else if (await mayHoldFiles(path)) found.push(path);
   }
   return found;
-}
-
-/** Returns false for the empty parent directories that remain after a volume has moved away. */
-async function mayHoldFiles(directory: string): Promise<boolean> {
-  try {
-    for await (const entry of await opendir(directory))
-      if (!entry.isDirectory() || (await mayHoldFiles(join(directory, entry.name)))) return true;
-    return false;
-  } catch {
-    return true; // fleetd cannot read a directory that belongs to the user of a container.
-  }
 }
 
 async function listDirectories(directory: string): Promise<string[]> {
