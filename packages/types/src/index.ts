@@ -26,6 +26,6 @@ export {
   TIMER_MS_MAX,
 } from "./ports.ts";
 export { prefixEnd } from "./prefix-end.ts";
-export { quoteBytes } from "./quote.ts";
+export { quoteBytes, quoteShellWord } from "./quote.ts";
 export { parseRetryAfter } from "./retry-after.ts";
 export { VERSION } from "./version.ts";

@@ -53,3 +53,8 @@ function decodeRune(data: Uint8Array, i: number): [number | undefined, number] {
 function hex(n: number, width: number): string {
   return n.toString(16).padStart(width, "0");
 }
+
+/** Quotes a word for a shell if it needs that. */
+export function quoteShellWord(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}

@@ -1,6 +1,6 @@
 // The commands that set up backups, and hand out their key.
 import { fchmodSync, fstatSync, fsyncSync, writeFileSync } from "node:fs";
-import { formatErrorChain } from "@keelson/types";
+import { formatErrorChain, quoteShellWord } from "@keelson/types";
 import {
   derivePassword,
   findLocationProblem,
@@ -65,7 +65,9 @@ export async function printBackupVariables({ io, services }: Context, volume: st
   const { backups } = await services.call("listBackups", { volume });
   const newest = backups.at(-1);
   if (newest === undefined)
-    throw new CommandError(`${volume} has no backup yet. To make one, run: fleetctl backup run ${volume}`);
+    throw new CommandError(
+      `${volume} has no backup yet. To make one, run: fleetctl backup run ${quoteShellWord(volume)}`,
+    );
   const choices = new Set(backups.map((backup) => `${backup.volume} (${backup.volumeId})`));
   if (choices.size > 1)
     throw new CommandError(`each volume has its own repository. Choose one of: ${[...choices].join(", ")}`);

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fstatSync } from "node:fs";
 import { constants } from "node:os";
 import { ControlClient, type HostShell, type MachineInfo } from "@keelson/cluster";
+import { quoteShellWord } from "@keelson/types";
 import type { Command } from "commander";
 import { exitCodeOf } from "../child.ts";
 import type { Io } from "../io.ts";
@@ -29,7 +30,7 @@ export function execCommand(command: Command, io: Io): Command {
 export function shellLine(words: readonly string[]): string {
   const [script = "", ...others] = words;
   if (others.length === 0) return script;
-  return words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ");
+  return words.map(quoteShellWord).join(" ");
 }
 
 /**

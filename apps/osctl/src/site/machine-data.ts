@@ -1,5 +1,6 @@
 import { type AdminClient, isTransient, isUnknownCall, type KnownMachine, type Volume } from "@keelson/admin-client";
 import { isData, nameVolume, overlap } from "@keelson/services/definition";
+import { quoteShellWord } from "@keelson/types";
 import { patiently } from "../admin/common.ts";
 import { fleetOf } from "../admin/fleet.ts";
 import type { Io } from "../io.ts";
@@ -78,7 +79,7 @@ export function requireForgotten(
       : [`To move the volumes that are in use to other machines, run: fleetctl drain --migrate ${machine}`]),
     "To restore a volume on another machine, run: fleetctl backup restore VOLUME --machine MACHINE",
     "If you have a copy, the disk is lost, or the same host will join again, repeat the command with:",
-    `  --forget-data ${[...names].join(",")}`,
+    `  --forget-data ${quoteShellWord([...names].join(","))}`,
   ];
   throw new Error(lines.map(printable).join("\n"));
 }

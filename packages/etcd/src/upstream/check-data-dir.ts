@@ -1,5 +1,6 @@
 import { join, resolve } from "node:path";
 import { listOptional } from "@keelson/host/optional";
+import { quoteShellWord } from "@keelson/types";
 import { DataDirError } from "../core/errors.ts";
 import { dataDirError } from "../start/path-error.ts";
 import { storeDir } from "../start/store-dir.ts";
@@ -20,7 +21,9 @@ export async function checkDataDir(given: string, walDir = ""): Promise<DataDirC
   if (upstream === undefined || isMigrated) {
     if (hasStore || parts.length === 0) return content;
     const problem = `${dataDir} holds a restore or migration that has not finished: run it again, or remove what it left`;
-    throw new DataDirError(withCommands(problem, { remove: `rm -r ${parts.map(shellWord).join(" ")}` }), { dataDir });
+    throw new DataDirError(withCommands(problem, { remove: `rm -r ${parts.map(quoteShellWord).join(" ")}` }), {
+      dataDir,
+    });
   }
   const problem = hasStore ? await describeBoth(dataDir, upstream) : describeUpstream(dataDir, upstream);
   throw new DataDirError(problem, { dataDir });
@@ -30,13 +33,13 @@ export async function checkDataDir(given: string, walDir = ""): Promise<DataDirC
 export function migrateCommand(dataDir: string, { database, log }: UpstreamFiles): string {
   const source = log === undefined && database !== undefined ? database : dataDir;
   const isApart = log !== undefined && log !== join(dataDir, "member", "wal");
-  const walDir = isApart ? ` --wal-dir ${shellWord(log)}` : "";
-  return `etcdutl migrate-from ${shellWord(source)} --data-dir ${shellWord(dataDir)}${walDir}`;
+  const walDir = isApart ? ` --wal-dir ${quoteShellWord(log)}` : "";
+  return `etcdutl migrate-from ${quoteShellWord(source)} --data-dir ${quoteShellWord(dataDir)}${walDir}`;
 }
 
 function describeUpstream(dataDir: string, upstream: UpstreamFiles): string {
   const { database, log, snapshot } = upstream;
-  const dir = shellWord(dataDir);
+  const dir = quoteShellWord(dataDir);
   const command = migrateCommand(dataDir, upstream);
   if (database === undefined) {
     const problem = `${dataDir} holds data of upstream etcd (${snapshot ?? log}) without its database member/snap/db`;
@@ -65,20 +68,15 @@ async function describeBoth(dataDir: string, upstream: UpstreamFiles): Promise<s
     ...(upstream.database === undefined && upstream.snapshot === undefined ? [] : [join(member, "snap")]),
     ...(isInMember ? [join(member, "wal")] : []),
   ];
-  const kept = shellWord(join(member, "upstream"));
+  const kept = quoteShellWord(join(member, "upstream"));
   const problem = `${dataDir} holds two sets of data: upstream etcd's, last written ${await lastWrite(upstream)}, and a store that this program began beside it, last written ${await latest(ours)}, which may be empty or have newer keys; choose one, the other is kept`;
   return withCommands(problem, {
     "use upstream's": migrateCommand(dataDir, upstream),
-    "use the other": `mkdir ${kept} && mv ${paths.map(shellWord).join(" ")} ${kept}`,
+    "use the other": `mkdir ${kept} && mv ${paths.map(quoteShellWord).join(" ")} ${kept}`,
   });
 }
 
 /** Formats each command on a line of its own, so that it can be copied. */
 function withCommands(problem: string, commands: Readonly<Record<string, string>>): string {
   return [problem, ...Object.entries(commands).map(([what, command]) => `  ${what}: ${command}`)].join("\n");
-}
-
-/** Quotes a word for a shell if it needs that. */
-export function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }

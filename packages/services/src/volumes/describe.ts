@@ -1,4 +1,5 @@
 // Volumes, backups and operations as the API shows them.
+import { quoteShellWord } from "@keelson/types";
 import type {
   BackupEntity,
   BackupStatusEntity,
@@ -147,7 +148,7 @@ export function describeDeployBackup(view: ServiceView, { backup, phase }: Servi
   const operation = listOpen(view).find(({ id }) => isPending && operations.includes(id));
   const restoreCommands = readVolumes(view, backup.volumes).flatMap((volume) =>
     volume.backups.flatMap(({ id }) =>
-      operations.includes(id) ? `fleetctl backup restore ${formatName(volume)} --id ${id}` : [],
+      operations.includes(id) ? `fleetctl backup restore ${quoteShellWord(formatName(volume))} --id ${id}` : [],
     ),
   );
   return {

@@ -136,6 +136,17 @@ it("restores an inconsistent backup only by its id", async () => {
   );
 });
 
+it("says how to restore a service with a volume that has no backup, and quotes names in the commands that it suggests", async () => {
+  const { sim, backUp } = await start([
+    { ...DATABASE, text: 'ExecStartPre=docker run -v "/srv/My Books:/books" image' },
+  ]);
+  await backUp();
+  await expect(sim.submit((now) => orderRestore(now, DATABASE.name, {}))).rejects.toThrow("name that volume");
+  await expect(sim.submit((now) => orderRestore(now, "/srv/My Books", {}))).rejects.toThrow(
+    "backup list '/srv/My Books'",
+  );
+});
+
 it("falls back to the off-site copy, which a worker gets through a server", async () => {
   const { sim, backUp, count } = await start([{ ...DATABASE, text: "[X-Fleet]\nMachineID=m4" }], OFF_SITE);
   await backUp();

@@ -1,4 +1,5 @@
 // The one place where services keep the invariant: no command deletes, hides or abandons data unless the user has named that data.
+import { quoteShellWord } from "@keelson/types";
 import { type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
 import { type Proposal, refusal, requirementsOf } from "../deploy/change.ts";
 import { ServiceError } from "../errors.ts";
@@ -63,7 +64,7 @@ function describe(view: ServiceView, loss: Loss): string {
   const [name, machine] = [nameVolume(loss), view.nameOf(loss.machineId)];
   return (
     `the data in the volume ${name} on ${machine} ${loss.reason}. Keep the volume as it was, or stop the service and copy ${loss.path} to the new place. ` +
-    `If you have copied the data or do not need it, add --forget-data ${name}`
+    `If you have copied the data or do not need it, add --forget-data ${quoteShellWord(name)}`
   );
 }
 

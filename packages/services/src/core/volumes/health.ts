@@ -1,5 +1,7 @@
 // Judges whether data is safe. `status`, the dashboard and the alerts all use this. What counts is the age of the last success.
+
 import { formatAge } from "@keelson/cli/quantities";
+import { quoteShellWord } from "@keelson/types";
 import { findLocation, hasOutdatedServer, isGone } from "./machines.ts";
 import { DAY_MS, findDueMs, HOUR_MS, isBackedUpByDefault, readSettings, WEEK_MS } from "./policy.ts";
 import { listOpen } from "./queue.ts";
@@ -93,7 +95,7 @@ function listFailures({ nowMs }: Situation, { backup, offSite, test }: Health, n
         ? `it has had no ${noun} yet`
         : `its last ${noun} was ${formatAge(nowMs - succeededMs)} ago`;
     return error !== undefined || isOverdue
-      ? `${error ?? age} (to try now: ${`fleetctl backup ${command} ${name}`.trim()})`
+      ? `${error ?? age} (to try now: ${`fleetctl backup ${command} ${name && quoteShellWord(name)}`.trim()})`
       : [];
   });
 }
@@ -117,7 +119,7 @@ function findLoss(situation: Situation, volume: VolumeRecord): Problem[] | undef
   if (!volume.isLost)
     return [
       raise(
-        `${volume.machineName} has been removed. Continue with fleetctl backup restore ${formatName(volume)} --machine MACHINE`,
+        `${volume.machineName} has been removed. Continue with fleetctl backup restore ${quoteShellWord(formatName(volume))} --machine MACHINE`,
       ),
     ];
   if (volume.failures.recovery !== undefined)

@@ -1,5 +1,7 @@
 // What users read about an operation.
+
 import { formatSize } from "@keelson/cli/quantities";
+import { quoteShellWord } from "@keelson/types";
 import type { ServiceView } from "../view.ts";
 import type { OperationRecord, Phase } from "./records.ts";
 import type { Success } from "./results.ts";
@@ -102,5 +104,5 @@ function describeSwitch({ view, operation: { id, kind, volumes, stoppedMs }, pla
   const keeper = view.nameOf(volume.oldCopies.at(-1)?.machineId ?? "");
   return kind === "move"
     ? `${outcome}. ${keeper} keeps the old copy for 7 days`
-    : `${outcome}. ${keeper} keeps the previous data for 7 days; to return to it, run fleetctl volume undo ${formatName(volume)}`;
+    : `${outcome}. ${keeper} keeps the previous data for 7 days; to return to it, run fleetctl volume undo ${quoteShellWord(formatName(volume))}`;
 }

@@ -1,5 +1,5 @@
 // Decides the phases and machines of an operation. The API calls it too, so that an impossible request is refused at once.
-import type { MachineId } from "@keelson/types";
+import { type MachineId, quoteShellWord } from "@keelson/types";
 import { ServiceError } from "../errors.ts";
 import type { ServiceView } from "../view.ts";
 import { chooseServer, chooseTarget, findLocation, isGone, isOnline, listServers } from "./machines.ts";
@@ -102,7 +102,7 @@ function requireSource({ view, first }: Subject): MachineId {
   if (isOnline(view, first.machineId)) return first.machineId;
   throw new ServiceError(
     view.fleet.machine(first.machineId) === undefined
-      ? `${name} is on ${first.machineName}, which is offline. If that machine is lost, use fleetctl backup restore ${name} --machine MACHINE`
+      ? `${name} is on ${first.machineName}, which is offline. If that machine is lost, use fleetctl backup restore ${quoteShellWord(name)} --machine MACHINE`
       : `${name} is on ${first.machineName}, which needs Keelson 0.5.0 or later and systemd for this`,
   );
 }

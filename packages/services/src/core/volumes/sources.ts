@@ -1,5 +1,5 @@
 // Chooses the backups that a restore or a restore test reads, and where it reads them.
-import type { MachineId } from "@keelson/types";
+import { type MachineId, quoteShellWord } from "@keelson/types";
 import { ServiceError } from "../errors.ts";
 import type { ServiceView } from "../view.ts";
 import { isOnline, listServers } from "./machines.ts";
@@ -21,7 +21,7 @@ export const listAncestors = (view: ServiceView, volume: VolumeRecord): VolumeRe
 function chooseBackup(
   view: ServiceView,
   volume: VolumeRecord,
-  { kind, request }: OperationRecord,
+  { kind, request, volumes }: OperationRecord,
 ): Omit<Restore, "source"> {
   const { backup: id, atMs = Infinity, from } = request;
   const ancestors = kind === "test" ? [] : listAncestors(view, volume);
@@ -38,14 +38,18 @@ function chooseBackup(
   const [origin = volume] = origins;
   const name = formatName(origin);
   if (origin.backups.length === 0 && kind === "test")
-    throw new ServiceError(`${name} has no backup yet: run fleetctl backup run ${name}`);
+    throw new ServiceError(`${name} has no backup yet: run fleetctl backup run ${quoteShellWord(name)}`);
   if (origin.backups.length === 0 && request.machineId !== undefined)
     throw new ServiceError(
-      `${name} has no backup. To restore the other volumes of its service and leave it empty, use fleetctl backup restore with --forget-data ${name}. If there are none, use fleetctl move --forget-data`,
+      `${name} has no backup. To restore the other volumes of its service and leave it empty, use fleetctl backup restore with --forget-data ${quoteShellWord(name)}. If there are none, use fleetctl move --forget-data`,
+    );
+  if (origin.backups.length === 0 && volumes.length > 1)
+    throw new ServiceError(
+      `${name} has no backup. To restore another volume of its service, name that volume (see: fleetctl volume list)`,
     );
   const wanted =
     id === undefined ? `consistent backup${atMs === Infinity ? "" : ` up to ${formatTime(atMs)}`}` : `backup ${id}`;
-  throw new ServiceError(`${name} has no ${wanted} (see: fleetctl backup list ${name})`);
+  throw new ServiceError(`${name} has no ${wanted} (see: fleetctl backup list ${quoteShellWord(name)})`);
 }
 
 /**

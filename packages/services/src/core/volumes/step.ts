@@ -1,6 +1,6 @@
 // The state machine of an operation. docs/internals/volumes.md describes its phases, and what follows a crash in each.
 import { lastChangeOf } from "@keelson/fleet/internal";
-import { formatDuration, type UnitName } from "@keelson/types";
+import { formatDuration, quoteShellWord, type UnitName } from "@keelson/types";
 import { reportsDamage, type TaskReport, type TaskResult } from "@keelson/volumes/core";
 import { ServiceError } from "../errors.ts";
 import { findStarting } from "../rollout/failure.ts";
@@ -206,7 +206,7 @@ function checkTimeout(
   if (elapsedMs < (obstacle?.hasExited || isAwaited ? EXITS_MS : (PHASE_MS_MAX[phase] ?? Infinity))) return;
   throw new ServiceError(
     phase === "start"
-      ? `the data is in place on ${view.nameOf(plan?.targetId ?? "")}, but ${obstacle?.reason}. To return to the previous data, run fleetctl volume undo ${operation.subject.split(", ")[0]}`
+      ? `the data is in place on ${view.nameOf(plan?.targetId ?? "")}, but ${obstacle?.reason}. To return to the previous data, run fleetctl volume undo ${quoteShellWord(operation.subject.split(", ")[0])}`
       : `nothing was changed, since ${obstacle?.reason ?? "the service did not stop"}`,
   );
 }
