@@ -103,7 +103,10 @@ export function attachMounts(
       (found === undefined ? extname(path) !== "" || spec.format === "compose" : !found.isDirectory())
     ) {
       if (!isReadOnly && found !== undefined)
-        spec.warn(entry, "is mounted read-only, since each deploy replaces the file");
+        spec.warn(
+          entry,
+          "is mounted read-only, since each deploy replaces the file; if the container writes to it, mount a directory instead",
+        );
       return { source: attachments.send(entry, path), isVolume: false };
     }
     const directory = resolve(attachments.locate(path));
