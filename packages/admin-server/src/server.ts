@@ -154,10 +154,11 @@ export class AdminServer implements AsyncDisposable {
   }
 
   /** The keys of the CAs, if this is a server, and the ids of removed machines. */
-  get membership(): { readonly caKeys: string[]; readonly removed: string[] } {
+  get membership(): { readonly caKeys: string[]; readonly removed: string[]; readonly present: string[] } {
     const keys = [...(this.#parts.agent.machine.view?.keys.values() ?? [])];
     return {
       caKeys: this.state.caKeys.map(({ key }) => key),
+      present: keys.flatMap(({ revokedMs, machineId }) => (revokedMs === undefined ? (machineId ?? []) : [])),
       removed: keys.flatMap(({ revokedMs, machineId }) => (revokedMs === undefined ? [] : (machineId ?? []))),
     };
   }

@@ -11,6 +11,8 @@ export interface Membership {
   readonly caKeys: readonly string[];
   /** Ids of the machines that were removed. */
   readonly removed: readonly MachineId[];
+  /** Ids of the machines that have a valid key. A host that has joined again is in both lists. */
+  readonly present?: readonly MachineId[];
 }
 
 export interface KeyringOptions {

@@ -140,7 +140,9 @@ export class SimServices implements AsyncDisposable {
   readonly disks: SimDisks | undefined;
   /** The machines that the operator has removed. */
   readonly removed: string[] = [];
-  readonly membership = () => ({ caKeys: [], removed: this.removed });
+  /** The removed machines that have joined again. */
+  readonly rejoined: string[] = [];
+  readonly membership = () => ({ caKeys: [], removed: this.removed, present: this.rejoined });
   #bootCount = 0;
   readonly #rng: Prng;
   readonly #boots = new WeakMap<UnitManager, Boot>();

@@ -38,10 +38,11 @@ export function readSituation({
   random,
   membership,
 }: Pick<Context, "view" | "clock" | "random" | "membership">): Situation {
+  const { removed = [], present = [] } = membership() ?? {};
   return {
     view,
     nowMs: clock.wallMs(),
-    removed: membership()?.removed ?? [],
+    removed: removed.filter((id) => !present.includes(id)),
     findZone: findMachineZone,
     createId: () =>
       random

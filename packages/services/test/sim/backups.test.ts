@@ -118,6 +118,10 @@ it("waits an hour for the server with the backups, and then uses another one", a
   await sim.skip(HOUR_MS);
   expect(sim.volume().servers).toEqual(["m2", "m3"]);
   sim.removed.push("m2");
+  sim.rejoined.push("m2");
+  await sim.skip(0);
+  expect(sim.volume().backups).toHaveLength(2);
+  sim.rejoined.pop();
   await sim.skip(0);
   expect(sim.volume().backups.map(({ serverId }) => serverId)).toEqual(["m3"]);
 });
