@@ -29,6 +29,7 @@ import { controlVolumes, readSituation } from "./volumes/controller.ts";
 import { requireSettings } from "./volumes/keys.ts";
 import { formatVolumeMetrics, listVolumeFacts } from "./volumes/monitoring.ts";
 import { openVolumes } from "./volumes/open.ts";
+import { suspendIfRestored } from "./volumes/recover.ts";
 
 export interface ServicesOptions {
   /** Gets the machine's key, which must survive reboots. */
@@ -136,6 +137,7 @@ async function holdKey(parts: Parts, signal: AbortSignal): Promise<void> {
   await whileElected(parts, signal, async (term) => {
     // A `rekey` may have dropped this machine while it was away. Another controller will share the key again.
     if ((await keyring.keys()).length === 0) return;
+    await suspendIfRestored(parts);
     await Promise.all([
       new Rollouts(parts, view, term).run(),
       expireHolds(parts, view, term),

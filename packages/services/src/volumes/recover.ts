@@ -18,11 +18,27 @@ const WAIT_MS = 10 * MINUTE_MS;
 
 /** Keeps a cluster that was started from a snapshot away from the backups of the cluster that the snapshot came from. */
 async function suspendBackups(parts: Parts): Promise<void> {
+  for (const { id } of listOpen(parts.view)) await decide(parts, (_, change) => change.put("operation", id, undefined));
   await decide(parts, ({ view }, change) => {
     const settings = view.single("backup");
     if (settings !== undefined) change.putSingle("backup", suspend(settings));
   });
-  for (const { id } of listOpen(parts.view)) await decide(parts, (_, change) => change.put("operation", id, undefined));
+}
+
+/**
+ * Suspends the backups if etcd has just been restored from a snapshot. The restored records do not list the later backups, so the next prune
+ * would delete them. A restore skips a billion revisions, while a running cluster rewrites these settings every hour.
+ */
+export async function suspendIfRestored(parts: Parts): Promise<void> {
+  const { view, registry } = parts;
+  const hasBackups =
+    view.single("backup")?.location !== undefined ||
+    view
+      .all("volume")
+      .values()
+      .some(({ backups }) => backups.length > 0);
+  if (hasBackups && registry.revision - view.unchanged("cluster", "backup").modRevision >= 1e9)
+    await suspendBackups(parts);
 }
 
 /** `fleetctl secret import-key`. If no online server has the key, this cluster was started from a snapshot. */
