@@ -129,6 +129,7 @@ async function configure(
 ): Promise<OperationRecord[]> {
   const { view, keyring } = parts;
   await prepare(parts);
+  await requireSettings(parts, { mayReplace: location !== undefined });
   if (serverId && !listServers(view).includes(serverId))
     throw new ServiceError(`${view.nameOf(serverId)} is not an online server, and only servers store backups`);
   const settings = {

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { Location } from "@keelson/volumes/core";
 import { NoKeyError, ServiceError } from "../core/errors.ts";
 import { listOpen } from "../core/volumes/queue.ts";
-import type { BackupSettings, Sealed, StoredLocation } from "../core/volumes/records.ts";
+import type { BackupSettings, Sealed, StoredLocation, VolumeRecord } from "../core/volumes/records.ts";
 import { DEFAULT_RETENTION } from "../core/volumes/retention.ts";
 import { type Situation, Transaction } from "../core/volumes/transaction.ts";
 import type { Parts } from "../parts.ts";
@@ -26,22 +26,33 @@ const seal = async ({ id, recipient }: AgeKey, text: string): Promise<Sealed> =>
   file: await encrypt(text, [recipient]),
 });
 
-async function unseal({ keyring }: Parts, { keyId, file }: Sealed): Promise<string> {
+async function unseal({ keyring, view }: Parts, { keyId, file }: Sealed): Promise<string> {
+  if (!view.single("keyring")?.keys.some(({ id }) => id === keyId))
+    throw new NoKeyError(
+      "the backup key is encrypted with a cluster key that was given up. Bring that back with fleetctl secret import-key, or begin new backups with fleetctl backup configure --to",
+    );
   const key = (await keyring.keys()).find(({ id }) => id === keyId);
   if (key === undefined) throw new NoKeyError(NO_CLUSTER_KEY);
   return (await decrypt(file, key)).toString();
 }
 
-/** Returns the settings of backups, and creates them together with the backup key. @throws NoKeyError */
-export async function requireSettings(parts: Parts): Promise<BackupSettings> {
+/** Returns the settings of backups, and creates them together with the backup key. With `mayReplace`, also if the old key is lost. @throws NoKeyError */
+export async function requireSettings(parts: Parts, { mayReplace = false } = {}): Promise<BackupSettings> {
   const { view, keyring } = parts;
   const readUsable = () => {
     const settings = view.single("backup");
-    return view.single("keyring")?.keys.some(({ id }) => id === settings?.key.keyId) ? settings : undefined;
+    return !mayReplace || view.single("keyring")?.keys.some(({ id }) => id === settings?.key.keyId)
+      ? settings
+      : undefined;
   };
   const usable = readUsable();
   if (usable !== undefined) return usable;
   const key = await seal((await keyring.require())[0], randomBytes(32).toString("hex"));
+  const isUnfinished = ({ incoming, oldCopies }: VolumeRecord) => incoming !== undefined || oldCopies.length > 0;
+  if (view.all("volume").values().some(isUnfinished) && mayReplace)
+    throw new ServiceError(
+      "new backups can only begin when no volume has an old copy (see: fleetctl volume rm --help)",
+    );
   // After `secret rekey --forget` the old repositories cannot be opened. The volumes get new records, and with them new repositories.
   for (const id of view.single("backup") === undefined ? [] : view.all("volume").keys())
     await decide(parts, (_, change) => readUsable() ?? change.put("volume", id, undefined));
