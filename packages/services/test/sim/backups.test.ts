@@ -285,3 +285,12 @@ it("tells a deploy about backups and reboots, and the machine about the service"
     { livePaths: ["/var/lib/rkt/volumes/rows/uploads"], hasDependencies: false },
   ]);
 });
+
+it("backs up the volume of a unit that is never seen running, as when a timer starts it", async () => {
+  const { sim } = await start([{ version: 1 }]);
+  sim.disks.directories.set("m2 /var/lib/dumps", 1);
+  await sim.fleet.submit("dump.service", "StateDirectory=dumps\n[X-Fleet]\nMachineID=m2\nBackup=true", "loaded");
+  await sim.settle();
+  await sim.skip(HOUR_MS);
+  expect(sim.volume("dumps").backups).toHaveLength(1);
+});

@@ -13,7 +13,7 @@ import {
   findService,
   formatName,
   type Group,
-  isCreated,
+  hasData,
   isManaged,
   listTouching,
   listUsers,
@@ -38,7 +38,7 @@ export function findSchedule(
   volume: VolumeRecord,
   { isDeploying = false } = {},
 ): Schedule | undefined {
-  if (volume.isLost || !isCreated(view, volume)) return undefined;
+  if (volume.isLost || !hasData(view, volume)) return undefined;
   const users = listUsers(view, volume);
   const values = users.map((unit) => readSettings(view, unit).backup);
   const isDefault = users

@@ -82,7 +82,11 @@ export function recoverVolumes(situation: Situation, change: Transaction): void 
 
 /** Returns the units that are pinned although neither they nor their companions have data, such as services that only talk over loopback. */
 export function listPinnedWithoutData({ view }: Situation): string[] {
-  return [...view.fleet.pins()].flatMap(([unit, { machineId, volumes }]) =>
-    findGroup(view, machineId, volumes).units.some((one) => view.fleet.pin(one)?.created.some(isData)) ? [] : unit,
-  );
+  return [...view.fleet.pins()].flatMap(([unit, pin]) => {
+    const { units, volumes } = findGroup(view, pin.machineId, pin.volumes);
+    const isNeeded =
+      units.some((one) => view.fleet.pin(one)?.created.some(isData)) ||
+      volumes.some(({ backups }) => backups.length > 0);
+    return isNeeded ? [] : unit;
+  });
 }

@@ -55,6 +55,12 @@ export function listPins({ fleet }: ServiceView, { machineId, path, isRemoved }:
 export const isCreated = (view: ServiceView, place: Place): boolean =>
   listPins(view, place).some(([, pin]) => pin.created.some((one) => isWithin(one, place.path)));
 
+/** Also counts a volume that only its machine has seen, since a short job may never be reported as active. */
+export const hasData = (view: ServiceView, volume: VolumeRecord): boolean =>
+  volume.scheduledMs !== undefined ||
+  isCreated(view, volume) ||
+  view.get("volumes", volume.machineId)?.inventory?.volumes.some(({ path }) => path === volume.path) === true;
+
 export const findService = (view: ServiceView, unit: UnitName): ServiceRecord | undefined =>
   view.listedService(parseReplicaUnit(unit)?.service ?? "");
 
