@@ -57,7 +57,7 @@ export async function runVolumeCrashes({ rng, trace }: SeedRun): Promise<string[
   const commands: ((machineId: string, version: number) => Promise<unknown>)[] = [
     (machineId) => sim.submit((now) => orderMove(now, "db", { machineId })),
     () => sim.submit((now) => orderMove(now, "rows", {})),
-    (machineId) => sim.submit((now) => orderRestore(now, "rows", { machineId })),
+    (machineId) => sim.submit((now) => orderRestore(now, "db", { machineId })),
     () => sim.submit((now) => orderImport(now, "rows", undefined)),
     () => sim.submit((now) => orderUndo(now, "rows", {})),
     () => sim.submit((now) => orderBackups(now, rng.pick(["backup", "test"] as const), [])),

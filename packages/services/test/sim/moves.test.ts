@@ -126,6 +126,9 @@ it("restores on another machine once the lost one is removed, and leaves no volu
   const { sim, fleet, move } = await start(DATABASE);
   await sim.command((now) => orderBackups(now, "backup", ["rows"]));
   await sim.complete({ ...DATABASE, mounts: { "/data": "rows", "/new": "fresh" } });
+  await expect(sim.submit((now) => orderRestore(now, "rows", { machineId: "m2" }))).rejects.toThrow(
+    "fresh would have to come along",
+  );
   fleet.machines[0]?.kill();
   await fleet.run(10_000);
   const restore = (...forgetData: string[]) =>

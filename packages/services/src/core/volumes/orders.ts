@@ -2,7 +2,7 @@
 import type { MachineId } from "@keelson/types";
 import { NAMED } from "../data/volumes.ts";
 import { ServiceError } from "../errors.ts";
-import { chooseTarget } from "./machines.ts";
+import { chooseTarget, isOnline } from "./machines.ts";
 import { findVolumes, listKnownVolumes, matchUsers, matchVolumes, requireUnambiguous } from "./names.ts";
 import { planOperation } from "./plan.ts";
 import { findSchedule, groupForBackup } from "./policy.ts";
@@ -90,6 +90,15 @@ export function orderRestore(
   { from, forgetData = [], ...request }: Request,
 ): UserOrder[] {
   const volumes = selectVolumes(situation, name, ({ machineId }) => (request.machineId ?? machineId) !== machineId);
+  const { view } = situation;
+  const named = findVolumes(situation, name);
+  const intact = volumes.find(
+    (one) => !named.some(({ path }) => path === one.path) && !one.isLost && isOnline(view, one.machineId),
+  );
+  if (intact !== undefined)
+    throw new ServiceError(
+      `${formatName(intact)} would have to come along, and would be set back too. Move the service with fleetctl move first, and then restore without --machine`,
+    );
   if (from !== undefined) requireUnambiguous(name, volumes);
   const origin = from && requireUnambiguous(from, findVolumes(situation, from)).id;
   const forgotten = forgetData.flatMap((one) => matchVolumes(situation, one).map(({ id }) => id));

@@ -66,9 +66,20 @@ export function planRestores(
 ): Plan {
   const servers = listServers(view);
   const prefersOffSite = operation.kind === "test" || operation.request.isOffSite === true;
+  const { backup: id, atMs = Infinity, from } = operation.request;
+  // Volumes that were copied at one instant come back from one instant, even if the last backup has spoiled only one of them.
+  const newest = volumes[0]?.backups.findLast((one) => one.atMs <= atMs);
+  const isShared = (one: Backup, isUsable: typeof isConsistent) =>
+    volumes.every(({ backups }) => backups.some((other) => other.id === one.id && isUsable(other)));
+  const areTogether =
+    from === undefined && newest !== undefined && isShared(newest, () => true) && !isShared(newest, isConsistent);
+  const common = areTogether
+    ? volumes[0]?.backups.findLast((one) => one.atMs <= atMs && isShared(one, isConsistent))
+    : undefined;
+  const request = { ...operation.request, backup: id ?? common?.id };
   let serverId: MachineId | undefined;
   const restores = volumes.map((volume): Restore => {
-    const chosen = chooseBackup(view, volume, operation);
+    const chosen = chooseBackup(view, volume, { ...operation, request });
     const { backup } = chosen;
     const location = view.single("backup")?.locations.find(({ id }) => id === backup.location);
     const readers = location === undefined ? [] : servers.filter((id) => (location.machineId ?? id) === id);
