@@ -261,7 +261,10 @@ it("switches to a new location only after all servers have reached it, and copie
   expect([await configure(), sim.volume().backups[0]?.location]).toEqual(["off-site copies go to s3:bucket", "s3"]);
   const settings = sim.view.single("backup");
   const change = (to: Parameters<typeof changeSettings>[2]) => settings && changeSettings(sim.view, settings, to);
-  expect(change({ location: location && { ...location, id: "new credentials" } })?.location).toBe("s3");
+  expect(change({ location: location && { ...location, id: "new credentials" } })?.locations).toMatchObject([
+    { id: "s3" },
+    { id: "new credentials" },
+  ]);
   expect(change({ location: null, serverId: null })).toMatchObject({ location: undefined, locations: [location] });
   expect(change({ retention: { daily: 30 } })).toMatchObject({ location: "s3", retention: { daily: 30, weekly: 4 } });
 });

@@ -20,16 +20,17 @@ export function changeSettings(
       .values()
       .flatMap(({ backups }) => backups.map((backup) => backup.location)),
   );
-  // New credentials for the same place must not make the cluster forget what is stored there.
-  const same = old.locations.find(({ url }) => url === location?.url);
-  const current = location === null ? [] : [{ ...location, id: same?.id ?? location.id }];
+  // The same place may have been emptied, so its backups are uploaded again. Until then they are read with the new credentials.
+  const earlier = old.locations
+    .filter(({ id, isReadOnly }) => used.has(id) || isReadOnly)
+    .map((one) => (one.url === location?.url ? { ...one, sealed: location.sealed } : one));
   return {
     ...settings,
-    locations: [...old.locations.filter((one) => one !== same && (used.has(one.id) || one.isReadOnly)), ...current],
-    location: current[0]?.id,
+    locations: location === null ? earlier : [...earlier, location],
+    location: location?.id,
     isExported: location === null && old.isExported,
     isSuspended: undefined,
-    state: { ...old.state, offSite: same === undefined ? {} : old.state.offSite, startedMs: undefined, isStale: true },
+    state: { ...old.state, offSite: {}, startedMs: undefined, isStale: true },
   };
 }
 
