@@ -87,7 +87,7 @@ export async function runVolumeCrashes({ rng, trace }: SeedRun): Promise<string[
   }
   isCalm = true;
   await fleet.run(45_000);
-  await sim.skip(60_000);
+  await sim.skip(900_000);
   await fleet.until(
     "all writers run again",
     () => view.fleet.units().every(({ name }) => fleet.hosts(name).length === 1),

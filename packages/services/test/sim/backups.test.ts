@@ -297,3 +297,14 @@ it("backs up the volume of a unit that is never seen running, as when a timer st
   await sim.skip(HOUR_MS);
   expect(sim.volume("dumps").backups).toHaveLength(1);
 });
+
+it("lets no deploy wait for a slow upload, and prunes the server while uploads fail", async () => {
+  const { sim, count, breakTask } = await start([DATABASE], OFF_SITE);
+  sim.disks.onTask = ({ task }) => (task.type === "upload" ? HOUR_MS : 10);
+  for (const version of [2, 3])
+    expect((await sim.complete({ ...DATABASE, version, image: `db:${version}` }))?.phase).toBe("deployed");
+  breakTask("upload");
+  expect(await sim.command((now) => orderRestore(now, "rows", {}))).toContain("ready on m1");
+  await sim.skip(8 * DAY_MS);
+  expect(count("prune")).toBe(1);
+});

@@ -162,8 +162,11 @@ function planBackup(subject: Subject): Plan {
     const isFrequent = nowMs - (backups.at(-4)?.atMs ?? 0) < DAY_MS;
     return failures.prune !== undefined || Math.abs(nowMs - prunedMs) >= (isFrequent ? DAY_MS : WEEK_MS);
   });
-  if (isPruneDue && operation.cause !== "deploy" && !view.single("backup")?.isSuspended)
-    phases.push("prune", "prune-off-site");
+  if (isPruneDue && operation.cause !== "deploy" && !view.single("backup")?.isSuspended) {
+    // A location that stays unreachable must not let the server fill up.
+    phases.splice(2, 0, "prune");
+    phases.push("prune-off-site");
+  }
   const machines = listServers(view).filter((id) => volumes.some(({ servers }) => servers.includes(id)));
   return { phases, sourceId, serverId, location, machines };
 }

@@ -18,6 +18,10 @@ const isOlder = ({ nowMs }: Situation, atMs: number | undefined, ageMs: number):
 const isSteady = ({ view }: Situation, id: MachineId | undefined): boolean =>
   isOnline(view, id) && view.fleet.cordonsOf(id ?? "").update === undefined;
 
+/** Volumes take turns by this time, so the ones that keep failing cannot starve the others. */
+const findLastAttemptMs = ({ backups, failures }: VolumeRecord): number =>
+  Math.max(backups.at(-1)?.atMs ?? 0, failures.backup?.atMs ?? 0, failures.offSite?.atMs ?? 0);
+
 /** Starts the most urgent operation that is due. Each machine does one at a time, so that its services keep most of its disk and CPU. */
 export function startScheduled(situation: Situation, change: Transaction): void {
   const { view } = situation;
@@ -25,7 +29,7 @@ export function startScheduled(situation: Situation, change: Transaction): void 
   const busy = listOpen(view).flatMap(({ volumes }) => readVolumes(view, volumes).map(({ machineId }) => machineId));
   const idle = [...view.all("volume").values()]
     .filter(({ machineId, incoming }) => !busy.includes(machineId) && incoming === undefined)
-    .sort((a, b) => (a.backups.at(-1)?.atMs ?? 0) - (b.backups.at(-1)?.atMs ?? 0));
+    .sort((a, b) => findLastAttemptMs(a) - findLastAttemptMs(b));
   const find = (isDue: typeof isBackupDue) => idle.filter((volume) => isDue(situation, volume)).slice(0, 1);
   const orders: Omit<Order, "cause">[] = [
     ...groupForBackup(view, find(isBackupDue)).map((volumes) => ({ kind: "backup" as const, volumes })),

@@ -66,11 +66,14 @@ function explainCancellation({ view, operation }: Step): string | undefined {
   // An update gives up its drain after a while. The move goes on, so that the next attempt finds the machine empty.
   if (cause === "drain" && plan?.sourceId !== undefined && !isDraining(view, plan.sourceId))
     return "cancelled with the drain";
+  // The rest of such an operation is repeated later, so nobody has to wait for it.
+  const isDispensable = kind === "test" || (kind === "backup" && plan?.phases.includes("backup") === false);
   const isUrgent = (other: OperationRecord) =>
     conflicts(operation, other) &&
     other.cause !== "schedule" &&
-    (kind === "test" || !["backup", "test", "export"].includes(other.kind));
-  const mayYield = cause === "schedule" && (kind === "test" || kind === "backup");
+    (!["backup", "test", "export"].includes(other.kind) ||
+      (isDispensable && (kind === "test" || other.cause === "deploy")));
+  const mayYield = cause !== "user" && (isDispensable || (cause === "schedule" && kind === "backup"));
   return mayYield && listOpen(view).some(isUrgent) ? "postponed for another operation" : undefined;
 }
 

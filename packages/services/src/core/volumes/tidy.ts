@@ -10,7 +10,9 @@ import { listPins } from "./usage.ts";
 /** Returns the tidy-up that a volume needs now. It comes before all queued operations. */
 export function planTidy({ view, nowMs }: Situation, volume: VolumeRecord): Plan | undefined {
   const { incoming, machineId, failures } = volume;
-  if (failures.tidy !== undefined && Math.abs(nowMs - failures.tidy.atMs) < MINUTE_MS) return undefined;
+  // Only an installation keeps a service down.
+  const retryMs = incoming === undefined ? 15 * MINUTE_MS : MINUTE_MS;
+  if (failures.tidy !== undefined && Math.abs(nowMs - failures.tidy.atMs) < retryMs) return undefined;
   const reachable = volume.oldCopies.filter((copy) => isOnline(view, copy.machineId));
   const inPlace = reachable.find(({ isInPlace }) => isInPlace);
   const isInstallable = incoming !== undefined && isOnline(view, machineId);
