@@ -82,13 +82,17 @@ export function explainUnfit(view: ServiceView, group: Group, targetId: MachineI
   return refused && `${formatUnit(refused)} cannot run on ${target}: ${reason}`;
 }
 
-/** Returns `wanted`, or else the machine with the most room, preferably not the one with the backups. @throws ServiceError */
+/** Returns `wanted`, or else the machine with the most room, preferably one with the same role and not the one with the backups. @throws ServiceError */
 export function chooseTarget(view: ServiceView, group: Group, wanted: MachineId | undefined): MachineId {
   const hasBackups = (id: MachineId) => Number(group.volumes.some(({ backups }) => backups.at(-1)?.serverId === id));
   const room = (id: MachineId) => view.get("volumes", id)?.inventory?.volumeRoomBytes ?? 0;
+  // A worker could lie about its room in order to get the data of a server.
+  const isWorker = (id: MachineId) => view.get("holder", id) === undefined;
+  const isOnWorker = group.volumes.some(({ machineId, isLost }) => !isLost && isWorker(machineId));
+  const differs = (id: MachineId) => Number(isWorker(id) !== isOnWorker);
   const others = [...view.all("volumes").keys()]
     .filter((id) => !group.volumes.some(({ machineId, isLost }) => machineId === id && !isLost))
-    .sort((a, b) => hasBackups(a) - hasBackups(b) || room(b) - room(a));
+    .sort((a, b) => differs(a) - differs(b) || hasBackups(a) - hasBackups(b) || room(b) - room(a));
   const reasons: string[] = [];
   for (const id of wanted === undefined ? others : [wanted]) {
     const reason = explainUnfit(view, group, id);

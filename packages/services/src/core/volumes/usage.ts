@@ -17,7 +17,9 @@ export const isManaged = (path: string): boolean => path.startsWith(NAMED) || pa
 /** Reports whether an entry of a pin can be copied. Docker's volumes cannot, nor can a directory that contains all other volumes. */
 export function isCopyable(path: string): boolean {
   if (isWithin(NAMED, path) || isWithin(PROJECTS, path) || /\/\.\.?(?:\/|$)/.test(path)) return false;
-  return isData(path) && path.startsWith("/") && (findOwner(path) !== undefined || !/[%$]/.test(path));
+  // Machines report their unnamed volumes, and must not make a move write anywhere else.
+  if (findOwner(path) !== undefined) return path.startsWith(`${NAMED}.units/`);
+  return isData(path) && path.startsWith("/") && !/[%$]/.test(path);
 }
 
 /** Returns the unit to which an unnamed volume belongs. */
