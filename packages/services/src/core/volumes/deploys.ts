@@ -6,6 +6,7 @@ import { type Change, type Proposal, requirementsOf } from "../deploy/change.ts"
 import { parseReplicaUnit, replicaUnit } from "../names.ts";
 import { advance } from "../rollout/states.ts";
 import type { ServiceRecord } from "../schemas.ts";
+import { explainOutdated } from "../versions.ts";
 import type { ServiceView } from "../view.ts";
 import { findLocation, hasOutdatedServer } from "./machines.ts";
 import { findSchedule, groupForBackup, readSettings } from "./policy.ts";
@@ -33,12 +34,15 @@ export function planDeployBackup(view: ServiceView, { proposal, kind, record }: 
   const isRun = runtime.isJob === true && settings.schedule === undefined && settings.replicas > 0;
   const hasNewImage = running !== undefined && running.image !== image && settings.backup !== false;
   const services = [...(isRun || hasNewImage ? [name] : []), ...(isRun ? after : [])];
-  if (services.length === 0 || hasOutdatedServer(view)) return undefined;
+  if (services.length === 0) return undefined;
   const isAffected = (volume: VolumeRecord) =>
     listUsers(view, volume).some((unit) => services.includes(parseReplicaUnit(unit)?.service ?? "")) &&
     findSchedule(view, volume, { isDeploying: true }) !== undefined;
   const volumes = [...view.all("volume").values()].filter(isAffected).map(({ id }) => id);
-  return volumes.length === 0 ? undefined : { volumes, isPending: true };
+  if (volumes.length === 0) return undefined;
+  return hasOutdatedServer(view)
+    ? { volumes, isPending: false, error: explainOutdated(view, "a backup") }
+    : { volumes, isPending: true };
 }
 
 /** Starts the backup for which a deploy waits, or lets the deploy go on when it is done. */

@@ -44,7 +44,14 @@ export function findSchedule(
   const isDefault = users
     .flatMap((unit) => findService(view, unit) ?? [])
     .some(({ hasBackups }) => isDeploying || hasBackups === true || view.single("backup")?.isConfigured === true);
-  const isOn = values.includes(true) || (!values.includes(false) && isDefault && isBackedUpByDefault(volume));
+  // A controller of release 0.4.0 drops these fields, which must not turn the backups off.
+  const wasDropped =
+    volume.scheduledMs !== undefined &&
+    users.some((unit) => findService(view, unit) && !findService(view, unit)?.hasBackups);
+  const isOn =
+    (wasDropped && !values.includes(false)) ||
+    values.includes(true) ||
+    (!values.includes(false) && isDefault && isBackedUpByDefault(volume));
   return values.find((value) => typeof value === "object") ?? (isOn ? "daily" : undefined);
 }
 
