@@ -104,7 +104,7 @@ export class VolumeAgent {
       if (
         hasChanged(
           "volumes",
-          here.map((one) => [one.path, one.incoming, one.backups.at(-1)?.id, isCreated(view, one)]),
+          here.map((one) => [one.path, one.incoming, one.backups.length > 0, isCreated(view, one)]),
         )
       )
         this.#scanDue.raise();

@@ -1,6 +1,6 @@
 // The queue of operations, and what it means for the units.
 import type { MachineId, UnitName } from "@keelson/types";
-import { parseReplicaUnit } from "../names.ts";
+import { parseReplicaUnit, replicaUnit } from "../names.ts";
 import type { ServiceView } from "../view.ts";
 import type { OperationRecord, Phase, VolumeRecord } from "./records.ts";
 import type { Situation } from "./transaction.ts";
@@ -89,6 +89,7 @@ export function listPauses(view: ServiceView, machineId: MachineId): { paths: st
 export function isOnHold(view: ServiceView, service: string): boolean {
   const record = view.get("service", service);
   if (record?.phase === "deploying" && record.backup?.isPending === true) return true;
+  if (record?.wanted.hasVolumes === false && view.fleet.pin(replicaUnit(service, 1)) === undefined) return false;
   return listOpen(view).some(
     (operation) =>
       ["stop", "install"].includes(readPhase(operation) ?? "") &&

@@ -90,7 +90,8 @@ export function refreshVolumes(situation: Situation, change: Transaction): void 
       ({ length }) => length === 0,
     );
     const hasChanged = Object.entries(next).some(
-      ([key, value]) => JSON.stringify(value) !== JSON.stringify(Reflect.get(volume, key)),
+      ([key, value]) =>
+        value !== Reflect.get(volume, key) && JSON.stringify(value) !== JSON.stringify(Reflect.get(volume, key)),
     );
     if (isEmpty && next.incoming === undefined) change.put("volume", volume.id, undefined);
     else if (hasChanged) change.put("volume", volume.id, next);
@@ -117,10 +118,12 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
     failures: isDraining(view, machineId) ? failures : { ...failures, drain: undefined },
     oldCopies: volume.oldCopies.filter((copy) => isLeft(copy.machineId)),
     servers: volume.servers.filter(isLeft),
-    backups: volume.backups.flatMap((backup) => {
-      if (isLeft(backup.serverId)) return backup;
-      return backup.location === undefined ? [] : { ...backup, serverId: undefined };
-    }),
+    backups: !volume.backups.some(({ serverId = "" }) => isGone(situation, serverId))
+      ? volume.backups
+      : volume.backups.flatMap((backup) => {
+          if (isLeft(backup.serverId)) return backup;
+          return backup.location === undefined ? [] : { ...backup, serverId: undefined };
+        }),
     ...(isAbandoned ? { isRemoved: true, isLost: undefined, incoming: undefined } : {}),
   };
 }

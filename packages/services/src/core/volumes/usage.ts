@@ -43,7 +43,8 @@ export const readVolumes = (view: ServiceView, ids: readonly string[]): VolumeRe
 /** Returns the volumes of a machine. A directory inside another volume is left out, since it is copied with that one. */
 export function listVolumesOn(view: ServiceView, machineId: MachineId): VolumeRecord[] {
   const here = [...view.all("volume").values()].filter((one) => one.machineId === machineId && !one.isRemoved);
-  return here.filter(({ path }) => !here.some((outer) => outer.path !== path && isWithin(path, outer.path)));
+  const paths = new Set(here.map(({ path }) => path));
+  return here.filter(({ path }) => !path.matchAll(/\//g).some(({ index }) => paths.has(path.slice(0, index))));
 }
 
 /** Returns the pins that mention a volume, including the pins of destroyed units. */
