@@ -9,7 +9,7 @@ import { nameStateRepository } from "./passwords.ts";
 import { repairRepository } from "./repair.ts";
 import { openLocal, reachLocal, reachOffSite, requireBackupKey } from "./repositories.ts";
 import { isDirectory, isFailure, type Repository, runRestic } from "./run.ts";
-import { findCopies } from "./snapshots.ts";
+import { findCopies, listSnapshots } from "./snapshots.ts";
 
 /** The repository of the cluster's state marks a location. Where it is missing, nothing else is created. */
 export async function checkLocation({ location, mayCreate }: Tasks["check-location"], work: Work): Promise<TaskResult> {
@@ -60,6 +60,14 @@ async function uploadList(
   let ids = snapshots.filter((id) => stored.some((file) => file.startsWith(id)));
   if (!ids.includes(newest))
     throw new Error(`${from.label} no longer contains the snapshot ${newest.slice(0, 8)}. Run fleetctl backup run`);
+  // Off-site copies are found by this field. A worker that sets it could pass its snapshot off as an earlier backup.
+  const forged = (await listSnapshots(from, work)).find(
+    ({ id, original }) => original !== undefined && ids.some((one) => id.startsWith(one)),
+  );
+  if (forged !== undefined)
+    throw new Error(
+      `the snapshot ${forged.id.slice(0, 8)} in ${from.label} claims to be a copy of another one. The volume's machine may be compromised`,
+    );
   const copy = () => addData(target, ["copy", "--no-lock", "--", ...ids], work, { from, activity: "uploading" });
   try {
     if (task.damaged?.includes(name)) await repairRepository(target, work);
