@@ -7,7 +7,10 @@ import { expect, it, vi } from "vitest";
 import type { Io } from "../src/io.ts";
 import { answerCalls, FAILED, ok, RUNNING, SUCCEEDED, TestFleet } from "../src/testing.ts";
 
-vi.mock("@keelson/volumes/archive-client", () => ({ downloadArchive: vi.fn(), uploadArchive: vi.fn() }));
+vi.mock("@keelson/volumes/archive-client", () => ({
+  downloadArchive: vi.fn<() => Promise<void>>(),
+  uploadArchive: vi.fn<() => Promise<void>>(),
+}));
 
 const fleet = new TestFleet();
 const start = () => ({ operations: [{ ...RUNNING, transfer: { machineId: "m", assignment: "a" } }] });

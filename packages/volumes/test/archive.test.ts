@@ -21,7 +21,7 @@ import { withConsistentCopy } from "../src/files/stage.ts";
 import type { Work } from "../src/worker/work.ts";
 
 // The consistent copy needs systemd and a mount namespace, and has its own tests.
-vi.mock("../src/files/stage.ts", () => ({ withConsistentCopy: vi.fn() }));
+vi.mock("../src/files/stage.ts", () => ({ withConsistentCopy: vi.fn<() => Promise<void>>() }));
 
 const isSupported = process.platform === "linux" && process.getuid?.() === 0;
 if (!isSupported) process.stdout.write("skipped: archives of volumes: owners and devices need root on Linux\n");
