@@ -109,10 +109,13 @@ export class SimVolumes extends SimServices {
 
   /** Waits until no operation is open or about to start. */
   async settle(): Promise<void> {
+    const listIds = () => [...this.view.all("operation").keys()].join();
+    let before: string;
     do {
       await this.fleet.until("all operations have ended", () => listOpen(this.view).length === 0, 1_500_000);
-      await this.fleet.run(1_500);
-    } while (listOpen(this.view).length > 0);
+      before = listIds();
+      await this.fleet.run(1_000);
+    } while (listIds() !== before);
   }
 
   /** Sets the wall clocks ahead, and waits for what has become due. */
