@@ -13,6 +13,9 @@ const PROGRESS_MS = 10_000;
 /** Time in which the cluster starts the next restore, if it can. */
 const IDLE_MS = 10_000;
 
+/** Reports whether a service waits for the restore of a volume. The cluster does not restore unused volumes unasked. */
+export const isAwaited = ({ state, usedBy }: VolumeEntity): boolean => state === "lost" && usedBy.length > 0;
+
 /** Makes a call that is safe to repeat, and waits for a fleetd that is still starting. */
 export async function callServices<Call extends ServiceCall>(
   io: Io,
@@ -70,7 +73,7 @@ async function followRestores(io: Io, client: AdminClient): Promise<VolumeEntity
       shown.set(id, { activity, atMs: nowMs });
       say(io, `${subject}: ${activity}${doneBytes === undefined ? "" : ` (${formatBytes(doneBytes)})`}`);
     }
-    const lost = volumes.filter(({ state, usedBy }) => state === "lost" && usedBy.length > 0);
+    const lost = volumes.filter(isAwaited);
     if (lost.some(({ operation }) => operation !== undefined && operation.end === undefined)) activeMs = nowMs;
     // A service that has its volumes may be unable to start until the others are back, too.
     if (lost.length === 0 ? restores.every(({ end }) => end !== undefined) : nowMs - activeMs > IDLE_MS) return lost;

@@ -19,7 +19,7 @@ import { readText } from "../admin/access.ts";
 import { patiently, say, untilReady } from "../admin/common.ts";
 import { fleetOf } from "../admin/fleet.ts";
 import type { Io } from "../io.ts";
-import { callServices, followRecovery } from "./follow-recovery.ts";
+import { callServices, followRecovery, isAwaited } from "./follow-recovery.ts";
 import { restoreSnapshot } from "./restore-snapshot.ts";
 
 /** A running cluster saves its state every hour. */
@@ -115,8 +115,11 @@ export class ClusterBackup implements AsyncDisposable {
       const { machines } = await patiently(io, () => client.cluster());
       await save({ stage: "restored", lostKeys: machines.filter(({ name }) => name !== server).map(({ key }) => key) });
     }
-    if (record.stage === "recovered" && (await callServices(io, client, "getBackupStatus", {})).isSuspended !== true)
-      return;
+    if (record.stage === "recovered") {
+      // All that a repeated command can still change is to end the wait for other machines.
+      const { volumes } = await callServices(io, client, "listVolumes", {});
+      if (flags.singleServer !== true || !volumes.some(isAwaited)) return;
+    }
     await callServices(io, client, "recoverCluster", {
       clusterKeys: state.clusterKeys,
       location,
