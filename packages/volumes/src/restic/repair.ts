@@ -59,7 +59,9 @@ async function findDamagedPacks(repository: Repository, context: ResticContext):
     const named = lines?.join(" ").match(/\b[0-9a-f]{8,64}\b/g) ?? [];
     // restic 0.14 shortens the ids.
     const packs = new Set<string>();
-    const onLine = (pack: string) => void (named.some((id) => pack.startsWith(id)) && packs.add(pack));
+    const onLine = (pack: string) => {
+      if (named.some((id) => pack.startsWith(id))) packs.add(pack);
+    };
     if (named.length > 0) await runShared(repository, ["list", "packs", "--no-lock"], context, { onLine });
     return packs;
   }

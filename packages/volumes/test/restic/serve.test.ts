@@ -22,14 +22,14 @@ const backup = lab.assign(BACKUP);
 
 async function ask(base: string, method: HttpRequest["method"], path: string, more: Partial<HttpRequest> = {}) {
   const response = await client.send({ url: new URL(`${base}/restic/${path}`), method, ...more });
-  return `${response.status} ${await readBody(response, 4_096)}`.trim();
+  return `${response.status} ${(await readBody(response, 4_096)).toString()}`.trim();
 }
 
 it("gives a machine the password and the files of its own repository only", async () => {
   expect(await ask(backup, "GET", "own/password")).toBe(`200 ${derivePassword(lab.backupKey, "own")}`);
   expect(await ask(backup, "GET", "own/config")).toBe("200 own");
   for (const path of ["other/password", "other/config", "other/keys/", "own/..%2fother/config"])
-    expect(await ask(backup, "GET", path), path).toBe("403");
+    expect(await ask(backup, "GET", path)).toBe("403");
   expect(await ask(backup, "POST", `other/data/${NAME}`, { body: "content" })).toBe("403");
   expect(await ask(lab.assign({ ...BACKUP, serverId: "another" }), "GET", "own/password")).toBe("403");
 });

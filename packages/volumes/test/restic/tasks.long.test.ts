@@ -187,6 +187,7 @@ describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)("restic %s
     newest = await backUp();
     if (version === "0.14") {
       const pack = (await lab.sh(`cd s3/backups/prod/db; echo ${findLargestPack(".")}`)).slice(2, -1);
+      // oxlint-disable-next-line vitest/no-conditional-expect -- only this version needs the operator
       await expect(upload("s3", [newest], ["db"])).rejects.toThrow(`Move ${pack} out of it`);
       await lab.sh(`rm s3/backups/prod/db/${pack}`);
     }
@@ -204,7 +205,7 @@ describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)("restic %s
       signal: new AbortController().signal,
       report() {},
     };
-    const warn = vi.fn();
+    const warn = vi.fn<(message: string) => void>();
     const read = (key = lab.backupKey) => readNewestState(lab.locations["sftp"] as Location, key, context, warn);
     const { sizeBytes } = await save("sftp");
     const state = await read();
@@ -224,7 +225,9 @@ describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)("restic %s
 
   it("keeps the reserve of a full disk, and the earlier backup", async () => {
     await lab.sh("mount -t tmpfs -o size=40m none backups");
-    onTestFinished(async () => void (await lab.sh("umount backups")));
+    onTestFinished(async () => {
+      await lab.sh("umount backups");
+    });
     newest = await backUp();
     await lab.sh("head -c 60M /dev/urandom >db/huge");
     await expect(backUp()).rejects.toThrow("the disk is too full");
