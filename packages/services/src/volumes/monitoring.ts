@@ -68,7 +68,7 @@ export function* listVolumeFacts(view: ServiceView): Iterable<Fact> {
       kind: "volume",
       name: subject,
       reason,
-      message: `${kind} (${cause}): ${end.message}`,
+      message: `${kind === "state" ? "backup" : kind} (${cause}): ${end.message}`,
       isWarning: !end.isSuccess,
     };
   }
