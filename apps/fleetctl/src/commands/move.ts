@@ -28,7 +28,7 @@ export async function move(context: Context, args: readonly string[], flags: Mov
   };
   const idle = await findIdleService(context, name);
   if (idle !== undefined) {
-    if (idle.volumes.length === 0)
+    if (!idle.volumes?.length)
       throw new CommandError(`${unit} is not running and has no volumes, so there is nothing to move`);
     if (forgetData)
       throw new CommandError(`${unit} is not running, so it can only move with its volumes: leave out --forget-data`);

@@ -145,7 +145,7 @@ it("says how to restore a service with a volume that has no backup, and quotes n
     { ...DATABASE, text: 'ExecStartPre=docker run -v "/srv/My Books:/books" image' },
   ]);
   await backUp();
-  await expect(sim.submit((now) => orderRestore(now, DATABASE.name, {}))).rejects.toThrow("name that volume");
+  await expect(sim.submit((now) => orderRestore(now, "db", {}))).rejects.toThrow("name that volume");
   await expect(sim.submit((now) => orderRestore(now, "/srv/My Books", {}))).rejects.toThrow(
     "backup list '/srv/My Books'",
   );

@@ -209,7 +209,7 @@ function checkTimeout(
   if (elapsedMs < (obstacle?.hasExited || isAwaited ? EXITS_MS : (PHASE_MS_MAX[phase] ?? Infinity))) return;
   throw new ServiceError(
     phase === "start"
-      ? `the data is in place on ${view.nameOf(plan?.targetId ?? "")}, but ${obstacle?.reason}. To return to the previous data, run fleetctl volume undo ${quoteShellWord(operation.subject.split(", ")[0])}`
+      ? `the data is in place on ${view.nameOf(plan?.targetId ?? "")}, but ${obstacle?.reason}. To return to the previous data, run fleetctl volume undo ${quoteShellWord(operation.subject.split(", ")[0] ?? "")}`
       : `nothing was changed, since ${obstacle?.reason ?? "the service did not stop"}`,
   );
 }
