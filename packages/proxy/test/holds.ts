@@ -135,6 +135,19 @@ export function describeHaproxyHolds(lab: () => Lab): void {
     expect([await ask(m1), ...replica.seen.map(({ method }) => method)]).toEqual(["new", "GET", "GET"]);
   });
 
+  it("releases all held requests even if the replica answers none of them yet", async () => {
+    const [m1] = lab();
+    await hold(m1);
+    const sent = Array.from({ length: 12 }, () => ask(m1, { path: "/slow" }));
+    await expect.poll(() => countHeld(m1)).toBe(12);
+    const replica = await startReplica(m1, "new");
+    await route(lab(), replica);
+    await expect.poll(() => replica.held.length).toBe(12);
+    for (const response of replica.held) response.end("late");
+    expect(await Promise.all(sent)).toEqual(Array(12).fill("late"));
+    expect(m1.readLog?.()).not.toContain("runtime error");
+  });
+
   it("fails what is waiting when the hold is withdrawn", async () => {
     const [m1] = lab();
     await hold(m1);

@@ -114,7 +114,8 @@ function localSettings(service: ProxiedService, { id }: Route): string[] {
   const check = ["option httpchk", `http-check send meth GET uri ${healthPath} ver HTTP/1.1 hdr host ${healthHost}`];
   return [
     "option allbackups",
-    "timeout connect 5s",
+    // A timeout takes the replica out of traffic, although its listen queue may only be full of the requests that were held.
+    `timeout connect ${service.isSingle === true ? 30 : 5}s`,
     ...(timeoutMs === DEFAULT_HEALTH_CHECK.timeoutMs ? [] : [`timeout check ${formatTime(timeoutMs)}`]),
     ...(isHttp(id) ? FINAL_STATUS_SETTINGS : []),
     ...(id === "all" ? ["tcp-request content set-dst-port var(sess.port)"] : []),

@@ -8,10 +8,35 @@ import { HELD_MAX, HOLD_MS, PEER_PORT, RELEASE_INTERVAL_MS } from "./table.ts";
 
 export const HOLD_SCRIPT = "hold.lua";
 
+/**
+ * Only `size` released requests may be unanswered at a time, so the new replica sets the pace. A request gives up its place after `requestMs`, and
+ * a TCP connection, whose answer is not visible, after `connectionMs`. Nobody waits for a place longer than `patienceMs` for each request ahead of it.
+ */
+const WINDOW = { size: 8, requestMs: 3_000, connectionMs: 50, patienceMs: 25 } as const;
+
 /** Returns the script with the action `lua.hold`. It counts its own sleeps, so that a clock that is set back cannot prolong the wait. */
 export const formatHoldScript = (
   directory: string,
 ): string => `local deadlines = Map.new("${directory}/holds.map", Map._str)
+
+local windows = {}
+
+local function take_place(txn, route)
+  local window, now = windows[route] or {}, txn.f:date() * 1000 + txn.f:date_us() // 1000
+  windows[route] = window
+  for i = 1, ${WINDOW.size} do
+    if window[i] == nil or window[i].expiry <= now then
+      window[i] = { expiry = now + (route:match("%-h%d+$") and ${WINDOW.requestMs} or ${WINDOW.connectionMs}) }
+      txn:set_priv(window[i])
+      return true
+    end
+  end
+end
+
+core.register_action("free-place", { "http-res" }, function(txn)
+  local place = txn:get_priv()
+  if type(place) == "table" then place.expiry = 0 end
+end)
 
 core.register_action("hold", { "tcp-req", "http-req" }, function(txn)
   local route, position = txn:get_var("txn.held"), txn.f:sc0_conn_cur() or 1
@@ -24,6 +49,10 @@ core.register_action("hold", { "tcp-req", "http-req" }, function(txn)
     waited = waited + interval
     if is_stopping() or (not is_held() and txn.f:nbsrv("at-" .. route) > 0) then
       core.msleep(position * ${RELEASE_INTERVAL_MS})
+      for left = position * ${WINDOW.patienceMs}, 1, -interval do
+        if is_stopping() or is_held() or take_place(txn, route) then break end
+        core.msleep(math.min(left, interval))
+      end
     end
   end
 end)
@@ -40,6 +69,7 @@ export function formatRequestHold(directory: string, route: string): string {
   return `  http-request set-var(txn.held) var(${route}) if { var(${route}),map(${directory}/holds.map) -m found } ${formatRoomCheck(route)}
   http-request track-sc0 var(txn.held) table held if { var(txn.held) -m found }
   http-request lua.hold if { var(txn.held) -m found }
+  http-response lua.free-place if { var(txn.held) -m found }
 `;
 }
 
@@ -55,7 +85,7 @@ export const HOLD_CONNECTION = `  use_backend held-connections if { date,sub(ses
  * connection. So the proxy connects to its own port for peers instead, and delays the TLS handshake, during which none of the client's data is sent.
  */
 export function formatHoldSections(directory: string): string {
-  const timeoutMs = 2 * HOLD_MS;
+  const timeoutMs = 3 * HOLD_MS;
   return `backend held
   stick-table type string len 64 size 64k expire 1m store conn_cur
 backend held-connections

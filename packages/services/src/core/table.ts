@@ -124,6 +124,9 @@ function serviceOf(
     healthCheck: mergeHealthChecks(specs),
     routes: routes.sort((a, b) => (rank(a) < rank(b) ? -1 : 1)),
     slots,
+    isSingle:
+      record.wanted.settings.replicas <= 1 &&
+      (record.wanted.hasVolumes || view.fleet.pin(replicaUnit(name, 1)) !== undefined),
     holdUntilMs: findHoldDeadline(view, record, local, slots, previous),
   };
 }
