@@ -68,6 +68,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     files: e2e("install.long", "installed-containers.long", "packages.long", "repository-package.long"),
     isShort: true,
   },
+  patroni: { files: e2e("patroni.long") },
   "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
   "release-canary": { files: e2e("release-canary.long") },
   "release-faults": { files: e2e("release-faults.long") },

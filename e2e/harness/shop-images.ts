@@ -1,4 +1,4 @@
-import { chown, cp, mkdir, writeFile } from "node:fs/promises";
+import { chown, cp, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { findProgram } from "@keelson/image-builder";
 import { debianTree, type TempDir, tempDir } from "@keelson/testkit";
@@ -7,6 +7,7 @@ import { ROOT } from "./tools.ts";
 
 /** The files of the application: `.container` files and what its images are made of. */
 export const SHOP = join(ROOT, "e2e/application");
+export const PATRONI = join(ROOT, "examples/patroni");
 
 /** Debian packages of each image. Their dependencies follow. */
 const PACKAGES = {
@@ -27,6 +28,8 @@ const LEFT_OUT = [
   "./usr/share/man",
   "./usr/lib/*/libLLVM*",
   "./usr/lib/*/libz3*",
+  "./usr/lib/postgresql/*/lib/llvmjit*",
+  "./usr/lib/postgresql/*/lib/bitcode",
 ];
 
 /** Users of the images, which maintainer scripts would create. */
@@ -119,6 +122,24 @@ export class ShopImages implements AsyncDisposable {
     });
   }
 
+  /** Pushes `patroni:17`, with the packages, variables and user of the example's Dockerfile. Its base image cannot be pulled in a test. */
+  static async pushPatroni(registry: TestRegistry): Promise<void> {
+    await using images = new ShopImages(registry, await tempDir("shop"));
+    const dockerfile = await readFile(join(PATRONI, "Dockerfile"), "utf8");
+    const read = (pattern: RegExp) => Array.from(dockerfile.matchAll(pattern), ([, value = ""]) => value);
+    const packages = [
+      "base-files",
+      "coreutils",
+      "dash",
+      ...read(/^ARG PACKAGES="(.*)"/gm)
+        .join(" ")
+        .split(" "),
+    ];
+    await images.#pushLayers(await images.#officialLayers(packages, "var/lib/postgresql"), {
+      "patroni:17": { entrypoint: [], user: read(/^USER (.*)/gm).join(), env: read(/^ENV (.*)/gm) },
+    });
+  }
+
   /** Pushes `shop/db:17` and `shop/db:18`, with the volumes, user and entrypoint of the official images. Both contain Debian's PostgreSQL 17. */
   async #pushPostgres(): Promise<void> {
     const configure = (major: number, volume: string, data: string) => ({
@@ -138,8 +159,8 @@ export class ShopImages implements AsyncDisposable {
     });
   }
 
-  async #officialLayers(image: ImageName, dataDirectory: string): Promise<string[]> {
-    const root = this.#work.join(`official-${image}`);
+  async #officialLayers(image: ImageName | string[], dataDirectory: string): Promise<string[]> {
+    const root = this.#work.join(`official-${String(image)}`);
     await cp(join(SHOP, "official"), root, { recursive: true });
     for (const directory of ["etc", dataDirectory]) await mkdir(join(root, directory), { recursive: true });
     await chown(join(root, dataDirectory), 999, 999);
@@ -192,8 +213,8 @@ export class ShopImages implements AsyncDisposable {
   }
 
   /** Writes the packages of an image to a tar file, and returns its path. */
-  async #pack(image: ImageName, file: string, options: readonly string[] = []): Promise<string> {
-    const tree = await debianTree(PACKAGES[image], "trixie");
+  async #pack(image: ImageName | string[], file: string, options: readonly string[] = []): Promise<string> {
+    const tree = await debianTree(Array.isArray(image) ? image : PACKAGES[image], "trixie");
     if (!tree.ok) throw new Error(tree.reason);
     const left = LEFT_OUT.map((path) => `--exclude=${path}`);
     await must("tar", [...left, ...options, "-cf", file, "-C", tree.dir, "."], "/");
