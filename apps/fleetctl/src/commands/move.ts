@@ -24,6 +24,7 @@ export async function move(context: Context, args: readonly string[], flags: Mov
   const machineId = findMachine(machines, wanted).id;
   const moveVolumes = async (volume: string) => {
     const { operations } = await services.call("moveVolume", { volume, machineId, maxPauseMs });
+    if (operations.length === 0) io.out(`The volumes of ${unit} are already on ${wanted}\n`);
     return await followOperations(context, operations, flags);
   };
   const idle = await findIdleService(context, name);
