@@ -28,6 +28,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   database: { files: e2e("database.long") },
   "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.slow") },
   demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
+  "disaster-drill": { files: e2e("disaster-drill.long") },
   distribution: { files: e2e("distribution.long", "manual-site.long") },
   "drain-fleet": { files: e2e("drain-vms.long"), only: "fleet:" },
   "drain-kubernetes": { files: e2e("drain-vms.long"), only: "Kubernetes:" },
