@@ -17,6 +17,8 @@ const FLAGS = [
 /** rsync reaches another machine through a remote shell. This one connects it to descriptor 3, so no local port is opened. */
 const TUNNEL_FLAGS = [
   "--rsh=sh -c 'exec 4<&0; cat <&4 >&3 & exec cat <&3'",
+  // Otherwise cat fails when rsync reads its answers too slowly, as with many files.
+  "--blocking-io",
   "--compress-choice=zstd",
   "--compress-level=1",
 ];
