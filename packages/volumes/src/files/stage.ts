@@ -23,7 +23,7 @@ const REMEDIES =
 interface Source {
   readonly volume: VolumeRef;
   readonly view: View;
-  /** Contains the copy, which is called `data`. */
+  /** Contains the copy, which is called `data`. The host deletes it after the operation, so that no deploy has to wait for that. */
   readonly staging: string;
 }
 
@@ -83,10 +83,6 @@ async function openSource(
 ): Promise<Source> {
   const view = await openView(stack, volume, work.runtimeDirectory);
   const staging = findCopy("staging", volume, work.assignment.operation);
-  // After an interruption `clean` deletes it, so that nobody has to wait.
-  stack.defer(async () => {
-    if (!work.signal.aborted) await removeTree(staging);
-  });
   const excluded: string[] = [];
   for (const { path } of keepOutermost([...new Set(livePaths)].map((one) => ({ path: one })))) {
     if (!isBelow(path, volume.path)) continue;

@@ -1,6 +1,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { ApiError, type ApiRequest } from "@keelson/fleet";
+import { abortable } from "@keelson/host/abortable";
 import { listOptional } from "@keelson/host/optional";
 import { formatErrorChain } from "@keelson/types";
 import { listPeers, mayAccess } from "../core/access.ts";
@@ -44,6 +45,7 @@ class SystemVolumeHost implements VolumeHost {
   readonly #repositories: string;
   readonly #operations: string;
   readonly #runners = new Map<string, OperationRunner>();
+  #cleaning: Promise<unknown> = Promise.resolve();
 
   constructor(cluster: VolumeCluster, options: VolumeHostOptions) {
     this.canTransfer = options.tls !== undefined;
@@ -58,6 +60,8 @@ class SystemVolumeHost implements VolumeHost {
     signal: AbortSignal,
     onProgress: (progress: Progress) => void,
   ): Promise<TaskResult> {
+    // A copy may need the room that the previous one is about to give back.
+    if (["backup", "export", "restore"].includes(assignment.task.type)) await abortable(() => this.#cleaning, signal);
     const order = {
       assignment,
       ...this.#findDirectories(assignment),
@@ -73,7 +77,13 @@ class SystemVolumeHost implements VolumeHost {
     return scanVolumes(paths, this.#repositories, signal);
   }
 
-  async clean(isNeeded: (operation: string) => boolean, signal: AbortSignal): Promise<void> {
+  clean(isNeeded: (operation: string) => boolean, signal: AbortSignal): Promise<void> {
+    const cleaning = this.#clean(isNeeded, signal);
+    this.#cleaning = Promise.allSettled([cleaning]);
+    return cleaning;
+  }
+
+  async #clean(isNeeded: (operation: string) => boolean, signal: AbortSignal): Promise<void> {
     const failures: unknown[] = [];
     for (const operation of new Set([...this.#runners.keys(), ...(await listOptional(this.#operations))])) {
       signal.throwIfAborted();
