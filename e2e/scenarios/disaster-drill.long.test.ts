@@ -66,6 +66,7 @@ describe.skipIf(reason !== undefined)("the disaster drill", { timeout: 900_000 }
   let services: Record<"registry" | "s3" | "sftp", number>;
   /** What the application showed at its last backup. */
   let saved: string;
+  let restartS3: (secret?: string) => Promise<void>;
 
   const on = (name: string, script: string) => servers.on(name, script);
   const poll = (name: string, script: string) =>
@@ -114,7 +115,13 @@ describe.skipIf(reason !== undefined)("the disaster drill", { timeout: 900_000 }
     const ca = new TestCa(storage.path);
     const registry = parts.use(await TestRegistry.start());
     const { host } = serviceAddress({ registry: registry.port }, "registry");
-    const s3 = parts.use(await startS3Server(storage.join("s3"), ca.issue("s3", { hosts: [host] })));
+    const certificate = ca.issue("s3", { hosts: [host] });
+    let s3 = await startS3Server(storage.join("s3"), certificate);
+    parts.defer(() => s3[Symbol.asyncDispose]());
+    restartS3 = async (secret) => {
+      await s3[Symbol.asyncDispose]();
+      s3 = await startS3Server(storage.join("s3"), certificate, { port: s3.port, secret });
+    };
     const sftp = parts.use(await startSftpServer(storage.join("sftp")));
     services = { registry: registry.port, s3: s3.port, sftp: sftp.port };
     [servers] = await Promise.all([
@@ -159,6 +166,19 @@ describe.skipIf(reason !== undefined)("the disaster drill", { timeout: 900_000 }
     await on("m1", `export RESTIC_CACERT=/disk/s3-ca.crt; ${block("backup env")}`);
     expect(saved).toContain(await on("m1", "cd restored-uploads/shop_uploads; sha256sum *"));
     await expect(on("m1", block(FROM_BACKUP))).rejects.toThrow("belongs to a cluster that is in use");
+  });
+
+  it("refuses wrong credentials, and alerts while the stored ones are not accepted", async () => {
+    const configure = `fleetctl backup configure --to s3:https://${locate("s3")}/backups/prod --cacert /disk/s3-ca.crt`;
+    await expect(
+      on("m1", `sed s/YOUR_SECRET/wrong/ s3.env >bad.env; ${configure} --env-file bad.env >bad.key`),
+    ).rejects.toThrow("credentials");
+    await restartS3("revoked");
+    await expect(on("m1", "fleetctl backup run shop_uploads")).rejects.toThrow(/copying off-site failed.*credentials/);
+    await expect(on("m1", "osctl status")).rejects.toThrow("volume shop_uploads: copying off-site failed");
+    expect(await on("m1", inspect("m1"))).toBe(saved);
+    await restartS3();
+    await on("m1", "fleetctl backup run shop_uploads; fleetctl backup test; fleetctl backup status");
   });
 
   it("comes back on servers with the same names, despite a wrong key and an interruption", async () => {

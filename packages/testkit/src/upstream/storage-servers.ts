@@ -27,13 +27,17 @@ export async function whyNoStorageServers(): Promise<string | undefined> {
 }
 
 /** Starts rclone's S3 server with TLS. Its bucket `backups` is a subdirectory of `directory`. */
-export async function startS3Server(directory: string, { certFile, keyFile }: TestCertificate): Promise<StorageServer> {
-  const [rclone, port] = [await condaProgram("rclone"), await freePort()];
+export async function startS3Server(
+  directory: string,
+  { certFile, keyFile }: TestCertificate,
+  options: { readonly port?: number; readonly secret?: string } = {},
+): Promise<StorageServer> {
+  const [rclone, port] = [await condaProgram("rclone"), options.port ?? (await freePort())];
   if (!rclone.ok) throw new Error(rclone.reason);
   await mkdir(join(directory, "backups"), { recursive: true });
   const access = [
     `--addr=127.0.0.1:${port}`,
-    `--auth-key=${Object.values(S3_CREDENTIALS).join()}`,
+    `--auth-key=${S3_CREDENTIALS.AWS_ACCESS_KEY_ID},${options.secret ?? S3_CREDENTIALS.AWS_SECRET_ACCESS_KEY}`,
     `--cert=${certFile}`,
     `--key=${keyFile}`,
   ];
