@@ -8,6 +8,11 @@ const CORES = new Map([
   ["services", "packages/services/src/core"],
 ]);
 
+/** Operations on volumes span many steps of several machines, so their examples run on a simulated cluster. The random simulations do not count. */
+const EXAMPLES = new Map([
+  ["services", ["backups", "moves"].map((name) => `packages/services/test/sim/${name}.test.ts`)],
+]);
+
 /** Each core has its own run, so that the tests of one package do not count for another. */
 function planStep(name: string): Step {
   const folder = CORES.get(name);
@@ -21,7 +26,12 @@ function planStep(name: string): Step {
     `thresholds.branches=${BRANCHES_PERCENT_MIN}`,
   ];
   const flags = settings.map((setting) => `--coverage.${setting}`);
-  return [`coverage of ${name}`, ["vitest", "run", `${folder}/`, "--project=unit", "--maxWorkers=1", ...flags]];
+  const examples = EXAMPLES.get(name) ?? [];
+  if (examples.length > 0) flags.push("--project=integration");
+  return [
+    `coverage of ${name}`,
+    ["vitest", "run", `${folder}/`, ...examples, "--project=unit", "--maxWorkers=1", ...flags],
+  ];
 }
 
 const given = process.argv.slice(2).map((name) => name.replaceAll(/^packages\/|\/$/g, ""));
