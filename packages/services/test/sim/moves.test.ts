@@ -101,7 +101,7 @@ it("moves a service with Migrate=true in a drain, and stops it as usual if that 
   await drain("drain");
   await sim.fleet.until("the database has stopped", () => where() === "");
   expect(describeVolumes(sim.situation)[0]?.problems[0]?.message).toContain("the drain could not move it");
-  sim.disks.onTask = () => 10;
+  sim.disks.onTask = ({ task }) => (task.type === "finish-send" ? 40_000 : 10);
   await drain();
   expect(where()).toBe("m1");
   await drain("drain");

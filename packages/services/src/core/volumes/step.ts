@@ -21,6 +21,8 @@ import { findService, formatUnit, readVolumes } from "./usage.ts";
 
 /** Shorter than the time for which the proxies hold requests. */
 const MAX_PAUSE_MS = 25_000;
+/** If the move of a drain is given up, the service is down for the whole reboot, so a longer pause is the smaller harm. */
+const DRAIN_PAUSE_MS = 2 * MINUTE_MS;
 /** A restart of fleetd takes less, and does not fail an operation. */
 const OFFLINE_MS = 30_000;
 const PHASE_MS_MAX: Partial<Record<Phase, number>> = {
@@ -195,7 +197,7 @@ function checkTimeout(
   const {
     kind,
     plan,
-    request: { maxPauseMs = MAX_PAUSE_MS },
+    request: { maxPauseMs = operation.cause === "user" ? MAX_PAUSE_MS : DRAIN_PAUSE_MS },
   } = operation;
   if (phase === "stop" && kind === "move") {
     if (elapsedMs < maxPauseMs) return;
