@@ -25,7 +25,8 @@ interface Plan {
 }
 
 /** A failure of these files is a fault, also if it does not repeat. */
-const NEVER_REPEATED = /\/sim\/|durab|power-cut|crash|\/(?:kill|faults|full-disk|lost-disk)\./;
+const NEVER_REPEATED =
+  /\/sim\/|durab|disaster|patroni|\/copies\.|power-cut|crash|\/(?:kill|faults|full-disk|lost-disk)\./;
 
 /** Reports whether a file counts lost requests. A second run must not hide that it has lost one. */
 const countsRequests = (file: string): boolean =>
