@@ -96,6 +96,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     files: ["apps/fleetd/test/volumes/copies.long.test.ts", "apps/fleetd/test/volumes/host.slow.test.ts"],
   },
   volumes: { files: e2e("volumes.long") },
+  "volumes-vms": { files: e2e("volumes-vms.long") },
 };
 
 /** Returns the group that CI runs for this commit. All groups take turns, by the number of commits, or by the commit's hash in a clone without history. */
