@@ -60,7 +60,7 @@ class SystemVolumeHost implements VolumeHost {
     signal: AbortSignal,
     onProgress: (progress: Progress) => void,
   ): Promise<TaskResult> {
-    // A copy may need the room that the previous one is about to give back.
+    // A copy may need the room that is freed when the previous one has been deleted.
     if (["backup", "export", "restore"].includes(assignment.task.type)) await abortable(() => this.#cleaning, signal);
     const order = {
       assignment,
