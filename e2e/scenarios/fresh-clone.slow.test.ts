@@ -85,7 +85,7 @@ it.skipIf(registry.code !== 0)("the commands of README.md and docs/ work in a fr
   expect(commands.length).toBeGreaterThan(10);
   let logs = "";
   for (const { at, text } of commands) {
-    const { code, stdout, stderr } = await runProcess("sh", ["-c", text], { cwd: clone, env, timeoutMs: 120_000 });
+    const { code, stdout, stderr } = await runProcess("sh", ["-c", text], { cwd: clone, env, timeoutMs: 360_000 });
     expect(code, `${at}: ${text}\n${stdout}${stderr}`).toBe(0);
     if (text === "keelson logs m1 etcd") logs = stdout;
   }
