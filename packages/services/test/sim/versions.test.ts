@@ -22,10 +22,10 @@ async function start() {
 
 it("keeps the unknown fields of a record through controller steps and deploys", async () => {
   const { sim, record, write, stored } = await start();
-  await write(JSON.stringify({ ...record, phase: "deploying", backup: 1, wanted: { ...record?.wanted, weight: 2 } }));
-  expect(stored()).toMatchObject({ phase: "deployed", backup: 1, wanted: { weight: 2 }, good: { weight: 2 } });
+  await write(JSON.stringify({ ...record, phase: "deploying", colour: 1, wanted: { ...record?.wanted, weight: 2 } }));
+  expect(stored()).toMatchObject({ phase: "deployed", colour: 1, wanted: { weight: 2 }, good: { weight: 2 } });
   await sim.complete({ version: 2 });
-  expect(stored()).toMatchObject({ phase: "deployed", requested: 2, backup: 1 });
+  expect(stored()).toMatchObject({ phase: "deployed", requested: 2, colour: 1 });
 });
 
 it.each([
