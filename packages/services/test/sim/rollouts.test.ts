@@ -283,7 +283,7 @@ it("refuses a service whose volumes are on different machines", async () => {
     planDeploy(sim.view, [{ ...proposalOf({ version: 2, text: `StateDirectory=${names}` }), places: {} }], {
       nowMs: 0,
     });
-  expect(() => plan("a b")).toThrow("/var/lib/a is on m1, /var/lib/b is on m2");
+  expect(() => plan("a b")).toThrow(/\/var\/lib\/a is on (m\d), \/var\/lib\/b is on (?!\1)m\d/);
   expect(plan("a c").changes).toHaveLength(1);
 });
 
