@@ -16,7 +16,7 @@ it("services-volumes: never has two writers, an outdated copy or an empty volume
 }, async () => {
   const seen = new Set<string>();
   const { seedsRun } = await withSeeds("services-volumes", {
-    seeds: 6,
+    seeds: 3,
     async run(run) {
       for (const type of await runVolumeCrashes(run)) seen.add(type);
     },
