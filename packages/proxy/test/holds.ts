@@ -134,12 +134,9 @@ export function describeHaproxyHolds(lab: () => Lab): void {
     await expect.poll(() => countHeld(m2)).toBe(0);
     expect(await ask(m1)).toBe("new");
     // HAProxy 3.0 may notice that a client has left only after it has passed the request on.
-    expect(
-      replica.seen
-        .map(({ method }) => method)
-        .sort()
-        .join(),
-    ).toMatch(/^GET,GET(,POST){0,2}$/);
+    const methods = replica.seen.map(({ method }) => method);
+    expect(methods.filter((method) => method !== "POST")).toEqual(["GET", "GET"]);
+    expect(methods.length).toBeLessThanOrEqual(4);
   });
 
   it("releases all held requests even if the replica answers none of them yet", async () => {
