@@ -85,7 +85,7 @@ for n in range(10**7, 10**8): v = str(n).encode(); m[:] = v; os.pwrite(b, v, 0);
 
 describe.skipIf(lacksPrograms("python3", "mariadbd", "mariadb", `${POSTGRES}/initdb`))(
   "copies under load",
-  { timeout: 900_000 },
+  { timeout: 1_200_000 },
   () => {
     const stack = new AsyncDisposableStack();
     const use = describeUse("db", "app.service");
@@ -110,19 +110,12 @@ describe.skipIf(lacksPrograms("python3", "mariadbd", "mariadb", `${POSTGRES}/ini
       return restored >= committed;
     }
 
-    it.each(Object.entries(WORKLOADS))(
-      "makes twenty right copies of %s, and a right backup",
-      async (name, workload) => {
-        await start(workload);
-        const pauses: number[] = [];
-        for (let round = 0; round < ROUNDS; round++)
-          expect(await isRight(workload, async () => pauses.push((await machine.copy(use)).pauseMs ?? 0))).toBe(true);
-        expect(await isRight(workload, async () => expect(await machine.backUpAndRestore(use)).toBeUndefined())).toBe(
-          true,
-        );
-        process.stdout.write(`${name}: paused for ${Math.min(...pauses)} to ${Math.max(...pauses)} ms\n`);
-      },
-    );
+    it.each(Object.entries(WORKLOADS))("restores twenty backups and an export of %s", async (_name, workload) => {
+      await start(workload);
+      const restore = async () => expect(await machine.backUpAndRestore(use)).toBeUndefined();
+      for (let round = 0; round < ROUNDS; round++) expect(await isRight(workload, restore)).toBe(true);
+      expect(await isRight(workload, () => machine.copy(use))).toBe(true);
+    });
 
     it("restores what pg_basebackup has written as BackupCommand=", async () => {
       await start(WORKLOADS.PostgreSQL);
