@@ -5,6 +5,7 @@ export { shownMetadata } from "./api/entities.ts";
 export { requireJson } from "./api/http.ts";
 export { gauge } from "./cluster-metrics.ts";
 export { reservedBy, shortage } from "./core/capacity.ts";
+export { type HealthCondition, identifyCondition, type MachineCondition } from "./core/conditions.ts";
 export { isMovable, isMovableReplica, type Leaver, leaversOf } from "./core/drain.ts";
 export type { Fact } from "./core/events.ts";
 export { SERVICES_METADATA } from "./core/model.ts";

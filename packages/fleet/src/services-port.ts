@@ -3,6 +3,7 @@ import type { UnitFile, UnitManager, UnitStatus } from "@keelson/unit";
 import type { Agent } from "./agent/agent.ts";
 import type { UnitHooks } from "./agent/hooks.ts";
 import type { ApiRequest } from "./api/http.ts";
+import type { HealthCondition, MachineCondition } from "./core/conditions.ts";
 import type { Leaver } from "./core/drain.ts";
 import type { Fact } from "./core/events.ts";
 import type { HealthReport } from "./registry/records.ts";
@@ -21,6 +22,8 @@ export interface ServicesContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** Returns all conditions of the cluster, as far as this machine knows them. */
+  readonly listConditions?: () => readonly HealthCondition[];
   /** Aborts when this fleetd stops. */
   readonly signal: AbortSignal;
 }
@@ -37,6 +40,10 @@ export interface Services {
   /** Answers a request for `/fleet/v1/volume-data/<path>`, which carries the contents of volumes. @throws ApiError */
   serveData?(request: ApiRequest, path: string): Promise<void>;
   facts(): Iterable<Fact>;
+  /** Returns the conditions that follow from the records of services, volumes and certificates. */
+  listClusterConditions?(): Iterable<HealthCondition>;
+  /** Returns the conditions that only this machine can see, such as those of its network. */
+  listMachineConditions?(): Iterable<MachineCondition>;
   /** Returns the metrics of this machine's proxy, and with `hasCluster` those of all services. */
   metrics(hasCluster: boolean): string;
   /** Adds what the drain of a machine waits for, as far as services are concerned. */

@@ -23,6 +23,13 @@ export interface Traffic {
   readonly latencyMs?: number;
 }
 
+/** The HTTP responses that one replica has sent. */
+export interface ResponseCounts {
+  readonly responses: number;
+  /** The number of them with a status of 500 or more. */
+  readonly errors: number;
+}
+
 /** The proxy of a machine. It runs in another process, and keeps its last table while fleetd is down. */
 export interface Proxy {
   /** Starts the proxy if needed, and resolves when new requests follow the table. Calls must not overlap. @throws ProxyError */
@@ -31,6 +38,8 @@ export interface Proxy {
   sessions(service: string, slot: number, routes: readonly RouteId[]): Promise<number>;
   /** Returns how many sessions of a service's replicas on this machine are upgraded connections, such as WebSockets. Missing if the proxy supports none. @throws ProxyError */
   countUpgraded?(service: string, routes: readonly RouteId[]): Promise<number>;
+  /** Returns the responses of this machine's replicas since the last start or reload, by service and slot. @throws ProxyError */
+  countResponses?(): Promise<ReadonlyMap<string, ReadonlyMap<number, ResponseCounts>>>;
   /** Returns the traffic since the last start or reload, by service. @throws ProxyError */
   traffic(): Promise<ReadonlyMap<string, Traffic>>;
 }
