@@ -1,13 +1,11 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { chmod, mkdir, rm, writeFile } from "node:fs/promises";
-import { get, type IncomingMessage } from "node:http";
 import { createServer, isIPv4 } from "node:net";
 import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
 import { listOptional, readOptional } from "@keelson/host/optional";
-import { probeTcp } from "@keelson/host/tcp";
 import { listeningPorts, machineRoutes } from "@keelson/proxy";
 import { addressAt, subnetsOverlap } from "@keelson/proxy/core";
 import { parseJsonObject, type UnitName } from "@keelson/types";
@@ -17,6 +15,7 @@ import { ServiceError } from "../core/errors.ts";
 import { ADDRESS_VARIABLE, parseReplicaUnit, projectNetwork } from "../core/names.ts";
 import type { FileEntries, Runtime } from "../core/schemas.ts";
 import type { Address, AgentState, ReplicaHost } from "./host.ts";
+import { probePort } from "./port-probe.ts";
 
 /** The part of a pod's plan that lists its volumes. All releases of rkt write it in this form. */
 const PodPlan = z.object({
@@ -31,6 +30,7 @@ const SUBNETS = ["172.16", "10.87"].flatMap((pool) => Array.from({ length: 192 }
 /** {@link ReplicaHost} on the files of a machine. */
 export class MachineHost implements ReplicaHost {
   readonly state: AgentState;
+  readonly probe = probePort;
   /** `%t` of the units. */
   readonly #directory: string;
   readonly #range: () => string;
@@ -181,33 +181,6 @@ export class MachineHost implements ReplicaHost {
 
   readOpenPorts(pid: number): Promise<ReadonlySet<number>> {
     return listeningPorts(`/proc/${pid}/net`, { hasLoopback: false });
-  }
-
-  async probe(
-    host: string,
-    port: number,
-    path: string | undefined,
-    timeoutMs: number,
-    hostHeader = "localhost",
-  ): Promise<string | undefined> {
-    const closed = `nothing listens on port ${port}${host === "127.0.0.1" ? "" : " of the container's address"}`;
-    if (path === undefined) return (await probeTcp(`tcp://${host}:${port}`, timeoutMs)) === "open" ? undefined : closed;
-    const request = get({
-      host,
-      port,
-      path,
-      agent: false,
-      headers: { host: hostHeader },
-      signal: AbortSignal.timeout(timeoutMs),
-    });
-    request.on("error", () => {}); // also after the response has begun
-    try {
-      const [response] = (await once(request, "response")) as [IncomingMessage];
-      const { statusCode = 0 } = response.resume();
-      return statusCode >= 200 && statusCode < 400 ? undefined : `GET ${path} answers ${statusCode}`;
-    } catch (error) {
-      return (error as NodeJS.ErrnoException).code === "ECONNREFUSED" ? closed : `GET ${path} gets no HTTP response`;
-    }
   }
 
   #pathOf(name: string): string {

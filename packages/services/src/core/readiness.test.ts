@@ -1,6 +1,6 @@
 import type { UnitStatus } from "@keelson/unit";
 import { expect, it } from "vitest";
-import { noteCheck, noteStatus, STOPPED } from "./readiness.ts";
+import { describeAnswer, noteCheck, noteStatus, STOPPED } from "./readiness.ts";
 
 const ACTIVE: UnitStatus = {
   name: "web@1.service",
@@ -58,4 +58,17 @@ it("forgets an exit after ten seconds of readiness", () => {
   expect(
     [9_999, 10_000].map((nowMs) => noteCheck({ ...READY, lastExit: "crashed" }, undefined, nowMs, 3).lastExit),
   ).toEqual(["crashed", undefined]);
+});
+
+it("is unresponsive while checks get no answer, or the container's own check fails", () => {
+  const silent = noteCheck(READY, "GET /up gets no response within 5s", 0, 3);
+  const sick = noteStatus(READY, { ...ACTIVE, statusText: "unhealthy" });
+  for (const state of [silent, noteStatus(silent, ACTIVE), sick]) expect(state.isUnresponsive).toBe(true);
+  for (const state of [
+    noteCheck(silent, describeAnswer("/up", 503), 0, 3),
+    noteCheck(silent, undefined, 0, 3),
+    noteStatus(silent, { ...ACTIVE, invocationId: "b" }),
+    noteStatus(sick, ACTIVE),
+  ])
+    expect(state.isUnresponsive).toBe(false);
 });

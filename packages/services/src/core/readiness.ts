@@ -18,7 +18,13 @@ export interface Readiness extends HealthReport {
   readonly earlierId?: string;
   readonly failures: number;
   readonly readySinceMs?: number;
+  /** True while the last check got no answer at all, as opposed to an error status, or the container's own check reports it as unhealthy. */
+  readonly isUnresponsive?: boolean;
 }
+
+/** Returns the problem of a check that the replica has answered. Every other problem means that the replica is unresponsive. */
+export const describeAnswer = (path: string, answer: number | string): string => `GET ${path} answers ${answer}`;
+const isAnswer = (problem: string): boolean => /^GET \S+ answers /.test(problem);
 
 export const STOPPED: Readiness = { health: "starting", isUp: false, isStarted: false, failures: 0 };
 
@@ -37,6 +43,7 @@ export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
   const next = {
     ...state,
     isUp,
+    isUnresponsive: ofContainer === "unhealthy" || (isUp && state.isUp && !isRestarted && state.isUnresponsive),
     lastExit,
     exitCode: hasEnded ? exitCodeOf(status) : undefined,
     invocationId: invocationId ?? state.invocationId,
@@ -53,13 +60,23 @@ export function noteCheck(state: Readiness, problem: string | undefined, nowMs: 
   if (problem === undefined) {
     const { readySinceMs = nowMs } = state;
     const lastExit = Math.abs(nowMs - readySinceMs) < RECOVERED_MS ? state.lastExit : undefined;
-    return { ...state, health: "healthy", healthReason: undefined, failures: 0, readySinceMs, lastExit };
+    return {
+      ...state,
+      health: "healthy",
+      healthReason: undefined,
+      failures: 0,
+      readySinceMs,
+      lastExit,
+      isUnresponsive: false,
+    };
   }
   const failures = Math.min(state.failures + 1, retries);
-  if (state.health === "healthy" && failures < retries) return { ...state, failures };
+  const isUnresponsive = !isAnswer(problem);
+  if (state.health === "healthy" && failures < retries) return { ...state, failures, isUnresponsive };
   return {
     ...state,
     failures,
+    isUnresponsive,
     health: state.health === "starting" ? "starting" : "unhealthy",
     healthReason: problem,
     readySinceMs: undefined,
