@@ -4,6 +4,7 @@ export { containerHealth } from "./agent/state.ts";
 export { shownMetadata } from "./api/entities.ts";
 export { requireJson } from "./api/http.ts";
 export { gauge } from "./cluster-metrics.ts";
+export type { WantedUnit } from "./core/agent/model.ts";
 export { reservedBy, shortage } from "./core/capacity.ts";
 export { type HealthCondition, identifyCondition, type MachineCondition } from "./core/conditions.ts";
 export { isMovable, isMovableReplica, type Leaver, leaversOf } from "./core/drain.ts";

@@ -3,6 +3,7 @@ import type { UnitFile, UnitManager, UnitStatus } from "@keelson/unit";
 import type { Agent } from "./agent/agent.ts";
 import type { UnitHooks } from "./agent/hooks.ts";
 import type { ApiRequest } from "./api/http.ts";
+import type { WantedUnit } from "./core/agent/model.ts";
 import type { HealthCondition, MachineCondition } from "./core/conditions.ts";
 import type { Leaver } from "./core/drain.ts";
 import type { Fact } from "./core/events.ts";
@@ -112,6 +113,10 @@ export class LazyServices implements UnitHooks {
 
   isPaused(name: UnitName): boolean {
     return this.#services?.isPaused?.(name) === true;
+  }
+
+  listExtraUnits(): Iterable<readonly [UnitName, WantedUnit]> {
+    return this.#services?.hooks.listExtraUnits?.() ?? [];
   }
 
   healthOf(name: UnitName): HealthReport | undefined {

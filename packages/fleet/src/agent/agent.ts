@@ -199,7 +199,7 @@ export class Agent {
     this.#publisher.setKey(registry.keys.state(part, machine.id), value);
   }
 
-  /** Asks the hooks again which units are paused. */
+  /** Asks the hooks again which units are paused, and which extra ones they need. */
   refresh(): void {
     this.#version = undefined;
     this.#update();
@@ -248,7 +248,7 @@ export class Agent {
     this.#version = version;
     // The machine's own key may be missing: units keep running while the store is away.
     const globals = globalsOn(view.clusterFor(this.#machine), id);
-    const wanted = new Map<string, WantedUnit>();
+    const wanted = new Map<string, WantedUnit>(this.#options.hooks?.listExtraUnits?.());
     for (const unit of view.unitsFor(id)) {
       const { name, hash, raw, desired, requirements, target } = unit;
       const isHere = requirements.global ? globals.has(name) : target === id;

@@ -1,5 +1,6 @@
 import type { UnitName } from "@keelson/types";
 import type { UnitFile, UnitStatus } from "@keelson/unit";
+import type { WantedUnit } from "../core/agent/model.ts";
 import type { HealthReport } from "../registry/records.ts";
 
 /** Steps that the agent takes for the replicas of services. They have no effect on other units. */
@@ -16,6 +17,8 @@ export interface UnitHooks {
   onStatus(name: UnitName, status: UnitStatus | undefined): void;
   /** Reports whether any kind of unit must stay stopped, because one of its volumes is being moved or replaced. */
   isPaused?(name: UnitName): boolean;
+  /** Returns the replicas that this machine should have although they are scheduled to another one. */
+  listExtraUnits?(): Iterable<readonly [UnitName, WantedUnit]>;
   /** Returns undefined for a unit that is no replica. */
   healthOf(name: UnitName): HealthReport | undefined;
 }

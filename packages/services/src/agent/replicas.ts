@@ -1,5 +1,5 @@
 import { StoreUnavailableError } from "@keelson/coordination";
-import type { HealthReport, Services, ServicesContext } from "@keelson/fleet/internal";
+import type { HealthReport, Services, ServicesContext, WantedUnit } from "@keelson/fleet/internal";
 import type { Proxy } from "@keelson/proxy";
 import { HOLD_MS, isHttp } from "@keelson/proxy/core";
 import { formatErrorChain, sleep, type UnitName } from "@keelson/types";
@@ -14,6 +14,7 @@ import { secretFiles } from "../core/secret-files.ts";
 import type { ServiceView } from "../core/view.ts";
 import type { Contents } from "../secrets/contents.ts";
 import { Admission } from "./admission.ts";
+import { listPreloaded } from "./extra-units.ts";
 import { FailureLogs } from "./failure-logs.ts";
 import { requireFreeVolumes } from "./handover.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
@@ -84,15 +85,20 @@ export class Replicas implements Hooks {
     });
   }
 
-  /** Checks that a unit could start on this machine, and pulls its image. */
+  /** Checks that a unit could start on this machine, pulls its image, and sets up the network of its project. */
   async prefetch(unit: UnitFile, signal: AbortSignal): Promise<void> {
-    const { view, manager, machineId } = this.#options;
+    const { view, manager, machineId, host, sync } = this.#options;
+    const { runtime } = parse(unit);
+    const isElsewhere = () =>
+      this.#installed[unit.name] === undefined && view.fleet.unit(unit.name)?.target !== machineId;
     try {
       await this.prepare(unit, signal);
       await manager.prepare?.(unit, { signal });
+      if (runtime === undefined || !isElsewhere()) return;
+      await host.allocate(unit.name, runtime);
+      await sync();
     } finally {
-      if (this.#installed[unit.name] === undefined && view.fleet.unit(unit.name)?.target !== machineId)
-        this.onStatus(unit.name, undefined);
+      if (isElsewhere()) this.onStatus(unit.name, undefined);
     }
   }
 
@@ -164,6 +170,11 @@ export class Replicas implements Hooks {
       if (status.mainPid !== undefined && !this.#inspected.has(replica)) void this.#inspect(name, replica);
       if (replica.readiness.isUp && !this.#checked.has(replica)) void this.#check(name, replica);
     }
+  }
+
+  listExtraUnits(): [UnitName, WantedUnit][] {
+    const { view, machineId } = this.#options;
+    return [...listPreloaded(view, machineId)];
   }
 
   healthOf(name: UnitName): HealthReport | undefined {

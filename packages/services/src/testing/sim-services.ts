@@ -306,6 +306,7 @@ export class SimServices implements AsyncDisposable {
         install: (...args) => effect("load", () => {}).then(() => replicas.install(...args)),
         drainAnd: (name, stop, interrupt) => replicas.drainAnd(name, () => effect("stop", stop), interrupt),
         onStatus: (...args) => replicas.onStatus(...args),
+        listExtraUnits: () => replicas.listExtraUnits(),
         healthOf: (name) => replicas.healthOf(name),
       },
       isPaused: (name) => volumes.isPaused(name),

@@ -15,7 +15,7 @@ import { overlap } from "../core/data/volumes.ts";
 import type { ServiceView } from "../core/view.ts";
 import { type AgentAssignment, listAssignments } from "../core/volumes/assignments.ts";
 import { HOUR_MS, MINUTE_MS } from "../core/volumes/policy.ts";
-import { listOpen, listPauses } from "../core/volumes/queue.ts";
+import { listArrivals, listOpen, listPauses } from "../core/volumes/queue.ts";
 import type { MachineReport } from "../core/volumes/records.ts";
 import { isCreated, listVolumesOn, touches } from "../core/volumes/usage.ts";
 import { reconcileLoop } from "../loop.ts";
@@ -85,7 +85,7 @@ export class VolumeAgent {
       seen.get(topic) !== seen.set(topic, JSON.stringify(value)).get(topic);
     const following = reconcileLoop(this.#options, "tasks on volumes", signal, async () => {
       const { paths, units } = this.#readPauses();
-      if (hasChanged("pauses", [paths, units])) agent.refresh();
+      if (hasChanged("pauses", [paths, units, listArrivals(view, machineId)])) agent.refresh();
       this.#follow();
       // The controller must not act on a result of the previous fleetd while this one runs the task again.
       if (view.get("volumes", machineId)?.instance === this.#instance)

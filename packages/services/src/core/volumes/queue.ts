@@ -85,6 +85,13 @@ export function listPauses(view: ServiceView, machineId: MachineId): { paths: st
   };
 }
 
+/** Returns the units that a move is about to bring to a machine. */
+export function listArrivals(view: ServiceView, machineId: MachineId): UnitName[] {
+  return listOpen(view)
+    .flatMap(({ kind, plan }) => (kind === "move" && plan?.targetId === machineId && plan.units) || [])
+    .filter((unit) => view.fleet.unit(unit)?.target !== machineId);
+}
+
 /** Reports whether the deployment controller must leave a service alone, because it waits for a backup or is stopped for an operation. */
 export function isOnHold(view: ServiceView, service: string): boolean {
   const record = view.get("service", service);
