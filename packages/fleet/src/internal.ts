@@ -11,6 +11,7 @@ export { isMovable, isMovableReplica, type Leaver, leaversOf } from "./core/drai
 export type { Fact } from "./core/events.ts";
 export { SERVICES_METADATA } from "./core/model.ts";
 export { pinnedVolumes } from "./core/pins.ts";
+export { explain } from "./core/reconcile.ts";
 export { type Misplaced, misplacedReplicas } from "./core/spread.ts";
 export { HOLD_PREFIX, PROXY_STATE, VOLUMES_STATE } from "./registry/keys.ts";
 export {

@@ -13,6 +13,7 @@ import { explainDrain } from "./api/drain.ts";
 import { serviceApi } from "./api/handlers.ts";
 import { maintainCertificates } from "./controller/certificates.ts";
 import { whileElected } from "./controller/election.ts";
+import { completeHandovers } from "./controller/handovers.ts";
 import { expireHolds } from "./controller/holds.ts";
 import { maintainKeys } from "./controller/keys.ts";
 import { Rollouts } from "./controller/rollouts.ts";
@@ -140,6 +141,7 @@ async function holdKey(parts: Parts, signal: AbortSignal): Promise<void> {
     await suspendIfRestored(parts);
     await Promise.all([
       new Rollouts(parts, view, term).run(),
+      completeHandovers(parts, view, term),
       expireHolds(parts, view, term),
       controlVolumes(parts, term, () => requireSettings(parts)),
       maintainKeys(parts, term),

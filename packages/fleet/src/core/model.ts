@@ -16,6 +16,8 @@ export interface Job {
   readonly requirements: Requirements;
   /** Machine to which the unit is scheduled. Never set for global units. */
   readonly target?: MachineId;
+  /** The machines on which a copy of this replica may still be running. The scheduler prefers them. */
+  readonly displacedFrom?: readonly MachineId[];
   /** Whether it is started, and active on its machine. */
   readonly isUp?: boolean;
   /** Whether it is up but fails its health checks, so that it does not count for a budget. */

@@ -31,7 +31,10 @@ export class Placer {
 
   constructor(board: Board) {
     this.#board = board;
-    this.#queue = [...board.relations.singles.values()].filter((job) => board.slotOf(job.name) === undefined);
+    const free = [...board.relations.singles.values()].filter((job) => board.slotOf(job.name) === undefined);
+    // A replica whose machine has returned comes first, so that no other unit takes its place.
+    const mayReturn = (job: Job) => job.displacedFrom?.some((id) => board.slots.has(id)) === true;
+    this.#queue = [...free.filter(mayReturn), ...free.filter((job) => !mayReturn(job))];
   }
 
   /** Places all units but those in `held`, whose machine is absent but may be alive. */
@@ -117,10 +120,9 @@ export class Placer {
 
   *#placeTogether(jobs: readonly Job[], slots: readonly Slot[]): Steps<boolean> {
     const group = new Group(jobs, this.#board.relations);
-    const score = spreadScore(
-      this.#board,
-      jobs.find(({ requirements }) => requirements.service !== undefined)?.requirements,
-    );
+    const replica = jobs.find(({ requirements }) => requirements.service !== undefined);
+    const spread = spreadScore(this.#board, replica?.requirements);
+    const score = (slot: Slot) => (replica?.displacedFrom?.includes(slot.machine.id) ? -1 : spread(slot));
     let best: Slot | undefined;
     let bestScore = 0;
     for (const slot of group.isPeaceful ? slots : []) {

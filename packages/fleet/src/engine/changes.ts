@@ -1,5 +1,6 @@
 import type { Condition, Write } from "@keelson/coordination";
-import type { Revision, UnitName } from "@keelson/types";
+import type { MachineId, Revision, UnitName } from "@keelson/types";
+import { REPLICA_SECTION } from "@keelson/unit";
 import type { Decision, Machine, Pin, Plan } from "../core/model.ts";
 import type { Keys } from "../registry/keys.ts";
 import { formatPin, type UnitRecord } from "../registry/records.ts";
@@ -22,6 +23,8 @@ export interface Change {
   readonly decision?: Decision;
   /** The new reason why the unit waits; null deletes it, undefined keeps it. */
   readonly why?: string | null;
+  /** The new value of `UnitRecord.displacedFrom`; undefined keeps it. */
+  readonly displacedFrom?: readonly MachineId[];
   /** The new pin, likewise. */
   readonly pin?: Pin | null;
   /** Revision of the pin that the plan is based on; undefined if the unit has none and gets none. */
@@ -62,12 +65,22 @@ export function changesOf(
       createRevision: unit.createRevision,
       targetRevision: unit.targetRevision,
       decision,
+      displacedFrom: listDisplacedFrom(unit, decision),
       ...(isSame ? {} : { why: why ?? null }),
       pin,
       pinRevision,
     });
   }
   return { departures, arrivals };
+}
+
+/** Make before break: a machine that has missed its heartbeats may only be slow, so it keeps a replica of which two copies may run. */
+function listDisplacedFrom(unit: UnitRecord, decision: Decision | undefined): MachineId[] | undefined {
+  const { service, isRun, volumes } = unit.requirements;
+  if (decision?.cause !== "machine-gone" || decision.from === undefined) return undefined;
+  const isAtMostOnce = unit.options.some(({ section, name }) => section === REPLICA_SECTION && name === "FenceMSec");
+  if (service === undefined || isRun || isAtMostOnce || volumes !== undefined) return undefined;
+  return [...new Set(unit.displacedFrom).add(decision.from)];
 }
 
 /**
@@ -81,13 +94,15 @@ export function transactionOf(
 ): { readonly conditions: Condition[]; readonly writes: Write[] } {
   const conditions: Condition[] = [mandate];
   const writes: Write[] = [];
-  for (const { unit, createRevision, targetRevision, decision, why, pin, pinRevision } of changes) {
+  for (const { unit, createRevision, targetRevision, decision, displacedFrom, why, pin, pinRevision } of changes) {
     conditions.push({ key: keys.jobObject(unit), createRevision });
     if (decision !== undefined) {
       const key = keys.target(unit);
       conditions.push({ key, modRevision: targetRevision });
       writes.push(decision.to === undefined ? { type: "delete", key } : { type: "put", key, value: decision.to });
     }
+    if (displacedFrom !== undefined)
+      writes.push({ type: "put", key: keys.displacedFrom(unit), value: displacedFrom.join("/") });
     if (pinRevision !== undefined) {
       const key = keys.pin(unit);
       conditions.push({ key, modRevision: pinRevision });

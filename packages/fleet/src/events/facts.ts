@@ -44,6 +44,13 @@ export function* unitFacts(view: RegistryView): Iterable<Fact> {
         message: `waits: ${why.replaceAll(/[0-9a-f]{32}/g, (id) => view.nameOf(id))}`,
         isWarning: true,
       };
+    for (const id of unit.displacedFrom ?? [])
+      yield {
+        ...subject,
+        id: `displaced ${id}`,
+        reason: "Displaced",
+        message: `is being replaced because ${view.nameOf(id)} missed its heartbeats. If it still runs there, it keeps serving meanwhile`,
+      };
     // Its job reports a run.
     if (requirements.isRun) continue;
     if (target !== undefined)

@@ -41,6 +41,10 @@ export class Keys {
     return `${this.job(name)}why`;
   }
 
+  displacedFrom(name: UnitName): string {
+    return `${this.job(name)}displaced-from`;
+  }
+
   pin(name: UnitName): string {
     return `${this.prefix}pins/${name}`;
   }

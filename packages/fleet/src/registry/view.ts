@@ -30,7 +30,17 @@ interface Parts {
   targetState?: Entry;
   target?: Entry;
   why?: Entry;
+  displacedFrom?: Entry;
 }
+
+/** The keys below `job/<n>/`. */
+const PART_NAMES = new Map<string, keyof Parts>([
+  ["object", "object"],
+  ["target-state", "targetState"],
+  ["target", "target"],
+  ["why", "why"],
+  ["displaced-from", "displacedFrom"],
+]);
 
 /** The registry's keys as units, states and machines. It is updated key by key. */
 export class RegistryView {
@@ -220,11 +230,15 @@ export class RegistryView {
     };
   }
 
+  /** Whether the deployment controller may be a server that runs 0.4.0. */
+  get hasOldServer(): boolean {
+    return this.engines().some((id) => this.machine(id)?.record.version.startsWith("0.4."));
+  }
+
   #listMigrating(): ReadonlySet<UnitName> | undefined {
     const units = parseJsonObject(this.serviceEntries("cluster").get("migrating")?.value ?? "{}")?.["units"];
-    // A server that was rolled back to 0.4.0 may be the controller, and would never move them.
-    const hasOldServer = this.engines().some((id) => this.machine(id)?.record.version.startsWith("0.4."));
-    return Array.isArray(units) && !hasOldServer ? new Set(units.map(String)) : undefined;
+    // A controller of 0.4.0 would never move them.
+    return Array.isArray(units) && !this.hasOldServer ? new Set(units.map(String)) : undefined;
   }
 
   /** Returns the part of {@link cluster} for one machine, whose key may be missing at the moment. */
@@ -295,7 +309,7 @@ export class RegistryView {
   }
 
   #applyJob(name: UnitName, leaf: string, entry: Entry | undefined): Topic | undefined {
-    const field = ({ object: "object", "target-state": "targetState", target: "target", why: "why" } as const)[leaf];
+    const field = PART_NAMES.get(leaf);
     if (field === undefined) return undefined;
     const parts = this.#parts.getOrInsertComputed(name, () => ({}));
     if (entry !== undefined) parts[field] = entry;
@@ -334,7 +348,8 @@ export class RegistryView {
 
   #assemble(name: UnitName, { hasNewPin = false } = {}): void {
     const old = this.#units.get(name);
-    const { object, targetState, target, why } = this.#parts.get(name) ?? {};
+    const { object, targetState, target, why, displacedFrom } = this.#parts.get(name) ?? {};
+    for (const machine of old?.displacedFrom ?? []) this.#places.touch(machine);
     const isSame = old !== undefined && old.modRevision === object?.modRevision;
     const { hash, replaceOrder } = (isSame ? old : object && parseJobObject(object.value)) ?? {};
     this.#files.use(name, hash);
@@ -365,6 +380,7 @@ export class RegistryView {
       ...(target === undefined ? {} : { target: target.value }),
       ...(replaceOrder === undefined ? {} : { replaceOrder }),
       ...(why === undefined ? {} : { why: why.value }),
+      ...(displacedFrom === undefined ? {} : { displacedFrom: displacedFrom.value.split("/") }),
     };
     this.#units.set(name, unit);
     this.#places.change(old, unit);
@@ -373,7 +389,7 @@ export class RegistryView {
 
 /** Converts a unit to the scheduler's input. */
 export function jobOf(unit: UnitRecord): Job {
-  const { name, createRevision, desired, requirements, target } = unit;
+  const { name, createRevision, desired, requirements, target, displacedFrom } = unit;
   return {
     name,
     order: createRevision,
@@ -381,5 +397,6 @@ export function jobOf(unit: UnitRecord): Job {
     desired,
     requirements,
     ...(target === undefined ? {} : { target }),
+    ...(displacedFrom === undefined ? {} : { displacedFrom }),
   };
 }

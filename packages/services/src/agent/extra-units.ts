@@ -2,6 +2,25 @@ import type { WantedUnit } from "@keelson/fleet/internal";
 import type { MachineId, UnitName } from "@keelson/types";
 import type { ServiceView } from "../core/view.ts";
 import { listArrivals } from "../core/volumes/queue.ts";
+import type { AgentState } from "./host.ts";
+
+/** Returns the replicas that keep running here until their replacements are ready. See `decideHandover`. */
+export function* listStandIns(
+  { fleet }: ServiceView,
+  machineId: MachineId,
+  installed: AgentState["replicas"],
+): Iterable<[UnitName, WantedUnit]> {
+  // A controller of 0.4.0 would never release them.
+  if (fleet.hasOldServer) return;
+  for (const [name, { hash, readiness }] of Object.entries(installed)) {
+    const unit = fleet.unit(name);
+    if (unit?.desired !== "launched" || !unit.displacedFrom?.includes(machineId)) continue;
+    const isRunning = readiness.isStarted && readiness.health !== "draining";
+    // A copy of another revision can only be left as it is, because its unit file has been replaced.
+    if (hash === unit.hash ? isRunning : readiness.health === "healthy")
+      yield [name, { hash, raw: unit.raw, state: "launched" }];
+  }
+}
 
 /**
  * Returns the replicas that are moving here with their volumes. They are loaded early, so that systemd's reload is not part of their pause.

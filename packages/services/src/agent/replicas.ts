@@ -14,7 +14,7 @@ import { secretFiles } from "../core/secret-files.ts";
 import type { ServiceView } from "../core/view.ts";
 import type { Contents } from "../secrets/contents.ts";
 import { Admission } from "./admission.ts";
-import { listPreloaded } from "./extra-units.ts";
+import { listPreloaded, listStandIns } from "./extra-units.ts";
 import { FailureLogs } from "./failure-logs.ts";
 import { requireFreeVolumes } from "./handover.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
@@ -174,7 +174,7 @@ export class Replicas implements Hooks {
 
   listExtraUnits(): [UnitName, WantedUnit][] {
     const { view, machineId } = this.#options;
-    return [...listPreloaded(view, machineId)];
+    return [...listPreloaded(view, machineId), ...listStandIns(view, machineId, this.#installed)];
   }
 
   healthOf(name: UnitName): HealthReport | undefined {

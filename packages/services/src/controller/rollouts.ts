@@ -1,4 +1,4 @@
-import type { Condition, Write } from "@keelson/coordination";
+import type { Write } from "@keelson/coordination";
 import { type ServicesContext, unitFileWrites } from "@keelson/fleet/internal";
 import { forEachParallel } from "@keelson/types";
 import { pinUnnamedVolumes } from "../core/data/pins.ts";
@@ -80,7 +80,7 @@ export class Rollouts {
     if (record === before && all.length === 0) return;
     const actions = all.slice(0, ACTIONS_MAX);
     // Each step rewrites the record, so one whose request arrives late, or that saw an old view, is refused.
-    const conditions = [view.unchanged("service", name), ...actions.flatMap((action) => this.#conditions(action))];
+    const conditions = [view.unchanged("service", name), ...actions.flatMap(({ unit }) => view.unchangedUnit(unit))];
     const writes: Write[] = [view.put("service", name, record)];
     if (record === undefined) writes.push({ type: "deletePrefix", prefix: view.dataKey(`revisions/${name}/`) });
     const number = actions.find((action) => action.do === "put")?.revision;
@@ -123,15 +123,6 @@ export class Rollouts {
     this.#since.set(name, since);
     const [idleMs = 0, ...readyMs] = since.values().map((startMs) => nowMs - startMs);
     return { idleMs, readyMs: Math.max(0, ...readyMs) };
-  }
-
-  #conditions({ unit }: Action): Condition[] {
-    const { keys, fleet } = this.#view;
-    const { modRevision = 0, targetRevision = 0 } = fleet.unit(unit) ?? {};
-    return [
-      { key: keys.jobObject(unit), modRevision },
-      { key: keys.target(unit), modRevision: targetRevision },
-    ];
   }
 
   #writes(action: Action, revision: RevisionRecord): Write[] {

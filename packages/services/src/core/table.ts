@@ -2,6 +2,7 @@ import { type Ingress, type ProxiedService, type Route, type Slot, SYNTAX, type 
 import type { MachineId, UnitName } from "@keelson/types";
 import { mergeHealthChecks } from "./health-check.ts";
 import { hostNames, parseReplicaUnit, replicaUnit, routesOf, specsOf } from "./names.ts";
+import { listReadyStandIns } from "./repair/handover.ts";
 import { instancesOf } from "./rollout/observe.ts";
 import type { Runtime, ServiceRecord } from "./schemas.ts";
 import { findHoldDeadline } from "./traffic-hold.ts";
@@ -162,20 +163,18 @@ function slotOf(
 function remotePeer(view: ServiceView, name: UnitName, self: MachineId, previous: Slot["peer"]): Slot["peer"] {
   const unit = view.fleet.unit(name);
   if (unit?.requirements.service === undefined) return undefined;
-  const { target: machineId } = unit;
+  const { target = "" } = unit;
   const states = view.fleet.states(name);
-  if (
-    machineId !== undefined &&
-    machineId !== self &&
-    (states.get(machineId)?.health === "healthy" || isNeededEarly(view, name))
-  ) {
+  const isReady = states.get(target)?.health === "healthy" || isNeededEarly(view, name);
+  const machineId = isReady ? target : listReadyStandIns(view.fleet, unit)[0];
+  if (machineId !== undefined && machineId !== self) {
     const [address, port] = [addressOf(view, machineId), view.get("proxy", machineId)?.peerPort];
     if (address !== undefined && port !== undefined) return { machineId, address, port };
   }
   if (previous === undefined || previous.machineId === self) return undefined;
   const state = states.get(previous.machineId);
   if (state !== undefined) return state.health === "healthy" ? previous : undefined;
-  const hasLeft = machineId !== previous.machineId && view.get("proxy", previous.machineId) !== undefined;
+  const hasLeft = target !== previous.machineId && view.get("proxy", previous.machineId) !== undefined;
   return hasLeft ? undefined : previous;
 }
 

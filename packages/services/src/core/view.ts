@@ -1,7 +1,7 @@
 import type { Condition, Entry, Write } from "@keelson/coordination";
 import type { Keys, RegistryView } from "@keelson/fleet";
 import { HOLD_PREFIX, SERVICES_METADATA, VOLUMES_STATE } from "@keelson/fleet/internal";
-import { type MachineId, parseJsonObject } from "@keelson/types";
+import { type MachineId, parseJsonObject, type UnitName } from "@keelson/types";
 import { metadataMatches } from "@keelson/unit";
 import type * as z from "zod";
 import { ServiceError } from "./errors.ts";
@@ -98,6 +98,15 @@ export class ServiceView {
   /** Returns the condition that a record is as in this view. */
   unchanged(kind: Kind, name: string): Extract<Condition, { modRevision: unknown }> {
     return { key: this.key(kind, name), modRevision: this.fleet.serviceEntries(kind).get(name)?.modRevision ?? 0 };
+  }
+
+  /** Returns the conditions that a unit still has the file and the machine that it has in this view. */
+  unchangedUnit(name: UnitName): Condition[] {
+    const { modRevision = 0, targetRevision = 0 } = this.fleet.unit(name) ?? {};
+    return [
+      { key: this.keys.jobObject(name), modRevision },
+      { key: this.keys.target(name), modRevision: targetRevision },
+    ];
   }
 
   /** Returns the write of a record; undefined deletes it. */

@@ -9,6 +9,7 @@ import type { AgentState, ReplicaHost } from "../agent/host.ts";
 import { ProxySync } from "../agent/proxy-sync.ts";
 import { Replicas } from "../agent/replicas.ts";
 import { type Term, whileElected } from "../controller/election.ts";
+import { completeHandovers } from "../controller/handovers.ts";
 import { expireHolds } from "../controller/holds.ts";
 import { Rollouts } from "../controller/rollouts.ts";
 import type { Proposal } from "../core/deploy/change.ts";
@@ -297,6 +298,7 @@ export class SimServices implements AsyncDisposable {
           new Rollouts({ ...context, clock: skewed }, view, crashing).run(),
           disk &&
             controlVolumes({ ...context, clock: skewed, view, membership: this.membership }, crashing, async () => {}),
+          completeHandovers(context, view, crashing),
           expireHolds(context, view, crashing),
         ]);
       });

@@ -14,13 +14,16 @@ export function calculateMinAvailable(size: number, hasSurge: boolean, paralleli
 
 /** Reports whether a replica may be receiving traffic. */
 export const mayServe = (replica: Replica | undefined): boolean =>
-  replica?.condition === "ready" || replica?.condition === "unknown";
+  replica !== undefined && (mayBeReady(replica) || (replica.hasStandIn === true && replica.boundTo === undefined));
+
+const mayBeReady = ({ condition }: Replica): boolean => condition === "ready" || condition === "unknown";
 
 /**
  * Reports whether a replica can stop while at least `minAvailable` of the others in `running` are ready. Stopping one that does not serve costs nothing.
- * A replica in an unknown condition is protected like a ready one, but does not count as ready.
+ * A replica in an unknown condition is protected like a ready one, but does not count as ready. A stand-in may be dead, so it is
+ * protected only if it could be the last one.
  */
 export function mayStop(replica: Replica, running: readonly Replica[], minAvailable: number): boolean {
   const othersReady = running.filter((other) => other !== replica && other.condition === "ready").length;
-  return !mayServe(replica) || othersReady >= minAvailable;
+  return !mayServe(replica) || othersReady >= (mayBeReady(replica) ? minAvailable : Math.min(1, minAvailable));
 }

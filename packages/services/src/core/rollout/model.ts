@@ -25,6 +25,8 @@ export interface Replica {
   readonly boundTo: MachineId | undefined;
   /** `unknown`: it may serve, but its machine has not confirmed that. `down`: it is not ready, or about to be replaced. */
   readonly condition: "ready" | "unknown" | "down" | "unschedulable";
+  /** Set if an earlier copy may still be serving on a machine that has missed its heartbeats. */
+  readonly hasStandIn?: boolean;
   /** Why it is not ready. */
   readonly reason: string | undefined;
   /** Set if it has exited, or its machine refuses it. */

@@ -3,6 +3,7 @@ import { isMovableReplica, lastChangeOf, type Misplaced, reservedBy, shortage } 
 import { unnamedVolumeTarget } from "@keelson/unit";
 import { listVolumes } from "../data/volumes.ts";
 import { parseReplicaUnit, SURGE } from "../names.ts";
+import { mayHaveStandIn } from "../repair/handover.ts";
 import { replicaInfo } from "../replica-unit.ts";
 import type { ServiceRecord, Spec } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
@@ -108,6 +109,8 @@ function replicaOf({ fleet }: ServiceView, unit: UnitRecord, index: number, want
     machineId: target,
     boundTo: requirements.machineId,
     condition,
+    // Without a surge replica, protecting the stand-in could block the deploy that repairs the service.
+    hasStandIn: (wanted.noSurge === undefined || wanted.runtime.isGlobal) && mayHaveStandIn(fleet, unit),
     reason: condition === "ready" ? undefined : (stopped ?? unit.why ?? failure ?? state?.healthReason),
     failure,
     mustMove:

@@ -22,7 +22,8 @@ export function positionsOf({ record, replicas, machines }: Observation): Positi
   }
   // The engine decides when an absent machine counts as lost.
   const kept = replicas.filter(
-    ({ boundTo, condition }) => boundTo !== undefined && (machines.includes(boundTo) || condition === "unknown"),
+    ({ boundTo, condition, hasStandIn }) =>
+      boundTo !== undefined && (machines.includes(boundTo) || condition === "unknown" || hasStandIn),
   );
   const positions: Position[] = kept.map((replica) => ({ index: replica.index, boundTo: replica.boundTo, replica }));
   const used = new Set(replicas.map(({ index }) => index));
