@@ -8,6 +8,7 @@ const SIMULATIONS: Record<string, { folder: string; test: string }> = {
   locksmith: { folder: "packages/locksmith", test: "no two machines" },
   fleet: { folder: "packages/fleet", test: "fleet-chaos" },
   services: { folder: "packages/services", test: "services-chaos" },
+  stalls: { folder: "packages/services", test: "services-stalls" },
   data: { folder: "packages/services", test: "services-data" },
   volumes: { folder: "packages/services", test: "services-volumes" },
   fences: { folder: "packages/services", test: "services-fences" },

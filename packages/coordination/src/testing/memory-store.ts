@@ -24,6 +24,8 @@ export interface MemoryStoreOptions {
    * arrives, perhaps after later ones. Default 5 s.
    */
   readonly timeoutMs?: number;
+  /** The clock of the client. Default: the clock of the store. */
+  readonly clock?: Clock;
 }
 
 /** A client of a {@link MemoryEtcd} with a simulated connection, which tests can slow down and cut. */
@@ -35,9 +37,9 @@ export class MemoryStore implements CoordinationStore {
   readonly #wakers = new Set<() => void>();
   #isConnected = true;
 
-  constructor(etcd: MemoryEtcd, { latencyMs = 0, timeoutMs = 5_000 }: MemoryStoreOptions = {}) {
+  constructor(etcd: MemoryEtcd, { latencyMs = 0, timeoutMs = 5_000, clock = etcd.clock }: MemoryStoreOptions = {}) {
     this.#etcd = etcd;
-    this.#clock = etcd.clock;
+    this.#clock = clock;
     this.#timeoutMs = timeoutMs;
     this.#latencyMs = typeof latencyMs === "number" ? () => latencyMs : latencyMs;
   }

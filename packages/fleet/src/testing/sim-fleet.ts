@@ -12,6 +12,7 @@ import { RegistryWriter } from "../registry/writer.ts";
 import { LazyServices, type OpenServices } from "../services-port.ts";
 import { BusyClock } from "./busy-clock.ts";
 import { FakeUnitManager } from "./fake-unit-manager.ts";
+import { StallingClock } from "./stalling-clock.ts";
 
 export interface SimMachineOptions {
   readonly metadata?: Record<string, string>;
@@ -37,6 +38,7 @@ export class SimMachine {
   agent: Agent;
   engine: Engine;
   readonly #fleet: SimFleet;
+  readonly #clock: StallingClock;
   readonly #options: SimMachineOptions;
   readonly #memory: MemoryAgentMemory;
   #stop = new AbortController();
@@ -46,6 +48,7 @@ export class SimMachine {
 
   constructor(fleet: SimFleet, id: string, options: SimMachineOptions) {
     this.#fleet = fleet;
+    this.#clock = new StallingClock(fleet.clock);
     this.#options = options;
     this.id = id;
     this.manager = new FakeUnitManager(fleet.clock);
@@ -65,6 +68,11 @@ export class SimMachine {
     this.#stop.abort();
     this.#isUp = false;
     this.manager = new FakeUnitManager(this.#fleet.clock);
+  }
+
+  /** Stops fleetd for a while, as SIGSTOP does. */
+  stallFleetd(forMs: number): void {
+    this.#clock.stall(forMs);
   }
 
   /** Kills fleetd alone, as SIGKILL does. */
@@ -100,7 +108,8 @@ export class SimMachine {
   }
 
   #make() {
-    const { clock, random, etcd } = this.#fleet;
+    const { random, etcd } = this.#fleet;
+    const clock = this.#clock;
     const {
       logger = silentLogger,
       metadata = {},
@@ -109,7 +118,7 @@ export class SimMachine {
       unitsPerCommit,
       planStepMs = 0,
     } = this.#options;
-    const store = new MemoryStore(etcd, { latencyMs });
+    const store = new MemoryStore(etcd, { latencyMs, clock });
     const registry = new Registry({ store, clock, random, logger });
     const { id, manager } = this;
     const machine = {

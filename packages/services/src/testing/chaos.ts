@@ -19,7 +19,7 @@ const BEHAVIOURS: readonly Behaviour[] = [
   "unpullable",
 ];
 
-const localSlots = (table: Table | undefined): number[] =>
+export const localSlots = (table: Table | undefined): number[] =>
   table?.services[0]?.slots.flatMap(({ local }, i) => (local === undefined ? [] : i)) ?? [];
 
 /**
@@ -130,34 +130,18 @@ export async function chaosRun({ rng, trace }: SeedRun): Promise<string[]> {
   effectsLeft = -1;
   await fleet.drive(Promise.all(commands));
 
-  const isSettled = () => {
-    const record = view.get("service", "web");
-    if (record?.phase !== "deployed" && record?.phase !== "reverted") return false;
-    const { replicas, stopping } = observe(view, record);
-    const count = record.wanted.settings.replicas;
-    const isRouted = (machine: SimMachine) =>
-      sim.tableOf(machine)?.services[0]?.slots.filter(({ peer }) => peer !== undefined).length === count;
-    const isDone = replicas.every(
-      (one) => one.condition === "ready" && one.revision === record.wanted.revision && !one.mustMove,
-    );
-    return (
-      isDone &&
-      stopping.length === 0 &&
-      sim.serving().length === count &&
-      machines.every(isRouted) &&
-      Object.values(fleet.where()).flat().length === count
-    );
-  };
-  await fleet.until("the deploy is deployed or reverted", isSettled, 120_000).catch((error: unknown) => {
-    const record = view.get("service", "web");
-    note("stuck", {
-      phase: record?.phase,
-      wanted: record?.wanted.revision,
-      replicas: record && observe(view, record).replicas,
-      states: view.fleet.allStates(),
+  await fleet
+    .until("the deploy is deployed or reverted", () => hasSettled(sim), 120_000)
+    .catch((error: unknown) => {
+      const record = view.get("service", "web");
+      note("stuck", {
+        phase: record?.phase,
+        wanted: record?.wanted.revision,
+        replicas: record && observe(view, record).replicas,
+        states: view.fleet.allStates(),
+      });
+      throw error;
     });
-    throw error;
-  });
   for (const { manager } of machines) {
     for (const unit of manager.running()) {
       const content = await manager.content(unit);
@@ -170,4 +154,26 @@ export async function chaosRun({ rng, trace }: SeedRun): Promise<string[]> {
   }
   note(view.get("service", "web")?.phase ?? "");
   return happened;
+}
+
+/** Reports whether the last deploy of `web` has ended, exactly its replicas run, and all proxies route to them. */
+export function hasSettled(sim: SimServices): boolean {
+  const { fleet, view } = sim;
+  const { machines } = fleet;
+  const record = view.get("service", "web");
+  if (record?.phase !== "deployed" && record?.phase !== "reverted") return false;
+  const { replicas, stopping } = observe(view, record);
+  const count = record.wanted.settings.replicas;
+  const isRouted = (machine: SimMachine) =>
+    sim.tableOf(machine)?.services[0]?.slots.filter(({ peer }) => peer !== undefined).length === count;
+  const isDone = replicas.every(
+    (one) => one.condition === "ready" && one.revision === record.wanted.revision && !one.mustMove,
+  );
+  return (
+    isDone &&
+    stopping.length === 0 &&
+    sim.serving().length === count &&
+    machines.every(isRouted) &&
+    Object.values(fleet.where()).flat().length === count
+  );
 }

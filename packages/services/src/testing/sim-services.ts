@@ -130,7 +130,7 @@ export class SimServices implements AsyncDisposable {
   /** Called before a unit gets a new process. */
   onStart: (machine: SimMachine, unit: string, content: string) => void = () => {};
   /** Returns the problem that a health check finds in a replica that listens. */
-  onProbe: (unit: string, timeoutMs: number) => string | undefined = () => undefined;
+  onProbe: (unit: string, timeoutMs: number, machine: SimMachine) => string | undefined = () => undefined;
   /** How far the wall clock of a machine's controller is ahead. */
   readonly skewsMs = new Map<SimMachine, number>();
   /** Whether replicas with the behaviour `unready` have finished their slow start. */
@@ -212,7 +212,7 @@ export class SimServices implements AsyncDisposable {
       state: JSON.stringify({ bootId: String(++this.#bootCount), runs: {}, replicas: {}, subnets: {} }),
       fences: new SimFences(
         machine.manager,
-        clock,
+        this.fleet.clock,
         this.#rng.pick([0.99, 0.99, 1, 1.01]),
         (unit, content) => machine.manager === manager && this.onStart(machine, unit, content),
       ),
@@ -251,7 +251,7 @@ export class SimServices implements AsyncDisposable {
         machine.manager.pid(unit) === undefined ||
         ((await manager.content(unit))?.includes("unready") && !this.isEveryReplicaListening)
           ? "nothing listens"
-          : this.onProbe(unit, timeoutMs),
+          : this.onProbe(unit, timeoutMs, machine),
     };
     const proxy: Proxy = {
       apply: (table) =>

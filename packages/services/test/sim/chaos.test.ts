@@ -1,22 +1,28 @@
-import { withSeeds } from "@keelson/testkit";
+import { type SeedRun, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { chaosRun } from "../../src/testing/chaos.ts";
+import { runStalls } from "../../src/testing/stalls.ts";
 
-it("services-chaos: deploys keep their budget and end, under any sequence of faults", {
-  timeout: 2_000_000_000,
-}, async () => {
+const UNLIMITED = { timeout: 2_000_000_000 };
+
+/** Runs a simulation and prints its statistics. Returns the `expected` events that have never happened, although there were enough seeds. */
+async function simulate(name: string, runSeed: (run: SeedRun) => Promise<string[]>, expected: readonly string[]) {
   const counts = new Map<string, number>();
-  const { seedsRun } = await withSeeds("services-chaos", {
+  const { seedsRun } = await withSeeds(name, {
     seeds: 30,
     async run(run) {
-      for (const type of await chaosRun(run)) counts.set(type, (counts.get(type) ?? 0) + 1);
+      for (const type of await runSeed(run)) counts.set(type, (counts.get(type) ?? 0) + 1);
     },
   });
-  process.stdout.write(
-    `services-chaos: ${seedsRun} seeds: ${[...counts]
-      .map((pair) => pair.join(" "))
-      .sort()
-      .join(", ")}\n`,
-  );
-  expect(seedsRun < 20 || ["deployed", "reverted", "replica drained"].every((type) => counts.has(type))).toBe(true);
+  const statistics = [...counts].map((pair) => pair.join(" ")).sort();
+  process.stdout.write(`${name}: ${seedsRun} seeds: ${statistics.join(", ")}\n`);
+  return seedsRun < 20 ? [] : expected.filter((type) => !counts.has(type));
+}
+
+it("services-chaos: deploys keep their budget and end, under any sequence of faults", UNLIMITED, async () => {
+  expect(await simulate("services-chaos", chaosRun, ["deployed", "reverted", "replica drained"])).toEqual([]);
+});
+
+it("services-stalls: the last ready replica never stops, and the cluster settles", UNLIMITED, async () => {
+  expect(await simulate("services-stalls", runStalls, ["displaced", "replica drained"])).toEqual([]);
 });
