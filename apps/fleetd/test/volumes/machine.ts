@@ -114,6 +114,8 @@ export class VolumeMachine {
     await this.sh("rm -rf copy");
     await this.run({ type: "restore", volumes }, operation);
     await this.run({ type: "install", volumes }, operation);
+    // The agent does this after each operation.
+    await this.call("/clean");
     return volumes[0]?.inconsistency;
   }
 }
