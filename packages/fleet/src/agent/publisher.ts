@@ -1,6 +1,6 @@
 import { LeaseGoneError, StoreUnavailableError, type Write } from "@keelson/coordination";
 import { Backoff, type Clock, type Logger, type Random, sleep, type UnitName } from "@keelson/types";
-import type { Keys } from "../registry/keys.ts";
+import { type Keys, PROXY_STATE } from "../registry/keys.ts";
 import { formatState, type StateRecord } from "../registry/records.ts";
 import type { FleetStore } from "../store.ts";
 import { Signal } from "../time.ts";
@@ -112,6 +112,9 @@ export class StatePublisher {
     const changes: Change[] = [];
     for (const [key, value] of this.#wanted) if (this.#published.get(key) !== value) changes.push({ key, value });
     for (const key of this.#published.keys()) if (!this.#wanted.has(key)) changes.push({ key, value: undefined });
+    // Others conclude from the state of the proxy that a unit without a state is gone, so it is written last.
+    const rank = ({ key }: Change) => Number(key.startsWith(this.#options.keys.state(PROXY_STATE, "")));
+    changes.sort((a, b) => rank(a) - rank(b));
     for (let i = 0; i < changes.length; i += BATCH_MAX) {
       const batch = changes.slice(i, i + BATCH_MAX);
       for (const { key } of batch) this.#published.set(key, UNKNOWN);
