@@ -10,7 +10,7 @@ const CORES = new Map([
 
 /** Operations on volumes span many steps of several machines, so their examples run on a simulated cluster. The random simulations do not count. */
 const EXAMPLES = new Map([
-  ["services", ["backups", "moves"].map((name) => `packages/services/test/sim/${name}.test.ts`)],
+  ["services", ["backups", "moves", "repairs"].map((name) => `packages/services/test/sim/${name}.test.ts`)],
 ]);
 
 /** Each core has its own run, so that the tests of one package do not count for another. */

@@ -112,6 +112,7 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
     part: "settings",
     read: readNumber(TUNING_LIMITS.healthRetries),
   },
+  healthRestartMs: { key: "HealthRestartSec", part: "settings", read: readDuration(TUNING_LIMITS.healthRestartMs) },
   backup: { key: "Backup", part: "settings", read: readBackup },
   backupLive: { key: "BackupLive", part: "settings", read: readLivePaths },
   backupCommand: { key: "BackupCommand", part: "settings", read: readCommand },

@@ -9,6 +9,7 @@ import { MachineHost } from "./agent/machine-host.ts";
 import { proxyKeyReader } from "./agent/proxy-keys.ts";
 import { ProxySync } from "./agent/proxy-sync.ts";
 import { Replicas } from "./agent/replicas.ts";
+import { Watchdog } from "./agent/watchdog.ts";
 import { explainDrain } from "./api/drain.ts";
 import { serviceApi } from "./api/handlers.ts";
 import { maintainCertificates } from "./controller/certificates.ts";
@@ -16,6 +17,7 @@ import { whileElected } from "./controller/election.ts";
 import { completeHandovers } from "./controller/handovers.ts";
 import { expireHolds } from "./controller/holds.ts";
 import { maintainKeys } from "./controller/keys.ts";
+import { repairReplicas } from "./controller/repairs.ts";
 import { Rollouts } from "./controller/rollouts.ts";
 import { explainUnreadable, ServiceView } from "./core/view.ts";
 import { reconcileLoop, retrying } from "./loop.ts";
@@ -76,11 +78,12 @@ export async function openServices(
     recipient: identity.recipient,
   });
   const replicas = new Replicas({ ...parts, host, proxy, sync: () => proxySync.sync() });
+  const watchdog = new Watchdog({ ...parts, host, proxy });
   const traffic = new TrafficLog(proxy, context.clock);
   const volumes = openVolumes(parts, (unit, signal) => replicas.prefetch(unit, signal), openVolumeHost);
   return {
     hooks: replicas,
-    isPaused: volumes.isPaused,
+    isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
     serveData: (request, path) => volumes.serve(request, path),
     call: serviceApi(parts, { replicas, host, traffic }),
     sealKeys: (caKey) => keyring.seal(caKey),
@@ -91,6 +94,7 @@ export async function openServices(
     async run(signal) {
       await Promise.all([
         proxySync.run(signal),
+        watchdog.run(signal),
         volumes.run(signal),
         traffic.run(signal),
         logUnreadable(parts, signal),
@@ -142,6 +146,7 @@ async function holdKey(parts: Parts, signal: AbortSignal): Promise<void> {
     await Promise.all([
       new Rollouts(parts, view, term).run(),
       completeHandovers(parts, view, term),
+      repairReplicas(parts, view, term),
       expireHolds(parts, view, term),
       controlVolumes(parts, term, () => requireSettings(parts)),
       maintainKeys(parts, term),

@@ -15,11 +15,13 @@ export class Board {
   readonly slots: ReadonlyMap<MachineId, Slot>;
   readonly relations: Relations;
   readonly homes: Homes;
+  readonly avoided: ClusterView["avoided"];
   readonly #placed = new Map<UnitName, Slot>();
   readonly #replicas = new Map<string | undefined, Map<Slot, number>>();
 
   constructor(relations: Relations, view: ClusterView) {
     this.homes = new Homes(view, relations);
+    this.avoided = view.avoided;
     this.relations = relations;
     const sorted = view.machines.toSorted((a, b) => compareText(a.id, b.id));
     this.slots = new Map(sorted.map((machine) => [machine.id, new Slot(machine, relations)]));

@@ -58,6 +58,8 @@ export interface ClusterView {
   readonly pins?: ReadonlyMap<UnitName, Pin>;
   /** The pinned units that a drain leaves to the controller, which moves them with their volumes. Default: none. */
   readonly migrating?: ReadonlySet<UnitName>;
+  /** By service: the machines on which its replicas have recently failed, the most recent last. Default: none. */
+  readonly avoided?: ReadonlyMap<string, readonly MachineId[]>;
   /**
    * False while an absent machine may still be alive, because the store was unreachable a moment ago. Units then stay
    * scheduled to absent machines. Default true.

@@ -11,14 +11,28 @@ import { finish } from "./steps.ts";
 
 /** More than a machine has replicas of one service. */
 const ZONE_WEIGHT = 2 ** 16;
+/** More than the score of any zone. */
+const AVOIDED_WEIGHT = 2 ** 32;
 
 /**
  * Returns the score of machines for a further replica; lower is better. First count the replicas in the machine's zone, which is its value of the
- * metadata in `Spread=`, then those on the machine. Machines without that key are one zone.
+ * metadata in `Spread=`, then those on the machine. Machines without that key are one zone. A machine on which the service has recently
+ * failed comes after all others.
  */
 export function spreadScore(
   board: Board,
   { service, spread }: Pick<Requirements, "service" | "spread"> = {},
+): (slot: Slot) => number {
+  const count = countNeighbours(board, service, spread);
+  const avoided = board.avoided?.get(service ?? "");
+  if (avoided === undefined) return count;
+  return (slot) => count(slot) + (avoided.lastIndexOf(slot.machine.id) + 1) * AVOIDED_WEIGHT;
+}
+
+function countNeighbours(
+  board: Board,
+  service: string | undefined,
+  spread: string | undefined,
 ): (slot: Slot) => number {
   const counts = board.replicasOf(service);
   if (counts === undefined) return () => 0;
@@ -49,7 +63,8 @@ export function misplacedReplicas(cluster: ClusterView): Map<string, Misplaced> 
   );
   const found = new Map<string, Misplaced>();
   for (const [service, jobs] of Map.groupBy(movable, ({ requirements }) => requirements.service ?? "")) {
-    const misplaced = jobs.length > 1 ? misplacedOf(board, jobs) : undefined;
+    // While replicas fail on some machines, those that work stay where they are.
+    const misplaced = jobs.length > 1 && !cluster.avoided?.has(service) ? misplacedOf(board, jobs) : undefined;
     if (misplaced !== undefined) found.set(service, misplaced);
   }
   return found;

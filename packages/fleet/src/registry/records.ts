@@ -67,6 +67,10 @@ export interface HealthReport {
   readonly lastExit?: string;
   /** Its status, as a shell reports it. Undefined for 0. */
   readonly exitCode?: number;
+  /** Set if it has restarted several times without staying ready in between. */
+  readonly isCrashLooping?: true;
+  /** The invocation of a replica that has stopped responding, and that its agent asks to restart. */
+  readonly hungId?: string;
   /** The port of a replica with `Port=auto`. */
   readonly autoPort?: number;
   /** The directories of a replica's volumes that only its image declares, without scratch space. */
@@ -186,6 +190,8 @@ export function formatState(state: StateRecord): string {
     healthReason: state.healthReason,
     lastExit: state.lastExit,
     exitCode: state.exitCode,
+    crashLooping: state.isCrashLooping,
+    hungId: state.hungId,
     autoPort: state.autoPort,
     unnamedVolumes: state.unnamedVolumes,
     observedRevision: state.observedRevision,
@@ -209,6 +215,8 @@ export function parseState(text: string): StateRecord | undefined {
     healthReason: textOf(json["healthReason"]) || undefined,
     lastExit: textOf(json["lastExit"]) || undefined,
     exitCode: Number(json["exitCode"]) || undefined,
+    isCrashLooping: json["crashLooping"] === true || undefined,
+    hungId: textOf(json["hungId"]).slice(0, 64) || undefined,
     autoPort: Number(json["autoPort"]) || undefined,
     unnamedVolumes: Array.isArray(json["unnamedVolumes"]) ? json["unnamedVolumes"].map(textOf) : undefined,
     observedRevision: Number(json["observedRevision"]) || undefined,

@@ -1,6 +1,6 @@
 import type { Entry } from "@keelson/coordination";
 import type { MachineId, Revision, UnitName } from "@keelson/types";
-import { parseJsonObject } from "@keelson/types";
+import { isJsonObject, parseJsonObject } from "@keelson/types";
 import { isUnitName, parseRequirements, parseUnitName } from "@keelson/unit";
 import type { ClusterView, Job, Machine, Pin } from "../core/model.ts";
 import { withUnnamedVolumes } from "../core/pins.ts";
@@ -227,7 +227,16 @@ export class RegistryView {
       ...this.#clusterOf(this.#units.values(), all),
       pins: new Map(this.#pins),
       migrating: this.#listMigrating(),
+      avoided: new Map(this.#listAvoided()),
     };
+  }
+
+  *#listAvoided(): Iterable<[service: string, machines: MachineId[]]> {
+    for (const [service, { value }] of this.serviceEntries("repair")) {
+      const moves = parseJsonObject(value)?.["moves"];
+      if (Array.isArray(moves) && moves.length > 0)
+        yield [service, moves.filter(isJsonObject).map((move) => String(move["machineId"]))];
+    }
   }
 
   /** Whether the deployment controller may be a server that runs 0.4.0. */

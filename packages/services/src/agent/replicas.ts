@@ -7,7 +7,7 @@ import { hashOptions, parseOptions, REPLICA_SECTION, type UnitFile, type UnitSta
 import { NoKeyError, NotYetError } from "../core/errors.ts";
 import { calculateCheckDelayMs, findHealthSettings, resolveHealthCheck } from "../core/health-check.ts";
 import { parseReplicaUnit, routesOf } from "../core/names.ts";
-import { noteCheck, noteStatus, type Readiness, STOPPED } from "../core/readiness.ts";
+import { isCrashLooping, noteCheck, noteStatus, type Readiness, STOPPED } from "../core/readiness.ts";
 import { type ReplicaInfo, replicaInfo } from "../core/replica-unit.ts";
 import { type FileEntries, REGISTRY_AUTH, type Runtime } from "../core/schemas.ts";
 import { secretFiles } from "../core/secret-files.ts";
@@ -191,6 +191,8 @@ export class Replicas implements Hooks {
       healthReason: waiting ?? healthReason,
       lastExit,
       exitCode,
+      isCrashLooping: isCrashLooping(replica.readiness) || undefined,
+      hungId: health === "healthy" ? undefined : replica.hungId,
       autoPort,
       unnamedVolumes: isCurrent ? unnamedVolumes : undefined,
     };

@@ -17,6 +17,8 @@ export interface Readiness extends HealthReport {
   /** The invocation before the agent's start, whose end is no failure. */
   readonly earlierId?: string;
   readonly failures: number;
+  /** Number of restarts since it last stayed ready. */
+  readonly restarts?: number;
   readonly readySinceMs?: number;
   /** True while the last check got no answer at all, as opposed to an error status, or the container's own check reports it as unhealthy. */
   readonly isUnresponsive?: boolean;
@@ -28,6 +30,10 @@ const isAnswer = (problem: string): boolean => /^GET \S+ answers /.test(problem)
 
 export const STOPPED: Readiness = { health: "starting", isUp: false, isStarted: false, failures: 0 };
 
+/** Reports whether a replica keeps exiting, as opposed to starting slowly after one crash. */
+export const isCrashLooping = ({ lastExit, restarts = 0 }: Readiness): boolean =>
+  lastExit !== undefined && restarts >= 3;
+
 /** Handles a status of the unit manager. */
 export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
   if (!state.isStarted || state.health === "draining") return state;
@@ -37,6 +43,7 @@ export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
     return state;
   const hasEnded = activeState === "failed" || activeState === "inactive" || subState.startsWith("auto-restart");
   const isRestarted = state.invocationId !== undefined && invocationId !== state.invocationId;
+  const isNewProcess = isRestarted && invocationId !== undefined;
   const ofContainer = containerHealth(status) ?? "healthy";
   const isUp = isActive && ofContainer === "healthy";
   const lastExit = hasEnded ? describeExit(status) : isRestarted ? (state.lastExit ?? "has restarted") : state.lastExit;
@@ -45,6 +52,7 @@ export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
     isUp,
     isUnresponsive: ofContainer === "unhealthy" || (isUp && state.isUp && !isRestarted && state.isUnresponsive),
     lastExit,
+    restarts: (state.lastExit === undefined ? 0 : (state.restarts ?? 0)) + Number(isNewProcess),
     exitCode: hasEnded ? exitCodeOf(status) : undefined,
     invocationId: invocationId ?? state.invocationId,
   };

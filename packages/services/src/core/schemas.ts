@@ -58,6 +58,7 @@ export const TUNING_LIMITS = {
   healthIntervalMs: { min: 100, max: 300_000 },
   healthTimeoutMs: { min: 100, max: 300_000 },
   healthRetries: { min: 1, max: 100 },
+  healthRestartMs: { min: 0, max: 86_400_000 },
 } as const;
 
 const within = ({ min, max }: { min: number; max: number }) => z.int().min(min).max(max).optional();
@@ -87,6 +88,8 @@ export const Settings = z.object({
   healthTimeoutMs: within(TUNING_LIMITS.healthTimeoutMs),
   /** Number of consecutive failed health checks that take a replica out of traffic. */
   healthRetries: within(TUNING_LIMITS.healthRetries),
+  /** Time without any response after which a replica is restarted; 0 for never. Default: a minute, but never with volumes. */
+  healthRestartMs: within(TUNING_LIMITS.healthRestartMs),
   /** True means daily. Default: daily, but not for paths of the host. */
   backup: z.union([z.boolean(), Schedule]).optional(),
   /** Directories that a backup reads in place, as the service sees them. */
@@ -114,6 +117,7 @@ export const SETTING_KEYS: Readonly<Record<keyof Settings, string>> = {
   healthIntervalMs: "HealthIntervalSec",
   healthTimeoutMs: "HealthTimeoutSec",
   healthRetries: "HealthRetries",
+  healthRestartMs: "HealthRestartSec",
   backup: "Backup",
   backupLive: "BackupLive",
   backupCommand: "BackupCommand",
@@ -280,9 +284,22 @@ const CertificateRecord = z.object({
 });
 export type CertificateRecord = z.infer<typeof CertificateRecord>;
 
+const Repair = z.object({ unit: z.string(), machineId: z.string(), reason: z.string(), atMs: z.number() });
+
+/** What the controller has recently done about the failing replicas of a service, the oldest first. */
+const RepairRecord = z.object({
+  /** The agent of `machineId` restarts the invocation `hungId`. */
+  restarts: z.array(Repair.extend({ hungId: z.string() })),
+  /** The engine reads these, and avoids their machines for the service. */
+  moves: z.array(Repair),
+});
+export type RepairRecord = z.infer<typeof RepairRecord>;
+
 /** The records below `services/` that exist once for each name. */
 export const COLLECTIONS = {
   service: ServiceRecord,
+  /** By service. */
+  repair: RepairRecord,
   volume: VolumeRecord,
   operation: OperationRecord,
   /** By machine, from `states/volumes/<machine>`. */

@@ -18,6 +18,7 @@ import {
 import { restoreUnknownFields } from "./unknown-fields.ts";
 
 type Kind = keyof Collections | "cluster";
+type Unchanged = Extract<Condition, { modRevision: unknown }>;
 
 /** Explains why this fleetd leaves a record alone. */
 export const explainUnreadable = (name: string): string =>
@@ -96,12 +97,12 @@ export class ServiceView {
   }
 
   /** Returns the condition that a record is as in this view. */
-  unchanged(kind: Kind, name: string): Extract<Condition, { modRevision: unknown }> {
+  unchanged(kind: Kind, name: string): Unchanged {
     return { key: this.key(kind, name), modRevision: this.fleet.serviceEntries(kind).get(name)?.modRevision ?? 0 };
   }
 
   /** Returns the conditions that a unit still has the file and the machine that it has in this view. */
-  unchangedUnit(name: UnitName): Condition[] {
+  unchangedUnit(name: UnitName): Unchanged[] {
     const { modRevision = 0, targetRevision = 0 } = this.fleet.unit(name) ?? {};
     return [
       { key: this.keys.jobObject(name), modRevision },

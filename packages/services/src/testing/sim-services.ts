@@ -8,9 +8,11 @@ import { parseOptions, type UnitManager } from "@keelson/unit";
 import type { AgentState, ReplicaHost } from "../agent/host.ts";
 import { ProxySync } from "../agent/proxy-sync.ts";
 import { Replicas } from "../agent/replicas.ts";
+import { Watchdog } from "../agent/watchdog.ts";
 import { type Term, whileElected } from "../controller/election.ts";
 import { completeHandovers } from "../controller/handovers.ts";
 import { expireHolds } from "../controller/holds.ts";
+import { repairReplicas } from "../controller/repairs.ts";
 import { Rollouts } from "../controller/rollouts.ts";
 import type { Proposal } from "../core/deploy/change.ts";
 import { type PlanOptions, planDeploy } from "../core/deploy/plan.ts";
@@ -131,6 +133,8 @@ export class SimServices implements AsyncDisposable {
   onStart: (machine: SimMachine, unit: string, content: string) => void = () => {};
   /** Returns the problem that a health check finds in a replica that listens. */
   onProbe: (unit: string, timeoutMs: number, machine: SimMachine) => string | undefined = () => undefined;
+  /** The number of requests that `web@1` has answered. */
+  responses = 0;
   /** How far the wall clock of a machine's controller is ahead. */
   readonly skewsMs = new Map<SimMachine, number>();
   /** Whether replicas with the behaviour `unready` have finished their slow start. */
@@ -261,6 +265,7 @@ export class SimServices implements AsyncDisposable {
           return { peerPort: 49154, takenPorts: [] };
         }),
       traffic: async () => new Map(),
+      countResponses: async () => new Map([["web", new Map([[1, { responses: this.responses, errors: 0 }]])]]),
       sessions: async () => this.#rng.below(3),
     };
     const view = new ServiceView(registry);
@@ -279,6 +284,7 @@ export class SimServices implements AsyncDisposable {
     });
     const contents = { read: async () => Buffer.alloc(0), readFiles: async () => [] };
     const replicas = new Replicas({ ...context, view, host, proxy, contents, sync: () => sync.sync() });
+    const watchdog = new Watchdog({ ...context, view, host, proxy });
     const volumes = new VolumeAgent({ ...context, view, prefetch: (...args) => replicas.prefetch(...args) });
     const disk = this.disks?.open(machine.id, (name) => effect(name, () => {}));
     const control = () =>
@@ -299,6 +305,7 @@ export class SimServices implements AsyncDisposable {
           disk &&
             controlVolumes({ ...context, clock: skewed, view, membership: this.membership }, crashing, async () => {}),
           completeHandovers(context, view, crashing),
+          repairReplicas(context, view, crashing),
           expireHolds(context, view, crashing),
         ]);
       });
@@ -311,9 +318,14 @@ export class SimServices implements AsyncDisposable {
         listExtraUnits: () => replicas.listExtraUnits(),
         healthOf: (name) => replicas.healthOf(name),
       },
-      isPaused: (name) => volumes.isPaused(name),
+      isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
       async run() {
-        await Promise.all([sync.run(signal), disk && volumes.run(disk, signal), hasEngine && control()]);
+        await Promise.all([
+          sync.run(signal),
+          watchdog.run(signal),
+          disk && volumes.run(disk, signal),
+          hasEngine && control(),
+        ]);
       },
       facts: () => serviceFacts(view),
       metrics: () => "",

@@ -1,0 +1,33 @@
+import type { UnitRecord } from "@keelson/fleet";
+import { explain, isMovableReplica } from "@keelson/fleet/internal";
+import { instancesOf } from "../rollout/observe.ts";
+import type { ServiceView } from "../view.ts";
+import { hasData } from "./policy.ts";
+import type { ReplicaHealth } from "./step.ts";
+
+/** Returns what the machines report about the replicas of a service that should be running. */
+export function observeHealth(view: ServiceView, service: string): ReplicaHealth[] {
+  return [...instancesOf(view, service)].flatMap((unit) => {
+    const { name, hash, desired, target = "" } = unit;
+    const state = view.fleet.states(name).get(target);
+    if (desired !== "launched" || state?.hash !== hash) return [];
+    // A unit that systemd no longer restarts has used up the attempts that its file allows.
+    const isLooping = state.isCrashLooping === true && state.activeState !== "failed";
+    const refusal = state.problem && `was refused: ${state.problem}`;
+    return {
+      unit: name,
+      machineId: target,
+      isReady: state.health === "healthy" && !isLooping,
+      failure: refusal ?? (isLooping ? `keeps failing, and last ${state.lastExit}` : undefined),
+      hungId: state.hungId,
+      hungReason: state.healthReason,
+      canMove: () => canMove(view, unit),
+    };
+  });
+}
+
+function canMove({ fleet }: ServiceView, unit: UnitRecord): boolean {
+  // An engine of 0.4.0 would put it on the same machine again.
+  if (!isMovableReplica(unit.requirements) || hasData(unit) || fleet.hasOldServer) return false;
+  return explain(fleet.cluster(), unit.name)?.some(({ isHere, refusal }) => !isHere && refusal === undefined) === true;
+}

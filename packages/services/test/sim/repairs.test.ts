@@ -1,0 +1,145 @@
+import type { SimMachine } from "@keelson/fleet/sim";
+import { assert } from "@keelson/types";
+import { describe, expect, it } from "vitest";
+import { listRepairFacts } from "../../src/monitoring/repair-facts.ts";
+import { hasSettled } from "../../src/testing/chaos.ts";
+import { type SimService, SimServices } from "../../src/testing/sim-services.ts";
+import { delayStarts } from "../../src/testing/stalls.ts";
+
+const UNIT = "web@1.service";
+const MINUTE_MS = 60_000;
+const VOLUME = { text: "StateDirectory=web" };
+
+async function start(service: Partial<SimService> = {}): Promise<SimServices> {
+  const sim = new SimServices();
+  await sim.fleet.until("all machines are registered", () => sim.view.fleet.machines().length === 3);
+  await sim.complete({ version: 1, replicas: 1, ...service });
+  return sim;
+}
+
+function findHome({ fleet, view }: SimServices): SimMachine {
+  const home = fleet.machines.find(({ id }) => id === view.fleet.unit(UNIT)?.target);
+  assert(home !== undefined, "the replica is scheduled");
+  return home;
+}
+
+const listRepairs = ({ view }: SimServices): string[] => [...listRepairFacts(view)].map(({ reason }) => reason);
+
+/** Makes the running processes hang. New ones work. */
+function hang(sim: SimServices): void {
+  const restarted = new Set<string>();
+  sim.onStart = (_machine, unit) => restarted.add(unit);
+  sim.onProbe = (unit) => (restarted.has(unit) ? undefined : "no response");
+}
+
+/** Crashes the replicas on some machines every two seconds, and restarts them as systemd would. */
+function crashOn(sim: SimServices, machines: readonly SimMachine[]): Disposable {
+  sim.onProbe = (_unit, _timeoutMs, machine) => (machines.includes(machine) ? "nothing listens" : undefined);
+  return sim.fleet.clock.every(2_000, () => {
+    for (const { manager } of machines)
+      for (const unit of manager.running()) {
+        manager.crash(unit);
+        void manager.start(unit);
+      }
+  });
+}
+
+describe("a machine that misses its heartbeats", () => {
+  it.each([{}, { surge: false }, { isGlobal: true }])("keeps its replica if it returns first: %j", async (service) => {
+    await using sim = await start(service);
+    const home = findHome(sim);
+    const pid = home.manager.pid(UNIT);
+    delayStarts(sim, () => 40_000);
+    home.stallFleetd(15_000);
+    await sim.fleet.until("the replica is displaced", () => sim.view.fleet.unit(UNIT)?.target !== home.id);
+    await sim.fleet.run(20_000);
+    expect([sim.fleet.hosts(UNIT), home.manager.pid(UNIT)]).toEqual([[home.id], pid]);
+    expect(sim.view.fleet.unit(UNIT)?.displacedFrom).toBeUndefined();
+  });
+
+  it("stops its replica if the replacement is ready first", async () => {
+    await using sim = await start();
+    const home = findHome(sim);
+    home.stallFleetd(15_000);
+    await sim.fleet.run(20_000);
+    expect([hasSettled(sim), home.manager.running()]).toEqual([true, []]);
+  });
+
+  it("serves until the replacement is ready if it has been cordoned meanwhile", async () => {
+    await using sim = await start();
+    const home = findHome(sim);
+    delayStarts(sim, () => 40_000);
+    await sim.fleet.drive(sim.fleet.writer.setCordon(home.id, "operator", "cordon"));
+    home.stallFleetd(15_000);
+    await sim.fleet.run(30_000);
+    expect(sim.serving()).toEqual([`web@1 on ${home.id}`]);
+    await sim.fleet.until("the replacement has taken over", () => hasSettled(sim));
+    expect(home.manager.running()).toEqual([]);
+  });
+
+  it("keeps no stand-in of a service with AtMostOnce=", async () => {
+    await using sim = await start({ fenceMs: 6_000 });
+    const home = findHome(sim);
+    home.stallFleetd(15_000);
+    await sim.fleet.until("the replica has moved", () => sim.view.fleet.unit(UNIT)?.target !== home.id);
+    expect(sim.view.fleet.unit(UNIT)?.displacedFrom).toBeUndefined();
+  });
+});
+
+describe("a replica that does not respond", () => {
+  it("is restarted after a minute, one replica at a time", async () => {
+    await using sim = await start({ replicas: 3 });
+    hang(sim);
+    await sim.fleet.run(MINUTE_MS);
+    expect(listRepairs(sim)).toEqual([]);
+    for (const count of [1, 2, 3]) {
+      await sim.fleet.until("the next restart", () => listRepairs(sim).length === count);
+      expect(sim.view.fleet.allStates().filter(({ state }) => state.health === "healthy")).toHaveLength(count - 1);
+    }
+    await sim.fleet.until("all are ready", () => hasSettled(sim));
+  });
+
+  it.each([
+    [VOLUME, []],
+    [{ ...VOLUME, healthRestartMs: 30_000 }, ["Restarting"]],
+    [{ healthRestartMs: 0 }, []],
+  ])("with %j leads to %j", async (service, repairs) => {
+    await using sim = await start(service);
+    hang(sim);
+    await sim.fleet.run(2 * MINUTE_MS);
+    expect(listRepairs(sim)).toEqual(repairs);
+  });
+
+  it("is left alone while it answers some requests", async () => {
+    await using sim = await start();
+    hang(sim);
+    using _ = sim.fleet.clock.every(20_000, () => sim.responses++);
+    await sim.fleet.run(5 * MINUTE_MS);
+    expect(listRepairs(sim)).toEqual([]);
+  });
+
+  it("is left alone if its check gets an error status", async () => {
+    await using sim = await start();
+    sim.onProbe = () => "GET /up answers 503";
+    await sim.fleet.run(2 * MINUTE_MS);
+    expect(listRepairs(sim)).toEqual([]);
+  });
+});
+
+describe("a replica that keeps exiting", () => {
+  it("moves, and neither the spread nor a deploy brings it back", async () => {
+    await using sim = await start({ replicas: 3 });
+    const home = findHome(sim);
+    using _ = crashOn(sim, [home]);
+    await sim.fleet.run(8 * MINUTE_MS);
+    expect((await sim.complete({ version: 2 }))?.phase).toBe("deployed");
+    expect([hasSettled(sim), home.manager.loaded(), listRepairs(sim)]).toEqual([true, [], ["Rescheduled"]]);
+  });
+
+  it.each([VOLUME, { replicas: 3 }])("stays if it has data, or if all replicas fail: %j", async (service) => {
+    await using sim = await start(service);
+    using _ = crashOn(sim, sim.fleet.machines);
+    await sim.fleet.run(2 * MINUTE_MS);
+    expect(listRepairs(sim)).toEqual([]);
+  });
+});
