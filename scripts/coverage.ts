@@ -10,7 +10,10 @@ const CORES = new Map([
 
 /** Operations on volumes span many steps of several machines, so their examples run on a simulated cluster. The random simulations do not count. */
 const EXAMPLES = new Map([
-  ["services", ["backups", "moves", "repairs"].map((name) => `packages/services/test/sim/${name}.test.ts`)],
+  [
+    "services",
+    ["sim/backups", "sim/moves", "sim/repairs", "last-state"].map((name) => `packages/services/test/${name}.test.ts`),
+  ],
 ]);
 
 /** Each core has its own run, so that the tests of one package do not count for another. */

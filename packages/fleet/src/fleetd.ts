@@ -10,6 +10,8 @@ import { ApiServer } from "./api/server.ts";
 import { type ApiTls, apiTls } from "./api/tls.ts";
 import { Engine } from "./engine/engine.ts";
 import { EventRecorder } from "./events/recorder.ts";
+import { LastStateFiles } from "./last-state/files.ts";
+import { resumeUntilLoaded } from "./last-state/resume.ts";
 import { Metrics, meterStore } from "./metrics.ts";
 import { Registry } from "./registry/registry.ts";
 import { RegistryWriter } from "./registry/writer.ts";
@@ -49,6 +51,8 @@ export interface FleetdOptions {
   readonly launchProof?: "memory" | "invocation";
   /** Called once the cluster has services. Default: this fleetd runs none. */
   readonly openServices?: OpenServices;
+  /** Gets the last known state of the services. Default: the machine starts nothing while etcd cannot be reached. */
+  readonly stateDirectory?: string;
   /** Whether the engine stores the events of the cluster while it leads. Default false. */
   readonly recordsEvents?: boolean;
 }
@@ -198,7 +202,10 @@ export class Fleetd {
     const shared = { store, registry, clock, random, logger, ...ttl };
     const { standby, hasEngine = true, openServices } = options;
     const stop = new AbortController();
+    const lastState =
+      options.stateDirectory === undefined ? undefined : new LastStateFiles(options.stateDirectory, machine.id);
     const context = {
+      lastState,
       ...shared,
       signal: stop.signal,
       manager,
@@ -206,14 +213,18 @@ export class Fleetd {
       hasEngine,
       ttlMs: ttlMs ?? 4_000,
     };
-    const services = openServices && new LazyServices(registry, () => openServices({ ...context, agent }));
+    const resumed =
+      lastState !== undefined && openServices !== undefined && standby === undefined
+        ? resumeUntilLoaded({ ...context, ...proof, memory, machine: identity, lastState, openServices })
+        : Promise.resolve();
+    const services = openServices && new LazyServices(registry, () => openServices({ ...context, agent }), resumed);
     const agent: Agent = new Agent({ ...shared, manager, memory, machine: identity, ...proof, hooks: services });
     const engine = new Engine({
       ...shared,
       machineId: machine.id,
       metrics: this.#metrics,
     });
-    const parts = standby === undefined ? [agent.run(stop.signal)] : [];
+    const parts = standby === undefined ? [agent.run(stop.signal), resumed] : [];
     if (hasEngine && standby === undefined) parts.push(engine.run(stop.signal));
     if (services !== undefined && standby === undefined) parts.push(services.run(stop.signal));
     if (hasEngine && standby === undefined && options.recordsEvents === true)

@@ -13,6 +13,8 @@ export { SERVICES_METADATA } from "./core/model.ts";
 export { pinnedVolumes } from "./core/pins.ts";
 export { explain } from "./core/reconcile.ts";
 export { type Misplaced, misplacedReplicas } from "./core/spread.ts";
+export { LastStateFiles } from "./last-state/files.ts";
+export { openSavedStore } from "./last-state/saved-store.ts";
 export { HOLD_PREFIX, PROXY_STATE, VOLUMES_STATE } from "./registry/keys.ts";
 export {
   formatMachine,

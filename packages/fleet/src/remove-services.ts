@@ -6,8 +6,8 @@ import { run } from "@keelson/host/command";
  * Stops the proxy of a machine that has left its cluster, and deletes the secrets of services. The machine's key stays: it may be
  * the last one that opens a snapshot.
  */
-export async function removeServices(): Promise<void> {
+export async function removeServices(stateDirectory = "/var/lib/fleet"): Promise<void> {
   await run(["systemctl", "stop", "fleet-network.service"], { check: false, timeoutMs: 120_000 });
   const paths = ["files", "proxy", "dns", "services.json"].map((name) => join("/run/fleet", name));
-  for (const path of paths) await rm(path, { recursive: true, force: true });
+  for (const path of [...paths, join(stateDirectory, "last-state")]) await rm(path, { recursive: true, force: true });
 }

@@ -7,6 +7,7 @@ import type { WantedUnit } from "./core/agent/model.ts";
 import type { HealthCondition, MachineCondition } from "./core/conditions.ts";
 import type { Leaver } from "./core/drain.ts";
 import type { Fact } from "./core/events.ts";
+import type { LastStateFiles } from "./last-state/files.ts";
 import type { HealthReport } from "./registry/records.ts";
 import type { Registry } from "./registry/registry.ts";
 import type { ServiceCall } from "./service-calls.ts";
@@ -25,6 +26,10 @@ export interface ServicesContext {
   readonly logger: Logger;
   /** Returns all conditions of the cluster, as far as this machine knows them. */
   readonly listConditions?: () => readonly HealthCondition[];
+  /** Where this machine saves what it needs to boot without a quorum. */
+  readonly lastState?: LastStateFiles;
+  /** Set if `registry` is that saved state. Only the replicas and the proxy may run then. */
+  readonly isDetached?: boolean;
   /** Aborts when this fleetd stops. */
   readonly signal: AbortSignal;
 }
@@ -57,11 +62,14 @@ export type OpenServices = (context: ServicesContext) => Promise<Services>;
 export class LazyServices implements UnitHooks {
   readonly #registry: Registry;
   readonly #open: () => Promise<Services>;
+  readonly #turn: Promise<void>;
   readonly #requested = Promise.withResolvers<void>();
   #opening: Promise<Services> | undefined;
   #services: Services | undefined;
 
-  constructor(registry: Registry, open: () => Promise<Services>) {
+  /** Neither the services nor the agent begin before `turn` resolves. */
+  constructor(registry: Registry, open: () => Promise<Services>, turn = Promise.resolve()) {
+    this.#turn = turn;
     this.#registry = registry;
     this.#open = open;
   }
@@ -73,7 +81,7 @@ export class LazyServices implements UnitHooks {
 
   open(): Promise<Services> {
     this.#requested.resolve();
-    this.#opening ??= this.#open().then((services) => (this.#services = services));
+    this.#opening ??= this.#turn.then(this.#open).then((services) => (this.#services = services));
     return this.#opening;
   }
 
@@ -90,6 +98,7 @@ export class LazyServices implements UnitHooks {
   }
 
   async loaded(): Promise<void> {
+    await this.#turn;
     // `run` reports a failure.
     if (this.#registry.view.hasServices) await this.open().catch(() => {});
   }

@@ -5,6 +5,7 @@ import { makeDirectories, replaceFile } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
 import { EmbeddedProxy, SystemProxy } from "@keelson/proxy";
 import type { OpenVolumeHost } from "@keelson/volumes";
+import { LastStateWriter } from "./agent/last-state.ts";
 import { MachineHost } from "./agent/machine-host.ts";
 import { proxyKeyReader } from "./agent/proxy-keys.ts";
 import { ProxySync } from "./agent/proxy-sync.ts";
@@ -77,10 +78,16 @@ export async function openServices(
     keys: proxyKeyReader(parts),
     recipient: identity.recipient,
   });
-  const replicas = new Replicas({ ...parts, host, proxy, sync: () => proxySync.sync() });
+  const lastState = new LastStateWriter(parts);
+  const saveLastState = () => lastState.flush();
+  const replicas = new Replicas({ ...parts, saveLastState, host, proxy, sync: () => proxySync.sync() });
   const watchdog = new Watchdog({ ...parts, host, proxy });
   const traffic = new TrafficLog(proxy, context.clock);
-  const volumes = openVolumes(parts, (unit, signal) => replicas.prefetch(unit, signal), openVolumeHost);
+  const volumes = openVolumes(
+    { ...parts, saveLastState },
+    (unit, signal) => replicas.prefetch(unit, signal),
+    openVolumeHost,
+  );
   return {
     hooks: replicas,
     isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
@@ -92,8 +99,10 @@ export async function openServices(
       traffic.metrics() + (hasCluster ? serviceMetrics(parts) + formatVolumeMetrics(readSituation(parts)) : ""),
     explainDrain: (id, leavers) => explainDrain(view, id, leavers),
     async run(signal) {
+      if (context.isDetached === true) return await runDetached(host, proxySync, signal);
       await Promise.all([
         proxySync.run(signal),
+        lastState.run(signal),
         watchdog.run(signal),
         volumes.run(signal),
         traffic.run(signal),
@@ -103,6 +112,14 @@ export async function openServices(
       ]);
     },
   };
+}
+
+/** Runs only the proxy. Everything else, and above all what deletes unused files, must wait for the current records. */
+async function runDetached(host: MachineHost, proxySync: ProxySync, signal: AbortSignal): Promise<void> {
+  host.state.hasRunDetached = true;
+  await proxySync.run(signal);
+  // The regular agent continues from the state that this saves, and reports the proxy's errors itself.
+  await proxySync.sync().catch(() => {});
 }
 
 /** Logs each service that this release cannot read, once. */

@@ -58,7 +58,7 @@ export async function runFleetd(
   // Other machines run its units now.
   if (admin?.state.isRemoved === true) {
     await removeUnits(manager, logger);
-    await removeServices();
+    await removeServices(config.stateDirectory);
   }
   const restart = Promise.withResolvers<string>();
   void admin?.restart.then(restart.resolve);
@@ -81,6 +81,7 @@ export async function runFleetd(
     standby,
     tokenLimit: config.tokenLimit,
     recordsEvents: true,
+    stateDirectory: config.stateDirectory,
     extraMetrics: () => releaseMetrics() + (admin?.metrics.text ?? ""),
     openServices: servicesOf(config, admin),
   });

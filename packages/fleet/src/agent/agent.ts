@@ -56,6 +56,8 @@ export interface AgentOptions {
   readonly ttlMs?: number;
   /** Set if the machine runs the replicas of services. */
   readonly hooks?: UnitHooks;
+  /** Whether it runs the units of a saved registry, without joining the cluster. Default false. */
+  readonly isDetached?: boolean;
 }
 
 /** How an agent leaves the cluster. */
@@ -161,6 +163,10 @@ export class Agent {
       capacity,
     };
     this.#machine = record;
+    if (this.#options.isDetached === true) {
+      this.#registered.resolve();
+      return await this.#keep(signal);
+    }
     this.#registration = new Registration({
       store,
       keys: registry.keys,

@@ -33,6 +33,8 @@ export interface AgentState {
   readonly replicas: Record<UnitName, Installed>;
   /** Projects by the subnets of their bridges. */
   readonly subnets: Record<string, string>;
+  /** Whether the machine has run its last known state since it booted, because etcd could not be reached. */
+  hasRunDetached?: boolean;
   table?: Table;
   peerPort?: number;
 }

@@ -40,6 +40,7 @@ export class ProxySync {
     this.#options = options;
     this.#state = {
       bootId: options.host.state.bootId,
+      hasRunDetached: options.host.state.hasRunDetached,
       architecture: process.arch === "x64" ? "amd64" : process.arch,
       recipient: options.recipient,
       isEmbedded: options.isEmbedded,

@@ -27,6 +27,8 @@ export interface ReplicasOptions extends ServicesContext {
   readonly contents: Pick<Contents, "read" | "readFiles">;
   /** See `ProxySync.sync`. */
   readonly sync: () => Promise<void>;
+  /** See `LastStateWriter.flush`. */
+  readonly saveLastState?: () => Promise<void>;
 }
 
 /** Longest sleep between two health checks without a look at the replica and its settings. */
@@ -103,12 +105,13 @@ export class Replicas implements Hooks {
   }
 
   async install(unit: UnitFile, signal: AbortSignal): Promise<void> {
-    const { host, manager, sync } = this.#options;
+    const { view, host, manager, sync } = this.#options;
     const { name } = unit;
     const { hash, runtime, run, awaitedPorts } = parse(unit);
     if (runtime === undefined) return this.onStatus(name, undefined);
     await this.#patiently(name, "its volumes", () => requireFreeVolumes(this.#options, unit), signal);
     await this.#patiently(name, "its turn", () => this.#admission.admit(name, { runtime, run }), signal);
+    if (view.fleet.unit(name)?.requirements.volumes !== undefined) await this.#options.saveLastState?.();
     let replica = this.#installed[name];
     if (replica?.hash !== hash) {
       if (this.#prepared.get(name)?.hash !== hash) await this.prepare(unit, signal);

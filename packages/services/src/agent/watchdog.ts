@@ -9,7 +9,7 @@ import type { Installed, ReplicaHost } from "./host.ts";
 export interface WatchdogOptions extends ServicesContext {
   readonly view: ServiceView;
   readonly host: Pick<ReplicaHost, "state">;
-  readonly proxy: Pick<Proxy, "countResponses">;
+  readonly proxy: Proxy;
 }
 
 /** The interval of the rounds, and the shorter one while a replica is being stopped. */

@@ -1,3 +1,4 @@
+import type { UnitRecord } from "@keelson/fleet";
 import type { MachineId } from "@keelson/types";
 import { certificateContents } from "./certificates.ts";
 import { contentsOf } from "./names.ts";
@@ -12,8 +13,6 @@ export const grantName = (machineId: MachineId, content: string): string => `${m
 export function wantedGrants(view: ServiceView): Map<string, { readonly recipient: string; readonly content: string }> {
   const grants = new Map<string, { recipient: string; content: string }>();
   const holders = view.single("keyring")?.holders ?? [];
-  const registryAuth = view.get("secret", REGISTRY_AUTH)?.content;
-  const { ingressMachines } = view;
   const operations = listOpen(view);
   for (const [machineId, { recipient }] of view.all("proxy")) {
     if (holders.includes(recipient)) continue;
@@ -21,18 +20,22 @@ export function wantedGrants(view: ServiceView): Map<string, { readonly recipien
     const arriving = operations
       .flatMap(({ plan }) => (plan?.targetId === machineId && plan.units) || [])
       .flatMap((unit) => view.fleet.unit(unit) ?? []);
-    const runtimes = [...view.fleet.unitsFor(machineId), ...arriving].flatMap(
-      ({ options }) => replicaInfo(options)?.runtime ?? [],
-    );
-    const contents = [
-      ...(view.single("proxy-keys")?.keys ?? []).map(({ content }) => content),
-      ...runtimes.flatMap(contentsOf),
-      ...(registryAuth !== undefined && runtimes.some(({ isContainer }) => isContainer) ? [registryAuth] : []),
-      ...(ingressMachines.includes(machineId) ? certificateContents(view).values() : []),
-    ];
+    const contents = listNeededContents(view, machineId, [...view.fleet.unitsFor(machineId), ...arriving]);
     for (const content of contents) grants.set(grantName(machineId, content), { recipient, content });
   }
   return grants;
+}
+
+/** Returns the contents that a machine needs for its proxy and for some units. */
+export function listNeededContents(view: ServiceView, machineId: MachineId, units: readonly UnitRecord[]): string[] {
+  const registryAuth = view.get("secret", REGISTRY_AUTH)?.content;
+  const runtimes = units.flatMap(({ options }) => replicaInfo(options)?.runtime ?? []);
+  return [
+    ...(view.single("proxy-keys")?.keys ?? []).map(({ content }) => content),
+    ...runtimes.flatMap(contentsOf),
+    ...(registryAuth !== undefined && runtimes.some(({ isContainer }) => isContainer) ? [registryAuth] : []),
+    ...(view.ingressMachines.includes(machineId) ? certificateContents(view).values() : []),
+  ];
 }
 
 /** Returns the contents to which no record refers. */

@@ -318,6 +318,8 @@ export const COLLECTIONS = {
   /** By machine, from `states/proxy/<machine>`. */
   proxy: z.object({
     bootId: z.string().optional(),
+    /** See `AgentState.hasRunDetached`. */
+    hasRunDetached: z.boolean().optional(),
     /** The CPU architecture of the machine, as images name it. */
     architecture: z.string().optional(),
     recipient,

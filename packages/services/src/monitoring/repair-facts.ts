@@ -2,7 +2,7 @@ import type { Fact } from "@keelson/fleet/internal";
 import type { RepairRecord } from "../core/schemas.ts";
 import type { ServiceView } from "../core/view.ts";
 
-/** Returns the facts about automatic restarts and moves. */
+/** Returns the facts about automatic restarts and moves, and about boots without a quorum. */
 export function* listRepairFacts(view: ServiceView): Iterable<Fact> {
   const describe = (repair: RepairRecord["moves"][number], reason: string, action: string): Fact => ({
     id: `${reason} ${repair.atMs}`,
@@ -13,6 +13,16 @@ export function* listRepairFacts(view: ServiceView): Iterable<Fact> {
     message: `${action} ${view.nameOf(repair.machineId)} because it ${repair.reason}`,
     isWarning: true,
   });
+  for (const [id, { hasRunDetached, bootId }] of view.all("proxy"))
+    if (hasRunDetached === true)
+      yield {
+        id: `detached ${bootId}`,
+        kind: "machine",
+        name: view.nameOf(id),
+        reason: "RanLastState",
+        message: "ran its last known state after it started, because it could not reach etcd",
+        isWarning: true,
+      };
   for (const { restarts, moves } of view.all("repair").values()) {
     for (const restart of restarts) yield describe(restart, "Restarting", "is being restarted on");
     for (const move of moves) yield describe(move, "Rescheduled", "is being moved away from");

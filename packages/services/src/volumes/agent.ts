@@ -25,6 +25,8 @@ export interface VolumeAgentOptions extends ServicesContext {
   readonly view: ServiceView;
   /** Fetches the image and the files of a unit that is about to come to this machine. */
   readonly prefetch: (unit: UnitFile, signal: AbortSignal) => Promise<void>;
+  /** See `LastStateWriter.flush`. */
+  readonly saveLastState?: () => Promise<void>;
 }
 
 const STOP_POLL_MS = 25;
@@ -184,6 +186,7 @@ export class VolumeAgent {
     const paths = "volumes" in task ? task.volumes.map(({ path }) => path) : [];
     const takesAway = task.type === "set-aside" || (task.type === "remove" && task.isWhole);
     const needsQuiet = takesAway || ["finish-send", "check-unused", "install"].includes(task.type);
+    if (needsQuiet) await this.#options.saveLastState?.();
     if (needsQuiet) while (!signal.aborted && !(await this.#isQuiet(paths))) await sleep(clock, STOP_POLL_MS, signal);
     signal.throwIfAborted();
     const result = await host.run({ ...rest, task }, signal, onProgress);

@@ -9,7 +9,7 @@ import { readBackupKey, readLocation } from "./keys.ts";
 
 /** Connects this machine's disks to the cluster. They are opened in the background, so that trouble with them does not delay the services. */
 export function openVolumes(
-  parts: Parts,
+  parts: Parts & Pick<VolumeAgentOptions, "saveLastState">,
   prefetch: VolumeAgentOptions["prefetch"],
   openHost: OpenVolumeHost | undefined,
 ) {

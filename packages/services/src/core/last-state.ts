@@ -1,0 +1,65 @@
+// Chooses the keys of etcd that a machine needs in order to boot without a quorum.
+import type { UnitRecord } from "@keelson/fleet";
+import { formatMachine, formatPin, formatState, unitFileWrites } from "@keelson/fleet/internal";
+import type { MachineId } from "@keelson/types";
+import { grantName, listNeededContents } from "./grants.ts";
+import { replicaInfo } from "./replica-unit.ts";
+import type { ServiceView } from "./view.ts";
+import { listOpen, listPauses } from "./volumes/queue.ts";
+import { readVolumes, touches } from "./volumes/usage.ts";
+
+/** The operations after which the data on a machine may no longer be the data that counts. */
+const REPLACING: readonly string[] = ["move", "restore", "import", "undo", "remove"];
+const RECORDS = ["service", "cluster", "holder", "secret", "content", "certificate", "proxy"] as const;
+
+/** Returns the replicas that a machine may start without asking etcd. */
+export function listResumable(view: ServiceView, machineId: MachineId): UnitRecord[] {
+  const replaced = listOpen(view)
+    .flatMap(({ kind, volumes }) => (REPLACING.includes(kind) ? readVolumes(view, volumes) : []))
+    .flatMap((volume) => (volume.machineId === machineId ? volume.path : []));
+  const unsafe = [...replaced, ...listPauses(view, machineId).paths];
+  return [...view.fleet.unitsFor(machineId)].filter(({ name, options, desired }) => {
+    const runtime = replicaInfo(options)?.runtime;
+    if (runtime === undefined || runtime.isJob || runtime.fenceMs !== undefined) return false;
+    return desired === "launched" && !touches(name, options, unsafe);
+  });
+}
+
+/** Returns the records from which a machine's replicas and its proxy's table follow, and the keys of the encrypted contents that they need. */
+export function selectLastState(
+  view: ServiceView,
+  machineId: MachineId,
+): { values: Map<string, string>; blobs: string[] } {
+  const { fleet, keys } = view;
+  const own = listResumable(view, machineId);
+  const contents = listNeededContents(view, machineId, own);
+  const others = fleet
+    .units()
+    .filter(
+      ({ target, requirements }) => target !== machineId && requirements.service !== undefined && !requirements.isRun,
+    );
+  const values = new Map([...own, ...others].flatMap((unit) => [...formatUnit(view, unit, machineId)]));
+  const grants = contents.flatMap((id) => fleet.serviceEntries("grant").get(grantName(machineId, id)) ?? []);
+  for (const { key, value } of [...grants, ...RECORDS.flatMap((kind) => [...fleet.serviceEntries(kind).values()])])
+    values.set(key, value);
+  // A job needs no route, and its record changes with each run.
+  for (const [name, { wanted }] of view.all("service"))
+    if (wanted.runtime.isJob) values.delete(view.key("service", name));
+  for (const { record } of fleet.machines()) values.set(keys.machine(record.id), formatMachine(record));
+  // They keep a replica from starting on an empty volume.
+  for (const [unit, pin] of fleet.pins()) values.set(keys.pin(unit), formatPin(pin));
+  return { values, blobs: contents.map((id) => view.dataKey(`files/${id}`)) };
+}
+
+function* formatUnit(
+  { fleet, keys }: ServiceView,
+  { name, options, desired, target }: UnitRecord,
+  self: MachineId,
+): Iterable<[string, string]> {
+  if (target === undefined) return;
+  for (const write of unitFileWrites(keys, name, options)) if (write.type === "put") yield [write.key, write.value];
+  yield [keys.targetState(name), desired];
+  yield [keys.target(name), target];
+  const state = fleet.states(name).get(target);
+  if (target !== self && state?.health === "healthy") yield [keys.state(name, target), formatState(state)];
+}
