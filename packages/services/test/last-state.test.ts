@@ -34,7 +34,12 @@ it("saves the replicas and the routes of a machine, but nothing that must run on
   await sim.complete({ version: 1 }, { name: "once", version: 1, fenceMs: 6_000 });
   await sim.fleet.submit("plain.service", "[X-Fleet]\nMachineID=m1");
   const saved = await boot();
-  expect([...saved.fleet.unitsFor("m1")].map(({ name }) => name).join()).toMatch(/^db@1.service,web@\d.service$/);
+  expect(
+    [...saved.fleet.unitsFor("m1")]
+      .map(({ name }) => name)
+      .sort()
+      .join(),
+  ).toMatch(/^db@1.service,web@\d.service$/);
   expect(saved.fleet.createdVolumes("db@1.service", "m1")).toHaveLength(1);
   const local = { machineId: "m1", nowMs: 0, peerPort: 1, replicas: new Map(), subnets: {}, previous: undefined };
   const findWeb = (view: ServiceView) => tableOf(view, local).services.find(({ name }) => name === "web");
