@@ -23,6 +23,7 @@ const cutInstallations = (part: number): Group => ({
 
 export const GROUPS: Readonly<Record<string, Group>> = {
   arm64: { files: e2e("arm64.long") },
+  chaos: { files: e2e("services-chaos.slow") },
   clouds: { files: e2e("clouds.long") },
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
   database: { files: e2e("database.long") },

@@ -29,7 +29,7 @@ export const UNIT_OPTIONS = [
 ];
 
 /** Files that need the whole host: they boot emulated VMs, or must lose no request with the timeouts that users get. */
-const ALONE = /[/-]vms\.|\/(?:named-cluster|services-promises|web-demo)\./;
+const ALONE = /[/-]vms\.|\/(?:named-cluster|services-chaos|services-promises|web-demo)\./;
 
 export const isUnitTest = (file: string): boolean => /^[^/]+\/[^/]+\/src\//.test(file);
 

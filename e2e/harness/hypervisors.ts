@@ -71,6 +71,8 @@ export class Containers implements Hypervisor {
   readonly #links = new Map<string, string>();
   /** A clone of an earlier release with its image, if new machines have that version. */
   earlier: string | undefined;
+  /** The size of a file system of its own for each new machine, such as `2G`. Default: the machines share the disk of the host. */
+  diskSize: string | undefined;
 
   private constructor(parts: AsyncDisposableStack, network: ClusterNetwork, rootfs: string) {
     this.#parts = parts;
@@ -116,6 +118,7 @@ export class Containers implements Hypervisor {
   async prepare(name: string, directory: string, config: string): Promise<Machine> {
     const network = this.#planOf(name);
     const [upper, rootfs] = [join(directory, "disk/upper"), join(directory, "rootfs")];
+    if (this.diskSize !== undefined) await this.#mountDisk(join(directory, "disk"), this.diskSize);
     await mkdir(upper, { recursive: true });
     await symlink(this.rootfsOf(this.earlier), rootfs);
     this.#links.set(name, rootfs);
@@ -153,6 +156,14 @@ export class Containers implements Hypervisor {
   /** Returns the root file system of the current version, or of a clone. */
   rootfsOf(clone: string | undefined): string {
     return clone === undefined ? this.rootfs : join(clone, "out/image/rootfs");
+  }
+
+  async #mountDisk(path: string, size: string): Promise<void> {
+    const script = 'mkdir "$0"; truncate -s "$1" "$0.img"; mkfs.ext4 -q "$0.img"; mount -o loop "$0.img" "$0"';
+    await run(["sh", "-ec", script, path, size]);
+    this.#parts.defer(async () => {
+      await run(["umount", "--lazy", path]);
+    });
   }
 
   #planOf(name: string) {

@@ -15,6 +15,8 @@ export interface Load {
   readonly path?: string;
   /** Uses only origins whose `/.fleet/ready` answers. */
   readonly isBalancer?: boolean;
+  /** Time after which a request counts as failed. Default: a minute. */
+  readonly timeoutMs?: number;
   readonly ca?: string;
   /** Default: that of the guide. */
   readonly host?: string;

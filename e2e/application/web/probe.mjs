@@ -59,6 +59,7 @@ async function one(own, n) {
     const answer = await send(url + path, {
       method,
       isKept,
+      timeoutMs: own.settings.timeoutMs,
     });
     own.answers[answer] = (own.answers[answer] ?? 0) + 1;
     if (own === round) noteGap(own);

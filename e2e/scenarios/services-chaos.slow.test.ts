@@ -1,0 +1,145 @@
+// Injects partial failures one at a time, with the settings that users get. The group `chaos` draws them from SEED for 20 minutes.
+import { setTimeout } from "node:timers/promises";
+import { Prng } from "@keelson/testkit";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { keepEvidenceOfFailures } from "../harness/evidence.ts";
+import { whyNot } from "../harness/kinds.ts";
+import { LoadProbe, type LoadResult } from "../harness/load-probe.ts";
+import { PARTIAL_FAULTS } from "../harness/partial-faults.ts";
+import { POST_PATH, webImage, whyNoRegistry } from "../harness/registry.ts";
+import { ServiceSite, webFile } from "../harness/service-site.ts";
+
+const reason = whyNot("container") ?? whyNoRegistry();
+if (reason !== undefined) process.stdout.write(`skipped: partial failures: ${reason}\n`);
+
+const NAMES = ["m1", "m2", "m3"];
+const REPLICAS = { single: 1, triple: 3 };
+const IS_LONG = process.env["KEELSON_E2E"] === "full";
+/** Logs the path of each POST, which is unique. `webImage` explains the headers. */
+const APP = `#!/bin/sh
+if [ $REQUEST_METHOD = POST ]; then echo "received $PATH_INFO" >&2; fi
+read -r body; read -r key </run/secrets/key
+printf 'Connection: close\\r\\nContent-Length: %s\\r\\n\\r\\n%s' \${#key} $key
+`;
+
+interface Round {
+  readonly fault: keyof typeof PARTIAL_FAULTS;
+  readonly seconds: number;
+  /** The fault hits the machine of this replica. */
+  readonly near: string;
+}
+
+const SHORT: readonly Round[] = [
+  { fault: "fleetd stalls", seconds: 10, near: "single@1" },
+  { fault: "all of etcd stalls", seconds: 6, near: "single@1" },
+  { fault: "the proxy hangs", seconds: 15, near: "triple@2" },
+];
+
+/** Returns the short rounds, the longest stalls, and then every fault in turn. A recovery takes a few seconds more. */
+function drawRounds(rng: Prng): Round[] {
+  const rounds = [...SHORT, ...SHORT.slice(0, 2).map((round) => ({ ...round, seconds: 60 }))];
+  const left: Round["fault"][] = [];
+  while (rounds.reduce((sum, { seconds }) => sum + seconds + 5, 0) < 20 * 60) {
+    if (left.length === 0) left.push(...(Object.keys(PARTIAL_FAULTS) as Round["fault"][]));
+    const fault = rng.pick(left);
+    left.splice(left.indexOf(fault), 1);
+    const near = fault !== "a replica hangs" && rng.chance(0.5) ? "single@1" : `triple@${rng.between(1, 3)}`;
+    rounds.push({ fault, near, seconds: fault.endsWith("stalls") ? rng.between(1, 60) : rng.between(20, 40) });
+  }
+  return rounds;
+}
+
+/** Returns the failures of requests that began more than 10 seconds after the first one that failed. */
+function listLateFailures({ failures }: LoadResult): LoadResult["failures"] {
+  const firstMs = Math.min(...failures.map(({ atMs }) => atMs));
+  return failures.filter(({ atMs }) => atMs > firstMs + 10_000);
+}
+
+describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, () => {
+  const parts = new AsyncDisposableStack();
+  let cluster: ServiceSite;
+  let probes: Record<keyof typeof REPLICAS, LoadProbe>;
+  const formatUrl = (name: string) => `http://${cluster.containers.addressOf(name)}${POST_PATH}`;
+
+  async function locate(replica: string): Promise<string> {
+    const { replicas } = await cluster.status(replica.replace(/@.*/, ""));
+    return replicas.find(({ unit }) => unit === `${replica}.service`)?.machine ?? "";
+  }
+
+  /** Waits until all machines are back, and run exactly the four replicas. */
+  const awaitRecovery = () =>
+    cluster.site.eventually(`test $(fleetctl list-machines --no-legend | wc -l) = 3
+      test "$(fleetctl list-units --no-legend --fields=health | xargs)" = "healthy healthy healthy healthy"`);
+
+  beforeAll(async () => {
+    cluster = await ServiceSite.create(parts, NAMES);
+    const { site, containers, registry } = cluster;
+    containers.files = "";
+    if (IS_LONG) containers.diskSize = "2G";
+    // A replica starts slowly, so that stopping the old one too early is noticed.
+    const command = ["/bin/sh", "-c", "/bin/busybox sleep 8; exec /bin/busybox httpd -f -p 8080 -h /www"];
+    await registry.push("web:1", { ...webImage(""), command, files: { [`www${POST_PATH}`]: APP } });
+    await cluster.start(NAMES);
+    for (const [name, count] of Object.entries(REPLICAS)) {
+      const keys = `Replicas=${count}\nPort=8080/http\nHost=${name}.test\nHealthPath=${POST_PATH}`;
+      await cluster.write({ [`${name}.container`]: webFile("Secret=key", keys) });
+    }
+    await site.sh("echo open-sesame | fleetctl secret set key; fleetctl deploy single.container triple.container");
+    probes = {
+      single: await LoadProbe.onHost(parts, site.timeline),
+      triple: await LoadProbe.onHost(parts, site.timeline),
+    };
+  }, 1_200_000);
+  afterAll(() => parts.disposeAsync());
+  keepEvidenceOfFailures("services-chaos", () => cluster.site);
+
+  const rounds = IS_LONG ? drawRounds(new Prng(Number(process.env["SEED"] ?? 1))) : SHORT;
+  it.each(rounds)("%#: $fault for $seconds s, near $near", async ({ fault, seconds, near }) => {
+    const { isOfControlPlane } = PARTIAL_FAULTS[fault];
+    const machine = await locate(near);
+    // It is the task of a load balancer to avoid a machine that is itself impaired.
+    const urls = NAMES.filter((name) => isOfControlPlane || name !== machine).map(formatUrl);
+    const load = { urls, rate: 10, timeoutMs: 10_000 };
+    const impair = async () => {
+      cluster.site.timeline.add(machine, `${fault} for ${seconds} s`);
+      await using _ = await PARTIAL_FAULTS[fault].inject(cluster, machine);
+      await setTimeout(1_000 * seconds); // This is the length of the fault, not a wait for its effect.
+    };
+    const single = await probes.single.during({ ...load, host: "single.test" }, async () => {
+      const triple = await probes.triple.during({ ...load, host: "triple.test" }, () => impair().then(awaitRecovery));
+      expect(isOfControlPlane ? triple.failures : listLateFailures(triple)).toEqual([]);
+    });
+    expect(isOfControlPlane ? single.failures : []).toEqual([]);
+  });
+
+  it("has delivered no POST twice", async () => {
+    const journals = await Promise.all(
+      NAMES.map((name) => cluster.site.on(name, "journalctl -o cat | grep ^received")),
+    );
+    const received = journals.join("").trim().split("\n");
+    cluster.site.timeline.add("replicas", `${received.length} POSTs`);
+    expect(received.length).toBeGreaterThan(100);
+    expect(new Set(received).size).toBe(received.length);
+  });
+
+  if (IS_LONG)
+    it("serves from one server after a power cut of all, and keeps its replica when the others return", async () => {
+      const { site, registry } = cluster;
+      const home = await locate("single@1");
+      await site.on(home, "! grep -r open-sesame /var/lib/fleet");
+      await Promise.all([registry.kill(), ...NAMES.map((name) => site.machine(name).kill())]);
+      await site.machine(home).restart();
+      expect(await site.eventually(`curl -sf --noproxy '*' -H Host:single.test ${formatUrl(home)}`)).toBe(
+        "open-sesame",
+      );
+      const { failures } = await probes.single.during(
+        { urls: [formatUrl(home)], rate: 10, host: "single.test" },
+        async () => {
+          await Promise.all(NAMES.filter((name) => name !== home).map((name) => site.machine(name).restart()));
+          await awaitRecovery();
+        },
+      );
+      expect(failures).toEqual([]);
+      await site.eventually("fleetctl events | grep 'ran its last known state'");
+    });
+});
