@@ -50,12 +50,12 @@ export function plainMachine(name: string, all: readonly string[], hypervisor: H
   return `variant: keelson\nversion: 1.0.0\nstorage:\n  files:\n${files.join("")}${hypervisor.files}`;
 }
 
-function timing(heartbeatMs: number, ttlS: number): string {
+function timing(heartbeatMs: number, ttlS?: number): string {
   const dropIn = (unit: string, variables: string) =>
     fileEntry(`/etc/systemd/system/${unit}.service.d/timing.conf`, "[Service]", `Environment=${variables}`);
   return (
     dropIn("etcd", `ETCD_HEARTBEAT_INTERVAL=${heartbeatMs} ETCD_ELECTION_TIMEOUT=${10 * heartbeatMs}`) +
-    dropIn("fleetd", `FLEET_AGENT_TTL=${ttlS}s`)
+    (ttlS === undefined ? "" : dropIn("fleetd", `FLEET_AGENT_TTL=${ttlS}s`))
   );
 }
 
@@ -175,7 +175,7 @@ export class Containers implements Hypervisor {
 
 /** Virtual machines in a network with DHCP. Each finds its configuration on a disc called cidata. */
 export class Vms implements Hypervisor {
-  readonly files = timing(600, 20);
+  files = timing(600, 20);
   readonly patienceMs = 600_000;
   readonly lan: Lan;
   readonly #image: string;
@@ -199,6 +199,11 @@ export class Vms implements Hypervisor {
 
   addressOf(name: string): string {
     return this.lan.cardOf(name).address;
+  }
+
+  /** Gives new machines the lease that users get. etcd keeps the longer election timeout that emulation needs. */
+  useDefaultLease(): void {
+    this.files = timing(600);
   }
 
   async prepare(name: string, directory: string, config: string): Promise<Machine> {

@@ -6,7 +6,6 @@ import { expect, it } from "vitest";
 import { addFile, DebianArchive } from "../harness/debian-archive.ts";
 import { DebianMachine } from "../harness/debian-machine.ts";
 import { buildPackages, whyNoServers } from "../harness/debian-servers.ts";
-import { fileEntry } from "../harness/hypervisors.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { type Lan, whyNoLan } from "../harness/lan.ts";
 import { LoadProbe } from "../harness/load-probe.ts";
@@ -29,13 +28,6 @@ cd /etc/systemd/system; mkdir keelson-release.{timer,service}.d
 printf '[Timer]\\nOnUnitInactiveSec=1min\\nAccuracySec=1s\\n' >keelson-release.timer.d/haste.conf
 printf '[Service]\\nExecStart=\\nExecStart=sh -c "echo 10 >/proc/self/autogroup; exec osctl release"\\n' >keelson-release.service.d/nice.conf
 systemctl daemon-reload`;
-
-/** A build on the same processors can stall etcd for 20 seconds. The machine of the only replica must not count as lost then. */
-const LONG_LEASE = fileEntry(
-  "/etc/systemd/system/fleetd.service.d/ttl.conf",
-  "[Service]",
-  "Environment=FLEET_AGENT_TTL=120s",
-);
 
 /** Boots a Debian in the network of the VMs and installs the packages. From then on, the archive is the only Debian that it knows. */
 async function installBuilder(
@@ -70,6 +62,7 @@ it.skipIf(reason !== undefined)(
     const machines = parts.use(await UpdatingSite.following(disk.join("root/out/image"), { archive: archive.port }));
     const { site, vms } = machines;
     const { timeline } = site;
+    vms.useDefaultLease();
     const builder = await installBuilder(parts, disk, archive, vms.lan);
     const type = async (text: string) => timeline.add("builder", await builder.run(`cd; exec 2>&1\n${block(text)}`));
     for (const text of ["osctl key", "systemd-creds", "update-server"]) await type(text);
@@ -77,7 +70,7 @@ it.skipIf(reason !== undefined)(
     parts.defer(() => site.keepEvidence("release-story"));
     await machines.describe(
       blockWith("osctl cluster create"),
-      (name) => LONG_LEASE + (name === "m3" ? block("[identity]") : ""),
+      (name) => (name === "m3" ? block("[identity]") : ""),
       "http://192.168.122.2:8080",
     );
     await machines.boot();

@@ -17,7 +17,8 @@ it.skipIf(reason !== undefined)(
   async () => {
     await using parts = new AsyncDisposableStack();
     const machines = parts.use(await UpdatingSite.create());
-    const { site } = machines;
+    const { site, vms } = machines;
+    vms.useDefaultLease();
     parts.defer(() => site.keepEvidence("services-vms"));
     await machines.describe(blockWith("osctl cluster create"), () => "");
     await machines.boot();
