@@ -7,7 +7,7 @@
 //   npm test -- unit                the unit tests; `integration` is the quick and slow tests in `test/` of all packages
 //   npm test -- packages/mvcc e2e/scenarios/process.test.ts -t NAME
 //                                   files or folders; the first option and all after it go to vitest
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { staticChecks } from "./check.ts";
 import { isDryRun, killPrograms, ROOT, report, run, stepsAtOnce } from "./lib.ts";
@@ -40,6 +40,10 @@ const QUICK_FILE_MS = 20_000;
 const DEADLINE_MS = 1_000 * Number(process.env["KEELSON_DEADLINE"]) || undefined;
 /** A group that has had this much time at the deadline hangs or is too long. With less, the host was too slow to tell. */
 const GROUP_MS_MAX = 35 * 60_000;
+
+/** The file in which CI collects the results of its tiers. The tests of this script must not add to it. */
+const SUMMARY_FILE = process.env["KEELSON_SUMMARY"];
+delete process.env["KEELSON_SUMMARY"];
 
 const RESULTS = join(ROOT, ".test-results");
 
@@ -188,7 +192,13 @@ async function main(args: readonly string[]): Promise<boolean> {
   if (stoppedBy !== undefined) failures.push(`npm test\n     stopped by ${stoppedBy}`);
   for (const line of [...summary, ...failures.map((failure) => `FAIL ${failure}`)]) process.stderr.write(`${line}\n`);
   const sum = (key: "passed" | "skipped") => results.reduce((total, result) => total + result[key], 0);
-  process.stdout.write(`${sum("passed")} passed, ${failures.length} failed, ${sum("skipped")} skipped\n`);
+  const counts = `${sum("passed")} passed, ${failures.length} failed, ${sum("skipped")} skipped\n`;
+  process.stdout.write(counts);
+  if (SUMMARY_FILE !== undefined)
+    appendFileSync(
+      SUMMARY_FILE,
+      `The ${tier} tier:\n${failures.map((failure) => `FAIL ${failure}\n`).join("")}${counts}`,
+    );
   return failures.length === 0 && sum("passed") > 0;
 }
 
