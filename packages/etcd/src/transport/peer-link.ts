@@ -37,7 +37,8 @@ export class PeerLink {
   /** URL of the connection. */
   #socketUrl: string | undefined;
   #connectedAtMs = 0;
-  #heardMs = 0;
+  /** Pings are counted instead of the time, so that a stall of this member is not blamed on its peer. */
+  #unansweredPings = 0;
   #pingedMs = 0;
   #urlIndex = 0;
   #retry: Disposable | undefined;
@@ -162,7 +163,7 @@ export class PeerLink {
     this.#failing = false;
     this.#backoff.reset();
     this.#connectedAtMs = this.#clock.monotonicMs();
-    this.#heardMs = this.#connectedAtMs;
+    this.#unansweredPings = 0;
     const reader = new FrameReader();
     socket.on("data", (chunk: Buffer) => {
       try {
@@ -191,7 +192,7 @@ export class PeerLink {
   }
 
   #checkAlive(socket: Socket): void {
-    if (this.#clock.monotonicMs() - this.#heardMs > SILENCE_MAX_MS) {
+    if (++this.#unansweredPings * PING_MS > SILENCE_MAX_MS) {
       return this.#drop(new PeerRequestError(`the peer sent nothing for ${SILENCE_MAX_MS} ms`));
     }
     this.#pingedMs = this.#clock.monotonicMs();
@@ -199,8 +200,8 @@ export class PeerLink {
   }
 
   #received({ kind, body }: Frame): void {
-    this.#heardMs = this.#clock.monotonicMs();
-    if (kind === FRAME.pong) this.#events?.onRoundTrip?.(this.#address.id, this.#heardMs - this.#pingedMs);
+    this.#unansweredPings = 0;
+    if (kind === FRAME.pong) this.#events?.onRoundTrip?.(this.#address.id, this.#clock.monotonicMs() - this.#pingedMs);
     if (kind === FRAME.reply) this.#finish(body.readUInt32BE(0), new Uint8Array(body.subarray(4)));
     else if (kind === FRAME.refusal) {
       this.#finish(body.readUInt32BE(0), new PeerRequestError(body.subarray(4).toString("utf8")));
