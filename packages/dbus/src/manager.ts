@@ -203,6 +203,14 @@ export class SystemdUnitManager implements UnitManager {
     return searchJournal(this.#journalctl, query, signal);
   }
 
+  /** Reads properties of any service, even one that is not fleet's. `properties` lists their names by interface, such as `Unit`. */
+  async readService(
+    name: string,
+    properties: Readonly<Record<string, readonly string[]>>,
+  ): Promise<Record<string, unknown>> {
+    return await (await this.#connected()).readProperties(name, properties);
+  }
+
   get isSystem(): boolean {
     return this.#address === SYSTEM_BUS && this.#root === "/";
   }

@@ -130,6 +130,17 @@ export class Systemd {
     return activeState === "inactive" || activeState === "failed" ? undefined : Number(started) / 1000;
   }
 
+  /** Reads properties of a unit. `properties` lists their names by interface, such as `Unit`. */
+  async readProperties(
+    name: string,
+    properties: Readonly<Record<string, readonly string[]>>,
+  ): Promise<Record<string, unknown>> {
+    const pairs = Object.entries(properties).flatMap(([kind, keys]) =>
+      keys.map(async (key) => [key, await this.#property(unitPath(name), `${SYSTEMD}.${kind}`, key)] as const),
+    );
+    return Object.fromEntries(await Promise.all(pairs));
+  }
+
   /** Returns the directories of unit files, the one with the highest priority first. */
   async unitPath(): Promise<string[]> {
     const paths = await this.#property(MANAGER_PATH, MANAGER, "UnitPath");

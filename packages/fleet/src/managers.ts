@@ -22,6 +22,11 @@ export type ManagerChoice =
 export interface OpenedManager {
   readonly manager: UnitManager;
   readonly launchProof: "memory" | "invocation";
+  /** Reads properties of any service of the machine. Set only if the manager is the system's systemd. */
+  readonly readService?: (
+    name: string,
+    properties: Readonly<Record<"Unit" | "Service", readonly string[]>>,
+  ) => Promise<Record<string, unknown>>;
 }
 
 /** Connects to the unit manager, which may start later. Loads only the code for the one that was chosen. */
@@ -31,7 +36,12 @@ export async function openManager(choice: ManagerChoice, logger: Logger): Promis
     return { manager: connectUnitManager(choice.socketPath, { logger }), launchProof: "invocation" };
   }
   const { SystemdUnitManager } = await import("@keelson/dbus");
-  return { manager: new SystemdUnitManager({ ...choice, logger }), launchProof: "memory" };
+  const manager = new SystemdUnitManager({ ...choice, logger });
+  return {
+    manager,
+    launchProof: "memory",
+    readService: manager.isSystem ? manager.readService.bind(manager) : undefined,
+  };
 }
 
 /** Runs an embedded unit manager in this process until SIGTERM or SIGINT, and returns when all units have ended. */
