@@ -8,6 +8,7 @@ import type { AgentMemoryStore } from "./agent/record.ts";
 import type { ApiAccess } from "./api/context.ts";
 import { ApiServer } from "./api/server.ts";
 import { type ApiTls, apiTls } from "./api/tls.ts";
+import { ConditionMonitor, type ConditionSources } from "./conditions/monitor.ts";
 import { Engine } from "./engine/engine.ts";
 import { EventRecorder } from "./events/recorder.ts";
 import { LastStateFiles } from "./last-state/files.ts";
@@ -55,6 +56,8 @@ export interface FleetdOptions {
   readonly stateDirectory?: string;
   /** Whether the engine stores the events of the cluster while it leads. Default false. */
   readonly recordsEvents?: boolean;
+  /** Default: the conditions follow from the registry alone. */
+  readonly conditionSources?: ConditionSources;
 }
 
 /** Options that {@link Fleetd.reconfigure} can change. */
@@ -68,6 +71,7 @@ interface Daemons {
   readonly agent: Agent;
   readonly engine: Engine;
   readonly services: LazyServices | undefined;
+  readonly conditions: ConditionMonitor;
   readonly stop: AbortController;
   readonly runs: Promise<unknown>;
   readonly standby: string | undefined;
@@ -133,6 +137,7 @@ export class Fleetd {
       refusal: () => late.fleetd?.agent.storeRefusal,
       wasRegistered: () => late.fleetd?.agent.wasRegistered === true,
       standby: () => late.fleetd && late.fleetd.#daemons.standby,
+      conditions: () => late.fleetd?.conditions,
       services: () => late.fleetd && late.fleetd.#daemons.services,
     });
     const urls = await listenAll(api, options.listen);
@@ -142,6 +147,10 @@ export class Fleetd {
 
   get agent(): Agent {
     return this.#daemons.agent;
+  }
+
+  get conditions(): ConditionMonitor {
+    return this.#daemons.conditions;
   }
 
   get engine(): Engine {
@@ -212,6 +221,7 @@ export class Fleetd {
       machineId: machine.id,
       hasEngine,
       ttlMs: ttlMs ?? 4_000,
+      listConditions: () => conditions.list(),
     };
     const resumed =
       lastState !== undefined && openServices !== undefined && standby === undefined
@@ -224,14 +234,23 @@ export class Fleetd {
       machineId: machine.id,
       metrics: this.#metrics,
     });
+    const conditions: ConditionMonitor = new ConditionMonitor({
+      ...shared,
+      ...options.conditionSources,
+      agent,
+      services,
+      machine,
+      standby,
+    });
     const parts = standby === undefined ? [agent.run(stop.signal), resumed] : [];
+    parts.push(conditions.run(stop.signal));
     if (hasEngine && standby === undefined) parts.push(engine.run(stop.signal));
     if (services !== undefined && standby === undefined) parts.push(services.run(stop.signal));
     if (hasEngine && standby === undefined && options.recordsEvents === true)
-      parts.push(new EventRecorder({ ...shared, engine, services }).run(stop.signal));
+      parts.push(new EventRecorder({ ...shared, engine, services, conditions }).run(stop.signal));
     const runs = Promise.all(parts);
     runs.catch(this.#fail);
-    return { agent, engine, services, stop, runs, standby };
+    return { agent, engine, services, conditions, stop, runs, standby };
   }
 }
 

@@ -4,9 +4,19 @@ export { containerHealth } from "./agent/state.ts";
 export { shownMetadata } from "./api/entities.ts";
 export { requireJson } from "./api/http.ts";
 export { gauge } from "./cluster-metrics.ts";
+export type { ConditionSources } from "./conditions/monitor.ts";
+export type { Probe } from "./conditions/probe.ts";
+export type { Member } from "./conditions/roll-call.ts";
 export type { WantedUnit } from "./core/agent/model.ts";
 export { reservedBy, shortage } from "./core/capacity.ts";
-export { type HealthCondition, identifyCondition, type MachineCondition } from "./core/conditions.ts";
+export {
+  type Finding,
+  type HealthCondition,
+  identifyCondition,
+  type MachineCondition,
+  type MachineFinding,
+  WHOLE_CLUSTER,
+} from "./core/conditions.ts";
 export { isMovable, isMovableReplica, type Leaver, leaversOf } from "./core/drain.ts";
 export type { Fact } from "./core/events.ts";
 export { SERVICES_METADATA } from "./core/model.ts";
@@ -28,5 +38,5 @@ export { RegistryView } from "./registry/view.ts";
 export { unitFileWrites } from "./registry/writer.ts";
 export { removeServices } from "./remove-services.ts";
 export type { OpenServices, Services, ServicesContext } from "./services-port.ts";
-export { explainRefusal, STORE_FULL } from "./store-problem.ts";
+export { explainRefusal, NO_QUORUM, STORE_FULL } from "./store-problem.ts";
 export { Signal } from "./time.ts";

@@ -4,7 +4,7 @@ import type { Agent } from "./agent/agent.ts";
 import type { UnitHooks } from "./agent/hooks.ts";
 import type { ApiRequest } from "./api/http.ts";
 import type { WantedUnit } from "./core/agent/model.ts";
-import type { HealthCondition, MachineCondition } from "./core/conditions.ts";
+import type { Finding, HealthCondition, MachineFinding } from "./core/conditions.ts";
 import type { Leaver } from "./core/drain.ts";
 import type { Fact } from "./core/events.ts";
 import type { LastStateFiles } from "./last-state/files.ts";
@@ -47,9 +47,9 @@ export interface Services {
   serveData?(request: ApiRequest, path: string): Promise<void>;
   facts(): Iterable<Fact>;
   /** Returns the conditions that follow from the records of services, volumes and certificates. */
-  listClusterConditions?(): Iterable<HealthCondition>;
+  listClusterConditions?(): Iterable<Finding>;
   /** Returns the conditions that only this machine can see, such as those of its network. */
-  listMachineConditions?(): Iterable<MachineCondition>;
+  listMachineConditions?(): Iterable<MachineFinding>;
   /** Returns the metrics of this machine's proxy, and with `hasCluster` those of all services. */
   metrics(hasCluster: boolean): string;
   /** Adds what the drain of a machine waits for, as far as services are concerned. */

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Clock, Logger, MachineId } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
+import type { ConditionMonitor } from "../conditions/monitor.ts";
 import type { Metrics } from "../metrics.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { RegistryWriter } from "../registry/writer.ts";
@@ -33,6 +34,8 @@ export interface ApiContext {
   readonly wasRegistered?: () => boolean;
   /** Returns why the agent does not run. The API serves the cluster all the same. */
   readonly standby?: () => string | undefined;
+  /** Default: the list of conditions is empty. */
+  readonly conditions?: () => ConditionMonitor | undefined;
   /** Default: this fleetd runs no services. */
   readonly services?: () => LazyServices | undefined;
 }

@@ -11,6 +11,15 @@ export async function listEvents({ registry }: ApiContext, { query, response }: 
   sendJson(response, 200, { events: batches.flatMap(({ events }) => events), after: batches.at(-1)?.serial ?? after });
 }
 
+/** `GET /conditions`: what is wrong in the cluster. With `?local`, what this machine finds at the moment, without the usual delays. */
+export async function listConditions({ conditions }: ApiContext, { query, response }: ApiRequest): Promise<void> {
+  const monitor = conditions?.();
+  await monitor?.refresh();
+  if (query.has("local"))
+    sendJson(response, 200, { conditions: monitor?.findOwn() ?? [], isSettled: monitor?.isSettled });
+  else sendJson(response, 200, { conditions: monitor?.list() ?? [] });
+}
+
 /** `GET /prometheus/machines`: the fleetds that listen on the network, for `http_sd_configs`. */
 export function machineTargets({ registry: { view } }: ApiContext, { response }: ApiRequest): void {
   const groups = view.machines().flatMap(({ record: { id, apiUrl = "" } }) => {

@@ -7,7 +7,7 @@ import { discovery } from "./discovery.ts";
 import { execInUnit } from "./exec.ts";
 import { type ApiRequest, type FleetAction, sendJson } from "./http.ts";
 import { listMachines, patchMachines } from "./machines.ts";
-import { listEvents, machineTargets } from "./monitoring.ts";
+import { listConditions, listEvents, machineTargets } from "./monitoring.ts";
 import { searchJournal, unitJournal, unitStatus } from "./owner.ts";
 import { placeUnit } from "./place.ts";
 import { serviceHandler } from "./services.ts";
@@ -70,6 +70,7 @@ export const ROUTES: readonly Route[] = [
   { path: "/units/:name/journal", methods: { GET: ["logs", unitJournal] }, refusal: only("GET") },
   { path: "/units/:name/exec", methods: { POST: ["machine-write", execInUnit] }, refusal: only("POST") },
   { path: "/journal", methods: { GET: ["logs", searchJournal] }, refusal: only("GET") },
+  { path: "/conditions", methods: { GET: ["status", listConditions] }, refusal: only("GET") },
   { path: "/events", methods: { GET: ["status", listEvents] }, refusal: only("GET") },
   { path: "/prometheus/machines", methods: { GET: ["status", machineTargets] }, refusal: only("GET") },
   { path: "/state", methods: { GET: ["status", listStates] }, refusal: only("GET") },

@@ -4,6 +4,7 @@ import { formatErrorChain, VERSION } from "@keelson/types";
 import { METRICS_CONTENT_TYPE } from "@keelson/types/metrics";
 import { UnitManagerUnavailableError } from "@keelson/unit";
 import { clusterMetrics } from "../cluster-metrics.ts";
+import { formatConditionMetrics } from "../conditions/monitoring.ts";
 import { ApiError, ContentionError } from "../errors.ts";
 import { explainRefusal, NO_STORE } from "../store-problem.ts";
 import { ALL_RIGHTS, demand } from "./access.ts";
@@ -64,7 +65,8 @@ export class ApiServer implements AsyncDisposable {
       };
       demand(request, "status");
       if (this.#serveOwn(url.pathname, response)) return;
-      this.#checkAvailable(response);
+      // The conditions are needed most when etcd is unreachable.
+      if (url.pathname !== "/fleet/v1/conditions") this.#checkAvailable(response);
       const path = /^\/(?:fleet\/v1|v1-alpha)(\/.*)?$/.exec(url.pathname);
       // The upload of a volume takes as long as it needs.
       if (path?.[1]?.startsWith(VOLUME_DATA)) bodyLimit[Symbol.dispose]();
@@ -89,10 +91,14 @@ export class ApiServer implements AsyncDisposable {
       } = this.#context;
       // Only from servers, so that the series do not multiply with the machines, and not from one whose view may be outdated.
       const hasCluster = problem === undefined && view.engines().includes(machineId);
+      const conditions = this.#context.conditions?.()?.list() ?? [];
       response.end(
         [
           metrics.render(),
           extraMetrics?.(),
+          formatConditionMetrics(
+            conditions.filter((one) => hasCluster || (one.kind === "machine" && one.machineId === machineId)),
+          ),
           hasCluster ? clusterMetrics(view) : "",
           services?.()?.opened?.metrics(hasCluster),
         ].join(""),

@@ -16,6 +16,7 @@ import type {
   VolumesEntity,
   WhyEntity,
 } from "../api/entities.ts";
+import type { HealthCondition } from "../core/conditions.ts";
 import type { ClusterEvent } from "../core/events.ts";
 import type { DesiredState } from "../core/model.ts";
 import { ApiError, ConfigError } from "../errors.ts";
@@ -180,6 +181,11 @@ export class FleetClient {
       events: ClusterEvent[];
       after: number;
     };
+  }
+
+  /** Returns what is wrong in the cluster, the problems first. Returns undefined if the server is older than 0.5.0. */
+  async conditions(): Promise<HealthCondition[] | undefined> {
+    return ((await this.#optional("GET", "conditions")) as { conditions?: HealthCondition[] } | undefined)?.conditions;
   }
 
   /** Runs a command in a unit, and yields its output and at last its exit code. */

@@ -10,6 +10,7 @@ export type {
   UnitStateEntity,
   WhyEntity,
 } from "../api/entities.ts";
+export { formatCondition, type HealthCondition, isProblem } from "../core/conditions.ts";
 export type { ClusterEvent } from "../core/events.ts";
 export { NO_DOCKER_ADVICE } from "../core/missing-unit.ts";
 export type { DesiredState } from "../core/model.ts";

@@ -21,3 +21,30 @@ export interface HealthCondition extends MachineCondition, Pick<ClusterEvent, "k
 /** Returns a text that stays the same for as long as a condition lasts. */
 export const identifyCondition = ({ kind, name, type, detail = "" }: HealthCondition): string =>
   JSON.stringify([kind, name, type, detail]);
+
+/** How long a finding must last before it is reported. */
+export interface Patience {
+  /** Time for which it is left out of the list. Default 0. */
+  readonly afterMs?: number;
+  /** Time for which it is only a notice, as during a reboot. Default 0. */
+  readonly graceMs?: number;
+  /** Time for which it stays in the list after it was last found. Default 0. */
+  readonly lingerMs?: number;
+  /** Findings of one subject with the same group are stages of one fault, and replace each other. */
+  readonly group?: string;
+}
+
+/** What a check sees at this moment. It becomes a condition if it lasts. */
+export type Finding = HealthCondition & Patience;
+export type MachineFinding = MachineCondition & Patience;
+
+/** The subject of conditions that concern the whole cluster. */
+export const WHOLE_CLUSTER = { kind: "cluster", name: "cluster" } as const;
+
+export const isProblem = ({ severity }: { readonly severity: string }): boolean => severity === "problem";
+
+/** Returns the message of a condition after its subject, such as `service web: …`. */
+export function formatCondition({ kind, name, message }: HealthCondition): string {
+  if (kind === "cluster") return message;
+  return `${kind === "machine" ? "" : `${kind} `}${name}: ${message}`;
+}

@@ -37,6 +37,8 @@ export interface Machine {
   readonly id: MachineId;
   readonly metadata: Readonly<Record<string, string>>;
   readonly cordon?: Cordon;
+  /** Whether it is short of disk space or memory. It keeps its units, and gets only those that no other machine can take. */
+  readonly isUnderPressure?: boolean;
   /** What units can reserve. Without it, the machine takes no unit that reserves something. */
   readonly capacity?: Resources;
 }

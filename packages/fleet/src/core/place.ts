@@ -9,6 +9,8 @@ import type { Steps } from "./steps.ts";
 
 /** Number of comparisons of a unit with a machine after which the placer yields. */
 const STEP_COMPARISONS = 256;
+/** More than any `spreadScore`, so that a machine under pressure is the last resort. */
+const PRESSURE_WEIGHT = 2 ** 32;
 
 /**
  * Finds a machine for every unit that has none, oldest units first. Of the machines that fit it takes the one with
@@ -122,7 +124,10 @@ export class Placer {
     const group = new Group(jobs, this.#board.relations);
     const replica = jobs.find(({ requirements }) => requirements.service !== undefined);
     const spread = spreadScore(this.#board, replica?.requirements);
-    const score = (slot: Slot) => (replica?.displacedFrom?.includes(slot.machine.id) ? -1 : spread(slot));
+    const score = (slot: Slot) =>
+      replica?.displacedFrom?.includes(slot.machine.id)
+        ? -1
+        : spread(slot) + (slot.machine.isUnderPressure ? PRESSURE_WEIGHT : 0);
     let best: Slot | undefined;
     let bestScore = 0;
     for (const slot of group.isPeaceful ? slots : []) {

@@ -85,7 +85,8 @@ function misplacedOf(board: Board, jobs: readonly Job[]): Misplaced | undefined 
     board.remove(job.name);
     const score = spreadScore(board, job.requirements);
     const better = [...board.slots.values()].filter(
-      (other) => score(other) < score(slot) && board.refusal(job, other) === undefined,
+      (other) =>
+        !other.machine.isUnderPressure && score(other) < score(slot) && board.refusal(job, other) === undefined,
     );
     board.place(job.name, slot);
     if (better.length === 0) continue;

@@ -1,6 +1,16 @@
 import { StoreUnavailableError } from "@keelson/coordination";
 import { type Clock, formatErrorChain, type Logger, type Revision, sleep } from "@keelson/types";
-import { type ClusterEvent, eventsBetween, type Facts, indexFacts, isSameEvent, selectEvents } from "../core/events.ts";
+import type { ConditionMonitor } from "../conditions/monitor.ts";
+import { listConditionFacts } from "../conditions/monitoring.ts";
+import {
+  type ClusterEvent,
+  eventsBetween,
+  type Fact,
+  type Facts,
+  indexFacts,
+  isSameEvent,
+  selectEvents,
+} from "../core/events.ts";
 import type { Write } from "../deprecated.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Registry } from "../registry/registry.ts";
@@ -14,6 +24,7 @@ export interface RecorderOptions {
   readonly registry: Registry;
   readonly engine: Pick<Engine, "isLeader">;
   readonly services: LazyServices | undefined;
+  readonly conditions?: Pick<ConditionMonitor, "subscribe">;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -53,20 +64,30 @@ export class EventRecorder {
   }
 
   async #record(signal: AbortSignal): Promise<void> {
-    const { registry, services, engine, clock, logger } = this.#options;
+    const { registry, services, conditions, engine, clock, logger } = this.#options;
     const changed = new Signal();
     using _ = registry.subscribe(() => changed.raise());
+    let problems: Fact[] = [];
+    using _conditions = conditions?.subscribe((list) => {
+      problems = listConditionFacts(list);
+      changed.raise();
+    });
     await registry.loaded(signal);
-    let seen: { readonly facts: Facts; readonly revision: Revision } | undefined;
+    let seen: { readonly facts: Facts; readonly revision: Revision; readonly problems: Fact[] } | undefined;
     let logged = "";
     while (!signal.aborted) {
       await services?.loaded();
       const { view, revision } = registry;
-      if (revision !== seen?.revision) {
-        const facts = indexFacts([...machineFacts(view), ...(services?.opened?.facts() ?? []), ...unitFacts(view)]);
+      if (revision !== seen?.revision || problems !== seen.problems) {
+        const facts = indexFacts([
+          ...machineFacts(view),
+          ...(services?.opened?.facts() ?? []),
+          ...unitFacts(view),
+          ...problems,
+        ]);
         const events = seen === undefined ? [] : eventsBetween(seen.facts, facts, clock.wallMs());
         if (events.length > 0) this.#pending.push({ revision, events, foundMs: clock.monotonicMs() });
-        seen = { facts, revision };
+        seen = { facts, revision, problems };
       }
       this.#pending = this.#pending.filter(({ foundMs }) => clock.monotonicMs() - foundMs < PENDING_MS);
       try {

@@ -9,6 +9,9 @@ export const PROXY_STATE = "proxy";
 /** The same for the report of a machine about its volumes. */
 export const VOLUMES_STATE = "volumes";
 
+/** The same for the conditions that a machine has found. */
+export const CONDITIONS_STATE = "conditions";
+
 /** Precedes the unit in the key `states/<n>/<machine>` of a machine's hold on a replica with `AtMostOnce=`. Workers may write only such keys. */
 export const HOLD_PREFIX = "hold=";
 

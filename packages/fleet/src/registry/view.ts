@@ -2,10 +2,12 @@ import type { Entry } from "@keelson/coordination";
 import type { MachineId, Revision, UnitName } from "@keelson/types";
 import { isJsonObject, parseJsonObject } from "@keelson/types";
 import { isUnitName, parseRequirements, parseUnitName } from "@keelson/unit";
+import { isPressure } from "../core/health/report.ts";
 import type { ClusterView, Job, Machine, Pin } from "../core/model.ts";
 import { withUnnamedVolumes } from "../core/pins.ts";
+import { ConditionTable } from "./condition-table.ts";
 import type { Keys } from "./keys.ts";
-import { HOLD_PREFIX, PROXY_STATE, VOLUMES_STATE } from "./keys.ts";
+import { CONDITIONS_STATE, HOLD_PREFIX, PROXY_STATE, VOLUMES_STATE } from "./keys.ts";
 import { type Cordons, type MachineEntry, MachineTable } from "./machine-table.ts";
 import {
   lastChangeOf,
@@ -44,6 +46,8 @@ const PART_NAMES = new Map<string, keyof Parts>([
 
 /** The registry's keys as units, states and machines. It is updated key by key. */
 export class RegistryView {
+  /** @internal */
+  readonly conditions = new ConditionTable();
   readonly #keys: Keys;
   readonly #parts = new Map<UnitName, Parts>();
   readonly #files = new UnitFiles();
@@ -273,10 +277,12 @@ export class RegistryView {
   #machineOf({ id, metadata, capacity }: MachineRecord): Machine {
     const cordons = Object.values(this.cordonsOf(id));
     const cordon = cordons.includes("drain") ? "drain" : cordons[0];
-    return { id, metadata: this.metadata(id, metadata), cordon, capacity };
+    const isUnderPressure = this.conditions.reports.get(id)?.some(isPressure);
+    return { id, metadata: this.metadata(id, metadata), cordon, capacity, isUnderPressure };
   }
 
   clear(): void {
+    this.conditions.clear();
     for (const part of [this.#parts, this.#units, this.#unitNames, this.#files, this.#serviceEntries, this.#engines])
       part.clear();
     for (const part of [this.#states, this.#machines, this.#places, this.#pins, this.#pinRevisions]) part.clear();
@@ -300,6 +306,10 @@ export class RegistryView {
       if (entry === undefined) this.#engines.delete(key);
       else this.#engines.set(key, String(parseJsonObject(entry.value)?.["MachineID"]));
     }
+    if (kind === "states" && name === CONDITIONS_STATE && leaf !== undefined) {
+      this.conditions.setReport(leaf, entry?.value);
+      return "states";
+    }
     if (kind === "states" && leaf !== undefined) {
       const state = entry === undefined ? undefined : parseState(entry.value);
       // A worker can write only keys with its own id, and must not report for another machine by their value.
@@ -307,14 +317,20 @@ export class RegistryView {
       return "states";
     }
     if (kind !== "machines") return undefined;
-    if (leaf === "object" && entry === undefined) this.#names.set(name, this.nameOf(name));
-    if (leaf === "object") this.#machines.set(name, entry);
+    if (leaf === "object") this.#applyMachine(name, entry);
     else if (leaf === "cordon" && more !== undefined) this.#machines.setCordon(name, more, entry?.value);
     else if (leaf === "metadata" && more !== undefined) {
       this.#machines.override(name, more, entry?.value);
       this.#places.touch(name);
     } else return undefined;
     return "schedule";
+  }
+
+  #applyMachine(id: MachineId, entry: Entry | undefined): void {
+    if (entry === undefined) this.#names.set(id, this.nameOf(id));
+    this.#machines.set(id, entry);
+    const record = this.machine(id)?.record;
+    if (record !== undefined) this.conditions.noteMachine(record);
   }
 
   #applyJob(name: UnitName, leaf: string, entry: Entry | undefined): Topic | undefined {

@@ -1,0 +1,202 @@
+import { type Clock, type Logger, type MachineId, sleep } from "@keelson/types";
+import type { Agent } from "../agent/agent.ts";
+import {
+  type Finding,
+  type HealthCondition,
+  identifyCondition,
+  isProblem,
+  type MachineFinding,
+} from "../core/conditions.ts";
+import { describeAbsence } from "../core/health/absences.ts";
+import { markConsequences } from "../core/health/consequences.ts";
+import { Debouncer } from "../core/health/debouncer.ts";
+import { addSubject, formatReport } from "../core/health/report.ts";
+import { CONDITIONS_STATE } from "../registry/keys.ts";
+import type { Registry } from "../registry/registry.ts";
+import type { Services } from "../services-port.ts";
+import { describeRegistration } from "../store-problem.ts";
+import { unlessAborted } from "../time.ts";
+import { type Probe, ProbeRunner } from "./probe.ts";
+import { type Member, RollCall } from "./roll-call.ts";
+
+/** What the program around fleet adds to the list of conditions. */
+export interface ConditionSources {
+  readonly probes?: readonly Probe[];
+  /** Set in a cluster with mTLS. */
+  readonly listMembers?: () => readonly Member[];
+  /** Reports whether the machine has just booted, so that the other machines may still be booting. */
+  readonly isBooting?: () => boolean;
+}
+
+export interface MonitorOptions extends ConditionSources {
+  readonly registry: Registry;
+  readonly agent: Pick<Agent, "problem" | "publishState">;
+  readonly services?: {
+    readonly opened: Pick<Services, "listClusterConditions" | "listMachineConditions"> | undefined;
+  };
+  readonly machine: { readonly id: MachineId; readonly name?: string };
+  readonly standby?: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const ROUND_MS = 5_000;
+/** Time for which a request waits for probes. */
+const REFRESH_MS = 1_500;
+/** A report in which only the messages have changed is written at most this often. */
+const REWORD_MS = 60_000;
+/** Time after the registration in which the proxy starts and its checks run. */
+const SETTLE_MS = 20_000;
+
+const SHUTTING_DOWN = {
+  type: "ShuttingDown",
+  severity: "notice",
+  message: "it is rebooting or shutting down",
+} as const;
+
+/** Keeps the list of conditions: it checks this machine, publishes the result, and adds what the registry says about the rest of the cluster. */
+export class ConditionMonitor {
+  readonly #options: MonitorOptions;
+  readonly #runners: readonly ProbeRunner[];
+  readonly #rollCall: RollCall;
+  readonly #debouncer = new Debouncer();
+  readonly #listeners = new Set<(conditions: readonly HealthCondition[]) => void>();
+  /** The identities of the listed conditions that this machine has found itself. */
+  #own = new Set<string>();
+  #published = { outline: "", text: formatReport([]), atMs: 0 };
+  #outline = "";
+  #registeredMs: number | undefined;
+  #isShuttingDown = false;
+
+  constructor(options: MonitorOptions) {
+    this.#options = options;
+    this.#runners = (options.probes ?? []).map((probe) => new ProbeRunner(probe, options.clock));
+    this.#rollCall = new RollCall(options.registry, options.clock);
+  }
+
+  /** Whether fleetd has been in the cluster for long enough to have noticed the faults that it started with. */
+  get isSettled(): boolean {
+    const { clock, registry } = this.#options;
+    return (
+      clock.monotonicMs() - (this.#registeredMs ?? Number.POSITIVE_INFINITY) >=
+      (registry.view.hasServices ? SETTLE_MS : 0)
+    );
+  }
+
+  /** Runs until the signal aborts. Never rejects, because the cluster works without the list. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { registry, clock, logger, listMembers, agent } = this.#options;
+    for (; !signal.aborted; await sleep(clock, ROUND_MS, signal)) {
+      await this.#probe(this.#runners, signal);
+      if (this.#registeredMs === undefined && agent.problem === undefined && registry.revision > 0) {
+        this.#registeredMs = clock.monotonicMs();
+        if (listMembers === undefined)
+          this.#rollCall.recall().catch((error: unknown) => logger.warn("cannot read earlier events", { error }));
+      }
+      try {
+        this.#publish(this.list());
+      } catch (error) {
+        logger.error("cannot list the conditions", { error });
+      }
+    }
+  }
+
+  /** Calls `fn` when a condition has begun or ended, until disposed. */
+  subscribe(fn: (conditions: readonly HealthCondition[]) => void): Disposable {
+    this.#listeners.add(fn);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(fn) };
+  }
+
+  /** Repeats the probes that have found something, so that an operator sees a repair at once. */
+  refresh(): Promise<void> {
+    return this.#probe(this.#runners.filter(({ findings }) => findings.length > 0));
+  }
+
+  /** Tells the other machines that the coming absence of this one is planned. */
+  announceShutdown(): void {
+    this.#isShuttingDown = true;
+    this.#publish(this.list());
+  }
+
+  /** Returns all conditions of the cluster, the problems first. */
+  list(): HealthCondition[] {
+    const own = this.findOwn();
+    const findings = markConsequences([...own, ...this.#findOthers()]);
+    const conditions = this.#debouncer.update(findings, this.#options.clock.monotonicMs());
+    const lingering = conditions
+      .filter(({ machineId }) => machineId === this.#options.machine.id)
+      .map(identifyCondition);
+    this.#own = new Set([...own.map(identifyCondition), ...lingering.filter((id) => this.#own.has(id))]);
+    return conditions.sort((a, b) => Number(isProblem(b)) - Number(isProblem(a)));
+  }
+
+  /** Returns what this machine finds at the moment, even if it has not lasted long enough for the list. */
+  findOwn(): Finding[] {
+    const { machine, services, agent, standby, isBooting } = this.#options;
+    const found: MachineFinding[] = [
+      ...this.#runners.flatMap(({ findings }) => findings),
+      ...describeRegistration(standby, agent.problem),
+      ...(services?.opened?.listMachineConditions?.() ?? []),
+      ...(this.#isShuttingDown ? [SHUTTING_DOWN] : []),
+    ];
+    const isExcused = ({ type, detail }: MachineFinding) => (type === "NoQuorum" || detail === "etcd") && isBooting?.();
+    return found.map((one) =>
+      addSubject(
+        isExcused(one) ? { ...one, severity: "notice" } : one,
+        machine.id,
+        machine.name || machine.id.slice(0, 8),
+      ),
+    );
+  }
+
+  #findOthers(): Finding[] {
+    const { registry, machine, services, agent, standby, listMembers, isBooting } = this.#options;
+    const { view } = registry;
+    if (registry.revision === 0) return [];
+    const absences =
+      listMembers === undefined
+        ? this.#rollCall.findVanished()
+        : this.#rollCall.findAbsent(listMembers(), isBooting?.() === true);
+    const findings = [
+      ...absences
+        .filter(({ machineId, name }) => (machineId === undefined ? name !== machine.name : machineId !== machine.id))
+        .map(describeAbsence),
+      ...[...view.conditions.reports].flatMap(([id, report]) =>
+        id === machine.id ? [] : report.map((one) => addSubject(one, id, view.nameOf(id))),
+      ),
+      ...(services?.opened?.listClusterConditions?.() ?? []),
+    ];
+    // Without etcd the view is out of date, and is no evidence of a new problem.
+    const isCurrent = agent.problem === undefined || standby !== undefined;
+    return isCurrent ? findings : findings.map((one) => ({ ...one, severity: "notice" }));
+  }
+
+  async #probe(runners: readonly ProbeRunner[], signal?: AbortSignal): Promise<void> {
+    const { registry, clock } = this.#options;
+    const done = Promise.withResolvers<unknown>();
+    using _ = clock.after(REFRESH_MS, () => done.resolve(undefined));
+    void Promise.all(runners.map((runner) => runner.run(registry.view))).then(done.resolve);
+    await (signal === undefined ? done.promise : unlessAborted(done.promise, signal));
+  }
+
+  #publish(conditions: readonly HealthCondition[]): void {
+    const { agent, clock, registry, machine } = this.#options;
+    if (formatOutline(conditions) !== this.#outline) for (const fn of this.#listeners) fn(conditions);
+    this.#outline = formatOutline(conditions);
+    // A report about a missing quorum could only be written when it is no longer true.
+    const own = conditions.filter((one) => this.#own.has(identifyCondition(one)) && one.type !== "NoQuorum");
+    const next = { outline: formatOutline(own), text: formatReport(own), atMs: clock.monotonicMs() };
+    const { outline, text, atMs } = this.#published;
+    const isLeftOver = registry.view.conditions.reports
+      .get(machine.id)
+      ?.some(({ type }) => type === SHUTTING_DOWN.type);
+    const isChanged = next.outline !== outline || (next.text !== text && next.atMs - atMs >= REWORD_MS);
+    if (agent.problem !== undefined || !(isChanged || isLeftOver)) return;
+    agent.publishState(CONDITIONS_STATE, next.text);
+    this.#published = next;
+  }
+}
+
+/** Returns a text that changes when a condition begins, ends or changes its severity. */
+const formatOutline = (conditions: readonly HealthCondition[]): string =>
+  conditions.map((one) => identifyCondition(one) + one.severity).join();
