@@ -11,6 +11,8 @@ export class MemberMetrics implements Disposable {
   readonly #timer = setInterval(() => void this.#sample(), SAMPLE_MS).unref();
   /** In the text format of Prometheus. Empty on a worker, and while the member is down. */
   text = "";
+  /** The share of the quota that was in use when the member last answered. */
+  usedShare = 0;
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
@@ -19,8 +21,11 @@ export class MemberMetrics implements Disposable {
   async #sample(): Promise<void> {
     // `osctl status` reports a member that does not answer.
     const metrics = await readMetrics().catch(() => "");
+    const read = (source: string) => Number(new RegExp(`^${source} (\\S+)$`, "m").exec(metrics)?.[1]);
+    const quota = read("etcd_server_quota_backend_bytes");
+    if (quota > 0) this.usedShare = read("etcd_mvcc_db_total_size_in_bytes") / quota;
     const copy = (source: string, name: string, help: string) => {
-      const value = Number(new RegExp(`^${source} (\\S+)$`, "m").exec(metrics)?.[1]);
+      const value = read(source);
       return value > 0 ? gauge(name, help, [[{}, value]]) : "";
     };
     this.text =

@@ -1,9 +1,8 @@
 import type { EtcdClient } from "@keelson/etcd-client";
-import { explainRefusal } from "@keelson/fleet/internal";
+import { explainRefusal, NO_QUORUM } from "@keelson/fleet/internal";
 import { liveKeys, type Machine, type TrustAgent, type TrustView } from "@keelson/trust";
 import { formatErrorChain, type Logger } from "@keelson/types";
 import { type MemberStep, planMember, type Server } from "./core/member.ts";
-import { NO_QUORUM } from "./core/problem.ts";
 import { NO_ETCD, readEtcdUnit } from "./etcd-unit.ts";
 import { peerUrl } from "./layout.ts";
 import type { Services } from "./services.ts";

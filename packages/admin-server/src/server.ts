@@ -25,6 +25,7 @@ import { Addresses, isTaken } from "./addresses.ts";
 import { RoleAccess } from "./api/access.ts";
 import type { Parts } from "./api/call.ts";
 import { MachineTls } from "./api-tls.ts";
+import { createSources } from "./conditions/membership.ts";
 import { Layout } from "./layout.ts";
 import { MemberMetrics } from "./member-metrics.ts";
 import { cloneProblem, MemberReconciler } from "./member-reconciler.ts";
@@ -171,6 +172,11 @@ export class AdminServer implements AsyncDisposable {
   /** The files with which a client proves to be this machine. */
   get files(): ReturnType<typeof machineTls> {
     return machineTls(this.#parts.layout);
+  }
+
+  /** Returns the checks of this machine's membership, and the list of the cluster's machines. */
+  createConditionSources(): ReturnType<typeof createSources> {
+    return createSources(this.#parts, this.tls, this.metrics);
   }
 
   /** Calls a listener whenever the state may have changed. */

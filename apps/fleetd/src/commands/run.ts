@@ -10,6 +10,7 @@ import { createLogger, SystemClock, terminationSignal } from "@keelson/log";
 import type { Logger } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
 import { filesToOthers } from "../api-tls.ts";
+import { announceShutdown, gatherSources } from "../conditions.ts";
 import type { Config } from "../config.ts";
 import type { FleetSourceOptions } from "../console.ts";
 import { publishAddresses, withFirstAddress } from "../environment-file.ts";
@@ -53,7 +54,7 @@ export async function runFleetd(
   await publishAddresses(config, logger);
   await using admin = await openAdminServer(config, logger);
   await using client = admin?.etcd ?? connectEtcd(config, logger);
-  const { manager, launchProof } = await openManager(config.manager, logger);
+  const { manager, launchProof, readService } = await openManager(config.manager, logger);
   await using _ = manager;
   // Other machines run its units now.
   if (admin?.state.isRemoved === true) {
@@ -81,6 +82,7 @@ export async function runFleetd(
     standby,
     tokenLimit: config.tokenLimit,
     recordsEvents: true,
+    conditionSources: gatherSources(machine.id, readService, client, admin),
     stateDirectory: config.stateDirectory,
     extraMetrics: () => releaseMetrics() + (admin?.metrics.text ?? ""),
     openServices: servicesOf(config, admin),
@@ -120,6 +122,7 @@ export async function runFleetd(
   if (typeof how === "object") logger.error("fleetd stops after an error", how);
   else logger.info("fleetd stops", { signal: how, units: drain ? "stopped" : "keep running" });
   await systemd.stopping();
+  await announceShutdown(fleetd, readService);
   await fleetd.stop({ drain, graceMs: config.restartGraceMs });
   clearInterval(alive);
   return typeof how === "object" ? 1 : 0;

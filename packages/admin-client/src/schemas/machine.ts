@@ -45,6 +45,10 @@ export const Status = z.object({
   standby: z.string().optional(),
   /** Why it is not a complete part of the cluster. */
   problem: z.string().optional(),
+  /** Its entries in the list of conditions. `severity` is `problem` or `notice`. Undefined before 0.5.0. */
+  conditions: z
+    .array(z.object({ type: z.string(), detail: z.string().optional(), severity: z.string(), message: z.string() }))
+    .optional(),
 });
 export type Status = z.output<typeof Status>;
 

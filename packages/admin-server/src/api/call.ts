@@ -34,7 +34,7 @@ export interface Parts {
 
 /** A call that the caller may make. */
 export interface Call extends Parts {
-  readonly fleet: Pick<ApiContext, "registry" | "problem" | "standby" | "services">;
+  readonly fleet: Pick<ApiContext, "registry" | "problem" | "standby" | "services" | "conditions">;
   /** Undefined in the calls for anyone. */
   readonly who: Identity | undefined;
   /** The client's certificate, verified or not. */

@@ -4,32 +4,34 @@ import { freemem, loadavg, totalmem, uptime } from "node:os";
 import { basename } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Process, Status } from "@keelson/admin-client/calls";
-import { EtcdClient } from "@keelson/etcd-client";
 import { ApiError } from "@keelson/fleet";
-import { STORE_FULL } from "@keelson/fleet/internal";
 import { readKernelFile, readMountTable } from "@keelson/host/proc";
 import { phaseOf } from "@keelson/trust";
-import { parseJsonObject, VERSION } from "@keelson/types";
-import { describeMissingMounts } from "@keelson/update/client";
+import { VERSION } from "@keelson/types";
 import { START_ID } from "../addresses.ts";
-import { explainEtcdProblem } from "../core/problem.ts";
+import { askMember, checkMembership } from "../conditions/membership.ts";
 import { parseServices, parseStat, pickDisks, SERVICE_PROPERTIES, unitOfCgroup } from "../core/proc.ts";
 import { releaseStatus } from "../release.ts";
 import { BUILD, bootId, osVersion, systemctl } from "../system.ts";
-import { OWN_MEMBER } from "../variables.ts";
 import type { Call, Handlers } from "./call.ts";
 
 const SAMPLE_MS = 500;
 const TICK_MS = 10;
 const PAGE_BYTES = 4_096;
-const MEMBER_MS = 3_000;
+const DISK_MS = 2_000;
 
 /** The calls that look at a machine. */
 export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
   async status(call) {
-    const { agent, addresses, tokenProblem, reconciler, fleet, machineId, layout } = call;
+    const { agent, fleet, machineId, signal } = call;
     const { role, own, tlsMode } = agent.machine.state;
-    const { state: etcd, isFull = false } = role === "server" ? await askMember(call) : {};
+    const monitor = fleet.conditions?.();
+    const [{ etcd, findings }, disk] = await Promise.all([
+      checkMembership(call, signal),
+      readDataDisk(),
+      monitor?.refresh(),
+    ]);
+    const find = (wanted: string) => monitor?.findOwn().find(({ type }) => type === wanted)?.message;
     const cordons = Object.values(fleet.registry.view.cordonsOf(machineId));
     const standby = fleet.standby?.();
     return {
@@ -41,7 +43,7 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
       startId: START_ID,
       version: osVersion() ?? VERSION,
       build: BUILD,
-      disk: await measureDataDisk(),
+      disk,
       release: releaseStatus(),
       load: loadavg()[0] ?? 0,
       memory: { usedBytes: totalmem() - freemem(), totalBytes: totalmem() },
@@ -51,17 +53,9 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
       units: fleet.registry.view.allStates().filter(({ state }) => state.machineId === machineId).length,
       cordon: cordons.includes("drain") ? "drain" : cordons[0],
       standby,
-      problem:
-        standby ??
-        describeMissingMounts() ??
-        agent.diskProblem ??
-        (isFull ? STORE_FULL : undefined) ??
-        explainEtcdProblem(reconciler.problem, etcd) ??
-        fleet.problem() ??
-        describeProxyProblem(call) ??
-        addresses.problem ??
-        tokenProblem ??
-        (existsSync(layout.rebooting) ? "it holds the reboot lock" : undefined),
+      // Commands such as `osctl reboot` wait until this is empty. So it has no delay, and leaves out what they cannot cure, such as a full disk.
+      problem: standby ?? find("MountMissing") ?? findings[0]?.message ?? fleet.problem() ?? find("ProxyFailing"),
+      conditions: monitor?.list().filter((one) => one.kind === "machine" && one.machineId === machineId),
     };
   },
 
@@ -102,9 +96,19 @@ export const INSPECT: Handlers<"status" | "services" | "top" | "disks"> = {
   },
 };
 
+let measuring: Promise<Status["disk"]> | undefined;
+
+/** A disk that hangs must neither delay the status nor occupy another thread with each call. */
+function readDataDisk(): Promise<Status["disk"]> {
+  measuring ??= measureDataDisk().finally(() => (measuring = undefined));
+  return Promise.race([measuring, setTimeout(DISK_MS, undefined, { ref: false })]);
+}
+
 /** Returns the usage of the fullest file system that holds etcd's data or containers. */
 async function measureDataDisk(): Promise<Status["disk"]> {
-  const found = await Promise.allSettled(["", "etcd", "keelson/etcd", "rkt"].map((name) => statfs(`/var/lib/${name}`)));
+  const found = [];
+  for (const name of ["", "etcd", "keelson/etcd", "rkt"])
+    found.push(...(await Promise.allSettled([statfs(`/var/lib/${name}`)])));
   const [fullest] = found
     .flatMap((one) => (one.status === "fulfilled" && one.value.blocks > 0 ? one.value : []))
     .sort((a, b) => a.bavail / a.blocks - b.bavail / b.blocks);
@@ -114,13 +118,6 @@ async function measureDataDisk(): Promise<Status["disk"]> {
       totalBytes: fullest.blocks * fullest.bsize,
     }
   );
-}
-
-/** Returns the problem that this machine has published for its proxy, without loading the code of services. */
-function describeProxyProblem({ fleet, machineId }: Call): string | undefined {
-  const state = fleet.registry.view.serviceEntries("proxy").get(machineId);
-  const problem = parseJsonObject(state?.value ?? "")?.["problem"];
-  return typeof problem === "string" ? `its proxy has a problem: ${problem}` : undefined;
 }
 
 /** @throws ApiError on another system than Keelson OS */
@@ -138,14 +135,5 @@ function processes(): Map<number, ReturnType<typeof parseStat>> {
 
 /** Returns the state of the machine's own member. */
 export async function memberState(call: Pick<Call, "signal">): Promise<Status["etcd"]> {
-  return (await askMember(call)).state;
-}
-
-async function askMember({ signal }: Pick<Call, "signal">): Promise<{ state: Status["etcd"]; isFull?: boolean }> {
-  await using client = new EtcdClient({ endpoints: [OWN_MEMBER] });
-  const status = await client.cluster.status(OWN_MEMBER, { timeoutMs: MEMBER_MS, signal }).catch(() => undefined);
-  if (status === undefined) return { state: "down" };
-  if (status.leader === 0n) return { state: "no leader" };
-  const state = status.isLearner ? "learner" : status.leader === status.memberId ? "leader" : "follower";
-  return { state, isFull: status.errors.some((alarm) => alarm.includes("NOSPACE")) };
+  return (await askMember(call.signal)).state;
 }

@@ -1,0 +1,95 @@
+import type { MachineFinding, Probe } from "@keelson/fleet/internal";
+import { type DiskUsage, isShortOfSpace, isUnderPressure, measureDisk } from "@keelson/host/disk-pressure";
+import { type Mount, parseMountTable, readKernelFile } from "@keelson/host/proc";
+
+/** The directories that etcd, fleetd and containers write to. */
+const DATA_PATHS = ["", "/etcd", "/keelson/etcd", "/fleet", "/rkt"].map((name) => `/var/lib${name}`);
+const DISK_TYPES = /^(?:ext[234]|xfs|btrfs|f2fs|zfs)$/;
+/** A call to one of these can block a thread forever, and fleetd could then not even exit. */
+const REMOTE_TYPES = /^(?:nfs|cifs|smb|ceph|fuse|9p|autofs|lustre)/;
+/** Mounts that are meant to be full, that belong to one container, or that fleetd's sandbox hides. */
+const IGNORED = /^\/(?:boot|efi|usr|sysroot|run|home|root|tmp|var\/tmp|var\/lib\/(?:rkt\/pods|kubelet\/[^/]+))(?:\/|$)/;
+/** Pressure ends only when this much more than the minimum is free, so that it does not flap. */
+const RELIEF = 1.1;
+
+interface Disk extends Mount {
+  /** The directory to measure. */
+  readonly path: string;
+  readonly hasData: boolean;
+  readonly isReadOnly: boolean;
+}
+
+/** Returns one entry for each local file system that should be writable, starting with those that hold the cluster's data. */
+function listDisks(mountinfo: string): Disk[] {
+  const mounts = (mountinfo.match(/.+/g) ?? []).flatMap((line) => {
+    const fields = line.split(" ");
+    // After an error the kernel makes the superblock read-only, and leaves the options of the mount as they were.
+    const [isMountedReadOnly, hasFailed] = [fields[5], fields.at(-1)].map((options = "") =>
+      /(?:^|,)(?:ro|emergency_ro|shutdown)(?:,|$)/.test(options),
+    );
+    return parseMountTable(line).map((one) => ({
+      ...one,
+      isMountedReadOnly,
+      isReadOnly: Boolean(isMountedReadOnly || hasFailed),
+    }));
+  });
+  const byDepth = mounts.toSorted((a, b) => a.mount.length - b.mount.length);
+  const ofData = DATA_PATHS.flatMap((path) => {
+    const found = byDepth.findLast(({ mount }) => mount === "/" || `${path}/`.startsWith(`${mount}/`));
+    return found === undefined || REMOTE_TYPES.test(found.type) ? [] : { ...found, path, hasData: true };
+  });
+  const others = mounts
+    .filter(
+      ({ type, mount, root, isMountedReadOnly }) =>
+        DISK_TYPES.test(type) && (root === "/" || type === "btrfs") && !isMountedReadOnly && !IGNORED.test(mount),
+    )
+    .map((one) => ({ ...one, path: one.mount, hasData: false }));
+  return [...Map.groupBy([...ofData, ...others], ({ number }) => number).values()].flatMap(
+    (same) => same.find(({ isReadOnly }) => isReadOnly) ?? same.slice(0, 1),
+  );
+}
+
+function describeFull({ mount, hasData }: Disk, usage: DiskUsage): MachineFinding {
+  const message = isShortOfSpace(usage)
+    ? `the disk at ${mount} is almost full; free some space or enlarge it (see: osctl disks)`
+    : `the disk at ${mount} is running out of inodes; delete files that you do not need (see: du --inodes -x ${mount})`;
+  // The delay gives garbage collection a chance.
+  return {
+    type: hasData ? "DiskPressure" : "DiskAlmostFull",
+    detail: mount,
+    severity: "problem",
+    message,
+    afterMs: 5_000,
+  };
+}
+
+function describeReadOnly({ mount }: Disk): MachineFinding {
+  const message = `the file system at ${mount} is read-only; look for disk errors with osctl logs kernel, repair the disk, and reboot`;
+  return { type: "ReadOnlyFilesystem", detail: mount, severity: "problem", message };
+}
+
+/** Creates the check for full and read-only file systems. It reads the mounts of the init process, because fleetd has a sandbox. */
+export function createDiskProbe(readMounts = () => readKernelFile("/proc/1/mountinfo"), measure = measureDisk): Probe {
+  let last: readonly MachineFinding[] = [];
+  const look = async () => {
+    const disks = listDisks(readMounts());
+    // By size, because an overlay reports the figures of the disk below it.
+    const full = new Map<string, MachineFinding>();
+    // Sequentially, so that a dead disk occupies at most one of Node's threads.
+    for (const disk of disks.filter(({ isReadOnly }) => !isReadOnly)) {
+      const found = await measure(disk.path).catch(ignoreHidden);
+      if (found === undefined) continue;
+      const margin = last.some(({ detail }) => detail === disk.mount) ? RELIEF : 1;
+      const usage = { ...found, freeBytes: found.freeBytes / margin, freeInodes: found.freeInodes / margin };
+      if (isUnderPressure(usage))
+        full.getOrInsert(`${usage.totalBytes} ${usage.totalInodes}`, describeFull(disk, usage));
+    }
+    last = [...full.values()];
+    return [...disks.filter(({ isReadOnly }) => isReadOnly).map(describeReadOnly), ...last];
+  };
+  return { name: "its disks", look };
+}
+
+function ignoreHidden(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== "ENOENT" && error.code !== "EACCES") throw error;
+}
