@@ -2,6 +2,7 @@ import type { CommandHelp } from "@keelson/cli";
 import { JOURNAL_LINES_MAX } from "@keelson/fleet/client";
 import { parseGoDuration } from "@keelson/types";
 import { type Command, Option } from "commander";
+import { showConditions } from "./commands/conditions.ts";
 import { drain } from "./commands/drain.ts";
 import { cat, status, why } from "./commands/inspect.ts";
 import { journal } from "./commands/journal.ts";
@@ -191,12 +192,14 @@ function addInspection(add: Add): void {
   const output = (f: Flags) => ({ output: String(f["output"] ?? "text") });
   add(`cat ${UNITS}`, UNIT_HELP.cat, cat);
   add("status [names...]", UNIT_HELP.status, (c, a, f) =>
-    unitsOrServices(
-      c,
-      a,
-      (units) => status(c, units, { ...output(f), ...machine(f) }),
-      (one) => serviceStatus(c, one, output(f)),
-    ),
+    a.length === 0
+      ? showConditions(c, f["output"] === "json")
+      : unitsOrServices(
+          c,
+          a,
+          (units) => status(c, units, { ...output(f), ...machine(f) }),
+          (one) => serviceStatus(c, one, output(f)),
+        ),
   )
     .option("--machine <id>", "show a unit only on this machine (name, ID or ID prefix)")
     .option("-o, --output <form>", "output format: text or json", "text")

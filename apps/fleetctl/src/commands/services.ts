@@ -1,4 +1,5 @@
 import { formatAgo, spacedTable } from "@keelson/cli";
+import { formatCondition, plainText } from "@keelson/fleet/client";
 import type { ServiceEntity } from "@keelson/services/client";
 import { describeFailure, type Following, follow } from "../deploy/follow.ts";
 import { ifUnanswered } from "../if-unanswered.ts";
@@ -7,6 +8,7 @@ import { describeSchedule, hasLastRunFailed, runsTable } from "../job-text.ts";
 import { unitName } from "../names.ts";
 import { formatFacts, listVolumeFacts } from "../volume-text.ts";
 import { POLL_MAX_MS, patiently } from "../wait.ts";
+import { findHiddenProblems } from "./conditions.ts";
 import { describeCertificate } from "./ingress.ts";
 import { EXIT_NOT_ACTIVE } from "./inspect.ts";
 
@@ -125,11 +127,13 @@ export async function destroyService(
 }
 
 /** Runs `fleetctl status` for a service. */
-export function serviceStatus(
-  { io }: Context,
+export async function serviceStatus(
+  context: Context,
   service: ServiceEntity,
   { output }: { readonly output: string },
-): number {
+): Promise<number> {
+  const { io } = context;
+  const problems = await findHiddenProblems(context, service);
   const { name, ready, wanted, revision, phase, image, endpoints, waitsFor, replicas, job } = service;
   // Replicas that share a volume each list it.
   const volumes = new Map(
@@ -144,6 +148,7 @@ export function serviceStatus(
     ...[...volumes.values()].flatMap((details) => (details === undefined ? [] : listVolumeFacts(details))),
     ["Failure", service.failure && describeFailure(service)],
     ...service.certificates.map((certificate) => ["TLS", describeCertificate(certificate)]),
+    ...problems.map((problem) => ["Problem", plainText(formatCondition(problem))]),
     ...service.warnings.map((warning) => ["Warning", warning]),
   ];
   const rows = replicas.map((one) => [
@@ -155,5 +160,7 @@ export function serviceStatus(
   const table =
     job === undefined ? spacedTable([["REPLICA", "MACHINE", "REVISION", "STATE"], ...rows]) : runsTable(job);
   io.out(output === "json" ? `${JSON.stringify(service, null, 2)}\n` : `● ${name}\n${formatFacts(facts)}\n${table}`);
-  return ready < wanted || hasLastRunFailed(job) ? EXIT_NOT_ACTIVE : 0;
+  return ready < wanted || hasLastRunFailed(job) || problems.some(({ kind }) => kind === "service")
+    ? EXIT_NOT_ACTIVE
+    : 0;
 }

@@ -8,12 +8,12 @@ export const UNIT_HELP = {
     group: GROUPS.both,
     description: `For a service, shows its replicas, endpoints, volumes, backups and certificates, and the outcome of its last
       deploy. For a unit, shows its systemd state and its last ten log lines; a global unit is shown for every
-      machine. Start here when something does not work.
+      machine. Without a name, lists all problems of the cluster. Start here when something does not work.
 
-      The exit code is 3 if a service has too few ready replicas, the last run of a job failed, or a unit is not
-      active.`,
+      The exit code is 3 if a service has too few ready replicas, keeps crashing or fails most of its requests, if the
+      last run of a job failed, or if a unit is not active. Without a name, it is 3 if the cluster has a problem.`,
     args: ["services, replicas or units"],
-    examples: ["fleetctl status web", "fleetctl status web@1.service"],
+    examples: ["fleetctl status", "fleetctl status web", "fleetctl status web@1.service"],
   },
   journal: {
     summary: "print the logs of services or units",

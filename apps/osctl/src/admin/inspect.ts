@@ -1,13 +1,13 @@
 import type { AdminClient, Connection, Status } from "@keelson/admin-client";
 import { type CommandHelp, EXIT, formatAge, formatBytes } from "@keelson/cli";
-import { ServicesClient } from "@keelson/services/client";
+import { type HealthCondition, isProblem } from "@keelson/fleet/client";
 import { isMachineRole } from "@keelson/trust";
 import type { Command } from "commander";
 import { MONITORING_HELP } from "../help/monitoring.ts";
 import type { Io } from "../io.ts";
 import { Site } from "../site/site.ts";
-import { reportBackupProblems } from "./backups.ts";
 import { type Answer, askAll, chosen, type MachineFlags, machineCommand, openClient, printAnswers } from "./common.ts";
+import { reportConditions } from "./conditions.ts";
 import { cveId, printCve } from "./cve.ts";
 import { fleetOf } from "./fleet.ts";
 import { checkRecoveryFile } from "./rotate.ts";
@@ -28,11 +28,17 @@ export async function statusOf(connection: Connection): Promise<TimedStatus> {
 }
 
 /** Returns what is wrong with a machine. */
-export function problemOf({ problem, offsetMs, release }: TimedStatus): string | undefined {
+export function problemOf({ problem, offsetMs, release, conditions = [] }: TimedStatus): string | undefined {
   const ofClock =
     Math.abs(offsetMs) >= CLOCK_MS &&
     `its clock is ${formatAge(Math.abs(offsetMs))} ${offsetMs > 0 ? "ahead" : "behind"}`;
-  return [ofClock, problem, release?.problem].filter(Boolean).join("; ") || undefined;
+  const listed = conditions.filter((one) => isProblem(one) && !(ofClock && one.type === "ClockSkew"));
+  // The two other fields have no delay, and are all that a machine of 0.4.0 reports.
+  return (
+    [...new Set([ofClock, ...listed.map(({ message }) => message), problem, release?.problem])]
+      .filter(Boolean)
+      .join("; ") || undefined
+  );
 }
 
 /** Returns the time since the publication of the running version. */
@@ -64,14 +70,21 @@ async function notJoined(io: Io, client: AdminClient): Promise<Answer<never>[]> 
     }));
 }
 
-/** Prints the problems of the backups, and sets the exit code if one of them is an error. */
-async function checkBackups(io: Io, client: AdminClient): Promise<void> {
+/** Prints the conditions that the table of machines does not show, and sets the exit code if one of them is a problem. */
+async function checkCluster(io: Io, client: AdminClient, answers: readonly Answer<TimedStatus>[]): Promise<void> {
   // No server has answered, which is already reported.
   if (client.info === undefined) return;
   // Backups do not need a recovery file, so only a file that a rotation has outdated is worth a warning here.
   const { lacksRecoveryFile } = client.info;
   for (const warning of checkRecoveryFile({ lacksRecoveryFile })) io.err(`${warning}\n`);
-  if (await reportBackupProblems(io, new ServicesClient(fleetOf(client)))) process.exitCode = EXIT.failed;
+  const isShown = (condition: HealthCondition) => {
+    const answer = answers.find(({ machine }) => condition.kind === "machine" && machine.name === condition.name);
+    if (answer === undefined || "error" in answer) return false;
+    // A machine's own answer is newer than what it has published.
+    const isCurrent = answer.value.conditions?.some(({ message }) => message === condition.message);
+    return !isCurrent || problemOf(answer.value)?.includes(condition.message) === true;
+  };
+  if (await reportConditions(io, fleetOf(client), isShown)) process.exitCode = EXIT.failed;
 }
 
 /** Creates the commands that print a table of what machines answer. */
@@ -81,13 +94,18 @@ export function inspectCommands(io: Io): Command[] {
     help: CommandHelp,
     ask: (connection: Connection) => Promise<T>,
     table: Parameters<typeof printAnswers<T>>[3],
-    absent: (client: AdminClient) => Promise<Answer<T>[]> = async () => [],
+    absent: (client: AdminClient, answers: readonly Answer<T>[]) => Promise<Answer<T>[]> = async () => [],
   ) =>
     machineCommand(name, help).action(async (flags: MachineFlags & { readonly cve?: string }) => {
       if (flags.cve !== undefined) return await printCve(io, flags, flags.cve);
       const client = await openClient(io);
       const answers = await askAll(client, chosen(client, flags), ask);
-      printAnswers(io, flags, [...answers, ...((flags.nodes ?? "all") === "all" ? await absent(client) : [])], table);
+      printAnswers(
+        io,
+        flags,
+        [...answers, ...((flags.nodes ?? "all") === "all" ? await absent(client, answers) : [])],
+        table,
+      );
     });
   const checked = async (connection: Connection) => {
     const status = await statusOf(connection);
@@ -124,8 +142,8 @@ export function inspectCommands(io: Io): Command[] {
           ];
         },
       },
-      async (client) => {
-        await checkBackups(io, client);
+      async (client, answers) => {
+        await checkCluster(io, client, answers);
         return await notJoined(io, client);
       },
     ).option("--cve <id>", "list the Keelson OS machines that do not have the fix for this CVE", cveId),

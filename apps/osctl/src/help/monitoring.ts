@@ -3,13 +3,13 @@ import type { CommandHelp } from "@keelson/cli";
 /** Help texts of the commands that show the state of machines. */
 export const MONITORING_HELP = {
   status: {
-    summary: "show the health of the machines",
+    summary: "show the health of the cluster",
     description: `Shows each machine's address, version, role and etcd state, and any problem that it has. Start here
       to check a cluster. CERT is the time until the machine's certificate expires, and AGE is the age of its OS
       version.
 
-      Unless you select machines, it also reports problems with backups. The exit code is 1 if a machine has a problem
-      or does not answer, or if a backup has failed or is overdue. Warnings do not change the exit code.`,
+      Unless you select machines, it also reports problems with services, certificates and backups. The exit code is 1
+      if there is a problem, or if a machine does not answer. Warnings do not change the exit code.`,
     examples: ["osctl status", "osctl status --cve CVE-2026-1234"],
   },
   services: {
