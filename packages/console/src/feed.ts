@@ -1,5 +1,6 @@
 import { type Clock, formatErrorChain, sleep } from "@keelson/types";
 import { changesOf, type Seen } from "./core/activity.ts";
+import { addMachineProblems, presentConditions } from "./core/conditions.ts";
 import { pageOf } from "./core/page.ts";
 import { pageServices } from "./core/services.ts";
 import { presentStorage } from "./core/volumes.ts";
@@ -99,8 +100,9 @@ export class Feed implements Disposable {
       ...this.#changes,
       ...events.map(({ atMs, name, message }) => ({ atMs, text: `${name} ${message}` })).toReversed(),
     ];
-    const page = pageOf(state, source.act !== undefined);
-    const { services, labels } = pageServices(this.#services.services, !isReadOnly(source));
+    const { conditions = [] } = this.#services;
+    const page = pageOf(addMachineProblems(state, conditions), source.act !== undefined);
+    const { services, labels } = pageServices(this.#services.services, !isReadOnly(source), conditions);
     if (found === undefined && services.length > 0)
       labels.unshift({ text: "services: no answer, shown as they were", tone: "bad" });
     const storage = presentStorage(this.#services.storage ?? { volumes: [], problems: [] }, clock.wallMs());
@@ -109,6 +111,7 @@ export class Feed implements Disposable {
       labels: [...labels, ...storage.labels, ...page.labels],
       services,
       storage,
+      conditions: presentConditions(conditions),
       changes: changes.sort((a, b) => b.atMs - a.atMs).slice(0, CHANGES_MAX),
     };
   }

@@ -1,3 +1,4 @@
+import type { ConditionState } from "./core/conditions.ts";
 import type { ServiceAction, ServiceState } from "./core/services.ts";
 import type { Action, ClusterState, UnitAction } from "./core/state.ts";
 import type { StorageState } from "./core/volumes.ts";
@@ -7,6 +8,8 @@ export interface ServiceSource {
   /** Without `isWatched` no page is open, and the traffic is not needed. */
   look(isWatched: boolean): Promise<{
     readonly services: readonly ServiceState[];
+    /** What is wrong in the cluster. Undefined if the server is older than 0.5.0. */
+    readonly conditions?: readonly ConditionState[];
     /** Default: the page shows no volumes. */
     readonly storage?: StorageState;
     readonly events: readonly {

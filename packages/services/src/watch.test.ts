@@ -31,6 +31,7 @@ it.each<[string, object, object]>([
     "backups/status": status,
     volumes: { volumes: [VOLUME] },
   };
+  vi.spyOn(fleet, "conditions").mockResolvedValue([]);
   vi.spyOn(fleet, "events").mockResolvedValue({ events: [], after: 0 });
   vi.spyOn(fleet, "call").mockImplementation(async (_method, path) => {
     const answer = answers[path];

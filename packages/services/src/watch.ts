@@ -43,7 +43,11 @@ export class ServiceWatch {
 
   /** Waits neither for other machines nor for etcd: traffic, volumes and events come from earlier calls. Only with `isWatched` are all machines asked. */
   async look(isWatched: boolean) {
-    const services = await new ServicesClient(this.#client()).services();
+    const client = this.#client();
+    const [services, conditions] = await Promise.all([
+      new ServicesClient(client).services(),
+      isWatched ? client.conditions() : undefined,
+    ]);
     // A failure is repaired by a later call.
     if (isWatched && services.length > 0) this.#gatherTraffic().catch(() => {});
     this.#readEvents().catch(() => {});
@@ -52,6 +56,7 @@ export class ServiceWatch {
       services: services.map((service) => ({ ...service, traffic: this.#seriesOf(service.name) })),
       events: this.#events.events,
       storage: this.#storage,
+      conditions,
     };
   }
 

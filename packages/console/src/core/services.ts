@@ -1,3 +1,4 @@
+import { type ConditionState, findProblem } from "./conditions.ts";
 import type { Label, Tone } from "./page.ts";
 
 /** A service, as fleet's API describes it. */
@@ -86,6 +87,7 @@ const STATUSES = {
   "deploy failed": "bad",
   "run failed": "bad",
   errors: "bad",
+  failing: "bad",
   "no certificate": "bad",
   degraded: "busy",
   reverting: "busy",
@@ -107,11 +109,12 @@ const byName = new Intl.Collator("en", { numeric: true });
 export function pageServices(
   states: readonly ServiceState[],
   canChange: boolean,
+  conditions: readonly ConditionState[] = [],
 ): { services: PageService[]; labels: Label[] } {
   const order = Object.keys(STATUSES);
   const rank = ({ status }: PageService) => Math.min(order.indexOf(status.text), order.indexOf("healthy"));
   const services = states
-    .map((state) => pageService(state, canChange))
+    .map((state) => pageService(state, canChange, findProblem(conditions, "service", state.name)))
     .sort((a, b) => rank(a) - rank(b) || byName.compare(a.name, b.name));
   const kinds = Map.groupBy(
     services.filter(({ status }) => status.tone === "bad" || status.tone === "busy"),
@@ -126,9 +129,11 @@ export function pageServices(
   return { services, labels };
 }
 
-function pageService(state: ServiceState, canChange: boolean): PageService {
+function pageService(state: ServiceState, canChange: boolean, problem: string | undefined): PageService {
   const { name, wanted, ready, revision, goodRevision, image, job, phase, traffic } = state;
-  const text = statusOf(state);
+  const momentary = statusOf(state);
+  // A replica in a crash loop looks healthy between two crashes.
+  const text = momentary === "healthy" && problem !== undefined ? "failing" : momentary;
   const isUrl = (endpoint: string) => Number(endpoint.includes("://"));
   return {
     name,

@@ -1,4 +1,4 @@
-/** @import { Page } from "../core/page.ts" */
+/** @import { Label, Page } from "../core/page.ts" */
 import { withoutDismissed } from "./dismissed.mjs";
 import { byId, each, setLabel, setText } from "./dom.mjs";
 import { closeLog, offerMachines } from "./log.mjs";
@@ -10,7 +10,7 @@ import { drawVolumes } from "./volumes.mjs";
 
 /** @import { PageService } from "../core/services.ts" */
 /** @import { PageStorage } from "../core/volumes.ts" */
-/** @typedef {{ readonly services: readonly PageService[], readonly storage: PageStorage, readonly changes: readonly { readonly atMs: number, readonly text: string }[] }} Changes */
+/** @typedef {{ readonly services: readonly PageService[], readonly storage: PageStorage, readonly conditions: readonly Label[], readonly changes: readonly { readonly atMs: number, readonly text: string }[] }} Changes */
 
 /** @type {(Page & Changes) | { readonly problem: string } | undefined} */
 let last;
@@ -34,6 +34,14 @@ function draw(page) {
       item.className = "label";
       setLabel(item, label);
     },
+  );
+  byId("conditions-section").hidden = page.conditions.length === 0;
+  each(
+    byId("conditions"),
+    page.conditions,
+    (_, i) => String(i),
+    () => document.createElement("li"),
+    setLabel,
   );
   drawServices(shown.services);
   drawVolumes(page.storage);
