@@ -7,7 +7,8 @@ import type { Sysroot } from "@keelson/ostree";
 import {
   type BootPort,
   bootPort,
-  type Check,
+  type CheckSource,
+  createConditionsCheck,
   directoryChecks,
   etcdCheck,
   etcdProbe,
@@ -136,7 +137,7 @@ async function withDrain(lock: UpdateDeps["lock"], config: Config, { clock, logg
   });
 }
 
-function builtinChecks({ health, lock }: Config): () => Promise<readonly Check[]> {
+function builtinChecks({ health, lock, paths }: Config): CheckSource {
   const findings = { isQuorumLost: false };
   const all = {
     systemd: () => [systemdCheck(), mountsCheck()],
@@ -145,5 +146,7 @@ function builtinChecks({ health, lock }: Config): () => Promise<readonly Check[]
     kubelet: () => kubeletCheck({ url: health.kubeletUrl, runtimeSocket: health.runtimeSocket }),
   };
   const checks = health.builtin.flatMap((name) => all[name]());
-  return async () => checks;
+  if (!health.builtin.includes("fleetd")) return async () => checks;
+  const options = { socketPath: health.fleetSocket, baselinePath: join(dirname(paths.state), "conditions"), findings };
+  return async (run) => [...checks, createConditionsCheck({ ...options, isTrial: run?.isTrial === true })];
 }

@@ -68,6 +68,7 @@ export {
   UpdateConfigError,
   UpdatePortError,
 } from "./errors.ts";
+export { createConditionsCheck } from "./health/conditions.ts";
 export { CHECK_TIMEOUT_MS, directoryChecks } from "./health/directories.ts";
 export { etcdCheck, etcdProbe, type MemberProbe } from "./health/etcd.ts";
 export { fleetdCheck } from "./health/fleetd.ts";

@@ -25,7 +25,7 @@ export interface Check {
 }
 
 /** Returns the current checks, which may come from files. */
-export type CheckSource = () => Promise<readonly Check[]>;
+export type CheckSource = (run?: { readonly isTrial: boolean }) => Promise<readonly Check[]>;
 
 /**
  * Runs all checks concurrently. A required check is repeated until it passes, since services need time to start, or until the deadline, when
@@ -47,7 +47,7 @@ export class LocalHealthGate implements HealthGate {
     const late = new AbortController();
     using _deadline = this.#clock.after(deadlineMs, () => late.abort());
     const until = AbortSignal.any([late.signal, signal]);
-    const checks = (await Promise.all(this.#sources.map((source) => source()))).flat();
+    const checks = (await Promise.all(this.#sources.map((source) => source(options)))).flat();
     const runs = await Promise.all(checks.map((check) => this.#run(check, excused, until)));
     signal.throwIfAborted();
     const results = runs.map(({ result }) => result);
