@@ -13,6 +13,7 @@ import { Replicas } from "./agent/replicas.ts";
 import { Watchdog } from "./agent/watchdog.ts";
 import { explainDrain } from "./api/drain.ts";
 import { serviceApi } from "./api/handlers.ts";
+import { ServiceConditions } from "./conditions/index.ts";
 import { maintainCertificates } from "./controller/certificates.ts";
 import { whileElected } from "./controller/election.ts";
 import { completeHandovers } from "./controller/handovers.ts";
@@ -88,6 +89,7 @@ export async function openServices(
     (unit, signal) => replicas.prefetch(unit, signal),
     openVolumeHost,
   );
+  const conditions = new ServiceConditions(parts, traffic);
   return {
     hooks: replicas,
     isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
@@ -95,6 +97,8 @@ export async function openServices(
     call: serviceApi(parts, { replicas, host, traffic }),
     sealKeys: (caKey) => keyring.seal(caKey),
     facts: () => [...serviceFacts(view), ...listVolumeFacts(view)],
+    listClusterConditions: () => conditions.listOfCluster(),
+    listMachineConditions: () => conditions.listOfMachine(),
     metrics: (hasCluster) =>
       traffic.metrics() + (hasCluster ? serviceMetrics(parts) + formatVolumeMetrics(readSituation(parts)) : ""),
     explainDrain: (id, leavers) => explainDrain(view, id, leavers),

@@ -1,0 +1,50 @@
+import type { Finding, MachineFinding } from "@keelson/fleet/internal";
+import type { TrafficLog } from "../monitoring/traffic-log.ts";
+import type { Parts } from "../parts.ts";
+import { readSituation } from "../volumes/controller.ts";
+import { listClusterFindings } from "./cluster.ts";
+import { CrashLog } from "./crash-log.ts";
+import { ERROR_WINDOW_MS, findFailingServices } from "./traffic.ts";
+
+/** What services add to the list of conditions. */
+export class ServiceConditions {
+  readonly #parts: Parts;
+  readonly #traffic: TrafficLog;
+  readonly #crashes: CrashLog;
+  /** By service: the time before which its errors are ignored, because they had a known cause or came from another revision. */
+  #excusedMs = new Map<string, number>();
+
+  constructor(parts: Parts, traffic: TrafficLog) {
+    this.#parts = parts;
+    this.#traffic = traffic;
+    this.#crashes = new CrashLog(parts.clock);
+  }
+
+  listOfCluster(): Finding[] {
+    const findings = listClusterFindings(readSituation(this.#parts), this.#crashes);
+    const { view, clock } = this.#parts;
+    const nowMs = clock.wallMs();
+    this.#excusedMs = new Map([...this.#excusedMs].filter(([, atMs]) => Math.abs(nowMs - atMs) < ERROR_WINDOW_MS));
+    for (const { name, group } of findings) if (group === "replicas") this.#excusedMs.set(name, nowMs);
+    for (const [name, { phase, wanted }] of view.all("service"))
+      if (phase === "deploying" || phase === "reverting" || wanted.settings.replicas === 0)
+        this.#excusedMs.set(name, nowMs);
+    return findings;
+  }
+
+  listOfMachine(): MachineFinding[] {
+    const { view, clock, machineId } = this.#parts;
+    const isRelevant = (name: string, atMs: number) =>
+      view.get("service", name) !== undefined && atMs > (this.#excusedMs.get(name) ?? 0);
+    const findings = findFailingServices(this.#traffic.after(clock.wallMs() - ERROR_WINDOW_MS), isRelevant);
+    const { problem } = view.get("proxy", machineId) ?? {};
+    if (problem !== undefined)
+      findings.push({
+        type: "ProxyFailing",
+        severity: "problem",
+        message: `its proxy has a problem: ${problem}`,
+        afterMs: 15_000,
+      });
+    return findings;
+  }
+}
