@@ -67,3 +67,7 @@ it.each([
 ])("refuses %s", async (line, message) => {
   expect(await fleetctl(line)).toEqual({ exitCode: 1, stdout: "", stderr: `${message}\n` });
 });
+
+it("status without a name reports on the whole cluster", async () => {
+  expect(await fleetctl("status")).toEqual(ok("The cluster has no problems.\n"));
+});
