@@ -158,6 +158,11 @@ export class RegistryView {
     return this.machines().some(({ record }) => record.name === former) ? `${former} (replaced)` : former;
   }
 
+  /** Iterates over the machines that have left while this view existed. Some may have returned since. */
+  departedMachines(): Iterable<MachineId> {
+    return this.#names.keys();
+  }
+
   /** Returns all machines, sorted by id. */
   machines(): MachineEntry[] {
     return [...this.machinesAfter("")];
@@ -282,6 +287,8 @@ export class RegistryView {
   }
 
   clear(): void {
+    // The keys that are read next may lack some of these machines.
+    for (const { record } of this.machines()) this.#names.set(record.id, this.nameOf(record.id));
     this.conditions.clear();
     for (const part of [this.#parts, this.#units, this.#unitNames, this.#files, this.#serviceEntries, this.#engines])
       part.clear();

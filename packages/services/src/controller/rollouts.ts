@@ -6,6 +6,7 @@ import { observeRun, type RunUnit } from "../core/jobs/observe.ts";
 import { activeRun } from "../core/jobs/runs.ts";
 import { dueMsOf } from "../core/jobs/schedule.ts";
 import { stepJob } from "../core/jobs/step.ts";
+import { SURGE } from "../core/names.ts";
 import { replicaOptions } from "../core/replica-unit.ts";
 import type { Action, Observation, Timers } from "../core/rollout/model.ts";
 import { isSettled } from "../core/rollout/model.ts";
@@ -17,6 +18,7 @@ import { isOnHold } from "../core/volumes/queue.ts";
 import { reconcileLoop } from "../loop.ts";
 import { findMachineZone } from "../machine-zones.ts";
 import { readRevision } from "../revisions.ts";
+import { Absences } from "./absences.ts";
 import type { Term } from "./election.ts";
 import { REBALANCE_MS, Rebalancer } from "./rebalancer.ts";
 
@@ -32,6 +34,7 @@ export class Rollouts {
   readonly #view: ServiceView;
   readonly #term: Term;
   readonly #rebalancer: Rebalancer;
+  readonly #absences: Absences;
   /** By service: the times since which facts have held. */
   readonly #since = new Map<string, Map<string, number>>();
 
@@ -39,6 +42,7 @@ export class Rollouts {
     this.#context = context;
     this.#view = view;
     this.#term = term;
+    this.#absences = new Absences(view, context.clock);
     this.#rebalancer = new Rebalancer(context);
   }
 
@@ -71,7 +75,10 @@ export class Rollouts {
     }
     // The time on hold does not count against a deploy.
     if (isOnHold(view, name)) return void this.#since.delete(name);
-    const seen = observe(view, before, this.#rebalancer.dueOf(name));
+    const seen = {
+      ...observe(view, before, this.#rebalancer.dueOf(name)),
+      areMachinesUnsettled: this.#absences.look(),
+    };
     const unit = before.wanted.runtime.isJob && observeRun(view, name);
     const timers = this.#timers(seen, unit);
     const { record, actions: all } = before.wanted.runtime.isJob
@@ -99,7 +106,10 @@ export class Rollouts {
     });
   }
 
-  #timers({ record, replicas, isProjectStarting, dependency }: Observation, runUnit: RunUnit | undefined): Timers {
+  #timers(
+    { record, replicas, isProjectStarting, dependency, areMachinesUnsettled }: Observation,
+    runUnit: RunUnit | undefined,
+  ): Timers {
     const { name, phase, wanted } = record;
     const run = activeRun(record);
     if (phase === "destroying" || (run === undefined && (isSettled(phase) || phase === "paused"))) {
@@ -113,6 +123,8 @@ export class Rollouts {
         ? this.#view.unchanged("service", name).modRevision
         : [run.number, runUnit?.isRunning, runUnit?.bootId],
       isProjectStarting,
+      // The wait for a machine for the surge replica does not count against a deploy.
+      areMachinesUnsettled && replicas[0]?.index === SURGE && replicas[0].condition === "unschedulable",
       dependency?.hasStarted,
       ...replicas.map(({ changedAt }) => changedAt),
     ].join();

@@ -40,6 +40,8 @@ export function findFailure(
       (one) =>
         one.condition !== "ready" && !suspended.has(one) && !(one.index === SURGE && one.condition === "unschedulable"),
     );
+  const lacksSurge = replicas.some(({ index, condition }) => index === SURGE && condition === "unschedulable");
+  if (late === undefined && lacksSurge && seen.areMachinesUnsettled) return undefined;
   const timeoutMs = Math.min(
     wanted.settings.timeoutMs,
     late?.condition === "unschedulable" ? UNSCHEDULABLE_MS : Number.POSITIVE_INFINITY,

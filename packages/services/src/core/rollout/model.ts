@@ -53,6 +53,8 @@ export interface Observation {
   readonly predecessors: readonly { readonly unit: UnitName; readonly desired: string; readonly isStopped: boolean }[];
   /** Live machines with the required metadata. Only for a global service and during a drain. */
   readonly machines: readonly MachineId[];
+  /** Whether a machine has just fallen silent or returned, so that a surge replica without a machine may soon get one. */
+  readonly areMachinesUnsettled?: boolean;
   /** False while a surge replica would take the place to which another replica is to move. */
   readonly maySurge: boolean;
   /** Whether another service of its project is still starting. Only in a deploy with `mayExit`. */

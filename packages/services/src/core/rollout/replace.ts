@@ -105,7 +105,8 @@ function chooseReplacements(round: Round, surged: readonly Position[]): Position
     if (isNew(position) && chosen.filter(isNew).length >= newMax) continue;
     const { replica } = position;
     // The only machine must be able to reboot.
-    const floor = replica?.mustMove === true && machines.length <= 1 ? 0 : minAvailable;
+    const usual = replica?.mustMove === true && machines.length <= 1 ? 0 : minAvailable;
+    const floor = round.areMachinesUnsettled && round.needsSurge ? Math.max(1, usual) : usual;
     if (replica === undefined || mayStop(replica, listRunning(round, [...surged, ...chosen]), floor))
       chosen.push(position);
   }

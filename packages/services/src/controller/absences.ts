@@ -1,0 +1,28 @@
+import type { Clock } from "@keelson/types";
+import type { ServiceView } from "../core/view.ts";
+
+/** Time for which a machine that has fallen silent may be assumed to be slow instead of dead. */
+const UNSETTLED_MS = 90_000;
+
+/** Notices machines that fall silent or return. */
+export class Absences {
+  readonly #view: ServiceView;
+  readonly #clock: Clock;
+  #absent = "";
+  #changedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(view: ServiceView, clock: Clock) {
+    this.#view = view;
+    this.#clock = clock;
+  }
+
+  /** See `Observation.areMachinesUnsettled`. Call it after each change of the registry. */
+  look(): boolean {
+    const { fleet } = this.#view;
+    const nowMs = this.#clock.monotonicMs();
+    const known = [...fleet.serviceEntries("holder").keys(), ...fleet.departedMachines()];
+    const absent = known.filter((id) => fleet.machine(id) === undefined).join();
+    if (absent !== this.#absent) [this.#absent, this.#changedAtMs] = [absent, nowMs];
+    return nowMs - this.#changedAtMs < UNSETTLED_MS;
+  }
+}
