@@ -1,4 +1,4 @@
-import { ProxyError, type Traffic } from "./port.ts";
+import { ProxyError, type ResponseCounts, type ResponsesBySlot, type Traffic } from "./port.ts";
 
 /** Sums the statistics of the backends on the callers' side, by service. Source: HAProxy's management guide, "CSV format". */
 export function parseTraffic(csv: string): Map<string, Traffic> {
@@ -17,6 +17,23 @@ export function parseTraffic(csv: string): Map<string, Traffic> {
       errors: sum(own, (row) => field(row, http.includes(row) ? "hrsp_5xx" : "econ")),
       latencyMs: count === 0 ? undefined : sum(http, (row) => field(row, "rtime") * field(row, "stot")) / count,
     });
+  }
+  return found;
+}
+
+/** Sums the responses in the statistics of the servers that are replicas on this machine. */
+export function parseResponses(csv: string): ResponsesBySlot {
+  const rows = csv.split("\n").map((line) => line.split(","));
+  const first = rows.find((row) => row.includes("hrsp_1xx"))?.indexOf("hrsp_1xx") ?? 0;
+  const found = new Map<string, Map<number, ResponseCounts>>();
+  for (const row of rows) {
+    const [, service, slot] = /^(?:at|open)-(.+)-h\d+ r(\d+)$/.exec(`${row[0]} ${row[1]}`) ?? [];
+    if (service === undefined) continue;
+    // Interim responses are left out, because a final one follows.
+    const [ok = 0, redirected = 0, refused = 0, failed = 0] = row.slice(first + 1, first + 5).map(Number);
+    const slots = found.getOrInsertComputed(service, () => new Map());
+    const { responses = 0, errors = 0 } = slots.get(Number(slot)) ?? {};
+    slots.set(Number(slot), { responses: responses + ok + redirected + refused + failed, errors: errors + failed });
   }
   return found;
 }

@@ -6,14 +6,15 @@ import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { replaceFile } from "@keelson/host/files";
 import { pathExists, readOptional } from "@keelson/host/optional";
-import { localBackend } from "./core/backends.ts";
+import { listLocalBackends } from "./core/backends.ts";
 import { COMMAND_BYTES_MAX, type ConfirmedCommand, diffCertificates } from "./core/certificates.ts";
 import { ingressPorts } from "./core/frontends.ts";
 import { type HaproxyState, haproxyCommands, haproxyFiles, haproxyState } from "./core/haproxy-state.ts";
-import { PEER_PORT, type ProxyKeys, type RouteId, type Table } from "./core/table.ts";
+import { MACHINE_SLOTS_FILE } from "./core/machine-checks.ts";
+import { hasLocalReplica, isHttp, PEER_PORT, type ProxyKeys, type RouteId, type Table } from "./core/table.ts";
 import { ConfigDirectory } from "./directory.ts";
-import { parseTraffic } from "./haproxy-stats.ts";
-import { type Proxy, ProxyError, type ProxyStatus, type Traffic } from "./port.ts";
+import { parseResponses, parseTraffic } from "./haproxy-stats.ts";
+import { type Proxy, ProxyError, type ProxyStatus, type ResponsesBySlot, type Traffic } from "./port.ts";
 import { listeningPorts } from "./proc-net.ts";
 
 export interface HaproxyOptions {
@@ -38,6 +39,7 @@ export class Haproxy implements Proxy {
   readonly #options: HaproxyOptions;
   readonly #directory: ConfigDirectory;
   #applied: HaproxyState | undefined;
+  #services: Table["services"] = [];
 
   constructor(options: HaproxyOptions) {
     this.#options = options;
@@ -54,13 +56,10 @@ export class Haproxy implements Proxy {
     const listening = added.length === 0 ? new Set() : await listeningPorts(procNet);
     const takenPorts = added.filter((port) => listening.has(port));
     const threads = Math.min(8, Math.ceil(availableParallelism() / 4));
-    const state = haproxyState(table, keys, {
-      directory,
-      user,
-      threads,
-      takenPorts,
-      hasIpv6: await pathExists(`${procNet}/tcp6`),
-    });
+    const host = { directory, user, threads, takenPorts, hasIpv6: await pathExists(`${procNet}/tcp6`) };
+    const machines = this.#applied?.machines ?? (await readOptional(join(directory, MACHINE_SLOTS_FILE)))?.split("\n");
+    const state = haproxyState(table, keys, host, machines);
+    this.#services = table.services;
     const commands = this.#applied && haproxyCommands(this.#applied, state);
     const renewals = diffCertificates((this.#applied ?? state).certificates, state.certificates, directory);
     if (commands?.length === 0 && renewals.length === 0 && isRunning) return { peerPort: PEER_PORT, takenPorts };
@@ -86,7 +85,7 @@ export class Haproxy implements Proxy {
     // Workers from before a reload still have connections.
     const { workers } = await this.#processes(true);
     const commands = workers.flatMap((pid) =>
-      routes.map((id) => `@!${pid} show stat ${localBackend(service, id)} 4 -1`),
+      routes.flatMap((id) => listLocalBackends(service, id)).map((backend) => `@!${pid} show stat ${backend} 4 -1`),
     );
     const rows = (await this.#ask(commands)).split("\n").map((line) => line.split(","));
     // The columns begin with backend, server, queued, most queued and current sessions.
@@ -97,6 +96,14 @@ export class Haproxy implements Proxy {
     const { workers } = await this.#processes(true);
     const commands = workers.flatMap((pid) => routes.map((id) => `@!${pid} show table upgraded key ${service}-${id}`));
     return (await this.#ask(commands)).matchAll(/ conn_cur=(\d+)/g).reduce((sum, [, count]) => sum + Number(count), 0);
+  }
+
+  async countResponses(expected?: ReadonlySet<string>): Promise<ResponsesBySlot> {
+    // The statistics of all backends would be megabytes in a large cluster.
+    const backends = this.#services
+      .filter((service) => expected?.has(service.name) === true || hasLocalReplica(service))
+      .flatMap(({ name, routes }) => routes.flatMap(({ id }) => (isHttp(id) ? listLocalBackends(name, id) : [])));
+    return parseResponses(await this.#ask(backends.map((backend) => `@1 show stat ${backend} 4 -1`)));
   }
 
   async traffic(): Promise<ReadonlyMap<string, Traffic>> {

@@ -1,4 +1,4 @@
 export { EmbeddedProxy } from "./embedded/client.ts";
-export { type Proxy, ProxyError, type ProxyStatus, type Traffic } from "./port.ts";
+export { type Proxy, ProxyError, type ProxyStatus, type ResponsesBySlot, type Traffic } from "./port.ts";
 export { listeningPorts, listTcpPeers, machineRoutes } from "./proc-net.ts";
 export { rangeProblem, SystemProxy } from "./system-proxy.ts";

@@ -30,6 +30,9 @@ export interface ResponseCounts {
   readonly errors: number;
 }
 
+/** Responses by service and slot. */
+export type ResponsesBySlot = ReadonlyMap<string, ReadonlyMap<number, ResponseCounts>>;
+
 /** The proxy of a machine. It runs in another process, and keeps its last table while fleetd is down. */
 export interface Proxy {
   /** Starts the proxy if needed, and resolves when new requests follow the table. Calls must not overlap. @throws ProxyError */
@@ -38,8 +41,13 @@ export interface Proxy {
   sessions(service: string, slot: number, routes: readonly RouteId[]): Promise<number>;
   /** Returns how many sessions of a service's replicas on this machine are upgraded connections, such as WebSockets. Missing if the proxy supports none. @throws ProxyError */
   countUpgraded?(service: string, routes: readonly RouteId[]): Promise<number>;
-  /** Returns the responses of this machine's replicas since the last start or reload, by service and slot. @throws ProxyError */
-  countResponses?(): Promise<ReadonlyMap<string, ReadonlyMap<number, ResponseCounts>>>;
+  /**
+   * Returns the responses of this machine's replicas since the last start or reload. A slot keeps counting when its replica is replaced.
+   *
+   * @param expected services to include even if none of their replicas on this machine gets traffic at the moment
+   * @throws ProxyError
+   */
+  countResponses?(expected?: ReadonlySet<string>): Promise<ResponsesBySlot>;
   /** Returns the traffic since the last start or reload, by service. @throws ProxyError */
   traffic(): Promise<ReadonlyMap<string, Traffic>>;
 }

@@ -6,7 +6,7 @@ import { nameFiles } from "./core/names.ts";
 import type { ProxyKeys, RouteId, Table } from "./core/table.ts";
 import { ConfigDirectory } from "./directory.ts";
 import { Haproxy } from "./haproxy.ts";
-import { type Proxy, ProxyError, type ProxyStatus, type Traffic } from "./port.ts";
+import { type Proxy, ProxyError, type ProxyStatus, type ResponsesBySlot, type Traffic } from "./port.ts";
 import { machineRoutes } from "./proc-net.ts";
 
 /** Minimum interval between two checks of what other programs may have removed. */
@@ -54,6 +54,10 @@ export class SystemProxy implements Proxy {
 
   countUpgraded(service: string, routes: readonly RouteId[]): Promise<number> {
     return this.#haproxy.countUpgraded(service, routes);
+  }
+
+  countResponses(expected?: ReadonlySet<string>): Promise<ResponsesBySlot> {
+    return this.#haproxy.countResponses(expected);
   }
 
   traffic(): Promise<ReadonlyMap<string, Traffic>> {

@@ -42,6 +42,8 @@ export interface LabMachine {
   readonly options?: HaproxyOptions;
   /** Returns what HAProxy has logged. */
   readonly readLog?: () => string;
+  /** Changes the packet filter of a machine with HAProxy. */
+  readonly nft?: (commands: string) => Promise<unknown>;
   connect(port: number, host?: string, localAddress?: string): Promise<Socket>;
   listen(port: number): Promise<Server>;
 }
@@ -76,8 +78,16 @@ export function inTree(tree: string, directory: string, ...argv: readonly string
   return ["unshare", "--mount", "sh", "-ec", script, tree, directory, ...argv];
 }
 
-/** Two network namespaces with a cable between them, each with the HAProxy and the nft of a Debian release. */
 export async function haproxyLab(parts: AsyncDisposableStack, tree: string): Promise<Lab> {
+  const addMachine = await openNetwork(parts, tree);
+  return await Promise.all([addMachine(1), addMachine(2)]);
+}
+
+/** Returns a function that adds the Nth machine to a new network: a namespace with the HAProxy and the nft of a Debian release. */
+export async function openNetwork(
+  parts: AsyncDisposableStack,
+  tree: string,
+): Promise<(n: number) => Promise<LabMachine>> {
   const directory = parts.use(await tempDir("proxy"));
   const holder = async () => {
     const argv = ["--net", process.execPath, join(import.meta.dirname, "namespace-child.ts")];
@@ -85,24 +95,17 @@ export async function haproxyLab(parts: AsyncDisposableStack, tree: string): Pro
     await once(child, "message");
     return child;
   };
-  const [first, second] = await Promise.all([holder(), holder()]);
-  await run([
-    "nsenter",
-    "--net",
-    `--target=${first.pid}`,
-    "sh",
-    "-c",
-    `ip link add eth0 type veth peer eth0 netns ${second.pid}`,
-  ]);
-  const machine = async (child: ChildProcess, n: number): Promise<LabMachine> => {
+  const hub = await holder();
+  const inHub = (script: string) => run(["nsenter", "--net", `--target=${hub.pid}`, "sh", "-ec", script]);
+  await inHub("ip link add hub up type bridge");
+  return async (n) => {
+    const child = await holder();
+    await inHub(`ip link add m${n} up master hub type veth peer eth0 netns ${child.pid}`);
     const [enter, address, path] = [["--net", `--target=${child.pid}`], `10.9.0.${n}`, directory.join(`m${n}`)];
     const setup = `ip link set lo up; ip link set eth0 up; ip address add ${address}/24 dev eth0; ip address add 240.0.0.1/12 dev lo scope host`;
     await run(["nsenter", ...enter, "sh", "-ec", setup]);
-    await run([
-      "nsenter",
-      ...enter,
-      ...inTree(tree, directory.path, "nft", nameFiles(EMPTY, path).get("rules.nft") ?? ""),
-    ]);
+    const nft = (commands: string) => run(["nsenter", ...enter, ...inTree(tree, directory.path, "nft", commands)]);
+    await nft(nameFiles(EMPTY, path).get("rules.nft") ?? "");
     const haproxy = inTree(
       tree,
       directory.path,
@@ -123,6 +126,7 @@ export async function haproxyLab(parts: AsyncDisposableStack, tree: string): Pro
     return {
       proxy: new Haproxy(options),
       options,
+      nft,
       readLog: () => (started?.lines() ?? []).map(({ text }) => text).join("\n"),
       peer: { machineId: `m${n}`, address, port: 49154 },
       ingressPort: 80,
@@ -130,7 +134,6 @@ export async function haproxyLab(parts: AsyncDisposableStack, tree: string): Pro
       listen: (port) => ask({ port, host: "127.0.0.1", isServer: true }),
     };
   };
-  return [await machine(first, 1), await machine(second, 2)];
 }
 
 function handlesOf(child: ChildProcess): <T>(request: object) => Promise<T> {

@@ -1,6 +1,5 @@
 import { once } from "node:events";
 import { rename, writeFile } from "node:fs/promises";
-import type { RequestOptions } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
@@ -14,16 +13,10 @@ import { CAPACITY } from "../src/core/limits.ts";
 import { nameFiles } from "../src/core/names.ts";
 import { tables } from "../src/core/testing.ts";
 import { Haproxy } from "../src/haproxy.ts";
+import { describeDegradation } from "./degradation.ts";
 import { describeHaproxyHolds, describeHolds } from "./holds.ts";
 import { embeddedLab, haproxyLab, inTree, KEYS, type Lab, type LabMachine, selfSigned } from "./lab.ts";
-import { ADDRESS, ask, send, serviceOn, startReplica, tableOn } from "./traffic.ts";
-
-/** Returns the distinct answers to several requests. */
-async function answers(machine: LabMachine, options?: RequestOptions): Promise<string[]> {
-  const found = new Set<string>();
-  for (let i = 0; i < 8; i++) found.add(await ask(machine, options));
-  return [...found].sort();
-}
+import { ADDRESS, answers, ask, send, serviceOn, startReplica, tableOn } from "./traffic.ts";
 
 /** Starts replica 1 on the first machine and replica 2 on the second. */
 async function deploy([m1, m2]: Lab) {
@@ -48,6 +41,7 @@ function useLab(open: (parts: AsyncDisposableStack) => Promise<Lab>): () => Lab 
 /** What every implementation of the port `Proxy` does. */
 function proxyContract(lab: () => Lab): void {
   describeHolds(lab);
+  describeDegradation(lab);
 
   it("balances over the machines, and replaces a client's X-Forwarded-For", async () => {
     const { m1, b } = await deploy(lab());

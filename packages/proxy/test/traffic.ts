@@ -5,7 +5,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { onTestFinished } from "vitest";
 import type { Ingress, ProxiedService, Table } from "../src/core/table.ts";
-import { EMPTY, type LabMachine } from "./lab.ts";
+import { EMPTY, KEYS, type LabMachine } from "./lab.ts";
 
 export const ADDRESS = "240.1.1.0";
 
@@ -101,3 +101,24 @@ export async function send(socket: Socket | Promise<Socket>, options: RequestOpt
 
 export const ask = (machine: LabMachine, options?: RequestOptions) =>
   send(machine.connect(machine.ingressPort), options);
+
+/** Returns the distinct answers to several requests. */
+export async function answers(machine: LabMachine, options?: RequestOptions): Promise<string[]> {
+  const found = new Set<string>();
+  for (let i = 0; i < 8; i++) found.add(await ask(machine, options));
+  return [...found].sort();
+}
+
+/** Gives machines a table in which `web` has some settings, and some of its replicas are fallbacks. */
+export async function applyService(
+  machines: readonly LabMachine[],
+  replicas: readonly (Replica | undefined)[],
+  settings: Partial<ProxiedService> = {},
+  fallbacks: readonly (Replica | undefined)[] = [],
+): Promise<void> {
+  for (const machine of machines) {
+    const service = serviceOn(machine, replicas);
+    const slots = service.slots.map((slot, i) => (fallbacks.includes(replicas[i - 1]) ? { fallback: slot } : slot));
+    await machine.proxy.apply({ ...tableOn(machine, replicas), services: [{ ...service, slots, ...settings }] }, KEYS);
+  }
+}

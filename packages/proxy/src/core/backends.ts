@@ -1,10 +1,12 @@
-import { formatLimit } from "./limits.ts";
+import { ONWARD_SETTING } from "./fallbacks.ts";
+import { formatLimit, formatQueue } from "./limits.ts";
 import { FINAL_STATUS_SETTINGS, formatRouteHeader, NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
 import {
   DEFAULT_HEALTH_CHECK,
   DOMAIN,
   type Endpoint,
   type HealthCheck,
+  hasLocalReplica,
   isHttp,
   type ProxiedService,
   type Route,
@@ -24,14 +26,15 @@ export interface Server {
   readonly options: string;
   /** Undefined while it gets no traffic. */
   readonly endpoint: Endpoint | undefined;
-  /** `maint` would end the requests under way on a server with `shutdown-sessions`. */
+  /** Its state without an endpoint. `maint` also stops its checks. */
   readonly off: "drain" | "maint";
   /** False if connections keep their own port. */
   readonly hasPort: boolean;
+  /** A command to send before it gives up an endpoint. */
+  readonly beforeLeaving?: string;
+  /** A command to send after each change. */
+  readonly afterChange?: string;
 }
-
-/** The kernel answers this check, so a busy proxy does not count as dead. */
-const MACHINE_CHECK = "check no-check-ssl inter 1s fastinter 100ms fall 3 rise 1";
 
 /** Without `http-no-delay`, each proxy holds back a server-sent event for 200 ms. */
 const HTTP_SETTINGS = ["mode http", "option http-no-delay", "http-reuse always"];
@@ -55,71 +58,87 @@ export function peerTls(directory: string, route: string, field: PortField = "po
   return `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required sni '${sni}'`;
 }
 
-/** Returns the backend with the replicas of a route on this machine. */
-export const localBackend = (service: string, id: RouteId): string => `at-${service}-${id}`;
+/** The prefixes of the backends that contain the replicas on this machine. */
+type LocalKind = "at" | "open";
+
+/** Returns the names of the backends with the replicas of a route on this machine. */
+export const listLocalBackends = (service: string, id: RouteId): string[] =>
+  ["at", "open"].map((kind) => `${kind}-${service}-${id}`);
+
+/** Gives up a connection after four retransmissions or three keep-alive probes, so that a GET to a dead machine is still answered within 5 seconds. */
+const SILENCE_OPTION = "tcp-ut 3500ms";
 
 /**
  * Returns the backends of a service. For each route:
  *
- * - `to-` has the machines of the ready replicas.
+ * - `to-` has the machines of the replicas.
  * - `get-` has the same for requests that may be sent twice. It gives up a silent connection early, which would also hit a slow reader of a body.
- * - `at-` has the replicas on this machine, and the other machines as backups.
+ * - `at-` has the healthy replicas on this machine, and the other machines as backups.
+ * - `open-` has the replicas on this machine that accept connections. See fallbacks.ts.
  */
 export function backendsOf(service: ProxiedService, directory: string): Backend[] {
   const { name, routes, slots } = service;
-  return routes.flatMap((route, position): Backend[] => {
+  const machines = slots.map(({ peer, fallback }) => peer ?? fallback?.peer);
+  // Another machine's fallback is no better than a replica on this one.
+  const others = hasLocalReplica(service) ? slots.map(({ peer, local }) => (local ? undefined : peer)) : machines;
+  return routes.flatMap((route): Backend[] => {
     const own = `${name}-${route.id}`;
-    const track = (i: number) => `track to-${name}-${routes[0]?.id}/r${i}`;
-    const peers = (prefix: string, field: PortField, options: (i: number) => string) =>
-      slots.map(
-        ({ peer, local }, i): Server => ({
-          name: `${prefix}${i}`,
-          options: `${peerTls(directory, own, field)} ${options(i)}`,
-          endpoint: prefix === "p" && local !== undefined ? undefined : peer,
+    const peers = (kind: "to" | "get" | "at", field: PortField, options = "") =>
+      (kind === "at" ? others : machines).map((endpoint, i): Server => {
+        const server = `${kind === "at" ? "p" : "r"}${i}`;
+        return {
+          name: server,
+          options: `${peerTls(directory, own, field)} ${options}`,
+          endpoint,
           off: "drain",
           hasPort: true,
-        }),
-      );
+          // The script in machine-checks.ts defines these commands.
+          beforeLeaving: `fleet-leave ${kind}-${own} ${server}`,
+          afterChange: `fleet-balance ${kind}-${own}`,
+        };
+      });
     const mode = [...(isHttp(route.id) ? HTTP_SETTINGS : [TCP_SETTING]), formatLimit(isHttp(route.id))];
-    const to = peers(
-      "r",
-      route.id === "all" ? "port" : "zero",
-      (i) => `${position === 0 ? MACHINE_CHECK : track(i)} on-marked-down shutdown-sessions`,
-    );
-    const backups = peers("p", "port", (i) => `backup ${track(i)} on-marked-down shutdown-sessions`);
     const retries = [formatRouteHeader(own), ...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
     return [
-      { name: `to-${own}`, settings: mode, servers: to },
+      // First, so that a replica accepts traffic before it gets any.
+      {
+        name: `open-${own}`,
+        settings: [...mode, ...localSettings(service, route, "open")],
+        servers: replicas(service, route, "open"),
+      },
+      {
+        name: `at-${own}`,
+        settings: [...mode, ...localSettings(service, route, "at"), "option allbackups", ONWARD_SETTING],
+        servers: [...replicas(service, route, "at"), ...peers("at", "port", "backup")],
+      },
+      { name: `to-${own}`, settings: mode, servers: peers("to", route.id === "all" ? "port" : "zero") },
       ...(isHttp(route.id)
         ? [
             {
               name: `get-${own}`,
               settings: [...mode, ...retries],
-              servers: peers("r", "attempt", (i) => `no-ssl-reuse tcp-ut 2500ms ${track(i)}`),
+              servers: peers("get", "attempt", `no-ssl-reuse ${SILENCE_OPTION}`),
             },
           ]
         : []),
-      {
-        name: localBackend(name, route.id),
-        settings: [...mode, ...localSettings(service, route)],
-        servers: [...replicas(service, route), ...backups],
-      },
     ];
   });
 }
 
-function localSettings(service: ProxiedService, { id }: Route): string[] {
+function localSettings(service: ProxiedService, { id }: Route, kind: LocalKind): string[] {
   const { healthPath, healthHost = "localhost" } = service;
   const { timeoutMs } = service.healthCheck ?? DEFAULT_HEALTH_CHECK;
   const check = ["option httpchk", `http-check send meth GET uri ${healthPath} ver HTTP/1.1 hdr host ${healthHost}`];
   return [
-    "option allbackups",
+    ...formatQueue(service.maxConnections, isHttp(id)).settings,
     // A timeout takes the replica out of traffic, although its listen queue may only be full of the requests that were held.
     `timeout connect ${service.isSingle === true ? 30 : 5}s`,
-    ...(timeoutMs === DEFAULT_HEALTH_CHECK.timeoutMs ? [] : [`timeout check ${formatTime(timeoutMs)}`]),
+    ...(kind === "open" || timeoutMs === DEFAULT_HEALTH_CHECK.timeoutMs
+      ? []
+      : [`timeout check ${formatTime(timeoutMs)}`]),
     ...(isHttp(id) ? FINAL_STATUS_SETTINGS : []),
     ...(id === "all" ? ["tcp-request content set-dst-port var(sess.port)"] : []),
-    ...(id === "h0" && healthPath !== undefined ? check : []),
+    ...(kind === "at" && id === "h0" && healthPath !== undefined ? check : []),
   ];
 }
 
@@ -136,16 +155,21 @@ function formatReplicaCheck({ intervalMs, retries }: HealthCheck = DEFAULT_HEALT
   return `check ${intervals} downinter 250ms fall ${fall} rise 1 observe layer4 error-limit 1 on-error mark-down`;
 }
 
-function replicas({ name, routes, slots, healthCheck }: ProxiedService, { id }: Route): Server[] {
+function replicas(service: ProxiedService, { id }: Route, kind: LocalKind): Server[] {
+  const { name, routes, slots, healthCheck, failsOpen, maxConnections } = service;
   const first = routes[0]?.id ?? id;
-  return slots.map(({ local }, i) => {
+  // However strict the service's check is, it must not remove a fallback.
+  const check = formatReplicaCheck(kind === "at" ? healthCheck : DEFAULT_HEALTH_CHECK);
+  const limit = formatQueue(maxConnections, isHttp(id)).options;
+  return slots.map((slot, i) => {
+    const local = kind === "at" ? slot.local : (slot.fallback?.local ?? (failsOpen ? slot.local : undefined));
     const port = local?.ports[id];
     // A connection to a closed port says nothing about the replica.
-    const ofAll = first === id ? "" : `track ${localBackend(name, first)}/r${i}`;
+    const ofAll = first === id ? "" : `track ${kind}-${name}-${first}/r${i}`;
     return {
       name: `r${i}`,
       // Idle connections are closed before the application does that, which could cross a request.
-      options: id === "all" ? ofAll : `${formatReplicaCheck(healthCheck)} pool-purge-delay 400ms`,
+      options: (id === "all" ? ofAll : `${check} pool-purge-delay 400ms`) + limit,
       endpoint: local && port !== undefined ? { address: local.address, port } : undefined,
       off: "maint",
       hasPort: id !== "all",

@@ -1,13 +1,14 @@
 import { gatewayOf } from "./addresses.ts";
 import { peerTls, TCP_SETTING } from "./backends.ts";
 import { CERTIFICATE_LIST } from "./certificates.ts";
+import { FALLBACK_RULES, MACHINES_MAX } from "./fallbacks.ts";
 import { formatDeadlineLookup, formatHoldSections, formatRequestHold, HOLD_CONNECTION, HOLD_SCRIPT } from "./holds.ts";
 import { formatForwardingRules, LOG_FORMAT, NOTE_REQUEST, RELAXED_PARSER, SYNTAX_RULES } from "./http-rules.ts";
 import { CAPACITY, formatShare } from "./limits.ts";
+import { MACHINE_SCRIPT } from "./machine-checks.ts";
 import { FINAL_STATUS_SETTINGS, NAMELESS_RULES } from "./retries.ts";
 import {
   CHALLENGE_PATH,
-  HOPS_MAX,
   isHttp,
   NAMES_PORT,
   PEER_PORT,
@@ -31,7 +32,9 @@ export interface HaproxyHost {
 
 const IS_HTTP = "{ var(sess.route) -m reg .-h[0-9]+$ }";
 const IS_REPLICA = "{ var(sess.route) -m reg .-r[0-9]+$ }";
-const IS_REPEATABLE = "{ method GET HEAD } !{ req.hdr(upgrade) -m found }";
+/** WebSockets and server-sent events are excluded, because packet loss would often exceed the short TCP timeout of repeatable requests. */
+const IS_REPEATABLE =
+  "{ method GET HEAD } !{ req.hdr(upgrade) -m found } !{ req.hdr(accept) -m beg text/event-stream }";
 /** After a reload, an idle connection is closed by its next response, so that no request crosses the close. */
 const HTTP_OPTIONS = `  option idle-close-on-response\n  option http-ignore-probes\n${RELAXED_PARSER}`;
 const HTTPS_PORT = 443;
@@ -82,6 +85,7 @@ ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directo
   ssl-default-bind-options ssl-min-ver TLSv1.3
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
   lua-load ${directory}/${HOLD_SCRIPT}
+  lua-load ${directory}/${MACHINE_SCRIPT}
   log stderr format short daemon info
 defaults
   log global
@@ -146,7 +150,7 @@ ${HTTP_OPTIONS}${bind(host, PEER_PORT, `ssl crt ${directory}/proxy.pem ca-file $
   tcp-request session set-var(sess.port) ssl_fc_sni,field(2,-)
   tcp-request session set-var(sess.route) ssl_fc_sni,field(1,.),field(3,-,0)
 ${formatDeadlineLookup(directory)}\
-  tcp-request content reject if { var(sess.hops) -m int gt ${HOPS_MAX + 1} }
+  tcp-request content reject if { var(sess.hops) -m int gt ${MACHINES_MAX} }
   tcp-request content ${formatShare("peers")}
   tcp-request content switch-mode http if ${IS_HTTP}
 ${NAMELESS_RULES}\
@@ -157,6 +161,7 @@ ${NOTE_REQUEST}${formatRequestHold(directory, "sess.route")}\
   use_backend current-worker if { stopping } ${IS_HTTP}
 ${HOLD_CONNECTION} !${IS_HTTP}
   use_backend replica-containers if { ${container} -m found }
+${FALLBACK_RULES}\
   use_backend at-%[var(sess.route)]
 backend upgraded
   stick-table type string len 64 size 64k expire 1m store conn_cur

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import type { HaproxyHost } from "./frontends.ts";
 import { haproxyCommands, haproxyFiles, haproxyState } from "./haproxy-state.ts";
+import { assignMachineSlots, type MachineSlots } from "./machine-checks.ts";
 import { DEFAULT_HEALTH_CHECK, type Ingress, type ProxiedService, type Slot } from "./table.ts";
 
 const PEER: Slot = { peer: { machineId: "m2", address: "192.0.2.2", port: 49154 } };
@@ -39,14 +40,14 @@ function build(
 
 it("enables the new server of a moved replica before it disables the old one", () => {
   const commands = haproxyCommands(build({ slots: [PEER, {}] }), build({ slots: [{}, LOCAL] }));
-  expect(commands?.filter((command) => command.includes(" at-"))).toEqual([
+  expect(commands?.filter((command) => command.startsWith("set server at-"))).toEqual([
     "set server at-web-h0/r1 addr 172.16.64.2 port 80",
     "set server at-web-h0/r1 state ready",
     "set server at-web-h0/r1 health up",
     "set server at-web-all/r1 addr 172.16.64.2",
     "set server at-web-all/r1 state ready",
-    "set server at-web-h0/p0 state drain",
     "set server at-web-all/p0 state drain",
+    "set server at-web-h0/p0 state drain",
   ]);
 });
 
@@ -92,4 +93,22 @@ it.each([
 
 it("confines the workers if it has a user for them", () => {
   expect(build({}, {}, { user: "proxy" }).frontends).toContain("user proxy\n  group proxy\n  chroot /p/empty\n");
+});
+
+it("only disables a replica's checked servers when it becomes a fallback", () => {
+  const slot = { ...PEER, ...LOCAL };
+  expect(
+    haproxyCommands(build({ failsOpen: true, slots: [slot] }), build({ failsOpen: true, slots: [{ fallback: slot }] })),
+  ).toEqual(["set server at-web-all/r0 state maint", "set server at-web-h0/r0 state maint"]);
+});
+
+it("keeps the slot in which a machine is checked while other machines come and go", () => {
+  const assign = (ports: number[], previous?: MachineSlots) => {
+    const slots = ports.map((port) => ({ peer: { machineId: "", address: "::1", port } }));
+    return assignMachineSlots({ range: "", subnets: {}, services: [{ ...WEB, slots }] }, previous);
+  };
+  const second = assign([3, 2, 2], assign([1, 2]));
+  expect(second.slice(0, 4)).toEqual(["", "::1 2", "::1 3", ""]);
+  const many = assign([...Array(20).keys()], second);
+  expect([many[1], new Set(many).size, assign([], many).length]).toEqual(["::1 2", 21, 32]);
 });

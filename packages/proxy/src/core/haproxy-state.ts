@@ -3,6 +3,14 @@ import { type Backend, backendsOf, formatBackend } from "./backends.ts";
 import { type CertificateFiles, formatCertificates, listCertificates } from "./certificates.ts";
 import { formatFrontends, type HaproxyHost } from "./frontends.ts";
 import { formatHoldScript, HOLD_SCRIPT } from "./holds.ts";
+import {
+  assignMachineSlots,
+  listMachineChecks,
+  MACHINE_SCRIPT,
+  MACHINE_SCRIPT_TEXT,
+  MACHINE_SLOTS_FILE,
+  type MachineSlots,
+} from "./machine-checks.ts";
 import { checkTable } from "./syntax.ts";
 import type { ProxiedService, ProxyKeys, Table } from "./table.ts";
 
@@ -11,6 +19,7 @@ export interface HaproxyState {
   readonly directory: string;
   readonly frontends: string;
   readonly backends: readonly Backend[];
+  readonly machines: MachineSlots;
   /** Entries by the name of their file. */
   readonly maps: Readonly<Record<string, ReadonlyMap<string, string>>>;
   /** Contents by the name of their file. */
@@ -19,13 +28,18 @@ export interface HaproxyState {
 }
 
 /** @throws AssertionError for an invalid table */
-export function haproxyState(table: Table, keys: ProxyKeys, host: HaproxyHost): HaproxyState {
+export function haproxyState(table: Table, keys: ProxyKeys, host: HaproxyHost, previous?: MachineSlots): HaproxyState {
   checkTable(table, keys);
   const { directory } = host;
+  const machines = assignMachineSlots(table, previous);
   return {
     directory,
     frontends: formatFrontends(table, keys, host),
-    backends: table.services.flatMap((service) => backendsOf(service, directory)),
+    backends: [
+      ...listMachineChecks(machines, directory),
+      ...table.services.flatMap((service) => backendsOf(service, directory)),
+    ],
+    machines,
     maps: mapsOf(table, keys),
     keyFiles: { "proxy.pem": keys.own, "trusted.pem": keys.trusted },
     certificates: listCertificates(keys),
@@ -77,6 +91,7 @@ export function haproxyFiles({
   directory,
   frontends,
   backends,
+  machines,
   maps,
   keyFiles,
   certificates,
@@ -87,6 +102,8 @@ export function haproxyFiles({
     ...formatCertificates(certificates, directory),
     ...Object.entries(maps).map(([name, map]) => [name, lines(map)] as const),
     [HOLD_SCRIPT, formatHoldScript(directory)],
+    [MACHINE_SCRIPT, MACHINE_SCRIPT_TEXT],
+    [MACHINE_SLOTS_FILE, machines.join("\n")],
     ["haproxy.cfg", frontends + backends.map(formatBackend).join("")],
   ]);
 }
@@ -100,17 +117,21 @@ export function haproxyCommands(before: HaproxyState, after: HaproxyState): stri
       backends.map(({ name, settings, servers }) => [name, settings, servers.map(({ options }) => options)]),
     ]);
   if (shapeOf(before) !== shapeOf(after)) return undefined;
-  const [first, last]: [string[], string[]] = [[], []];
+  const [leaving, first, last]: [string[], string[], string[]] = [[], [], []];
   for (const [b, { name: backend, servers }] of after.backends.entries()) {
-    for (const [s, { name, endpoint, options, off, hasPort }] of servers.entries()) {
+    for (const [s, { name, endpoint, options, off, hasPort, beforeLeaving, afterChange }] of servers.entries()) {
       const old = before.backends[b]?.servers[s]?.endpoint;
       if (old?.address === endpoint?.address && old?.port === endpoint?.port) continue;
       const set = `set server ${backend}/${name}`;
-      if (endpoint === undefined) last.push(`${set} state ${off}`);
+      if (old !== undefined && beforeLeaving !== undefined) leaving.push(beforeLeaving);
+      const hooks = afterChange === undefined ? [] : [afterChange];
+      // A backend depends on those before it, so servers are disabled in the opposite order.
+      if (endpoint === undefined) last.unshift(`${set} state ${off}`, ...hooks);
       else {
         first.push(`${set} addr ${endpoint.address}${hasPort ? ` port ${endpoint.port}` : ""}`, `${set} state ready`);
         // The checks so far were of another address.
         if (/(?:^| )check /.test(options)) first.push(`${set} health up`);
+        first.push(...hooks);
       }
     }
   }
@@ -121,5 +142,5 @@ export function haproxyCommands(before: HaproxyState, after: HaproxyState): stri
       if (old.get(key) !== value) first.push(`${old.has(key) ? "set" : "add"} map ${path} ${key} ${value}`);
     for (const key of old.keys()) if (!map.has(key)) last.push(`del map ${path} ${key}`);
   }
-  return [...first, ...last];
+  return [...leaving, ...first, ...last];
 }

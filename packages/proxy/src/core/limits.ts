@@ -11,6 +11,27 @@ const GUARANTEED = 50;
 export const formatShare = (frontend: keyof typeof CAPACITY): string =>
   `set-var(sess.share) fe_conn,neg,add(${CAPACITY[frontend]}),mul(3)`;
 
+const formatRefusal = (isHttp: boolean) => (isHttp ? "http-request deny status 503" : "tcp-request content reject");
+
 /** Returns the rule with which a backend refuses what exceeds its limit. */
 export const formatLimit = (isHttp: boolean): string =>
-  `${isHttp ? "http-request deny status 503" : "tcp-request content reject"} if { be_conn gt ${GUARANTEED} } { be_conn,sub(sess.share) gt 0 }`;
+  `${formatRefusal(isHttp)} if { be_conn gt ${GUARANTEED} } { be_conn,sub(sess.share) gt 0 }`;
+
+/** Maximum time for which a request waits for a replica that is at its service's own limit. */
+export const QUEUE_MS = 10_000;
+
+/** Returns how many requests may wait on one machine for the replicas of a service. */
+export const calculateQueueLength = (maxConnections: number): number => Math.max(100, maxConnections);
+
+/**
+ * Returns the backend settings and the server options for a service's own limit. With `leastconn` and `maxqueue`, requests wait in the queue of a
+ * server, from which HAProxy moves them when that server is drained. In the queue of the backend, they would never reach a backup server.
+ */
+export function formatQueue(maxConnections: number | undefined, isHttp: boolean) {
+  if (maxConnections === undefined) return { settings: [], options: "" };
+  const refusal = `${formatRefusal(isHttp)} if { queue ge ${calculateQueueLength(maxConnections)} }`;
+  return {
+    settings: ["balance leastconn", `timeout queue ${QUEUE_MS}`, refusal],
+    options: ` maxconn ${maxConnections} maxqueue ${CAPACITY.peers}`,
+  };
+}

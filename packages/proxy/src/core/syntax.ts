@@ -39,6 +39,7 @@ export function checkTable({ range, services, subnets, ingress }: Table, keys?: 
     check("healthPath", healthPath);
     check("host", healthHost);
     check("address", address);
+    for (const { fallback } of slots) check("address", fallback?.peer?.address, fallback?.local?.address);
     for (const { peer, local, direct } of slots)
       check("address", peer?.address, local?.address, direct?.machine, direct?.container);
   }

@@ -46,6 +46,10 @@ export interface ProxiedService {
   readonly healthHost?: string;
   /** Default: {@link DEFAULT_HEALTH_CHECK}. */
   readonly healthCheck?: HealthCheck;
+  /** Whether a ready replica that fails the proxy's own check becomes a fallback. See {@link Slot.fallback}. */
+  readonly failsOpen?: boolean;
+  /** Maximum number of requests or connections that a replica has at a time on each route. Further ones wait in a queue. */
+  readonly maxConnections?: number;
   readonly routes: readonly Route[];
   /** By the number of the replica. More slots need a reload, other contents do not. */
   readonly slots: readonly Slot[];
@@ -77,6 +81,8 @@ export interface Slot {
   readonly peer?: Endpoint & { readonly machineId: string };
   /** Set while the replica is ready on this machine. */
   readonly local?: { readonly address: string; readonly ports: Readonly<Partial<Record<RouteId, number>>> };
+  /** The same for a replica that is unhealthy or ejected. It gets traffic only if no healthy replica is found. */
+  readonly fallback?: Pick<Slot, "peer" | "local">;
   /** Where the replica's own name leads, ready or not: the address of its machine, and there that of its container. */
   readonly direct?: { readonly machine: string; readonly container?: string };
 }
@@ -107,7 +113,7 @@ export const PEER_PORT = 49154;
 /** The packet filter leads connections to services, and DNS queries, to these ports of the range's first address. */
 export const NAMES_PORT = 49155;
 export const DNS_PORT = 49156;
-/** Number of times that a machine without a ready replica passes a request on. */
+/** Number of times that a request is passed on in search of a healthy replica. */
 export const HOPS_MAX = 2;
 /** Maximum time for which requests and new connections wait for a replica. */
 export const HOLD_MS = 30_000;
@@ -122,3 +128,7 @@ export const isHttp = (id: RouteId): boolean => id.startsWith("h");
 export function routeOf({ routes }: ProxiedService, port: number): Route | undefined {
   return routes.find(({ ports }) => ports.includes(port)) ?? routes.find(({ id }) => id === "all");
 }
+
+/** Reports whether a service has a replica on this machine that may get traffic. */
+export const hasLocalReplica = ({ slots }: ProxiedService): boolean =>
+  slots.some(({ local, fallback }) => (local ?? fallback?.local) !== undefined);

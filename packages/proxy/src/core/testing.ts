@@ -29,6 +29,8 @@ const service = fc.record({
   healthCheck: optional(
     fc.record({ intervalMs: checkMs, timeoutMs: checkMs, retries: fc.integer({ min: 1, max: 100 }) }),
   ),
+  failsOpen: fc.boolean(),
+  maxConnections: optional(fc.integer({ min: 1, max: 10_000 })),
   holdUntilMs: optional(fc.nat()),
   routes: fc.subarray([...ROUTES]),
   slots: fc.array(

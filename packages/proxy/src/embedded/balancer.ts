@@ -9,6 +9,7 @@ export interface Upstream extends Endpoint {
   readonly headers?: Readonly<Record<string, string>>;
   /** Called before the connection is opened. The result is disposed of when the request has ended; undefined skips the server. */
   readonly acquire?: () => Disposable | undefined;
+  readonly onResponse?: (status: number) => void;
 }
 
 const REPEATABLE = ["GET", "HEAD"];
@@ -55,6 +56,7 @@ export async function forward(
         statusCode = 502,
         headers: { connection: _, [FROM_PROXY]: fromProxy, ...rest },
       } = answer;
+      upstream.onResponse?.(statusCode);
       const mayRetry = isRepeatable && fromProxy !== undefined && i < upstreams.length - 1;
       if (mayRetry && (statusCode === 503 || breaksLeft-- > 0)) continue;
       return await pipeline(

@@ -1,6 +1,13 @@
 import { requestText } from "@keelson/host/http";
 import type { Table } from "../core/table.ts";
-import { type Proxy, ProxyError, type ProxyStatus, type Traffic } from "../port.ts";
+import {
+  type Proxy,
+  ProxyError,
+  type ProxyStatus,
+  type ResponseCounts,
+  type ResponsesBySlot,
+  type Traffic,
+} from "../port.ts";
 
 /** fleetd's side of an `EmbeddedProxyServer`. */
 export class EmbeddedProxy implements Proxy {
@@ -16,6 +23,11 @@ export class EmbeddedProxy implements Proxy {
 
   async sessions(service: string, slot: number): Promise<number> {
     return Number(await this.#call(`/sessions/${service}/${slot}`));
+  }
+
+  async countResponses(): Promise<ResponsesBySlot> {
+    const services = (await this.#call("/responses")) as [string, ResponseCounts[]][];
+    return new Map(services.map(([name, slots]) => [name, new Map(slots.entries())]));
   }
 
   async traffic(): Promise<ReadonlyMap<string, Traffic>> {

@@ -4,15 +4,27 @@ import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { listenOnSocket } from "@keelson/host/socket";
-import { HELD_MAX, HOPS_MAX, type ProxiedService, READY_PATH, RELEASE_INTERVAL_MS, type Table } from "../core/table.ts";
-import type { Traffic } from "../port.ts";
+import {
+  HELD_MAX,
+  HOPS_MAX,
+  type ProxiedService,
+  READY_PATH,
+  RELEASE_INTERVAL_MS,
+  type Slot,
+  type Table,
+} from "../core/table.ts";
+import type { ResponseCounts, Traffic } from "../port.ts";
 import { forward, rotated, type Upstream } from "./balancer.ts";
+import { RequestQueue } from "./queue.ts";
 
 export { forward, rotated } from "./balancer.ts";
 
 const HOPS = "x-fleet-hops";
 const SERVICE = "x-fleet-service";
 const HOLD_POLL_MS = 100;
+
+const pickReady = (slot?: Slot) => slot?.local;
+const pickFallback = (slot?: Slot) => slot?.fallback?.local;
 
 /**
  * The proxy of a machine without systemd, in the process of its unit manager. It serves the first HTTP port of each service on loopback, at
@@ -35,6 +47,9 @@ export class EmbeddedProxyServer implements Disposable {
   readonly #held = new Map<string, number>();
   readonly #turns = new Map<string, number>();
   readonly #counted = new Map<string, Traffic>();
+  /** By `SERVICE SLOT`. */
+  readonly #responses = new Map<string, ResponseCounts>();
+  readonly #queues = new Map<string, RequestQueue>();
   #table: Table | undefined;
 
   private constructor(runtimeDirectory: string) {
@@ -55,8 +70,14 @@ export class EmbeddedProxyServer implements Disposable {
   async #answer(request: IncomingMessage): Promise<unknown> {
     if (request.url === "/directory") return this.#runtimeDirectory;
     if (request.url === "/traffic") return [...this.#counted];
+    if (request.url === "/responses")
+      return (this.#table?.services ?? []).map(({ name, slots }) => [
+        name,
+        slots.map((_, i) => this.#readResponses(name, i)),
+      ]);
     if (request.method === "GET") return this.#sessions.get(request.url?.slice("/sessions/".length) ?? "") ?? 0;
     this.#table = (await json(request)) as Table;
+    for (const queue of this.#queues.values()) queue.advance();
     this.#dropCounters(new Set(this.#table.services.map(({ name }) => name)));
     if (!this.#traffic.listening) await once(this.#traffic.listen(0, "127.0.0.1"), "listening");
     return (this.#traffic.address() as AddressInfo).port;
@@ -65,7 +86,7 @@ export class EmbeddedProxyServer implements Disposable {
   /** Deletes the counters of services that no longer exist. */
   #dropCounters(services: ReadonlySet<string>): void {
     for (const [key, count] of this.#sessions) if (count === 0) this.#sessions.delete(key);
-    for (const counters of [this.#turns, this.#counted])
+    for (const counters of [this.#turns, this.#counted, this.#responses, this.#queues])
       for (const key of counters.keys()) if (!services.has(key.replace(/ .*/, ""))) counters.delete(key);
   }
 
@@ -76,14 +97,14 @@ export class EmbeddedProxyServer implements Disposable {
     if (service === undefined) return void response.writeHead(404).end("no service has this host and path\n");
     const hops = Number(request.headers[HOPS] ?? 0);
     if (hops === 0) this.#count(service.name, response);
-    if (service.holdUntilMs === undefined) this.#forward(service, hops, request, response);
-    else void this.#hold(service, response).then((current) => this.#forward(current, hops, request, response));
+    if (service.holdUntilMs === undefined) this.#admit(service, hops, request, response);
+    else void this.#hold(service, response).then((current) => this.#admit(current, hops, request, response));
   }
 
   /** Waits until the hold of a service has ended or the client has left, and returns the service as it is then. */
   async #hold(service: ProxiedService, response: ServerResponse): Promise<ProxiedService> {
     const { name } = service;
-    const find = () => this.#table?.services.find((one) => one.name === name);
+    const find = () => this.#findService(name);
     const position = this.#held.get(name) ?? 0;
     if (position >= HELD_MAX) return service;
     this.#held.set(name, position + 1);
@@ -95,24 +116,51 @@ export class EmbeddedProxyServer implements Disposable {
     return find() ?? service;
   }
 
+  /** Forwards a request as soon as the service's connection limit allows. */
+  #admit(service: ProxiedService, hops: number, request: IncomingMessage, response: ServerResponse): void {
+    const { name, maxConnections } = service;
+    if (hops === 0 || maxConnections === undefined) return this.#forward(service, hops, request, response);
+    const queue = this.#queues.getOrInsertComputed(name, () => new RequestQueue());
+    queue.add(response, maxConnections, () => {
+      const current = this.#findService(name) ?? service;
+      const pick = current.slots.some(pickReady) ? pickReady : pickFallback;
+      const own = current.slots.flatMap((slot, i) => (pick(slot) === undefined ? [] : i));
+      if (own.length > 0 && own.every((i) => this.#isFull(current, i))) return false;
+      this.#forward(current, hops, request, response);
+      return true;
+    });
+  }
+
+  #isFull({ name, maxConnections = Number.POSITIVE_INFINITY }: ProxiedService, slot: number): boolean {
+    return (this.#sessions.get(`${name}/${slot}`) ?? 0) >= maxConnections;
+  }
+
+  #findService(name: string): ProxiedService | undefined {
+    return this.#table?.services.find((one) => one.name === name);
+  }
+
+  #readResponses(service: string, slot: number): ResponseCounts {
+    return this.#responses.get(`${service} ${slot}`) ?? { responses: 0, errors: 0 };
+  }
+
   #forward(service: ProxiedService, hops: number, request: IncomingMessage, response: ServerResponse): void {
     const client = { "x-forwarded-for": request.socket.remoteAddress ?? "", "x-forwarded-proto": "http" };
     const headers = { ...(hops === 0 ? client : {}), [HOPS]: String(hops + 1), [SERVICE]: service.name };
     const key = `${service.name} ${hops === 0}`;
     const turn = (this.#turns.get(key) ?? 0) + 1;
     this.#turns.set(key, turn);
-    const peers = service.slots.flatMap(({ peer, local }) =>
-      peer === undefined || (hops > 0 && local !== undefined) ? [] : { ...peer, headers },
-    );
-    void forward(
-      request,
-      response,
-      [
-        ...(hops === 0 ? [] : rotated(this.#replicas(service), turn)),
-        ...(hops <= HOPS_MAX ? rotated(peers, turn) : []),
-      ],
-      hops === 0,
-    );
+    const listPeers = (slots: readonly Slot[]) =>
+      slots.flatMap(({ peer, local }) =>
+        peer === undefined || hops > HOPS_MAX || (hops > 0 && local !== undefined) ? [] : { ...peer, headers },
+      );
+    const tiers: Upstream[][] = [
+      hops === 0 ? [] : this.#replicas(service, pickReady),
+      listPeers(service.slots),
+      hops === 0 ? [] : this.#replicas(service, pickFallback),
+      listPeers(service.slots.flatMap(({ fallback }) => fallback ?? [])),
+    ];
+    const upstreams = tiers.flatMap((tier) => rotated(tier, turn));
+    void forward(request, response, upstreams, hops === 0).then(() => this.#queues.get(service.name)?.advance());
   }
 
   #count(service: string, response: ServerResponse): void {
@@ -128,18 +176,24 @@ export class EmbeddedProxyServer implements Disposable {
     });
   }
 
-  #replicas({ name, slots }: ProxiedService): Upstream[] {
-    return slots.flatMap(({ local }, i) => {
+  #replicas(service: ProxiedService, pick: typeof pickReady): Upstream[] {
+    const { name, slots } = service;
+    return slots.flatMap((slot, i) => {
+      const local = pick(slot);
       const port = local?.ports["h0"];
       const count = (change: number) =>
         void this.#sessions.set(`${name}/${i}`, (this.#sessions.get(`${name}/${i}`) ?? 0) + change);
       const acquire = () => {
         // It may have been drained while the request tried others.
-        if (this.#table?.services.find((one) => one.name === name)?.slots[i]?.local === undefined) return undefined;
+        if (pick(this.#findService(name)?.slots[i]) === undefined || this.#isFull(service, i)) return undefined;
         count(1);
         return { [Symbol.dispose]: () => count(-1) };
       };
-      return local === undefined || port === undefined ? [] : { address: local.address, port, acquire };
+      const onResponse = (status: number) => {
+        const { responses, errors } = this.#readResponses(name, i);
+        this.#responses.set(`${name} ${i}`, { responses: responses + 1, errors: errors + Number(status >= 500) });
+      };
+      return local === undefined || port === undefined ? [] : { address: local.address, port, acquire, onResponse };
     });
   }
 

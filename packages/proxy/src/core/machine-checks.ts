@@ -1,0 +1,168 @@
+// Finds machines that are dead, cut off or hung, without the help of fleetd.
+//
+// Each machine is checked twice: its kernel must accept a connection, and its proxy must complete a TLS handshake, which release 0.4.0 also does.
+//
+// - A machine that fails one of the checks is *suspect*. It gets no new traffic if a better machine has a replica, and its connections stay open.
+//   A false alarm, as packet loss or a busy CPU can cause, therefore costs no request.
+// - A machine that keeps failing both checks is *lost*. Its connections are closed, so that their clients can reconnect.
+//
+// A handshake for every replica would be too expensive, and `track` cannot follow a slot to another machine. So a script applies the results by
+// setting the weights of servers, while fleetd sets their addresses and states.
+import type { Backend } from "./backends.ts";
+import type { Endpoint, Table } from "./table.ts";
+
+export const MACHINE_SCRIPT = "machines.lua";
+/** The file that passes the {@link MachineSlots} to the next fleetd. */
+export const MACHINE_SLOTS_FILE = "checked-machines";
+
+/** For each server of the checking backends, `ADDRESS PORT`, or an empty string if it is unused. */
+export type MachineSlots = readonly string[];
+
+/** Slots are added in batches, because that needs a reload. */
+const SLOT_BATCH = 16;
+const TICK_MS = 250;
+/** Time for which both checks must stay down until a machine is lost. */
+const LOST_MS = 5_000;
+
+/** Gives each machine of a table a slot. A machine keeps its previous slot, and with it the results of its checks. */
+export function assignMachineSlots({ services }: Table, previous: MachineSlots = []): MachineSlots {
+  const peers = services.flatMap(({ slots }) => slots.flatMap(({ peer, fallback }) => peer ?? fallback?.peer ?? []));
+  const wanted = new Set(peers.map(({ address, port }) => `${address} ${port}`));
+  const added = [...wanted.difference(new Set(previous))];
+  const needed = previous.filter((slot) => slot !== "").length + added.length;
+  const length = SLOT_BATCH * Math.ceil(Math.max(1, previous.length, needed) / SLOT_BATCH);
+  // A slot is not reused in the same update, since its machine would seem healthy while it still has traffic.
+  const fill = (old = "") => (old === "" ? (added.shift() ?? "") : wanted.has(old) ? old : "");
+  return Array.from({ length }, (_, i) => fill(previous[i]));
+}
+
+function parseSlot(slot: string): Endpoint | undefined {
+  const [address = "", port] = slot.split(" ");
+  return port === undefined ? undefined : { address, port: Number(port) };
+}
+
+/** Returns the backends that check machines. `inter` is also the timeout, so a silent kernel is found within 4 seconds, and a hung proxy within 6. */
+export function listMachineChecks(slots: MachineSlots, directory: string): Backend[] {
+  const define = (name: string, settings: readonly string[], options: string): Backend => ({
+    name,
+    settings,
+    servers: slots.map((slot, i) => ({
+      name: `m${i}`,
+      options: `check ${options} fastinter 10ms downinter 250ms rise 1`,
+      endpoint: parseSlot(slot),
+      off: "maint",
+      hasPort: true,
+      afterChange: "fleet-refresh",
+    })),
+  });
+  return [
+    define("machine-kernels", [], "inter 500ms fall 7"),
+    define(
+      "machine-proxies",
+      // Without `linger`, the other proxy would log a failed handshake.
+      ["option tcp-check", "tcp-check connect default linger"],
+      `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required inter 2s fall 2`,
+    ),
+  ];
+}
+
+export const MACHINE_SCRIPT_TEXT = `local GOOD, SUSPECT, LOST = 0, 1, 2
+-- These tables are indexed by address, and contain only machines with a problem.
+local ranks, unreachable, failing_ms = {}, {}, {}
+
+-- Returns the servers of a backend that are other proxies.
+local function list_peers(name)
+  local prefix, peers = ({ to = "r", get = "r", at = "p" })[name:match("^%a+")], {}
+  for id, server in pairs(core.backends[name].servers) do
+    if id:sub(1, 1) == prefix then peers[id] = server end
+  end
+  return peers
+end
+
+local function rank_of(server) return ranks[server:get_addr()] or GOOD end
+local function is_enabled(server) return server:get_stats().status == "no check" end
+
+local function balance(name)
+  local peers, best = list_peers(name), next(ranks) and SUSPECT or GOOD
+  for _, server in pairs(peers) do
+    if rank_of(server) < best and is_enabled(server) then best = GOOD end
+  end
+  -- Weights are raised first, so that the backend always has a server.
+  for _, server in pairs(peers) do
+    if rank_of(server) <= best and server:get_weight() == 0 then server:set_weight("1") end
+  end
+  for _, server in pairs(peers) do
+    if rank_of(server) > best then server:set_weight("0") end
+    -- GET requests are left to their TCP timeout, after which they are retried.
+    if rank_of(server) == LOST and not name:match("^get") then server:shut_sess() end
+  end
+end
+
+local function list_down(name)
+  local down = {}
+  for _, server in pairs(core.backends[name].servers) do
+    if server:get_stats().status:match("^DOWN") then down[server:get_addr()] = true end
+  end
+  return down
+end
+
+local function refresh(elapsed_ms)
+  local kernels, proxies = list_down("machine-kernels"), list_down("machine-proxies")
+  local new_ranks, new_failing_ms, has_changed = {}, {}, false
+  for address in pairs(proxies) do new_ranks[address] = SUSPECT end
+  for address in pairs(kernels) do
+    new_failing_ms[address] = proxies[address] and (failing_ms[address] or 0) + elapsed_ms or 0
+    new_ranks[address] = new_failing_ms[address] >= ${LOST_MS} and LOST or SUSPECT
+  end
+  for address in pairs(ranks) do has_changed = has_changed or new_ranks[address] == nil end
+  for address, rank in pairs(new_ranks) do
+    if rank ~= ranks[address] then
+      has_changed = true
+      core.Warning("proxy " .. address .. (rank == LOST and " is unreachable, closing its connections" or " does not answer, preferring other machines"))
+    end
+  end
+  ranks, unreachable, failing_ms = new_ranks, kernels, new_failing_ms
+  if has_changed then
+    for name in pairs(core.backends) do balance(name) end
+  end
+end
+
+-- While nothing is wrong, only the numbers of machines that pass are read.
+local last_counts
+core.register_task(function()
+  while true do
+    core.msleep(${TICK_MS})
+    local counts = core.backends["machine-kernels"]:get_stats().act .. " " .. core.backends["machine-proxies"]:get_stats().act
+    if counts ~= last_counts or next(ranks) then
+      last_counts = counts
+      refresh(${TICK_MS})
+    end
+  end
+end)
+
+core.register_cli({ "fleet-refresh" }, "fleet-refresh", function()
+  last_counts = nil
+  refresh(0)
+end)
+core.register_cli({ "fleet-balance" }, "fleet-balance <backend>", function(_, _, name) balance(name) end)
+-- Once a slot has a new machine, its old connections can no longer be told from the new ones.
+core.register_cli({ "fleet-leave" }, "fleet-leave <backend> <server>", function(_, _, name, id)
+  local server = core.backends[name].servers[id]
+  if rank_of(server) == SUSPECT then refresh(0) end
+  if unreachable[server:get_addr()] and not name:match("^get") then server:shut_sess() end
+end)
+
+local function has_healthy(name) return core.backends[name]:get_stats().act > 0 end
+core.register_converters("has_healthy", function(name) return tostring(has_healthy(name)) end)
+
+-- Chooses a machine other than the one that a request came from. An unknown name leaves the choice to the load balancer.
+core.register_fetches("next_machine", function(txn)
+  local name, source, ids = txn.f:be_name(), txn.f:src(), {}
+  if has_healthy(name) then return "none" end
+  for id, server in pairs(list_peers(name)) do
+    local address = server:get_addr():match("^%[?(.-)%]?:%d+$")
+    if address ~= source and server:get_weight() > 0 and is_enabled(server) then ids[#ids + 1] = id end
+  end
+  return #ids > 0 and ids[math.random(#ids)] or "none"
+end)
+`;

@@ -1,0 +1,62 @@
+// The tests of unhealthy and overloaded replicas that every proxy must pass. They share the proxies of proxy.slow.test.ts.
+import { expect, it } from "vitest";
+import { calculateQueueLength } from "../src/core/limits.ts";
+import type { Lab } from "./lab.ts";
+import { answers, applyService, ask, startReplica } from "./traffic.ts";
+
+const POST = { method: "POST" };
+
+export function describeDegradation(lab: () => Lab): void {
+  const start = async () => {
+    const [m1, m2] = lab();
+    return { m1, m2, a: await startReplica(m1, "a"), b: await startReplica(m2, "b") };
+  };
+
+  it("uses fallbacks only when no replica is healthy, even if the tables disagree", async () => {
+    const { m1, m2, a, b } = await start();
+    await applyService(lab(), [a, b], {}, [a]);
+    expect(await answers(m1, POST)).toEqual(["b"]);
+    // Each machine knows only of its own failure, as when etcd is down.
+    await applyService([m2], [a, b], {}, [b]);
+    expect(["a", "b"]).toEqual(expect.arrayContaining(await answers(m1, POST)));
+    await applyService(lab(), [a, b], {}, [a, b]);
+    expect(await answers(m1, POST)).toEqual(["a", "b"]);
+    await applyService([m2], [a], {}, [a]);
+    expect(await answers(m1, POST)).toEqual(["a"]);
+  });
+
+  it("counts the responses and open requests of a replica, also as a fallback", async () => {
+    const { m1, m2, b } = await start();
+    const count = async () => (await m2.proxy.countResponses?.())?.get("web")?.get(1);
+    await applyService(lab(), [b]);
+    const { responses = 0, errors = 0 } = (await count()) ?? {};
+    for (const fallbacks of [[], [b]]) {
+      await applyService(lab(), [b], {}, fallbacks);
+      for (const status of [200, 404, 500, 503]) await ask(m1, { path: `/status-${status}` });
+    }
+    expect(await count()).toEqual({ responses: responses + 8, errors: errors + 4 });
+    const slow = ask(m1, { path: "/slow" });
+    await expect.poll(() => b.held.length).toBe(1);
+    expect(await m2.proxy.sessions("web", 1, ["h0"])).toBe(1);
+    b.held[0]?.end("late");
+    expect(await slow).toBe("late");
+  });
+
+  it("queues requests beyond the connection limit, refuses the excess, and moves the queue of a draining replica", async () => {
+    const { m1, m2, a, b } = await start();
+    const [limit, length] = [{ maxConnections: 2 }, calculateQueueLength(2)];
+    await applyService(lab(), [a], limit);
+    await applyService([m2], [undefined, b]);
+    const results: string[] = [];
+    const post = (path: string) => ask(m1, { ...POST, path }).then((result) => results.push(result));
+    const sent = Array.from({ length: length + 5 }, () => post("/slow"));
+    await expect.poll(() => [a.held.length, results]).toEqual([2, ["503", "503", "503"]]);
+    a.held.shift()?.end("done");
+    await expect.poll(() => a.held.length).toBe(2);
+    await applyService([m1], [undefined, b], limit);
+    await expect.poll(() => b.held.length).toBe(length - 1);
+    for (const response of [...a.held, ...b.held]) response.end("done");
+    await Promise.all(sent);
+    expect(results.slice(3)).toEqual(Array(length + 2).fill("done"));
+  });
+}
