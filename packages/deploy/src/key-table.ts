@@ -113,6 +113,8 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
     read: readNumber(TUNING_LIMITS.healthRetries),
   },
   healthRestartMs: { key: "HealthRestartSec", part: "settings", read: readDuration(TUNING_LIMITS.healthRestartMs) },
+  failOpen: { key: "FailOpen", part: "settings", read: readBoolean },
+  maxConnections: { key: "MaxConnections", part: "settings", read: readNumber(TUNING_LIMITS.maxConnections) },
   backup: { key: "Backup", part: "settings", read: readBackup },
   backupLive: { key: "BackupLive", part: "settings", read: readLivePaths },
   backupCommand: { key: "BackupCommand", part: "settings", read: readCommand },

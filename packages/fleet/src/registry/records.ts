@@ -71,6 +71,8 @@ export interface HealthReport {
   readonly isCrashLooping?: true;
   /** The invocation of a replica that has stopped responding, and that its agent asks to restart. */
   readonly hungId?: string;
+  /** Whether a replica that is not ready can take traffic if its service fails open. */
+  readonly isFallback?: boolean;
   /** The port of a replica with `Port=auto`. */
   readonly autoPort?: number;
   /** The directories of a replica's volumes that only its image declares, without scratch space. */
@@ -192,6 +194,7 @@ export function formatState(state: StateRecord): string {
     exitCode: state.exitCode,
     crashLooping: state.isCrashLooping,
     hungId: state.hungId,
+    isFallback: state.isFallback,
     autoPort: state.autoPort,
     unnamedVolumes: state.unnamedVolumes,
     observedRevision: state.observedRevision,
@@ -216,6 +219,7 @@ export function parseState(text: string): StateRecord | undefined {
     lastExit: textOf(json["lastExit"]) || undefined,
     exitCode: Number(json["exitCode"]) || undefined,
     isCrashLooping: json["crashLooping"] === true || undefined,
+    isFallback: json["isFallback"] === true || undefined,
     hungId: textOf(json["hungId"]).slice(0, 64) || undefined,
     autoPort: Number(json["autoPort"]) || undefined,
     unnamedVolumes: Array.isArray(json["unnamedVolumes"]) ? json["unnamedVolumes"].map(textOf) : undefined,

@@ -21,7 +21,7 @@ export interface Installed extends Address {
   /** See `HealthReport.hungId`. */
   hungId?: string;
   /** Set while it is healthy but the proxy may not have it yet. Other machines must not hear of it before. */
-  unrouted?: { readonly reason?: string };
+  unrouted?: { readonly reason?: string; readonly wasFallback?: boolean };
 }
 
 /** What the next fleetd needs in order to leave the traffic as it is. A reboot deletes it. */

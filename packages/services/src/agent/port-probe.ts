@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { formatDuration } from "@keelson/types";
-import { describeAnswer } from "../core/readiness.ts";
+import { describeAnswer, NOTHING_LISTENS } from "../core/readiness.ts";
 import type { ReplicaHost } from "./host.ts";
 
 /** Implements {@link ReplicaHost.probe}. */
@@ -16,7 +16,7 @@ export const probePort: ReplicaHost["probe"] = async (address, port, path, timeo
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (signal.aborted) return `${place} accepts no connection ${within}`;
-    return code === "ECONNREFUSED" ? `nothing listens on ${place}` : `${place} cannot be reached (${code})`;
+    return code === "ECONNREFUSED" ? `${NOTHING_LISTENS} on ${place}` : `${place} cannot be reached (${code})`;
   }
   if (path === undefined) return void socket.destroy();
   // Like HAProxy, the lenient parser accepts lines that end with a bare LF. That is safe here, because only the status is used.

@@ -1,6 +1,7 @@
 import { formatErrorChain, type UnitName } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
 import { parseReplicaUnit } from "../core/names.ts";
+import { NOTHING_LISTENS } from "../core/readiness.ts";
 import type { ServiceView } from "../core/view.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
 
@@ -45,7 +46,7 @@ export async function checkAwaitedPorts(
     const { mainPid } = await manager.status(name);
     const open = mainPid === undefined ? new Set() : await host.readOpenPorts(mainPid);
     if (awaitedPorts.some((port) => open.has(port))) return undefined;
-    return `nothing listens on port ${awaitedPorts.join(" or ")} of the container's address`;
+    return `${NOTHING_LISTENS} on port ${awaitedPorts.join(" or ")} of the container's address`;
   } catch (error) {
     return `its ports cannot be read: ${formatErrorChain(error)}`;
   }

@@ -3,6 +3,7 @@ import type { Proxy } from "@keelson/proxy";
 import type { ProxyKeys, Table } from "@keelson/proxy/core";
 import { formatErrorChain } from "@keelson/types";
 import { NoKeyError } from "../core/errors.ts";
+import { canFailOpen } from "../core/readiness.ts";
 import type { Collections } from "../core/schemas.ts";
 import { tableOf } from "../core/table.ts";
 import type { ServiceView } from "../core/view.ts";
@@ -131,7 +132,12 @@ export class ProxySync {
       ([unit, one]) =>
         [
           unit,
-          { ...one, isReady: one.readiness.health === "healthy", isUnhealthy: one.readiness.health === "unhealthy" },
+          {
+            ...one,
+            isReady: one.readiness.health === "healthy",
+            isUnhealthy: one.readiness.health === "unhealthy",
+            isFallback: canFailOpen(one.readiness),
+          },
         ] as const,
     );
     return tableOf(view, {

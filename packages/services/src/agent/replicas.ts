@@ -7,7 +7,15 @@ import { hashOptions, parseOptions, REPLICA_SECTION, type UnitFile, type UnitSta
 import { NoKeyError, NotYetError } from "../core/errors.ts";
 import { calculateCheckDelayMs, findHealthSettings, resolveHealthCheck } from "../core/health-check.ts";
 import { parseReplicaUnit, routesOf } from "../core/names.ts";
-import { isCrashLooping, noteCheck, noteStatus, type Readiness, STOPPED } from "../core/readiness.ts";
+import {
+  canFailOpen,
+  isCrashLooping,
+  isInService,
+  noteCheck,
+  noteStatus,
+  type Readiness,
+  STOPPED,
+} from "../core/readiness.ts";
 import { type ReplicaInfo, replicaInfo } from "../core/replica-unit.ts";
 import { type FileEntries, REGISTRY_AUTH, type Runtime } from "../core/schemas.ts";
 import { secretFiles } from "../core/secret-files.ts";
@@ -60,7 +68,7 @@ export class Replicas implements Hooks {
     this.#admission = new Admission(options);
     // The agent repeats a drain that the previous fleetd did not finish, if it is still due.
     for (const one of Object.values(this.#installed))
-      if (one.readiness.health !== "healthy")
+      if (!isInService(one.readiness))
         one.readiness = { ...STOPPED, isStarted: true, earlierId: one.readiness.earlierId };
   }
 
@@ -125,7 +133,7 @@ export class Replicas implements Hooks {
     }
     this.#prepared.delete(name);
     const status = await manager.status(name);
-    if (replica.readiness.health !== "healthy")
+    if (!isInService(replica.readiness))
       this.#installed[name] = {
         ...replica,
         readiness: { ...STOPPED, isStarted: true, earlierId: status.invocationId },
@@ -185,7 +193,12 @@ export class Replicas implements Hooks {
     if (replica === undefined) return waiting === undefined ? undefined : { health: "starting", healthReason: waiting };
     const { health, healthReason, lastExit, exitCode } = replica.readiness;
     if (health === "healthy" && replica.unrouted !== undefined)
-      return { health: "starting", healthReason: replica.unrouted.reason, lastExit };
+      return {
+        health: "starting",
+        healthReason: replica.unrouted.reason,
+        lastExit,
+        isFallback: replica.unrouted.wasFallback || undefined,
+      };
     const { autoPort, unnamedVolumes } = replica;
     // Between the load of a new unit file and its installation, these are still the volumes of the old one.
     const isCurrent = replica.hash === this.#options.view.fleet.unit(name)?.hash;
@@ -195,6 +208,7 @@ export class Replicas implements Hooks {
       lastExit,
       exitCode,
       isCrashLooping: isCrashLooping(replica.readiness) || undefined,
+      isFallback: canFailOpen(replica.readiness) || undefined,
       hungId: health === "healthy" ? undefined : replica.hungId,
       autoPort,
       unnamedVolumes: isCurrent ? unnamedVolumes : undefined,
@@ -234,10 +248,15 @@ export class Replicas implements Hooks {
   #set(name: UnitName, replica: Installed, readiness: Readiness): void {
     const before = replica.readiness;
     replica.readiness = readiness;
-    if (before.health !== "healthy" && readiness.health === "healthy") replica.unrouted = {};
+    if (before.health !== "healthy" && readiness.health === "healthy")
+      replica.unrouted = { wasFallback: canFailOpen(before) };
     // The loop of the proxy reports an error, and repeats the update.
-    if (before.health === "healthy" && readiness.health !== "healthy") this.#options.sync().catch(() => {});
-    if ((["health", "healthReason", "lastExit"] as const).some((key) => before[key] !== readiness[key]))
+    if (
+      readiness.health !== "healthy" &&
+      (before.health === "healthy" || canFailOpen(before) !== canFailOpen(readiness))
+    )
+      this.#options.sync().catch(() => {});
+    if ((["health", "healthReason", "lastExit", "wasReady"] as const).some((key) => before[key] !== readiness[key]))
       this.#options.agent.republish(name);
   }
 
@@ -282,7 +301,7 @@ export class Replicas implements Hooks {
           // Saves that, or the next fleetd would take the replica out of the other proxies.
           await sync();
         } catch (error) {
-          replica.unrouted = { reason: formatErrorChain(error) };
+          replica.unrouted = { ...replica.unrouted, reason: formatErrorChain(error) };
         }
         agent.republish(name);
       }

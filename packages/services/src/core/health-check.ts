@@ -4,7 +4,7 @@ import type { UnitName } from "@keelson/types";
 import { parseReplicaUnit } from "./names.ts";
 import type { Readiness } from "./readiness.ts";
 import { replicaInfo } from "./replica-unit.ts";
-import type { Settings, Spec } from "./schemas.ts";
+import type { ServiceRecord, Settings, Spec } from "./schemas.ts";
 import type { ServiceView } from "./view.ts";
 
 /** The interval of the first checks after a start, and their number. */
@@ -33,9 +33,20 @@ export function findHealthSettings(view: ServiceView, name: UnitName, hash: stri
   return (isWanted ? wanted : good).settings;
 }
 
-/** Returns the proxy's check, which covers all replicas of a service. While two revisions disagree, the more tolerant value applies. */
+/** Reports whether the unhealthy replicas of a service get traffic while it has no healthy one. */
+export const failsOpen = (record: ServiceRecord | undefined): boolean =>
+  record !== undefined && record.wanted.settings.failOpen !== false;
+
+/**
+ * Returns the proxy's check, which covers all replicas of a service. While two revisions disagree, the more tolerant value applies. If the service
+ * fails open, a false alarm costs no request. By default, the proxy then avoids a hung replica after one timeout instead of three.
+ */
 export function mergeHealthChecks(specs: readonly Spec[]): HealthCheck {
-  const checks = specs.map(({ settings }) => resolveHealthCheck(settings));
+  const checks = specs.map(({ settings }) =>
+    resolveHealthCheck(
+      settings.failOpen === false ? settings : { ...settings, healthRetries: settings.healthRetries ?? 1 },
+    ),
+  );
   const findLargest = (field: keyof HealthCheck) => Math.max(...checks.map((check) => check[field]));
   return {
     intervalMs: findLargest("intervalMs"),

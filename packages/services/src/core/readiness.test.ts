@@ -1,6 +1,6 @@
 import type { UnitStatus } from "@keelson/unit";
 import { expect, it } from "vitest";
-import { describeAnswer, noteCheck, noteStatus, STOPPED } from "./readiness.ts";
+import { canFailOpen, describeAnswer, noteCheck, noteStatus, STOPPED } from "./readiness.ts";
 
 const ACTIVE: UnitStatus = {
   name: "web@1.service",
@@ -71,4 +71,19 @@ it("is unresponsive while checks get no answer, or the container's own check fai
     noteStatus(sick, ACTIVE),
   ])
     expect(state.isUnresponsive).toBe(false);
+});
+
+it("can fail open only while the process that was ready still listens", () => {
+  const slow = noteCheck(READY, "too slow", 0, 1);
+  const sick = noteStatus(READY, { ...ACTIVE, statusText: "unhealthy" });
+  for (const state of [slow, noteCheck(slow, "too slow", 0, 1), sick, noteStatus(sick, ACTIVE)])
+    expect(canFailOpen(state)).toBe(true);
+  for (const state of [
+    noteCheck(UP, "too slow", 0, 1),
+    noteCheck(slow, "nothing listens on port 80", 0, 1),
+    noteCheck(noteStatus(slow, { ...ACTIVE, invocationId: "b" }), "too slow", 0, 1),
+    noteStatus(slow, { ...ACTIVE, activeState: "deactivating" }),
+    { ...slow, health: "draining" as const },
+  ])
+    expect(canFailOpen(state)).toBe(false);
 });

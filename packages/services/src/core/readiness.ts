@@ -22,11 +22,25 @@ export interface Readiness extends HealthReport {
   readonly readySinceMs?: number;
   /** True while the last check got no answer at all, as opposed to an error status, or the container's own check reports it as unhealthy. */
   readonly isUnresponsive?: boolean;
+  /** Whether the process of an unhealthy replica has been ready before. */
+  readonly wasReady?: boolean;
 }
 
 /** Returns the problem of a check that the replica has answered. Every other problem means that the replica is unresponsive. */
 export const describeAnswer = (path: string, answer: number | string): string => `GET ${path} answers ${answer}`;
 const isAnswer = (problem: string): boolean => /^GET \S+ answers /.test(problem);
+
+/** How the problem of a refused connection begins. */
+export const NOTHING_LISTENS = "nothing listens";
+
+/** Reports whether a replica fails its checks, but was ready before and still accepts connections. */
+export const canFailOpen = ({ health, wasReady, healthReason = "" }: Readiness): boolean =>
+  health === "unhealthy" && wasReady === true && !healthReason.startsWith(NOTHING_LISTENS);
+
+const hasBeenReady = ({ health, wasReady }: Readiness): boolean => health === "healthy" || wasReady === true;
+
+/** Reports whether a replica may have traffic, so that its readiness must survive a restart of fleetd. */
+export const isInService = (state: Readiness): boolean => state.health === "healthy" || canFailOpen(state);
 
 export const STOPPED: Readiness = { health: "starting", isUp: false, isStarted: false, failures: 0 };
 
@@ -59,7 +73,8 @@ export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
   if (isUp && !isRestarted) return next;
   const health = lastExit === undefined && state.health === "starting" ? "starting" : "unhealthy";
   const healthReason = ofContainer === "healthy" ? undefined : "the health check of its container has not passed";
-  return { ...next, health, healthReason, readySinceMs: undefined };
+  const wasReady = hasBeenReady(state) && isActive && !isRestarted && ofContainer !== "starting";
+  return { ...next, health, healthReason, wasReady, readySinceMs: undefined };
 }
 
 /** Handles the result of a check of the replica's port. `problem` is undefined if it passed. `retries` failures in a row take the replica out of traffic. */
@@ -87,6 +102,7 @@ export function noteCheck(state: Readiness, problem: string | undefined, nowMs: 
     isUnresponsive,
     health: state.health === "starting" ? "starting" : "unhealthy",
     healthReason: problem,
+    wasReady: hasBeenReady(state),
     readySinceMs: undefined,
   };
 }

@@ -59,6 +59,7 @@ export const TUNING_LIMITS = {
   healthTimeoutMs: { min: 100, max: 300_000 },
   healthRetries: { min: 1, max: 100 },
   healthRestartMs: { min: 0, max: 86_400_000 },
+  maxConnections: { min: 1, max: 5_000 },
 } as const;
 
 const within = ({ min, max }: { min: number; max: number }) => z.int().min(min).max(max).optional();
@@ -90,6 +91,10 @@ export const Settings = z.object({
   healthRetries: within(TUNING_LIMITS.healthRetries),
   /** Time without any response after which a replica is restarted; 0 for never. Default: a minute, but never with volumes. */
   healthRestartMs: within(TUNING_LIMITS.healthRestartMs),
+  /** Whether unhealthy replicas get traffic while no replica is healthy. Default: true. */
+  failOpen: z.boolean().optional(),
+  /** Number of requests or connections that each replica has at a time on a port. Default: no limit. */
+  maxConnections: within(TUNING_LIMITS.maxConnections),
   /** True means daily. Default: daily, but not for paths of the host. */
   backup: z.union([z.boolean(), Schedule]).optional(),
   /** Directories that a backup reads in place, as the service sees them. */
@@ -118,6 +123,8 @@ export const SETTING_KEYS: Readonly<Record<keyof Settings, string>> = {
   healthTimeoutMs: "HealthTimeoutSec",
   healthRetries: "HealthRetries",
   healthRestartMs: "HealthRestartSec",
+  failOpen: "FailOpen",
+  maxConnections: "MaxConnections",
   backup: "Backup",
   backupLive: "BackupLive",
   backupCommand: "BackupCommand",

@@ -100,3 +100,21 @@ it("does not let a service hide the name of a machine", () => {
     "m2.default.fleet.internal",
   ]);
 });
+
+it.each([undefined, false])("with FailOpen=%s, decides whether an unhealthy replica is a fallback", (failOpen) => {
+  const cluster = new TestCluster()
+    .run(propose({ failOpen }), "m2")
+    .report(UNIT, { health: "unhealthy", isFallback: true });
+  const here = { runtime: CONTAINER.runtime, address: "172.16.64.2", isReady: false, isFallback: true };
+  const remote = build(cluster);
+  const tables = [
+    remote,
+    build(cluster, undefined, here),
+    build(cluster.loseMachine("m2"), remote),
+    build(cluster.setMachine("m2").report(UNIT, { health: "draining" }), remote),
+  ];
+  expect(tables.map(({ services }) => services[0]?.slots[1]?.fallback?.peer?.machineId).join()).toBe(
+    failOpen === false ? ",,," : "m2,m1,m2,",
+  );
+  expect(remote.services[0]?.healthCheck?.retries).toBe(failOpen === false ? 3 : 1);
+});

@@ -1,6 +1,6 @@
 import { type Ingress, type ProxiedService, type Route, type Slot, SYNTAX, type Table } from "@keelson/proxy/core";
 import type { MachineId, UnitName } from "@keelson/types";
-import { mergeHealthChecks } from "./health-check.ts";
+import { failsOpen, mergeHealthChecks } from "./health-check.ts";
 import { hostNames, parseReplicaUnit, replicaUnit, routesOf, specsOf } from "./names.ts";
 import { listReadyStandIns } from "./repair/handover.ts";
 import { instancesOf } from "./rollout/observe.ts";
@@ -18,6 +18,8 @@ export interface LocalReplica {
   readonly isReady: boolean;
   /** Whether it has exited or fails its checks, as opposed to being stopped or started. */
   readonly isUnhealthy?: boolean;
+  /** See `canFailOpen`. */
+  readonly isFallback?: boolean;
   /** The Host header with which its health check passes, if it refuses `localhost`. */
   readonly healthHost?: string;
 }
@@ -123,6 +125,8 @@ function serviceOf(
     healthPath: healthPaths.size === 1 && healthHosts.length <= 1 ? [...healthPaths][0] : undefined,
     healthHost: ready.length === 0 ? previous?.healthHost : healthHosts[0],
     healthCheck: mergeHealthChecks(specs),
+    failsOpen: failsOpen(record),
+    maxConnections: record.wanted.settings.maxConnections,
     routes: routes.sort((a, b) => (rank(a) < rank(b) ? -1 : 1)),
     slots,
     isSingle:
@@ -146,14 +150,42 @@ function slotOf(
     hasOwnName && machine !== undefined
       ? { machine, container: here?.runtime.network === "bridge" ? here.address : undefined }
       : undefined;
-  if (here === undefined || !(here.isReady || isNeededEarly(view, name)))
-    return { peer: remotePeer(view, name, local.machineId, previous?.peer), direct };
+  if (here !== undefined && (here.isReady || isNeededEarly(view, name)))
+    return { ...routeLocally(here, local), direct };
+  const peer = remotePeer(view, name, local.machineId, previous?.peer);
+  const last = peer === undefined ? (previous?.peer ?? previous?.fallback?.peer) : undefined;
+  return { peer, direct, fallback: findFallback(view, name, local, last) };
+}
+
+function routeLocally(here: LocalReplica, local: LocalState): Pick<Slot, "peer" | "local"> {
   const ports = Object.fromEntries(routesOf(here.runtime, here.autoPort).map(({ id, port }) => [id, port]));
   const peer =
     local.peerPort === undefined
       ? undefined
       : { machineId: local.machineId, address: "127.0.0.1", port: local.peerPort };
-  return { peer, local: { address: here.address, ports }, direct };
+  return { peer, local: { address: here.address, ports } };
+}
+
+/** Returns the way to a replica that is not ready, if it can fail open. As in {@link remotePeer}, a missing state removes nothing. */
+function findFallback(view: ServiceView, name: UnitName, local: LocalState, previous: Slot["peer"]): Slot["fallback"] {
+  const [here, unit, states] = [local.replicas.get(name), view.fleet.unit(name), view.fleet.states(name)];
+  if (!failsOpen(view.listedService(parseReplicaUnit(name)?.service ?? ""))) return undefined;
+  if (here?.isFallback === true) return routeLocally(here, local);
+  if (unit === undefined) return undefined;
+  for (const machineId of [unit.target, ...(unit.displacedFrom ?? []), previous?.machineId]) {
+    if (machineId === undefined || machineId === local.machineId) continue;
+    const [state, address, port] = [
+      states.get(machineId),
+      addressOf(view, machineId),
+      view.get("proxy", machineId)?.peerPort,
+    ];
+    if (state?.isFallback === true && address !== undefined && port !== undefined)
+      return { peer: { machineId, address, port } };
+    // A machine that returns publishes its units first, and the port of its proxy last.
+    const mayServe = state === undefined || state.isFallback === true || state.health === "healthy";
+    if (port === undefined && mayServe && machineId === previous?.machineId) return { peer: previous };
+  }
+  return undefined;
 }
 
 /**

@@ -11,7 +11,7 @@ interface Observer {
   readonly replicas: ReadonlyMap<UnitName, { readonly isUnhealthy?: boolean }>;
 }
 
-const isServing = (slot: Slot | undefined): boolean => slot?.peer !== undefined || slot?.local !== undefined;
+const isServing = (slot: Slot | undefined): boolean => (slot?.peer ?? slot?.local ?? slot?.fallback) !== undefined;
 
 /**
  * Returns the time until which the proxy holds the traffic of a service. A hold begins when the last ready replica of a pinned service is stopped on

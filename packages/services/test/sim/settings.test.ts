@@ -77,3 +77,21 @@ it("applies a shorter interval before the long one has passed", async () => {
   await sim.complete({ version: 1, healthIntervalMs: 100 });
   expect(sim.serving()).toEqual([]);
 });
+
+it("keeps an unhealthy replica in every table, through restarts of fleetd and its recovery", async () => {
+  const { sim, fleet, seen } = await start({ replicas: 1 });
+  const gaps: string[] = [];
+  sim.onTable = ({ id }, _, { services }) => {
+    if (!services[0]?.slots.some(({ peer, fallback }) => peer ?? fallback?.peer)) gaps.push(id);
+  };
+  sim.onProbe = () => "GET /up answers 503";
+  await fleet.until("the replica is unhealthy", () => sim.serving().length === 0);
+  for (const machine of fleet.machines) {
+    machine.killFleetd();
+    machine.startFleetd();
+    await fleet.run(6_000);
+  }
+  sim.onProbe = () => undefined;
+  await fleet.run(3_000);
+  expect([gaps, seen.starts, sim.serving().length]).toEqual([[], 0, 1]);
+});
