@@ -42,7 +42,7 @@ export function describeDegradation(lab: () => Lab): void {
     expect(await slow).toBe("late");
   });
 
-  it("queues requests beyond the connection limit, refuses the excess, and moves the queue of a draining replica", async () => {
+  it("queues requests beyond the connection limit, refuses the excess, and loses none in a drain", async () => {
     const { m1, m2, a, b } = await start();
     const [limit, length] = [{ maxConnections: 2 }, calculateQueueLength(2)];
     await applyService(lab(), [a], limit);
@@ -54,8 +54,10 @@ export function describeDegradation(lab: () => Lab): void {
     a.held.shift()?.end("done");
     await expect.poll(() => a.held.length).toBe(2);
     await applyService([m1], [undefined, b], limit);
-    await expect.poll(() => b.held.length).toBe(length - 1);
-    for (const response of [...a.held, ...b.held]) response.end("done");
+    // Depending on its version, HAProxy moves the queue to the other replica or lets the draining one finish it.
+    using _ = setInterval(() => {
+      for (const response of [...a.held.splice(0), ...b.held.splice(0)]) response.end("done");
+    }, 1);
     await Promise.all(sent);
     expect(results.slice(3)).toEqual(Array(length + 2).fill("done"));
   });

@@ -99,7 +99,9 @@ for (const suite of ["bookworm", "trixie"] as const) {
       {
         using _ = await freeze(m3);
         await awaitLog(m1, "10.9.0.3:49154 does not answer");
-        for (const options of [{}, POST]) expect(await answers(m1, options)).toEqual(["a", "b"]);
+        // The log line comes just before the weights change.
+        for (const options of [{}, POST])
+          await expect.poll(() => answers(m1, { ...options, signal: AbortSignal.timeout(10_000) })).toEqual(["a", "b"]);
         await applyService([m1], [c], FAIL_OPEN);
         waiting = ask(m1, POST);
         await ask(m1, { path: "/.fleet/ready" });
@@ -118,7 +120,7 @@ for (const suite of ["bookworm", "trixie"] as const) {
       await awaitLog(m1, "10.9.0.3:49154 does not answer");
       await applyService([m1], [c, a], FAIL_OPEN);
       await expect.poll(countClosed).toBeGreaterThan(0);
-      expect(await answers(m1, POST)).toEqual(["a"]);
+      await expect.poll(() => answers(m1, POST)).toEqual(["a"]);
       await expect.poll(countClosed, { timeout: 60_000 }).toBe(2);
       expect(m1.readLog?.()).not.toContain("runtime error");
     });

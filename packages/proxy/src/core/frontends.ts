@@ -73,6 +73,8 @@ export function formatFrontends(table: Table, keys: ProxyKeys, host: HaproxyHost
 /**
  * The connect timeout includes the TLS handshake, and must be long. After a reload each request needs a handshake until the pools have filled. If
  * a busy proxy gave those up and retried them, its pools would never fill. Checks, not this timeout, end connections to a dead machine.
+ *
+ * Scripts are never interrupted, because HAProxy 2.6.12 can corrupt the stack of Lua 5.4 when it resumes them. They yield by themselves.
  */
 function defaults({ directory, user, threads }: HaproxyHost): string {
   return `global
@@ -84,6 +86,7 @@ ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directo
   mworker-max-reloads 50
   ssl-default-bind-options ssl-min-ver TLSv1.3
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
+  tune.lua.forced-yield 100000000
   lua-load ${directory}/${HOLD_SCRIPT}
   lua-load ${directory}/${MACHINE_SCRIPT}
   log stderr format short daemon info

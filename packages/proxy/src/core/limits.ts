@@ -25,7 +25,7 @@ export const calculateQueueLength = (maxConnections: number): number => Math.max
 
 /**
  * Returns the backend settings and the server options for a service's own limit. With `leastconn` and `maxqueue`, requests wait in the queue of a
- * server, from which HAProxy moves them when that server is drained. In the queue of the backend, they would never reach a backup server.
+ * server, which is finished or redistributed when that server is drained. In the queue of the backend, they would never reach a backup server.
  */
 export function formatQueue(maxConnections: number | undefined, isHttp: boolean) {
   if (maxConnections === undefined) return { settings: [], options: "" };

@@ -69,6 +69,7 @@ export function listMachineChecks(slots: MachineSlots, directory: string): Backe
 export const MACHINE_SCRIPT_TEXT = `local GOOD, SUSPECT, LOST = 0, 1, 2
 -- These tables are indexed by address, and contain only machines with a problem.
 local ranks, unreachable, failing_ms = {}, {}, {}
+local has_changed = false
 
 -- Returns the servers of a backend that are other proxies.
 local function list_peers(name)
@@ -108,7 +109,7 @@ end
 
 local function refresh(elapsed_ms)
   local kernels, proxies = list_down("machine-kernels"), list_down("machine-proxies")
-  local new_ranks, new_failing_ms, has_changed = {}, {}, false
+  local new_ranks, new_failing_ms = {}, {}
   for address in pairs(proxies) do new_ranks[address] = SUSPECT end
   for address in pairs(kernels) do
     new_failing_ms[address] = proxies[address] and (failing_ms[address] or 0) + elapsed_ms or 0
@@ -122,9 +123,6 @@ local function refresh(elapsed_ms)
     end
   end
   ranks, unreachable, failing_ms = new_ranks, kernels, new_failing_ms
-  if has_changed then
-    for name in pairs(core.backends) do balance(name) end
-  end
 end
 
 -- While nothing is wrong, only the numbers of machines that pass are read.
@@ -136,6 +134,13 @@ core.register_task(function()
     if counts ~= last_counts or next(ranks) then
       last_counts = counts
       refresh(${TICK_MS})
+    end
+    if has_changed then
+      has_changed = false
+      for name in pairs(core.backends) do
+        balance(name)
+        core.yield()
+      end
     end
   end
 end)
