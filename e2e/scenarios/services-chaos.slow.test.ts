@@ -14,6 +14,7 @@ if (reason !== undefined) process.stdout.write(`skipped: partial failures: ${rea
 
 const NAMES = ["m1", "m2", "m3"];
 const REPLICAS = { single: 1, triple: 3 };
+const AFTERMATH_S = 5;
 const IS_LONG = process.env["KEELSON_E2E"] === "full";
 /** Logs the path of each POST, which is unique. `webImage` explains the headers. */
 const APP = `#!/bin/sh
@@ -35,11 +36,11 @@ const SHORT: readonly Round[] = [
   { fault: "the proxy hangs", seconds: 15, near: "triple@2" },
 ];
 
-/** Returns the short rounds, the longest stalls, and then every fault in turn. A recovery takes a few seconds more. */
+/** Returns the short rounds, the longest stalls, and then every fault in turn. */
 function drawRounds(rng: Prng): Round[] {
   const rounds = [...SHORT, ...SHORT.slice(0, 2).map((round) => ({ ...round, seconds: 60 }))];
   const left: Round["fault"][] = [];
-  while (rounds.reduce((sum, { seconds }) => sum + seconds + 5, 0) < 20 * 60) {
+  while (rounds.reduce((sum, { seconds }) => sum + seconds + AFTERMATH_S, 0) < 20 * 60) {
     if (left.length === 0) left.push(...(Object.keys(PARTIAL_FAULTS) as Round["fault"][]));
     const fault = rng.pick(left);
     left.splice(left.indexOf(fault), 1);
@@ -102,8 +103,11 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
     const load = { urls, rate: 10, timeoutMs: 10_000 };
     const impair = async () => {
       cluster.site.timeline.add(machine, `${fault} for ${seconds} s`);
-      await using _ = await PARTIAL_FAULTS[fault].inject(cluster, machine);
-      await setTimeout(1_000 * seconds); // This is the length of the fault, not a wait for its effect.
+      const injected = await PARTIAL_FAULTS[fault].inject(cluster, machine);
+      // These are the lengths of the fault and of the observation after it, in which the old leases expire.
+      await setTimeout(1_000 * seconds);
+      await injected[Symbol.asyncDispose]();
+      await setTimeout(1_000 * AFTERMATH_S);
     };
     const single = await probes.single.during({ ...load, host: "single.test" }, async () => {
       const triple = await probes.triple.during({ ...load, host: "triple.test" }, () => impair().then(awaitRecovery));
