@@ -1,4 +1,4 @@
-import type { Clock } from "@keelson/types";
+import type { Clock, MachineId } from "@keelson/types";
 import type { ServiceView } from "../core/view.ts";
 
 /** Time for which a machine that has fallen silent may be assumed to be slow instead of dead. */
@@ -8,10 +8,13 @@ const UNSETTLED_MS = 90_000;
 export class Absences {
   readonly #view: ServiceView;
   readonly #clock: Clock;
+  readonly #listMembers: () => readonly MachineId[];
   #absent = "";
   #changedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(view: ServiceView, clock: Clock) {
+  /** `listMembers` returns the machines with certificates. Without mTLS, a worker is known only once this fleetd has seen it. */
+  constructor(view: ServiceView, clock: Clock, listMembers: () => readonly MachineId[]) {
+    this.#listMembers = listMembers;
     this.#view = view;
     this.#clock = clock;
   }
@@ -20,7 +23,7 @@ export class Absences {
   look(): boolean {
     const { fleet } = this.#view;
     const nowMs = this.#clock.monotonicMs();
-    const known = [...fleet.serviceEntries("holder").keys(), ...fleet.departedMachines()];
+    const known = [...this.#listMembers(), ...fleet.serviceEntries("holder").keys(), ...fleet.departedMachines()];
     const absent = known.filter((id) => fleet.machine(id) === undefined).join();
     if (absent !== this.#absent) [this.#absent, this.#changedAtMs] = [absent, nowMs];
     return nowMs - this.#changedAtMs < UNSETTLED_MS;

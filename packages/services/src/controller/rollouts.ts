@@ -17,6 +17,7 @@ import type { ServiceView } from "../core/view.ts";
 import { isOnHold } from "../core/volumes/queue.ts";
 import { reconcileLoop } from "../loop.ts";
 import { findMachineZone } from "../machine-zones.ts";
+import type { Parts } from "../parts.ts";
 import { readRevision } from "../revisions.ts";
 import { Absences } from "./absences.ts";
 import type { Term } from "./election.ts";
@@ -38,11 +39,11 @@ export class Rollouts {
   /** By service: the times since which facts have held. */
   readonly #since = new Map<string, Map<string, number>>();
 
-  constructor(context: ServicesContext, view: ServiceView, term: Term) {
+  constructor(context: ServicesContext & Partial<Pick<Parts, "membership">>, view: ServiceView, term: Term) {
     this.#context = context;
     this.#view = view;
     this.#term = term;
-    this.#absences = new Absences(view, context.clock);
+    this.#absences = new Absences(view, context.clock, () => context.membership?.()?.present ?? []);
     this.#rebalancer = new Rebalancer(context);
   }
 

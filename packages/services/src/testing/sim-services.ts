@@ -147,7 +147,10 @@ export class SimServices implements AsyncDisposable {
   readonly removed: string[] = [];
   /** The removed machines that have joined again. */
   readonly rejoined: string[] = [];
-  readonly membership = () => ({ caKeys: [], removed: this.removed, present: this.rejoined });
+  readonly membership = () => {
+    const stayed = this.fleet.machines.flatMap(({ id }) => (this.removed.includes(id) ? [] : id));
+    return { caKeys: [], removed: this.removed, present: [...stayed, ...this.rejoined] };
+  };
   #bootCount = 0;
   readonly #rng: Prng;
   readonly #boots = new WeakMap<UnitManager, Boot>();
@@ -301,7 +304,7 @@ export class SimServices implements AsyncDisposable {
           wallMs: () => clock.wallMs() + (this.skewsMs.get(machine) ?? 0),
         };
         return Promise.all([
-          new Rollouts({ ...context, clock: skewed }, view, crashing).run(),
+          new Rollouts({ ...context, clock: skewed, membership: this.membership }, view, crashing).run(),
           disk &&
             controlVolumes({ ...context, clock: skewed, view, membership: this.membership }, crashing, async () => {}),
           completeHandovers(context, view, crashing),
