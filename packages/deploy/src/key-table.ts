@@ -115,6 +115,8 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
   healthRestartMs: { key: "HealthRestartSec", part: "settings", read: readDuration(TUNING_LIMITS.healthRestartMs) },
   failOpen: { key: "FailOpen", part: "settings", read: readBoolean },
   maxConnections: { key: "MaxConnections", part: "settings", read: readNumber(TUNING_LIMITS.maxConnections) },
+  ejectOutliers: { key: "EjectOutliers", part: "settings", read: readBoolean },
+  checkErrorRate: { key: "CheckErrorRate", part: "settings", read: readBoolean },
   backup: { key: "Backup", part: "settings", read: readBackup },
   backupLive: { key: "BackupLive", part: "settings", read: readLivePaths },
   backupCommand: { key: "BackupCommand", part: "settings", read: readCommand },

@@ -10,11 +10,13 @@ import { MachineHost } from "./agent/machine-host.ts";
 import { proxyKeyReader } from "./agent/proxy-keys.ts";
 import { ProxySync } from "./agent/proxy-sync.ts";
 import { Replicas } from "./agent/replicas.ts";
+import { reportResponses } from "./agent/response-reporter.ts";
 import { Watchdog } from "./agent/watchdog.ts";
 import { explainDrain } from "./api/drain.ts";
 import { serviceApi } from "./api/handlers.ts";
 import { ServiceConditions } from "./conditions/index.ts";
 import { maintainCertificates } from "./controller/certificates.ts";
+import { ejectOutliers } from "./controller/ejections.ts";
 import { whileElected } from "./controller/election.ts";
 import { completeHandovers } from "./controller/handovers.ts";
 import { expireHolds } from "./controller/holds.ts";
@@ -108,6 +110,7 @@ export async function openServices(
         proxySync.run(signal),
         lastState.run(signal),
         watchdog.run(signal),
+        reportResponses({ ...parts, host, proxy }, proxySync, signal),
         volumes.run(signal),
         traffic.run(signal),
         logUnreadable(parts, signal),
@@ -168,6 +171,7 @@ async function holdKey(parts: Parts, signal: AbortSignal): Promise<void> {
       new Rollouts(parts, view, term).run(),
       completeHandovers(parts, view, term),
       repairReplicas(parts, view, term),
+      ejectOutliers(parts, view, term),
       expireHolds(parts, view, term),
       controlVolumes(parts, term, () => requireSettings(parts)),
       maintainKeys(parts, term),

@@ -2,6 +2,7 @@ import type { ServicesContext } from "@keelson/fleet/internal";
 import type { Proxy } from "@keelson/proxy";
 import type { ProxyKeys, Table } from "@keelson/proxy/core";
 import { formatErrorChain } from "@keelson/types";
+import type { ResponseReport } from "../core/error-rates/records.ts";
 import { NoKeyError } from "../core/errors.ts";
 import { canFailOpen } from "../core/readiness.ts";
 import type { Collections } from "../core/schemas.ts";
@@ -75,7 +76,7 @@ export class ProxySync {
   }
 
   async #update(): Promise<void> {
-    const { host, agent, clock } = this.#options;
+    const { host } = this.#options;
     try {
       // First: the next fleetd must know the addresses that the proxy may have.
       await host.saveState();
@@ -86,10 +87,22 @@ export class ProxySync {
       if (!this.#isAwaitingKey(error)) this.#state = { ...this.#state, problem: formatErrorChain(error).slice(0, 500) };
       throw error;
     } finally {
-      const isAnnounced = clock.monotonicMs() < this.#announcedUntilMs;
-      if (agent.isReady)
-        agent.publishProxyState(JSON.stringify({ ...this.#state, peerPort: host.state.peerPort, isAnnounced }));
+      this.#publish();
     }
+  }
+
+  /** Adds the responses of this machine's replicas to the published state. */
+  publishResponses(responses: ResponseReport[]): void {
+    if (JSON.stringify(responses) === JSON.stringify(this.#state.responses ?? [])) return;
+    this.#state = { ...this.#state, responses: responses.length === 0 ? undefined : responses };
+    this.#publish();
+  }
+
+  #publish(): void {
+    const { host, agent, clock } = this.#options;
+    const isAnnounced = clock.monotonicMs() < this.#announcedUntilMs;
+    if (agent.isReady)
+      agent.publishProxyState(JSON.stringify({ ...this.#state, peerPort: host.state.peerPort, isAnnounced }));
   }
 
   #isAwaitingKey(error: unknown): boolean {

@@ -108,7 +108,7 @@ export class Rollouts {
   }
 
   #timers(
-    { record, replicas, isProjectStarting, dependency, areMachinesUnsettled }: Observation,
+    { record, replicas, isProjectStarting, dependency, errorRate, areMachinesUnsettled }: Observation,
     runUnit: RunUnit | undefined,
   ): Timers {
     const { name, phase, wanted } = record;
@@ -132,10 +132,11 @@ export class Rollouts {
     const ready = replicas
       .filter((one) => one.condition === "ready" && one.revision === wanted.revision)
       .map(({ unit, changedAt }) => `${unit} ${changedAt}`);
-    const since = new Map([idle, ...ready].map((fact) => [fact, this.#since.get(name)?.get(fact) ?? nowMs]));
+    const failing = `failing ${wanted.revision} ${errorRate !== undefined}`;
+    const since = new Map([idle, failing, ...ready].map((fact) => [fact, this.#since.get(name)?.get(fact) ?? nowMs]));
     this.#since.set(name, since);
-    const [idleMs = 0, ...readyMs] = since.values().map((startMs) => nowMs - startMs);
-    return { idleMs, readyMs: Math.max(0, ...readyMs) };
+    const [idleMs = 0, failingMs, ...readyMs] = since.values().map((startMs) => nowMs - startMs);
+    return { idleMs, failingMs, readyMs: Math.max(0, ...readyMs) };
   }
 
   #writes(action: Action, revision: RevisionRecord): Write[] {

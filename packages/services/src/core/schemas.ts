@@ -1,6 +1,7 @@
 // The records in etcd and the bodies of requests. Their texts reach the proxy's configuration, so each has its syntax.
 import { SYNTAX } from "@keelson/proxy/core";
 import * as z from "zod";
+import { EjectionRecord, ResponseReport } from "./error-rates/records.ts";
 import { BackupSettings, DeployBackup, MachineReport, OperationRecord, VolumeRecord } from "./volumes/records.ts";
 
 export const REPLICAS_MAX = 255;
@@ -95,6 +96,10 @@ export const Settings = z.object({
   failOpen: z.boolean().optional(),
   /** Number of requests or connections that each replica has at a time on a port. Default: no limit. */
   maxConnections: within(TUNING_LIMITS.maxConnections),
+  /** Whether a replica with a clearly higher error rate than the others loses its traffic for a while. Default: true. */
+  ejectOutliers: z.boolean().optional(),
+  /** Whether a deploy fails if the new revision has a clearly higher error rate than the old one. Default: true. */
+  checkErrorRate: z.boolean().optional(),
   /** True means daily. Default: daily, but not for paths of the host. */
   backup: z.union([z.boolean(), Schedule]).optional(),
   /** Directories that a backup reads in place, as the service sees them. */
@@ -125,6 +130,8 @@ export const SETTING_KEYS: Readonly<Record<keyof Settings, string>> = {
   healthRestartMs: "HealthRestartSec",
   failOpen: "FailOpen",
   maxConnections: "MaxConnections",
+  ejectOutliers: "EjectOutliers",
+  checkErrorRate: "CheckErrorRate",
   backup: "Backup",
   backupLive: "BackupLive",
   backupCommand: "BackupCommand",
@@ -307,6 +314,8 @@ export const COLLECTIONS = {
   service: ServiceRecord,
   /** By service. */
   repair: RepairRecord,
+  /** By service. */
+  ejection: EjectionRecord,
   volume: VolumeRecord,
   operation: OperationRecord,
   /** By machine, from `states/volumes/<machine>`. */
@@ -340,6 +349,8 @@ export const COLLECTIONS = {
     challengeHosts: z.array(z.string()).optional(),
     /** Whether load balancers may still send requests to this machine. */
     isAnnounced: z.boolean(),
+    /** See error-rates/reports.ts. */
+    responses: z.array(ResponseReport).optional(),
     problem: z.string().optional(),
   }),
 } as const;

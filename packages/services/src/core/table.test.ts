@@ -118,3 +118,10 @@ it.each([undefined, false])("with FailOpen=%s, decides whether an unhealthy repl
   );
   expect(remote.services[0]?.healthCheck?.retries).toBe(failOpen === false ? 3 : 1);
 });
+
+it.each(["m1", "m2"])("makes an ejected replica on %s a fallback", (machineId) => {
+  const replicas = [{ unit: UNIT, machineId, revision: 1, reason: "", durationMs: 1 }];
+  const here = { runtime: CONTAINER.runtime, address: "172.16.64.2", isReady: machineId === "m1" };
+  const slot = build(start(machineId).put("ejection", "web", { replicas }), undefined, here).services[0]?.slots[1];
+  expect([slot?.peer, slot?.local, slot?.fallback?.peer?.machineId]).toEqual([undefined, undefined, machineId]);
+});

@@ -1,5 +1,6 @@
 import { type Ingress, type ProxiedService, type Route, type Slot, SYNTAX, type Table } from "@keelson/proxy/core";
 import type { MachineId, UnitName } from "@keelson/types";
+import { isEjected } from "./error-rates/ejections.ts";
 import { failsOpen, mergeHealthChecks } from "./health-check.ts";
 import { hostNames, parseReplicaUnit, replicaUnit, routesOf, specsOf } from "./names.ts";
 import { listReadyStandIns } from "./repair/handover.ts";
@@ -150,11 +151,12 @@ function slotOf(
     hasOwnName && machine !== undefined
       ? { machine, container: here?.runtime.network === "bridge" ? here.address : undefined }
       : undefined;
-  if (here !== undefined && (here.isReady || isNeededEarly(view, name)))
-    return { ...routeLocally(here, local), direct };
+  const route = (ready: Pick<Slot, "peer" | "local">): Slot =>
+    isEjected(view, name) ? { fallback: ready, direct } : { ...ready, direct };
+  if (here !== undefined && (here.isReady || isNeededEarly(view, name))) return route(routeLocally(here, local));
   const peer = remotePeer(view, name, local.machineId, previous?.peer);
-  const last = peer === undefined ? (previous?.peer ?? previous?.fallback?.peer) : undefined;
-  return { peer, direct, fallback: findFallback(view, name, local, last) };
+  if (peer !== undefined) return route({ peer });
+  return { direct, fallback: findFallback(view, name, local, previous?.peer ?? previous?.fallback?.peer) };
 }
 
 function routeLocally(here: LocalReplica, local: LocalState): Pick<Slot, "peer" | "local"> {

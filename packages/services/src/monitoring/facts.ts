@@ -1,10 +1,12 @@
 import type { Fact } from "@keelson/fleet/internal";
 import { explainUnreadable, type ServiceView } from "../core/view.ts";
 import { listRepairFacts } from "./repair-facts.ts";
+import { listTrafficFacts } from "./traffic-facts.ts";
 
 /** Returns the facts about deploys, runs and certificates, whose changes are events. */
 export function* serviceFacts(view: ServiceView): Iterable<Fact> {
   yield* listRepairFacts(view);
+  yield* listTrafficFacts(view);
   for (const name of view.unreadableServices())
     yield {
       id: "unreadable",

@@ -1,5 +1,5 @@
 import type { MachineId, Revision, UnitName } from "@keelson/types";
-import type { ServiceRecord } from "../schemas.ts";
+import type { Failure, ServiceRecord } from "../schemas.ts";
 
 /** Reports whether a good revision is the wanted one, and no deploy is under way. */
 export const isSettled = (phase: ServiceRecord["phase"]): boolean => phase === "deployed" || phase === "reverted";
@@ -59,6 +59,8 @@ export interface Observation {
   readonly maySurge: boolean;
   /** Whether another service of its project is still starting. Only in a deploy with `mayExit`. */
   readonly isProjectStarting: boolean;
+  /** Set while the revision that is being deployed has a clearly higher error rate than the good one. See `Excess`. */
+  readonly errorRate?: { readonly failure: Failure; readonly isOngoing: boolean };
   /** A service in `after` whose deploy has not succeeded. `hasStarted`: all such services run, and are in `afterStart`. */
   readonly dependency:
     | { readonly name: string; readonly hasFailed: boolean; readonly hasStarted?: boolean }
@@ -71,6 +73,8 @@ export interface Timers {
   readonly idleMs: number;
   /** The longest time for which a replica of the wanted revision has been ready. */
   readonly readyMs: number;
+  /** The time for which `errorRate` has been set. */
+  readonly failingMs?: number;
 }
 
 export type Action =

@@ -2,6 +2,8 @@ import type { StateRecord, UnitRecord } from "@keelson/fleet";
 import { isMovableReplica, lastChangeOf, type Misplaced, reservedBy, shortage } from "@keelson/fleet/internal";
 import { unnamedVolumeTarget } from "@keelson/unit";
 import { listVolumes } from "../data/volumes.ts";
+import { readReports } from "../error-rates/reports.ts";
+import { compareRevisions } from "../error-rates/revisions.ts";
 import { parseReplicaUnit, SURGE } from "../names.ts";
 import { mayHaveStandIn } from "../repair/handover.ts";
 import { replicaInfo } from "../replica-unit.ts";
@@ -59,6 +61,8 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
     isProjectStarting: record.phase === "deploying" && record.mayExit === true && isProjectStarting(view, record),
     // A surge replica would serve from an empty volume.
     maySurge: move?.hasRoomForSurge !== false && !replicas.some(({ unit }) => hasUnnamedVolumes(fleet.unit(unit))),
+    errorRate:
+      record.phase === "deploying" ? compareRevisions(record, replicas, readReports(view).get(name)) : undefined,
     stopping,
     predecessors,
     machines:

@@ -1,3 +1,4 @@
+import { CONFIRM_MS } from "../error-rates/compare.ts";
 import type { ServiceRecord } from "../schemas.ts";
 import { findFailure, findStarting } from "./failure.ts";
 import { type Action, isProven, isSettled, type Observation, readMinReadyMs, type Step, type Timers } from "./model.ts";
@@ -39,6 +40,7 @@ function converge(seen: Observation, timers: Timers): Step {
   return (
     awaitDependencies(seen, timers) ??
     detectFailure(seen, positions, timers) ??
+    judgeErrorRate(seen, timers) ??
     stopPredecessors(seen) ??
     proveRevision(seen, timers) ??
     rollOut(seen, positions)
@@ -56,6 +58,14 @@ function awaitDependencies(seen: Observation, timers: Timers): Step | undefined 
 function detectFailure(seen: Observation, positions: readonly Position[], timers: Timers): Step | undefined {
   const failure = findFailure(seen, positions, timers);
   return failure && act(advance(seen.record, failure.data === "starting" ? "stall" : "fail", failure));
+}
+
+/** A revision with volumes is paused instead of reverted. It has been serving, so the old revision may no longer understand the data. */
+function judgeErrorRate({ record, errorRate }: Observation, { failingMs = 0 }: Timers): Step | undefined {
+  if (errorRate === undefined) return undefined;
+  if (failingMs < CONFIRM_MS) return act(record);
+  const mayRevert = record.mayRevert && !record.wanted.hasVolumes;
+  return errorRate.isOngoing ? act(advance({ ...record, mayRevert }, "fail", errorRate.failure)) : undefined;
 }
 
 /** The units that a service takes over stop before its replicas start, since both have the same volumes. */

@@ -1,0 +1,29 @@
+import * as z from "zod";
+
+const Counts = z.object({ responses: z.int().min(0), errors: z.int().min(0) });
+/** Numbers of HTTP responses, and of those with a status of 500 or more. */
+export type Counts = z.infer<typeof Counts>;
+
+/** What a replica has answered lately. Its machine keeps reporting this for a while after the replica has been replaced. */
+export const ResponseReport = Counts.extend({
+  unit: z.string(),
+  revision: z.int(),
+  /** The last few of these responses. */
+  latest: Counts,
+  /** Whether it has had so many errors that all machines should report on its service. */
+  isAlarming: z.boolean(),
+});
+export type ResponseReport = z.infer<typeof ResponseReport>;
+
+const Ejection = z.object({
+  unit: z.string(),
+  machineId: z.string(),
+  revision: z.int(),
+  reason: z.string(),
+  durationMs: z.number(),
+});
+/** A ready replica that gets traffic only as a fallback. */
+export type Ejection = z.infer<typeof Ejection>;
+
+/** `services/ejection/<service>`. */
+export const EjectionRecord = z.object({ replicas: z.array(Ejection) });
