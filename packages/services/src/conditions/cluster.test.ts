@@ -65,3 +65,13 @@ it.each([
       ?.severity,
   ).toBe(severity);
 });
+
+it("blames the database when its application fails with it", () => {
+  const cluster = new TestCluster();
+  for (const name of ["shop-db", "shop-web"])
+    cluster.run(propose({ name }, { project: "shop" })).report(`${name}@1.service`, CRASH);
+  expect(find(cluster.update({ startsAlone: true }, "shop-db")).map(({ severity }) => severity)).toEqual([
+    "problem",
+    "notice",
+  ]);
+});

@@ -3,6 +3,7 @@ import { formatAge } from "@keelson/cli/quantities";
 import { type Finding, WHOLE_CLUSTER } from "@keelson/fleet/internal";
 import { certificateEntities } from "../api/describe.ts";
 import type { CertificateEntity } from "../api/entities.ts";
+import { DEFAULT_PROJECT } from "../core/names.ts";
 import type { ServiceRecord } from "../core/schemas.ts";
 import type { ServiceView } from "../core/view.ts";
 import { listClusterProblems, listVolumeProblems, type Problem } from "../core/volumes/health.ts";
@@ -19,11 +20,31 @@ export function listClusterFindings(situation: Situation, crashes: CrashLog): Fi
   const { view, nowMs } = situation;
   crashes.prune();
   const services = [...view.all("service").values()].filter(({ phase }) => phase !== "destroying");
+  const ofReplicas = services.flatMap((record) => assessReplicas(view, record, crashes));
+  const dependents = findDependents(view, ofReplicas);
   return [
-    ...services.flatMap((record) => [...assessOutcome(view, record), ...assessReplicas(view, record, crashes)]),
+    ...services.flatMap((record) => assessOutcome(view, record)),
+    ...ofReplicas.map((one): Finding => (dependents.has(one.name) ? { ...one, severity: "notice" } : one)),
     ...certificateEntities(view).flatMap((certificate) => assessCertificate(certificate, nowMs)),
     ...assessBackups(situation),
   ];
+}
+
+/** Returns the services that are likely to fail because their project's database, or another service that they wait for, is ailing. */
+export function findDependents(view: ServiceView, ailing: readonly Finding[]): Set<string> {
+  const projects = ailing.flatMap(({ name }) => {
+    const record = view.get("service", name);
+    return record?.startsAlone ? record.wanted.runtime.project : [];
+  });
+  const isDependent = ({ startsAlone, wanted: { runtime } }: ServiceRecord) =>
+    !startsAlone && runtime.project !== DEFAULT_PROJECT && projects.includes(runtime.project);
+  return new Set(
+    view
+      .all("service")
+      .values()
+      .filter(isDependent)
+      .map(({ name }) => name),
+  );
 }
 
 /** Returns the finding of a service whose last deploy or run has failed. */

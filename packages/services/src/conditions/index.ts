@@ -2,7 +2,7 @@ import type { Finding, MachineFinding } from "@keelson/fleet/internal";
 import type { TrafficLog } from "../monitoring/traffic-log.ts";
 import type { Parts } from "../parts.ts";
 import { readSituation } from "../volumes/controller.ts";
-import { listClusterFindings } from "./cluster.ts";
+import { findDependents, listClusterFindings } from "./cluster.ts";
 import { CrashLog } from "./crash-log.ts";
 import { ERROR_WINDOW_MS, findFailingServices } from "./traffic.ts";
 
@@ -25,10 +25,12 @@ export class ServiceConditions {
     const { view, clock } = this.#parts;
     const nowMs = clock.wallMs();
     this.#excusedMs = new Map([...this.#excusedMs].filter(([, atMs]) => Math.abs(nowMs - atMs) < ERROR_WINDOW_MS));
-    for (const { name, group } of findings) if (group === "replicas") this.#excusedMs.set(name, nowMs);
-    for (const [name, { phase, wanted }] of view.all("service"))
-      if (phase === "deploying" || phase === "reverting" || wanted.settings.replicas === 0)
-        this.#excusedMs.set(name, nowMs);
+    const ailing = findings.filter(({ group }) => group === "replicas");
+    const explained = new Set([...ailing.map(({ name }) => name), ...findDependents(view, ailing)]);
+    for (const [name, { phase, wanted }] of view.all("service")) {
+      const isPlanned = phase === "deploying" || phase === "reverting" || wanted.settings.replicas === 0;
+      if (isPlanned || explained.has(name)) this.#excusedMs.set(name, nowMs);
+    }
     return findings;
   }
 

@@ -13,6 +13,8 @@ import type { CrashLog } from "./crash-log.ts";
 const AFTER_MS = 20_000;
 /** Time for which a drain excuses a replica that cannot move. */
 const DRAIN_MS = 900_000;
+/** Longest time for which a slow start excuses a service that has no ready replica. */
+const OUTAGE_MS = 120_000;
 
 /** Returns the finding of a service that lacks ready replicas, or whose replicas keep crashing. */
 export function assessReplicas(view: ServiceView, record: ServiceRecord, crashes: CrashLog): Finding[] {
@@ -30,7 +32,7 @@ export function assessReplicas(view: ServiceView, record: ServiceRecord, crashes
     const crash = crashes.note(replica, readState(view, replica)?.lastExit);
     if (crash !== undefined) return { replica, crash, graceMs: 0 };
     if (replica.condition === "ready" || ready >= count) return [];
-    return { replica, crash, graceMs: chooseGraceMs(view, record, replica) };
+    return { replica, crash, graceMs: chooseGraceMs(view, record, replica, ready === 0) };
   });
   const [worst] = suspects.sort((a, b) => a.graceMs - b.graceMs || Number(!a.crash) - Number(!b.crash));
   if (worst === undefined) return [];
@@ -57,7 +59,7 @@ const findHome = ({ fleet }: ServiceView, { unit, machineId, boundTo }: Replica)
   machineId ?? boundTo ?? fleet.pin(unit)?.machineId;
 
 /** Returns the time for which it is normal that a replica is not ready. */
-function chooseGraceMs(view: ServiceView, { wanted }: ServiceRecord, replica: Replica): number {
+function chooseGraceMs(view: ServiceView, { wanted }: ServiceRecord, replica: Replica, isDown: boolean): number {
   const { unit, condition, failure, hasVolumes } = replica;
   const isPaused =
     hasVolumes && listOpen(view).some(({ volumes }) => listTouching(view, readVolumes(view, volumes)).includes(unit));
@@ -70,7 +72,7 @@ function chooseGraceMs(view: ServiceView, { wanted }: ServiceRecord, replica: Re
     condition === "unschedulable" ||
     readState(view, replica)?.health === "unhealthy" ||
     view.fleet.unit(unit)?.desired !== "launched";
-  return isFaulty ? 0 : wanted.settings.timeoutMs;
+  return isFaulty ? 0 : Math.min(wanted.settings.timeoutMs, isDown ? OUTAGE_MS : DRAIN_MS);
 }
 
 function explain(
@@ -82,8 +84,7 @@ function explain(
   const { unit, machineId, condition } = replica;
   const subject = unit.replace(/\.service$/, "") + (machineId === undefined ? "" : ` on ${view.nameOf(machineId)}`);
   const reason = replica.reason?.replaceAll(/\b[0-9a-f]{32}\b/g, (id) => view.nameOf(id)).slice(0, 300);
-  if (crash !== undefined)
-    return ["CrashLooping", `${subject} ${crash} (see: fleetctl journal ${service})`];
+  if (crash !== undefined) return ["CrashLooping", `${subject} ${crash} (see: fleetctl journal ${service})`];
   if (condition === "unschedulable")
     return ["Unschedulable", `no machine can run ${subject}: ${reason} (see: fleetctl why ${service})`];
   return [

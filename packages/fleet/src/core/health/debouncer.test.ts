@@ -30,3 +30,12 @@ it.each([
 it("does not count a stall of fleetd", () => {
   expect(play("AA", { afterMs: 15_000 }, 60_000)).toBe("..");
 });
+
+it("starts a shorter grace period afresh", () => {
+  const debouncer = new Debouncer();
+  const finding = { kind: "service", name: "web", type: "ServiceDown", severity: "problem", message: "" } as const;
+  const shown = [900, 900, 900, 20, 20, 20].flatMap((seconds, i) =>
+    debouncer.update([{ ...finding, graceMs: 1_000 * seconds }], 10_000 * i),
+  );
+  expect(shown.findIndex(({ severity }) => severity === "problem")).toBe(5);
+});

@@ -12,6 +12,8 @@ interface Track {
   /** Since when the finding has had its severity, and its type. */
   severityMs: number;
   typeMs: number;
+  /** The finding does not become a problem before this time. */
+  excusedMs: number;
   shown?: HealthCondition;
 }
 
@@ -39,19 +41,21 @@ export class Debouncer {
 
   #note(id: string, finding: Finding): void {
     const nowMs = this.#nowMs;
-    const times = { foundMs: nowMs, lastFoundMs: nowMs, severityMs: nowMs, typeMs: nowMs };
+    const times = { foundMs: nowMs, lastFoundMs: nowMs, severityMs: nowMs, typeMs: nowMs, excusedMs: nowMs };
     const track = this.#tracks.getOrInsert(id, { finding, ...times });
     const { afterMs = 0, graceMs = 0, lingerMs: _linger, group: _group, ...condition } = finding;
     if (finding.severity !== track.finding.severity) track.severityMs = nowMs;
     if (finding.type !== track.finding.type) track.typeMs = nowMs;
+    // When a drain ends, for example, the replica gets its full time to start.
+    if (finding.severity !== track.finding.severity || graceMs < (track.finding.graceMs ?? 0))
+      track.excusedMs = nowMs + Math.max(graceMs, RECOVERY_MS);
     track.finding = finding;
     track.lastFoundMs = nowMs;
     if (track.shown !== undefined && isProblem(track.shown)) {
       const type = isProblem(finding) && nowMs - track.typeMs >= afterMs ? finding.type : track.shown.type;
       track.shown = { ...condition, type, severity: "problem" };
     } else if (nowMs - track.foundMs >= afterMs) {
-      const recoveryMs = track.severityMs > track.foundMs ? RECOVERY_MS : 0;
-      const isDue = nowMs - track.severityMs >= Math.max(afterMs, graceMs, recoveryMs);
+      const isDue = nowMs - track.severityMs >= Math.max(afterMs, graceMs) && nowMs >= track.excusedMs;
       track.shown = { ...condition, severity: isDue ? finding.severity : "notice" };
     }
   }
