@@ -8,6 +8,15 @@ if (!prometheus.ok) process.stdout.write(`skipped: alert rules: ${prometheus.rea
 
 /** Four days, with a sample each five minutes. m1 is stuck; m2 lacks fixes all the time, too, but has updated. */
 const SERIES = {
+  // m3 has lost its update agent, and m4 has been removed.
+  'keelson_os_info{instance="m3",version="1"}': "1x575 stale",
+  'keelson_os_info{instance="m4",version="1"}': "1x575 stale",
+  'up{instance="m2"}': "1x1152",
+  'up{instance="m3"}': "1x1152",
+  'fleet_condition{instance="m1",name="m3",type="DiskPressure"}': "1x1152",
+  'fleet_condition{instance="m2",name="m3",type="DiskPressure"}': "1x1152",
+  'fleet_condition{instance="m1",name="m3",type="AgentDown"}': "0x1152",
+  'fleet_condition{instance="m1",name="web",type="ServiceDown"}': "1x1152",
   'fleet_etcd_size_bytes{instance="m1"}': "90x1152",
   'fleet_etcd_quota_bytes{instance="m1"}': "100x1152",
   'fleet_etcd_size_bytes{instance="m2"}': "50x1152",
@@ -39,6 +48,7 @@ const SERIES = {
   'fleet_state_overdue{instance="m1",step="off_site"}': "1x1152",
 };
 const FIRING = {
+  KeelsonUpdateMetricsMissing: "m3",
   KeelsonEtcdAlmostFull: "m1",
   KeelsonMachineUnpatched: "m1",
   KeelsonUpdateProblem: "m1",
@@ -56,6 +66,11 @@ it.skipIf(!prometheus.ok)(
       interval: "5m",
       input_series: Object.entries(SERIES).map(([series, values]) => ({ series, values })),
       promql_expr_test: [
+        {
+          expr: 'sum by (type) (ALERTS{alertstate="firing",alertname="FleetProblem"})',
+          eval_time: "4d",
+          exp_samples: [{ labels: '{type="DiskPressure"}', value: 1 }],
+        },
         {
           expr: 'sum by (alertname, volume, step) (ALERTS{alertstate="firing",alertname=~".*Backup.*"})',
           eval_time: "4d",

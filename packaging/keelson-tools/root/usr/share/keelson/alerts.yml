@@ -60,6 +60,16 @@ groups:
         annotations:
           summary: "{{ $labels.host }} has no certificate, or its certificate expires soon"
           description: "See: fleetctl ingress"
+      # Every problem in the list of conditions that has no rule of its own, such as a full disk or a stopped agent.
+      - alert: FleetProblem
+        expr: >-
+          max by (kind, name, type, detail) (fleet_condition{
+          type!~"Service.*|Deploy.*|Unschedulable|JobFailed|MachineLost|IngressCertificate|BackupFailing|EtcdAlmostFull|UpdateFailing"}) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.name }} has the problem {{ $labels.type }} {{ $labels.detail }}"
+          description: "See: fleetctl status"
       - alert: FleetClusterUnknown
         expr: absent(fleet_machine_up)
         for: 2m
@@ -118,6 +128,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} may lack updates"
           description: "See: osctl status"
+      # Without updated these metrics vanish, and the other rules of this group cannot fire.
+      - alert: KeelsonUpdateMetricsMissing
+        expr: (max by (instance) (max_over_time(keelson_os_info[7d])) unless on (instance) keelson_os_info) and on (instance) up == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} no longer reports the state of its updates"
+          description: "See: osctl logs -n {{ $labels.instance }} updated"
       # A machine that updates can lack the fixes of the next version at any time, but its version changes.
       - alert: KeelsonMachineUnpatched
         expr: keelson_os_open_cves * on (instance) group_left (version) keelson_os_info > 0
