@@ -61,7 +61,7 @@ export function listMachineChecks(slots: MachineSlots, directory: string): Backe
       "machine-proxies",
       // Without `linger`, the other proxy would log a failed handshake.
       ["option tcp-check", "tcp-check connect default linger"],
-      `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required inter 2s fall 2`,
+      `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required inter 1500ms fall 3`,
     ),
   ];
 }
