@@ -10,9 +10,9 @@ const UNIT = "web@1.service";
 const MINUTE_MS = 60_000;
 const VOLUME = { text: "StateDirectory=web" };
 
-async function start(service: Partial<SimService> = {}): Promise<SimServices> {
-  const sim = new SimServices();
-  await sim.fleet.until("all machines are registered", () => sim.view.fleet.machines().length === 3);
+async function start(service: Partial<SimService> = {}, machines = 3): Promise<SimServices> {
+  const sim = new SimServices(machines);
+  await sim.fleet.until("all machines are registered", () => sim.view.fleet.machines().length === machines);
   await sim.complete({ version: 1, replicas: 1, ...service });
   return sim;
 }
@@ -45,17 +45,20 @@ function crashOn(sim: SimServices, machines: readonly SimMachine[]): Disposable 
 }
 
 describe("a machine that misses its heartbeats", () => {
-  it.each([{}, { surge: false }, { isGlobal: true }])("keeps its replica if it returns first: %j", async (service) => {
-    await using sim = await start(service);
-    const home = findHome(sim);
-    const pid = home.manager.pid(UNIT);
-    delayStarts(sim, () => 40_000);
-    home.stallFleetd(15_000);
-    await sim.fleet.until("the replica is displaced", () => sim.view.fleet.unit(UNIT)?.target !== home.id);
-    await sim.fleet.run(20_000);
-    expect([sim.fleet.hosts(UNIT), home.manager.pid(UNIT)]).toEqual([[home.id], pid]);
-    expect(sim.view.fleet.unit(UNIT)?.displacedFrom).toBeUndefined();
-  });
+  it.each([{}, { surge: false }, { isGlobal: true }, { text: "[X-Fleet]\nMachineID=m2" }])(
+    "keeps its replica if it returns first: %j",
+    async (service) => {
+      await using sim = await start(service);
+      const home = findHome(sim);
+      const pid = home.manager.pid(UNIT);
+      delayStarts(sim, () => 40_000);
+      home.stallFleetd(15_000);
+      await sim.fleet.until("the replica is displaced", () => sim.view.fleet.unit(UNIT)?.target !== home.id);
+      await sim.fleet.run(20_000);
+      expect([sim.fleet.hosts(UNIT), home.manager.pid(UNIT)]).toEqual([[home.id], pid]);
+      expect(sim.view.fleet.unit(UNIT)?.displacedFrom).toBeUndefined();
+    },
+  );
 
   it("stops its replica if the replacement is ready first", async () => {
     await using sim = await start();
@@ -75,6 +78,39 @@ describe("a machine that misses its heartbeats", () => {
     expect(sim.serving()).toEqual([`web@1 on ${home.id}`]);
     await sim.fleet.until("the replacement has taken over", () => hasSettled(sim));
     expect(home.manager.running()).toEqual([]);
+  });
+
+  it("gets its replica back if the replacement fails on every other machine", async () => {
+    await using sim = await start();
+    const home = findHome(sim);
+    const pid = home.manager.pid(UNIT);
+    using _ = crashOn(
+      sim,
+      sim.fleet.machines.filter((machine) => machine !== home),
+    );
+    home.stallFleetd(MINUTE_MS);
+    await sim.fleet.run(70_000);
+    expect([hasSettled(sim), home.manager.pid(UNIT), listRepairs(sim)]).toEqual([true, pid, ["Rescheduled"]]);
+  });
+
+  it("does not cancel the replacement if it has rebooted", async () => {
+    await using sim = await start();
+    const home = findHome(sim);
+    delayStarts(sim, () => 40_000);
+    home.kill();
+    await sim.fleet.run(15_000);
+    home.startFleetd();
+    await sim.fleet.until("the replacement is ready", () => hasSettled(sim));
+    expect(home.manager.calls).toEqual([]);
+  });
+
+  it("restarts nothing if it is the only machine", async () => {
+    await using sim = await start({ replicas: 2 }, 1);
+    const home = findHome(sim);
+    const calls = [...home.manager.calls];
+    home.stallFleetd(MINUTE_MS);
+    await sim.fleet.run(80_000);
+    expect([hasSettled(sim), home.manager.calls]).toEqual([true, calls]);
   });
 
   it("keeps no stand-in of a service with AtMostOnce=", async () => {
@@ -116,6 +152,16 @@ describe("a replica that does not respond", () => {
     using _ = sim.fleet.clock.every(20_000, () => sim.responses++);
     await sim.fleet.run(5 * MINUTE_MS);
     expect(listRepairs(sim)).toEqual([]);
+  });
+
+  it("is neither restarted nor moved while it starts slowly after a crash", async () => {
+    await using sim = await start({ timeoutMs: 5 * MINUTE_MS });
+    const { manager } = findHome(sim);
+    delayStarts(sim, () => 3 * MINUTE_MS);
+    manager.crash(UNIT);
+    await sim.fleet.drive(manager.start(UNIT));
+    await sim.fleet.run(200_000);
+    expect([hasSettled(sim), listRepairs(sim)]).toEqual([true, []]);
   });
 
   it("is left alone if its check gets an error status", async () => {
