@@ -19,6 +19,7 @@ const IS_LONG = process.env["KEELSON_E2E"] === "full";
 /** Logs the path of each POST, which is unique. `webImage` explains the headers. */
 const APP = `#!/bin/sh
 if [ $REQUEST_METHOD = POST ]; then echo "received $PATH_INFO" >&2; fi
+if [ -e /tmp/overloaded ]; then /bin/busybox sleep 7; fi
 read -r body; read -r key </run/secrets/key
 printf 'Connection: close\\r\\nContent-Length: %s\\r\\n\\r\\n%s' \${#key} $key
 `;
@@ -125,6 +126,20 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
     expect(received.length).toBeGreaterThan(100);
     expect(new Set(received).size).toBe(received.length);
   });
+
+  if (IS_LONG)
+    it("neither restarts nor cuts off a replica that is too slow for its health check", async () => {
+      const before = await cluster.invocations(NAMES);
+      const load = { urls: NAMES.map(formatUrl), rate: 2, host: "single.test" };
+      const { failures } = await probes.single.during(load, async () => {
+        await cluster.site.sh(
+          "fleetctl exec single -- sh -c ': >/tmp/overloaded; busybox sleep 100; busybox rm /tmp/overloaded'",
+        );
+        await awaitRecovery();
+      });
+      expect(failures).toEqual([]);
+      expect(await cluster.invocations(NAMES)).toEqual(before);
+    });
 
   if (IS_LONG)
     it("serves from one server after a power cut of all, and keeps its replica when the others return", async () => {
