@@ -175,6 +175,8 @@ export class Agent {
       logger,
       machine: record,
       ttlMs: this.#options.ttlMs ?? 4_000,
+      // Nothing can be scheduled elsewhere then, so a machine that has booted must start its units.
+      onStoreFull: () => this.#registered.resolve(),
       onMembership: (membership) => {
         this.#publisher.setMembership(membership);
         if (membership === undefined) return;

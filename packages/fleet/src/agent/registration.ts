@@ -3,7 +3,7 @@ import { Backoff, type Clock, type Logger, type Random, type Revision, sleep } f
 import type { Keys } from "../registry/keys.ts";
 import { formatMachine, type MachineRecord, parseMachine } from "../registry/records.ts";
 import type { FleetStore } from "../store.ts";
-import { explainRefusal, NO_STORE } from "../store-problem.ts";
+import { explainRefusal, NO_STORE, STORE_FULL } from "../store-problem.ts";
 import { aborted } from "../time.ts";
 
 /** The machine's registration, as of one write of its key. */
@@ -24,6 +24,8 @@ export interface RegistrationOptions {
   readonly ttlMs: number;
   /** Called with the membership after each registration, and with undefined when the session is lost. */
   readonly onMembership: (membership: Membership | undefined) => void;
+  /** Called when no other fleetd has this machine id, but etcd is too full for the registration. */
+  readonly onStoreFull?: () => void;
 }
 
 const EARLIER_RUN_PAUSE_MS = 250;
@@ -85,6 +87,7 @@ export class Registration {
         if (this.#session !== undefined)
           logger.warn("machine lost connection to the store; its units keep running", { error });
         this.#refusal = explainRefusal(error);
+        if (this.#refusal === STORE_FULL) this.#options.onStoreFull?.();
         this.#problem = this.#refusal ?? NO_STORE;
         await this.#session?.close({ revoke: false });
         this.#session = undefined;

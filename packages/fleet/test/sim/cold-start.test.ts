@@ -1,5 +1,6 @@
+import { StoreUnavailableError } from "@keelson/coordination";
 import { Prng } from "@keelson/testkit";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { SimFleet } from "../../src/testing/sim-fleet.ts";
 
 it.each([
@@ -18,4 +19,19 @@ it.each([
   for (const machine of others) machine.startFleetd();
   await fleet.run(10_000);
   expect(fleet.machines.map(({ manager }) => manager.running().length)).toEqual(counts);
+});
+
+it("starts the units of a machine that boots while etcd is full", async () => {
+  await using fleet = new SimFleet();
+  const machine = fleet.add("m1");
+  await fleet.submit("web.service");
+  await fleet.until("the unit runs", () => fleet.hosts("web.service").length === 1);
+  machine.kill();
+  vi.spyOn(fleet.etcd, "grant").mockImplementation(() => {
+    throw new StoreUnavailableError("etcdserver: mvcc: database space exceeded");
+  });
+  await fleet.run(10_000);
+  machine.startFleetd();
+  await fleet.run(1_000);
+  expect([machine.agent.wasRegistered, fleet.hosts("web.service")]).toEqual([false, ["m1"]]);
 });
