@@ -42,5 +42,6 @@ export {
   RegistryError,
   type RegistryProblem,
 } from "./registry/errors.ts";
+export type { MachineClientOptions } from "./registry/machine-client.ts";
 export { type Endpoint, REGISTRY_CONFIG_DIRECTORIES, RegistryConfig, type TlsMode } from "./registry/mirrors.ts";
 export type { RetryPolicy } from "./registry/session.ts";

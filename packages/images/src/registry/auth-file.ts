@@ -7,12 +7,17 @@ import { hostOf, keysOf, normaliseKey, readLoginFile } from "./credentials-file.
  * disturbs no other. containers-auth.json(5)
  */
 export async function readAuthFile(path: string, env: NodeJS.ProcessEnv): Promise<CredentialStore> {
-  // Docker's old format has the entries at the top.
-  const isLegacy = path.endsWith(".dockercfg");
   const file = await readLoginFile(path);
   const isMissing = file === undefined && env["REGISTRY_AUTH_FILE"] === path;
   const problem = isMissing ? `${path}, which REGISTRY_AUTH_FILE names, is missing or empty` : file;
   if (typeof problem === "string") return { find: () => ({ kind: "unusable", problems: [problem] }) };
+  return decodeAuthFile(file, path, env);
+}
+
+/** Returns the credentials in the parsed content of such a file. `path` names it in messages. */
+export function decodeAuthFile(file: unknown, path: string, env: NodeJS.ProcessEnv): CredentialStore {
+  // Docker's old format has the entries at the top.
+  const isLegacy = path.endsWith(".dockercfg");
   const top = fieldsOf(file);
   const auths = new Auths((isLegacy ? file : top?.["auths"]) ?? {}, path);
   const helpers = new Map(

@@ -12,6 +12,7 @@ import {
   isVerifiable,
   MANIFEST_BYTES_MAX,
   type Manifest,
+  MEDIA_TYPES,
   type Platform,
   parseManifest,
 } from "@keelson/oci";
@@ -47,6 +48,8 @@ export interface RemoteImage {
   readonly digest: Digest;
   readonly manifest: Manifest;
   readonly manifestBytes: Uint8Array;
+  /** The indexes that lead to the manifest, and the manifest itself, each with its content in `data`. */
+  readonly documents: readonly Descriptor[];
   /** The registry or mirror that served the manifest. */
   readonly endpoint: Endpoint;
 }
@@ -134,13 +137,15 @@ export class RegistryClient implements Disposable {
       undefined,
       signal,
     );
+    const documents = [found.descriptor];
     for (let depth = 0; found.document.kind === "index"; depth++) {
       if (depth === DEPTH_MAX)
         throw new ContentError("media-type", `${formatReference(reference)}: indexes in indexes without end`);
       const chosen = choosePlatform(found.document.manifests, platform);
       found = await this.#manifest(endpoint, chosen.digest, chosen, signal);
+      documents.push(found.descriptor);
     }
-    return { digest: found.digest, manifest: found.document, manifestBytes: found.bytes, endpoint };
+    return { digest: found.digest, manifest: found.document, manifestBytes: found.bytes, documents, endpoint };
   }
 
   /** Returns the digest that a tag denotes: that of the index, if the image has one. @throws RegistryError, ContentError, ImageDocumentError */
@@ -201,7 +206,14 @@ export class RegistryClient implements Disposable {
       throw asRegistryError(error, endpoint.origin);
     });
     const digest = checkManifest(bytes, name, expected, response.headers["docker-content-digest"]);
-    return { bytes, digest, document: parseManifest(bytes, mediaTypeOf(response.headers["content-type"], expected)) };
+    const document = parseManifest(bytes, mediaTypeOf(response.headers["content-type"], expected));
+    const descriptor: Descriptor = {
+      mediaType: document.mediaType ?? MEDIA_TYPES[document.kind][0],
+      digest: name.includes(":") ? (name as Digest) : digest,
+      size: bytes.length,
+      data: bytes,
+    };
+    return { bytes, digest, document, descriptor };
   }
 }
 

@@ -16,6 +16,7 @@ import {
   parseConfig,
   parseReference,
 } from "@keelson/oci";
+import { findServers, pullFromAnySource } from "../cluster/pull.ts";
 import { verifyBytes } from "../registry/blob.ts";
 import type { PullSecurity, RegistryClient } from "../registry/client.ts";
 import type { PolicyFile } from "../registry/policy-file.ts";
@@ -37,6 +38,8 @@ export interface ImageStoreOptions {
   readonly client?: RegistryClient;
   /** Decides what images may be pulled and imported. Default: all. */
   readonly policy?: PolicyFile | undefined;
+  /** The file in which fleetd lists servers with copies of images. They are tried before the registry. Default: none. */
+  readonly clusterSourcesFile?: string;
   /** Returns the ids of images and the diff ids of layers that pods need. Called before anything is removed. */
   readonly inUse?: () => Promise<Iterable<Digest>>;
   /** Maximum size of the store in bytes. Default: limited only by the disk. */
@@ -44,7 +47,7 @@ export interface ImageStoreOptions {
   /** Number of bytes that the store leaves free on the disk. Default 64 MiB. */
   readonly reserveBytes?: number;
   readonly limits?: LayerLimits;
-  /** Called for each part of a new image that is invalid or unsafe and was left out. */
+  /** Called for each part of a new image that is invalid or unsafe and was left out, and for each server of the cluster that failed. */
   readonly onWarning?: (text: string) => void;
 }
 
@@ -146,10 +149,17 @@ export class ImageStore {
   async #pull(client: RegistryClient, reference: ImageReference, request: StoreRequest): Promise<StoredImage> {
     this.#options.policy?.checkImage(reference);
     const platform = request.platform ?? thisPlatform();
-    return await client.anywhere(reference, request, async (endpoint) => {
+    const { clusterSourcesFile, onWarning } = this.#options;
+    const name = formatReference(reference);
+    const cluster = await findServers(clusterSourcesFile, reference);
+    const isUpdate =
+      cluster.servers.length > 0 &&
+      reference.digest === undefined &&
+      (await this.list()).some(({ names }) => names.includes(name));
+    return await pullFromAnySource({ ...request, ...cluster, client, reference, isUpdate, onWarning }, async (from) => {
       const readKnown = (id: Digest) => this.#knownConfig(id);
-      const source = await remoteSource({ client, endpoint, reference, platform, readKnown, signal: request.signal });
-      return await this.#put(source, [formatReference(reference)], request);
+      const source = await remoteSource({ ...from, platform, readKnown, signal: request.signal });
+      return await this.#put(source, [name], request);
     });
   }
 
