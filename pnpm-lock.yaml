@@ -1971,6 +1971,12 @@ importers:
       '@keelson/host':
         specifier: workspace:*
         version: link:../host
+      '@keelson/images':
+        specifier: workspace:*
+        version: link:../images
+      '@keelson/oci':
+        specifier: workspace:*
+        version: link:../oci
       '@keelson/proxy':
         specifier: workspace:*
         version: link:../proxy

@@ -74,7 +74,7 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
   it("run a service by name and through the ingress, and no proxy before", async () => {
     await on("m1", "! pgrep haproxy");
     const file = webFile(
-      "Secret=page,target=/www/index.html",
+      "Secret=page,target=/www/index.html\nPull=never",
       "Replicas=3\nPort=8080/http\nHost=shop.example",
       "docker.io/library/busybox:1",
     );

@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import type { AdminServer } from "@keelson/admin-server";
 import type { OpenServices } from "@keelson/fleet/internal";
 import type { OpenVolumeHost } from "@keelson/volumes";
+import { filesToOthers } from "./api-tls.ts";
 import type { Config } from "./config.ts";
 
 /** Returns the socket of the proxy that runs in the process of an embedded unit manager. */
@@ -9,7 +10,7 @@ export const proxySocketOf = (managerSocket: string): string => `${managerSocket
 
 /** Returns what loads the services once the cluster has one. Undefined under a user's systemd, which cannot run the proxy. */
 export function servicesOf(
-  { manager, stateDirectory, etcd }: Config,
+  { manager, stateDirectory, etcd, apiTls }: Config,
   admin: AdminServer | undefined,
 ): OpenServices | undefined {
   if (manager.kind === "systemd" && manager.busAddress !== undefined) return undefined;
@@ -31,6 +32,7 @@ export function servicesOf(
     return await openServices(context, {
       stateDirectory,
       proxySocket,
+      tls: admin?.files ?? filesToOthers(apiTls),
       membership: () => admin?.membership,
       ...(manager.kind === "systemd" ? { openVolumeHost } : {}),
     });

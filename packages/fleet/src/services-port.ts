@@ -45,6 +45,8 @@ export interface Services {
   sealKeys?(caKey: string): Promise<string | undefined>;
   /** Answers a request for `/fleet/v1/volume-data/<path>`, which carries the contents of volumes. @throws ApiError */
   serveData?(request: ApiRequest, path: string): Promise<void>;
+  /** Answers a request for `/v2/…`, the OCI distribution API of the cluster's image store. @throws ApiError */
+  serveImages?(request: ApiRequest): Promise<void>;
   facts(): Iterable<Fact>;
   /** Returns the conditions that follow from the records of services, volumes and certificates. */
   listClusterConditions?(): Iterable<Finding>;

@@ -3,6 +3,7 @@ import { RegistryWriter } from "@keelson/fleet";
 import type { Services, ServicesContext } from "@keelson/fleet/internal";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
+import { CLUSTER_SOURCES_FILE, type ClusterTls } from "@keelson/images/cluster-sources";
 import { EmbeddedProxy, SystemProxy } from "@keelson/proxy";
 import type { OpenVolumeHost } from "@keelson/volumes";
 import { LastStateWriter } from "./agent/last-state.ts";
@@ -23,7 +24,9 @@ import { expireHolds } from "./controller/holds.ts";
 import { maintainKeys } from "./controller/keys.ts";
 import { repairReplicas } from "./controller/repairs.ts";
 import { Rollouts } from "./controller/rollouts.ts";
+import { listImageConditions, listImageFacts } from "./core/images/health.ts";
 import { explainUnreadable, ServiceView } from "./core/view.ts";
+import { ClusterImages } from "./images/open.ts";
 import { reconcileLoop, retrying } from "./loop.ts";
 import { serviceFacts } from "./monitoring/facts.ts";
 import { serviceMetrics } from "./monitoring/metrics.ts";
@@ -47,12 +50,14 @@ export interface ServicesOptions {
   readonly membership?: () => Membership | undefined;
   /** Default: this machine can neither back up nor move volumes. */
   readonly openVolumeHost?: OpenVolumeHost;
+  /** The files with which this machine pulls images from the servers. */
+  readonly tls?: ClusterTls;
 }
 
 /** Opens the services of one fleetd. Waits for the unit manager. */
 export async function openServices(
   context: ServicesContext,
-  { stateDirectory, proxySocket, membership = () => undefined, openVolumeHost }: ServicesOptions,
+  { stateDirectory, proxySocket, membership = () => undefined, openVolumeHost, tls }: ServicesOptions,
 ): Promise<Services> {
   const { registry, manager, machineId, hasEngine } = context;
   const [view, writer] = [new ServiceView(registry), new RegistryWriter(registry)];
@@ -81,9 +86,18 @@ export async function openServices(
     keys: proxyKeyReader(parts),
     recipient: identity.recipient,
   });
+  // The embedded unit manager runs no containers.
+  const images = isEmbedded
+    ? undefined
+    : new ClusterImages({
+        ...parts,
+        tls,
+        directory: join(stateDirectory, "images"),
+        sourcesFile: CLUSTER_SOURCES_FILE,
+      });
   const lastState = new LastStateWriter(parts);
   const saveLastState = () => lastState.flush();
-  const replicas = new Replicas({ ...parts, saveLastState, host, proxy, sync: () => proxySync.sync() });
+  const replicas = new Replicas({ ...parts, saveLastState, images, host, proxy, sync: () => proxySync.sync() });
   const watchdog = new Watchdog({ ...parts, host, proxy });
   const traffic = new TrafficLog(proxy, context.clock);
   const volumes = openVolumes(
@@ -96,10 +110,11 @@ export async function openServices(
     hooks: replicas,
     isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
     serveData: (request, path) => volumes.serve(request, path),
+    serveImages: images && ((request) => images.serve(request)),
     call: serviceApi(parts, { replicas, host, traffic }),
     sealKeys: (caKey) => keyring.seal(caKey),
-    facts: () => [...serviceFacts(view), ...listVolumeFacts(view)],
-    listClusterConditions: () => conditions.listOfCluster(),
+    facts: () => [...serviceFacts(view), ...listVolumeFacts(view), ...listImageFacts(view)],
+    listClusterConditions: () => [...conditions.listOfCluster(), ...listImageConditions(view)],
     listMachineConditions: () => conditions.listOfMachine(),
     metrics: (hasCluster) =>
       traffic.metrics() + (hasCluster ? serviceMetrics(parts) + formatVolumeMetrics(readSituation(parts)) : ""),
@@ -112,6 +127,7 @@ export async function openServices(
         watchdog.run(signal),
         reportResponses({ ...parts, host, proxy }, proxySync, signal),
         volumes.run(signal),
+        images?.run(signal),
         traffic.run(signal),
         logUnreadable(parts, signal),
         pruneHost(parts, host, signal),

@@ -42,7 +42,7 @@ export class RoleAccess implements ApiAccess {
     // A browser shows its user's certificate for any page that sends a request here.
     if (certificate !== undefined && raw.headers.origin !== undefined) throw new ApiError(403, "web pages may not ask");
     if (path !== CERTIFICATE_PATH && !path.startsWith(ADMIN_PATH)) {
-      if (method !== "GET" && typeof who === "object" && !MACHINE_TRANSFER.test(path)) {
+      if (method !== "GET" && method !== "HEAD" && typeof who === "object" && !MACHINE_TRANSFER.test(path)) {
         response.once(
           "close",
           () =>

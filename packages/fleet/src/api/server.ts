@@ -10,6 +10,7 @@ import { explainRefusal, NO_STORE } from "../store-problem.ts";
 import { ALL_RIGHTS, demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import { sendError, sendJson } from "./http.ts";
+import { serveImages } from "./images.ts";
 import { route } from "./routes.ts";
 import { ApiSockets } from "./sockets.ts";
 import { VOLUME_DATA } from "./volume-data.ts";
@@ -71,6 +72,7 @@ export class ApiServer implements AsyncDisposable {
       // The upload of a volume takes as long as it needs.
       if (path?.[1]?.startsWith(VOLUME_DATA)) bodyLimit[Symbol.dispose]();
       if (path !== null) await route(this.#context, request, (path[1] ?? "").replace(/\/$/, ""));
+      else if (url.pathname.startsWith("/v2/")) await serveImages(this.#context, request);
       else throw new ApiError(url.pathname === "/" ? 405 : 404, "");
     } catch (error) {
       this.#answerError(raw, response, error);

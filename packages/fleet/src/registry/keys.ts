@@ -12,6 +12,9 @@ export const VOLUMES_STATE = "volumes";
 /** The same for the conditions that a machine has found. */
 export const CONDITIONS_STATE = "conditions";
 
+/** The part under which a server reports its copies of images. */
+export const IMAGES_STATE = "images";
+
 /** Precedes the unit in the key `states/<n>/<machine>` of a machine's hold on a replica with `AtMostOnce=`. Workers may write only such keys. */
 export const HOLD_PREFIX = "hold=";
 

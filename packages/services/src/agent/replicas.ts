@@ -20,6 +20,7 @@ import { type ReplicaInfo, replicaInfo } from "../core/replica-unit.ts";
 import { type FileEntries, REGISTRY_AUTH, type Runtime } from "../core/schemas.ts";
 import { secretFiles } from "../core/secret-files.ts";
 import type { ServiceView } from "../core/view.ts";
+import type { ClusterImages } from "../images/open.ts";
 import type { Contents } from "../secrets/contents.ts";
 import { Admission } from "./admission.ts";
 import { listPreloaded, listStandIns } from "./extra-units.ts";
@@ -33,6 +34,7 @@ export interface ReplicasOptions extends ServicesContext {
   readonly host: ReplicaHost;
   readonly proxy: Proxy;
   readonly contents: Pick<Contents, "read" | "readFiles">;
+  readonly images?: Pick<ClusterImages, "publishSources">;
   /** See `ProxySync.sync`. */
   readonly sync: () => Promise<void>;
   /** See `LastStateWriter.flush`. */
@@ -89,6 +91,7 @@ export class Replicas implements Hooks {
     await this.#removals;
     this.#prepared.set(name, { hash, files });
     if (!runtime.isContainer) return;
+    await this.#options.images?.publishSources();
     await patiently(`the secret ${REGISTRY_AUTH}`, async () => {
       const auth = view.get("secret", REGISTRY_AUTH);
       await host.setRegistryAuth(name, auth && (await contents.read(auth.content)));

@@ -2,6 +2,7 @@
 import { SYNTAX } from "@keelson/proxy/core";
 import * as z from "zod";
 import { EjectionRecord, ResponseReport } from "./error-rates/records.ts";
+import { ImageReport } from "./images/report.ts";
 import { BackupSettings, DeployBackup, MachineReport, OperationRecord, VolumeRecord } from "./volumes/records.ts";
 
 export const REPLICAS_MAX = 255;
@@ -320,6 +321,8 @@ export const COLLECTIONS = {
   operation: OperationRecord,
   /** By machine, from `states/volumes/<machine>`. */
   volumes: MachineReport,
+  /** By server, from `states/images/<machine>`. */
+  images: ImageReport,
   secret: z.object({ content: contentId, updatedMs: z.number() }),
   /** Lists `files/<id>` of the data prefix. */
   content: z.object({}),

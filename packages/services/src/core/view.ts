@@ -1,6 +1,6 @@
 import type { Condition, Entry, Write } from "@keelson/coordination";
 import type { Keys, RegistryView } from "@keelson/fleet";
-import { HOLD_PREFIX, SERVICES_METADATA, VOLUMES_STATE } from "@keelson/fleet/internal";
+import { HOLD_PREFIX, IMAGES_STATE, SERVICES_METADATA, VOLUMES_STATE } from "@keelson/fleet/internal";
 import { type MachineId, parseJsonObject, type UnitName } from "@keelson/types";
 import { metadataMatches } from "@keelson/unit";
 import type * as z from "zod";
@@ -126,7 +126,7 @@ export class ServiceView {
   }
 
   key(kind: Kind, name: string): string {
-    if (kind === VOLUMES_STATE) return this.keys.state(kind, name);
+    if (kind === VOLUMES_STATE || kind === IMAGES_STATE) return this.keys.state(kind, name);
     if (kind === "hold") return `${this.keys.prefix}states/${HOLD_PREFIX}${name}`;
     return `${this.keys.prefix}services/${kind}/${name}`;
   }

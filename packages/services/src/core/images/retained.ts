@@ -1,0 +1,81 @@
+import { formatReference, ImageReferenceError, parseReference } from "@keelson/oci";
+import type { MachineId } from "@keelson/types";
+import { hashOptions } from "@keelson/unit";
+import { parseReplicaUnit } from "../names.ts";
+import { replicaInfo } from "../replica-unit.ts";
+import type { HistoryEntry, ServiceRecord } from "../schemas.ts";
+import type { ServiceView } from "../view.ts";
+import { listOpen } from "../volumes/queue.ts";
+
+interface ImageName {
+  /** A short hash of `name`, which keeps the servers' reports small. */
+  readonly id: string;
+  /** The full name. */
+  readonly name: string;
+  /** The name as the service's file has it. */
+  readonly image: string;
+}
+
+/** An image that a retained revision uses, with the newest such revision. */
+export interface RetainedImage extends ImageName {
+  readonly service: string;
+  readonly revision: number;
+  readonly deployedMs: number;
+  /** The services that run it, or would run it after one rollback. It is empty if only older revisions use the image. */
+  readonly neededBy: readonly string[];
+}
+
+const names = new WeakMap<HistoryEntry, ImageName | undefined>();
+
+/** Returns undefined for an image that exists only on the machines, or whose name contains a variable. */
+function nameImage(entry: HistoryEntry): ImageName | undefined {
+  return names.getOrInsertComputed(entry, ({ image }) => {
+    if (image === undefined || image.startsWith("localhost/")) return undefined;
+    try {
+      const name = formatReference(parseReference(image));
+      return { id: hashOptions([{ section: "Container", name: "Image", value: name }]).slice(0, 16), name, image };
+    } catch (error) {
+      if (error instanceof ImageReferenceError) return undefined;
+      throw error;
+    }
+  });
+}
+
+function listNeededRevisions({ wanted, good, history }: ServiceRecord): (number | undefined)[] {
+  const previous = history.findLast(({ revision, outcome }) => revision < wanted.revision && outcome === "deployed");
+  return [wanted.revision, good?.revision, previous?.revision];
+}
+
+/** Returns the images of all retained revisions by their full names: first the needed ones, and within each group the newest. */
+export function listRetainedImages(view: ServiceView): Map<string, RetainedImage> {
+  const images = new Map<string, RetainedImage>();
+  for (const record of view.listedServices()) {
+    const needed = listNeededRevisions(record);
+    for (const entry of record.history) {
+      const named = nameImage(entry);
+      if (named === undefined) continue;
+      const own = { ...named, service: record.name, revision: entry.revision, deployedMs: entry.createdMs };
+      const other = images.get(named.name);
+      const neededBy = new Set(other?.neededBy);
+      if (needed.includes(entry.revision)) neededBy.add(record.name);
+      images.set(named.name, {
+        ...(other && other.deployedMs > own.deployedMs ? other : own),
+        neededBy: [...neededBy],
+      });
+    }
+  }
+  const rank = ({ neededBy }: RetainedImage) => Math.sign(neededBy.length);
+  return new Map([...images].sort(([, a], [, b]) => rank(b) - rank(a) || b.deployedMs - a.deployedMs));
+}
+
+/** Returns the images of the replicas that are scheduled to a machine, or are moving there with their volumes. */
+export function listScheduledImages(view: ServiceView, machineId: MachineId): ImageName[] {
+  const arriving = listOpen(view)
+    .flatMap(({ plan }) => (plan?.targetId === machineId && plan.units) || [])
+    .flatMap((unit) => view.fleet.unit(unit) ?? []);
+  return [...view.fleet.unitsFor(machineId), ...arriving].flatMap(({ name, options }) => {
+    const { history = [] } = view.listedService(parseReplicaUnit(name)?.service ?? "") ?? {};
+    const entry = history.find(({ revision }) => revision === replicaInfo(options)?.revision);
+    return (entry && nameImage(entry)) ?? [];
+  });
+}
