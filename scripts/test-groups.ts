@@ -25,6 +25,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   arm64: { files: e2e("arm64.long") },
   chaos: { files: e2e("services-chaos.slow") },
   clouds: { files: e2e("clouds.long") },
+  "cluster-images": { files: e2e("cluster-images.long") },
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
   database: { files: e2e("database.long") },
   "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.slow") },

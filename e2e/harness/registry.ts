@@ -69,6 +69,19 @@ export class TestRegistry implements AsyncDisposable {
     await must("skopeo", ["copy", "-q", "--dest-tls-verify=false", source, `docker://${this.host}/${name}`], "/");
   }
 
+  /** Returns how often each layer of an image was requested since the registry started, according to its access log. */
+  async countLayerDownloads(name: string): Promise<number[]> {
+    const { stdout } = await runProcess("skopeo", [
+      "inspect",
+      "--raw",
+      "--tls-verify=false",
+      `docker://${this.host}/${name}`,
+    ]);
+    const { layers }: { layers: { digest: string }[] } = JSON.parse(stdout);
+    const log = this.#process.output("stdout");
+    return layers.map(({ digest }) => log.match(new RegExp(`"GET \\S+/blobs/${digest} `, "g"))?.length ?? 0);
+  }
+
   /** Kills the registry. Its images stay. */
   async kill(): Promise<void> {
     await this.#process[Symbol.asyncDispose]();
