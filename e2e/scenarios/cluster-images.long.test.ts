@@ -46,6 +46,7 @@ describe.skipIf(reason !== undefined)("the cluster's copies of images", { timeou
   it("downloads each layer once for three machines, and keeps two copies", async () => {
     await site.sh("fleetctl deploy web.container");
     for (const name of SERVERS) expect(await listUnits(name)).toContain("web@");
+    expect(await countCopies(first)).toBe(1);
     await soon(() => Promise.all([first, second, third].map(countCopies))).toEqual([1, 1, 0]);
     expect(await cluster.registry.countLayerDownloads("web:1")).toEqual([1]);
   });

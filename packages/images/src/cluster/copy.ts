@@ -2,7 +2,7 @@ import { type Descriptor, type Digest, formatReference, PlatformError, parseRefe
 import { forEachParallel, parseJsonObject } from "@keelson/types";
 import { decodeAuthFile } from "../registry/auth-file.ts";
 import { RegistryConfigError, RegistryError } from "../registry/errors.ts";
-import { findHome, openMachineClient } from "../registry/machine-client.ts";
+import { openMachineClient } from "../registry/machine-client.ts";
 import { defaultPolicyPaths, PolicyFile } from "../registry/policy-file.ts";
 import { StoreFullError } from "../store/errors.ts";
 import type { BlobStore, ImageCopy } from "./blob-store.ts";
@@ -21,13 +21,16 @@ export interface CopyRequest
 }
 
 const PARALLEL = 3;
+/** The sandbox of fleetd denies access to home directories, so only the system-wide settings apply. */
+const HOME = "/nonexistent";
 
 /** Copies an image from other servers, or else from its registry, with this machine's registry settings and policy. */
 export async function copyImage(store: BlobStore, request: CopyRequest): Promise<void> {
   const name = formatReference(parseReference(request.image));
   await requireRoom(request, 0);
-  const policy = await PolicyFile.load(defaultPolicyPaths(findHome(process.env)));
+  const policy = await PolicyFile.load(defaultPolicyPaths(HOME));
   using client = await openMachineClient({
+    home: HOME,
     // Machines are waiting, and will try the registry themselves.
     retry: { retries: 2, delayMs: 200, delayMaxMs: 2_000 },
     extraCredentials: {
