@@ -121,7 +121,11 @@ export class ConditionMonitor {
   /** Returns all conditions of the cluster, the problems first. */
   list(): HealthCondition[] {
     const own = this.findOwn();
-    const findings = markConsequences([...own, ...this.#findOthers()]);
+    const { view } = this.#options.registry;
+    const reported = [...view.conditions.reports].flatMap(([id, report]) =>
+      id === this.#options.machine.id ? [] : report.map((one) => addSubject(one, id, view.nameOf(id))),
+    );
+    const findings = [...markConsequences([...own, ...this.#findOthers()], reported), ...reported];
     const conditions = this.#debouncer.update(findings, this.#options.clock.monotonicMs());
     const lingering = conditions
       .filter(({ machineId }) => machineId === this.#options.machine.id)
@@ -151,7 +155,6 @@ export class ConditionMonitor {
 
   #findOthers(): Finding[] {
     const { registry, machine, services, agent, standby, listMembers, isBooting } = this.#options;
-    const { view } = registry;
     if (registry.revision === 0) return [];
     const absences =
       listMembers === undefined
@@ -161,9 +164,6 @@ export class ConditionMonitor {
       ...absences
         .filter(({ machineId, name }) => (machineId === undefined ? name !== machine.name : machineId !== machine.id))
         .map(describeAbsence),
-      ...[...view.conditions.reports].flatMap(([id, report]) =>
-        id === machine.id ? [] : report.map((one) => addSubject(one, id, view.nameOf(id))),
-      ),
       ...(services?.opened?.listClusterConditions?.() ?? []),
     ];
     // Without etcd the view is out of date, and is no evidence of a new problem.

@@ -29,6 +29,10 @@ export function listConditionFacts(conditions: readonly HealthCondition[]): Fact
       reason: one.type,
       message: `has a problem: ${one.message}`,
       isWarning: true,
-      end: { reason: "Resolved", message: `no longer has the problem ${one.type}`, isWarning: false },
+      end: {
+        reason: "Resolved",
+        message: `no longer has the problem ${one.type}${one.kind === "machine" && one.detail ? ` (${one.detail})` : ""}`,
+        isWarning: false,
+      },
     }));
 }

@@ -54,10 +54,11 @@ it("spreads a fault and its repair, records both, and writes nothing in between"
   const { revision } = fleet.etcd;
   await fleet.run(200_000);
   expect([fleet.etcd.revision, fleet.registry.view.hasServices]).toEqual([revision, false]);
+  expect(await listAfter(120)).toContain("m2 AgentDown problem");
   faults.length = 0;
   expect(await listAfter(15)).toEqual([]);
   const events = (await fleet.drive(readBatches(fleet.registry))).flatMap((batch) => batch.events);
-  expect(events.slice(-2).map(({ reason }) => reason)).toEqual(["DiskPressure", "Resolved"]);
+  expect(events.slice(-4).map(({ reason }) => reason)).toEqual(["DiskPressure", "AgentDown", "Resolved", "Resolved"]);
 });
 
 it("uses a machine under pressure only as a last resort, and evicts nothing", async () => {
@@ -112,7 +113,7 @@ it("reports a missing quorum on the machine that is cut off", async () => {
 it("reports a probe that hangs, starts it only once, and keeps running the others", async () => {
   let runs = 0;
   const { faults, listAfter } = await start({
-    probes: [{ name: "a disk", look: () => new Promise(() => void runs++) }],
+    probes: [{ name: "a disk", look: () => new Promise(() => (runs += 1)) }],
   });
   faults.push(FULL);
   expect([(await listAfter(60)).sort(), runs]).toEqual([["m2 CheckFailing problem", "m2 DiskPressure problem"], 1]);

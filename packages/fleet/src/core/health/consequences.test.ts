@@ -21,7 +21,7 @@ it.each([
   });
   expect(
     markConsequences(findings)
-      .filter(isProblem)
+      .filter((one) => isProblem(one) && one.graceMs === undefined)
       .map(({ type }) => type),
   ).toEqual(causes);
 });

@@ -10,6 +10,8 @@ type Rule = readonly [
 const STORAGE = ["DiskPressure", "ReadOnlyFilesystem", "MountMissing"];
 const REPLICAS = ["ServiceDown", "ServiceDegraded", "CrashLooping", "Unschedulable"];
 const NETWORK = ["ProxyFailing", "Unresponsive", "ContainerNetworkBlocked"];
+/** A machine can run under pressure for weeks, which must not hide an outage for longer than this. */
+const PRESSURE_EXCUSE_MS = 300_000;
 
 const always = () => true;
 const haveSameMachine = (a: Finding, b: Finding) => a.machineId !== undefined && a.machineId === b.machineId;
@@ -36,13 +38,19 @@ const RULES: readonly Rule[] = [
   [["ServiceErrors", "PeerUnreachable"], ["AgentDown", "Unresponsive"], (_, cause) => isProxy(cause)],
 ];
 
-/** Turns each problem that another finding explains into a notice. */
-export function markConsequences(findings: readonly Finding[]): Finding[] {
-  const byType = Map.groupBy(findings, ({ type }) => type);
-  const isExplained = (effect: Finding) =>
-    RULES.some(
-      ([effects, causes, applies]) =>
-        effects.includes(effect.type) && causes.some((type) => byType.get(type)?.some((one) => applies(effect, one))),
+/** Turns each problem that another finding explains into a notice. Other machines have already done so for what they have `reported`. */
+export function markConsequences(findings: readonly Finding[], reported: readonly Finding[] = []): Finding[] {
+  const byType = Map.groupBy([...findings, ...reported], ({ type }) => type);
+  const listCauses = (effect: Finding) =>
+    RULES.flatMap(([effects, causes, applies]) =>
+      effects.includes(effect.type)
+        ? causes.filter((type) => byType.get(type)?.some((one) => applies(effect, one)))
+        : [],
     );
-  return findings.map((one) => (isProblem(one) && isExplained(one) ? { ...one, severity: "notice" } : one));
+  return findings.map((one) => {
+    const causes = isProblem(one) ? listCauses(one) : [];
+    if (causes.length === 0) return one;
+    if (causes.some((type) => !type.endsWith("Pressure"))) return { ...one, severity: "notice" };
+    return { ...one, graceMs: Math.max(one.graceMs ?? 0, PRESSURE_EXCUSE_MS) };
+  });
 }
