@@ -11,6 +11,8 @@ import type { CrashLog } from "./crash-log.ts";
 
 /** Longer than a single crash stays visible in the state of a replica. */
 const AFTER_MS = 20_000;
+/** An unhealthy replica has already failed several checks. */
+const UNHEALTHY_MS = 10_000;
 /** Time for which a drain excuses a replica that cannot move. */
 const DRAIN_MS = 900_000;
 /** Longest time for which a slow start excuses a service that has no ready replica. */
@@ -48,7 +50,7 @@ export function assessReplicas(view: ServiceView, record: ServiceRecord, crashes
       group: "replicas",
       severity: Number.isFinite(graceMs) ? "problem" : "notice",
       message: `${state}, ${ready < count ? "because" : "but"} ${cause}`,
-      afterMs: AFTER_MS,
+      afterMs: type === undefined && graceMs === 0 ? UNHEALTHY_MS : AFTER_MS,
       graceMs,
     },
   ];
