@@ -93,8 +93,10 @@ export class Feed implements Disposable {
     this.#changes.unshift(...lines.map((text) => ({ atMs: clock.wallMs(), text })).toReversed());
     this.#changes.splice(CHANGES_MAX);
     // Of the other events, this feed has seen those since its start itself.
-    const events = this.#services.events.filter(({ kind, name, atMs, isWarning }) =>
-      kind === "unit" && isReplica(name) ? isWarning : atMs < this.#startMs || (kind !== "unit" && kind !== "machine"),
+    const events = this.#services.events.filter(({ kind, name, atMs, isWarning, machineId }) =>
+      kind === "unit" && isReplica(name)
+        ? isWarning
+        : atMs < this.#startMs || (kind !== "unit" && (kind !== "machine" || machineId !== undefined)),
     );
     const changes = [
       ...this.#changes,

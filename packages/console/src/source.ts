@@ -18,6 +18,8 @@ export interface ServiceSource {
       readonly name: string;
       readonly message: string;
       readonly isWarning: boolean;
+      /** Among the events of machines, set for those about their conditions. */
+      readonly machineId?: string;
     }[];
   }>;
   /** Returns the function that reads the newest lines of all replicas. */
