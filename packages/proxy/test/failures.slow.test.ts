@@ -28,7 +28,11 @@ async function openSession(from: LabMachine, { port }: Replica) {
 /** Drops the packets that a machine receives from the others. */
 async function cutOff({ nft }: LabMachine): Promise<AsyncDisposable> {
   await nft?.('table ip cut { chain input { type filter hook input priority 0; iifname "eth0" drop; }; }');
-  return { [Symbol.asyncDispose]: async () => void (await nft?.("delete table ip cut")) };
+  return {
+    [Symbol.asyncDispose]: async () => {
+      await nft?.("delete table ip cut");
+    },
+  };
 }
 
 /** Stops the current worker of a proxy. */

@@ -10,7 +10,7 @@ export const ResponseReport = Counts.extend({
   revision: z.int(),
   /** The last few of these responses. */
   latest: Counts,
-  /** Whether it has had so many errors that all machines should report on its service. */
+  /** Whether it has lately failed a fifth of its requests. All machines then report on its service. */
   isAlarming: z.boolean(),
 });
 export type ResponseReport = z.infer<typeof ResponseReport>;
