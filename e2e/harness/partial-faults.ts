@@ -39,7 +39,7 @@ export const PARTIAL_FAULTS = {
     isOfControlPlane: true,
     async inject(cluster) {
       const stalls = new AsyncDisposableStack();
-      for (const name of cluster.site.byName.keys()) stalls.use(await stall("etcd")(cluster, name));
+      for (const { spec } of cluster.site.machines) stalls.use(await stall("etcd")(cluster, spec.name));
       return stalls;
     },
   },
