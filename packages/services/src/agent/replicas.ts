@@ -136,10 +136,11 @@ export class Replicas implements Hooks {
     }
     this.#prepared.delete(name);
     const status = await manager.status(name);
+    const { keepsFailingOpen } = replica.readiness;
     if (!isInService(replica.readiness))
       this.#installed[name] = {
         ...replica,
-        readiness: { ...STOPPED, isStarted: true, earlierId: status.invocationId },
+        readiness: { ...STOPPED, isStarted: true, earlierId: status.invocationId, keepsFailingOpen },
       };
     await this.#patiently(name, "the proxy", sync, signal);
     // It still runs if its drain was interrupted.
@@ -165,7 +166,8 @@ export class Replicas implements Hooks {
       isStopped = true;
       this.#admission.release(name);
     } finally {
-      this.#set(name, replica, { ...STOPPED, isStarted: !isStopped, earlierId: replica.readiness.invocationId });
+      const { invocationId: earlierId, keepsFailingOpen } = replica.readiness;
+      this.#set(name, replica, { ...STOPPED, isStarted: !isStopped, earlierId, keepsFailingOpen });
     }
   }
 

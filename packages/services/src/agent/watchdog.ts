@@ -2,6 +2,7 @@ import type { ServicesContext } from "@keelson/fleet/internal";
 import type { Proxy } from "@keelson/proxy";
 import { sleep, type UnitName } from "@keelson/types";
 import { parseReplicaUnit } from "../core/names.ts";
+import { canFailOpen } from "../core/readiness.ts";
 import { findRestartMs } from "../core/repair/policy.ts";
 import type { ServiceView } from "../core/view.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
@@ -68,6 +69,7 @@ export class Watchdog {
     const last = view.get("repair", service)?.restarts.at(-1);
     if (last?.unit !== name || last.hungId !== hungId || this.#stopping.has(name)) return;
     logger.warn("restarting a replica that does not respond", { unit: name, reason: replica.readiness.healthReason });
+    replica.readiness = { ...replica.readiness, keepsFailingOpen: canFailOpen(replica.readiness) };
     this.#stopping.add(name);
     agent.refresh();
   }

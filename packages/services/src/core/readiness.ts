@@ -24,6 +24,8 @@ export interface Readiness extends HealthReport {
   readonly isUnresponsive?: boolean;
   /** Whether the process of an unhealthy replica has been ready before. */
   readonly wasReady?: boolean;
+  /** Set from an automatic restart until it is ready. If the restart does not help, it must still fail open as it did before. */
+  readonly keepsFailingOpen?: boolean;
 }
 
 /** Returns the problem of a check that the replica has answered. Every other problem means that the replica is unresponsive. */
@@ -34,8 +36,10 @@ const isAnswer = (problem: string): boolean => /^GET \S+ answers /.test(problem)
 export const NOTHING_LISTENS = "nothing listens";
 
 /** Reports whether a replica fails its checks, but was ready before and still accepts connections. */
-export const canFailOpen = ({ health, wasReady, healthReason = "" }: Readiness): boolean =>
-  health === "unhealthy" && wasReady === true && !healthReason.startsWith(NOTHING_LISTENS);
+export function canFailOpen({ health, wasReady, keepsFailingOpen, healthReason }: Readiness): boolean {
+  if (health === "healthy" || health === "draining" || healthReason?.startsWith(NOTHING_LISTENS)) return false;
+  return (health === "unhealthy" && wasReady === true) || (keepsFailingOpen === true && healthReason !== undefined);
+}
 
 const hasBeenReady = ({ health, wasReady }: Readiness): boolean => health === "healthy" || wasReady === true;
 
@@ -91,6 +95,7 @@ export function noteCheck(state: Readiness, problem: string | undefined, nowMs: 
       readySinceMs,
       lastExit,
       isUnresponsive: false,
+      keepsFailingOpen: undefined,
     };
   }
   const failures = Math.min(state.failures + 1, retries);

@@ -25,6 +25,11 @@ function findHome({ fleet, view }: SimServices): SimMachine {
 
 const listRepairs = ({ view }: SimServices): string[] => [...listRepairFacts(view)].map(({ reason }) => reason);
 
+const countFallbacks = (sim: SimServices): number =>
+  sim.fleet.machines
+    .flatMap((one) => sim.tableOf(one)?.services[0]?.slots ?? [])
+    .filter(({ fallback }) => fallback?.local).length;
+
 /** Makes the running processes hang. New ones work. */
 function hang(sim: SimServices): void {
   const restarted = new Set<string>();
@@ -144,6 +149,13 @@ describe("a replica that does not respond", () => {
     hang(sim);
     await sim.fleet.run(2 * MINUTE_MS);
     expect(listRepairs(sim)).toEqual(repairs);
+  });
+
+  it("keeps failing open after a restart that has not helped, and the others are left alone", async () => {
+    await using sim = await start({ replicas: 3 });
+    sim.onProbe = () => "no response";
+    await sim.fleet.run(8 * MINUTE_MS);
+    expect([listRepairs(sim), countFallbacks(sim)]).toEqual([["Restarting"], 3]);
   });
 
   it("is left alone while it answers some requests", async () => {

@@ -19,6 +19,7 @@ export function observeHealth(view: ServiceView, service: string): ReplicaHealth
       machineId: target,
       isReady: state.health === "healthy" && !isLooping,
       failure: refusal ?? (isLooping ? `keeps failing, and last ${state.lastExit}` : undefined),
+      isUncured: state.health === "starting" && state.isFallback,
       hungId: state.hungId,
       hungReason: state.healthReason,
       canMove: () => canMove(view, unit),

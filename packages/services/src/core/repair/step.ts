@@ -22,6 +22,8 @@ export interface ReplicaHealth {
   /** Set while its agent asks to restart it. */
   readonly hungId?: string;
   readonly hungReason?: string;
+  /** Whether it accepts connections after a restart, but has not passed a check since. */
+  readonly isUncured?: boolean;
   /** Reports whether it has no data, and another machine would take it. This is expensive. */
   readonly canMove: () => boolean;
 }
@@ -80,6 +82,9 @@ function mayRestart(
   const own = restarts.filter((one) => one.unit === unit);
   const [last, lastOwn] = [restarts.at(-1), own.at(-1)];
   if (last === undefined) return true;
+  // The checks probably wait for a dependency, and more restarts would only interrupt what still works.
+  if (replicas.some(({ isUncured }) => isUncured) && !replicas.some(({ isReady }) => isReady))
+    return calculateAgeMs(last, nowMs) >= HOUR_MS;
   if (lastOwn !== undefined && calculateAgeMs(lastOwn, nowMs) < backOff(RESTART_PAUSE_MS, own.length - 1)) return false;
   return calculateAgeMs(last, nowMs) >= TURN_MS || replicas.some((one) => one.unit === last.unit && one.isReady);
 }
