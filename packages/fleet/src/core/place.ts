@@ -123,11 +123,11 @@ export class Placer {
   *#placeTogether(jobs: readonly Job[], slots: readonly Slot[]): Steps<boolean> {
     const group = new Group(jobs, this.#board.relations);
     const replica = jobs.find(({ requirements }) => requirements.service !== undefined);
+    const avoided = this.#board.avoided?.get(replica?.requirements.service ?? "");
+    const homes = replica?.displacedFrom?.filter((id) => !avoided?.includes(id));
     const spread = spreadScore(this.#board, replica?.requirements);
     const score = (slot: Slot) =>
-      replica?.displacedFrom?.includes(slot.machine.id)
-        ? -1
-        : spread(slot) + (slot.machine.isUnderPressure ? PRESSURE_WEIGHT : 0);
+      homes?.includes(slot.machine.id) ? -1 : spread(slot) + (slot.machine.isUnderPressure ? PRESSURE_WEIGHT : 0);
     let best: Slot | undefined;
     let bestScore = 0;
     for (const slot of group.isPeaceful ? slots : []) {

@@ -44,7 +44,7 @@ export function* unitFacts(view: RegistryView): Iterable<Fact> {
         message: `waits: ${why.replaceAll(/[0-9a-f]{32}/g, (id) => view.nameOf(id))}`,
         isWarning: true,
       };
-    for (const id of unit.displacedFrom ?? [])
+    for (const id of unit.displacedFrom?.filter((one) => view.machine(one) === undefined) ?? [])
       yield {
         ...subject,
         id: `displaced ${id}`,

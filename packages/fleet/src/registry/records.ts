@@ -17,7 +17,7 @@ export interface UnitRecord {
   readonly target?: MachineId;
   /** Mod revision of the unit's `target` key; 0 when there is none. */
   readonly targetRevision: Revision;
-  /** The machines that lost this replica because they missed their heartbeats. They keep their copies running while they are listed. */
+  /** The machines that lost this replica because they missed their heartbeats, or because it failed there. They keep their copies running while they are listed. */
   readonly displacedFrom?: readonly MachineId[];
   /** Reason why the unit waits, as the engine wrote it. */
   readonly why?: string;

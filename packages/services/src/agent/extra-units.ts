@@ -1,5 +1,6 @@
 import type { WantedUnit } from "@keelson/fleet/internal";
 import type { MachineId, UnitName } from "@keelson/types";
+import { isInService } from "../core/readiness.ts";
 import type { ServiceView } from "../core/view.ts";
 import { listArrivals } from "../core/volumes/queue.ts";
 import type { AgentState } from "./host.ts";
@@ -17,7 +18,7 @@ export function* listStandIns(
     if (unit?.desired !== "launched" || !unit.displacedFrom?.includes(machineId)) continue;
     const isRunning = readiness.isStarted && readiness.health !== "draining";
     // A copy of another revision can only be left as it is, because its unit file has been replaced.
-    if (hash === unit.hash ? isRunning : readiness.health === "healthy")
+    if (hash === unit.hash ? isRunning : isInService(readiness))
       yield [name, { hash, raw: unit.raw, state: "launched" }];
   }
 }

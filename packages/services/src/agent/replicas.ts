@@ -261,7 +261,11 @@ export class Replicas implements Hooks {
       (before.health === "healthy" || canFailOpen(before) !== canFailOpen(readiness))
     )
       this.#options.sync().catch(() => {});
-    if ((["health", "healthReason", "lastExit", "wasReady"] as const).some((key) => before[key] !== readiness[key]))
+    if (
+      (["health", "healthReason", "lastExit", "restarts", "wasReady"] as const).some(
+        (key) => before[key] !== readiness[key],
+      )
+    )
       this.#options.agent.republish(name);
   }
 

@@ -1,5 +1,6 @@
 import type { ServicesContext } from "@keelson/fleet/internal";
 import { sleep } from "@keelson/types";
+import { planEviction } from "../core/repair/handover.ts";
 import { observeHealth } from "../core/repair/observe.ts";
 import { mayRepair } from "../core/repair/policy.ts";
 import { type ReplicaHealth, stepRepairs } from "../core/repair/step.ts";
@@ -28,9 +29,9 @@ export function repairReplicas(context: ServicesContext, view: ServiceView, term
     if (record !== before) {
       const conditions = [view.unchanged("service", name), view.unchanged("repair", name)];
       const writes = [view.put("repair", name, record)];
-      if (evicted !== undefined) {
+      if (service !== undefined && evicted !== undefined) {
         conditions.push(...view.unchangedUnit(evicted));
-        writes.push({ type: "delete", key: view.keys.target(evicted) });
+        writes.push(...planEviction(view, service, evicted));
       }
       await term.commit(conditions, writes);
     }

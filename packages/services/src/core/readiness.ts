@@ -3,6 +3,8 @@ import { signalName, type UnitStatus } from "@keelson/unit";
 
 /** Time for which a replica must be ready until its last exit is forgotten. */
 const RECOVERED_MS = 10_000;
+/** The same for its number of restarts. */
+const STABLE_MS = 120_000;
 
 /** How agents of all releases report an exit with status 0. It is stored in records, so the text must not change. */
 export const CLEAN_EXIT = "exited with status 0";
@@ -49,8 +51,7 @@ export const isInService = (state: Readiness): boolean => state.health === "heal
 export const STOPPED: Readiness = { health: "starting", isUp: false, isStarted: false, failures: 0 };
 
 /** Reports whether a replica keeps exiting, as opposed to starting slowly after one crash. */
-export const isCrashLooping = ({ lastExit, restarts = 0 }: Readiness): boolean =>
-  lastExit !== undefined && restarts >= 3;
+export const isCrashLooping = ({ restarts = 0 }: Readiness): boolean => restarts >= 3;
 
 /** Handles a status of the unit manager. */
 export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
@@ -70,7 +71,7 @@ export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
     isUp,
     isUnresponsive: ofContainer === "unhealthy" || (isUp && state.isUp && !isRestarted && state.isUnresponsive),
     lastExit,
-    restarts: (state.lastExit === undefined ? 0 : (state.restarts ?? 0)) + Number(isNewProcess),
+    restarts: (state.restarts ?? 0) + Number(isNewProcess),
     exitCode: hasEnded ? exitCodeOf(status) : undefined,
     invocationId: invocationId ?? state.invocationId,
   };
@@ -94,6 +95,7 @@ export function noteCheck(state: Readiness, problem: string | undefined, nowMs: 
       failures: 0,
       readySinceMs,
       lastExit,
+      restarts: Math.abs(nowMs - readySinceMs) < STABLE_MS ? state.restarts : 0,
       isUnresponsive: false,
       keepsFailingOpen: undefined,
     };

@@ -37,10 +37,10 @@ function hang(sim: SimServices): void {
   sim.onProbe = (unit) => (restarted.has(unit) ? undefined : "no response");
 }
 
-/** Crashes the replicas on some machines every two seconds, and restarts them as systemd would. */
-function crashOn(sim: SimServices, machines: readonly SimMachine[]): Disposable {
+/** Crashes the replicas on some machines at an interval, and restarts them as systemd would. */
+function crashOn(sim: SimServices, machines: readonly SimMachine[], intervalMs = 2_000): Disposable {
   sim.onProbe = (_unit, _timeoutMs, machine) => (machines.includes(machine) ? "nothing listens" : undefined);
-  return sim.fleet.clock.every(2_000, () => {
+  return sim.fleet.clock.every(intervalMs, () => {
     for (const { manager } of machines)
       for (const unit of manager.running()) {
         manager.crash(unit);
@@ -192,6 +192,18 @@ describe("a replica that keeps exiting", () => {
     await sim.fleet.run(8 * MINUTE_MS);
     expect((await sim.complete({ version: 2 }))?.phase).toBe("deployed");
     expect([hasSettled(sim), home.manager.loaded(), listRepairs(sim)]).toEqual([true, [], ["Rescheduled"]]);
+  });
+
+  it("moves if it works for a while each time, and serves until its replacement is ready", async () => {
+    await using sim = await start();
+    const home = findHome(sim);
+    using _ = crashOn(sim, [home], 25_000);
+    sim.onProbe = (_unit, _timeoutMs, machine) => (machine === home ? undefined : "nothing listens");
+    await sim.fleet.run(140_000);
+    expect([listRepairs(sim), sim.serving()]).toEqual([["Rescheduled"], [`web@1 on ${home.id}`]]);
+    sim.onProbe = () => undefined;
+    await sim.fleet.until("the replacement has taken over", () => hasSettled(sim));
+    expect(home.manager.running()).toEqual([]);
   });
 
   it.each([VOLUME, { replicas: 3 }])("stays if it has data, or if all replicas fail: %j", async (service) => {

@@ -18,11 +18,12 @@ export function observeHealth(view: ServiceView, service: string): ReplicaHealth
       unit: name,
       machineId: target,
       isReady: state.health === "healthy" && !isLooping,
-      failure: refusal ?? (isLooping ? `keeps failing, and last ${state.lastExit}` : undefined),
+      failure: refusal ?? (isLooping ? `keeps failing, and last ${state.lastExit ?? "exited"}` : undefined),
       isUncured: state.health === "starting" && state.isFallback,
       hungId: state.hungId,
       hungReason: state.healthReason,
-      canMove: () => canMove(view, unit),
+      // One that has been ready for some seconds may have recovered, so it moves only if it exits again.
+      canMove: () => (state.health !== "healthy" || state.lastExit !== undefined) && canMove(view, unit),
     };
   });
 }
