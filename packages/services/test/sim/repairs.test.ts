@@ -213,3 +213,14 @@ describe("a replica that keeps exiting", () => {
     expect(listRepairs(sim)).toEqual([]);
   });
 });
+
+it("a drain waits for the surge replica if the only replica is failing open", async () => {
+  await using sim = await start();
+  sim.onProbe = () => "GET /up answers 503";
+  await sim.fleet.run(10_000);
+  await sim.fleet.drive(sim.fleet.writer.setCordon(findHome(sim).id, "update", "drain"));
+  await sim.fleet.run(30_000);
+  expect(countFallbacks(sim)).toBe(1);
+  sim.onProbe = () => undefined;
+  await sim.fleet.until("the replica has moved", () => hasSettled(sim));
+});

@@ -27,6 +27,8 @@ export interface Replica {
   readonly condition: "ready" | "unknown" | "down" | "unschedulable";
   /** Set if an earlier copy may still be serving on a machine that has missed its heartbeats. */
   readonly hasStandIn?: boolean;
+  /** Set if it is not ready, but gets traffic because its service fails open. */
+  readonly isFailingOpen?: boolean;
   /** Why it is not ready. */
   readonly reason: string | undefined;
   /** Set if it has exited, or its machine refuses it. */

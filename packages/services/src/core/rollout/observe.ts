@@ -115,6 +115,11 @@ function replicaOf({ fleet }: ServiceView, unit: UnitRecord, index: number, want
     condition,
     // Without a surge replica, protecting the stand-in could block the deploy that repairs the service.
     hasStandIn: (wanted.noSurge === undefined || wanted.runtime.isGlobal) && mayHaveStandIn(fleet, unit),
+    isFailingOpen:
+      wanted.noSurge === undefined &&
+      wanted.settings.failOpen !== false &&
+      state?.hash === unit.hash &&
+      state.isFallback,
     reason: condition === "ready" ? undefined : (stopped ?? unit.why ?? failure ?? state?.healthReason),
     failure,
     mustMove:
