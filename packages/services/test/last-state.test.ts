@@ -11,6 +11,8 @@ import { ServiceView } from "../src/core/view.ts";
 import { orderMove } from "../src/core/volumes/orders.ts";
 import { DATABASE, SimVolumes } from "../src/testing/sim-volumes.ts";
 
+const LOCAL = { machineId: "m1", nowMs: 0, peerPort: 1, replicas: new Map(), subnets: {}, previous: undefined };
+
 async function start() {
   const [sim, directory] = [await SimVolumes.start([DATABASE]), await tempDir("last-state")];
   onTestFinished(() => sim[Symbol.asyncDispose]());
@@ -41,10 +43,18 @@ it("saves the replicas and the routes of a machine, but nothing that must run on
       .join(),
   ).toMatch(/^db@1.service,web@\d.service$/);
   expect(saved.fleet.createdVolumes("db@1.service", "m1")).toHaveLength(1);
-  const local = { machineId: "m1", nowMs: 0, peerPort: 1, replicas: new Map(), subnets: {}, previous: undefined };
-  const findWeb = (view: ServiceView) => tableOf(view, local).services.find(({ name }) => name === "web");
+  const findWeb = (view: ServiceView) => tableOf(view, LOCAL).services.find(({ name }) => name === "web");
   expect(findWeb(saved)).toEqual(findWeb(sim.view));
   expect((await new LastStateFiles(directory.path, "clone").load()).size).toBe(0);
+});
+
+it("keeps the route to a database whose machine has lost its power first", async () => {
+  const { sim, boot } = await start();
+  await sim.command((now) => orderMove(now, "db@1", { machineId: "m3" }));
+  await boot();
+  sim.fleet.machines[2]?.kill();
+  await sim.fleet.run(20_000);
+  expect(tableOf(await boot(), LOCAL).services[0]?.slots[1]?.peer?.machineId).toBe("m3");
 });
 
 it("never lets a moving replica resume, from before it stops until its data has arrived", async () => {
@@ -74,8 +84,9 @@ it("deletes a state with an outdated revision if it cannot write the new one", a
 
 it("keeps only the contents that are still needed, and fetches each one once", async () => {
   const { lastState, directory } = await start();
-  await lastState.keepBlobs(["files/a", "files/b"], async () => "first");
-  await lastState.keepBlobs(["files/b", "files/c"], async () => "second");
+  await lastState.addBlobs(["files/a", "files/b"], async () => "first");
+  await lastState.addBlobs(["files/b", "files/c"], async () => "second");
+  await lastState.pruneBlobs(["files/b", "files/c"]);
   expect(await readdir(directory.join("last-state"))).toEqual(["b.blob", "c.blob"]);
   expect(await lastState.readBlob("files/b")).toBe("first");
 });

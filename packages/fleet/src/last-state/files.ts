@@ -41,14 +41,20 @@ export class LastStateFiles {
     return readOptional(join(this.#directory, nameBlob(key)));
   }
 
-  /** Keeps exactly these keys, whose values are large and never change. It fetches only the new ones. */
-  async keepBlobs(keys: readonly string[], fetch: (key: string) => Promise<string | undefined>): Promise<void> {
-    const unused = new Set((await listOptional(this.#directory)).filter((name) => name.includes(".blob")));
+  /** Saves keys whose values are large and never change. It fetches only the new ones. */
+  async addBlobs(keys: readonly string[], fetch: (key: string) => Promise<string | undefined>): Promise<void> {
+    const known = new Set(await listOptional(this.#directory));
     for (const key of new Set(keys)) {
-      const value = unused.delete(nameBlob(key)) ? undefined : await fetch(key);
+      const value = known.has(nameBlob(key)) ? undefined : await fetch(key);
       if (value !== undefined) await this.#write(nameBlob(key), value);
     }
-    for (const name of unused) await rm(join(this.#directory, name), { force: true });
+  }
+
+  /** Deletes the blobs of all other keys. */
+  async pruneBlobs(keys: readonly string[]): Promise<void> {
+    const kept = new Set(keys.map(nameBlob));
+    for (const name of await listOptional(this.#directory))
+      if (name.includes(".blob") && !kept.has(name)) await rm(join(this.#directory, name), { force: true });
   }
 
   async #write(name: string, text: string): Promise<void> {

@@ -18,6 +18,8 @@ export class LastStateWriter {
   readonly #options: LastStateOptions;
   #writing: Promise<void> = Promise.resolve();
   #saved = { own: "", digest: "", revision: 0, atMs: 0, blobs: [] as string[] };
+  /** The saved records of machines and their states. */
+  #routes = new Map<string, string>();
   #problem = "";
 
   constructor(options: LastStateOptions) {
@@ -25,15 +27,18 @@ export class LastStateWriter {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { lastState, registry, view } = this.#options;
+    const { lastState, view } = this.#options;
     let kept: readonly string[] | undefined;
     await reconcileLoop(this.#options, "saving the last known state", signal, async () => {
       if (!view.fleet.hasServices) return SAVE_MS;
-      await this.flush();
-      const { blobs } = this.#saved;
-      if (blobs !== kept)
-        await lastState?.keepBlobs(blobs, async (key) => (await registry.store.read([{ key }])).entries[0]?.value);
-      kept = blobs;
+      await this.#inTurn(async () => {
+        await this.#save();
+        const { blobs } = this.#saved;
+        if (blobs === kept) return;
+        await this.#addBlobs(blobs);
+        await lastState?.pruneBlobs(blobs);
+        kept = blobs;
+      });
       return SAVE_MS;
     });
   }
@@ -43,7 +48,11 @@ export class LastStateWriter {
    * a power cut could bring back an old revision on migrated data, or a replica on a volume that has moved.
    */
   flush(): Promise<void> {
-    this.#writing = this.#writing.catch(() => {}).then(() => this.#save());
+    return this.#inTurn(() => this.#save());
+  }
+
+  #inTurn(write: () => Promise<void>): Promise<void> {
+    this.#writing = this.#writing.catch(() => {}).then(write);
     return this.#writing;
   }
 
@@ -53,8 +62,11 @@ export class LastStateWriter {
     const [own, atMs, { revision }] = [this.#summarize(), clock.monotonicMs(), this.#options.registry];
     const before = this.#saved;
     if (own === before.own && (revision === before.revision || atMs - before.atMs < SAVE_MS)) return;
-    const { values, blobs } = selectLastState(view, machineId);
+    const { values, blobs } = selectLastState(view, machineId, this.#routes);
+    this.#routes = new Map([...values].filter(([key]) => /\/(?:machines|states)\//.test(key)));
     const digest = hash("sha256", JSON.stringify([...values]));
+    // A state cannot start without its contents. If they cannot be fetched now, `run` reports that and tries again.
+    await this.#addBlobs(blobs).catch(() => {});
     try {
       if (digest !== before.digest) await lastState.save(values);
       [this.#saved, this.#problem] = [{ own, digest, revision, atMs, blobs }, ""];
@@ -65,6 +77,11 @@ export class LastStateWriter {
       if (own !== before.own) await lastState.forget();
       this.#saved = { ...before, own, digest: "", revision: 0, atMs };
     }
+  }
+
+  async #addBlobs(keys: readonly string[]): Promise<void> {
+    const { lastState, registry } = this.#options;
+    await lastState?.addBlobs(keys, async (key) => (await registry.store.read([{ key }])).entries[0]?.value);
   }
 
   /** Returns a text that changes with anything that the replicas of this machine need for their start. */

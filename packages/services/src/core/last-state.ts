@@ -1,6 +1,6 @@
 // Chooses the keys of etcd that a machine needs in order to boot without a quorum.
 import type { UnitRecord } from "@keelson/fleet";
-import { formatMachine, formatPin, formatState, unitFileWrites } from "@keelson/fleet/internal";
+import { formatMachine, formatPin, formatState, PROXY_STATE, unitFileWrites } from "@keelson/fleet/internal";
 import type { MachineId } from "@keelson/types";
 import { grantName, listNeededContents } from "./grants.ts";
 import { replicaInfo } from "./replica-unit.ts";
@@ -18,7 +18,8 @@ export function listResumable(view: ServiceView, machineId: MachineId): UnitReco
     .flatMap(({ kind, volumes }) => (REPLACING.includes(kind) ? readVolumes(view, volumes) : []))
     .flatMap((volume) => (volume.machineId === machineId ? volume.path : []));
   const unsafe = [...replaced, ...listPauses(view, machineId).paths];
-  return [...view.fleet.unitsFor(machineId)].filter(({ name, options, desired }) => {
+  const standIns = [...view.fleet.eachUnit()].filter(({ displacedFrom }) => displacedFrom?.includes(machineId));
+  return [...new Set([...view.fleet.unitsFor(machineId), ...standIns])].filter(({ name, options, desired }) => {
     const runtime = replicaInfo(options)?.runtime;
     if (runtime === undefined || runtime.isJob || runtime.fenceMs !== undefined) return false;
     return desired === "launched" && !touches(name, options, unsafe);
@@ -29,6 +30,7 @@ export function listResumable(view: ServiceView, machineId: MachineId): UnitReco
 export function selectLastState(
   view: ServiceView,
   machineId: MachineId,
+  previous: ReadonlyMap<string, string>,
 ): { values: Map<string, string>; blobs: string[] } {
   const { fleet, keys } = view;
   const own = listResumable(view, machineId);
@@ -38,7 +40,11 @@ export function selectLastState(
     .filter(
       ({ target, requirements }) => target !== machineId && requirements.service !== undefined && !requirements.isRun,
     );
-  const values = new Map([...own, ...others].flatMap((unit) => [...formatUnit(view, unit, machineId)]));
+  const values = new Map(
+    [...others, ...own.map((unit) => ({ ...unit, target: machineId }))].flatMap((unit) => [
+      ...formatUnit(view, unit, machineId),
+    ]),
+  );
   const grants = contents.flatMap((id) => fleet.serviceEntries("grant").get(grantName(machineId, id)) ?? []);
   for (const { key, value } of [...grants, ...RECORDS.flatMap((kind) => [...fleet.serviceEntries(kind).values()])])
     values.set(key, value);
@@ -46,6 +52,12 @@ export function selectLastState(
   for (const [name, { wanted }] of view.all("service"))
     if (wanted.runtime.isJob) values.delete(view.key("service", name));
   for (const { record } of fleet.machines()) values.set(keys.machine(record.id), formatMachine(record));
+  // If machines lose their power one after another, the last one must still find the others after the next boot.
+  for (const { name, target = "" } of others)
+    for (const key of [keys.machine(target), keys.state(PROXY_STATE, target), keys.state(name, target)]) {
+      const value = view.get("proxy", target) === undefined ? previous.get(key) : undefined;
+      if (value !== undefined) values.getOrInsert(key, value);
+    }
   // They keep a replica from starting on an empty volume.
   for (const [unit, pin] of fleet.pins()) values.set(keys.pin(unit), formatPin(pin));
   return { values, blobs: contents.map((id) => view.dataKey(`files/${id}`)) };
