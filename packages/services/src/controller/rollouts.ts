@@ -108,7 +108,7 @@ export class Rollouts {
   }
 
   #timers(
-    { record, replicas, isProjectStarting, dependency, errorRate, areMachinesUnsettled }: Observation,
+    { record, replicas, isProjectStarting, dependency, errorRate, isDoubtful, areMachinesUnsettled }: Observation,
     runUnit: RunUnit | undefined,
   ): Timers {
     const { name, phase, wanted } = record;
@@ -124,6 +124,7 @@ export class Rollouts {
         ? this.#view.unchanged("service", name).modRevision
         : [run.number, runUnit?.isRunning, runUnit?.bootId],
       isProjectStarting,
+      isDoubtful,
       // The wait for a machine for the surge replica does not count against a deploy.
       areMachinesUnsettled && replicas[0]?.index === SURGE && replicas[0].condition === "unschedulable",
       dependency?.hasStarted,

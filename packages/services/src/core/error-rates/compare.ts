@@ -24,6 +24,9 @@ export const sumCounts = (counts: readonly Counts[]): Counts => ({
 export const hasManyErrors = (counts: Counts): boolean =>
   counts.errors >= ERRORS_MIN && calculateRate(counts) >= MARGIN;
 
+/** On a quiet site, this holds long before there is evidence. */
+export const isMostlyFailing = (counts: Counts): boolean => calculateRate(counts) > 0.5;
+
 /** Stirling's series, which is accurate to 0.003 even for 1. */
 const logFactorial = (n: number): number =>
   n === 0 ? 0 : n * Math.log(n) - n + Math.log(2 * Math.PI * n) / 2 + 1 / (12 * n);

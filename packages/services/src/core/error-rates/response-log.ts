@@ -1,5 +1,5 @@
 import type { UnitName } from "@keelson/types";
-import { calculateRate, hasManyErrors, MARGIN, sumCounts } from "./compare.ts";
+import { calculateRate, hasManyErrors, isMostlyFailing, MARGIN, sumCounts } from "./compare.ts";
 import type { Counts, ResponseReport } from "./records.ts";
 
 /** A window reaches back until it has this many responses, but no further than `WINDOW_MS`. */
@@ -60,7 +60,7 @@ export class ResponseLog {
       const counts = sumCounts(samples);
       const isHigh = nowMs < window.alarmUntilMs ? calculateRate(counts) >= MARGIN / 2 : hasManyErrors(counts);
       if (isHigh) window.alarmUntilMs = nowMs + ALARM_MS;
-      const isAlarming = current.has(key) && nowMs < window.alarmUntilMs;
+      const isAlarming = current.has(key) && (nowMs < window.alarmUntilMs || isMostlyFailing(counts));
       if (samples.length > 0)
         reports.push({
           unit,

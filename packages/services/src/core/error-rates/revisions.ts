@@ -1,6 +1,6 @@
 import { isProven, type Observation, type Replica } from "../rollout/model.ts";
 import type { ServiceRecord } from "../schemas.ts";
-import { describeExcess, findExcess } from "./compare.ts";
+import { describeExcess, findExcess, isMostlyFailing, sumCounts } from "./compare.ts";
 import { isSameReplica, type PublishedReport } from "./reports.ts";
 
 /** Compares the responses of the revision that is being deployed with the responses of the good one. */
@@ -25,4 +25,13 @@ export function compareRevisions(
   const reason = `${company}${describeExcess(excess, `revision ${good.revision}`)}; if that is intended, set CheckErrorRate=false`;
   const data = wanted.hasVolumes ? "changed" : undefined;
   return { failure: { unit: worst.unit, machineId: worst.machineId, reason, data }, isOngoing: excess.isOngoing };
+}
+
+/** Reports whether the canary has failed most of its requests so far, and the good revision has not. */
+export function isCanaryDoubtful(record: ServiceRecord, reports: readonly PublishedReport[] = []): boolean {
+  const { wanted, good } = record;
+  if (good === undefined || isProven(record) || wanted.settings.checkErrorRate === false) return false;
+  const isFailing = (number: number) =>
+    isMostlyFailing(sumCounts(reports.filter(({ revision }) => revision === number)));
+  return isFailing(wanted.revision) && !isFailing(good.revision);
 }

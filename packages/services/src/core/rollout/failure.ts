@@ -40,6 +40,7 @@ export function findFailure(
       (one) =>
         one.condition !== "ready" && !suspended.has(one) && !(one.index === SURGE && one.condition === "unschedulable"),
     );
+  if (seen.isDoubtful && own.some(({ condition }) => condition === "ready")) return undefined;
   const lacksSurge = replicas.some(({ index, condition }) => index === SURGE && condition === "unschedulable");
   if (late === undefined && lacksSurge && seen.areMachinesUnsettled) return undefined;
   const timeoutMs = Math.min(

@@ -61,6 +61,8 @@ export interface Observation {
   readonly maySurge: boolean;
   /** Whether another service of its project is still starting. Only in a deploy with `mayExit`. */
   readonly isProjectStarting: boolean;
+  /** Whether the canary is watched for longer, to collect evidence about its error rate. */
+  readonly isDoubtful?: boolean;
   /** Set while the revision that is being deployed has a clearly higher error rate than the good one. See `Excess`. */
   readonly errorRate?: { readonly failure: Failure; readonly isOngoing: boolean };
   /** A service in `after` whose deploy has not succeeded. `hasStarted`: all such services run, and are in `afterStart`. */

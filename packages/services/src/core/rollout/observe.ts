@@ -3,7 +3,7 @@ import { isMovableReplica, lastChangeOf, type Misplaced, reservedBy, shortage } 
 import { unnamedVolumeTarget } from "@keelson/unit";
 import { listVolumes } from "../data/volumes.ts";
 import { readReports } from "../error-rates/reports.ts";
-import { compareRevisions } from "../error-rates/revisions.ts";
+import { compareRevisions, isCanaryDoubtful } from "../error-rates/revisions.ts";
 import { parseReplicaUnit, SURGE } from "../names.ts";
 import { mayHaveStandIn } from "../repair/handover.ts";
 import { replicaInfo } from "../replica-unit.ts";
@@ -61,6 +61,7 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
     isProjectStarting: record.phase === "deploying" && record.mayExit === true && isProjectStarting(view, record),
     // A surge replica would serve from an empty volume.
     maySurge: move?.hasRoomForSurge !== false && !replicas.some(({ unit }) => hasUnnamedVolumes(fleet.unit(unit))),
+    isDoubtful: record.phase === "deploying" && isCanaryDoubtful(record, readReports(view).get(name)),
     errorRate:
       record.phase === "deploying" ? compareRevisions(record, replicas, readReports(view).get(name)) : undefined,
     stopping,

@@ -105,3 +105,12 @@ it("waits 30 s for a dependency that has started but is not ready", () => {
     [],
   ]);
 });
+
+it.each([
+  [5_000, undefined],
+  [65_000, 2],
+])("watches a canary that fails most of its requests for a minute longer: %i ms", (ms, proven) => {
+  const seen = makeObservation(makeRecord(), "new old old old", { isDoubtful: true });
+  const { record } = stepService(seen, { idleMs: ms, readyMs: ms });
+  expect([record?.phase, record?.proven]).toEqual(["deploying", proven]);
+});

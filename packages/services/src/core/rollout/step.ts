@@ -7,6 +7,8 @@ import { advance, type RolloutState, readState } from "./states.ts";
 
 /** Time for which a service waits for a dependency in `afterStart` that runs but is not ready. */
 const STARTED_MS = 30_000;
+/** Additional time for which a canary is watched while it fails most of its requests. */
+const DOUBT_MS = 60_000;
 
 /** Reports whether a service should start although its dependencies are not ready, since it may be the task that makes them ready. */
 export const hasWaitedEnough = ({ dependency }: Observation, { idleMs }: Pick<Timers, "idleMs">): boolean =>
@@ -77,11 +79,11 @@ function stopPredecessors({ record, predecessors }: Observation): Step | undefin
   return act(record, stops);
 }
 
-function proveRevision({ record, replicas }: Observation, { readyMs }: Timers): Step | undefined {
+function proveRevision({ record, replicas, isDoubtful }: Observation, { readyMs }: Timers): Step | undefined {
   const { revision } = record.wanted;
   // The timer alone would satisfy `MinReadySec=0` before any replica is ready.
   const hasReady = replicas.some((one) => one.revision === revision && one.condition === "ready");
-  if (isProven(record) || !hasReady || readyMs < readMinReadyMs(record)) return undefined;
+  if (isProven(record) || !hasReady || readyMs < readMinReadyMs(record) + (isDoubtful ? DOUBT_MS : 0)) return undefined;
   return act({ ...record, proven: revision });
 }
 
