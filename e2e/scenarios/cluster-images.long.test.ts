@@ -61,10 +61,8 @@ describe.skipIf(reason !== undefined)("the cluster's copies of images", { timeou
     expect(await cluster.registry.countLayerDownloads("tagged:1")).toEqual([1]);
     await cluster.registry.kill();
     const before = await cluster.invocations(SERVERS);
-    expect(await cluster.failure("fleetctl deploy web.container")).toMatch(/^0: .*the service keeps its image/s);
-    expect(await cluster.failure("fleetctl deploy --image registry.example/web:1 web.container")).toMatch(
-      /^1: .*cannot be resolved/s,
-    );
+    expect(await cluster.failure("fleetctl deploy web.container")).toMatch(/^1: .*cannot be resolved/s);
+    await cluster.site.sh("sed -i '/^Image=/a Pull=missing' web.container; fleetctl deploy web.container");
     expect(await cluster.invocations(SERVERS)).toEqual(before);
   });
 

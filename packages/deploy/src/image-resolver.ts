@@ -1,4 +1,3 @@
-import { RegistryError } from "@keelson/images";
 import { inspectImage, resolveDigest } from "@keelson/images/internal";
 import type { ServiceEntity } from "@keelson/services/client";
 import type { Definition } from "@keelson/services/definition";
@@ -7,15 +6,6 @@ import { memoize } from "./memoize.ts";
 
 /** Compared when the cluster has not reported its own. */
 const ARCHITECTURES = ["amd64", "arm64"];
-
-const isOutage = (error: unknown): error is RegistryError =>
-  error instanceof RegistryError && ["unreachable", "server-error", "rate-limited"].includes(error.problem);
-
-interface ResolveOptions {
-  readonly keepsTag?: boolean;
-  /** If set, a service keeps its digest while the registry is down, and this receives the registry's error. */
-  readonly onOutage?: (error: RegistryError) => void;
-}
 
 /** What the cluster knows about the image of a service. */
 export type Deployed = Pick<ServiceEntity, "name" | "image" | "history" | "architectures">;
@@ -49,19 +39,12 @@ export class ImageResolver {
    * Returns an image with its digest. The digest of a tag changes whenever any architecture is rebuilt, so a service keeps the digest that it has while
    * the cluster's machines would run the same. With `keepsTag` it keeps that digest without a comparison. @throws RegistryError
    */
-  async resolve(service: string, name: string, { keepsTag, onOutage }: ResolveOptions = {}): Promise<ResolvedImage> {
+  async resolve(service: string, name: string, { keepsTag = false } = {}): Promise<ResolvedImage> {
     if (name.includes("@")) return await this.#describe(name).catch(ifUnavailable({ image: name }));
     const recorded = this.#deployed.find((one) => one.name === service)?.image;
     const previous = recorded?.includes("@") && hasTag(recorded, name) ? recorded : undefined;
     if (previous !== undefined && keepsTag) return await this.resolve(service, previous);
-    let latest: string;
-    try {
-      latest = await this.#resolveDigest(name);
-    } catch (error) {
-      if (previous === undefined || onOutage === undefined || !isOutage(error)) throw error;
-      onOutage(error);
-      return await this.resolve(service, previous);
-    }
+    const latest = await this.#resolveDigest(name);
     if (previous === undefined || previous === latest) return await this.#describe(latest);
     const { manifests } = await this.#inspect(latest);
     // The registry may have deleted the earlier image.

@@ -47,16 +47,9 @@ export class Images {
     let imageConfig: ResolvedImage["imageConfig"];
     if (/[%$]/.test(image)) spec.warn(entry, "is resolved by each machine, since it has a variable; see --image");
     else if (isResolving && !isLocal && spec.errors.length === 0) {
-      const warn = (error: RegistryError) =>
-        spec.warn(
-          entry,
-          `was not checked for a new version, so the service keeps its image: ${formatErrorChain(error)}`,
-        );
       try {
         ({ image, imageConfig } = await this.#resolver.resolve(service, image, {
           keepsTag: policy === "missing" && image !== override,
-          // With --image the user expects a new version.
-          onOutage: image === override ? undefined : warn,
         }));
       } catch (error) {
         if (!(error instanceof CoreError)) throw error;

@@ -64,21 +64,3 @@ it("moves a service to a new digest only when its machines would run another ima
   documents.delete(first.image.replace(/.*@/, ""));
   expect(await resolve(["amd64"])).not.toEqual(first);
 });
-
-it("keeps the digest of an unchanged tag only while the registry is unavailable", async () => {
-  let status = 503;
-  await using server = createServer((_, response) => response.writeHead(status, { "retry-after": "3600" }).end());
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const name = `127.0.0.1:${(server.address() as AddressInfo).port}/db:17`;
-  const image = `${name}@sha256:${"1".repeat(64)}`;
-  vi.stubEnv("CONTAINERS_REGISTRIES_CONF", "/dev/null");
-  const open = () => new ImageResolver([{ name: "db", image, history: [] }], new AbortController().signal);
-  const onOutage = vi.fn<() => void>();
-
-  expect(await open().resolve("db", name, { onOutage })).toEqual({ image });
-  await expect(open().resolve("db", name)).rejects.toThrow("the registry failed");
-  await expect(open().resolve("db", `${name}.1`, { onOutage })).rejects.toThrow("the registry failed");
-  status = 404;
-  await expect(open().resolve("db", name, { onOutage })).rejects.toThrow("is not there");
-  expect(onOutage).toHaveBeenCalledOnce();
-});
