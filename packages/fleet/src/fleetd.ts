@@ -116,7 +116,8 @@ export class Fleetd {
   static async start(given: FleetdOptions): Promise<Fleetd> {
     const metrics = new Metrics();
     const { random = new SystemRandom() } = given;
-    const options = { ...given, random, store: meterStore(given.store, metrics, given.clock) };
+    const tls = given.apiTls ?? (given.tls && apiTls(given.tls, given.tlsPolicy ?? {}, given.logger));
+    const options = { ...given, random, apiTls: tls, store: meterStore(given.store, metrics, given.clock) };
     const { store, manager, clock, logger, machine, keyPrefix } = options;
     const registry = new Registry({ store, clock, random, logger, keyPrefix });
     const late: { fleetd?: Fleetd } = {};
@@ -128,7 +129,7 @@ export class Fleetd {
       metrics,
       clock,
       logger,
-      tls: options.apiTls ?? (options.tls && apiTls(options.tls, options.tlsPolicy ?? {}, logger)),
+      tls,
       access: options.access,
       tokenLimit: options.tokenLimit ?? 100,
       extraMetrics: options.extraMetrics,
@@ -222,6 +223,8 @@ export class Fleetd {
       hasEngine,
       ttlMs: ttlMs ?? 4_000,
       listConditions: () => conditions.list(),
+      isRegistered: () => agent.problem === undefined,
+      connectTls: options.apiTls?.connect,
     };
     const resumed =
       lastState !== undefined && openServices !== undefined && standby === undefined

@@ -3,6 +3,7 @@ import type { UnitFile, UnitManager, UnitStatus } from "@keelson/unit";
 import type { Agent } from "./agent/agent.ts";
 import type { UnitHooks } from "./agent/hooks.ts";
 import type { ApiRequest } from "./api/http.ts";
+import type { ApiTls } from "./api/tls.ts";
 import type { WantedUnit } from "./core/agent/model.ts";
 import type { Finding, HealthCondition, MachineFinding } from "./core/conditions.ts";
 import type { Leaver } from "./core/drain.ts";
@@ -26,6 +27,10 @@ export interface ServicesContext {
   readonly logger: Logger;
   /** Returns all conditions of the cluster, as far as this machine knows them. */
   readonly listConditions?: () => readonly HealthCondition[];
+  /** Reports whether this machine is registered in etcd at the moment. */
+  readonly isRegistered?: () => boolean;
+  /** Opens a connection to the fleetd of another machine. */
+  readonly connectTls?: ApiTls["connect"];
   /** Where this machine saves what it needs to boot without a quorum. */
   readonly lastState?: LastStateFiles;
   /** Set if `registry` is that saved state. Only the replicas and the proxy may run then. */
