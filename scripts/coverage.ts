@@ -12,7 +12,9 @@ const CORES = new Map([
 const EXAMPLES = new Map([
   [
     "services",
-    ["sim/backups", "sim/moves", "sim/repairs", "last-state"].map((name) => `packages/services/test/${name}.test.ts`),
+    ["sim/backups", "sim/moves", "sim/notifications", "sim/repairs", "last-state"].map(
+      (name) => `packages/services/test/${name}.test.ts`,
+    ),
   ],
 ]);
 

@@ -31,6 +31,7 @@ import { reconcileLoop, retrying } from "./loop.ts";
 import { serviceFacts } from "./monitoring/facts.ts";
 import { serviceMetrics } from "./monitoring/metrics.ts";
 import { TrafficLog } from "./monitoring/traffic-log.ts";
+import { openNotifications } from "./notifications/open.ts";
 import type { Parts } from "./parts.ts";
 import { type AgeKey, formatKeys, newKey, parseKeys } from "./secrets/age.ts";
 import { Contents } from "./secrets/contents.ts";
@@ -106,12 +107,13 @@ export async function openServices(
     openVolumeHost,
   );
   const conditions = new ServiceConditions(parts, traffic);
+  const notifications = openNotifications(parts, stateDirectory);
   return {
     hooks: replicas,
     isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
     serveData: (request, path) => volumes.serve(request, path),
     serveImages: images && ((request) => images.serve(request)),
-    call: serviceApi(parts, { replicas, host, traffic }),
+    call: serviceApi(parts, { replicas, host, traffic }, notifications),
     sealKeys: (caKey) => keyring.seal(caKey),
     facts: () => [...serviceFacts(view), ...listVolumeFacts(view), ...listImageFacts(view)],
     listClusterConditions: () => [...conditions.listOfCluster(), ...listImageConditions(view)],
@@ -120,7 +122,10 @@ export async function openServices(
       traffic.metrics() + (hasCluster ? serviceMetrics(parts) + formatVolumeMetrics(readSituation(parts)) : ""),
     explainDrain: (id, leavers) => explainDrain(view, id, leavers),
     async run(signal) {
-      if (context.isDetached === true) return await runDetached(host, proxySync, signal);
+      if (context.isDetached === true) {
+        await Promise.all([runDetached(host, proxySync, signal), notifications.run(signal)]);
+        return;
+      }
       await Promise.all([
         proxySync.run(signal),
         lastState.run(signal),
@@ -129,6 +134,7 @@ export async function openServices(
         volumes.run(signal),
         images?.run(signal),
         traffic.run(signal),
+        notifications.run(signal),
         logUnreadable(parts, signal),
         pruneHost(parts, host, signal),
         hasEngine && holdKey(parts, signal),

@@ -14,6 +14,11 @@ type Request = Omit<ApiRequest, "rights">;
 
 /** A backup makes thousands of these requests. The call that started it has been logged. */
 const MACHINE_TRANSFER = /^\/fleet\/v1\/volume-data\/[^/]+\/(?:rsync|restic)\//;
+/** The servers make this call every few seconds. */
+const LEDGER_EXCHANGE = "/fleet/v1/notifications/ledgers";
+
+const isRoutine = ({ role }: Identity, path: string) =>
+  MACHINE_TRANSFER.test(path) || (role === "server" && path === LEDGER_EXCHANGE);
 
 /** The other side of a connection. `plaintext`: without TLS, which the TLS mode allows. */
 interface Client {
@@ -42,7 +47,7 @@ export class RoleAccess implements ApiAccess {
     // A browser shows its user's certificate for any page that sends a request here.
     if (certificate !== undefined && raw.headers.origin !== undefined) throw new ApiError(403, "web pages may not ask");
     if (path !== CERTIFICATE_PATH && !path.startsWith(ADMIN_PATH)) {
-      if (method !== "GET" && method !== "HEAD" && typeof who === "object" && !MACHINE_TRANSFER.test(path)) {
+      if (method !== "GET" && method !== "HEAD" && typeof who === "object" && !isRoutine(who, path)) {
         response.once(
           "close",
           () =>

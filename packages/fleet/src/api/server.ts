@@ -66,8 +66,7 @@ export class ApiServer implements AsyncDisposable {
       };
       demand(request, "status");
       if (this.#serveOwn(url.pathname, response)) return;
-      // The conditions are needed most when etcd is unreachable.
-      if (url.pathname !== "/fleet/v1/conditions") this.#checkAvailable(response);
+      this.#checkAvailable(url.pathname, response);
       const path = /^\/(?:fleet\/v1|v1-alpha)(\/.*)?$/.exec(url.pathname);
       // The upload of a volume takes as long as it needs.
       if (path?.[1]?.startsWith(VOLUME_DATA)) bodyLimit[Symbol.dispose]();
@@ -113,8 +112,11 @@ export class ApiServer implements AsyncDisposable {
     return true;
   }
 
-  #checkAvailable(response: ServerResponse): void {
+  #checkAvailable(path: string, response: ServerResponse): void {
     const { problem, standby, registry } = this.#context;
+    // Conditions and notifications are needed most when the machine cannot register.
+    if (path === "/fleet/v1/conditions" || (path === "/fleet/v1/notifications/ledgers" && registry.revision > 0))
+      return;
     const isRegistered = problem() === undefined || standby?.() !== undefined;
     this.#wasRegistered ||= isRegistered || this.#context.wasRegistered?.() === true;
     if (!this.#wasRegistered || registry.revision === 0) throw new ApiError(503, this.#context.refusal?.() ?? NO_STORE);

@@ -7,6 +7,7 @@ import { NoKeyError, ServiceError } from "../core/errors.ts";
 import { RUN, replicaUnit } from "../core/names.ts";
 import { replicaTargets } from "../monitoring/targets.ts";
 import type { TrafficLog } from "../monitoring/traffic-log.ts";
+import type { Notifications } from "../notifications/open.ts";
 import type { Parts } from "../parts.ts";
 import { createVolumeHandlers } from "../volumes/api.ts";
 import { importKey } from "../volumes/recover.ts";
@@ -30,10 +31,12 @@ async function readInput({ method, raw, query }: ApiRequest, bytesMax = 2 << 20)
 export function serviceApi(
   parts: Parts,
   { replicas, host, traffic }: { replicas: Pick<Replicas, "failureLog">; host: ReplicaHost; traffic: TrafficLog },
+  notifications: Notifications,
 ): Services["call"] {
   const { view, keyring } = parts;
   const handlers: Handlers = {
     ...createVolumeHandlers(parts),
+    ...notifications.handlers,
     listServices: () => ({ services: view.listedServices().map(createDescriber(parts)) }),
     getService: (_, name) => createDescriber(parts)(view.listedService(name) ?? existing(parts, name)),
     deploy: (request) => deploy(parts, request),

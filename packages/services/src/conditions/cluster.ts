@@ -10,6 +10,7 @@ import { listClusterProblems, listVolumeProblems, type Problem } from "../core/v
 import { WEEK_MS } from "../core/volumes/policy.ts";
 import type { Situation } from "../core/volumes/transaction.ts";
 import { formatName } from "../core/volumes/usage.ts";
+import { listReceiverConditions } from "../notifications/status.ts";
 import type { CrashLog } from "./crash-log.ts";
 import { assessReplicas } from "./replicas.ts";
 
@@ -27,6 +28,7 @@ export function listClusterFindings(situation: Situation, crashes: CrashLog): Fi
     ...ofReplicas.map((one): Finding => (dependents.has(one.name) ? { ...one, severity: "notice" } : one)),
     ...certificateEntities(view).flatMap((certificate) => assessCertificate(certificate, nowMs)),
     ...assessBackups(situation),
+    ...listReceiverConditions(view),
   ];
 }
 

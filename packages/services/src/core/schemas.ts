@@ -3,6 +3,7 @@ import { SYNTAX } from "@keelson/proxy/core";
 import * as z from "zod";
 import { EjectionRecord, ResponseReport } from "./error-rates/records.ts";
 import { ImageReport } from "./images/report.ts";
+import { Ledger, NotificationSettings } from "./notifications/records.ts";
 import { BackupSettings, DeployBackup, MachineReport, OperationRecord, VolumeRecord } from "./volumes/records.ts";
 
 export const REPLICAS_MAX = 255;
@@ -330,6 +331,8 @@ export const COLLECTIONS = {
   grant: z.object({ recipient, key: z.string() }),
   /** By machine. Workers cannot write it, unlike their states. */
   holder: z.object({ recipient, version: z.string().optional() }),
+  /** By the id of a receiver of notifications. */
+  ledger: Ledger,
   /** By host name. */
   certificate: CertificateRecord,
   /** By `<unit>/<machine>`: that machine may be running a replica with `AtMostOnce=`. `targetRevision` is of the `target` that scheduled it there. */
@@ -376,6 +379,7 @@ export const SINGLETONS = {
   /** The same for new records of volumes. */
   "volume-serial": z.object({}),
   backup: BackupSettings,
+  notifications: NotificationSettings,
   /** The pinned units that a drain moves with their volumes. The engine reads it, and does not stop them. */
   migrating: z.object({ units: z.array(z.string()) }),
   range: z.object({ subnet: z.cidrv4() }),

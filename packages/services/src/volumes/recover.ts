@@ -7,6 +7,7 @@ import { MINUTE_MS } from "../core/volumes/policy.ts";
 import { listOpen } from "../core/volumes/queue.ts";
 import { listPinnedWithoutData, markLost } from "../core/volumes/recovery.ts";
 import { suspend } from "../core/volumes/settings.ts";
+import { pauseReceivers } from "../notifications/settings.ts";
 import type { Parts } from "../parts.ts";
 import { deriveIdentity, parseKeys } from "../secrets/age.ts";
 import { NO_CLUSTER_KEY } from "../secrets/keyring.ts";
@@ -46,6 +47,7 @@ export async function importKey(parts: Parts, file: string): Promise<void> {
   const { view, keyring, hasEngine } = parts;
   const isRestored = hasEngine && keyWarnings(view).includes(NO_CLUSTER_KEY) && (await keyring.keys()).length === 0;
   if (isRestored && view.single("backup")?.location !== undefined) await suspendBackups(parts);
+  if (isRestored) await pauseReceivers(parts);
   await keyring.import(file);
 }
 
@@ -81,6 +83,7 @@ async function adoptRecords(
   const source = { ...(await sealLocation(parts, key, location)), id, machineId: formerServerId && machineId };
   const rescued = formerServerId === undefined ? undefined : { serverId: formerServerId, location: id };
   await suspendBackups(parts);
+  await pauseReceivers(parts);
   for (const volume of view.all("volume").keys())
     await decide(parts, (_, change) => change.updateVolumes([volume], (record) => markLost(record, rescued)));
   for (const unit of listPinnedWithoutData(readSituation(parts)))
