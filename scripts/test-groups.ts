@@ -26,6 +26,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   chaos: { files: e2e("services-chaos.slow") },
   clouds: { files: e2e("clouds.long") },
   "cluster-images": { files: e2e("cluster-images.long") },
+  conditions: { files: e2e("conditions.long") },
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
   database: { files: e2e("database.long") },
   "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.slow") },

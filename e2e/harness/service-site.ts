@@ -1,5 +1,5 @@
 import { appendFile, writeFile } from "node:fs/promises";
-import { serviceAddress } from "@keelson/cluster";
+import { type Services, serviceAddress } from "@keelson/cluster";
 import type { ContainerMachine } from "@keelson/cluster/container";
 import { run } from "@keelson/host/command";
 import type { ServiceEntity } from "@keelson/services/client";
@@ -31,10 +31,14 @@ export class ServiceSite {
     this.registry = registry;
   }
 
-  /** Boots no machine. */
-  static async create(parts: AsyncDisposableStack, names: readonly string[]): Promise<ServiceSite> {
+  /** Boots no machine. The machines will also reach `services` of the host. */
+  static async create(
+    parts: AsyncDisposableStack,
+    names: readonly string[],
+    services?: Services,
+  ): Promise<ServiceSite> {
     const registry = parts.use(await TestRegistry.start());
-    const containers = await Containers.create(names, { registry: registry.port });
+    const containers = await Containers.create(names, { ...services, registry: registry.port });
     const own = new ServiceSite(parts.use(await MtlsSite.create(containers)), containers, registry);
     await own.write({ "registries.conf": mirrorOf(registry.host).join("\n") });
     own.site.variables = { CONTAINERS_REGISTRIES_CONF: own.site.work.join("registries.conf") };
