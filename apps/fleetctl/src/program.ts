@@ -7,6 +7,7 @@ import { modernize } from "./argv.ts";
 import { type Add, addCommands, type Flags } from "./commands.ts";
 import { GROUPS } from "./help/groups.ts";
 import { CommandError, type Context, type Io } from "./io.ts";
+import { addNotifyCommands } from "./notify-commands.ts";
 import { addServiceCommands } from "./service-commands.ts";
 import { addVolumeCommands } from "./volume-commands.ts";
 
@@ -131,6 +132,7 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
   };
   addServiceCommands(add, program);
   addVolumeCommands(add, program);
+  addNotifyCommands(add, program);
   addCommands(add);
   program.commandsGroup(GROUPS.other).helpCommand("help [command]", "show the help for a command");
   // With their arguments, the names would leave no room for the summaries.
