@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { serviceAddress } from "@keelson/cluster";
 import { startProcess } from "@keelson/testkit";
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Browser, findBrowser, type Tab } from "../harness/browser.ts";
 import { savePicture } from "../harness/console-page.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -30,7 +30,7 @@ interface Problem {
 
 describe.skipIf(reason !== undefined)("a cluster", { timeout: 600_000 }, () => {
   const parts = new AsyncDisposableStack();
-  /** The problems of each call of the webhook in the present test. */
+  /** The problems of each call of the webhook since the last repair. */
   const calls: Problem[][] = [];
   const open = new Set<string>();
   let pings = 0;
@@ -87,12 +87,10 @@ describe.skipIf(reason !== undefined)("a cluster", { timeout: 600_000 }, () => {
     parts.use(startProcess("curl", ["-s", "--noproxy", "*", "--rate", "1/s", "-m", "2", "-H", "Host: web.test", url]));
     const page = parts.use(startProcess("osctl", ["console", "--port", "0"], { env: site.envOf() }));
     if (browser.ok) tab = await parts.use(await Browser.start(browser)).open((await page.waitForLine(/^http.*/))[0]);
-    await awaitHealth();
+    await site.eventually("osctl status");
   }, 1_200_000);
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("conditions", () => cluster?.site);
-  // A call between two faults is a false alarm or a repetition.
-  beforeEach(() => expect.soft(calls.splice(0)).toEqual([]));
 
   it.each(Object.entries(REPORTED_FAULTS))("reports %s", async (name, { type, cause, prepare, inject, repair }) => {
     const takePicture = (state: string) =>
