@@ -13,7 +13,7 @@ export const NOTIFY_HELP = {
   },
   add: {
     summary: "add or replace a webhook or a heartbeat URL",
-    description: `Adds a receiver, or replaces the one with this name. A new webhook is told about the problems that
+    description: `Adds a receiver, or replaces the one with this name. A new webhook gets a message about the problems that
       the cluster already has. The default type is json, except for URLs of hooks.slack.com (slack), ntfy.sh (ntfy) and
       hc-ping.com (heartbeat).
 

@@ -6,7 +6,7 @@ const [text, number] = [z.string(), z.number()];
 export const RECEIVER_TYPES = ["json", "slack", "ntfy", "heartbeat"] as const;
 
 const Receiver = z.object({
-  /** Names its ledger. A receiver with a new id is told about all present problems. */
+  /** Names its ledger. A receiver with a new id gets a message about all present problems. */
   id: text,
   name: text,
   /** One of {@link RECEIVER_TYPES}, or a type of a later release. */
