@@ -70,6 +70,7 @@ export const PACKAGES: readonly Package[] = [
         "fleet-proxy.service",
         "fleetd.service",
         "fleetd.service.d/10-mtls.conf",
+        "system.slice.d/10-keelson.conf",
       ),
       ...ofImage(
         "usr/lib/keelson/fleet-fence",
