@@ -40,6 +40,7 @@ export const PACKAGES: readonly Package[] = [
     files: {
       [`${UNITS}/keelson-etcd.service`]: `image/rootfs/${UNITS}/etcd.service`,
       [`${UNITS}/keelson-etcd.service.d/10-mtls.conf`]: `image/rootfs/${UNITS}/etcd.service.d/10-mtls.conf`,
+      ...ofImage("usr/lib/keelson/etcd-reserve"),
     },
     links: { [`${UNITS}/etcd.service`]: "keelson-etcd.service" },
     enabled: ["keelson-etcd.service"],
