@@ -142,7 +142,7 @@ async function untilJoined(io: Io, machine: LocalMachine): Promise<{ client: Adm
     io,
     client,
     own,
-    "check that the firewalls allow TCP ports 2379, 2380, 49153 and 49154 between the machines",
+    "check that the firewalls allow TCP ports 2379, 2380, 49153 and 49154 between the machines; containers also need TCP port 49155 and TCP and UDP port 49156 of their own machine",
   );
   const { role, address } = client.machines.find(({ name }) => name === own) ?? {};
   io.err(`${own} is a ${role} of the cluster ${client.profile.known.name}, at ${address?.host}.\n`);
