@@ -1,4 +1,12 @@
 export { EmbeddedProxy } from "./embedded/client.ts";
+export {
+  isContainerPathBlocked,
+  listProbeArguments,
+  type ProbeResult,
+  probeHaproxy,
+  probeNameServer,
+  probePort,
+} from "./path-probes.ts";
 export { type Proxy, ProxyError, type ProxyStatus, type ResponsesBySlot, type Traffic } from "./port.ts";
 export { listeningPorts, listTcpPeers, machineRoutes } from "./proc-net.ts";
 export { rangeProblem, SystemProxy } from "./system-proxy.ts";

@@ -1,0 +1,80 @@
+// Probes of the proxy, the name server and the packet filter. None of them starts a process.
+import { NODATA, NOTFOUND, Resolver, TIMEOUT } from "node:dns/promises";
+import { once } from "node:events";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
+import { addressAt, gatewayOf, SERVICE_SUBNETS, serviceAddress } from "./core/addresses.ts";
+import { DNS_PORT, DOMAIN, NAMES_PORT } from "./core/table.ts";
+
+export type ProbeResult = "answered" | "refused" | "silent";
+
+/** Leaves time for one retransmission. */
+const TIMEOUT_MS = 2_500;
+const CLOSED_PORT = 1;
+
+const findStandIn = (range: string): string => addressAt(range, 2);
+
+/** Returns the arguments of the script `rt-probe`. The last one is a service address behind which there is no application. */
+export function listProbeArguments(range: string): string[] {
+  return [gatewayOf(range), findStandIn(range), addressAt(serviceAddress(range, SERVICE_SUBNETS), -2)];
+}
+
+/** Opens a TCP connection. Unlike `probeTcp`, it counts a reset after the handshake as an answer, because HAProxy closes connections that way. */
+export async function probePort(host: string, port: number): Promise<ProbeResult> {
+  const socket = connect({ host, port });
+  try {
+    await once(socket, "connect", { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    return "answered";
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ECONNRESET" || code === "EPIPE") return "answered";
+    return code === "ECONNREFUSED" ? "refused" : "silent";
+  } finally {
+    socket.destroy();
+  }
+}
+
+/** Asks for a name that the name server never forwards. */
+async function queryName(server: string): Promise<ProbeResult> {
+  const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
+  resolver.setServers([server]);
+  try {
+    await resolver.resolve4(`probe.${DOMAIN}`);
+    return "answered";
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === NOTFOUND || code === NODATA) return "answered";
+    return code === TIMEOUT ? "silent" : "refused";
+  }
+}
+
+/** Queries the name server over loopback. */
+export const probeNameServer = (range: string): Promise<ProbeResult> => queryName(`${gatewayOf(range)}:${DNS_PORT}`);
+
+/** Sends a command through HAProxy's master to its worker. A TCP probe would not do, because the kernel answers it for a process that hangs. */
+export async function probeHaproxy(masterSocket: string): Promise<ProbeResult> {
+  const socket = connect({ path: masterSocket, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  socket.write("@1 show info; quit\n");
+  try {
+    return (await text(socket)).includes("Uptime") ? "answered" : "silent";
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    return code === "ENOENT" || code === "ECONNREFUSED" ? "refused" : "silent";
+  }
+}
+
+/**
+ * Reports whether the packet filter keeps containers from the name server or the proxy. Needs the stand-in of `rt-probe`.
+ * Returns undefined if a failure may have another cause.
+ */
+export async function isContainerPathBlocked(range: string): Promise<boolean | undefined> {
+  const standIn = findStandIn(range);
+  const [names, services] = await Promise.all([queryName(standIn), probePort(standIn, 80)]);
+  if (names === "answered" && services === "answered") return false;
+  // The filter is to blame only if the stand-in itself is reachable, and the same server answers over loopback.
+  const [control, direct] = await Promise.all([
+    probePort(standIn, CLOSED_PORT),
+    services === "answered" ? probeNameServer(range) : probePort(gatewayOf(range), NAMES_PORT),
+  ]);
+  return control === "refused" && direct === "answered" ? true : undefined;
+}
