@@ -11,7 +11,16 @@ import {
 } from "@keelson/services/definition";
 import { parseBoolean } from "@keelson/unit";
 import { defaultTo, type Reader, readDuration, readList, readNumber, readOne } from "./key-readers.ts";
-import { acceptPattern, DAY_MS, parseDuration, parseFence, parseHost, parseListener, parsePort } from "./key-values.ts";
+import {
+  acceptPattern,
+  DAY_MS,
+  parseDuration,
+  parseFence,
+  parseHost,
+  parseListener,
+  parsePort,
+  parseSizeLimit,
+} from "./key-values.ts";
 import { readBackup, readCommand, readLivePaths } from "./volume-keys.ts";
 
 export const NAME_RULE = "at most 48 lowercase letters, digits, - and _";
@@ -117,6 +126,11 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
   maxConnections: { key: "MaxConnections", part: "settings", read: readNumber(TUNING_LIMITS.maxConnections) },
   ejectOutliers: { key: "EjectOutliers", part: "settings", read: readBoolean },
   checkErrorRate: { key: "CheckErrorRate", part: "settings", read: readBoolean },
+  layerBytesMax: {
+    key: "WritableLayerMax",
+    part: "settings",
+    read: readOne("a size of at least 1M, such as 500M or 20G, or infinity", parseSizeLimit),
+  },
   backup: { key: "Backup", part: "settings", read: readBackup },
   backupLive: { key: "BackupLive", part: "settings", read: readLivePaths },
   backupCommand: { key: "BackupCommand", part: "settings", read: readCommand },

@@ -1,7 +1,7 @@
 // The syntax of the values of service keys.
 import { domainToASCII } from "node:url";
 import { type Definition, FENCE_MS_MAX, FENCE_MS_MIN, SYNTAX } from "@keelson/services/definition";
-import { parseBoolean, parseTimeSpan } from "@keelson/unit";
+import { parseBoolean, parseSize, parseTimeSpan } from "@keelson/unit";
 
 export const DAY_MS = 86_400_000;
 
@@ -42,4 +42,11 @@ export function parseListener(text: string): Definition["settings"]["listeners"]
   const [, first = "", second = first] = /^(\d+)(?::(\d+))?(?:\/tcp)?$/i.exec(text) ?? [];
   const [port, target] = [parseInteger(first, 1, 65_535), parseInteger(second, 1, 65_535)];
   return port === undefined || target === undefined ? undefined : { port, target };
+}
+
+/** Returns 0 for `infinity`. A size below 1 MiB is refused, because its unit has probably been forgotten. */
+export function parseSizeLimit(text: string): number | undefined {
+  if (text === "infinity") return 0;
+  const bytes = parseSize(text) ?? 0;
+  return bytes >= 2 ** 20 && Number.isSafeInteger(bytes) ? bytes : undefined;
 }

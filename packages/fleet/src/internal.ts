@@ -25,7 +25,7 @@ export { explain } from "./core/reconcile.ts";
 export { type Misplaced, misplacedReplicas } from "./core/spread.ts";
 export { LastStateFiles } from "./last-state/files.ts";
 export { openSavedStore } from "./last-state/saved-store.ts";
-export { HOLD_PREFIX, IMAGES_STATE, PROXY_STATE, VOLUMES_STATE } from "./registry/keys.ts";
+export { GUARD_STATE, HOLD_PREFIX, IMAGES_STATE, PROXY_STATE, VOLUMES_STATE } from "./registry/keys.ts";
 export {
   formatMachine,
   formatPin,

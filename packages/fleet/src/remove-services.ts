@@ -8,7 +8,7 @@ import { run } from "@keelson/host/command";
  */
 export async function removeServices(stateDirectory = "/var/lib/fleet"): Promise<void> {
   await run(["systemctl", "stop", "fleet-network.service"], { check: false, timeoutMs: 120_000 });
-  const paths = ["files", "proxy", "dns", "services.json", "image-sources.json"].map((name) =>
+  const paths = ["files", "proxy", "dns", "held", "services.json", "image-sources.json"].map((name) =>
     join("/run/fleet", name),
   );
   const stored = ["last-state", "images"].map((name) => join(stateDirectory, name));

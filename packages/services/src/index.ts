@@ -26,6 +26,7 @@ import { repairReplicas } from "./controller/repairs.ts";
 import { Rollouts } from "./controller/rollouts.ts";
 import { listImageConditions, listImageFacts } from "./core/images/health.ts";
 import { explainUnreadable, ServiceView } from "./core/view.ts";
+import { listGuardFacts, MachineGuard } from "./guard/index.ts";
 import { ClusterImages } from "./images/open.ts";
 import { reconcileLoop, retrying } from "./loop.ts";
 import { serviceFacts } from "./monitoring/facts.ts";
@@ -101,6 +102,7 @@ export async function openServices(
   const replicas = new Replicas({ ...parts, saveLastState, images, host, proxy, sync: () => proxySync.sync() });
   const watchdog = new Watchdog({ ...parts, host, proxy });
   const traffic = new TrafficLog(proxy, context.clock);
+  const guard = new MachineGuard(parts, host.state, stateDirectory);
   const volumes = openVolumes(
     { ...parts, saveLastState },
     (unit, signal) => replicas.prefetch(unit, signal),
@@ -115,15 +117,15 @@ export async function openServices(
     serveImages: images && ((request) => images.serve(request)),
     call: serviceApi(parts, { replicas, host, traffic }, notifications),
     sealKeys: (caKey) => keyring.seal(caKey),
-    facts: () => [...serviceFacts(view), ...listVolumeFacts(view), ...listImageFacts(view)],
+    facts: () => [...serviceFacts(view), ...listVolumeFacts(view), ...listGuardFacts(view), ...listImageFacts(view)],
     listClusterConditions: () => [...conditions.listOfCluster(), ...listImageConditions(view)],
-    listMachineConditions: () => conditions.listOfMachine(),
+    listMachineConditions: () => [...conditions.listOfMachine(), ...guard.listConditions()],
     metrics: (hasCluster) =>
       traffic.metrics() + (hasCluster ? serviceMetrics(parts) + formatVolumeMetrics(readSituation(parts)) : ""),
     explainDrain: (id, leavers) => explainDrain(view, id, leavers),
     async run(signal) {
       if (context.isDetached === true) {
-        await Promise.all([runDetached(host, proxySync, signal), notifications.run(signal)]);
+        await Promise.all([runDetached(host, proxySync, guard, signal), notifications.run(signal)]);
         return;
       }
       await Promise.all([
@@ -132,6 +134,7 @@ export async function openServices(
         watchdog.run(signal),
         reportResponses({ ...parts, host, proxy }, proxySync, signal),
         volumes.run(signal),
+        guard.run(signal),
         images?.run(signal),
         traffic.run(signal),
         notifications.run(signal),
@@ -143,10 +146,15 @@ export async function openServices(
   };
 }
 
-/** Runs only the proxy. Everything else, and above all what deletes unused files, must wait for the current records. */
-async function runDetached(host: MachineHost, proxySync: ProxySync, signal: AbortSignal): Promise<void> {
+/** Runs only the proxy and the guard. Everything else, and above all what deletes unused files, must wait for the current records. */
+async function runDetached(
+  host: MachineHost,
+  proxySync: ProxySync,
+  guard: MachineGuard,
+  signal: AbortSignal,
+): Promise<void> {
   host.state.hasRunDetached = true;
-  await proxySync.run(signal);
+  await Promise.all([proxySync.run(signal), guard.run(signal)]);
   // The regular agent continues from the state that this saves, and reports the proxy's errors itself.
   await proxySync.sync().catch(() => {});
 }

@@ -9,6 +9,9 @@ export const PROXY_STATE = "proxy";
 /** The same for the report of a machine about its volumes. */
 export const VOLUMES_STATE = "volumes";
 
+/** The same for what a machine has recently done to protect its disk, memory and network. */
+export const GUARD_STATE = "guard";
+
 /** The same for the conditions that a machine has found. */
 export const CONDITIONS_STATE = "conditions";
 

@@ -7,7 +7,7 @@ import type { ClusterView, Job, Machine, Pin } from "../core/model.ts";
 import { withUnnamedVolumes } from "../core/pins.ts";
 import { ConditionTable } from "./condition-table.ts";
 import type { Keys } from "./keys.ts";
-import { CONDITIONS_STATE, HOLD_PREFIX, IMAGES_STATE, PROXY_STATE, VOLUMES_STATE } from "./keys.ts";
+import { CONDITIONS_STATE, GUARD_STATE, HOLD_PREFIX, IMAGES_STATE, PROXY_STATE, VOLUMES_STATE } from "./keys.ts";
 import { type Cordons, type MachineEntry, MachineTable } from "./machine-table.ts";
 import {
   lastChangeOf,
@@ -303,7 +303,8 @@ export class RegistryView {
     if (kind === "unit" && leaf === undefined) return this.#applyBlob(name, entry);
     if (kind === "pins" && leaf === undefined) return this.#applyPin(name, entry);
     if (
-      (kind === "services" || (kind === "states" && [PROXY_STATE, VOLUMES_STATE, IMAGES_STATE].includes(name))) &&
+      (kind === "services" ||
+        (kind === "states" && [GUARD_STATE, PROXY_STATE, VOLUMES_STATE, IMAGES_STATE].includes(name))) &&
       leaf !== undefined
     )
       return this.#applyService(name, leaf, entry);

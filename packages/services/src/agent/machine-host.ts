@@ -22,6 +22,13 @@ const PodPlan = z.object({
   volumes: z.array(z.object({ source: z.string().optional(), readOnly: z.boolean().optional() })),
 });
 
+/** Returns the paths of the machine to which the container of a unit may write. */
+export async function readWritableVolumes(unit: UnitName): Promise<string[]> {
+  const plan = await readOptional(`/var/lib/rkt/pods/named/${unit.replace(/\.service$/, "")}/plan.json`);
+  const volumes = PodPlan.safeParse(parseJsonObject(plan ?? "")).data?.volumes ?? [];
+  return volumes.flatMap(({ source, readOnly }) => (source === undefined || readOnly ? [] : source));
+}
+
 /** Ports for `Port=auto`: below those of Kubernetes' NodePorts and of outgoing connections. */
 const AUTO_PORTS = [20_000, 30_000] as const;
 /** Subnets for the bridges of projects. The second pool is for machines that route the first. */
@@ -172,10 +179,9 @@ export class MachineHost implements ReplicaHost {
   }
 
   async readUnnamedVolumes(unit: UnitName): Promise<string[]> {
-    const plan = await readOptional(`/var/lib/rkt/pods/named/${unit.replace(/\.service$/, "")}/plan.json`);
-    return (PodPlan.safeParse(parseJsonObject(plan ?? "")).data?.volumes ?? []).flatMap(({ source = "", readOnly }) => {
+    return (await readWritableVolumes(unit)).filter((source) => {
       const target = unnamedVolumeTarget(source);
-      return target === undefined || readOnly || isScratchPath(target) ? [] : source;
+      return target !== undefined && !isScratchPath(target);
     });
   }
 

@@ -102,6 +102,8 @@ export const Settings = z.object({
   ejectOutliers: z.boolean().optional(),
   /** Whether a deploy fails if the new revision has a clearly higher error rate than the old one. Default: true. */
   checkErrorRate: z.boolean().optional(),
+  /** Maximum size of a replica's writable layer, or 0 for no limit. Default: a quarter of the disk. */
+  layerBytesMax: z.int().min(0).optional(),
   /** True means daily. Default: daily, but not for paths of the host. */
   backup: z.union([z.boolean(), Schedule]).optional(),
   /** Directories that a backup reads in place, as the service sees them. */
@@ -134,6 +136,7 @@ export const SETTING_KEYS: Readonly<Record<keyof Settings, string>> = {
   maxConnections: "MaxConnections",
   ejectOutliers: "EjectOutliers",
   checkErrorRate: "CheckErrorRate",
+  layerBytesMax: "WritableLayerMax",
   backup: "Backup",
   backupLive: "BackupLive",
   backupCommand: "BackupCommand",
@@ -337,6 +340,17 @@ export const COLLECTIONS = {
   certificate: CertificateRecord,
   /** By `<unit>/<machine>`: that machine may be running a replica with `AtMostOnce=`. `targetRevision` is of the `target` that scheduled it there. */
   hold: z.object({ fenceMs: z.number(), targetRevision: z.number() }),
+  /** By machine, from `states/guard/<machine>`: what the machine has recently done to protect itself. */
+  guard: z.object({
+    actions: list(
+      z.object({
+        atMs: z.number(),
+        unit: z.string().max(256).optional(),
+        reason: z.string().max(64),
+        message: z.string(),
+      }),
+    ),
+  }),
   /** By machine, from `states/proxy/<machine>`. */
   proxy: z.object({
     bootId: z.string().optional(),

@@ -1,0 +1,97 @@
+import { rm } from "node:fs/promises";
+import type { MachineCondition } from "@keelson/fleet/internal";
+import { run } from "@keelson/host/command";
+import { pathExists, readOptional } from "@keelson/host/optional";
+import { asRoot } from "@keelson/host/stream-command";
+import { isContainerPathBlocked, listProbeArguments } from "@keelson/proxy";
+import { addressAt } from "@keelson/proxy/core";
+import type { Check, CheckContext } from "./check.ts";
+
+/** `fleet-network` creates this file when it finds that its rules have been removed. */
+const FLUSHED = "/run/fleet/dns/flushed";
+const RELOAD_PODS = "/usr/lib/rkt/rt-reload";
+/** Numbers of consecutive failed probes. */
+const [REPAIR_AFTER, REPORT_AFTER] = [2, 4];
+const RETRY_MS = 60_000;
+
+const BLOCKED: MachineCondition = {
+  type: "ContainerNetworkBlocked",
+  severity: "problem",
+  message:
+    'the firewall keeps containers from resolving names or reaching services: add this nftables rule to its input chain: iifname "rkt*" meta l4proto { tcp, udp } th dport { 49155, 49156 } accept',
+};
+
+/** Returns the service range while its addresses are on this machine. At other times, a probe would leave the machine. */
+export async function readActiveRange(): Promise<string | undefined> {
+  const gateway = await readOptional("/run/fleet/dns/nameserver");
+  return gateway === undefined ? undefined : `${addressAt(gateway.trim(), -1)}/12`;
+}
+
+/** Tests the path from containers to the name server and the proxy, and restores Keelson's own rules. */
+export class ContainerPath implements Check {
+  readonly name = "the containers' network";
+  readonly intervalMs = 4_000;
+  readonly #context: CheckContext;
+  #failures = 0;
+  #nextSetupMs = 0;
+
+  constructor(context: CheckContext) {
+    this.#context = context;
+  }
+
+  listConditions(): MachineCondition[] {
+    return this.#failures < REPORT_AFTER ? [] : [BLOCKED];
+  }
+
+  async check(): Promise<void> {
+    const { state, signal } = this.#context;
+    if (await pathExists(FLUSHED)) {
+      await rm(FLUSHED);
+      await this.#restorePods();
+      this.#recordRepair();
+    }
+    const range = await readActiveRange();
+    if (range === undefined || Object.keys(state.subnets).length === 0 || !(await this.#ensureStandIn(range))) {
+      this.#failures = 0;
+      return;
+    }
+    const isBlocked = await isContainerPathBlocked(range);
+    if (isBlocked === false) this.#failures = 0;
+    if (isBlocked !== true || ++this.#failures !== REPAIR_AFTER) return;
+    // `iptables --flush` removes the rules that admit containers, but leaves fleet's own table in place.
+    await run(["systemctl", "--job-mode=fail", "reload", "fleet-network.service"], { signal });
+    if ((await pathExists(FLUSHED)) || (await isContainerPathBlocked(range)) !== false) return;
+    await this.#restorePods();
+    this.#recordRepair();
+  }
+
+  /** Restores masquerading, forwarding and published ports. */
+  async #restorePods(): Promise<void> {
+    const argv = asRoot("restore the packet filter rules of containers", [RELOAD_PODS]);
+    if (await pathExists(RELOAD_PODS)) await run(argv, { timeoutMs: 600_000, signal: this.#context.signal });
+  }
+
+  #recordRepair(): void {
+    const message = "restored the packet filter rules of its containers because another program had removed them";
+    this.#context.record({ reason: "RulesRestored", message });
+  }
+
+  /** Starts the unit that holds the network namespace of the probes, and reports whether it is there. */
+  async #ensureStandIn(range: string): Promise<boolean> {
+    const { clock, signal } = this.#context;
+    if (await pathExists("/sys/class/net/rkt-probe")) return true;
+    if (clock.monotonicMs() < this.#nextSetupMs) return false;
+    this.#nextSetupMs = clock.monotonicMs() + RETRY_MS;
+    await run(["systemctl", "stop", "fleet-probe.service"], { check: false, signal });
+    const settings = [
+      "Description=Stand-in for a container, through which fleetd tests the firewall",
+      "Type=oneshot",
+      "RemainAfterExit=yes",
+      "PrivateNetwork=yes",
+      "PartOf=fleet-network.service",
+    ].map((setting) => `--property=${setting}`);
+    const command = ["/usr/lib/rkt/rt-probe", ...listProbeArguments(range)];
+    await run(["systemd-run", "--quiet", "--collect", "--unit=fleet-probe", ...settings, ...command], { signal });
+    return true;
+  }
+}

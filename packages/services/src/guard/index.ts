@@ -1,0 +1,95 @@
+import { type Fact, GUARD_STATE, type MachineCondition } from "@keelson/fleet/internal";
+import { formatErrorChain, sleep } from "@keelson/types";
+import type { AgentState } from "../agent/host.ts";
+import type { Collections } from "../core/schemas.ts";
+import type { ServiceView } from "../core/view.ts";
+import type { Parts } from "../parts.ts";
+import type { Action, Check } from "./check.ts";
+import { ContainerPath } from "./container-path.ts";
+import { EtcdReserve } from "./etcd-reserve.ts";
+import { GarbageCollection } from "./garbage.ts";
+import { LayerLimits } from "./layers.ts";
+import { MemoryWatch } from "./memory.ts";
+import { PeerPaths } from "./peers.ts";
+import { createWatchdogs } from "./watchdog.ts";
+
+/** Time for which an action stays published, so that its event is recorded even if etcd was briefly down. */
+const PUBLISHED_MS = 120_000;
+const ACTIONS_MAX = 20;
+const RETRY_MS = 10_000;
+
+/** Protects a machine's disk, memory and network. See docs/reference/resources.md. */
+export class MachineGuard {
+  readonly #parts: Parts;
+  readonly #checks: Check[] = [];
+  #actions: Collections["guard"]["actions"] = [];
+
+  constructor(parts: Parts, state: AgentState, stateDirectory: string) {
+    this.#parts = parts;
+    // The machines of a local cluster are only processes on somebody's computer.
+    if (parts.isEmbedded) return;
+    const context = { ...parts, state, record: (action: Action) => this.#record(action) };
+    this.#checks.push(
+      new LayerLimits(context),
+      // After a boot without etcd, the pods and images of the units that still wait for it look unused.
+      ...(parts.isDetached === true ? [] : [new GarbageCollection(context)]),
+      ...(parts.hasEngine ? [new EtcdReserve(context, stateDirectory)] : []),
+      new MemoryWatch(context),
+      ...createWatchdogs(context),
+      new ContainerPath(context),
+      new PeerPaths(context),
+      { name: "published actions", intervalMs: PUBLISHED_MS / 4, check: async () => this.#expire() },
+    );
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    await Promise.all(this.#checks.map((check) => this.#repeat(check, signal)));
+  }
+
+  listConditions(): MachineCondition[] {
+    return this.#checks.flatMap((check) => check.listConditions?.() ?? []);
+  }
+
+  async #repeat(check: Check, signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#parts;
+    let logged = "";
+    while (!signal.aborted) {
+      const startMs = clock.monotonicMs();
+      const error = await check.check().then(() => "", formatErrorChain);
+      if (error !== "" && error !== logged && !signal.aborted)
+        logger.warn(`check of ${check.name} failed, retrying`, { error });
+      logged = error;
+      const leftMs = Math.max(check.intervalMs / 4, startMs + check.intervalMs - clock.monotonicMs());
+      await sleep(clock, error === "" ? leftMs : RETRY_MS, signal);
+    }
+  }
+
+  #record(action: Action): void {
+    const { clock, logger } = this.#parts;
+    logger.warn(`${action.unit ?? "this machine"} ${action.message}`, { reason: action.reason });
+    this.#publish([...this.#actions, { ...action, atMs: clock.wallMs() }].slice(-ACTIONS_MAX));
+  }
+
+  #expire(): void {
+    const recent = this.#actions.filter(({ atMs }) => this.#parts.clock.wallMs() - atMs < PUBLISHED_MS);
+    if (recent.length < this.#actions.length) this.#publish(recent);
+  }
+
+  #publish(actions: Collections["guard"]["actions"]): void {
+    this.#actions = actions;
+    this.#parts.agent.publishState(GUARD_STATE, JSON.stringify({ actions }));
+  }
+}
+
+/** Returns the recent actions of all machines, as facts for events. */
+export function* listGuardFacts(view: ServiceView): Iterable<Fact> {
+  for (const [machineId, { actions }] of view.all("guard")) {
+    const machine = view.nameOf(machineId);
+    for (const { atMs, unit, reason, message } of actions) {
+      const fact = { id: `${reason} ${machineId} ${atMs}`, reason, isWarning: true };
+      yield unit === undefined
+        ? { ...fact, kind: "machine", name: machine, message }
+        : { ...fact, kind: "unit", name: unit, machineId, message: `on ${machine} ${message}` };
+    }
+  }
+}

@@ -1,0 +1,52 @@
+import { statfs } from "node:fs/promises";
+import { formatSize } from "@keelson/cli/quantities";
+import { ignoreMissing } from "@keelson/host/optional";
+import { LayerEstimates } from "../core/guard/disk.ts";
+import { parseReplicaUnit } from "../core/names.ts";
+import { type Check, type CheckContext, killUnit } from "./check.ts";
+import { locateLayer, measureDirectories, RKT_DIRECTORY } from "./pod-usage.ts";
+
+/** Kills a replica whose writable layer has outgrown `WritableLayerMax=`. `rt-stop` then deletes the layer. */
+export class LayerLimits implements Check {
+  readonly name = "writable layers";
+  readonly intervalMs = 500;
+  readonly #context: CheckContext;
+  readonly #estimates = new LayerEstimates();
+  #nextMs = 0;
+
+  constructor(context: CheckContext) {
+    this.#context = context;
+  }
+
+  async check(): Promise<void> {
+    const { state, clock, record, signal } = this.#context;
+    const disk = await statfs(RKT_DIRECTORY).catch(ignoreMissing);
+    if (disk === undefined) return;
+    const units = Object.entries(state.replicas).flatMap(([unit, { runtime }]) => (runtime.isContainer ? unit : []));
+    const limits = new Map(units.map((unit) => [unit, this.#findLimit(unit, disk.blocks * disk.bsize)]));
+    const suspects = this.#estimates.listSuspects(limits, disk.bfree * disk.bsize);
+    const startMs = clock.monotonicMs();
+    if (suspects.length === 0 || startMs < this.#nextMs) return;
+    const sizes = await measureDirectories(suspects.map(locateLayer), "bytes", signal);
+    // A layer that stays just below its limit must not keep the machine busy with measuring.
+    this.#nextMs = startMs + 10 * (clock.monotonicMs() - startMs);
+    for (const unit of suspects) {
+      const [bytes = 0, limit = 0] = [sizes.get(locateLayer(unit)), limits.get(unit)];
+      const isKilled = bytes > limit && (await killUnit(unit));
+      this.#estimates.noteSize(unit, isKilled ? 0 : bytes);
+      if (isKilled)
+        record({
+          unit,
+          reason: "WritableLayerFull",
+          message: `was killed because it wrote more than ${formatSize(limit)} outside its volumes: use a volume, or raise WritableLayerMax=`,
+        });
+    }
+  }
+
+  #findLimit(unit: string, diskBytes: number): number {
+    const service = this.#context.view.get("service", parseReplicaUnit(unit)?.service ?? "");
+    // Every deploy since 0.5.0 sets `hasBackups`. An upgrade alone must not restart a replica.
+    const fallback = service?.hasBackups === true ? diskBytes / 4 : 0;
+    return (service?.wanted.settings.layerBytesMax ?? fallback) || Number.POSITIVE_INFINITY;
+  }
+}
