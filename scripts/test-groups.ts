@@ -55,6 +55,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "installer-short": { files: e2e("installer.long"), isShort: true },
   kubernetes: { files: e2e("kubernetes-vms.long", "pods.long") },
   "kubernetes-services": { files: e2e("kubernetes-services.long") },
+  "memory-hog": { files: e2e("memory-hog.long") },
   mtls: { files: e2e("mtls-cluster.slow", "mtls-refusals.slow") },
   "mtls-slips": { files: e2e("mtls-slips.long") },
   "mtls-timelines": { files: e2e("mtls-timelines.long") },
