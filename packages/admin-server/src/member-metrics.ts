@@ -8,7 +8,7 @@ const SAMPLE_MS = 30_000;
 
 /** Repeats the size of this machine's etcd member in fleetd's metrics, so that the alert on it needs no further scrape job. */
 export class MemberMetrics implements Disposable {
-  readonly #timer = setInterval(() => void this.#sample(), SAMPLE_MS).unref();
+  readonly #timer = setInterval(() => void this.sample(), SAMPLE_MS).unref();
   /** In the text format of Prometheus. Empty on a worker, and while the member is down. */
   text = "";
   /** The share of the quota that was in use when the member last answered. */
@@ -18,7 +18,7 @@ export class MemberMetrics implements Disposable {
     clearInterval(this.#timer);
   }
 
-  async #sample(): Promise<void> {
+  async sample(): Promise<void> {
     // `osctl status` reports a member that does not answer.
     const metrics = await readMetrics().catch(() => "");
     const read = (source: string) => Number(new RegExp(`^${source} (\\S+)$`, "m").exec(metrics)?.[1]);

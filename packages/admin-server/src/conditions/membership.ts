@@ -24,7 +24,7 @@ export function createSources(
     probes: [
       { name: "its membership", everyMs: 10_000, look: async () => (await checkMembership(parts)).findings },
       { name: "its certificate", look: () => assessCertificate(agent.machine.state.own, clock.wallMs()) },
-      { name: "etcd's quota", look: () => assessQuota(metrics.usedShare) },
+      { name: "etcd's quota", look: () => checkQuota(metrics) },
       createClockProbe(machineId, (options) => tls.connect(options)),
     ],
     listMembers() {
@@ -33,6 +33,12 @@ export function createSources(
       return members;
     },
   };
+}
+
+async function checkQuota(metrics: MemberMetrics): Promise<MachineFinding[]> {
+  // The regular sample may be from before the operator made room.
+  if (assessQuota(metrics.usedShare).length > 0) await metrics.sample();
+  return assessQuota(metrics.usedShare);
 }
 
 /** Returns the state of the machine's etcd member, and the reasons why the machine is not a complete part of the cluster. */

@@ -62,5 +62,5 @@ export function assessCertificate(
 export function assessQuota(usedShare: number): MachineFinding[] {
   const message =
     "etcd has used more than 80 % of its quota: compact its history, delete keys, or raise ETCD_QUOTA_BACKEND_BYTES";
-  return usedShare > 0.8 ? report("EtcdAlmostFull", message, { afterMs: 0 }) : [];
+  return usedShare > 0.8 ? report("EtcdAlmostFull", message) : [];
 }
