@@ -61,6 +61,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "mtls-timelines": { files: e2e("mtls-timelines.long") },
   "mtls-vms": { files: e2e("mtls-vms.long") },
   names: { files: e2e("named-cluster.slow") },
+  notifications: { files: e2e("notifications.long") },
   "npm-packages": { files: e2e("packages.long", "repository-package.long", "api-pages.long") },
   "one-vm": {
     files: [

@@ -59,6 +59,21 @@ const stall = (name: string, unit: string) => ({
 const QUOTA_FILE = "/run/systemd/system/etcd.service.d/quota.conf";
 const RESTART_ETCD = "systemctl daemon-reload; systemctl restart etcd";
 
+export const createFullEtcd = (servers: readonly string[]): ReportedFault => ({
+  type: "EtcdFull",
+  cause: /etcd is full/,
+  // Filling the default of 2 GiB would take too long.
+  prepare: chain(
+    on(
+      servers,
+      `printf '[Service]\\nEnvironment=ETCD_QUOTA_BACKEND_BYTES=8000000\\n' | install -Dm644 /dev/stdin ${QUOTA_FILE}; ${RESTART_ETCD}`,
+    ),
+    ({ site }) => site.eventually("osctl status"),
+  ),
+  inject: operate("for i in $(seq 20); do head -c 900000 /dev/urandom | base64 | etcdctl put hog$i || break; done"),
+  repair: on(servers, `rm ${QUOTA_FILE}; ${RESTART_ETCD}`),
+});
+
 export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
   "a full disk": {
     type: "DiskPressure",
@@ -71,20 +86,7 @@ export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
     cause: /cannot reach a quorum/,
     ...filterInput(SERVERS, "tcp dport 2380 reject with tcp reset"),
   },
-  "a full etcd": {
-    type: "EtcdFull",
-    cause: /etcd is full/,
-    // Filling the default of 2 GiB would take too long.
-    prepare: chain(
-      on(
-        SERVERS,
-        `printf '[Service]\\nEnvironment=ETCD_QUOTA_BACKEND_BYTES=8000000\\n' | install -Dm644 /dev/stdin ${QUOTA_FILE}; ${RESTART_ETCD}`,
-      ),
-      ({ site }) => site.eventually("osctl status"),
-    ),
-    inject: operate("for i in $(seq 20); do head -c 900000 /dev/urandom | base64 | etcdctl put hog$i || break; done"),
-    repair: on(SERVERS, `rm ${QUOTA_FILE}; ${RESTART_ETCD}`),
-  },
+  "a full etcd": createFullEtcd(SERVERS),
   "a power cut": {
     type: "MachineLost",
     cause: /m3: it is lost/,
@@ -93,8 +95,8 @@ export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
   },
   "a crash loop": {
     type: "CrashLooping",
-    cause: /web@1.*KILL/,
-    inject: on(SERVERS, repeat('systemctl kill -s KILL "web@*"')),
+    cause: /web@1 .*fleetctl journal web/,
+    inject: on(SERVERS, repeat('systemctl kill --kill-whom=main -s KILL "web@*"')),
     repair: chain(on(SERVERS, "systemctl stop fault"), operate("fleetctl restart web")),
   },
   "a failing health check": {

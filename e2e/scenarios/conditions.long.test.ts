@@ -1,9 +1,5 @@
 // Each fault must show in the status, on the dashboard and at a webhook, with the settings that users get. Select faults with -t.
-import { once } from "node:events";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { text } from "node:stream/consumers";
-import { serviceAddress } from "@keelson/cluster";
+import { setTimeout as sleep } from "node:timers/promises";
 import { startProcess } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Browser, findBrowser, type Tab } from "../harness/browser.ts";
@@ -13,6 +9,7 @@ import { whyNot } from "../harness/kinds.ts";
 import { webImage, whyNoRegistry } from "../harness/registry.ts";
 import { formatUnits, IMAGE_FILES, REPORTED_FAULTS, SERVERS } from "../harness/reported-faults.ts";
 import { ServiceSite } from "../harness/service-site.ts";
+import { Webhook } from "../harness/webhook.ts";
 
 const browser = findBrowser();
 const reason = whyNot("container") ?? whyNoRegistry() ?? (browser.ok ? undefined : browser.reason);
@@ -20,39 +17,15 @@ if (reason !== undefined) process.stdout.write(`skipped: the reports of faults: 
 
 const WITHIN_A_MINUTE = { timeout: 60_000, interval: 2_000 };
 const PATIENTLY = { timeout: 120_000, interval: 1_000 };
-
-interface Problem {
-  readonly id: string;
-  readonly status: string;
-  readonly type: string;
-  readonly message: string;
-}
+/** A fault lasts at least this long, so that its consequences have the time to cause a second call. */
+const FAULT_MS = 40_000;
 
 describe.skipIf(reason !== undefined)("a cluster", { timeout: 600_000 }, () => {
   const parts = new AsyncDisposableStack();
-  /** The problems of each call of the webhook since the last repair. */
-  const calls: Problem[][] = [];
-  const open = new Set<string>();
-  let pings = 0;
+  const webhook = new Webhook();
+  const { calls, open } = webhook;
   let cluster: ServiceSite;
   let tab: Tab;
-
-  async function startReceiver(): Promise<number> {
-    const server = createServer((request, response) => {
-      void text(request).then((body) => {
-        const problems: Problem[] = body === "" ? [] : JSON.parse(body).problems;
-        if (body === "") pings++;
-        if (problems.length > 0) calls.push(problems);
-        for (const { id, status, type, message } of problems) {
-          open[status === "firing" ? "add" : "delete"](id);
-          process.stdout.write(`  webhook: ${status} ${type}: ${message}\n`);
-        }
-        response.end();
-      });
-    });
-    await once(parts.use(server).listen(0, "127.0.0.1"), "listening");
-    return (server.address() as AddressInfo).port;
-  }
 
   async function readStatus() {
     const { code, stdout, stderr } = await cluster.site.try("osctl status");
@@ -70,17 +43,16 @@ describe.skipIf(reason !== undefined)("a cluster", { timeout: 600_000 }, () => {
   }
 
   beforeAll(async () => {
-    const services = { webhook: await startReceiver() };
-    cluster = await ServiceSite.create(parts, SERVERS, services);
+    await webhook.listen(parts);
+    cluster = await ServiceSite.create(parts, SERVERS, webhook.services);
     const { site, containers, registry } = cluster;
     containers.files = "";
     containers.diskSize = "2G";
     await registry.push("web:1", { ...webImage(""), files: IMAGE_FILES });
     await cluster.start(SERVERS);
     await cluster.write(formatUnits(await cluster.machineId("m1")));
-    const { host, port } = serviceAddress(services, "webhook");
-    await site.sh(`echo http://${host}:${port}/s3cret | fleetctl notify add team
-      echo http://${host}:${port}/s3cret | fleetctl notify add alive --type heartbeat
+    await site.sh(`echo ${webhook.url} | fleetctl notify add team
+      echo ${webhook.url} | fleetctl notify add alive --type heartbeat
       fleetctl notify test team
       fleetctl deploy web.container db.container report.service`);
     const url = `http://${containers.addressOf("m1")}/cgi-bin/app?[1-3600]`;
@@ -96,28 +68,31 @@ describe.skipIf(reason !== undefined)("a cluster", { timeout: 600_000 }, () => {
     const takePicture = (state: string) =>
       savePicture(tab, `../conditions/${name.replaceAll(" ", "-")}-${state}`, { height: 900 });
     await prepare?.(cluster);
-    let received: Problem[][] = [];
+    let received: string[] = [];
     try {
       await inject(cluster);
       const startMs = performance.now();
-      const measure = async (check: Promise<void>) =>
-        await check.then(() => Math.round((performance.now() - startMs) / 1_000));
+      const measure = async (read: () => Promise<string> | string, pattern: RegExp, options = PATIENTLY) => {
+        await expect.poll(read, options).toMatch(pattern);
+        return Math.round((performance.now() - startMs) / 1_000);
+      };
       const seconds = await Promise.all([
-        measure(expect.poll(readStatus, WITHIN_A_MINUTE).toMatch(new RegExp(`^1:.*${cause.source}`, "s"))),
-        measure(expect.poll(readDashboard, PATIENTLY).toMatch(cause)),
-        measure(expect.poll(() => calls.length, PATIENTLY).toBeGreaterThan(0)),
+        measure(readStatus, new RegExp(`^1:.*${cause.source}`, "s"), WITHIN_A_MINUTE),
+        measure(readDashboard, cause),
+        measure(() => calls.join(), /firing/),
       ]);
+      await sleep(Math.max(0, startMs + FAULT_MS - performance.now()));
       process.stdout.write(`${name}: status, dashboard and webhook after ${seconds.join(", ")} s\n`);
     } finally {
       await takePicture("broken").finally(() => repair(cluster));
       await awaitHealth().finally(() => (received = calls.splice(0)));
     }
     await takePicture("repaired");
-    expect(received).toMatchObject([[{ status: "firing", type }], [{ status: "resolved", type }]]);
+    expect(received).toEqual([`firing ${type}`, `resolved ${type}`]);
   });
 
   it("pings the heartbeat URL, and shows no URL in a list, a log or etcd", async () => {
-    await expect.poll(() => pings, PATIENTLY).toBeGreaterThan(0);
+    await expect.poll(() => webhook.pings, PATIENTLY).toBeGreaterThan(0);
     const logs = await Promise.all(cluster.site.machines.map((machine) => machine.logs("system")));
     const shown = await cluster.site.sh("fleetctl notify list -o json; etcdctl get --prefix /_coreos.com/");
     expect([...logs, shown].filter((one) => one.includes("s3cret"))).toHaveLength(0);
