@@ -121,6 +121,16 @@ describe.skipIf(!tree.ok)("a machine", { timeout: TIMEOUT_MS }, () => {
     expect(output).toMatch(/^xfs\nInitiatorName=iqn\.\S+:\w{6,}$/);
   });
 
+  it("keeps its journal and the kernel's last messages through a panic", async () => {
+    const after = await vm.bootId();
+    await sh(`systemctl is-system-running --wait || true; systemd-cat -t mark echo logged; journalctl --sync; sync
+      systemd-run -q sh -c 'sleep 3; echo c >/proc/sysrq-trigger'`);
+    await vm.waitReboot({ timeoutMs: TIMEOUT_MS, after });
+    expect(await sh("journalctl --boot=-1 -o cat -t mark")).toBe("logged");
+    expect(await sh("journalctl --boot -o cat -u systemd-pstore")).toContain("Kernel panic - not syncing: sysrq");
+    expect(await sh("ls /sys/fs/pstore; systemctl is-active systemd-pstore")).toBe("active");
+  });
+
   it("stops its services and switches itself off when the power button is pressed", async () => {
     await sh("systemd-run -q -p RemainAfterExit=yes -p 'ExecStop=sh -c \"echo SERVICE-STOPPED >/dev/console\"' true");
     await vm.pressPowerButton();

@@ -17,6 +17,8 @@ interface BadRelease {
   readonly name: string;
   readonly variant: Variant;
   readonly reason: RegExp;
+  /** What the journal of the boot before the rollback must contain, if the release gets as far as systemd. */
+  readonly logged?: string;
 }
 
 /** Returns the image's init with an endless wait before it mounts the root file system. */
@@ -45,6 +47,7 @@ const BAD_RELEASES: readonly BadRelease[] = [
       files: { "usr/lib/systemd/system/fleetd.service.d/bad.conf": "[Service]\nExecStart=\nExecStart=/bin/false\n" },
     },
     reason: /health gate: fleetd/,
+    logged: "fleetd.service: Failed with result",
   },
 ];
 
@@ -75,6 +78,7 @@ describe.skipIf(reason !== undefined).each(firmwares)("bad releases (%s)", (firm
       await updates.releases.publish(bad.version, bad.variant);
       timeline.add("harness", `published ${bad.version}: ${bad.name}`);
       const rolledBack: string[] = [];
+      let earlierLog = "";
       for (const machine of updates.machines) {
         await updates.waitForStatus(
           machine,
@@ -90,11 +94,13 @@ describe.skipIf(reason !== undefined).each(firmwares)("bad releases (%s)", (firm
           const text = (await updates.status(machine))?.last?.text ?? "osctl update status reports nothing";
           timeline.add(machine.spec.name, text);
           rolledBack.push(text);
+          earlierLog = (await machine.exec("journalctl --boot=-1 -o cat -n 100 -u fleetd")).stdout;
         }
       }
       expect(rolledBack).toHaveLength(1);
       expect(rolledBack[0]).toMatch(`rolled back from ${bad.version} to 1.0.0: `);
       expect(rolledBack[0]).toMatch(bad.reason);
+      expect(earlierLog).toContain(bad.logged ?? "fleetd.service");
       expect(await updates.lockHolders()).toEqual([]);
     },
     SCENARIO_MS,

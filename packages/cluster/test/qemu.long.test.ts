@@ -75,8 +75,8 @@ describe.skipIf(problem !== undefined)("a machine as a VM", () => {
     expect(stdout).toBe(HostService.text);
   });
 
-  it("reboots with the entry selected on its disk, and keeps its files", { timeout: 300_000 }, async () => {
-    await vm.exec("echo kept >/var/lib/mark");
+  it("reboots with the entry selected on its disk, and keeps its files and logs", { timeout: 300_000 }, async () => {
+    await vm.exec("echo kept >/var/lib/mark; systemd-cat -t mark echo logged");
     const before = await vm.bootId();
     const pid = vm.pid;
     expect(await vm.reboot({ timeoutMs: 240_000 })).not.toBe(before);
@@ -85,6 +85,7 @@ describe.skipIf(problem !== undefined)("a machine as a VM", () => {
       /^kept\n.* keelson\.entry=keelson-1 keelson\.loader=direct /,
     );
     expect(await vm.serial()).toContain("reached multi-user.target");
+    expect((await vm.exec("journalctl --boot=-1 -o cat -t mark")).stdout).toBe("logged\n");
   });
 
   it("keeps only flushed writes after a power cut", { timeout: 600_000 }, async () => {

@@ -12,7 +12,7 @@ const STDERR_LENGTH_MAX = 2000;
 export async function* readJournal(
   journalctl: readonly [string, ...string[]],
   name: string,
-  { lines, follow = false, signal }: JournalOptions,
+  { lines, follow = false, isCurrentBootOnly = false, signal }: JournalOptions,
 ): AsyncIterable<string> {
   const args = [
     `--unit=${name}`,
@@ -21,6 +21,7 @@ export async function* readJournal(
     "--no-pager",
     `--lines=${Math.min(Math.max(lines, 0), LINES_MAX)}`,
   ];
+  if (isCurrentBootOnly) args.push("--boot");
   if (follow) args.push("--follow");
   yield* outputLines([...journalctl, ...args], name, signal);
 }

@@ -66,6 +66,8 @@ export interface JournalOptions {
   readonly lines: number;
   /** Continues with new lines until `signal` aborts or the iterator is closed. Default false. */
   readonly follow?: boolean;
+  /** Leaves out the lines of earlier boots, if the manager can tell them apart. Default false. */
+  readonly isCurrentBootOnly?: boolean;
   /** Ends the iteration, without an error. */
   readonly signal?: AbortSignal;
 }

@@ -26,6 +26,9 @@ const JOURNAL_DROPIN = [
   "ConditionPathExists=",
   "[Service]",
   "StandardOutput=",
+  // A container has the boot id of its host, so --boot would copy its earlier boots again. PID 1 writes this file when it starts.
+  "ExecStart=",
+  "ExecStart=sh -c 'exec journalctl --since=@$$(stat -c %%.6Y /run/systemd/container) --lines=all --follow --output=short-iso --no-hostname _TRANSPORT=stdout _TRANSPORT=journal _TRANSPORT=syslog'",
   `StandardOutput=append:${HOST_DIRECTORY}/journal.log`,
   "",
 ].join("\n");

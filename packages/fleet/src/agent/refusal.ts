@@ -48,7 +48,7 @@ export async function explainResult(
 async function systemdMessages(manager: UnitManager, name: UnitName): Promise<string[]> {
   const messages: string[] = [];
   try {
-    for await (const line of manager.journal(name, { lines: JOURNAL_LINES })) {
+    for await (const line of manager.journal(name, { lines: JOURNAL_LINES, isCurrentBootOnly: true })) {
       const message = SYSTEMD_LINE.exec(line)?.groups?.["message"];
       if (message !== undefined) messages.push(message);
     }

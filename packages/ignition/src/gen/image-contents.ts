@@ -127,7 +127,7 @@ dm_persistent_data dm_queue_length dm_raid dm_region_hash dm_round_robin dm_serv
 dm_thin_pool dm_unstripe dm_vdo dm_verity dm_writecache dm_zero dm_zoned dmi_sysfs dns_resolver drbd drbg
 drm_panel_orientation_quirks drop_monitor dummy ebt_802_3 ebt_among ebt_arp ebt_arpreply ebt_dnat ebt_ip ebt_ip6
 ebt_limit ebt_log ebt_mark ebt_mark_m ebt_nflog ebt_pkttype ebt_redirect ebt_snat ebt_stp ebt_vlan ebtable_broute
-ebtable_filter ebtable_nat ebtables ec_sys ecb ecc ecdh_generic ecdsa_generic echainiv ecrdsa_generic efivarfs em_cmp
+ebtable_filter ebtable_nat ebtables ec_sys ecb ecc ecdh_generic ecdsa_generic echainiv ecrdsa_generic efi_pstore efivarfs em_cmp
 em_ipset em_ipt em_meta em_nbyte em_text em_u32 ena encrypted_keys eql erofs esp4 esp4_offload esp6 esp6_offload essiv
 evdev exfat exportfs ext4 failover fat fb fb_io_fops fb_sys_fops fcrypt firmware_class font fou fou6 fuse garp gcm
 geneve geniv gf128mul ghash_clmulni_intel ghash_generic glob grace gre gve hed hmac hv_balloon hv_netvsc hv_sock
@@ -211,7 +211,7 @@ systemd-creds.socket systemd-firstboot.service systemd-growfs-root.service syste
 systemd-hostnamed.socket systemd-hwdb-update.service systemd-initctl.socket systemd-journal-catalog-update.service
 systemd-journald-audit.socket systemd-localed.service systemd-logind.service systemd-machine-id-commit.service
 systemd-networkd-persistent-storage.service systemd-pcrextend.socket systemd-pcrlock.socket systemd-pcrmachine.service
-systemd-pcrphase-sysinit.service systemd-pcrphase.service systemd-pstore.service systemd-random-seed.service
+systemd-pcrphase-sysinit.service systemd-pcrphase.service systemd-random-seed.service
 systemd-remount-fs.service systemd-rfkill.service systemd-rfkill.socket systemd-sysext.socket
 systemd-tmpfiles-setup-dev-early.service systemd-tmpfiles-setup-dev.service systemd-tpm2-setup-early.service
 systemd-tpm2-setup.service systemd-udev-load-credentials.service systemd-update-done.service
