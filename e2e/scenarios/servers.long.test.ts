@@ -89,6 +89,7 @@ it.skipIf(reason !== undefined).each(Object.entries(CLUSTERS))(
     await site.on("m2", AGE_GRUB);
     await machines.publish("2.0.0");
     await machines.follow("runs 2.0.0", (status) => status === "2.0.0 idle", STEP_MS);
+    expect(await site.eventually("osctl logs -n m1 --boot -1 updated")).toContain("2.0.0");
     await site.on("m2", `[ "$(cksum <${GRUB})" = "$(cksum </usr/lib/keelson/uefi/grubx64.efi)" ]`);
 
     await machines.publish("3.0.0", { initramfsInit: "#!/bin/sh\nexit 1\n" });

@@ -3,6 +3,7 @@ import * as z from "zod";
 import { Adoption, ClusterInfo, Removal, RemovalRequest, TokenRequest } from "./schemas/cluster.ts";
 import { Address, Empty, Flag, list, Text } from "./schemas/common.ts";
 import {
+  Boot,
   Disk,
   LogLine,
   LogQuery,
@@ -110,6 +111,7 @@ export const CALLS = {
   network: unary("logs", Empty, Network),
   plain: unary("logs", Empty, list(PlainClient)),
   logs: stream("logs", LogQuery, LogLine),
+  boots: unary("logs", Empty, list(Boot)),
 
   restart: unary("machine-run", Force.extend({ unit: Unit }), Empty),
   shutdown: unary("machine-run", Force, Empty),

@@ -82,6 +82,7 @@ const RELEASED: Record<CallName, readonly [request: object, response: object, na
     { unit: "web@*", lines: 1, follow: true },
     { atMs: 1.5, program: "sh", text: "hello" },
   ],
+  boots: [{}, [{ offset: -1, id: "0".repeat(32), firstMs: 1, lastMs: 2 }]],
   restart: [{ unit: "etcd", force: true }, {}],
   shutdown: [{ force: true }, {}],
   reboot: [{ force: true }, { bootId: "b" }],

@@ -9,10 +9,11 @@ import {
 } from "@keelson/admin-client";
 import { EXIT } from "@keelson/cli";
 import { formatErrorChain } from "@keelson/types";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { MONITORING_HELP } from "../help/monitoring.ts";
 import type { Io } from "../io.ts";
 import { printable } from "../terminal.ts";
+import { findBoot, formatLocalTime, parseBoot, printBoots } from "./boots.ts";
 import { askAll, chosen, durationMs, type MachineFlags, machineCommand, openClient, wholeNumber } from "./common.ts";
 
 const LINES = 100;
@@ -26,6 +27,8 @@ interface Flags extends MachineFlags {
   readonly since?: number;
   readonly lines?: number;
   readonly grep?: string;
+  readonly boot?: number | string;
+  readonly listBoots?: boolean;
 }
 
 /** Creates `osctl logs`. */
@@ -39,7 +42,14 @@ export function logsCommand(io: Io): Command {
       wholeNumber,
     )
     .option("-g, --grep <pattern>", "show only lines that match this regular expression")
+    .addOption(
+      new Option("-b, --boot <boot>", "show only one boot: 0 for the current boot, -1 for the previous boot, or an ID")
+        .argParser(parseBoot)
+        .conflicts("follow"),
+    )
+    .addOption(new Option("--list-boots", "list the boots that the journal contains").conflicts(["follow", "boot"]))
     .action(async (unit: string | undefined, flags: Flags) => {
+      if (flags.listBoots === true) return await printBoots(io, flags);
       const client = await openClient(io);
       const machines = chosen(client, flags);
       const { since: ageMs, lines = ageMs === undefined ? LINES : LINES_MAX, grep } = flags;
@@ -49,11 +59,12 @@ export function logsCommand(io: Io): Command {
           `${flags.output === "json" ? JSON.stringify({ machine: name, ...line }) : `${name} ${formatLine(line)}`}\n`,
         );
       const startMs = Date.now();
-      const answers = await askAll(client, machines, (connection) =>
-        Array.fromAsync(connection.stream("logs", query)).catch((error: unknown) =>
+      const answers = await askAll(client, machines, async (connection) => {
+        const boot = flags.boot === undefined ? undefined : await findBoot(connection, flags.boot);
+        return await Array.fromAsync(connection.stream("logs", { ...query, boot })).catch((error: unknown) =>
           isUnknownUnit(error) ? undefined : Promise.reject(error),
-        ),
-      );
+        );
+      });
       const isUnknown =
         answers.some((one) => "value" in one) && answers.every((one) => "error" in one || one.value === undefined);
       if (isUnknown)
@@ -84,8 +95,7 @@ function isUnknownUnit(error: unknown): boolean {
 
 /** Formats a line with its time in this computer's zone. */
 export function formatLine({ atMs, program, text }: LogLine): string {
-  const local = new Date(atMs - new Date(atMs).getTimezoneOffset() * 60_000).toISOString();
-  return printable(`${local.slice(5, 10)} ${local.slice(11, 19)} ${program}: ${text}`);
+  return printable(`${formatLocalTime(atMs).slice(5)} ${program}: ${text}`);
 }
 
 /** Yields the lines of a machine after `lastMs` of its clock, until Ctrl-C. `startMs` is when this computer last had all lines. */

@@ -10,9 +10,9 @@ import { askAll, chosen, type MachineFlags, machineCommand, openClient, printJso
 import { formatLine } from "./logs.ts";
 
 const LINES = 5_000;
-const FACTS = ["status", "services", "top", "disks", "network", "update-status", "update-history"] as const;
+const FACTS = ["status", "services", "top", "disks", "network", "boots", "update-status", "update-history"] as const;
 /** Only Keelson's own: the logs of units, and what systemd says about them, may have passwords. */
-const LOGS = ["kernel", "etcd", "fleetd", "updated"];
+const LOGS = ["kernel", "systemd-pstore", "etcd", "fleetd", "updated"];
 
 /** Removes tokens, private keys, and passwords in URLs. No program of Keelson logs them; this is for what others pass on. */
 export function withoutSecrets(text: string): string {

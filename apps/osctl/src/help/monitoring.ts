@@ -45,9 +45,10 @@ export const MONITORING_HELP = {
   logs: {
     summary: "print the machines' system logs",
     description: `Prints the systemd journals of the machines, merged in chronological order. Times are in this
-      computer's time zone. For the logs of a deployed application, use fleetctl journal.`,
+      computer's time zone. The journals include earlier boots. For the logs of a deployed application, use fleetctl
+      journal.`,
     args: ['a systemd unit, or "kernel" for kernel messages (default: the whole journal)'],
-    examples: ["osctl logs etcd --since 1h", "osctl logs kernel -n m2 -f"],
+    examples: ["osctl logs etcd --since 1h", "osctl logs kernel -n m2 -f", "osctl logs -n m2 --boot -1"],
   },
   console: {
     summary: "serve the cluster's dashboard locally",

@@ -105,6 +105,11 @@ export const PlainClient = z.object({
   programs: list(z.string()).default([]),
 });
 
+const BootId = z.string().regex(/^[0-9a-f]{32}$/, "is not the id of a boot");
+
+/** A boot in the journal, with the times of its first and last entries. The offset is 0 for the current boot and -1 for the previous boot. */
+export const Boot = z.object({ offset: z.int(), id: BootId, firstMs: z.number(), lastMs: z.number() });
+
 /** Chooses lines of the journal. */
 export const LogQuery = z.object({
   /** A unit, or `kernel`. Default: all. */
@@ -118,6 +123,8 @@ export const LogQuery = z.object({
   ageMs: z.int().min(0).optional(),
   /** A regular expression that messages must match. */
   grep: Text.optional(),
+  /** Default: all boots. Machines without the call `boots` ignore it. */
+  boot: BootId.optional(),
   follow: Flag,
 });
 export type LogQuery = z.output<typeof LogQuery>;

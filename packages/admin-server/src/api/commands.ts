@@ -4,27 +4,40 @@ import { run } from "@keelson/host/command";
 import { linesOf } from "@keelson/host/lines";
 import { asRoot, outputAsRoot, outputOf } from "@keelson/host/stream-command";
 import { Trial } from "@keelson/ignition/trial";
-import { parseJsonObject } from "@keelson/types";
+import { isJsonObject, parseJsonObject } from "@keelson/types";
 import { isEtcdUnit, readEtcdUnit } from "../etcd-unit.ts";
 import { systemctl } from "../system.ts";
 import type { Call, Handlers } from "./call.ts";
 import { requireOs } from "./inspect.ts";
 
 /** The calls that run a program, and answer with its output. */
-export const COMMANDS: Handlers<"logs" | "exec" | "read" | "list" | "apply" | "trial"> = {
-  async *logs({ signal }, { unit: given, lines: count, ageMs, grep, follow }) {
+export const COMMANDS: Handlers<"logs" | "boots" | "exec" | "read" | "list" | "apply" | "trial"> = {
+  async *logs({ signal }, { unit: given, lines: count, ageMs, grep, boot, follow }) {
     // The journal knows a unit by its id, which differs in the Debian package.
     const unit = isEtcdUnit(given ?? "") ? (await readEtcdUnit()).id : given;
     const sinceS = ageMs === undefined ? undefined : (Date.now() - ageMs) / 1_000;
     const argv = [
       ["--output=json", "--all", "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,_COMM", `--lines=${count}`],
-      unit === undefined ? [] : [unit === "kernel" ? "--dmesg" : `--unit=${unit}`],
+      boot === undefined ? [] : [`--boot=${boot}`],
+      // --dmesg would leave out earlier boots.
+      unit === undefined ? [] : [unit === "kernel" ? "_TRANSPORT=kernel" : `--unit=${unit}`],
       sinceS === undefined ? [] : [`--since=@${Math.max(0, Math.floor(sinceS))}`],
       grep === undefined ? [] : [`--grep=${grep}`],
       follow ? ["--follow"] : [],
     ];
     const lines = logLines(outputOf(["journalctl", ...argv.flat()], { signal }));
     yield* unit === undefined || unit === "kernel" ? lines : ofKnownUnit(lines, unit);
+  },
+
+  async boots({ signal }) {
+    const { stdout } = await run(["journalctl", "--list-boots", "--output=json"], { signal, maxOutputBytes: 8 << 20 });
+    const boots: unknown[] = JSON.parse(stdout || "[]");
+    return boots.filter(isJsonObject).map((boot) => ({
+      offset: Number(boot["index"]),
+      id: String(boot["boot_id"]),
+      firstMs: Number(boot["first_entry"]) / 1_000,
+      lastMs: Number(boot["last_entry"]) / 1_000,
+    }));
   },
 
   exec: (call, { argv }) => whileCalled(call, argv),
