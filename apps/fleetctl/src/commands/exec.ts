@@ -1,6 +1,4 @@
-import { once } from "node:events";
-import { PassThrough } from "node:stream";
-import type { ExecInput } from "@keelson/fleet/client";
+import { attachSession } from "@keelson/host/exec-session";
 import type { ReplicaEntity } from "@keelson/services/client";
 import { CommandError, type Context } from "../io.ts";
 import { unitName } from "../names.ts";
@@ -25,32 +23,15 @@ export async function exec(
     throw new CommandError(`a command must be provided, such as: fleetctl exec ${target} -- sh`);
   const machine = flags.machine === undefined ? undefined : findMachine(await client.machines(), flags.machine);
   const unit = await unitOf(context, target, machine?.name);
-  const { stdin, stdout, stderr } = io.streams;
-  const hasTerminal = flags.hasTerminal ?? (stdin.isTTY && stdout.isTTY);
-  const input = new PassThrough({ objectMode: true });
-  const size = () => [stdout.rows, stdout.columns] as const;
-  input.write({
-    argv,
-    user: flags.user,
-    ...(hasTerminal ? { term: env["TERM"] ?? "xterm", size: size() } : {}),
-  } satisfies ExecInput);
-  if (hasTerminal) stdout.on("resize", () => input.writable && input.write({ size: size() }));
-  if (hasTerminal && stdin.isTTY) stdin.setRawMode(true);
-  stdin
-    .map((bytes: Buffer) => ({ stdin: bytes.toString("base64") }))
-    .on("error", () => input.end())
-    .pipe(input);
-  try {
-    for await (const output of client.exec(unit, input, { machineID: machine?.id, signal: io.signal })) {
-      if (output.exitCode !== undefined) return output.exitCode;
-      const [stream, text = ""] = output.stderr === undefined ? [stdout, output.stdout] : [stderr, output.stderr];
-      if (!stream.write(Buffer.from(text, "base64"))) await once(stream, "drain");
+  const options = { hasTerminal: flags.hasTerminal, term: env["TERM"] };
+  const exitCode = await attachSession(io.streams, options, (terminal, input) => {
+    async function* request() {
+      yield { argv, user: flags.user, ...terminal };
+      yield* input;
     }
-    return 1;
-  } finally {
-    if (stdin.isRaw) stdin.setRawMode(false);
-    stdin.destroy();
-  }
+    return client.exec(unit, request(), { machineID: machine?.id, signal: io.signal });
+  });
+  return exitCode ?? 1;
 }
 
 /** Of a service it prefers a ready replica that is not the surge replica. */

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
-import { run } from "@keelson/host/command";
+import { serveSession } from "@keelson/host/exec-session";
 import { linesOf } from "@keelson/host/lines";
 import { outputAsRoot, outputOf } from "@keelson/host/stream-command";
 import { parseJsonObject } from "@keelson/types";
@@ -34,40 +34,18 @@ export async function execInUnit(context: ApiContext, request: ApiRequest, name:
   )
     throw new ApiError(400, "the first line needs argv, a list of texts");
   const entering = await enteringCommand(context, name, user);
-  const command =
-    term === undefined ? ([...entering, ...argv] as const) : onTerminal([...entering, ...argv], term, size);
-  // Input waits for the terminal's name, which its echo would precede.
-  const terminal = Promise.withResolvers<string>();
-  async function* input() {
-    const device = term === undefined ? undefined : await terminal.promise;
-    for await (const line of { [Symbol.asyncIterator]: () => lines }) {
-      const next: ExecInput = parseJsonObject(line) ?? {};
-      if (typeof next.stdin === "string") yield Buffer.from(next.stdin, "base64");
-      else if (device !== undefined) await run(["stty", "-F", device, ...sizeWords(next.size)], { check: false });
-    }
-  }
-  const options = { input: input(), signal };
+  const output = serveSession([...entering, ...argv], { term, size }, lines, (command, input) =>
+    context.manager.isSystem === true
+      ? outputAsRoot(`command in ${name}`, command, { input, signal })
+      : outputOf(command, { input, signal }),
+  );
   const send = async (line: ExecOutput) =>
     response.write(`${JSON.stringify(line)}\n`) || (await once(response, "drain", { signal }));
   response.writeHead(200, { "Content-Type": "application/x-ndjson" }).flushHeaders();
   using _ = setInterval(() => response.write("{}\n"), HEARTBEAT_MS);
-  let head = term === undefined ? undefined : Buffer.alloc(0);
   try {
-    for await (const part of context.manager.isSystem === true
-      ? outputAsRoot(`command in ${name}`, command, options)
-      : outputOf(command, options)) {
-      if ("exitCode" in part) await send(part);
-      else if (head === undefined || part.isError)
-        await send({ [part.isError ? "stderr" : "stdout"]: part.bytes.toString("base64") });
-      else {
-        head = Buffer.concat([head, part.bytes]);
-        const end = head.indexOf("\n") + 1;
-        if (end === 0) continue;
-        terminal.resolve(head.subarray(0, end).toString().trim());
-        await send({ stdout: head.subarray(end).toString("base64") });
-        head = undefined;
-      }
-    }
+    for await (const part of output)
+      await send("exitCode" in part ? part : { [part.isError ? "stderr" : "stdout"]: part.bytes.toString("base64") });
   } catch (error) {
     if (!signal.aborted) throw error;
   }
@@ -107,26 +85,3 @@ async function enteringCommand(
     ...like,
   ];
 }
-
-/** Returns a command that runs another one on a new terminal, and first prints the name of that. */
-function onTerminal(argv: readonly string[], term: string, size: ExecInput["size"]): readonly [string, ...string[]] {
-  const words = argv.map((word) => `'${word.replaceAll("'", "'\\''")}'`);
-  return [
-    "env",
-    "SHELL=/bin/sh",
-    `TERM=${term}`,
-    "script",
-    "--quiet",
-    "--return",
-    "--command",
-    `stty ${sizeWords(size).join(" ")}; tty; exec ${words.join(" ")}`,
-    "/dev/null",
-  ];
-}
-
-const sizeWords = (size: ExecInput["size"]): string[] => [
-  "rows",
-  String(Number(size?.[0]) & 0xffff || 24),
-  "columns",
-  String(Number(size?.[1]) & 0xffff || 80),
-];
