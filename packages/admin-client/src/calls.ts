@@ -4,6 +4,7 @@ import { Adoption, ClusterInfo, Removal, RemovalRequest, TokenRequest } from "./
 import { Address, Empty, Flag, list, Text } from "./schemas/common.ts";
 import {
   Boot,
+  DebugRequest,
   Disk,
   LogLine,
   LogQuery,
@@ -129,6 +130,8 @@ export const CALLS = {
   ),
 
   exec: stream("machine-write", z.object({ argv: z.array(Text).min(1).readonly() }), Output),
+  /** Runs a privileged container. Each line of the input is a `SessionInput` of `@keelson/host/exec-session`. */
+  debug: stream("machine-write", DebugRequest, Output),
   read: stream("machine-write", Path, Output),
   list: stream("machine-write", Path, Output),
   apply: stream(

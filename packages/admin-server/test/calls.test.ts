@@ -108,6 +108,7 @@ const RELEASED: Record<CallName, readonly [request: object, response: object, na
   "update-history": [{}, [event]],
   update: [{ command: "allow", version: "2" }, { refused: "no" }],
   exec: [{ argv: ["mysql", "secret"] }, { stdout: "YQ==" }],
+  debug: [{ image: "tools:1", argv: ["mysql", "secret"], term: "xterm", size: [24, 80] }, { exitCode: 0 }],
   read: [{ path: "/etc/hostname" }, { stderr: "YQ==" }],
   list: [{ path: "/" }, { exitCode: 0 }],
   apply: [{ mode: "change", hasFile: true }, { exitCode: 0 }],

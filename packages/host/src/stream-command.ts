@@ -51,17 +51,22 @@ export function asRoot(description: string, argv: readonly string[], unit?: stri
   ];
 }
 
-/** Runs a command as a transient unit, which is stopped when the signal aborts. */
+/** Runs a command as a transient unit with the given properties. The unit is stopped when the signal aborts, the input fails or the reader stops. */
 export async function* outputAsRoot(
   description: string,
   argv: readonly string[],
-  options: Parameters<typeof outputOf>[1],
+  options: Parameters<typeof outputOf>[1] & { readonly unit?: string; readonly properties?: readonly string[] },
 ): AsyncGenerator<OutputPart> {
-  const unit = `keelson-exec-${randomBytes(4).toString("hex")}`;
+  const { unit = `keelson-exec-${randomBytes(4).toString("hex")}`, properties = [] } = options;
+  const [program, ...rest] = asRoot(description, argv, unit);
+  let hasExited = false;
   try {
-    yield* outputOf(asRoot(description, argv, unit), options);
+    for await (const part of outputOf([program, ...properties.map((each) => `--property=${each}`), ...rest], options)) {
+      hasExited = "exitCode" in part;
+      yield part;
+    }
   } finally {
     // The unit may have exited meanwhile.
-    if (options.signal.aborted) await run(["systemctl", "--no-block", "stop", unit], { check: false });
+    if (!hasExited || options.signal.aborted) await run(["systemctl", "--no-block", "stop", unit], { check: false });
   }
 }

@@ -6,6 +6,7 @@ import { joinCommand, leaveCommand } from "../site/join.ts";
 import { accessCommands } from "./access.ts";
 import { command, wholeNumber } from "./common.ts";
 import { controlCommands } from "./control.ts";
+import { debugCommand } from "./debug.ts";
 import { execCommands } from "./exec.ts";
 import { inspectCommands } from "./inspect.ts";
 import { logsCommand } from "./logs.ts";
@@ -20,7 +21,7 @@ export function addAdminCommands(program: Command, io: Io): void {
   const groups = {
     "Cluster commands:": [clusterCommand(io), joinCommand(io), leaveCommand(io)],
     "Monitoring commands:": [...inspectCommands(io), logsCommand(io), page, supportCommand(io)],
-    "Machine commands:": [...controlCommands(io), ...execCommands(io)],
+    "Machine commands:": [...controlCommands(io), ...execCommands(io), debugCommand(io)],
     "Access commands:": [...accessCommands(io), trustCommand(io)],
   };
   for (const [group, commands] of Object.entries(groups))

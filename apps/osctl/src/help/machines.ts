@@ -33,6 +33,23 @@ export const MACHINE_HELP = {
     args: ["the program and its arguments; put -- before them"],
     examples: ["osctl exec -n m1 -- uname -r", "osctl exec -- sh -c 'du -sh /var/log/*'"],
   },
+  debug: {
+    summary: "run a container with your tools on a machine",
+    description: `Starts a privileged container that shares the machine's network and processes. The machine's file
+      system is at /host, and is writable. The container is removed when its command exits or the connection breaks.
+      osctl exits with the command's exit code, or with 254 if the container could not be started.
+
+      You need the role admin. The command also works while the cluster has no quorum.`,
+    args: [
+      "name of the machine",
+      "container image that contains your tools",
+      "the program and its arguments; put -- before them (default: the image's command)",
+    ],
+    examples: [
+      "osctl debug m1 docker.io/nicolaka/netshoot",
+      "osctl debug m1 docker.io/nicolaka/netshoot -- tcpdump -U -w - port 80 > web.pcap",
+    ],
+  },
   read: {
     summary: "print a file from machines",
     description: `Prints a file from each machine, with the machine's name before every line. If you name a single

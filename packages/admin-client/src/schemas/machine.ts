@@ -132,6 +132,15 @@ export type LogQuery = z.output<typeof LogQuery>;
 export const LogLine = z.object({ atMs: z.number(), program: z.string(), text: z.string() });
 export type LogLine = z.output<typeof LogLine>;
 
+/** A debug container. Without `argv` it runs the image's command, and with `term` it gets a terminal. */
+export const DebugRequest = z.object({
+  image: z.string().regex(/^[\w/[][!-~]*$/, "is not the name of an image"),
+  // For rkt, this word starts the next container.
+  argv: list(Text.refine((word) => word !== "---", "cannot be ---; pass the command to sh -c instead")),
+  term: Text.optional(),
+  size: z.tuple([z.int(), z.int()]).readonly().optional(),
+});
+
 /** Output of a command, in base64, and at last its exit code. */
 export const Output = z.union([
   z.object({ stdout: z.string() }),

@@ -5,7 +5,7 @@ import { type Action, REQUEST_BYTES_MAX, toReleased } from "@keelson/trust";
 import type { JsonObject } from "@keelson/types";
 import type { Call, Handler, Handlers } from "./call.ts";
 import { HANDLERS } from "./handlers.ts";
-import { readRequest, sendItems, toApiError } from "./wire.ts";
+import { readRequest, sendItems, toApiError, watchClient } from "./wire.ts";
 
 /** Maximum size of the request of a caller with a role, without its input. */
 const KNOWN_BYTES_MAX = 1 << 20;
@@ -27,6 +27,7 @@ const LOGGED = [
   "version",
   "path",
   "mode",
+  "image",
 ];
 
 const NAMES = new Map(Object.keys(CALLS).map((name) => [callPath(name), name as CallName]));
@@ -64,6 +65,7 @@ export class Dispatcher {
       using _ = this.#enter(call.who?.role ?? "");
       if (!isReadOnly(name, request)) guard.audit({ call: name, ...pickLogged(request) });
       const result = await (this.#handlers[name] as Handler<CallName>)({ ...call, input }, request);
+      using _watch = name === "debug" || name === "exec" ? watchClient(raw, response) : undefined;
       if (type === "stream") await sendItems(response, result as AsyncIterable<unknown>, call.signal);
       else sendJson(response, 200, toReleased(result));
     } catch (error) {

@@ -3,6 +3,7 @@ import type { Handlers } from "./call.ts";
 import { CLUSTER } from "./cluster.ts";
 import { COMMANDS } from "./commands.ts";
 import { CONTROL } from "./control.ts";
+import { DEBUG } from "./debug.ts";
 import { INSPECT } from "./inspect.ts";
 import { JOINING } from "./joining.ts";
 import { MOVING } from "./moving.ts";
@@ -19,6 +20,7 @@ export const HANDLERS: Handlers<CallName> = {
   ...NETWORK,
   ...CONTROL,
   ...COMMANDS,
+  ...DEBUG,
   ...RECOVER,
   ...VOLUMES,
 };

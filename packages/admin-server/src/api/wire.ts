@@ -9,6 +9,7 @@ import { formatReleased, parseReleased } from "@keelson/trust";
 import { CoreError, formatErrorChain } from "@keelson/types";
 
 const NEWLINE = 0x0a;
+const PROBE_MS = 30_000;
 
 /** Reads and validates the request of a call: a JSON object, which ends with the body or its first line. Returns the rest as the input. @throws ApiError */
 export async function readRequest<Name extends CallName>(
@@ -54,6 +55,13 @@ export async function sendItems(
     response.write(`${JSON.stringify({ error: { code, message } })}\n`);
   }
   response.end();
+}
+
+/** Makes the connection of a command without output fail when its client has vanished. */
+export function watchClient(raw: IncomingMessage, response: ServerResponse): Disposable {
+  raw.socket.setKeepAlive(true, PROBE_MS);
+  // While the command does not read its input, nothing reads the socket, and only a write reveals that it is closed.
+  return setInterval(() => raw.readableLength > 0 && response.write('{"stdout":""}\n'), PROBE_MS);
 }
 
 /** Returns the answer to a call that has failed. The caller is an operator, who needs the reason. */
