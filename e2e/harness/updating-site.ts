@@ -95,7 +95,7 @@ export class UpdatingSite implements AsyncDisposable {
     files: (name: string) => string,
     updates = `http://${this.vms.lan.serviceOf("updates")}`,
   ): Promise<void> {
-    await this.site.sh(`${create.trim()} --gateway 192.168.122.2 --update-server ${updates}`);
+    await this.site.sh(`${create.trim()} --gateway 192.168.122.2 --update-server ${updates} --maintenance-window none`);
     const insecure = ["[[registry]]", `location = "${this.registryName}"`, "insecure = true"];
     const common =
       fileEntry("/etc/containers/registries.conf", ...insecure) +

@@ -27,7 +27,8 @@ export async function createMtlsCluster(options: MtlsOptions): Promise<MtlsClust
   const variables = { KEELSON_HOME: home, KEELSON_PROFILE: PROFILE };
   const osctl = (...words: readonly string[]) =>
     run([...commandOf("osctl"), ...words], { env: { ...process.env, ...variables }, timeoutMs: OSCTL_MS, signal });
-  await osctl("cluster", "create", site, "--name", PROFILE, "--machines", String(machines));
+  // A local cluster shows an update as soon as it is published.
+  await osctl("cluster", "create", site, "--name", PROFILE, `--machines=${machines}`, "--maintenance-window=none");
   const index = JSON.parse(await readFile(join(site, "cluster.json"), "utf8")) as {
     readonly machines: readonly { readonly name: string; readonly role: string }[];
   };

@@ -30,6 +30,7 @@ export async function askMachines(env: NodeJS.ProcessEnv, signal: AbortSignal): 
         version: booted.version,
         previous: previous?.version,
         isUpdating: booted.onTrial || UPDATING.has(state) || health === null,
+        isWaitingForWindow: state === "waiting-for-window",
         problem: problem ?? ofChecks,
       };
     } catch (error) {

@@ -31,7 +31,10 @@ export const CLUSTER_HELP = {
 
       Next, boot each machine with its .ign file from the secrets subdirectory, and run osctl cluster bootstrap.`,
     args: ["directory in which to write the cluster's files"],
-    examples: ["osctl cluster create prod --addresses 192.168.122.11,192.168.122.12,192.168.122.13"],
+    examples: [
+      "osctl cluster create prod --addresses 192.168.122.11,192.168.122.12,192.168.122.13",
+      "osctl cluster create prod --maintenance-window 'Sat,Sun 23:00-02:00 UTC'",
+    ],
   },
   bootstrap: {
     summary: "form the cluster once its machines have booted",

@@ -23,12 +23,12 @@ export const UPDATE_HELP = {
   check: {
     summary: "check for an update now",
     description: `Asks the update server for a new version now, instead of waiting for the next regular check. If
-      there is one, the machine installs it as usual, respecting the rollout and its reboot window.`,
+      there is one, the machine installs it as usual, respecting the rollout and its maintenance window.`,
     examples: ["osctl update check"],
   },
   now: {
     summary: "install an update as soon as possible",
-    description: `Checks for an update and installs it without waiting for the gradual rollout or the reboot window.
+    description: `Checks for an update and installs it without waiting for the gradual rollout or the maintenance window.
       Machines still take the reboot lock. The command returns immediately; follow the update with osctl update
       status.`,
     examples: ["osctl update now -n m1"],

@@ -1,4 +1,5 @@
 import { FlagError } from "@keelson/cli";
+import { formatWindowSettings } from "./maintenance-window.ts";
 
 /** What the machines of a site have in common. */
 export interface SiteSettings {
@@ -8,6 +9,8 @@ export interface SiteSettings {
   /** Default: the gateway. */
   readonly dns?: string | undefined;
   readonly updateServer?: string | undefined;
+  /** Such as `Sat 02:00-05:00 Europe/Berlin`. Without it, machines reboot for updates at any time. */
+  readonly maintenanceWindow?: string | undefined;
 }
 
 /** A machine of a site. */
@@ -26,6 +29,7 @@ export function butaneOf({ name, role, address }: SiteMachine, settings: SiteSet
     "/etc/systemd/network/10-lan.network": address && formatNetwork(address, settings),
     "/etc/keelson/fleet.env": address && [`FLEET_PUBLIC_IP=${hostOf(address)}`],
     "/etc/keelson/update.env": settings.updateServer && [`UPDATED_CINCINNATI_BASE_URL=${settings.updateServer}`],
+    "/etc/keelson/update.d/20-maintenance-window.toml": formatWindowSettings(settings.maintenanceWindow ?? "none"),
   };
   const keys = settings.sshKeys.map((key) => `        - ${JSON.stringify(key)}`);
   const lines = [

@@ -14,6 +14,7 @@ import type { SiteMachine } from "./butane.ts";
 import { hostOf } from "./butane.ts";
 import { type CreateFlags, createCluster, parseAddress, withNewClusterFlags } from "./create.ts";
 import { initCommand } from "./join.ts";
+import { DEFAULT_WINDOW } from "./maintenance-window.ts";
 import { recoverCluster } from "./recover.ts";
 import type { MachineRemovalFlags } from "./remove-machine.ts";
 import { Site, shown } from "./site.ts";
@@ -60,6 +61,11 @@ export function clusterCommand(io: Io): Command {
       .option(
         "--addresses <list>",
         "comma-separated IPv4 addresses, one per machine, as ADDRESS[/PREFIX][@INTERFACE]; the prefix is 24 if omitted, and the interface is a name or MAC address (default: DHCP)",
+      )
+      .option(
+        "--maintenance-window <window>",
+        `when machines may reboot for OS updates, as "[DAYS] START-END [ZONE]", or "none" for any time; it applies every day and in this computer's time zone unless you name others`,
+        DEFAULT_WINDOW,
       )
       .action((directory: string, flags: CreateFlags) => createCluster(directory, flags, io)),
     addBackupFlags(command("bootstrap [addresses...]", CLUSTER_HELP.bootstrap))

@@ -9,6 +9,7 @@ import { type Command, Option } from "commander";
 import { ownName, readText } from "../admin/access.ts";
 import type { Io } from "../io.ts";
 import { checkGateway, hostOf, type SiteMachine } from "./butane.ts";
+import { describeWindow, normalizeWindow } from "./maintenance-window.ts";
 import { passphraseFor, Site, shown } from "./site.ts";
 
 export const SERVERS_MAX = 7;
@@ -24,6 +25,8 @@ export interface NewClusterFlags {
   readonly gateway?: string;
   readonly dns?: string;
   readonly updateServer?: string;
+  /** Not set for an adopted cluster, whose machines keep their settings. */
+  readonly maintenanceWindow?: string;
 }
 
 export interface CreateFlags extends NewClusterFlags {
@@ -79,6 +82,7 @@ export async function createCluster(directory: string, flags: CreateFlags, io: I
   1. Boot a machine with each of these files:
 ${files.join("")}  2. export KEELSON_PROFILE=${profile.known.name}
   3. ${start}
+${describeWindow(flags.maintenanceWindow)}
 ${advice}\n`);
 }
 
@@ -119,7 +123,7 @@ export async function newCluster(
   };
 }
 
-async function settingsOf({ sshKey, gateway, dns, updateServer }: NewClusterFlags) {
+async function settingsOf({ sshKey, gateway, dns, updateServer, maintenanceWindow = "none" }: NewClusterFlags) {
   for (const [flag, value] of Object.entries({ gateway, dns })) {
     if (value !== undefined && !isIPv4(value)) throw new FlagError(`--${flag} ${value} is not an IPv4 address`);
   }
@@ -129,7 +133,7 @@ async function settingsOf({ sshKey, gateway, dns, updateServer }: NewClusterFlag
   const sshKeys = lines.filter((line) => line !== "" && !line.startsWith("#"));
   if (!sshKeys.every((line) => /(?:^|\s)(?:ssh|ecdsa|sk)-\S+ AAAA/.test(line)))
     throw new FlagError(`--ssh-key ${sshKey} is not a file of public keys, such as id_ed25519.pub`);
-  return { sshKeys, gateway, dns, updateServer };
+  return { sshKeys, gateway, dns, updateServer, maintenanceWindow: normalizeWindow(maintenanceWindow) };
 }
 
 function machinesOf(flags: CreateFlags): SiteMachine[] {

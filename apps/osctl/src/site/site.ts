@@ -31,6 +31,7 @@ const SiteIndex: z.ZodType<SiteIndex> = z.looseObject({
   gateway: z.string().optional(),
   dns: z.string().optional(),
   updateServer: z.string().optional(),
+  maintenanceWindow: z.string().optional(),
 });
 
 /** The directory with a Butane file for each machine of a cluster, for version control. Tokens and the recovery file are in `secrets`, which git ignores. */

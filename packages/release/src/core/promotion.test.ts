@@ -72,6 +72,13 @@ it("promotes after a day on all canaries, and until then tells stable what it la
   expect([runs.run(1, on("2"), on("2", { name: "c2" })), runs.streams.stable.pending ?? []]).toEqual(["1 2", []]);
 });
 
+it("waits for the maintenance window of a canary without reporting a stop", () => {
+  const runs = new Runs("2");
+  expect(runs.run(6 * 24, on("1", { isWaitingForWindow: true }))).toBe("1");
+  expect(stopsOf(runs.state)).toEqual([]);
+  expect(runs.run(25, on("2"))).toBe("1 2");
+});
+
 it("does not starve stable with two fixes a day", () => {
   const runs = new Runs();
   for (const version of "2345") {

@@ -15,6 +15,8 @@ interface Answer {
   readonly previous?: string;
   /** Whether it is between the reboot lock and the end of the health checks. */
   readonly isUpdating: boolean;
+  /** Whether it has downloaded an update and waits for its maintenance window, which can be a week away. */
+  readonly isWaitingForWindow?: boolean;
   readonly problem?: string;
   /** Versions that have failed on it or on another machine, or that an operator has rolled back. */
   readonly denied: readonly { readonly version: string; readonly machine: string; readonly reason: string }[];
@@ -94,6 +96,7 @@ export function soak(
   const reasons = canaries.flatMap((one) => {
     if ("error" in one) return `${one.name} does not answer: ${one.error}`;
     if (one.problem !== undefined && !one.isUpdating) return `${one.name} is unhealthy: ${one.problem}`;
+    if (one.isWaitingForWindow === true) return [];
     return overdue !== undefined && (isBehind(one, overdue) || (times[overdue] === undefined && one.isUpdating))
       ? `${one.name} has not installed ${overdue} within a day`
       : [];
