@@ -81,6 +81,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "release-faults": { files: e2e("release-faults.long") },
   "release-gate": { files: e2e("release-gate.long"), only: "breaks the boot|next good input" },
   "release-gate-agent": { files: e2e("release-gate.long"), only: "can never update again" },
+  "release-hold": { files: e2e("release-gate.long"), only: "package is held" },
   "release-story": { files: e2e("release-story.long") },
   restic: { files: ["packages/volumes/test/restic/tasks.long.test.ts"] },
   "rollback-bios": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "bios" } },

@@ -40,6 +40,17 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
     );
   });
 
+  it("publishes other fixes while a broken package is held, whose CVE id stays open", async () => {
+    await builder.archive.upload("busybox-static", "Fix CVE-2099-0004.", "truncate -s 4096 usr/bin/busybox");
+    await builder.archive.upload("netbase", "Fix CVE-2099-0005.");
+    await builder.must("release --hold busybox-static");
+    published = await builder.offered("testing");
+    const { releases, pending } = await readStream(builder.root, "testing");
+    expect([releases.at(-1)?.fixes, pending]).toEqual([["CVE-2099-0005"], ["CVE-2099-0004"]]);
+    expect((await builder.osctl("release")).stderr).toContain("no news");
+    expect(await builder.must("release status")).toMatch(/Held: +busybox-static at .*still open: CVE-2099-0004/);
+  });
+
   it("stops a package with which the agent passes its health checks, but can never update again", async () => {
     await builder.archive.upload(
       "netbase",

@@ -10,6 +10,7 @@ import type { ImageDefinition } from "./definition.ts";
 import { ImageBuildError } from "./errors.ts";
 import { packMicrocode } from "./firmware.ts";
 import { EFI_NAMES } from "./flavor.ts";
+import { applyHeld, checkHeld, type HeldPackages } from "./held.ts";
 import {
   checkChanges,
   compareLock,
@@ -60,6 +61,8 @@ export interface PackageOptions extends MirrorOptions {
   readonly lock?: PackageLock | undefined;
   /** Packages of the previous version. Unless the build is pinned, they replace older ones of the lock file. */
   readonly previousLock?: PackageLock | undefined;
+  /** Packages that are not updated. A pinned build ignores them. */
+  readonly held?: HeldPackages | undefined;
 }
 
 interface BaseOptions extends PackageOptions {
@@ -85,22 +88,24 @@ export async function buildBase(
   const lockFile = options.lock ?? (await readLock(lockPath));
   // A build with another suite is an experiment, so its versions are neither compared nor recorded.
   const isLockedSuite = definition.settings.suite === (lockFile?.suite ?? ownSuite);
-  const lock = isLockedSuite && options.updateLock !== true ? lockFile : undefined;
   const frozen = options.frozen === true || options.debs !== undefined;
   const isPinned = frozen || options.snapshot !== undefined;
+  const held = isPinned ? undefined : options.held;
+  const lock = isLockedSuite && options.updateLock !== true ? lockFile && applyHeld(lockFile, held) : undefined;
   // The newer packages that an earlier build has installed for this lock.
   const successorPath = join(cacheDir, `successor-${keyOf(definition.packages, lock ?? null)}.json`);
   const successor = lock === undefined || isPinned ? undefined : await readLock(successorPath);
   const own = successor ?? lock;
-  const wanted = own === undefined || isPinned ? own : keepNewer(own, options);
+  const wanted = own === undefined || isPinned ? own : applyHeld(keepNewer(own, options), held);
   const base = await reducedLayer({
     definition,
     cacheDir,
     lock: wanted,
-    source: (directory) => findSource(definition, isPinned ? lock : undefined, directory, options),
+    source: (directory) => findSource(definition, isPinned ? lock : undefined, directory, { ...options, held }),
     progress,
     signal: options.signal,
   });
+  checkHeld(base.lock, held);
   if (base.fromCache) progress.step("take the Debian packages from the cache");
   if (lock === undefined && isLockedSuite && !options.isReadOnly) {
     await replaceFile(lockPath, formatLock(base.lock));
@@ -134,6 +139,12 @@ async function findSource(
   options: BaseOptions,
 ): Promise<PackageSource> {
   const mirrors = async () => debianSources(options, await hostSources(), settings);
+  if (options.held !== undefined) {
+    const { lock, store } = options.held;
+    const kept = await makeArchive(lock, [store], directory);
+    const sources = [...(await mirrors()), ...(kept === undefined ? [] : [kept])];
+    return { sources, preferences: pinPreferences(lock), kernel: Object.keys(lock.packages).find(isKernel) };
+  }
   if (pinned === undefined) return { sources: await mirrors() };
   const stores = [options.debs, join(options.cacheDir, "debs")].filter((store) => store !== undefined);
   const archive = await makeArchive(pinned, stores, directory);

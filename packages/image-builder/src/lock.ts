@@ -104,11 +104,14 @@ export function isKernel(name: string): boolean {
   return name.startsWith("linux-image-");
 }
 
+/** Returns the name that all versions of a package share. */
+export function toStableName(name: string): string {
+  return isKernel(name) ? "linux-image" : name;
+}
+
 /** Returns the packages of a lock, the kernel without the version in its name. */
 export function byStableName(lock: PackageLock | undefined): Map<string, LockedPackage> {
-  return new Map(
-    Object.entries(lock?.packages ?? {}).map(([name, locked]) => [isKernel(name) ? "linux-image" : name, locked]),
-  );
+  return new Map(Object.entries(lock?.packages ?? {}).map(([name, locked]) => [toStableName(name), locked]));
 }
 
 /** Describes the packages that are older than the locked ones. */

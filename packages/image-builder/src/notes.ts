@@ -63,7 +63,12 @@ export async function makeNotes(
   return { version, previous: await versionOf(...before), fixes, packages, node };
 }
 
-async function fixesBetween(from: LockedPackage, to: LockedPackage, stores: readonly string[]): Promise<string[]> {
+/** Returns the CVE ids that one version of a package closes since another. `stores` must contain the newer .deb file. */
+export async function fixesBetween(
+  from: LockedPackage,
+  to: LockedPackage,
+  stores: readonly string[],
+): Promise<string[]> {
   const [old, now] = [findDeb(stores, from), findDeb(stores, to)];
   if (now === undefined) return [];
   const { Package: name = "" } = await readControl(now);

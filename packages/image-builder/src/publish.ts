@@ -33,6 +33,7 @@ import { type Earlier, readEarlier, unlessDamaged } from "./earlier.ts";
 import { ImageBuildError } from "./errors.ts";
 import { checkExtensions, extensionsOf } from "./extension.ts";
 import { FLAVORS, type Flavor, flavored } from "./flavor.ts";
+import { selectHeld } from "./held.ts";
 import { keepInputs, writeDocuments } from "./keep.ts";
 import { checkTrust, trustedKeysOf } from "./keys.ts";
 import { type Located, makeNotes, type ReleaseNotes } from "./notes.ts";
@@ -62,6 +63,8 @@ export interface PublishOptions extends SourceOptions {
   readonly droppedExtensions?: readonly string[] | undefined;
   /** Whether the version may have older Debian packages or an older Node than the version before. */
   readonly allowOlder?: boolean | undefined;
+  /** Names of Debian packages that stay as they are in the version before. */
+  readonly holds?: readonly string[] | undefined;
   /** Number of earlier releases that get a delta to this one. Default 3. */
   readonly deltas?: number | undefined;
   /** How the version is offered, or a change of that. Default: as before, and a new version to all machines at once. */
@@ -149,7 +152,10 @@ async function buildVersion(options: PublishOptions, earlier: Earlier, baseline:
   await mkdir(cacheDir, { recursive: true });
   await using work = await mkdtempDisposable(join(cacheDir, "node.work-"));
   const inherited = previous && (await inheritFixes(root, previous, work.path));
-  return (await buildCommit({ ...options, ...inherited }, earlier)).commit;
+  const held =
+    inherited?.previousLock && (await selectHeld(inherited.previousLock, options.holds ?? [], join(root, "debs")));
+  if (held) options.progress?.step(`hold back ${Object.keys(held.lock.packages).join(", ")}`);
+  return (await buildCommit({ ...options, ...inherited, held }, earlier)).commit;
 }
 
 /** @throws {ImageBuildError} if a commit has older software than its baseline, unless that is allowed */

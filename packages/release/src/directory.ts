@@ -103,7 +103,7 @@ async function checkKey(root: string, { stable }: Streams, privateKey: string): 
     throw new ReleaseError(`machines that run ${version} do not trust this key: use one with which it was built`);
 }
 
-function metricsOf({ ranAt, lookedAt, stops, notices = [] }: State): string {
+function metricsOf({ ranAt, lookedAt, stops, holds, notices = [] }: State): string {
   const registry = new Registry();
   registry.gauge("keelson_release_last_run_timestamp_seconds", "Start of the last osctl release.", () => ranAt ?? []);
   registry.gauge(
@@ -115,5 +115,6 @@ function metricsOf({ ranAt, lookedAt, stops, notices = [] }: State): string {
     STEPS.map((step) => [{ step }, Number(stops[step] !== undefined)] as const),
   );
   registry.gauge("keelson_release_notices", "Number of notices in osctl release status.", () => notices.length);
+  registry.gauge("keelson_release_holds", "Number of packages that the operator holds back.", () => holds.length);
   return registry.render();
 }

@@ -2,6 +2,7 @@ export { stopsOf } from "./core/state.ts";
 export { ReleaseDirectory } from "./directory.ts";
 export { ReleaseError } from "./errors.ts";
 export { CALL_SERVICE } from "./gate/machine.ts";
+export { changeHolds, readHolds } from "./holds.ts";
 export { askMachines } from "./machines.ts";
 export { prepareNewestNode } from "./node.ts";
 export type { ReleaseOptions } from "./options.ts";

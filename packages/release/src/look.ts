@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { FLAVORS, type Flavor, flavored, lockOf, type SourceOptions, silentProgress } from "@keelson/image-builder";
 import {
+  applyHeld,
   type BuildInfo,
   buildInfoOf,
   byStableName,
@@ -15,6 +16,7 @@ import {
   readDefinition,
   readRecipe,
   SOURCE_ARCHIVE,
+  selectHeld,
 } from "@keelson/image-builder/internal";
 import type { Repo } from "@keelson/ostree";
 import { formatErrorChain } from "@keelson/types";
@@ -23,9 +25,10 @@ import { ofArchitecture, type Release } from "@keelson/update/release";
 import { listAdvisories } from "./advisories.ts";
 import { newestPackages } from "./archive.ts";
 import { listAgeNotices } from "./core/notices.ts";
-import type { State } from "./core/state.ts";
+import type { HeldPackage, State } from "./core/state.ts";
 import { newestOf } from "./core/streams.ts";
 import { ReleaseError } from "./errors.ts";
+import { compareHeld } from "./holds.ts";
 import { type NodeRelease, newerNode } from "./node.ts";
 import type { ReleaseOptions } from "./options.ts";
 
@@ -35,6 +38,7 @@ export interface Inputs {
   readonly id: string;
   /** How they differ from those of the newest version. */
   readonly news: readonly string[];
+  readonly held: readonly HeldPackage[];
   readonly options: SourceOptions;
   /** The version that it follows. */
   readonly base: Release;
@@ -51,7 +55,7 @@ export async function look(
   repo: Repo,
   stream: StreamReleases,
   flavor: Flavor,
-  withdrawn: State["withdrawn"],
+  { withdrawn, holds }: State,
   work: string,
   options: ReleaseOptions,
 ): Promise<Inputs> {
@@ -68,7 +72,10 @@ export async function look(
   const { archive, source, sourceNode } = await takeSource(options, work);
   const definition = await readDefinition(join(source.directory, "image"), flavor);
   checkSource(base.version, await buildInfoOf(repo, base.commit), definition);
-  const lock = await newestPackages(lastLock, definition, join(cacheDir, flavored("apt", flavor)), options);
+  const newest = await newestPackages(lastLock, definition, join(cacheDir, flavored("apt", flavor)), options);
+  const store = join(repo.path, "../debs");
+  const held = await selectHeld(baseLock, holds, store);
+  const lock = applyHeld(newest.lock, held);
   const older = olderPackages(baseLock, lock);
   if (older.length > 0)
     throw new ReleaseError(`the mirror is older than ${base.version}: ${older.slice(0, 5).join("; ")}`);
@@ -93,8 +100,9 @@ export async function look(
   return {
     id: keyOf(base.commit, last.commit, source.id, news),
     news,
+    held: await compareHeld(held?.lock, newest, store),
     base,
-    options: { ...recipe.options, repository: archive, flavor, node, lock, mirror, securityMirror, keyring, signal },
+    options: { ...recipe.options, repository: archive, flavor, node, lock, held, mirror, securityMirror, keyring, signal },
     notices: [...listAgeNotices(source, nodeVersion, Date.now() / 1_000), ...(await listAdvisories(bundled, options))],
     newerNode: newer,
     nodeProblem: asked.status === "rejected" ? formatErrorChain(asked.reason) : undefined,

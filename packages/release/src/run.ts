@@ -8,7 +8,7 @@ import { formatErrorChain } from "@keelson/types";
 import { architectureOf, ofArchitecture } from "@keelson/update/release";
 import { buildCandidate, type Candidate } from "./candidate.ts";
 import { soak, withdraw } from "./core/promotion.ts";
-import { type Attempt, withStop } from "./core/state.ts";
+import { type Attempt, recordHeld, withStop } from "./core/state.ts";
 import { DAY_S, nextVersion, offered } from "./core/streams.ts";
 import type { ReleaseDirectory } from "./directory.ts";
 import { ReleaseError } from "./errors.ts";
@@ -115,13 +115,15 @@ class Run {
     if (names.includes("arm64"))
       throw new ReleaseError("the flavor arm64 is published by hand only: give it a directory of its own");
     const flavors = await Array.fromAsync(names, (name) =>
-      look(this.#repo, testing, name, directory.state.withdrawn, this.#work, this.#options),
+      look(this.#repo, testing, name, directory.state, this.#work, this.#options),
     );
     const nodeProblem = flavors.find((inputs) => inputs.nodeProblem)?.nodeProblem;
     await this.#stop(nodeProblem);
     const notices = [...new Set(flavors.flatMap((inputs) => inputs.notices))];
     for (const notice of notices) progress.warn(notice);
-    await directory.save({ notices });
+    const held = flavors.flatMap((inputs) => inputs.held);
+    await directory.save({ ...recordHeld(directory.state, held), notices });
+    for (const { name, version } of directory.state.held) progress.step(`${name} is held at ${version}`);
     if (nodeProblem === undefined) await directory.save({ lookedAt: nowS() });
     await directory.reconcile();
     const news = [...new Set(flavors.flatMap((inputs) => inputs.news))];

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { describeCommand, formatBytes } from "@keelson/cli";
 import { type Offer, type PublishedRelease, publishImage } from "@keelson/image-builder";
+import { readHolds } from "@keelson/release";
 import { Command, InvalidArgumentError } from "commander";
 import { PUBLISHING_HELP } from "../help/publishing.ts";
 import type { Io } from "../io.ts";
@@ -52,6 +53,7 @@ export function publishCommand(io: Io): Command {
       deltas: flags.deltas,
       droppedExtensions: flags.dropExtension,
       allowOlder: flags.allowOlder,
+      holds: await readHolds(flags.repo),
       update: (before) => changeOffer(before, flags),
     });
     io.out(flags.json === true ? `${JSON.stringify(release, null, 2)}\n` : describeRelease(release));

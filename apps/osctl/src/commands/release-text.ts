@@ -18,7 +18,7 @@ export function printReleaseStatus(io: Io, status: ReleaseStatus): void {
         version,
         ago(publishedAt),
         state,
-        fixes.length > 2 ? `${fixes.length} CVE ids` : fixes.join(" ") || "-",
+        summarizeCves(fixes) || "-",
         state === "testing" ? soak : reason,
       ];
     }),
@@ -29,7 +29,24 @@ export function printReleaseStatus(io: Io, status: ReleaseStatus): void {
     ["Archives read:", ago(lookedAt)],
     ["Metadata expires:", expires === undefined ? "never" : formatTime(expires)],
     ["Canaries:", canaries.join(", ") || "none"],
+    ...describeHolds(status).map((text) => ["Held:", text]),
     ...stopsOf(status).map(([name, reason]) => [`Stopped at ${name}:`, reason]),
     ...(status.notices ?? []).map((notice) => ["Notice:", notice]),
   ]);
+}
+
+function summarizeCves(ids: readonly string[]): string {
+  return ids.length > 2 ? `${ids.length} CVE ids` : ids.join(" ");
+}
+
+function describeHolds({ holds, held }: ReleaseStatus): string[] {
+  const described = held.map(({ name, version, newest, openCves }) =>
+    [
+      `${name} at ${version}${holds.includes(name) ? "" : " (same source as a held package)"}`,
+      ...(newest === version ? [] : [`${newest} is available`]),
+      ...(openCves.length === 0 ? [] : [`still open: ${summarizeCves(openCves)}`]),
+    ].join("; "),
+  );
+  // A hold is saved even if its run could not read the archives.
+  return holds.length === 0 ? [] : [...described, ...holds.filter((name) => !held.some((each) => each.name === name))];
 }

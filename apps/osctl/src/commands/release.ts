@@ -7,6 +7,7 @@ import { ignoreMissing, pathExists } from "@keelson/host/optional";
 import { defaultCacheDir } from "@keelson/image-builder";
 import {
   askMachines,
+  changeHolds,
   promoteVersion,
   ReleaseDirectory,
   ReleaseError,
@@ -45,6 +46,8 @@ interface ReleaseFlags
   readonly rollout: string;
   readonly firmware: ReleaseOptions["firmwares"];
   readonly withoutCanaries?: boolean;
+  readonly hold?: readonly string[];
+  readonly unhold?: readonly string[];
   readonly force?: boolean;
   readonly dryRun?: boolean;
   readonly verbose?: boolean;
@@ -54,12 +57,18 @@ export function releaseCommand(io: Io): Command {
   const release = describeCommand(new Command("release"), PUBLISHING_HELP.release);
   for (const option of settings()) release.addOption(option.env(variableOfSetting("KEELSON_RELEASE_", option.name())));
   release
+    .option("--hold <package>", "keep a Debian package at its current version, in this run and all later runs; the kernel is linux-image (repeatable)", collectNames)
+    .option("--unhold <package>", "update a held package again (repeatable)", collectNames)
     .option("--force", "build a version even if there are no updates, or if the same inputs have already failed today")
     .option("--dry-run", "show what would be done, without doing it")
     .option("--verbose", "print detailed progress")
     .action((flags: ReleaseFlags) => runAll(io, flags));
 
   const flags = () => release.opts<ReleaseFlags>();
+  release.hook("preAction", (_, chosen) => {
+    if (chosen !== release && (flags().hold ?? flags().unhold) !== undefined)
+      throw new FlagError("--hold and --unhold cannot be used with a subcommand of osctl release");
+  });
   const change = async (what: (directory: ReleaseDirectory) => Promise<void>) => {
     if (flags().dryRun) throw new FlagError("--dry-run cannot be used with a subcommand of osctl release");
     using directory = await ReleaseDirectory.open(flags().repo, await readKey(flags()));
@@ -149,6 +158,7 @@ async function runAll(io: Io, flags: ReleaseFlags): Promise<void> {
     },
   };
   using directory = await ReleaseDirectory.open(flags.repo, await readKey(flags), isDryRun);
+  await changeHolds(directory, flags);
   await runRelease(directory, options);
   for (const [step, reason] of stopsOf(directory.state)) {
     io.err(`osctl: stopped at ${step}: ${printable(reason)}\n`);
@@ -172,6 +182,10 @@ async function readKey({ key }: ReleaseFlags): Promise<string> {
       `no signing key was found. Use --key, or store the key with: systemd-creds encrypt release.key ${CREDENTIAL}`,
     );
   return (await run(["systemd-creds", "decrypt", CREDENTIAL, "-"])).stdout;
+}
+
+function collectNames(text: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, ...text.toLowerCase().trim().split(/[\s,]+/)];
 }
 
 function firmwares(text: string): ReleaseOptions["firmwares"] {

@@ -27,7 +27,7 @@ export const PUBLISHING_HELP = {
 
       keelson-release.timer runs this command every hour. The environment variables below are also read from
       /etc/keelson/release.env. The exit code is 1 if a step could not be completed.`,
-    examples: ["osctl release --dry-run", "osctl release status"],
+    examples: ["osctl release --dry-run", "osctl release --hold linux-image", "osctl release status"],
   },
   status: {
     summary: "show the state of automatic releases",

@@ -2,7 +2,7 @@ import { addRelease, emptyStream } from "@keelson/update/release";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { type Report, soak, withdraw } from "./promotion.ts";
-import { State, stopsOf } from "./state.ts";
+import { recordHeld, State, stopsOf } from "./state.ts";
 import { DAY_S, newestOf, offered, promoted, reconcile, type Streams } from "./streams.ts";
 
 const HOUR_S = 3_600;
@@ -77,6 +77,17 @@ it("waits for the maintenance window of a canary without reporting a stop", () =
   expect(runs.run(6 * 24, on("1", { isWaitingForWindow: true }))).toBe("1");
   expect(stopsOf(runs.state)).toEqual([]);
   expect(runs.run(25, on("2"))).toBe("1 2");
+});
+
+it("keeps the CVE ids of a held package open through promotions, and after the hold until a version closes them", () => {
+  const runs = new Runs("2");
+  const held = { name: "linux-image", version: "1", newest: "2", openCves: ["CVE-9"] };
+  runs.state = recordHeld(runs.state, [held, held]);
+  expect([runs.run(25, on("2")), runs.state.held]).toEqual(["1 2", [held]]);
+  expect([runs.streams.testing.pending, runs.streams.stable.pending]).toEqual([["CVE-9"], ["CVE-9"]]);
+  runs.state = recordHeld(runs.state, []);
+  runs.reconcile();
+  expect(runs.streams.stable.pending).toEqual(["CVE-9"]);
 });
 
 it("does not starve stable with two fixes a day", () => {

@@ -19,6 +19,10 @@ const Attempt = z.object({
 });
 export type Attempt = z.output<typeof Attempt>;
 
+/** A package that is held back, with the version in Debian's archive and the CVE ids which that version would close. */
+const HeldPackage = z.object({ name: z.string(), version: z.string(), newest: z.string(), openCves: z.array(z.string()) });
+export type HeldPackage = z.output<typeof HeldPackage>;
+
 export const State = z.object({
   version: z.literal(1),
   /** Start of the last run. */
@@ -33,6 +37,10 @@ export const State = z.object({
   attempt: Attempt.optional(),
   /** CVE ids that the last build closes, until it is published. */
   pending: z.array(z.string()).readonly().default([]),
+  /** Names of the packages that the operator holds back. */
+  holds: z.array(z.string()).default([]),
+  /** These packages and the others of their sources, as of the last run. */
+  held: z.array(HeldPackage).default([]),
   /** Reasons by version. */
   withdrawn: z.record(z.string(), z.string()).default({}),
   /** By version: how long the canaries were healthy on it or on a successor, and when they were seen so unless that has ended. */
@@ -44,6 +52,17 @@ export type State = z.output<typeof State>;
 
 export function withStop(state: State, step: Step, reason: string | undefined): State {
   return { ...state, stops: { ...state.stops, [step]: reason } };
+}
+
+/** Replaces the held packages. The CVE ids of a package that is no longer held stay open until a version has its update. */
+export function recordHeld(state: State, held: readonly HeldPackage[]): State {
+  const released = state.held.filter(({ name }) => !held.some((each) => each.name === name));
+  return {
+    ...state,
+    // Flavors share most of their packages.
+    held: [...new Map(held.map((each) => [`${each.name} ${each.version}`, each])).values()],
+    pending: [...new Set([...state.pending, ...released.flatMap(({ openCves }) => openCves)])],
+  };
 }
 
 /** Returns the steps that have stopped, with their reasons. */

@@ -49,7 +49,7 @@ export function unpromoted({ testing, stable }: Streams): Release[] {
 export function reconcile(
   name: keyof Streams,
   streams: Streams,
-  { withdrawn, pending, lookedAt }: State,
+  { withdrawn, pending, held, lookedAt }: State,
 ): StreamReleases {
   const before = streams[name];
   const stream = name === "testing" ? withStable(streams) : before;
@@ -59,7 +59,7 @@ export function reconcile(
   const after = {
     ...stream,
     expires: isDue ? lookedAt + VALIDITY_S : stream.expires,
-    pending: [...new Set([...waiting, ...pending])].toSorted(),
+    pending: [...new Set([...waiting, ...pending, ...held.flatMap(({ openCves }) => openCves)])].toSorted(),
     // Without its barrier, machines would skip a step that later versions need.
     updates: stream.updates.map((update) =>
       Object.hasOwn(withdrawn, update.version) ? { ...update, rollout: undefined } : update,
