@@ -49,12 +49,17 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
     expect([releases.at(-1)?.fixes, pending]).toEqual([["CVE-2099-0005"], ["CVE-2099-0004"]]);
     expect((await builder.osctl("release")).stderr).toContain("no news");
     expect(await builder.must("release status")).toMatch(/Held: +busybox-static at .*still open: CVE-2099-0004/);
+
+    await builder.archive.upload("netbase", "Correct a typo.");
+    await builder.must("release");
+    expect(await builder.must("release status")).toMatch(/Batched: +netbase /);
+    expect((await builder.osctl("release --dry-run --batch 0s")).stderr).toContain("would build");
   });
 
   it("stops a package with which the agent passes its health checks, but can never update again", async () => {
     await builder.archive.upload(
       "netbase",
-      "Add a sandbox.",
+      "Fix CVE-2099-0003 with a sandbox.",
       addFile(
         "usr/lib/systemd/system/updated.service.d/sandbox.conf",
         "[Service]\nReadOnlyPaths=/run/keelson/sysroot/ostree/repo/objects",

@@ -31,6 +31,7 @@ import { ReleaseError } from "./errors.ts";
 import { compareHeld } from "./holds.ts";
 import { type NodeRelease, newerNode } from "./node.ts";
 import type { ReleaseOptions } from "./options.ts";
+import { hasDebianFixes, hasNodeFixes } from "./urgency.ts";
 
 /** What the next version would be built from. */
 export interface Inputs {
@@ -38,6 +39,8 @@ export interface Inputs {
   readonly id: string;
   /** How they differ from those of the newest version. */
   readonly news: readonly string[];
+  /** Whether they must not wait for a batch: a security fix, another Keelson, or the successor of a withdrawn version. */
+  readonly isUrgent: boolean;
   readonly held: readonly HeldPackage[];
   readonly options: SourceOptions;
   /** The version that it follows. */
@@ -96,13 +99,31 @@ export async function look(
     ...(info?.node === nodeVersion || asked.status === "rejected" ? [] : [`Node ${nodeVersion}`]),
     ...(info?.source === source.id ? [] : [`Keelson ${source.version}`]),
   ];
+  const isUrgent =
+    last !== base ||
+    info === undefined ||
+    info.source !== source.id ||
+    (await hasDebianFixes(changed, newest, store)) ||
+    (await hasNodeFixes(info.node, nodeVersion, options));
   const bundled = (await source.programs()).bundles.flatMap(({ packages }) => packages);
   return {
     id: keyOf(base.commit, last.commit, source.id, news),
     news,
+    isUrgent,
     held: await compareHeld(held?.lock, newest, store),
     base,
-    options: { ...recipe.options, repository: archive, flavor, node, lock, held, mirror, securityMirror, keyring, signal },
+    options: {
+      ...recipe.options,
+      repository: archive,
+      flavor,
+      node,
+      lock,
+      held,
+      mirror,
+      securityMirror,
+      keyring,
+      signal,
+    },
     notices: [...listAgeNotices(source, nodeVersion, Date.now() / 1_000), ...(await listAdvisories(bundled, options))],
     newerNode: newer,
     nodeProblem: asked.status === "rejected" ? formatErrorChain(asked.reason) : undefined,

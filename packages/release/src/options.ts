@@ -13,6 +13,8 @@ export interface ReleaseOptions extends MirrorOptions, NodeOptions, Policy {
   readonly firmwares: readonly ("bios" | "uefi")[];
   /** Duration of a rollout in `stable`. */
   readonly rolloutS: number;
+  /** Age of the newest version from which updates without security fixes make a new one. */
+  readonly batchS: number;
   /** Number of versions that a stream keeps. */
   readonly keep: number;
   /** Whether to make a version without news, or from inputs that have failed today. */

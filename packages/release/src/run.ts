@@ -7,6 +7,7 @@ import { tryLock } from "@keelson/ostree/internal/lock";
 import { formatErrorChain } from "@keelson/types";
 import { architectureOf, ofArchitecture } from "@keelson/update/release";
 import { buildCandidate, type Candidate } from "./candidate.ts";
+import { planBatch } from "./core/batch.ts";
 import { soak, withdraw } from "./core/promotion.ts";
 import { type Attempt, recordHeld, withStop } from "./core/state.ts";
 import { DAY_S, nextVersion, offered } from "./core/streams.ts";
@@ -88,11 +89,19 @@ class Run {
   }
 
   async #produce(): Promise<void> {
-    const [directory, { progress, isForced, isDryRun }] = [this.#directory, this.#options];
+    const [directory, { progress, isForced, isDryRun, batchS }] = [this.#directory, this.#options];
     const flavors = await this.#look();
-    if (flavors.every(({ news }) => news.length === 0) && !isForced) return await this.#endAttempt();
     const inputs = keyOf(flavors.map(({ id }) => id));
     const known = directory.state.attempt?.inputs === inputs ? directory.state.attempt : undefined;
+    // An attempt that has begun is completed.
+    const batch = isForced || known !== undefined ? undefined : planBatch(flavors, batchS, nowS());
+    await directory.save({ batch });
+    if (batch !== undefined) {
+      const day = new Date(1_000 * batch.dueAt).toISOString().slice(0, 10);
+      progress.step(`these updates wait for the next security fix, or until ${day}; --force releases them now`);
+      return await this.#endAttempt();
+    }
+    if (flavors.every(({ news }) => news.length === 0) && !isForced) return await this.#endAttempt();
     if (known?.failure !== undefined && nowS() - known.time < DAY_S && !isForced)
       return progress.step("these inputs have failed in the gate: the next attempt is after a day, or with --force");
     const attempt = known?.passed.length && known.failure === undefined ? known : await this.#newAttempt(inputs);

@@ -6,7 +6,8 @@ import { readState, readStreams } from "./directory.ts";
 const VERSIONS_MAX = 10;
 
 /** Output of `osctl release status -o json`. Times are in seconds since 1970. */
-export interface ReleaseStatus extends Pick<State, "ranAt" | "lookedAt" | "step" | "stops" | "notices" | "holds" | "held"> {
+export interface ReleaseStatus
+  extends Pick<State, "ranAt" | "lookedAt" | "step" | "stops" | "notices" | "holds" | "held" | "batch"> {
   /** Expiry of the metadata of `stable`. */
   readonly expires: number | undefined;
   readonly canaries: readonly string[];
@@ -26,7 +27,7 @@ export interface ReleaseStatus extends Pick<State, "ranAt" | "lookedAt" | "step"
 /** Reads what the builder has done. It changes nothing, and asks nobody. */
 export async function releaseStatus(root: string): Promise<ReleaseStatus> {
   const [streams, saved] = [await readStreams(root), await readState(root)];
-  const { ranAt, lookedAt, step, stops, notices, holds, held } = saved;
+  const { ranAt, lookedAt, step, stops, notices, holds, held, batch } = saved;
   const testing = reconcile("testing", streams, saved);
   const states = [
     ["stable", offered(streams.stable)],
@@ -49,5 +50,17 @@ export async function releaseStatus(root: string): Promise<ReleaseStatus> {
       } as const;
     });
   const canaries = Object.keys(saved.streams).filter((name) => saved.streams[name] === "testing");
-  return { ranAt, lookedAt, step, stops, notices, holds, held, expires: streams.stable.expires, canaries, versions };
+  return {
+    ranAt,
+    lookedAt,
+    step,
+    stops,
+    notices,
+    holds,
+    held,
+    batch,
+    expires: streams.stable.expires,
+    canaries,
+    versions,
+  };
 }

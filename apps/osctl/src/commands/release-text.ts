@@ -6,7 +6,7 @@ import { formatTime } from "./update-text.ts";
 
 /** Prints the output of `osctl release status`. */
 export function printReleaseStatus(io: Io, status: ReleaseStatus): void {
-  const { ranAt, lookedAt, step, expires, canaries, versions } = status;
+  const { ranAt, lookedAt, step, expires, canaries, versions, batch } = status;
   const ago = (seconds: number | undefined) =>
     seconds === undefined ? "never" : formatAgo(Date.now() - 1_000 * seconds);
   printTable(io, [
@@ -14,13 +14,7 @@ export function printReleaseStatus(io: Io, status: ReleaseStatus): void {
     ...versions.map(({ version, publishedAt, state, fixes, soakSeconds, reason = "-" }) => {
       const soak =
         soakSeconds === undefined ? "not on all canaries yet" : `healthy for ${formatAge(1_000 * soakSeconds)}`;
-      return [
-        version,
-        ago(publishedAt),
-        state,
-        summarizeCves(fixes) || "-",
-        state === "testing" ? soak : reason,
-      ];
+      return [version, ago(publishedAt), state, summarizeCves(fixes) || "-", state === "testing" ? soak : reason];
     }),
   ]);
   io.out("\n");
@@ -29,6 +23,9 @@ export function printReleaseStatus(io: Io, status: ReleaseStatus): void {
     ["Archives read:", ago(lookedAt)],
     ["Metadata expires:", expires === undefined ? "never" : formatTime(expires)],
     ["Canaries:", canaries.join(", ") || "none"],
+    ...(batch === undefined
+      ? []
+      : [["Batched:", `${batch.updates.join(", ")} (no security fixes; due ${formatTime(batch.dueAt)})`]]),
     ...describeHolds(status).map((text) => ["Held:", text]),
     ...stopsOf(status).map(([name, reason]) => [`Stopped at ${name}:`, reason]),
     ...(status.notices ?? []).map((notice) => ["Notice:", notice]),

@@ -44,6 +44,7 @@ interface ReleaseFlags
   readonly cache?: string;
   readonly soak: string;
   readonly rollout: string;
+  readonly batch: string;
   readonly firmware: ReleaseOptions["firmwares"];
   readonly withoutCanaries?: boolean;
   readonly hold?: readonly string[];
@@ -57,9 +58,13 @@ export function releaseCommand(io: Io): Command {
   const release = describeCommand(new Command("release"), PUBLISHING_HELP.release);
   for (const option of settings()) release.addOption(option.env(variableOfSetting("KEELSON_RELEASE_", option.name())));
   release
-    .option("--hold <package>", "keep a Debian package at its current version, in this run and all later runs; the kernel is linux-image (repeatable)", collectNames)
+    .option(
+      "--hold <package>",
+      "keep a Debian package at its current version, in this run and all later runs; the kernel is linux-image (repeatable)",
+      collectNames,
+    )
     .option("--unhold <package>", "update a held package again (repeatable)", collectNames)
-    .option("--force", "build a version even if there are no updates, or if the same inputs have already failed today")
+    .option("--force", "build a version even if no update is due, or if the same inputs have already failed today")
     .option("--dry-run", "show what would be done, without doing it")
     .option("--verbose", "print detailed progress")
     .action((flags: ReleaseFlags) => runAll(io, flags));
@@ -127,6 +132,10 @@ function settings(): Option[] {
       "--rollout <duration>",
       "period over which a version is rolled out to machines on the stable stream",
     ).default("6h"),
+    new Option(
+      "--batch <duration>",
+      "updates without security fixes wait until the newest version is this old",
+    ).default("30d"),
     new Option("--without-canaries", "if there are no canaries, promote a version once the soak time has passed"),
     new Option("--firmware <kinds>", "firmware of the test VMs: bios, uefi, or both separated by a comma")
       .argParser(firmwares)
@@ -146,6 +155,7 @@ async function runAll(io: Io, flags: ReleaseFlags): Promise<void> {
     repository: io.repository,
     firmwares: flags.firmware,
     soakS: durationMs(flags.soak) / 1_000,
+    batchS: durationMs(flags.batch) / 1_000,
     withoutCanaries,
     isForced,
     isDryRun,
@@ -185,7 +195,13 @@ async function readKey({ key }: ReleaseFlags): Promise<string> {
 }
 
 function collectNames(text: string, earlier: readonly string[] = []): string[] {
-  return [...earlier, ...text.toLowerCase().trim().split(/[\s,]+/)];
+  return [
+    ...earlier,
+    ...text
+      .toLowerCase()
+      .trim()
+      .split(/[\s,]+/),
+  ];
 }
 
 function firmwares(text: string): ReleaseOptions["firmwares"] {

@@ -20,7 +20,12 @@ const Attempt = z.object({
 export type Attempt = z.output<typeof Attempt>;
 
 /** A package that is held back, with the version in Debian's archive and the CVE ids which that version would close. */
-const HeldPackage = z.object({ name: z.string(), version: z.string(), newest: z.string(), openCves: z.array(z.string()) });
+const HeldPackage = z.object({
+  name: z.string(),
+  version: z.string(),
+  newest: z.string(),
+  openCves: z.array(z.string()),
+});
 export type HeldPackage = z.output<typeof HeldPackage>;
 
 export const State = z.object({
@@ -35,6 +40,8 @@ export const State = z.object({
   /** What only a newer Keelson can fix, as of the last run. */
   notices: z.array(z.string()).optional(),
   attempt: Attempt.optional(),
+  /** Updates without security fixes that wait for the next version, and the latest time at which it is built. */
+  batch: z.object({ updates: z.array(z.string()), dueAt: z.number() }).optional(),
   /** CVE ids that the last build closes, until it is published. */
   pending: z.array(z.string()).readonly().default([]),
   /** Names of the packages that the operator holds back. */
