@@ -207,7 +207,8 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
     await servers.type(blockWith("> m3.join"));
     await servers.copy("m3.join", "m1", "m3");
     expect(await refusal("m3", "osctl cluster init; osctl join m3.join")).toContain("osctl leave");
-    await on("m3", "osctl leave --force; osctl join m3.join; osctl status");
+    await on("m3", "osctl leave --force; osctl join m3.join");
+    await eventually("m3", "osctl status").toContain("m3");
   });
 
   it.skipIf(isShort)("start the admin API without a quorum, and recover on a server", async () => {

@@ -242,7 +242,8 @@ describe.skipIf(reason !== undefined)("the disaster drill", { timeout: 900_000 }
     const profile = "export KEELSON_PROFILE=prod\n";
     await on("m5", `${profile}cp /disk/prod.backup-key .\n${block("cluster bootstrap")}`);
     await poll("m5", profile + inspect("m1")).toBe(saved);
-    await on("m5", `${profile}fleetctl backup configure --to none\n${block("backup run")}osctl status`);
+    await on("m5", `${profile}fleetctl backup configure --to none\n${block("backup run")}`);
+    await poll("m5", `${profile}osctl status`).toContain("m1");
     await on("m5", `${profile}osctl exec -n m1 -- tar -cC /var/lib/fleet backups | tar -xC /disk`);
   });
 

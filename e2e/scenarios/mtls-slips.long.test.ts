@@ -191,6 +191,6 @@ describe.skipIf(reason !== undefined)("after an operator's slip, a cluster with 
     }
     for (const name of SERVERS) await site.machine(name).restart();
     await site.sh(`osctl cluster bootstrap ${ALL.map((name) => containers.addressOf(name)).join(" ")}`);
-    expect(await site.sh("osctl status; etcdctl get kept")).toContain("yes");
+    expect(await site.eventually("osctl status; etcdctl get kept")).toContain("yes");
   });
 });

@@ -149,7 +149,7 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
       await Promise.all([registry.kill(), ...NAMES.map((name) => site.machine(name).kill())]);
       await site.machine(home).restart();
       expect(await site.eventually(`curl -sf --noproxy '*' -H Host:single.test ${formatUrl(home)}`)).toBe(
-        "open-sesame",
+        "open-sesame\n",
       );
       const { failures } = await probes.single.during(
         { urls: [formatUrl(home)], rate: 10, host: "single.test" },

@@ -33,7 +33,10 @@ describe.skipIf(reason !== undefined)("services on four machines", { timeout: 90
       cluster.start(NAMES),
     ]);
     await cluster.write({
-      "web.container": webFile("Environment=COLOR=red", "Replicas=4\nPort=8080/http\nHealthPath=/metrics"),
+      "web.container": webFile(
+        "Environment=COLOR=red",
+        "Replicas=4\nPort=8080/http\nHealthPath=/metrics\nFailOpen=false",
+      ),
     });
     await site.sh("fleetctl deploy web.container");
   }, 1_200_000);
