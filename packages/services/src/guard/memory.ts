@@ -47,7 +47,12 @@ export class MemoryWatch implements Check {
 
   #sample(): MemorySample {
     const atMs = this.#context.clock.monotonicMs();
-    return parseMemorySample(readKernelFile("/proc/meminfo"), readKernelFile("/proc/pressure/memory"), atMs);
+    return parseMemorySample(
+      readKernelFile("/proc/meminfo"),
+      readKernelFile("/proc/pressure/memory"),
+      readKernelFile("/proc/vmstat"),
+      atMs,
+    );
   }
 
   async #listUsers(slice: string): Promise<MemoryUser[]> {

@@ -6,6 +6,8 @@ export interface MemorySample {
   readonly atMs: number;
   /** The total time for which processes have waited for memory since the boot. */
   readonly stalledMs: number;
+  /** Pages that the kernel has scanned because the whole machine was short of memory. The limit of a container adds nothing to it. */
+  readonly scannedPages: number;
   readonly totalBytes: number;
   readonly availableBytes: number;
   readonly freeSwapBytes: number;
@@ -21,13 +23,17 @@ export interface MemoryUser {
 /** The kernel counts the cache that `MemoryMin=` protects as available, so a thrashing machine can report this much. */
 const SHORT_BYTES = 320 * 2 ** 20;
 const STALLED_SHARE = 0.4;
+const SCANNED_PAGES_MIN = 1_000;
 
-/** Parses /proc/meminfo and /proc/pressure/memory. A missing value becomes NaN, and then the machine never counts as thrashing. */
-export function parseMemorySample(meminfo: string, pressure: string, atMs: number): MemorySample {
+/** Parses /proc/meminfo, /proc/pressure/memory and /proc/vmstat. A missing value becomes NaN, and then the machine never counts as thrashing. */
+export function parseMemorySample(meminfo: string, pressure: string, vmstat: string, atMs: number): MemorySample {
   const read = (name: string) => 1_024 * Number(new RegExp(`^${name}: +(\\d+)`, "m").exec(meminfo)?.[1]);
   return {
     atMs,
     stalledMs: Number(/^some .*total=(\d+)/m.exec(pressure)?.[1]) / 1_000,
+    scannedPages: vmstat
+      .matchAll(/^pgscan_(?:kswapd|direct) (\d+)/gm)
+      .reduce((sum, [, pages]) => sum + Number(pages), 0),
     totalBytes: read("MemTotal"),
     availableBytes: read("MemAvailable"),
     freeSwapBytes: read("SwapFree"),
@@ -37,7 +43,8 @@ export function parseMemorySample(meminfo: string, pressure: string, atMs: numbe
 /** Reports whether the machine thrashed between two samples. Stalls alone prove nothing, because a container also stalls at its own limit. */
 export function isThrashing(before: MemorySample, now: MemorySample): boolean {
   const isShort = now.availableBytes + now.freeSwapBytes < Math.min(SHORT_BYTES, now.totalBytes / 4);
-  return isShort && now.stalledMs - before.stalledMs > STALLED_SHARE * (now.atMs - before.atMs);
+  const isReclaiming = now.scannedPages - before.scannedPages >= SCANNED_PAGES_MIN;
+  return isShort && isReclaiming && now.stalledMs - before.stalledMs > STALLED_SHARE * (now.atMs - before.atMs);
 }
 
 /** Returns the unit that exceeds its reservation by the most. */
