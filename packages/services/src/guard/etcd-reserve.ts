@@ -20,6 +20,8 @@ const PARTS = Array.from({ length: RESERVE_PARTS }, (_, i) => `part-${i}`);
 /** ext4 reports up to this many blocks as free that nobody can use. */
 const EXT4_OWN_BLOCKS = 4_096;
 const BTRFS = 0x9123683e;
+/** With this many parts free, at most 1 GiB, held units start again even though a large disk is still under pressure. */
+const ROOMY_PARTS = 16;
 const UPKEEP_MS = 3_000;
 const RETRY_MS = 300_000;
 
@@ -45,7 +47,7 @@ export class EtcdReserve implements Check {
       type: "WriterStopped",
       detail: unit,
       severity: "problem",
-      message: `${unit} is stopped because it kept writing to the full disk that etcd needs: free some space, or deploy a corrected version`,
+      message: `${unit} is stopped because it kept writing to the full disk that etcd needs: free 1 GiB, or deploy a corrected version`,
     }));
   }
 
@@ -65,7 +67,8 @@ export class EtcdReserve implements Check {
     this.#nextMs.upkeep = nowMs + UPKEEP_MS;
     const [usage, present] = [await measureDisk(RKT_DIRECTORY), await listOptional(this.#directory)];
     const missing = PARTS.filter((name) => !present.includes(name));
-    const hasRoom = !isUnderPressure({ ...usage, freeBytes: usage.freeBytes - missing.length * part.bytes });
+    const isRoomy = !isBelow({ ...free, bytes: usage.freeBytes }, ROOMY_PARTS, part);
+    const hasRoom = isRoomy || !isUnderPressure({ ...usage, freeBytes: usage.freeBytes - missing.length * part.bytes });
     if (hasRoom && missing.length > 0 && nowMs >= this.#nextMs.refill && (await this.#sharesDisk(blocks))) {
       this.#nextMs.refill = nowMs + RETRY_MS;
       for (const name of missing) await this.#allocate(name, part);

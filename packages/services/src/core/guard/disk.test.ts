@@ -19,7 +19,7 @@ it("blames the directories that have grown, not the large ones or any that were 
   const index = (...rows: [string, number, number][]) =>
     new Map(rows.map(([path, bytes, inodes]) => [path, { bytes, inodes }]));
   const before = index(["db", 9_000, 900], ["log", 0, 1], ["spool", 0, 1]);
-  const now = index(["db", 9_010, 901], ["log", 700, 1], ["spool", 0, 60], ["unknown", 9_000, 900]);
+  const now = index(["db", 9_200, 916], ["log", 700, 1], ["spool", 0, 60], ["unknown", 9_000, 900]);
   expect(findGrown(before, now, PART)).toEqual(["log", "spool"]);
 });
 

@@ -21,11 +21,11 @@ export function isBelow(free: Space, parts: number, part: Space): boolean {
   return free.bytes < parts * part.bytes || free.inodes < parts * part.inodes;
 }
 
-/** Returns the directories that have taken a noticeable share of a released part. Size alone is no evidence: a large database may be innocent. */
+/** Returns the directories that have taken a third of a released part. Size alone is no evidence: a large database may be innocent. */
 export function findGrown(before: ReadonlyMap<string, Space>, now: ReadonlyMap<string, Space>, part: Space): string[] {
   return [...now].flatMap(([path, size]) => {
     const { bytes, inodes } = before.get(path) ?? size;
-    return size.bytes - bytes >= part.bytes / 8 || size.inodes - inodes >= part.inodes / 4 ? path : [];
+    return size.bytes - bytes >= part.bytes / 3 || size.inodes - inodes >= part.inodes / 3 ? path : [];
   });
 }
 
