@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { propose, TestCluster } from "../testing/test-cluster.ts";
-import { calculateCheckDelayMs, findHealthSettings, mergeHealthChecks } from "./health-check.ts";
+import { calculateCheckDelayMs, failsOpen, findHealthSettings, mergeHealthChecks } from "./health-check.ts";
 import { specsOf } from "./names.ts";
 import { Settings, TUNING_LIMITS } from "./schemas.ts";
 
@@ -27,10 +27,15 @@ it.each([
   cluster.deploy(propose({ version, healthTimeoutMs: 500, healthRetries: 7 }));
   const { name = "", hash = "" } = cluster.view.fleet.unit("web@1.service") ?? {};
   expect(findHealthSettings(cluster.view, name, hash).healthTimeoutMs).toBe(timeoutMs);
-  expect(mergeHealthChecks(specsOf(cluster.read()))).toEqual({ intervalMs: 1_000, timeoutMs: 9_000, retries: 7 });
+  expect(mergeHealthChecks(specsOf(cluster.read()), true)).toEqual({ intervalMs: 1_000, timeoutMs: 9_000, retries: 7 });
 });
 
 it.each(Object.entries(TUNING_LIMITS))("accepts %s only within %j", (field, { min, max }) => {
   const isValid = (value: number) => Settings.safeParse({ ...propose().settings, [field]: value }).success;
   expect([min - 1, min, min + 0.5, max, max + 1].filter(isValid)).toEqual([min, max]);
+});
+
+it("lets a service of 0.4.0 fail open only after its next deploy", () => {
+  const record = new TestCluster().run().read();
+  expect([record, { ...record, hasBackups: undefined }].map(failsOpen)).toEqual([true, false]);
 });

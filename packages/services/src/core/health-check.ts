@@ -35,16 +35,19 @@ export function findHealthSettings(view: ServiceView, name: UnitName, hash: stri
 
 /** Reports whether the unhealthy replicas of a service get traffic while it has no healthy one. */
 export const failsOpen = (record: ServiceRecord | undefined): boolean =>
-  record !== undefined && record.wanted.settings.failOpen !== false;
+  // Every deploy since 0.5.0 sets `hasBackups`. Before that, a service had no way to opt out.
+  record?.wanted.settings.failOpen ?? record?.hasBackups === true;
 
 /**
  * Returns the proxy's check, which covers all replicas of a service. While two revisions disagree, the more tolerant value applies. If the service
  * fails open, a false alarm costs no request. By default, the proxy then avoids a hung replica after one timeout instead of three.
  */
-export function mergeHealthChecks(specs: readonly Spec[]): HealthCheck {
+export function mergeHealthChecks(specs: readonly Spec[], isFailingOpen: boolean): HealthCheck {
   const checks = specs.map(({ settings }) =>
     resolveHealthCheck(
-      settings.failOpen === false ? settings : { ...settings, healthRetries: settings.healthRetries ?? 1 },
+      !isFailingOpen || settings.failOpen === false
+        ? settings
+        : { ...settings, healthRetries: settings.healthRetries ?? 1 },
     ),
   );
   const findLargest = (field: keyof HealthCheck) => Math.max(...checks.map((check) => check[field]));

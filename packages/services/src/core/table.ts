@@ -125,7 +125,7 @@ function serviceOf(
     // One path serves all replicas. While revisions disagree, the proxy checks only the port.
     healthPath: healthPaths.size === 1 && healthHosts.length <= 1 ? [...healthPaths][0] : undefined,
     healthHost: ready.length === 0 ? previous?.healthHost : healthHosts[0],
-    healthCheck: mergeHealthChecks(specs),
+    healthCheck: mergeHealthChecks(specs, failsOpen(record)),
     failsOpen: failsOpen(record),
     maxConnections: record.wanted.settings.maxConnections,
     routes: routes.sort((a, b) => (rank(a) < rank(b) ? -1 : 1)),

@@ -4,6 +4,7 @@ import { unnamedVolumeTarget } from "@keelson/unit";
 import { listVolumes } from "../data/volumes.ts";
 import { readReports } from "../error-rates/reports.ts";
 import { compareRevisions, isCanaryDoubtful } from "../error-rates/revisions.ts";
+import { failsOpen } from "../health-check.ts";
 import { parseReplicaUnit, SURGE } from "../names.ts";
 import { mayHaveStandIn } from "../repair/handover.ts";
 import { replicaInfo } from "../replica-unit.ts";
@@ -98,7 +99,8 @@ function isProjectStarting(view: ServiceView, own: ServiceRecord): boolean {
     });
 }
 
-function replicaOf({ fleet }: ServiceView, unit: UnitRecord, index: number, wanted: Spec): Replica {
+function replicaOf(view: ServiceView, unit: UnitRecord, index: number, wanted: Spec): Replica {
+  const { fleet } = view;
   const { name, target, requirements } = unit;
   // A worker may write a state for any unit, so only that of the unit's machine counts.
   const state = target === undefined ? undefined : fleet.states(name).get(target);
@@ -118,7 +120,7 @@ function replicaOf({ fleet }: ServiceView, unit: UnitRecord, index: number, want
     hasStandIn: (wanted.noSurge === undefined || wanted.runtime.isGlobal) && mayHaveStandIn(fleet, unit),
     isFailingOpen:
       wanted.noSurge === undefined &&
-      wanted.settings.failOpen !== false &&
+      failsOpen(view.get("service", requirements.service ?? "")) &&
       state?.hash === unit.hash &&
       state.isFallback,
     reason: condition === "ready" ? undefined : (stopped ?? unit.why ?? failure ?? state?.healthReason),
