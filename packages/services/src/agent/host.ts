@@ -18,6 +18,8 @@ export interface Installed extends Address {
   readonly awaitedPorts?: readonly number[];
   /** See `HealthReport.unnamedVolumes`. Known once its container has started. */
   unnamedVolumes?: readonly string[];
+  /** Missing if release 0.4.0 has installed it. Its writable layer then has no default limit. */
+  readonly hasLayerLimit?: true;
   /** See `HealthReport.hungId`. */
   hungId?: string;
   /** Set while it is healthy but the proxy may not have it yet. Other machines must not hear of it before. */

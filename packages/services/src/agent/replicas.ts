@@ -131,7 +131,7 @@ export class Replicas implements Hooks {
       if (replica !== undefined) await sync();
       const address = await host.allocate(name, runtime);
       await host.install(name, address, this.#prepared.get(name)?.files ?? []);
-      replica = { ...address, hash, runtime, awaitedPorts, readiness: STOPPED };
+      replica = { ...address, hash, runtime, awaitedPorts, hasLayerLimit: true, readiness: STOPPED };
       await this.#logs.noteStart(name);
     }
     this.#prepared.delete(name);

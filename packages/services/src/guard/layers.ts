@@ -46,7 +46,11 @@ export class LayerLimits implements Check {
   #findLimit(unit: string, diskBytes: number): number {
     const service = this.#context.view.get("service", parseReplicaUnit(unit)?.service ?? "");
     // Every deploy since 0.5.0 sets `hasBackups`. An upgrade alone must not restart a replica.
-    const fallback = service?.hasBackups === true ? diskBytes / 4 : 0;
-    return (service?.wanted.settings.layerBytesMax ?? fallback) || Number.POSITIVE_INFINITY;
+    const hasDefault = service?.hasBackups === true && this.#context.state.replicas[unit]?.hasLayerLimit === true;
+    // A lower limit applies only once its deploy has succeeded.
+    const limits = [service?.wanted, service?.good ?? service?.wanted].map(
+      (spec) => (spec?.settings.layerBytesMax ?? (hasDefault ? diskBytes / 4 : 0)) || Number.POSITIVE_INFINITY,
+    );
+    return Math.max(...limits);
   }
 }
