@@ -127,7 +127,7 @@ export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
   },
   "a failed backup": {
     type: "BackupFailing",
-    cause: /fleetctl backup run rows/,
+    cause: /fleetctl backup (?:run rows|status)/,
     inject: operate("fleetctl exec db -- busybox touch /tmp/broken; ! fleetctl backup run db"),
     repair: operate("fleetctl exec db -- busybox rm /tmp/broken; fleetctl backup run db"),
   },

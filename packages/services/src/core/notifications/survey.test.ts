@@ -26,3 +26,9 @@ it("believes a server without etcd only about its own machine", () => {
   );
   expect([...problems.values()]).toMatchObject([{ type: "DiskPressure" }]);
 });
+
+it("keeps the output of a failed backup command out of notifications", () => {
+  const conditions = [{ ...DISK, type: "BackupFailing", message: "cannot connect to postgres://app:hunter2@db" }];
+  const [problem] = combineReports([{ ...HEALTHY, conditions }], new Set()).problems.values();
+  expect(problem?.message).toMatch(/^a backup .* see fleetctl backup status$/);
+});

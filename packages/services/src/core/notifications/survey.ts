@@ -34,7 +34,12 @@ export function combineReports(
   );
   const problems = new Map<string, Problem>();
   for (const { severity, message, ...rest } of conditions) {
-    const problem = { ...rest, message: message.slice(0, MESSAGE_LENGTH_MAX) };
+    // The error of a backup can quote the output of the user's commands, which must not leave the cluster.
+    const text =
+      rest.type === "BackupFailing"
+        ? "a backup or its test has failed or is overdue: see fleetctl backup status"
+        : message;
+    const problem = { ...rest, message: text.slice(0, MESSAGE_LENGTH_MAX) };
     if (severity === "problem") problems.getOrInsert(identifyProblem(problem), problem);
   }
   const listed = new Set(conditions.map(identifyProblem));
