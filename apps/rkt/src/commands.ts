@@ -256,10 +256,17 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
     usage: "image gc",
     summary: "remove unused images",
     text: "Removes images that no pod needs and that were not used for a while.\n\nExample:\n  rkt image gc --grace-period=24h",
-    flags: { "grace-period": { kind: "value", hint: "TIME", help: "time since the last use (default: 24h)" } },
+    flags: {
+      "grace-period": { kind: "value", hint: "TIME", help: "time since the last use (default: 24h)" },
+      keep: { kind: "value", hint: "IMAGE", help: "do not remove this image; can be repeated" },
+    },
     act: async (context, flags) => {
       noWords("image gc", flags);
-      return await collectImages(context, parseDuration("--grace-period", flags.one("grace-period") ?? "24h"));
+      return await collectImages(
+        context,
+        parseDuration("--grace-period", flags.one("grace-period") ?? "24h"),
+        flags.all("keep"),
+      );
     },
   },
   "network reload": {

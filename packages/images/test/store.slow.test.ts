@@ -192,6 +192,15 @@ it("removes with its layers what nobody needs, and nothing that a pod needs", as
   expect((await snapshot(root)).filter((line) => !line.endsWith(" -"))).toEqual([]);
 });
 
+it("does not collect the images that it is told to keep", async () => {
+  await using dir = await tempDir("gc");
+  const store = await openImageStore({ root: dir.join("store") });
+  await writeLayout(sharing(2, 5_000), dir.join("layout"), "app:v2");
+  await store.importLayout(dir.join("layout"));
+  expect((await store.gc({ graceMs: 0, keep: ["Not a name", "other:1", "app:v2"] })).removed).toEqual([]);
+  expect((await store.gc({ graceMs: 0, keep: ["other:1"] })).removed).toHaveLength(1);
+});
+
 it("collects what was not used for the grace time, and what crashed processes left", async () => {
   await using dir = await tempDir("gc");
   const root = dir.join("store");

@@ -109,8 +109,8 @@ export async function removeImages(context: Context, words: readonly string[]): 
 }
 
 /** `rkt image gc`: images that no pod needs and that were not used for a while. */
-export async function collectImages(context: Context, graceMs: number): Promise<number> {
-  const { removed, freedBytes } = await (await context.images()).gc({ graceMs });
+export async function collectImages(context: Context, graceMs: number, keep: readonly string[]): Promise<number> {
+  const { removed, freedBytes } = await (await context.images()).gc({ graceMs, keep });
   for (const id of removed) context.io.err(`removed image ${id}`);
   context.io.err(`${removed.length} images removed, ${mebibytes(freedBytes)} freed`);
   return 0;

@@ -314,12 +314,20 @@ export class ImageStore {
 
   /**
    * Removes images that no pod uses and that were last used more than `graceMs` ago (default a day), then unreferenced files of that age.
+   * The images that `keep` names stay; unknown names are ignored.
    */
   async gc(
-    options: { readonly graceMs?: number } = {},
+    options: { readonly graceMs?: number; readonly keep?: readonly string[] } = {},
   ): Promise<{ readonly removed: readonly Digest[]; readonly freedBytes: number }> {
     const graceMs = options.graceMs ?? 24 * 3_600_000;
     const used = await this.#usedImages();
+    for (const name of options.keep ?? []) {
+      try {
+        used.add(await this.#find(name));
+      } catch (error) {
+        if (!(error instanceof ImageNotFoundError)) throw error;
+      }
+    }
     const removed: Digest[] = [];
     for (const { id } of await this.#records.images()) {
       const touched = (await stat(this.#layout.image(id)).catch(ignoreMissing))?.mtimeMs ?? 0;

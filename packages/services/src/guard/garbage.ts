@@ -3,11 +3,12 @@ import { run } from "@keelson/host/command";
 import { isUnderPressure, measureDisk } from "@keelson/host/disk-pressure";
 import { ignoreMissing } from "@keelson/host/optional";
 import { asRoot } from "@keelson/host/stream-command";
+import { listIrreplaceableImages } from "../core/guard/kept-images.ts";
 import type { Check, CheckContext } from "./check.ts";
 import { RKT_DIRECTORY } from "./pod-usage.ts";
 
 /** The grace period keeps an image that a deploy has just pulled. */
-const COLLECT = "rkt gc --grace-period=0s; rkt image gc --grace-period=1m";
+const COLLECT = 'rkt gc --grace-period=0s; rkt image gc --grace-period=1m "$@"';
 const [PAUSE_MS_MIN, PAUSE_MS_MAX] = [60_000, 900_000];
 /** Until fleetd has loaded its units after a boot, their pods and images look unused. */
 const BOOT_S = 180;
@@ -39,7 +40,8 @@ export class GarbageCollection implements Check {
     if (clock.monotonicMs() - this.#lastMs < (hasChanged ? PAUSE_MS_MIN / 2 : this.#pauseMs)) return;
     this.#pauseMs = hasChanged ? PAUSE_MS_MIN : Math.min(PAUSE_MS_MAX, 2 * this.#pauseMs);
     [this.#lastMs, this.#units] = [clock.monotonicMs(), units];
-    const argv = asRoot("remove ended pods and unused images", ["sh", "-c", COLLECT]);
+    const kept = listIrreplaceableImages(this.#context.view).map((image) => `--keep=${image}`);
+    const argv = asRoot("remove ended pods and unused images", ["sh", "-c", COLLECT, "sh", ...kept]);
     const { stderr } = await run(argv, { timeoutMs: PAUSE_MS_MAX, signal });
     const count = (pattern: RegExp) => stderr.match(pattern)?.length ?? 0;
     const [pods, images] = [count(/Garbage collecting pod/g), count(/removed image/g)];
