@@ -10,7 +10,14 @@ import { run } from "@keelson/host/command";
 import { isUnderPressure, measureDisk } from "@keelson/host/disk-pressure";
 import { ignoreMissing, listOptional, readOptional } from "@keelson/host/optional";
 import { readWritableVolumes } from "../agent/machine-host.ts";
-import { findGrown, isBelow, RESERVE_PARTS, type Space, sizeReservePart } from "../core/guard/disk.ts";
+import {
+  chooseIntervalMs,
+  findGrown,
+  isBelow,
+  RESERVE_PARTS,
+  type Space,
+  sizeReservePart,
+} from "../core/guard/disk.ts";
 import { type Check, type CheckContext, killUnit } from "./check.ts";
 import { listPodUnits, locateLayer, measureDirectories, RKT_DIRECTORY } from "./pod-usage.ts";
 
@@ -22,18 +29,19 @@ const EXT4_OWN_BLOCKS = 4_096;
 const BTRFS = 0x9123683e;
 /** With this many parts free, at most 1 GiB, held units start again even though a large disk is still under pressure. */
 const ROOMY_PARTS = 16;
-const UPKEEP_MS = 3_000;
+const UPKEEP_MS = 8_000;
 const RETRY_MS = 300_000;
 
 /** Keeps disk space for etcd on a server. */
 export class EtcdReserve implements Check {
   readonly name = "etcd's disk reserve";
-  readonly intervalMs = 500;
+  intervalMs = 2_000;
   readonly #context: CheckContext;
   readonly #stateDirectory: string;
   readonly #directory: string;
   #sizes: ReadonlyMap<string, Space> = new Map();
   #held: string[] = [];
+  #freeBytes = 0;
   readonly #nextMs = { upkeep: 0, refill: 0, rescue: 0 };
 
   constructor(context: CheckContext, stateDirectory: string) {
@@ -59,6 +67,8 @@ export class EtcdReserve implements Check {
     // Unlike disk pressure, this includes the reserved blocks, which etcd may use.
     const bytes = bsize * (type === BTRFS ? bavail : Math.max(bavail, bfree - EXT4_OWN_BLOCKS));
     const free = { bytes, inodes: files === 0 ? Number.POSITIVE_INFINITY : ffree };
+    this.intervalMs = chooseIntervalMs(this.#freeBytes, bytes);
+    this.#freeBytes = bytes;
     const nowMs = this.#context.clock.monotonicMs();
     if (!isBelow(free, 2, part)) this.#sizes = new Map();
     if (!isBelow(free, 0.5, part)) this.#nextMs.rescue = 0;

@@ -16,7 +16,7 @@ const BOOT_S = 180;
 /** Removes ended pods and unused images while the disk is under pressure. */
 export class GarbageCollection implements Check {
   readonly name = "disk pressure";
-  readonly intervalMs = 2_000;
+  readonly intervalMs = 5_000;
   readonly #context: CheckContext;
   #lastMs = Number.NEGATIVE_INFINITY;
   #pauseMs = PAUSE_MS_MIN;

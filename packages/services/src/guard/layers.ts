@@ -1,7 +1,7 @@
 import { statfs } from "node:fs/promises";
 import { formatSize } from "@keelson/cli/quantities";
 import { ignoreMissing } from "@keelson/host/optional";
-import { LayerEstimates } from "../core/guard/disk.ts";
+import { chooseIntervalMs, LayerEstimates } from "../core/guard/disk.ts";
 import { parseReplicaUnit } from "../core/names.ts";
 import { type Check, type CheckContext, killUnit } from "./check.ts";
 import { locateLayer, measureDirectories, RKT_DIRECTORY } from "./pod-usage.ts";
@@ -9,10 +9,11 @@ import { locateLayer, measureDirectories, RKT_DIRECTORY } from "./pod-usage.ts";
 /** Kills a replica whose writable layer has outgrown `WritableLayerMax=`. `rt-stop` then deletes the layer. */
 export class LayerLimits implements Check {
   readonly name = "writable layers";
-  readonly intervalMs = 500;
+  intervalMs = 2_000;
   readonly #context: CheckContext;
   readonly #estimates = new LayerEstimates();
   #nextMs = 0;
+  #freeBytes = 0;
 
   constructor(context: CheckContext) {
     this.#context = context;
@@ -22,9 +23,12 @@ export class LayerLimits implements Check {
     const { state, clock, record, signal } = this.#context;
     const disk = await statfs(RKT_DIRECTORY).catch(ignoreMissing);
     if (disk === undefined) return;
+    const freeBytes = disk.bfree * disk.bsize;
+    this.intervalMs = chooseIntervalMs(this.#freeBytes, freeBytes);
+    this.#freeBytes = freeBytes;
     const units = Object.entries(state.replicas).flatMap(([unit, { runtime }]) => (runtime.isContainer ? unit : []));
     const limits = new Map(units.map((unit) => [unit, this.#findLimit(unit, disk.blocks * disk.bsize)]));
-    const suspects = this.#estimates.listSuspects(limits, disk.bfree * disk.bsize);
+    const suspects = this.#estimates.listSuspects(limits, freeBytes);
     const startMs = clock.monotonicMs();
     if (suspects.length === 0 || startMs < this.#nextMs) return;
     const sizes = await measureDirectories(suspects.map(locateLayer), "bytes", signal);

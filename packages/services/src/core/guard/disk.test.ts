@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { findGrown, isBelow, LayerEstimates, sizeReservePart } from "./disk.ts";
+import { chooseIntervalMs, findGrown, isBelow, LayerEstimates, sizeReservePart } from "./disk.ts";
 
 const PART = { bytes: 800, inodes: 64 };
 
@@ -13,6 +13,12 @@ it.each([
   [400, 31, true],
 ])("compares %i bytes and %i inodes with half a part", (bytes, inodes, expected) => {
   expect(isBelow({ bytes, inodes }, 0.5, PART)).toBe(expected);
+});
+
+it("looks more often at a disk that fills quickly or is almost full", () => {
+  expect([chooseIntervalMs(1e9, 1e9), chooseIntervalMs(2e9, 1e9), chooseIntervalMs(1e6, 1e6)]).toEqual([
+    2_000, 500, 500,
+  ]);
 });
 
 it("blames the directories that have grown, not the large ones or any that were not measured before", () => {

@@ -29,6 +29,11 @@ export function findGrown(before: ReadonlyMap<string, Space>, now: ReadonlyMap<s
   });
 }
 
+/** Returns the time until the next look at a disk. It is short only while the disk changes quickly or is almost full. */
+export function chooseIntervalMs(earlierFreeBytes: number, freeBytes: number): number {
+  return freeBytes < 128 * MIB || Math.abs(earlierFreeBytes - freeBytes) > 8 * MIB ? 500 : 2_000;
+}
+
 /** Tells when writable layers must be measured. A layer grows no faster than the disk fills, so an idle machine never measures. */
 export class LayerEstimates {
   #sizes = new Map<string, number>();
