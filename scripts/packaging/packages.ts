@@ -65,6 +65,7 @@ export const PACKAGES: readonly Package[] = [
     programs: { fleetd: "places systemd units on the machines of a cluster" },
     files: {
       ...unitsOfImage(
+        "dbus.service.d/10-keelson-weight.conf",
         "fleet-dns.service",
         "fleet-fence@.service",
         "fleet-network.service",
@@ -72,6 +73,7 @@ export const PACKAGES: readonly Package[] = [
         "fleetd.service",
         "fleetd.service.d/10-mtls.conf",
         "system.slice.d/10-keelson.conf",
+        "systemd-journald.service.d/10-keelson-weight.conf",
       ),
       ...ofImage(
         "usr/lib/keelson/fleet-fence",
