@@ -24,15 +24,15 @@ modprobe more mount mount.nfs mount.nfs4 mountpoint mv namei nawk networkctl nfn
 nisdomainname nl nohup nproc nsenter numfmt od osctl pager pam-auth-update pam_getenv pam_namespace_helper
 pam_timestamp_check partx paste pathchk pgrep pidwait pinky pivot_root pkill pldd pmap poweroff pr printenv printf
 prlimit ps ptx pwd pwdx pwhistory_helper rbash readlink readprofile realpath reboot remove-shell rename.ul renice reset
-resize2fs resolvconf resolvectl rev rgrep rkt rm rmdir rmmod rmt rmt-tar rpc.statd rpcbind rpcdebug rpcinfo rtcwake
-run-parts run0 runcon runlevel runuser savelog scp script scriptlive scriptreplay sed select-editor sensible-browser
-sensible-editor sensible-pager sensible-terminal seq setarch setpriv setsid setterm sfdisk sh sha1sum sha224sum
-sha256sum sha384sum sha512sum showmount shred shuf shutdown skill slabtop sleep sm-notify snice sort split ss ssh-keygen
-sshd start-statd stat stdbuf stty su sudo sudoedit sulogin sum swaplabel swapoff swapon switch_root sync sysctl
-systemctl systemd-ac-power systemd-analyze systemd-ask-password systemd-cat systemd-cgls systemd-cgtop systemd-confext
-systemd-creds systemd-cryptsetup systemd-delta systemd-detect-virt systemd-escape systemd-firstboot systemd-hwdb
-systemd-id128 systemd-inhibit systemd-machine-id-setup systemd-mount systemd-notify systemd-path systemd-run
-systemd-socket-activate systemd-stdio-bridge systemd-sysext systemd-sysusers systemd-tmpfiles
+resize2fs resolvconf resolvectl restic rev rgrep rkt rm rmdir rmmod rmt rmt-tar rpc.statd rpcbind rpcdebug rpcinfo rsync
+rtcwake run-parts run0 runcon runlevel runuser savelog scp script scriptlive scriptreplay sed select-editor
+sensible-browser sensible-editor sensible-pager sensible-terminal seq setarch setpriv setsid setterm sfdisk sh sha1sum
+sha224sum sha256sum sha384sum sha512sum showmount shred shuf shutdown skill slabtop sleep sm-notify snice sort split ss
+ssh ssh-keygen sshd start-statd stat stdbuf stty su sudo sudoedit sulogin sum swaplabel swapoff swapon switch_root sync
+sysctl systemctl systemd-ac-power systemd-analyze systemd-ask-password systemd-cat systemd-cgls systemd-cgtop
+systemd-confext systemd-creds systemd-cryptsetup systemd-delta systemd-detect-virt systemd-escape systemd-firstboot
+systemd-hwdb systemd-id128 systemd-inhibit systemd-machine-id-setup systemd-mount systemd-notify systemd-path
+systemd-run systemd-socket-activate systemd-stdio-bridge systemd-sysext systemd-sysusers systemd-tmpfiles
 systemd-tty-ask-password-agent systemd-umount systemd-vpick tabs tac tail tar tarcat taskset tc tee telinit tempfile
 test tic timedatectl timeout tload toe top touch tput tr true truncate tset tsort tty tune2fs tzselect uclampset udevadm
 umount umount.nfs umount.nfs4 uname uncompress unexpand uniq unix_chkpwd unix_update unlink unshare
@@ -127,53 +127,53 @@ dm_persistent_data dm_queue_length dm_raid dm_region_hash dm_round_robin dm_serv
 dm_thin_pool dm_unstripe dm_vdo dm_verity dm_writecache dm_zero dm_zoned dmi_sysfs dns_resolver drbd drbg
 drm_panel_orientation_quirks drop_monitor dummy ebt_802_3 ebt_among ebt_arp ebt_arpreply ebt_dnat ebt_ip ebt_ip6
 ebt_limit ebt_log ebt_mark ebt_mark_m ebt_nflog ebt_pkttype ebt_redirect ebt_snat ebt_stp ebt_vlan ebtable_broute
-ebtable_filter ebtable_nat ebtables ec_sys ecb ecc ecdh_generic ecdsa_generic echainiv ecrdsa_generic efi_pstore efivarfs em_cmp
-em_ipset em_ipt em_meta em_nbyte em_text em_u32 ena encrypted_keys eql erofs esp4 esp4_offload esp6 esp6_offload essiv
-evdev exfat exportfs ext4 failover fat fb fb_io_fops fb_sys_fops fcrypt firmware_class font fou fou6 fuse garp gcm
-geneve geniv gf128mul ghash_clmulni_intel ghash_generic glob grace gre gve hed hmac hv_balloon hv_netvsc hv_sock
-hv_storvsc hv_utils hv_vmbus i6300esb i8042 ib_cm ib_core ib_umad ib_uverbs idpf ifb ife ila inet_diag input_core
-input_leds ionic iosm iova ip6_gre ip6_tables ip6_tunnel ip6_udp_tunnel ip6_vti ip6t_NPT ip6t_REJECT ip6t_SYNPROXY
-ip6t_ah ip6t_eui64 ip6t_frag ip6t_hbh ip6t_ipv6header ip6t_mh ip6t_rpfilter ip6t_rt ip6t_srh ip6table_filter
-ip6table_mangle ip6table_nat ip6table_raw ip6table_security ip_gre ip_set ip_set_bitmap_ip ip_set_bitmap_ipmac
-ip_set_bitmap_port ip_set_hash_ip ip_set_hash_ipmac ip_set_hash_ipmark ip_set_hash_ipport ip_set_hash_ipportip
-ip_set_hash_ipportnet ip_set_hash_mac ip_set_hash_net ip_set_hash_netiface ip_set_hash_netnet ip_set_hash_netport
-ip_set_hash_netportnet ip_set_list_set ip_tables ip_tunnel ip_vs ip_vs_dh ip_vs_fo ip_vs_ftp ip_vs_lblc ip_vs_lblcr
-ip_vs_lc ip_vs_mh ip_vs_nq ip_vs_ovf ip_vs_pe_sip ip_vs_rr ip_vs_sed ip_vs_sh ip_vs_twos ip_vs_wlc ip_vs_wrr ip_vti
-ipcomp ipcomp6 ipip ipr ipt_ECN ipt_REJECT ipt_SYNPROXY ipt_ah ipt_rpfilter iptable_filter iptable_mangle iptable_nat
-iptable_raw iptable_security ipv6 ipvlan ipvtap irqbypass iscsi_boot_sysfs iscsi_target_mod iscsi_tcp isofs iw_cm
-ixgbevf jbd2 jitterentropy_rng kcm kdf_sp800108 keywrap kpp ksmbd kyber_iosched l2tp_core l2tp_debugfs l2tp_eth l2tp_ip
-l2tp_ip6 l2tp_netlink led_class libaes libahci libata libceph libchacha libchacha20poly1305 libcrc32c libcryptoutils
-libcurve25519 libcurve25519_generic libdes libeth libiscsi libiscsi_tcp libpoly1305 libps2 libsas libsha1 libsha256 llc
-lockd loop lru_cache lrw lz4 lz4_compress lz4_decompress lz4hc lz4hc_compress lzo lzo_compress lzo_decompress lzo_rle
-mac_celtic mac_centeuro mac_croatian mac_cyrillic mac_gaelic mac_greek mac_iceland mac_inuit mac_roman mac_romanian
-mac_turkish macsec macvlan macvtap mana mana_ib mbcache md4 md5 md_mod memory_notifier_error_inject mhi mhi_net
-mhi_wwan_ctrl mhi_wwan_mbim michael_mic mip6 mlx4_core mlx4_en mlx4_ib mlx5_core mlx5_ib mlxfw mpi mpi3mr mpls_gso
-mpls_iptunnel mpls_router mptcp_diag mq_deadline mrp msdos mtk_t7xx n_null nbd net_failover netconsole netfs netkit
-netlink_diag nf_conncount nf_conntrack nf_conntrack_amanda nf_conntrack_bridge nf_conntrack_broadcast nf_conntrack_ftp
-nf_conntrack_h323 nf_conntrack_irc nf_conntrack_netbios_ns nf_conntrack_netlink nf_conntrack_pptp nf_conntrack_sane
-nf_conntrack_sip nf_conntrack_snmp nf_conntrack_tftp nf_defrag_ipv4 nf_defrag_ipv6 nf_dup_ipv4 nf_dup_ipv6 nf_dup_netdev
-nf_flow_table nf_flow_table_inet nf_log_syslog nf_nat nf_nat_amanda nf_nat_ftp nf_nat_h323 nf_nat_irc nf_nat_pptp
-nf_nat_sip nf_nat_snmp_basic nf_nat_tftp nf_reject_ipv4 nf_reject_ipv6 nf_socket_ipv4 nf_socket_ipv6 nf_synproxy_core
-nf_tables nf_tproxy_ipv4 nf_tproxy_ipv6 nfnetlink nfnetlink_acct nfnetlink_cthelper nfnetlink_cttimeout nfnetlink_hook
-nfnetlink_log nfnetlink_osf nfnetlink_queue nfs nfs_acl nfs_layout_flexfiles nfs_layout_nfsv41_files nfsd nfsv2 nfsv3
-nfsv4 nft_chain_nat nft_compat nft_connlimit nft_ct nft_dup_ipv4 nft_dup_ipv6 nft_dup_netdev nft_fib nft_fib_inet
-nft_fib_ipv4 nft_fib_ipv6 nft_fib_netdev nft_flow_offload nft_fwd_netdev nft_hash nft_limit nft_log nft_masq
-nft_meta_bridge nft_nat nft_numgen nft_osf nft_queue nft_quota nft_redir nft_reject nft_reject_bridge nft_reject_inet
-nft_reject_ipv4 nft_reject_ipv6 nft_socket nft_synproxy nft_tproxy nft_tunnel nft_xfrm nhpoly1305 nhpoly1305_avx2
-nhpoly1305_sse2 nlmon nls_ascii nls_base nls_cp1250 nls_cp1251 nls_cp1255 nls_cp437 nls_cp737 nls_cp775 nls_cp850
-nls_cp852 nls_cp855 nls_cp857 nls_cp860 nls_cp861 nls_cp862 nls_cp863 nls_cp864 nls_cp865 nls_cp866 nls_cp869 nls_cp874
-nls_cp932 nls_cp936 nls_cp949 nls_cp950 nls_euc_jp nls_iso8859_1 nls_iso8859_13 nls_iso8859_14 nls_iso8859_15
-nls_iso8859_2 nls_iso8859_3 nls_iso8859_4 nls_iso8859_5 nls_iso8859_6 nls_iso8859_7 nls_iso8859_9 nls_koi8_r nls_koi8_ru
-nls_koi8_u nls_ucs2_utils nls_utf8 notifier_error_inject nsh ntfs3 null_blk nvme nvme_auth nvme_core nvme_fabrics
-nvme_fc nvme_fcloop nvme_keyring nvme_loop nvme_rdma nvme_tcp nvmet nvmet_fc nvmet_rdma nvmet_tcp oid_registry
-openvswitch orangefs overlay p8022 pata_legacy pcbc pci_hyperv pci_hyperv_intf pcrypt pkcs7_message pkcs8_key_parser
-pktgen pm_notifier_error_inject poly1305_generic poly1305_x86_64 pps_core processor psample psnap pstore pstore_blk
-pstore_zone ptp public_key qemu_fw_cfg quota_tree quota_v1 quota_v2 raid0 raid1 raid10 raid456 raid6_pq raid_class
-ramoops rational raw_diag rbd rdma_cm rdma_ucm rds rds_rdma rds_tcp reed_solomon rmd160 rng rng_core romfs rpcrdma
-rpcsec_gss_krb5 rsa_generic rtc_cmos sch_cake sch_cbs sch_choke sch_codel sch_drr sch_etf sch_ets sch_fq sch_fq_codel
-sch_fq_pie sch_gred sch_hfsc sch_hhf sch_htb sch_ingress sch_mqprio sch_mqprio_lib sch_multiq sch_netem sch_pie sch_plug
-sch_prio sch_qfq sch_red sch_sfb sch_sfq sch_skbprio sch_taprio sch_tbf sch_teql scsi_common scsi_debug scsi_mod
-scsi_transport_fc scsi_transport_iscsi scsi_transport_sas scsi_transport_spi sctp sctp_diag sd_mod seqiv serdev
+ebtable_filter ebtable_nat ebtables ec_sys ecb ecc ecdh_generic ecdsa_generic echainiv ecrdsa_generic efi_pstore
+efivarfs em_cmp em_ipset em_ipt em_meta em_nbyte em_text em_u32 ena encrypted_keys eql erofs esp4 esp4_offload esp6
+esp6_offload essiv evdev exfat exportfs ext4 failover fat fb fb_io_fops fb_sys_fops fcrypt firmware_class font fou fou6
+fuse garp gcm geneve geniv gf128mul ghash_clmulni_intel ghash_generic glob grace gre gve hed hmac hv_balloon hv_netvsc
+hv_sock hv_storvsc hv_utils hv_vmbus i6300esb i8042 ib_cm ib_core ib_umad ib_uverbs idpf ifb ife ila inet_diag
+input_core input_leds ionic iosm iova ip6_gre ip6_tables ip6_tunnel ip6_udp_tunnel ip6_vti ip6t_NPT ip6t_REJECT
+ip6t_SYNPROXY ip6t_ah ip6t_eui64 ip6t_frag ip6t_hbh ip6t_ipv6header ip6t_mh ip6t_rpfilter ip6t_rt ip6t_srh
+ip6table_filter ip6table_mangle ip6table_nat ip6table_raw ip6table_security ip_gre ip_set ip_set_bitmap_ip
+ip_set_bitmap_ipmac ip_set_bitmap_port ip_set_hash_ip ip_set_hash_ipmac ip_set_hash_ipmark ip_set_hash_ipport
+ip_set_hash_ipportip ip_set_hash_ipportnet ip_set_hash_mac ip_set_hash_net ip_set_hash_netiface ip_set_hash_netnet
+ip_set_hash_netport ip_set_hash_netportnet ip_set_list_set ip_tables ip_tunnel ip_vs ip_vs_dh ip_vs_fo ip_vs_ftp
+ip_vs_lblc ip_vs_lblcr ip_vs_lc ip_vs_mh ip_vs_nq ip_vs_ovf ip_vs_pe_sip ip_vs_rr ip_vs_sed ip_vs_sh ip_vs_twos
+ip_vs_wlc ip_vs_wrr ip_vti ipcomp ipcomp6 ipip ipr ipt_ECN ipt_REJECT ipt_SYNPROXY ipt_ah ipt_rpfilter iptable_filter
+iptable_mangle iptable_nat iptable_raw iptable_security ipv6 ipvlan ipvtap irqbypass iscsi_boot_sysfs iscsi_target_mod
+iscsi_tcp isofs iw_cm ixgbevf jbd2 jitterentropy_rng kcm kdf_sp800108 keywrap kpp ksmbd kyber_iosched l2tp_core
+l2tp_debugfs l2tp_eth l2tp_ip l2tp_ip6 l2tp_netlink led_class libaes libahci libata libceph libchacha
+libchacha20poly1305 libcrc32c libcryptoutils libcurve25519 libcurve25519_generic libdes libeth libiscsi libiscsi_tcp
+libpoly1305 libps2 libsas libsha1 libsha256 llc lockd loop lru_cache lrw lz4 lz4_compress lz4_decompress lz4hc
+lz4hc_compress lzo lzo_compress lzo_decompress lzo_rle mac_celtic mac_centeuro mac_croatian mac_cyrillic mac_gaelic
+mac_greek mac_iceland mac_inuit mac_roman mac_romanian mac_turkish macsec macvlan macvtap mana mana_ib mbcache md4 md5
+md_mod memory_notifier_error_inject mhi mhi_net mhi_wwan_ctrl mhi_wwan_mbim michael_mic mip6 mlx4_core mlx4_en mlx4_ib
+mlx5_core mlx5_ib mlxfw mpi mpi3mr mpls_gso mpls_iptunnel mpls_router mptcp_diag mq_deadline mrp msdos mtk_t7xx n_null
+nbd net_failover netconsole netfs netkit netlink_diag nf_conncount nf_conntrack nf_conntrack_amanda nf_conntrack_bridge
+nf_conntrack_broadcast nf_conntrack_ftp nf_conntrack_h323 nf_conntrack_irc nf_conntrack_netbios_ns nf_conntrack_netlink
+nf_conntrack_pptp nf_conntrack_sane nf_conntrack_sip nf_conntrack_snmp nf_conntrack_tftp nf_defrag_ipv4 nf_defrag_ipv6
+nf_dup_ipv4 nf_dup_ipv6 nf_dup_netdev nf_flow_table nf_flow_table_inet nf_log_syslog nf_nat nf_nat_amanda nf_nat_ftp
+nf_nat_h323 nf_nat_irc nf_nat_pptp nf_nat_sip nf_nat_snmp_basic nf_nat_tftp nf_reject_ipv4 nf_reject_ipv6 nf_socket_ipv4
+nf_socket_ipv6 nf_synproxy_core nf_tables nf_tproxy_ipv4 nf_tproxy_ipv6 nfnetlink nfnetlink_acct nfnetlink_cthelper
+nfnetlink_cttimeout nfnetlink_hook nfnetlink_log nfnetlink_osf nfnetlink_queue nfs nfs_acl nfs_layout_flexfiles
+nfs_layout_nfsv41_files nfsd nfsv2 nfsv3 nfsv4 nft_chain_nat nft_compat nft_connlimit nft_ct nft_dup_ipv4 nft_dup_ipv6
+nft_dup_netdev nft_fib nft_fib_inet nft_fib_ipv4 nft_fib_ipv6 nft_fib_netdev nft_flow_offload nft_fwd_netdev nft_hash
+nft_limit nft_log nft_masq nft_meta_bridge nft_nat nft_numgen nft_osf nft_queue nft_quota nft_redir nft_reject
+nft_reject_bridge nft_reject_inet nft_reject_ipv4 nft_reject_ipv6 nft_socket nft_synproxy nft_tproxy nft_tunnel nft_xfrm
+nhpoly1305 nhpoly1305_avx2 nhpoly1305_sse2 nlmon nls_ascii nls_base nls_cp1250 nls_cp1251 nls_cp1255 nls_cp437 nls_cp737
+nls_cp775 nls_cp850 nls_cp852 nls_cp855 nls_cp857 nls_cp860 nls_cp861 nls_cp862 nls_cp863 nls_cp864 nls_cp865 nls_cp866
+nls_cp869 nls_cp874 nls_cp932 nls_cp936 nls_cp949 nls_cp950 nls_euc_jp nls_iso8859_1 nls_iso8859_13 nls_iso8859_14
+nls_iso8859_15 nls_iso8859_2 nls_iso8859_3 nls_iso8859_4 nls_iso8859_5 nls_iso8859_6 nls_iso8859_7 nls_iso8859_9
+nls_koi8_r nls_koi8_ru nls_koi8_u nls_ucs2_utils nls_utf8 notifier_error_inject nsh ntfs3 null_blk nvme nvme_auth
+nvme_core nvme_fabrics nvme_fc nvme_fcloop nvme_keyring nvme_loop nvme_rdma nvme_tcp nvmet nvmet_fc nvmet_rdma nvmet_tcp
+oid_registry openvswitch orangefs overlay p8022 pata_legacy pcbc pci_hyperv pci_hyperv_intf pcrypt pkcs7_message
+pkcs8_key_parser pktgen pm_notifier_error_inject poly1305_generic poly1305_x86_64 pps_core processor psample psnap
+pstore pstore_blk pstore_zone ptp public_key qemu_fw_cfg quota_tree quota_v1 quota_v2 raid0 raid1 raid10 raid456
+raid6_pq raid_class ramoops rational raw_diag rbd rdma_cm rdma_ucm rds rds_rdma rds_tcp reed_solomon rmd160 rng rng_core
+romfs rpcrdma rpcsec_gss_krb5 rsa_generic rtc_cmos sch_cake sch_cbs sch_choke sch_codel sch_drr sch_etf sch_ets sch_fq
+sch_fq_codel sch_fq_pie sch_gred sch_hfsc sch_hhf sch_htb sch_ingress sch_mqprio sch_mqprio_lib sch_multiq sch_netem
+sch_pie sch_plug sch_prio sch_qfq sch_red sch_sfb sch_sfq sch_skbprio sch_taprio sch_tbf sch_teql scsi_common scsi_debug
+scsi_mod scsi_transport_fc scsi_transport_iscsi scsi_transport_sas scsi_transport_spi sctp sctp_diag sd_mod seqiv serdev
 serial_base serio serpent_avx2 serpent_avx_x86_64 serpent_generic serpent_sse2_x86_64 sg sha1_generic sha1_ssse3
 sha256_generic sha256_ssse3 sha3_generic sha512_generic sha512_ssse3 sig sit smc smc_diag squashfs sr_mod st stp
 streebog_generic sunrpc syscopyarea sysfillrect sysimgblt sysv tap target_core_file target_core_iblock target_core_mod
@@ -211,9 +211,8 @@ systemd-creds.socket systemd-firstboot.service systemd-growfs-root.service syste
 systemd-hostnamed.socket systemd-hwdb-update.service systemd-initctl.socket systemd-journal-catalog-update.service
 systemd-journald-audit.socket systemd-localed.service systemd-logind.service systemd-machine-id-commit.service
 systemd-networkd-persistent-storage.service systemd-pcrextend.socket systemd-pcrlock.socket systemd-pcrmachine.service
-systemd-pcrphase-sysinit.service systemd-pcrphase.service systemd-random-seed.service
-systemd-remount-fs.service systemd-rfkill.service systemd-rfkill.socket systemd-sysext.socket
-systemd-tmpfiles-setup-dev-early.service systemd-tmpfiles-setup-dev.service systemd-tpm2-setup-early.service
-systemd-tpm2-setup.service systemd-udev-load-credentials.service systemd-update-done.service
-systemd-user-sessions.service x11-common.service
+systemd-pcrphase-sysinit.service systemd-pcrphase.service systemd-random-seed.service systemd-remount-fs.service
+systemd-rfkill.service systemd-rfkill.socket systemd-sysext.socket systemd-tmpfiles-setup-dev-early.service
+systemd-tmpfiles-setup-dev.service systemd-tpm2-setup-early.service systemd-tpm2-setup.service
+systemd-udev-load-credentials.service systemd-update-done.service systemd-user-sessions.service x11-common.service
 `;
