@@ -24,9 +24,11 @@ const TICK_MS = 250;
 /** Time for which both checks must stay down until a machine is lost. */
 const LOST_MS = 5_000;
 
-/** Gives each machine of a table a slot. A machine keeps its previous slot, and with it the results of its checks. */
+/** Gives each other machine of a table a slot. A machine keeps its previous slot, and with it the results of its checks. */
 export function assignMachineSlots({ services }: Table, previous: MachineSlots = []): MachineSlots {
-  const peers = services.flatMap(({ slots }) => slots.flatMap(({ peer, fallback }) => peer ?? fallback?.peer ?? []));
+  const peers = services.flatMap(({ slots }) =>
+    slots.flatMap(({ peer, local, fallback }) => ((local ?? fallback?.local) ? [] : (peer ?? fallback?.peer ?? []))),
+  );
   const wanted = new Set(peers.map(({ address, port }) => `${address} ${port}`));
   const added = [...wanted.difference(new Set(previous))];
   const needed = previous.filter((slot) => slot !== "").length + added.length;
@@ -48,7 +50,7 @@ export function listMachineChecks(slots: MachineSlots, directory: string): Backe
     settings,
     servers: slots.map((slot, i) => ({
       name: `m${i}`,
-      options: `check ${options} fastinter 10ms downinter 250ms rise 1`,
+      options: `check ${options} fastinter 10ms rise 1`,
       endpoint: parseSlot(slot),
       off: "maint",
       hasPort: true,
@@ -56,12 +58,13 @@ export function listMachineChecks(slots: MachineSlots, directory: string): Backe
     })),
   });
   return [
-    define("machine-kernels", [], "inter 500ms fall 7"),
+    define("machine-kernels", [], "inter 500ms downinter 250ms fall 7"),
     define(
       "machine-proxies",
       // Without `linger`, the other proxy would log a failed handshake.
       ["option tcp-check", "tcp-check connect default linger"],
-      `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required inter 1500ms fall 3`,
+      // A proxy may be failing because it is overloaded, so it then gets fewer handshakes, not more.
+      `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required inter 1500ms downinter 3s fall 3`,
     ),
   ];
 }
