@@ -258,7 +258,7 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
     text: "Removes images that no pod needs and that were not used for a while.\n\nExample:\n  rkt image gc --grace-period=24h",
     flags: {
       "grace-period": { kind: "value", hint: "TIME", help: "time since the last use (default: 24h)" },
-      keep: { kind: "value", hint: "IMAGE", help: "do not remove this image; can be repeated" },
+      keep: { kind: "value", hint: "IMAGE", repeats: true, help: "do not remove this image; can be repeated" },
     },
     act: async (context, flags) => {
       noWords("image gc", flags);

@@ -354,7 +354,7 @@ describe.skipIf(problem !== undefined)("rkt", () => {
     // The repository, Node included, may be in a place that the sandbox hides.
     const places = `[Service]\\nProtectHome=tmpfs\\nBindReadOnlyPaths=${ROOT}\\n`;
     const now =
-      "ExecStart=\\nExecStart=/usr/bin/rkt gc --grace-period=0\\nExecStart=/usr/bin/rkt image gc --grace-period=72h\\n";
+      "ExecStart=\\nExecStart=/usr/bin/rkt gc --grace-period=0\\nExecStart=/usr/bin/rkt image gc --grace-period=72h --keep=a:1 --keep=b:1\\n";
     await machine.sh(
       `cd /run/systemd/system && for u in rkt-gc rkt-units; do cp ${units}/$u.service . && mkdir $u.service.d && printf '${places}' >$u.service.d/test.conf; done; printf '${now}' >>rkt-gc.service.d/test.conf; systemctl daemon-reload`,
     );
