@@ -2,6 +2,7 @@ import { listOptional } from "@keelson/host/optional";
 import { readKernelFile } from "@keelson/host/proc";
 import {
   findLargestUser,
+  isShort,
   isThrashing,
   type MemorySample,
   type MemoryUser,
@@ -10,16 +11,18 @@ import {
 import { type Check, type CheckContext, killUnit } from "./check.ts";
 import { listPodUnits } from "./pod-usage.ts";
 
-/** Number of consecutive intervals of thrashing after which a unit is killed. */
-const INTERVALS = 2;
+/** Time of uninterrupted thrashing after which a unit is killed. */
+const THRASHING_MS = 4_000;
+/** The interval of the samples, and the shorter one while memory is short. */
+const [CALM_MS, SHORT_MS] = [4_000, 2_000];
 
 /** Kills the largest workload of a machine that thrashes. */
 export class MemoryWatch implements Check {
   readonly name = "memory";
-  readonly intervalMs = 4_000;
+  intervalMs = CALM_MS;
   readonly #context: CheckContext;
   #last: MemorySample | undefined;
-  #count = 0;
+  #thrashingMs = 0;
 
   constructor(context: CheckContext) {
     this.#context = context;
@@ -29,9 +32,11 @@ export class MemoryWatch implements Check {
     const { view, record } = this.#context;
     const [before, now] = [this.#last, this.#sample()];
     this.#last = now;
-    this.#count = before !== undefined && isThrashing(before, now) ? this.#count + 1 : 0;
-    if (before === undefined || this.#count < INTERVALS) return;
-    this.#count = 0;
+    this.intervalMs = isShort(now) ? SHORT_MS : CALM_MS;
+    this.#thrashingMs =
+      before !== undefined && isThrashing(before, now) ? this.#thrashingMs + now.atMs - before.atMs : 0;
+    if (before === undefined || this.#thrashingMs < THRASHING_MS) return;
+    this.#thrashingMs = 0;
     const unit = findLargestUser(await this.#listUsers("/sys/fs/cgroup"))?.unit;
     // If another program has taken the memory, killing a container would only add an outage.
     if (unit === undefined || (view.fleet.unit(unit) === undefined && !(await listPodUnits()).includes(unit))) return;

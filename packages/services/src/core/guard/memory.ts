@@ -40,11 +40,13 @@ export function parseMemorySample(meminfo: string, pressure: string, vmstat: str
   };
 }
 
+export const isShort = ({ availableBytes, freeSwapBytes, totalBytes }: MemorySample): boolean =>
+  availableBytes + freeSwapBytes < Math.min(SHORT_BYTES, totalBytes / 4);
+
 /** Reports whether the machine thrashed between two samples. Stalls alone prove nothing, because a container also stalls at its own limit. */
 export function isThrashing(before: MemorySample, now: MemorySample): boolean {
-  const isShort = now.availableBytes + now.freeSwapBytes < Math.min(SHORT_BYTES, now.totalBytes / 4);
   const isReclaiming = now.scannedPages - before.scannedPages >= SCANNED_PAGES_MIN;
-  return isShort && isReclaiming && now.stalledMs - before.stalledMs > STALLED_SHARE * (now.atMs - before.atMs);
+  return isShort(now) && isReclaiming && now.stalledMs - before.stalledMs > STALLED_SHARE * (now.atMs - before.atMs);
 }
 
 /** Returns the unit that exceeds its reservation by the most. */
