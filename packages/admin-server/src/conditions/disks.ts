@@ -8,7 +8,8 @@ const DISK_TYPES = /^(?:ext[234]|xfs|btrfs|f2fs|zfs)$/;
 /** A call to one of these can block a thread forever, and fleetd could then not even exit. */
 const REMOTE_TYPES = /^(?:nfs|cifs|smb|ceph|fuse|9p|autofs|lustre)/;
 /** Mounts that are meant to be full, that belong to one container, or that fleetd's sandbox hides. */
-const IGNORED = /^\/(?:boot|efi|usr|sysroot|run|home|root|tmp|var\/tmp|var\/lib\/(?:rkt\/pods|kubelet\/[^/]+))(?:\/|$)/;
+export const IGNORED =
+  /^\/(?:boot|efi|usr|sysroot|run|home|root|tmp|var\/tmp|var\/lib\/(?:rkt\/pods|kubelet\/[^/]+))(?:\/|$)/;
 /** Pressure ends only when this much more than the minimum is free, so that it does not flap. */
 const RELIEF = 1.1;
 

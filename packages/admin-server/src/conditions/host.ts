@@ -9,6 +9,7 @@ import { releaseStatus } from "../release.ts";
 import { osVersion } from "../system.ts";
 import { type AgentName, createAgentProbe, describeAgent } from "./agents.ts";
 import { createDiskProbe } from "./disks.ts";
+import { createNetworkMountProbe } from "./network-mounts.ts";
 
 /** updated has one thread, which is busy for a while when it verifies a version. */
 const UPDATED_BUSY_MS = 120_000;
@@ -23,6 +24,7 @@ export function listHostProbes(
   if (!hasMtls) agents.push("etcd");
   return [
     createDiskProbe(),
+    createNetworkMountProbe(),
     { name: "its mounts", look: () => report("MountMissing", describeMissingMounts(), 20_000) },
     { name: "its RAID arrays", look: () => assessRaid(readKernelFile("/proc/mdstat")) },
     { name: "its memory", look: checkMemory },

@@ -23,7 +23,7 @@ const RULES: readonly Rule[] = [
   [["AgentDown", "NotReady", "ProxyFailing", "UpdateFailing", "WriterStopped"], STORAGE, haveSameMachine],
   [
     [...REPLICAS, "BackupFailing"],
-    [...STORAGE, "MemoryPressure", "MachineLost", "ContainerNetworkBlocked"],
+    [...STORAGE, "MountUnresponsive", "MemoryPressure", "MachineLost", "ContainerNetworkBlocked"],
     haveSameMachine,
   ],
   [["Unschedulable"], ["MachineLost"], always],
