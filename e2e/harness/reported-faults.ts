@@ -47,8 +47,8 @@ const chain =
     for (const step of steps) await step(cluster);
   };
 const repeat = (command: string) => `systemd-run -q --collect -u fault sh -c 'while sleep 0.5; do ${command}; done'`;
-const filterInput = (names: readonly string[], rules: string) => ({
-  inject: on(names, `nft 'table inet fault { chain input { type filter hook input priority 0; ${rules}; }; }'`),
+const filter = (hook: "input" | "forward", names: readonly string[], rules: string) => ({
+  inject: on(names, `nft 'table inet fault { chain ${hook} { type filter hook ${hook} priority 0; ${rules}; }; }'`),
   repair: on(names, "nft delete table inet fault"),
 });
 const stall = (name: string, unit: string) => ({
@@ -84,7 +84,7 @@ export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
   "a lost quorum": {
     type: "NoQuorum",
     cause: /cannot reach a quorum/,
-    ...filterInput(SERVERS, "tcp dport 2380 reject with tcp reset"),
+    ...filter("input", SERVERS, "tcp dport 2380 reject with tcp reset"),
   },
   "a full etcd": createFullEtcd(SERVERS),
   "a power cut": {
@@ -146,6 +146,17 @@ export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
   "a firewall that blocks containers": {
     type: "ContainerNetworkBlocked",
     cause: /the firewall keeps containers/,
-    ...filterInput(["m1"], 'policy drop; ct state established,related accept; iif lo accept; iifname "eth*" accept'),
+    ...filter(
+      "input",
+      ["m1"],
+      'policy drop; ct state established,related accept; iif lo accept; iifname "eth*" accept',
+    ),
+  },
+  "a firewall that forwards nothing": {
+    type: "ContainerNetworkBlocked",
+    cause: /keeps containers from reaching other hosts/,
+    // Real servers have a default route. This one leads into the network between the machines, where nothing answers.
+    prepare: on(["m1"], "ip route replace default dev eth0"),
+    ...filter("forward", ["m1"], "policy drop; ct state established,related accept"),
   },
 };

@@ -1,6 +1,7 @@
 export { EmbeddedProxy } from "./embedded/client.ts";
 export {
   isContainerPathBlocked,
+  isForwardingBlocked,
   listProbeArguments,
   type ProbeResult,
   probeHaproxy,

@@ -11,27 +11,36 @@ export type ProbeResult = "answered" | "refused" | "silent";
 /** Leaves time for one retransmission. */
 const TIMEOUT_MS = 2_500;
 const CLOSED_PORT = 1;
+/** The stand-in answers connections to this port with the ICMP error "protocol unreachable", as the chain `probe` of the machine does. */
+const CONTROL_PORT = 2;
+/** An address that is reserved for documentation. It takes the machine's default route. */
+const OUTSIDE = "192.0.2.1";
 
 const findStandIn = (range: string): string => addressAt(range, 2);
 
-/** Returns the arguments of the script `rt-probe`. The last one is a service address behind which there is no application. */
+/** Returns the arguments of the script `rt-probe`. The third one is a service address behind which there is no application. */
 export function listProbeArguments(range: string): string[] {
-  return [gatewayOf(range), findStandIn(range), addressAt(serviceAddress(range, SERVICE_SUBNETS), -2)];
+  return [gatewayOf(range), findStandIn(range), addressAt(serviceAddress(range, SERVICE_SUBNETS), -2), OUTSIDE];
+}
+
+/** Opens a TCP connection, and returns the code of its error, if any. */
+async function tryConnect(host: string, port: number): Promise<string | undefined> {
+  const socket = connect({ host, port });
+  try {
+    await once(socket, "connect", { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    return undefined;
+  } catch (error) {
+    return String((error as NodeJS.ErrnoException).code);
+  } finally {
+    socket.destroy();
+  }
 }
 
 /** Opens a TCP connection. Unlike `probeTcp`, it counts a reset after the handshake as an answer, because HAProxy closes connections that way. */
 export async function probePort(host: string, port: number): Promise<ProbeResult> {
-  const socket = connect({ host, port });
-  try {
-    await once(socket, "connect", { signal: AbortSignal.timeout(TIMEOUT_MS) });
-    return "answered";
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === "ECONNRESET" || code === "EPIPE") return "answered";
-    return code === "ECONNREFUSED" ? "refused" : "silent";
-  } finally {
-    socket.destroy();
-  }
+  const code = await tryConnect(host, port);
+  if (code === undefined || code === "ECONNRESET" || code === "EPIPE") return "answered";
+  return code === "ECONNREFUSED" ? "refused" : "silent";
 }
 
 /** Asks for a name that the name server never forwards. */
@@ -77,4 +86,19 @@ export async function isContainerPathBlocked(range: string): Promise<boolean | u
     services === "answered" ? probeNameServer(range) : probePort(gatewayOf(range), NAMES_PORT),
   ]);
   return control === "refused" && direct === "answered" ? true : undefined;
+}
+
+/**
+ * Reports whether the machine refuses to forward the outgoing connections of containers. A connection that has passed all firewalls gets
+ * the ICMP error "protocol unreachable" from fleet's own last rule, so call this only while fleet's rules are known to be in place.
+ * Returns undefined if the result says nothing about the firewall.
+ */
+export async function isForwardingBlocked(range: string): Promise<boolean | undefined> {
+  const standIn = findStandIn(range);
+  const code = await tryConnect(standIn, 443);
+  if (code === "ENOPROTOOPT") return false;
+  // The machine has no default route.
+  if (code === "ENETUNREACH") return undefined;
+  // A firewall that drops all ICMP errors would hide the answer.
+  return (await tryConnect(standIn, CONTROL_PORT)) === "ENOPROTOOPT" ? true : undefined;
 }

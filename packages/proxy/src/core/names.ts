@@ -55,6 +55,7 @@ const ROUTING_CHAIN = `  chain routing {
     ct status dnat accept
     meta iifkind "bridge" accept
     meta oifkind "bridge" accept
+    iifname "rkt-probe" accept
 ${POD_INTERFACES.map((name) => `    iifname "${name}" accept; oifname "${name}" accept\n`).join("")}\
     drop
   }
@@ -63,6 +64,7 @@ ${POD_INTERFACES.map((name) => `    iifname "${name}" accept; oifname "${name}" 
 /**
  * Returns the rules that lead to the proxy. They never change, so no conntrack entry is ever stale. Their priority is before that of the CNI
  * plugins, whose published ports match all local addresses. Only the proxy and published ports lead into the bridge of a project.
+ * The chain `probe` comes after all other firewalls, and ends the connections of `isForwardingBlocked` before they leave the machine.
  */
 function packetFilter({ range, blocksMetadata, blocksRouting }: Table): string {
   const gateway = gatewayOf(range);
@@ -82,6 +84,7 @@ table ip fleet {
     ip daddr ${services} meta l4proto udp ct state new reject
   }
   chain projects { type filter hook forward priority -10; oifname "rktp*" ct state new ct status ! dnat drop; }
+  chain probe { type filter hook forward priority 1000; iifname "rkt-probe" reject with icmp type prot-unreachable; }
 ${blocksMetadata === true ? METADATA_CHAIN : ""}${blocksRouting === true ? ROUTING_CHAIN : ""}\
 }
 `;

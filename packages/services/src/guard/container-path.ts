@@ -3,7 +3,7 @@ import type { MachineCondition } from "@keelson/fleet/internal";
 import { run } from "@keelson/host/command";
 import { pathExists, readOptional } from "@keelson/host/optional";
 import { asRoot } from "@keelson/host/stream-command";
-import { isContainerPathBlocked, listProbeArguments } from "@keelson/proxy";
+import { isContainerPathBlocked, isForwardingBlocked, listProbeArguments } from "@keelson/proxy";
 import { addressAt } from "@keelson/proxy/core";
 import type { Check, CheckContext } from "./check.ts";
 
@@ -21,18 +21,34 @@ const BLOCKED: MachineCondition = {
     'the firewall keeps containers from resolving names or reaching services: add this nftables rule to its input chain: iifname "rkt*" meta l4proto { tcp, udp } th dport { 49155, 49156 } accept',
 };
 
+const NOT_FORWARDED: MachineCondition = {
+  type: "ContainerNetworkBlocked",
+  detail: "forward",
+  severity: "problem",
+  message:
+    'the firewall keeps containers from reaching other hosts: run "ufw route allow in on rkt+", or add this nftables rule to its forward chain: iifname "rkt*" accept',
+};
+
+/** Returns the condition that describes the first obstacle on the paths of containers, "open" if there is none, or "unknown". */
+async function findObstacle(range: string): Promise<MachineCondition | "open" | "unknown"> {
+  const isBlocked = await isContainerPathBlocked(range);
+  if (isBlocked !== false) return isBlocked ? BLOCKED : "unknown";
+  return (await isForwardingBlocked(range)) ? NOT_FORWARDED : "open";
+}
+
 /** Returns the service range while its addresses are on this machine. At other times, a probe would leave the machine. */
 export async function readActiveRange(): Promise<string | undefined> {
   const gateway = await readOptional("/run/fleet/dns/nameserver");
   return gateway === undefined ? undefined : `${addressAt(gateway.trim(), -1)}/12`;
 }
 
-/** Tests the path from containers to the name server and the proxy, and restores Keelson's own rules. */
+/** Tests the path from containers to the name server, the proxy and other hosts, and restores Keelson's own rules. */
 export class ContainerPath implements Check {
   readonly name = "the containers' network";
   readonly intervalMs = 4_000;
   readonly #context: CheckContext;
   #failures = 0;
+  #obstacle = BLOCKED;
   #nextSetupMs = 0;
 
   constructor(context: CheckContext) {
@@ -40,7 +56,7 @@ export class ContainerPath implements Check {
   }
 
   listConditions(): MachineCondition[] {
-    return this.#failures < REPORT_AFTER ? [] : [BLOCKED];
+    return this.#failures < REPORT_AFTER ? [] : [this.#obstacle];
   }
 
   async check(): Promise<void> {
@@ -55,12 +71,14 @@ export class ContainerPath implements Check {
       this.#failures = 0;
       return;
     }
-    const isBlocked = await isContainerPathBlocked(range);
-    if (isBlocked === false) this.#failures = 0;
-    if (isBlocked !== true || ++this.#failures !== REPAIR_AFTER) return;
-    // `iptables --flush` removes the rules that admit containers, but leaves fleet's own table in place.
+    const obstacle = await findObstacle(range);
+    if (obstacle === "open") this.#failures = 0;
+    if (typeof obstacle === "string") return;
+    this.#obstacle = obstacle;
+    if (++this.#failures !== REPAIR_AFTER) return;
+    // `iptables --flush` removes the rules that admit containers, and `sysctl` can turn forwarding off. Both leave fleet's own table in place.
     await run(["systemctl", "--job-mode=fail", "reload", "fleet-network.service"], { signal });
-    if ((await pathExists(FLUSHED)) || (await isContainerPathBlocked(range)) !== false) return;
+    if ((await pathExists(FLUSHED)) || (await findObstacle(range)) !== "open") return;
     await this.#restorePods();
     this.#recordRepair();
   }
@@ -72,7 +90,8 @@ export class ContainerPath implements Check {
   }
 
   #recordRepair(): void {
-    const message = "restored the packet filter rules of its containers because another program had removed them";
+    const message =
+      "restored the forwarding and packet filter rules of its containers because another program had removed them";
     this.#context.record({ reason: "RulesRestored", message });
   }
 
