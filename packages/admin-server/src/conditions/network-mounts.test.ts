@@ -12,7 +12,8 @@ const MOUNTS = `1 0 8:1 / / rw - ext4 /dev/sda1 rw
 6 1 0:54 / /mnt/well rw - nfs4 server:/d rw
 7 1 0:55 / /mnt/private rw - fuse.sshfs user@server: rw
 8 1 0:56 / /home/user/remote rw - fuse.sshfs user@server: rw
-9 1 0:57 / /mnt/on-demand rw - autofs systemd-1 rw`;
+9 1 0:57 / /mnt/on-demand rw - autofs systemd-1 rw
+10 1 0:58 / /mnt/bucket rw - fuse blobfuse rw`;
 
 const ANSWERS: Record<string, string | CommandError> = {
   "/mnt/hung": new CommandError("timeout", "stat did not end", {}),
@@ -20,6 +21,7 @@ const ANSWERS: Record<string, string | CommandError> = {
   "/mnt/full": "4096 1000 5\n",
   "/mnt/well": "4096 1000 500\n",
   "/mnt/private": new CommandError("exit", "stat: Permission denied", {}),
+  "/mnt/bucket": "4096 1000 0\n",
 };
 
 it("reports network file systems that hang, are stale or are full, and asks each one once", async () => {

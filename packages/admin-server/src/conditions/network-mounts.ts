@@ -1,10 +1,12 @@
 import type { MachineFinding, Probe } from "@keelson/fleet/internal";
 import { CommandError, run } from "@keelson/host/command";
 import { isShortOfSpace } from "@keelson/host/disk-pressure";
-import { parseMountTable, readKernelFile } from "@keelson/host/proc";
+import { type Mount, parseMountTable, readKernelFile } from "@keelson/host/proc";
 import { IGNORED } from "./disks.ts";
 
-const NETWORK_TYPES = /^(?:nfs4?|cifs|smb3|ceph|9p|lustre|fuse\.(?:sshfs|glusterfs|ceph-fuse|rclone|s3fs|juicefs))$/;
+const NETWORK_TYPES = /^(?:nfs4?|cifs|smb3|ceph|9p|lustre)$/;
+/** Many clients of network storage use FUSE, often without saying which client they are. Their figures of space are often invented. */
+const FUSE_TYPES = /^fuse(?:\.|$)/;
 const ANSWER_MS = 5_000;
 /** Limits the processes that one round starts. */
 const MOUNTS_MAX = 32;
@@ -34,9 +36,10 @@ export function createNetworkMountProbe(
   readMounts = () => readKernelFile("/proc/1/mountinfo"),
   stat = statMount,
 ): Probe {
-  async function check(mount: string): Promise<MachineFinding[]> {
+  async function check({ mount, type }: Mount): Promise<MachineFinding[]> {
     try {
-      return assessSpace(mount, await stat(mount));
+      const figures = await stat(mount);
+      return NETWORK_TYPES.test(type) ? assessSpace(mount, figures) : [];
     } catch (error) {
       if (!(error instanceof CommandError) || error.problem === "start") throw error;
       return HIDDEN.test(error.message) ? [] : [describeHung(mount)];
@@ -44,10 +47,10 @@ export function createNetworkMountProbe(
   }
   async function look(): Promise<MachineFinding[]> {
     const mounts = parseMountTable(readMounts()).filter(
-      ({ type, mount }) => NETWORK_TYPES.test(type) && !IGNORED.test(mount),
+      ({ type, mount }) => (NETWORK_TYPES.test(type) || FUSE_TYPES.test(type)) && !IGNORED.test(mount),
     );
     const distinct = [...Map.groupBy(mounts, ({ number }) => number).values()].flatMap((same) => same.slice(0, 1));
-    return (await Promise.all(distinct.slice(0, MOUNTS_MAX).map(({ mount }) => check(mount)))).flat();
+    return (await Promise.all(distinct.slice(0, MOUNTS_MAX).map(check))).flat();
   }
   return { name: "its network file systems", everyMs: 15_000, look };
 }
