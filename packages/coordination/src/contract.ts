@@ -193,6 +193,7 @@ function describeLeases(ttlS: number, open: () => Promise<StoreUnderTest>): void
     expect(session.lost.aborted).toBe(false);
     expect(await values(store)).toEqual(["t/mine=1", "t/stays=1"]);
     await session.close({ revoke: true });
+    expect(session.lost.aborted).toBe(true);
     expect(await values(store)).toEqual(["t/stays=1"]);
   });
 }

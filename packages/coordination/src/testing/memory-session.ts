@@ -27,7 +27,9 @@ export class MemorySession implements Session {
 
   async close({ revoke }: { readonly revoke: boolean }): Promise<void> {
     this.#renewals[Symbol.dispose]();
-    if (revoke) await this.#store.revoke(this.lease).catch(() => {});
+    if (!revoke) return;
+    await this.#store.revoke(this.lease).catch(() => {});
+    this.#end();
   }
 
   async #renew(): Promise<void> {
