@@ -4,6 +4,7 @@ import type { TlsPolicy, TlsSettings } from "@keelson/tls";
 import { type Clock, type Logger, type Random, sleep } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
 import { Agent, type LeaveOptions, type MachineIdentity } from "./agent/agent.ts";
+import { Leases } from "./agent/leases.ts";
 import type { AgentMemoryStore } from "./agent/record.ts";
 import type { ApiAccess } from "./api/context.ts";
 import { ApiServer } from "./api/server.ts";
@@ -209,7 +210,7 @@ export class Fleetd {
     };
     const ttl = ttlMs === undefined ? {} : { ttlMs };
     const proof = launchProof === undefined ? {} : { launchProof };
-    const shared = { store, registry, clock, random, logger, ...ttl };
+    const shared = { store, registry, clock, random, logger, ...ttl, leases: new Leases(clock, ttlMs) };
     const { standby, hasEngine = true, openServices } = options;
     const stop = new AbortController();
     const lastState =

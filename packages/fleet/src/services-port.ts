@@ -2,6 +2,7 @@ import type { Clock, Logger, MachineId, Random, UnitName } from "@keelson/types"
 import type { UnitFile, UnitManager, UnitStatus } from "@keelson/unit";
 import type { Agent } from "./agent/agent.ts";
 import type { UnitHooks } from "./agent/hooks.ts";
+import type { Leases } from "./agent/leases.ts";
 import type { ApiRequest } from "./api/http.ts";
 import type { ApiTls } from "./api/tls.ts";
 import type { WantedUnit } from "./core/agent/model.ts";
@@ -22,6 +23,8 @@ export interface ServicesContext {
   readonly machineId: MachineId;
   readonly hasEngine: boolean;
   readonly ttlMs: number;
+  /** Opens the lease for an election. Default: it always has the time to live `ttlMs`. */
+  readonly leases?: Leases;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -14,6 +14,7 @@ import type { Registry } from "../registry/registry.ts";
 import type { FleetStore } from "../store.ts";
 import { onAbort } from "../time.ts";
 import type { UnitHooks } from "./hooks.ts";
+import { Leases } from "./leases.ts";
 import { StatePublisher } from "./publisher.ts";
 import type { AgentMemoryStore } from "./record.ts";
 import { Registration } from "./registration.ts";
@@ -54,6 +55,8 @@ export interface AgentOptions {
   readonly machine: MachineIdentity;
   /** Time without a renewal after which the machine counts as dead. Default 4 s. */
   readonly ttlMs?: number;
+  /** Replaces `ttlMs`, so that the agent and the elections of a machine extend their leases together. */
+  readonly leases?: Leases;
   /** Set if the machine runs the replicas of services. */
   readonly hooks?: UnitHooks;
   /** Whether it runs the units of a saved registry, without joining the cluster. Default false. */
@@ -174,7 +177,7 @@ export class Agent {
       random,
       logger,
       machine: record,
-      ttlMs: this.#options.ttlMs ?? 4_000,
+      leases: this.#options.leases ?? new Leases(clock, this.#options.ttlMs),
       // Nothing can be scheduled elsewhere then, so a machine that has booted must start its units.
       onStoreFull: () => this.#registered.resolve(),
       onMembership: (membership) => {

@@ -4,6 +4,7 @@ import { silentLogger } from "@keelson/types";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Keys } from "../registry/keys.ts";
 import { parseState } from "../registry/records.ts";
+import { Leases } from "./leases.ts";
 import { StatePublisher } from "./publisher.ts";
 import { Registration } from "./registration.ts";
 
@@ -29,7 +30,7 @@ describe("a write that times out", () => {
     const registration = new Registration({
       ...shared,
       machine,
-      ttlMs: 60_000,
+      leases: new Leases(clock, 60_000),
       onMembership: (membership) => publisher.setMembership(membership),
     });
     publisher = new StatePublisher({ ...shared, renew: () => registration.renew() });

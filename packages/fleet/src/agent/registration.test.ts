@@ -3,6 +3,7 @@ import { Prng, SimClock } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { expect, it } from "vitest";
 import { Keys } from "../registry/keys.ts";
+import { Leases } from "./leases.ts";
 import { Registration } from "./registration.ts";
 
 const MACHINES = 50;
@@ -27,7 +28,7 @@ it("machines that lost the store at the same moment do not retry at the same mom
       random: new Prng(i),
       logger: silentLogger,
       machine: { id: `m${i}`, publicIp: "", metadata: {}, version: "", instance: `i${i}` },
-      ttlMs: 4_000,
+      leases: new Leases(clock),
       onMembership: () => {},
     });
     void registration.run(stop.signal);

@@ -5,6 +5,7 @@ import { formatMachine, type MachineRecord, parseMachine } from "../registry/rec
 import type { FleetStore } from "../store.ts";
 import { explainRefusal, NO_STORE, STORE_FULL } from "../store-problem.ts";
 import { aborted } from "../time.ts";
+import type { Leases } from "./leases.ts";
 
 /** The machine's registration, as of one write of its key. */
 export interface Membership {
@@ -21,7 +22,7 @@ export interface RegistrationOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly machine: MachineRecord;
-  readonly ttlMs: number;
+  readonly leases: Leases;
   /** Called with the membership after each registration, and with undefined when the session is lost. */
   readonly onMembership: (membership: Membership | undefined) => void;
   /** Called when no other fleetd has this machine id, but etcd is too full for the registration. */
@@ -29,6 +30,10 @@ export interface RegistrationOptions {
 }
 
 const EARLIER_RUN_PAUSE_MS = 250;
+/** Time for which a machine must keep an extended lease before it returns to the configured one. */
+const CALM_MS = 600_000;
+/** Time in which the machine's states move from the extended lease to the new one. */
+const HANDOVER_MS = 5_000;
 
 /** Keeps the machine's key in the store, attached to a lease, while the store can be reached. */
 export class Registration {
@@ -38,6 +43,10 @@ export class Registration {
   #refusal: string | undefined;
   /** Sessions of registrations whose outcome is unknown: the machine's key may be attached to one of them. */
   readonly #doubtful: Session[] = [];
+  /** Extended sessions that are no longer needed. They are revoked when the machine has registered again. */
+  readonly #outdated: Session[] = [];
+  /** The time to live of the lease with which another fleetd has registered this machine id, if that lease is extended. */
+  #otherTtlMs = 0;
 
   constructor(options: RegistrationOptions) {
     this.#options = options;
@@ -59,7 +68,7 @@ export class Registration {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, random, logger, onMembership } = this.#options;
+    const { clock, random, logger, leases, onMembership } = this.#options;
     const unreachable = new Backoff({ clock, random, minMs: 100, maxMs: 2_000 });
     const duplicate = new Backoff({ clock, random, minMs: 1_000, maxMs: 60_000 });
     let takenSinceMs: number | undefined;
@@ -77,11 +86,18 @@ export class Registration {
         const { session } = membership;
         this.#session = session;
         this.#problem = undefined;
-        logger.info("machine registered", { machineId: this.#options.machine.id });
+        logger.info("machine registered", { machineId: this.#options.machine.id, ttlMs: leases.ttlMs });
         onMembership(membership);
-        await aborted(AbortSignal.any([signal, session.lost]));
+        await this.#hold(AbortSignal.any([signal, session.lost]));
         if (signal.aborted) break;
-        throw new LeaseGoneError("machine's lease has ended");
+        if (session.lost.aborted) {
+          leases.noteLoss();
+          throw new LeaseGoneError("machine's lease has ended");
+        }
+        // The machine's key stays under the extended lease until the next round has written it again.
+        this.#outdated.push(...leases.shorten());
+        this.#session = undefined;
+        onMembership(undefined);
       } catch (error) {
         if (!(error instanceof StoreUnavailableError) && !(error instanceof LeaseGoneError)) throw error;
         if (this.#session !== undefined)
@@ -105,7 +121,7 @@ export class Registration {
     const session = this.#session;
     const old = await this.#read();
     if (session === undefined || session !== this.#session || this.#isTaken(old)) return undefined;
-    return await this.#write(session, old?.modRevision ?? 0, this.#options.machine);
+    return await this.#write(session, old?.modRevision ?? 0, this.#describe());
   }
 
   /**
@@ -140,15 +156,28 @@ export class Registration {
     await session.close({ revoke: false });
   }
 
+  /** Resolves when the signal aborts, or when an extended lease has lasted long enough to be shortened. */
+  async #hold(signal: AbortSignal): Promise<void> {
+    const { clock, leases } = this.#options;
+    if (this.#outdated.length > 0) await sleep(clock, HANDOVER_MS, signal);
+    for (const session of this.#outdated.splice(0)) void session.close({ revoke: true });
+    await (leases.isExtended ? sleep(clock, CALM_MS, signal) : aborted(signal));
+  }
+
+  #describe(): MachineRecord {
+    const { machine, leases } = this.#options;
+    return leases.isExtended ? { ...machine, extendedTtlMs: leases.ttlMs } : machine;
+  }
+
   /**
    * Waits while another fleetd is registered with this machine id. After a power cut that is this machine's own
    * previous run, whose lease expires soon (a new etcd leader restarts it with its full time to live). A registration
    * that stays belongs to another machine.
    */
   async #waitForOther(takenForMs: number, duplicate: Backoff, signal: AbortSignal): Promise<void> {
-    const { clock, logger, machine, ttlMs } = this.#options;
+    const { clock, logger, machine, leases } = this.#options;
     const { id } = machine;
-    if (takenForMs < 2 * ttlMs) {
+    if (takenForMs < 2 * Math.max(leases.ttlMs, this.#otherTtlMs)) {
       this.#problem = `waiting for the lease of an earlier run with machine id ${id} to end`;
       return await sleep(clock, EARLIER_RUN_PAUSE_MS, signal);
     }
@@ -159,12 +188,13 @@ export class Registration {
 
   /** Registers the machine. Returns undefined when another fleetd uses its id. */
   async #register(): Promise<Membership | undefined> {
-    const { store, machine, ttlMs } = this.#options;
+    const { store, leases } = this.#options;
     const old = await this.#read();
+    this.#otherTtlMs = parseMachine(old?.value ?? "")?.extendedTtlMs ?? 0;
     if (this.#isTaken(old)) return undefined;
-    const session = await store.openSession(ttlMs);
+    const session = await leases.open(store);
     try {
-      const membership = await this.#write(session, old?.modRevision ?? 0, machine);
+      const membership = await this.#write(session, old?.modRevision ?? 0, this.#describe());
       if (membership !== undefined) {
         for (const other of this.#doubtful.splice(0)) void other.close({ revoke: true });
         return membership;

@@ -1,6 +1,7 @@
 import { LeaseGoneError, type Session, StoreUnavailableError } from "@keelson/coordination";
 import { SystemRandom } from "@keelson/log/system";
 import { Backoff, type Clock, type Logger, type MachineId, type Random, sleep, VERSION } from "@keelson/types";
+import { Leases } from "../agent/leases.ts";
 import type { CauseKind, ClusterView, Job, Plan } from "../core/model.ts";
 import { Metrics } from "../metrics.ts";
 import type { Registry } from "../registry/registry.ts";
@@ -23,6 +24,8 @@ export interface EngineOptions {
    * Time until a dead leader is replaced, and for which absent machines count as alive after an outage. Default 4 s.
    */
   readonly ttlMs?: number;
+  /** Opens the lease for the election. Default: it always has the time to live `ttlMs`. */
+  readonly leases?: Leases;
   /** Maximum number of units in one transaction, up to 40, the default. */
   readonly unitsPerCommit?: number;
   readonly metrics?: Metrics;
@@ -62,6 +65,7 @@ export class Engine {
   constructor(options: EngineOptions) {
     this.#options = {
       ttlMs: 4_000,
+      leases: new Leases(options.clock, options.ttlMs),
       unitsPerCommit: UNITS_PER_COMMIT_MAX,
       metrics: new Metrics(),
       random: new SystemRandom(),
@@ -92,14 +96,14 @@ export class Engine {
 
   /** Campaigns for the leadership, leads, and campaigns again, until the signal aborts; then resigns at once. */
   async run(signal: AbortSignal): Promise<void> {
-    const { store, clock, random, logger, ttlMs } = this.#options;
+    const { store, clock, random, logger, ttlMs, leases } = this.#options;
     const backoff = new Backoff({ clock, random, minMs: 200, maxMs: 2_000 });
     let contactMs = clock.monotonicMs();
     let session: Session | undefined;
     while (!signal.aborted) {
       try {
         if (session === undefined) {
-          session = await store.openSession(ttlMs);
+          session = await leases.open(store);
           // The other machines can reach the store again from now on, also while this engine waits for the lease of a
           // dead leader to expire.
           if (this.#settledAtMs === Number.POSITIVE_INFINITY) this.#settledAtMs = clock.monotonicMs() + ttlMs;

@@ -5,7 +5,7 @@ import type { RegistryView } from "../registry/view.ts";
 /** Returns the facts about machines, whose changes are events. */
 export function* machineFacts(view: RegistryView): Iterable<Fact> {
   for (const {
-    record: { id },
+    record: { id, extendedTtlMs },
   } of view.machines()) {
     const subject = { kind: "machine", name: view.nameOf(id), isWarning: false } as const;
     const cordons = Object.entries(view.cordonsOf(id));
@@ -14,6 +14,14 @@ export function* machineFacts(view: RegistryView): Iterable<Fact> {
         ? { reason: "Lost", message: "is lost", isWarning: true }
         : { reason: "Left", message: "has left", isWarning: false };
     yield { ...subject, id: "", reason: "Joined", message: "has joined", end };
+    if (extendedTtlMs !== undefined)
+      yield {
+        ...subject,
+        id: "extended lease",
+        reason: "LeaseExtended",
+        message: `has missed its heartbeats repeatedly, so it now counts as lost only after ${extendedTtlMs / 1_000} seconds`,
+        isWarning: true,
+      };
     for (const [owner, cordon] of cordons)
       yield {
         ...subject,

@@ -51,6 +51,8 @@ export interface MachineRecord {
   readonly name?: string;
   /** What units can reserve. Missing in records of earlier releases. */
   readonly capacity?: Resources;
+  /** The time to live of its lease, while that is longer than configured because the machine is slow. */
+  readonly extendedTtlMs?: number;
 }
 
 const HEALTHS = ["starting", "healthy", "unhealthy", "draining"] as const;
@@ -155,6 +157,7 @@ export function formatMachine(machine: MachineRecord): string {
     ...(machine.apiUrl === undefined ? {} : { ApiUrl: machine.apiUrl }),
     ...(machine.name === undefined ? {} : { Name: machine.name }),
     Capacity: machine.capacity,
+    ExtendedTtlMs: machine.extendedTtlMs,
   });
 }
 
@@ -162,7 +165,7 @@ export function parseMachine(text: string): MachineRecord | undefined {
   const json = parseJsonObject(text);
   if (json === undefined || typeof json["ID"] !== "string") return undefined;
   const metadata = isJsonObject(json["Metadata"]) ? json["Metadata"] : {};
-  const { ApiUrl: apiUrl, Name: name } = json;
+  const { ApiUrl: apiUrl, Name: name, ExtendedTtlMs: extendedTtlMs } = json;
   const { memoryBytes, cpuMillis } = isJsonObject(json["Capacity"]) ? json["Capacity"] : {};
   return {
     id: json["ID"],
@@ -172,6 +175,7 @@ export function parseMachine(text: string): MachineRecord | undefined {
     instance: textOf(json["Instance"]),
     ...(typeof apiUrl === "string" ? { apiUrl } : {}),
     ...(typeof name === "string" ? { name } : {}),
+    ...(typeof extendedTtlMs === "number" ? { extendedTtlMs } : {}),
     ...(typeof memoryBytes === "number" && typeof cpuMillis === "number"
       ? { capacity: { memoryBytes, cpuMillis } }
       : {}),

@@ -3,6 +3,7 @@ import { Prng, SimClock } from "@keelson/testkit";
 import { type Logger, type Random, silentLogger, sleep, type UnitName } from "@keelson/types";
 import { parseOptions } from "@keelson/unit";
 import { Agent, type LeaveOptions } from "../agent/agent.ts";
+import { Leases } from "../agent/leases.ts";
 import { MemoryAgentMemory } from "../agent/record.ts";
 import type { DesiredState } from "../core/model.ts";
 import { Engine } from "../engine/engine.ts";
@@ -137,6 +138,7 @@ export class SimMachine {
       machineId: id,
       hasEngine,
       ttlMs: 4_000,
+      leases: new Leases(clock),
       signal: this.#stop.signal,
     };
     this.#services = openServices && new LazyServices(registry, () => openServices({ ...context, agent }));
@@ -148,6 +150,7 @@ export class SimMachine {
       random,
       logger,
       machineId: id,
+      leases: context.leases,
       ...(unitsPerCommit === undefined ? {} : { unitsPerCommit }),
       ...(metrics === undefined ? {} : { metrics }),
     });
