@@ -83,6 +83,18 @@ it("shortens all leases after ten calm minutes, without losing the machine or it
   expect(etcd.read([{ prefix: keys.prefix }]).entries.filter(({ lease }) => lease !== 0n)).toEqual([]);
 });
 
+it("extends the leases after one loss, and for twice as long, if the machine is still slow", async () => {
+  using world = await setUp();
+  const { clock, machine } = world;
+  for (let i = 0; i < 2; i++) await machine.stall(6_000);
+  const losses: boolean[] = [];
+  for (const calmMs of [630_000, 900_000, 400_000]) {
+    await pass(clock, calmMs);
+    losses.push(await machine.stall(6_000));
+  }
+  expect(losses).toEqual([true, false, true]);
+});
+
 it("does not take its own extended lease for another machine after a power cut", async () => {
   using world = await setUp();
   const { clock, etcd, machine } = world;

@@ -6,6 +6,8 @@ import type { FleetStore } from "../store.ts";
 const REPEAT_MS = 180_000;
 /** The leases of a slow machine last this many times as long, but at most `EXTENDED_MAX_MS`. */
 const [EXTENSION, EXTENDED_MAX_MS] = [5, 20_000];
+/** Time for which a machine must keep an extended lease before it returns to the configured one. It doubles each time that turns out to be too early. */
+const [CALM_MIN_MS, CALM_MAX_MS] = [600_000, 86_400_000];
 
 /**
  * Opens the leases of one machine: for its registration, and for the elections in which it takes part.
@@ -19,6 +21,8 @@ export class Leases {
   readonly #extended = new Set<Session>();
   #ttlMs: number;
   #lostMs = Number.NEGATIVE_INFINITY;
+  #shortenedMs = Number.NEGATIVE_INFINITY;
+  #calmMs = CALM_MIN_MS;
 
   constructor(clock: Pick<Clock, "monotonicMs">, ttlMs = 4_000) {
     this.#clock = clock;
@@ -35,6 +39,11 @@ export class Leases {
     return this.#ttlMs > this.#configuredMs;
   }
 
+  /** The time without a loss after which extended leases should be shortened. */
+  get calmMs(): number {
+    return this.#calmMs;
+  }
+
   async open(store: Pick<FleetStore, "openSession">): Promise<Session> {
     const { isExtended } = this;
     const session = await store.openSession(this.#ttlMs);
@@ -48,8 +57,11 @@ export class Leases {
   /** Notes that the lease of the machine's registration has expired while fleetd was running. */
   noteLoss(): void {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#lostMs < REPEAT_MS)
+    const isStillSlow = nowMs - this.#shortenedMs < this.#calmMs;
+    if (!this.isExtended && (isStillSlow || nowMs - this.#lostMs < REPEAT_MS)) {
       this.#ttlMs = Math.max(this.#configuredMs, Math.min(EXTENSION * this.#configuredMs, EXTENDED_MAX_MS));
+      this.#calmMs = isStillSlow ? Math.min(2 * this.#calmMs, CALM_MAX_MS) : CALM_MIN_MS;
+    }
     this.#lostMs = nowMs;
   }
 
@@ -58,6 +70,7 @@ export class Leases {
     const sessions = [...this.#extended];
     this.#extended.clear();
     this.#ttlMs = this.#configuredMs;
+    this.#shortenedMs = this.#clock.monotonicMs();
     return sessions;
   }
 }

@@ -30,8 +30,6 @@ export interface RegistrationOptions {
 }
 
 const EARLIER_RUN_PAUSE_MS = 250;
-/** Time for which a machine must keep an extended lease before it returns to the configured one. */
-const CALM_MS = 600_000;
 /** Time in which the machine's states move from the extended lease to the new one. */
 const HANDOVER_MS = 5_000;
 
@@ -161,7 +159,7 @@ export class Registration {
     const { clock, leases } = this.#options;
     if (this.#outdated.length > 0) await sleep(clock, HANDOVER_MS, signal);
     for (const session of this.#outdated.splice(0)) void session.close({ revoke: true });
-    await (leases.isExtended ? sleep(clock, CALM_MS, signal) : aborted(signal));
+    await (leases.isExtended ? sleep(clock, leases.calmMs, signal) : aborted(signal));
   }
 
   #describe(): MachineRecord {
