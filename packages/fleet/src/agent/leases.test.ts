@@ -68,6 +68,18 @@ it("keeps the configured lease when stalls are rare", async () => {
   }
 });
 
+it("keeps the configured lease after outages of etcd", async () => {
+  using world = await setUp();
+  const { clock, etcd, machine } = world;
+  for (let i = 0; i < 3; i++) {
+    etcd.down();
+    await pass(clock, 10_000);
+    etcd.up();
+    await pass(clock, 15_000);
+  }
+  expect(await machine.stall(6_000)).toBe(true);
+});
+
 it("shortens all leases after ten calm minutes, without losing the machine or its states", async () => {
   using world = await setUp();
   const { clock, etcd, machine } = world;

@@ -54,7 +54,7 @@ export class Leases {
     return session;
   }
 
-  /** Notes that the lease of the machine's registration has expired while fleetd was running. */
+  /** Notes that the cluster has lost the machine while its fleetd was running. */
   noteLoss(): void {
     const nowMs = this.#clock.monotonicMs();
     const isStillSlow = nowMs - this.#shortenedMs < this.#calmMs;

@@ -45,6 +45,8 @@ export class Registration {
   readonly #outdated: Session[] = [];
   /** The time to live of the lease with which another fleetd has registered this machine id, if that lease is extended. */
   #otherTtlMs = 0;
+  /** Set from the loss of a session until the machine's key has been read again. */
+  #hasLostSession = false;
 
   constructor(options: RegistrationOptions) {
     this.#options = options;
@@ -89,7 +91,7 @@ export class Registration {
         await this.#hold(AbortSignal.any([signal, session.lost]));
         if (signal.aborted) break;
         if (session.lost.aborted) {
-          leases.noteLoss();
+          this.#hasLostSession = true;
           throw new LeaseGoneError("machine's lease has ended");
         }
         // The machine's key stays under the extended lease until the next round has written it again.
@@ -188,6 +190,9 @@ export class Registration {
   async #register(): Promise<Membership | undefined> {
     const { store, leases } = this.#options;
     const old = await this.#read();
+    // The key outlasts an outage of etcd, because a new leader renews all leases. That is no sign of a slow machine.
+    if (this.#hasLostSession && old === undefined) leases.noteLoss();
+    this.#hasLostSession = false;
     this.#otherTtlMs = parseMachine(old?.value ?? "")?.extendedTtlMs ?? 0;
     if (this.#isTaken(old)) return undefined;
     const session = await leases.open(store);
