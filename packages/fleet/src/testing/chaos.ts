@@ -107,6 +107,11 @@ class Chaos {
       if (!machine.isUp) machine.startFleetd();
     }
     await fleet.run(60_000);
+    // Machines that were lost repeatedly must return to their usual leases, on which the later checks rely.
+    const hasExtended = () =>
+      fleet.etcd.read([{ prefix: "" }]).entries.some(({ value }) => value.includes('"ExtendedTtlMs"'));
+    if (hasExtended()) await fleet.run(600_000);
+    expect(hasExtended(), "a lease is still extended").toBe(false);
   }
 
   async #act(what: number): Promise<void> {
