@@ -1,4 +1,5 @@
 import type { Clock, MachineId } from "@keelson/types";
+import { parseReplicaUnit, SURGE } from "../core/names.ts";
 import type { ServiceView } from "../core/view.ts";
 
 /** Time for which a machine that has fallen silent may be assumed to be slow instead of dead. */
@@ -17,6 +18,11 @@ export class Absences {
     this.#listMembers = listMembers;
     this.#view = view;
     this.#clock = clock;
+    // A surge replica may have been waiting for machines that returned just before this controller was elected, so that it has not seen them return.
+    const isWaiting = view.fleet
+      .units()
+      .some(({ name, why }) => why !== undefined && parseReplicaUnit(name)?.index === SURGE);
+    if (isWaiting) this.#changedAtMs = clock.monotonicMs();
   }
 
   /** See `Observation.areMachinesUnsettled`. Call it after each change of the registry. */

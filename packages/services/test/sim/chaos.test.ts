@@ -1,4 +1,4 @@
-import { type SeedRun, withSeeds } from "@keelson/testkit";
+import { Prng, type SeedRun, Trace, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { chaosRun } from "../../src/testing/chaos.ts";
 import { runStalls } from "../../src/testing/stalls.ts";
@@ -25,4 +25,10 @@ it("services-chaos: deploys keep their budget and end, under any sequence of fau
 
 it("services-stalls: the last ready replica never stops, and the cluster settles", UNLIMITED, async () => {
   expect(await simulate("services-stalls", runStalls, ["displaced", "replica drained"])).toEqual([]);
+});
+
+it("keeps the last replica on a drained machine when a new controller finds its surge replica waiting", async () => {
+  // etcd returns together with two stalled machines, and the controller is elected before the engine has placed the surge replica.
+  const happened = await runStalls({ rng: new Prng(884_045_545), trace: new Trace() });
+  expect(happened).toContain("replica drained");
 });
