@@ -29,6 +29,7 @@ it("services-stalls: the last ready replica never stops, and the cluster settles
 
 it("keeps the last replica on a drained machine when a new controller finds its surge replica waiting", async () => {
   // etcd returns together with two stalled machines, and the controller is elected before the engine has placed the surge replica.
-  const happened = await runStalls({ rng: new Prng(884_045_545), trace: new Trace() });
+  const seed = 884_045_545;
+  const happened = await runStalls({ seed, rng: new Prng(seed), trace: new Trace() });
   expect(happened).toContain("replica drained");
 });
