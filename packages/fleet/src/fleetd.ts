@@ -175,7 +175,9 @@ export class Fleetd {
     const { clock } = this.#options;
     const isMoved = () => this.agent.problem === undefined && this.agent.isReady;
     while (!this.#stop.signal.aborted && !isMoved()) await sleep(clock, 100, this.#stop.signal);
+    // The proxy and the other parts of the machine report their states shortly after the agent.
     await sleep(clock, 1_000, this.#stop.signal);
+    await this.agent.untilPublished(this.#daemons.stop.signal);
     await session.close({ revoke: true });
   }
 

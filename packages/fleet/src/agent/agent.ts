@@ -178,6 +178,7 @@ export class Agent {
       logger,
       machine: record,
       leases: this.#options.leases ?? new Leases(clock, this.#options.ttlMs),
+      untilPublished: (ended) => this.untilPublished(ended),
       // Nothing can be scheduled elsewhere then, so a machine that has booted must start its units.
       onStoreFull: () => this.#registered.resolve(),
       onMembership: (membership) => {
@@ -208,6 +209,11 @@ export class Agent {
   publishState(part: string, value: string): void {
     const { registry, machine } = this.#options;
     this.#publisher.setKey(registry.keys.state(part, machine.id), value);
+  }
+
+  /** Resolves when the machine is registered and its states are attached to its current lease, or when the signal aborts. */
+  async untilPublished(signal: AbortSignal): Promise<void> {
+    await this.#publisher.untilPublished(signal);
   }
 
   /** Asks the hooks again which units are paused, and which extra ones they need. */

@@ -14,7 +14,7 @@ const STATE = keys.state("web@1.service", "m1");
 const pass = (clock: SimClock, ms: number) => clock.runAsync(clock.monotonicMs() + ms);
 
 /** Starts the parts of a machine that hold leases. */
-function startMachine(etcd: MemoryEtcd, clock: SimClock, instance = "first") {
+function startMachine(etcd: MemoryEtcd, clock: SimClock, instance = "first", publisherLatencyMs = 1) {
   const stop = new AbortController();
   const store = new MemoryStore(etcd, { latencyMs: 1 });
   const shared = { store, keys, clock, random: new Prng(1), logger: silentLogger, leases: new Leases(clock) };
@@ -22,8 +22,13 @@ function startMachine(etcd: MemoryEtcd, clock: SimClock, instance = "first") {
     ...shared,
     machine: { id: "m1", publicIp: "", metadata: {}, version: "", instance },
     onMembership: (membership) => publisher.setMembership(membership),
+    untilPublished: (signal) => publisher.untilPublished(signal),
   });
-  const publisher: StatePublisher = new StatePublisher({ ...shared, renew: () => registration.renew() });
+  const publisher: StatePublisher = new StatePublisher({
+    ...shared,
+    store: new MemoryStore(etcd, { latencyMs: publisherLatencyMs, timeoutMs: 10_000 }),
+    renew: () => registration.renew(),
+  });
   publisher.setKey(STATE, "ready");
   const registry = new Registry(shared);
   const engine = new Engine({ ...shared, registry, machineId: "m1" });
@@ -45,10 +50,10 @@ function startMachine(etcd: MemoryEtcd, clock: SimClock, instance = "first") {
   };
 }
 
-async function setUp() {
+async function setUp(publisherLatencyMs?: number) {
   const clock = new SimClock();
   const etcd = new MemoryEtcd(clock);
-  const machine = startMachine(etcd, clock);
+  const machine = startMachine(etcd, clock, "first", publisherLatencyMs);
   await pass(clock, 1_000);
   return { clock, etcd, machine, [Symbol.dispose]: machine[Symbol.dispose] };
 }
@@ -80,20 +85,25 @@ it("keeps the configured lease after outages of etcd", async () => {
   expect(await machine.stall(6_000)).toBe(true);
 });
 
-it("shortens all leases after ten calm minutes, without losing the machine or its states", async () => {
-  using world = await setUp();
-  const { clock, etcd, machine } = world;
-  for (let i = 0; i < 2; i++) await machine.stall(6_000);
-  const counts = new Set<number>();
-  {
-    using _ = etcd.onChange(() => counts.add(etcd.read([{ key: keys.machine("m1") }, { key: STATE }]).entries.length));
-    await pass(clock, 630_000);
-  }
-  expect([[...counts], machine.engine.isLeader]).toEqual([[2], true]);
-  machine.store.setConnected(false);
-  await pass(clock, 6_000);
-  expect(etcd.read([{ prefix: keys.prefix }]).entries.filter(({ lease }) => lease !== 0n)).toEqual([]);
-});
+it.for([1, 7_000])(
+  "shortens all leases after ten calm minutes, and keeps states that take %i ms to write",
+  async (ms) => {
+    using world = await setUp(ms);
+    const { clock, etcd, machine } = world;
+    for (let i = 0; i < 2; i++) await machine.stall(6_000);
+    const counts = new Set<number>();
+    {
+      using _ = etcd.onChange(() =>
+        counts.add(etcd.read([{ key: keys.machine("m1") }, { key: STATE }]).entries.length),
+      );
+      await pass(clock, 630_000);
+    }
+    expect([[...counts], machine.engine.isLeader]).toEqual([[2], true]);
+    machine.store.setConnected(false);
+    await pass(clock, 6_000);
+    expect(etcd.read([{ prefix: keys.prefix }]).entries.filter(({ lease }) => lease !== 0n)).toEqual([]);
+  },
+);
 
 it("extends the leases after one loss, and for twice as long, if the machine is still slow", async () => {
   using world = await setUp();

@@ -32,6 +32,7 @@ describe("a write that times out", () => {
       machine,
       leases: new Leases(clock, 60_000),
       onMembership: (membership) => publisher.setMembership(membership),
+      untilPublished: (signal) => publisher.untilPublished(signal),
     });
     publisher = new StatePublisher({ ...shared, renew: () => registration.renew() });
     void registration.run(stop.signal);

@@ -3,7 +3,7 @@ import { Backoff, type Clock, type Logger, type Random, sleep, type UnitName } f
 import { type Keys, PROXY_STATE } from "../registry/keys.ts";
 import { formatState, type StateRecord } from "../registry/records.ts";
 import type { FleetStore } from "../store.ts";
-import { Signal } from "../time.ts";
+import { Signal, unlessAborted } from "../time.ts";
 import type { Membership } from "./registration.ts";
 
 /** Options of {@link StatePublisher}. */
@@ -44,6 +44,8 @@ export class StatePublisher {
   readonly #published = new Map<string, string>();
   readonly #changed = new Signal();
   #membership: Membership | undefined;
+  /** Resolves after the next successful round of writes. */
+  #flushed = Promise.withResolvers<void>();
   /** Whether a write may still be applied. */
   #isDoubtful = false;
 
@@ -80,6 +82,12 @@ export class StatePublisher {
     this.#changed.raise();
   }
 
+  /** Resolves when all states are in the store under the current session, or when the signal aborts. */
+  async untilPublished(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && (this.#membership === undefined || this.#listChanges().length > 0))
+      await unlessAborted(this.#flushed.promise, signal);
+  }
+
   /** Writes all states once more under a session that outlives this process. Call it after {@link run} has returned. */
   async handOver(membership: Membership): Promise<void> {
     this.setMembership(membership);
@@ -96,6 +104,8 @@ export class StatePublisher {
       try {
         await this.#flush();
         backoff.reset();
+        this.#flushed.resolve();
+        this.#flushed = Promise.withResolvers();
       } catch (error) {
         if (!(error instanceof StoreUnavailableError) && !(error instanceof LeaseGoneError)) throw error;
         logger.debug("unit states not published, retrying", { error });
@@ -109,9 +119,7 @@ export class StatePublisher {
     if (this.#isDoubtful && this.#membership !== undefined) await this.#renew(this.#membership);
     const membership = this.#membership;
     if (membership === undefined) return;
-    const changes: Change[] = [];
-    for (const [key, value] of this.#wanted) if (this.#published.get(key) !== value) changes.push({ key, value });
-    for (const key of this.#published.keys()) if (!this.#wanted.has(key)) changes.push({ key, value: undefined });
+    const changes = this.#listChanges();
     // Others conclude from the state of the proxy that a unit without a state is gone, so it is written last.
     const rank = ({ key }: Change) => Number(key.startsWith(this.#options.keys.state(PROXY_STATE, "")));
     changes.sort((a, b) => rank(a) - rank(b));
@@ -125,6 +133,13 @@ export class StatePublisher {
         else this.#published.set(key, value);
       }
     }
+  }
+
+  #listChanges(): Change[] {
+    const changes: Change[] = [];
+    for (const [key, value] of this.#wanted) if (this.#published.get(key) !== value) changes.push({ key, value });
+    for (const key of this.#published.keys()) if (!this.#wanted.has(key)) changes.push({ key, value: undefined });
+    return changes;
   }
 
   async #write(batch: readonly Change[], { session: { lease }, condition }: Membership): Promise<void> {

@@ -30,6 +30,7 @@ it("machines that lost the store at the same moment do not retry at the same mom
       machine: { id: `m${i}`, publicIp: "", metadata: {}, version: "", instance: `i${i}` },
       leases: new Leases(clock),
       onMembership: () => {},
+      untilPublished: async () => {},
     });
     void registration.run(stop.signal);
     return () => registration.problem;

@@ -25,13 +25,13 @@ export interface RegistrationOptions {
   readonly leases: Leases;
   /** Called with the membership after each registration, and with undefined when the session is lost. */
   readonly onMembership: (membership: Membership | undefined) => void;
+  /** Resolves when the machine's states are attached to the session of the current membership. */
+  readonly untilPublished: (signal: AbortSignal) => Promise<void>;
   /** Called when no other fleetd has this machine id, but etcd is too full for the registration. */
   readonly onStoreFull?: () => void;
 }
 
 const EARLIER_RUN_PAUSE_MS = 250;
-/** Time in which the machine's states move from the extended lease to the new one. */
-const HANDOVER_MS = 5_000;
 
 /** Keeps the machine's key in the store, attached to a lease, while the store can be reached. */
 export class Registration {
@@ -41,7 +41,7 @@ export class Registration {
   #refusal: string | undefined;
   /** Sessions of registrations whose outcome is unknown: the machine's key may be attached to one of them. */
   readonly #doubtful: Session[] = [];
-  /** Extended sessions that are no longer needed. They are revoked when the machine has registered again. */
+  /** Extended sessions that are no longer needed. They are revoked when the machine and its states have moved to a new session. */
   readonly #outdated: Session[] = [];
   /** The time to live of the lease with which another fleetd has registered this machine id, if that lease is extended. */
   #otherTtlMs = 0;
@@ -158,8 +158,8 @@ export class Registration {
 
   /** Resolves when the signal aborts, or when an extended lease has lasted long enough to be shortened. */
   async #hold(signal: AbortSignal): Promise<void> {
-    const { clock, leases } = this.#options;
-    if (this.#outdated.length > 0) await sleep(clock, HANDOVER_MS, signal);
+    const { clock, leases, untilPublished } = this.#options;
+    if (this.#outdated.length > 0) await untilPublished(signal);
     for (const session of this.#outdated.splice(0)) void session.close({ revoke: true });
     await (leases.isExtended ? sleep(clock, leases.calmMs, signal) : aborted(signal));
   }
