@@ -224,7 +224,6 @@ export class Fleetd {
       manager,
       machineId: machine.id,
       hasEngine,
-      ttlMs: ttlMs ?? 4_000,
       listConditions: () => conditions.list(),
       isRegistered: () => agent.problem === undefined,
       connectTls: options.apiTls?.connect,

@@ -22,9 +22,8 @@ export interface ServicesContext {
   readonly agent: Pick<Agent, "republish" | "publishProxyState" | "publishState" | "refresh" | "listUnits" | "isReady">;
   readonly machineId: MachineId;
   readonly hasEngine: boolean;
-  readonly ttlMs: number;
-  /** Opens the lease for an election. Default: it always has the time to live `ttlMs`. */
-  readonly leases?: Leases;
+  /** Opens the lease for an election. */
+  readonly leases: Leases;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

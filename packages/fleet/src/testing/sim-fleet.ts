@@ -137,7 +137,6 @@ export class SimMachine {
       logger,
       machineId: id,
       hasEngine,
-      ttlMs: 4_000,
       leases: new Leases(clock),
       signal: this.#stop.signal,
     };

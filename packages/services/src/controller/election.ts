@@ -16,13 +16,13 @@ export async function whileElected(
   stop: AbortSignal,
   lead: (term: Term) => Promise<unknown>,
 ): Promise<void> {
-  const { registry, clock, random, logger, machineId, ttlMs, leases } = context;
+  const { registry, clock, random, logger, machineId, leases } = context;
   const { store, keys } = registry;
   const backoff = new Backoff({ clock, random, minMs: 200, maxMs: 2_000 });
   while (!stop.aborted) {
     let session: Session | undefined;
     try {
-      session = await (leases?.open(store) ?? store.openSession(ttlMs));
+      session = await leases.open(store);
       const mandate = await store.campaign(session, `${keys.prefix}lease/controller`, machineId, stop);
       await registry.sync();
       backoff.reset();
