@@ -1,43 +1,30 @@
 import type { MachineFinding, Probe } from "@keelson/fleet/internal";
 import { type DiskUsage, isShortOfSpace, isUnderPressure, measureDisk } from "@keelson/host/disk-pressure";
-import { type Mount, parseMountTable, readKernelFile } from "@keelson/host/proc";
+import { readKernelFile } from "@keelson/host/proc";
+import { type CheckedMount, IGNORED, NETWORK_TYPES, parseMounts } from "./mounts.ts";
 
 /** The directories that etcd, fleetd and containers write to. */
 const DATA_PATHS = ["", "/etcd", "/keelson/etcd", "/fleet", "/rkt"].map((name) => `/var/lib${name}`);
 const DISK_TYPES = /^(?:ext[234]|xfs|btrfs|f2fs|zfs)$/;
-/** A call to one of these can block a thread forever, and fleetd could then not even exit. */
-const REMOTE_TYPES = /^(?:nfs|cifs|smb|ceph|fuse|9p|autofs|lustre)/;
-/** Mounts that are meant to be full, that belong to one container, or that fleetd's sandbox hides. */
-export const IGNORED =
-  /^\/(?:boot|efi|usr|sysroot|run|home|root|tmp|var\/tmp|var\/lib\/(?:rkt\/pods|kubelet\/[^/]+))(?:\/|$)/;
 /** Pressure ends only when this much more than the minimum is free, so that it does not flap. */
 const RELIEF = 1.1;
 
-interface Disk extends Mount {
+interface Disk extends CheckedMount {
   /** The directory to measure. */
   readonly path: string;
   readonly hasData: boolean;
-  readonly isReadOnly: boolean;
 }
+
+/** Reports whether a call to a file system of this type can block a thread forever, so that fleetd could not even exit. */
+const canHang = (type: string): boolean => NETWORK_TYPES.test(type) || /^(?:fuse|autofs)/.test(type);
 
 /** Returns one entry for each local file system that should be writable, starting with those that hold the cluster's data. */
 function listDisks(mountinfo: string): Disk[] {
-  const mounts = (mountinfo.match(/.+/g) ?? []).flatMap((line) => {
-    const fields = line.split(" ");
-    // After an error the kernel makes the superblock read-only, and leaves the options of the mount as they were.
-    const [isMountedReadOnly, hasFailed] = [fields[5], fields.at(-1)].map((options = "") =>
-      /(?:^|,)(?:ro|emergency_ro|shutdown)(?:,|$)/.test(options),
-    );
-    return parseMountTable(line).map((one) => ({
-      ...one,
-      isMountedReadOnly,
-      isReadOnly: Boolean(isMountedReadOnly || hasFailed),
-    }));
-  });
+  const mounts = parseMounts(mountinfo);
   const byDepth = mounts.toSorted((a, b) => a.mount.length - b.mount.length);
   const ofData = DATA_PATHS.flatMap((path) => {
     const found = byDepth.findLast(({ mount }) => mount === "/" || `${path}/`.startsWith(`${mount}/`));
-    return found === undefined || REMOTE_TYPES.test(found.type) ? [] : { ...found, path, hasData: true };
+    return found === undefined || canHang(found.type) ? [] : { ...found, path, hasData: true };
   });
   const others = mounts
     .filter(

@@ -13,7 +13,8 @@ const MOUNTS = `1 0 8:1 / / rw - ext4 /dev/sda1 rw
 7 1 0:55 / /mnt/private rw - fuse.sshfs user@server: rw
 8 1 0:56 / /home/user/remote rw - fuse.sshfs user@server: rw
 9 1 0:57 / /mnt/on-demand rw - autofs systemd-1 rw
-10 1 0:58 / /mnt/bucket rw - fuse blobfuse rw`;
+10 1 0:58 / /mnt/bucket rw - fuse blobfuse rw
+11 1 0:59 / /mnt/archive ro - nfs4 server:/e ro`;
 
 const ANSWERS: Record<string, string | CommandError> = {
   "/mnt/hung": new CommandError("timeout", "stat did not end", {}),
@@ -22,6 +23,7 @@ const ANSWERS: Record<string, string | CommandError> = {
   "/mnt/well": "4096 1000 500\n",
   "/mnt/private": new CommandError("exit", "stat: Permission denied", {}),
   "/mnt/bucket": "4096 1000 0\n",
+  "/mnt/archive": "4096 1000 0\n",
 };
 
 it("reports network file systems that hang, are stale or are full, and asks each one once", async () => {

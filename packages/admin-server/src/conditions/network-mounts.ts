@@ -1,12 +1,9 @@
 import type { MachineFinding, Probe } from "@keelson/fleet/internal";
 import { CommandError, run } from "@keelson/host/command";
 import { isShortOfSpace } from "@keelson/host/disk-pressure";
-import { type Mount, parseMountTable, readKernelFile } from "@keelson/host/proc";
-import { IGNORED } from "./disks.ts";
+import { readKernelFile } from "@keelson/host/proc";
+import { type CheckedMount, FUSE_TYPES, IGNORED, NETWORK_TYPES, parseMounts } from "./mounts.ts";
 
-const NETWORK_TYPES = /^(?:nfs4?|cifs|smb3|ceph|9p|lustre)$/;
-/** Many clients of network storage use FUSE, often without saying which client they are. Their figures of space are often invented. */
-const FUSE_TYPES = /^fuse(?:\.|$)/;
 const ANSWER_MS = 5_000;
 /** Limits the processes that one round starts. */
 const MOUNTS_MAX = 32;
@@ -36,20 +33,22 @@ export function createNetworkMountProbe(
   readMounts = () => readKernelFile("/proc/1/mountinfo"),
   stat = statMount,
 ): Probe {
-  async function check({ mount, type }: Mount): Promise<MachineFinding[]> {
+  async function check({ mount, type, isReadOnly }: CheckedMount): Promise<MachineFinding[]> {
     try {
       const figures = await stat(mount);
-      return NETWORK_TYPES.test(type) ? assessSpace(mount, figures) : [];
+      return NETWORK_TYPES.test(type) && !isReadOnly ? assessSpace(mount, figures) : [];
     } catch (error) {
       if (!(error instanceof CommandError) || error.problem === "start") throw error;
       return HIDDEN.test(error.message) ? [] : [describeHung(mount)];
     }
   }
   async function look(): Promise<MachineFinding[]> {
-    const mounts = parseMountTable(readMounts()).filter(
+    const mounts = parseMounts(readMounts()).filter(
       ({ type, mount }) => (NETWORK_TYPES.test(type) || FUSE_TYPES.test(type)) && !IGNORED.test(mount),
     );
-    const distinct = [...Map.groupBy(mounts, ({ number }) => number).values()].flatMap((same) => same.slice(0, 1));
+    const distinct = [...Map.groupBy(mounts, ({ number }) => number).values()].flatMap(
+      (same) => same.find(({ isReadOnly }) => !isReadOnly) ?? same.slice(0, 1),
+    );
     return (await Promise.all(distinct.slice(0, MOUNTS_MAX).map(check))).flat();
   }
   return { name: "its network file systems", everyMs: 15_000, look };
