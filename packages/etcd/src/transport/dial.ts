@@ -37,7 +37,10 @@ export type StreamKind = "messages" | "snapshot";
 
 export const STREAM_PATH = "/raft/stream";
 export const STREAM_PROTOCOL = "keelson-raft/1";
-const DIAL_TIMEOUT_MS = 2_000;
+/** Timeout for the peer's kernel to accept the connection. It is short, so that members find each other soon after a partition. */
+const CONNECT_TIMEOUT_MS = 2_000;
+/** Timeout for the handshakes that follow. If it were short too, a busy peer would spend its time on handshakes that are then given up. */
+const ANSWER_TIMEOUT_MS = 10_000;
 
 /** Said of a peer URL. The members of a cluster exchange messages and files that upstream's etcd does not know. */
 export const IS_UPSTREAM = "runs upstream's etcd, which cannot be in one cluster with this one";
@@ -69,8 +72,11 @@ export function dial(
       ...handshakeHeaders(handshake),
     },
   });
-  const timer = setTimeout(() => req.destroy(new Error(`no answer within ${DIAL_TIMEOUT_MS} ms`)), DIAL_TIMEOUT_MS);
-  timer.unref();
+  const giveUp = (ms: number) => void req.destroy(new Error(`no answer within ${ms} ms`));
+  let timer = setTimeout(() => {
+    if (req.socket?.connecting !== false) return giveUp(CONNECT_TIMEOUT_MS);
+    timer = setTimeout(() => giveUp(ANSWER_TIMEOUT_MS), ANSWER_TIMEOUT_MS - CONNECT_TIMEOUT_MS).unref();
+  }, CONNECT_TIMEOUT_MS).unref();
   const done = () => clearTimeout(timer);
   req.on("upgrade", (res, socket: Socket, head) => {
     done();

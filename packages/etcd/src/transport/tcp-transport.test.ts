@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { setImmediate } from "node:timers/promises";
+import { setImmediate, setTimeout } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import { SystemClock, SystemRandom } from "@keelson/log";
 import { newMessage } from "@keelson/raft";
@@ -182,6 +182,19 @@ it("warns of no leak while it sends many chunks, and stops when the peer refuses
   } finally {
     process.off("warning", onWarning);
     await a.stop();
+    await b.stop();
+  }
+});
+
+it("waits for a busy peer that has accepted the connection", async () => {
+  await using dir = await tempDir("peers");
+  const url = `unix://${dir.join("b")}`;
+  const b = await transportAt(url, 2n, { onHandshake: () => setTimeout(2_500) });
+  try {
+    const { socket } = await dial(url, { clusterId: 1n, from: 1n, to: 2n }, "messages", undefined, {});
+    expect(socket.readyState).toBe("open");
+    socket.destroy();
+  } finally {
     await b.stop();
   }
 });
