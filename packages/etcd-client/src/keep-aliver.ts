@@ -24,8 +24,10 @@ interface Entry {
   nextMs: number;
 }
 
+/** The least time between two rounds of renewals, which limits the work of a client with many leases. */
 const TICK_MS = 100;
-const ANSWER_MAX_MS = 2_000;
+/** Time for which a server may leave renewals unanswered. It doubles while no server answers in time. */
+const PATIENCE_MIN_MS = 2_000;
 
 /**
  * Renews all leases of a client on one stream, each after a third of its TTL. If a server does not answer, the client
@@ -40,6 +42,9 @@ export class KeepAliver {
   readonly #abort = new AbortController();
   #call: Call | undefined;
   #timer: Disposable | undefined;
+  /** The time at which `#timer` fires. */
+  #wakeMs = Number.POSITIVE_INFINITY;
+  #patienceMs = PATIENCE_MIN_MS;
   #running = false;
   /** Keeps the process alive as long as the client holds leases. */
   #hold: Disposable | undefined;
@@ -57,18 +62,18 @@ export class KeepAliver {
     if (lease.lost.aborted) return;
     // The server granted this id again, so the lease that had it is gone.
     this.#entries.get(lease.id)?.lease.lose("gone");
-    this.#entries.set(lease.id, { lease, sentMs: [], nextMs: this.#clock.monotonicMs() + periodMs(lease) });
+    const nextMs = this.#clock.monotonicMs() + periodMs(lease);
+    this.#entries.set(lease.id, { lease, sentMs: [], nextMs });
     lease.lost.addEventListener("abort", () => this.remove(lease), { once: true });
     this.#hold ??= holdProcess();
-    this.#timer ??= this.#clock.every(TICK_MS, () => this.#tick());
+    this.#wakeAt(nextMs);
     if (!this.#running) void this.#run();
   }
 
   remove(lease: HeldLease): void {
     this.#entries.delete(lease.id);
     if (this.#entries.size > 0) return;
-    this.#timer?.[Symbol.dispose]();
-    this.#timer = undefined;
+    this.#stopTimer();
     this.#hold?.[Symbol.dispose]();
     this.#hold = undefined;
     this.#call?.cancel();
@@ -99,7 +104,7 @@ export class KeepAliver {
 
   close(): void {
     this.#abort.abort();
-    this.#timer?.[Symbol.dispose]();
+    this.#stopTimer();
     for (const { lease } of this.#entries.values()) lease.lose("closed");
     this.#call?.cancel();
   }
@@ -139,27 +144,53 @@ export class KeepAliver {
     if (this.#entries.size > 0) this.#caller.pool.failed(endpoint);
   }
 
+  /** Sends the renewals that are due, and sets the timer for the next one. Without a stream, `#serve` calls it when there is a new one. */
   #tick(): void {
+    this.#stopTimer();
     const call = this.#call;
     if (call === undefined) return;
     const now = this.#clock.monotonicMs();
+    let wakeMs = Number.POSITIVE_INFINITY;
     for (const entry of this.#entries.values()) {
-      const oldest = entry.sentMs[0];
-      if (oldest !== undefined && now - oldest > Math.min(ANSWER_MAX_MS, periodMs(entry.lease))) {
+      if (now >= this.#giveUpMs(entry)) {
         this.#logger.debug("lease renewal not answered", { lease: entry.lease.id });
-        return call.cancel(); // `#run` continues on another endpoint
+        this.#patienceMs = Math.max(this.#patienceMs, Math.min(2 * this.#patienceMs, periodMs(entry.lease)));
+        call.cancel(); // `#run` continues on another endpoint
+        return;
       }
-      if (now < entry.nextMs) continue;
-      entry.nextMs = now + periodMs(entry.lease);
-      entry.sentMs.push(now);
-      void call.send({ ID: entry.lease.id });
+      if (now >= entry.nextMs) {
+        entry.nextMs = now + periodMs(entry.lease);
+        entry.sentMs.push(now);
+        void call.send({ ID: entry.lease.id });
+      }
+      wakeMs = Math.min(wakeMs, entry.nextMs, this.#giveUpMs(entry));
     }
+    this.#wakeAt(Math.max(wakeMs, now + TICK_MS));
+  }
+
+  /** Returns the time at which the stream is given up unless the oldest renewal of a lease has been answered. */
+  #giveUpMs({ lease, sentMs: [oldest = Number.POSITIVE_INFINITY] }: Entry): number {
+    return oldest + Math.min(this.#patienceMs, periodMs(lease));
+  }
+
+  #wakeAt(atMs: number): void {
+    if (atMs >= this.#wakeMs) return;
+    this.#stopTimer();
+    this.#wakeMs = atMs;
+    this.#timer = this.#clock.after(Math.ceil(atMs - this.#clock.monotonicMs()), () => this.#tick());
+  }
+
+  #stopTimer(): void {
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = undefined;
+    this.#wakeMs = Number.POSITIVE_INFINITY;
   }
 
   #onResponse(response: LeaseKeepAliveResponse): void {
     const entry = this.#entries.get(response.ID);
     const sentMs = entry?.sentMs.shift();
     if (entry === undefined || sentMs === undefined) return;
+    if (this.#clock.monotonicMs() - sentMs < PATIENCE_MIN_MS / 4) this.#patienceMs = PATIENCE_MIN_MS;
     if (response.TTL <= 0n) entry.lease.lose("gone");
     else entry.lease.renewed(sentMs, Number(response.TTL));
   }

@@ -1,3 +1,4 @@
+import { PassThrough } from "node:stream";
 import { create, type DescMessage } from "@bufbuild/protobuf";
 import { type Channel, RpcError, Status } from "@keelson/grpc";
 import { SimClock } from "@keelson/testkit";
@@ -82,4 +83,41 @@ it("holds no lease that is not renewed in memory, unless the program uses its si
   const { lost } = lease;
   await clock.runAsync(2_000);
   expect(lost.reason).toMatchObject({ code: "ERR_LEASE_LOST" });
+});
+
+/** Returns a client of one member, which grants leases of 30 s and answers each renewal after a delay. */
+function slowClientOf(clock: SimClock, delayMs: number) {
+  const counts = { streams: 0, renewals: 0 };
+  const bidi = () => {
+    counts.streams++;
+    const answers = new PassThrough({ objectMode: true });
+    const send = ({ ID }: { ID: bigint }) => {
+      counts.renewals++;
+      clock.after(delayMs, () => answers.destroyed || answers.write({ ID, TTL: 30n }));
+    };
+    const cancel = () => answers.destroy(new RpcError(Status.CANCELLED, "cancelled"));
+    return { [Symbol.asyncIterator]: () => answers[Symbol.asyncIterator](), send, cancel };
+  };
+  const unary: Call = async ({ output }) => create(output, { ID: 7n, TTL: 30n });
+  const channel = { state: () => "ready", connect: async () => true, close() {}, unary, bidi } as unknown as Channel;
+  const random = { below: () => 0, u64: () => 0n };
+  return { counts, client: new EtcdClient({ endpoints: "m1:2379", connect: () => channel, random, clock }) };
+}
+
+it("keeps a long lease on a server that takes three seconds for each renewal", async () => {
+  const clock = new SimClock();
+  const { client, counts } = slowClientOf(clock, 3_000);
+  await using _ = client;
+  const lease = await client.lease.grant(30);
+  await clock.runAsync(120_000);
+  expect([lease.lost.aborted, counts.streams]).toEqual([false, 2]);
+});
+
+it("sleeps until the next renewal is due", async () => {
+  const clock = new SimClock();
+  const { client, counts } = slowClientOf(clock, 1);
+  await using _ = client;
+  await client.lease.grant(30);
+  await clock.runAsync(15_000);
+  expect([counts.renewals, clock.nextAtMs()]).toEqual([1, 20_000]);
 });
