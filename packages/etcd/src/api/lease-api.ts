@@ -17,7 +17,7 @@ import type { Member } from "../member/member.ts";
 import { decodePeerReply, encodePeerJson, type PeerReply, type PeerRequest } from "../peers/peer-requests.ts";
 
 const RETRY_MS = 20;
-const PEER_TIMEOUT_MS = 1_000;
+const PEER_TIMEOUT_MIN_MS = 1_000;
 
 /** The operations of etcdserverpb.Lease. All methods throw EtcdError. */
 export class LeaseApi {
@@ -142,7 +142,8 @@ export class LeaseApi {
       return reply.ok ? reply : undefined;
     }
     if (member.leader === 0n) return undefined;
-    return decodePeerReply(await member.transport.request(member.leader, encodePeerJson(request), PEER_TIMEOUT_MS));
+    const timeoutMs = Math.max(PEER_TIMEOUT_MIN_MS, member.config.electionMs);
+    return decodePeerReply(await member.transport.request(member.leader, encodePeerJson(request), timeoutMs));
   }
 
   #newId(): LeaseId {

@@ -1,32 +1,30 @@
 import { Socket } from "node:net";
 import { Prng, SimClock } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
-import { expect, it, onTestFinished, vi } from "vitest";
-import { PeerLink } from "./peer-link.ts";
+import { expect, it, vi } from "vitest";
+import { choosePingMs, PeerLink } from "./peer-link.ts";
 
-it("keeps its connection after a stall of its own, but drops a peer that stays silent", async () => {
-  const [clock, socket] = [new SimClock(), new Socket()];
+it.for([
+  { electionMs: 100, closedMs: 3_500 },
+  { electionMs: 1_000, closedMs: 3_500 },
+  { electionMs: 5_000, closedMs: 17_500 },
+  { electionMs: 50_000, closedMs: 21_000 },
+])("gives up a silent peer after $closedMs ms if the election timeout is $electionMs ms", async (row) => {
+  const clock = new SimClock();
+  const socket = new Socket();
   vi.spyOn(socket, "write").mockReturnValue(true);
-  let stalledMs = 0;
-  const link = new PeerLink({ id: 2n, peerUrls: ["http://127.0.0.1:1"] }, 1n, {
-    clock: {
-      monotonicMs: () => clock.monotonicMs() + stalledMs,
-      wallMs: () => clock.wallMs() + stalledMs,
-      after: (ms, fn) => clock.after(ms, fn),
-      every: (ms, fn) => clock.every(ms, fn),
-    },
+  const lost = Promise.withResolvers<number>();
+  const link = new PeerLink({ id: 2n, peerUrls: ["http://peer"] }, 1n, {
+    clock,
     random: new Prng(1),
     logger: silentLogger,
+    pingMs: choosePingMs(row.electionMs),
     open: async () => socket,
     events: undefined,
-    onUnreachable() {},
+    onUnreachable: () => lost.resolve(clock.monotonicMs()),
     onGone() {},
   });
-  onTestFinished(() => link.close());
-  await clock.settle();
-  stalledMs = 20_000;
-  await clock.runAsync(1_000);
-  expect(socket.destroyed).toBe(false);
-  await clock.runAsync(4_000);
-  expect(socket.destroyed).toBe(true);
+  await clock.runAsync(30_000);
+  link.close();
+  expect(await lost.promise).toBe(row.closedMs);
 });

@@ -13,9 +13,13 @@ export class PeerRequestError extends CoreError<"ERR_ETCD_PEER_REQUEST"> {
 /** Maximum number of buffered bytes in a connection. Further messages are dropped and reported to Raft. */
 const BUFFER_BYTES_MAX = 64 * 1024 * 1024;
 const BACKOFF = { minMs: 20, maxMs: 500 };
-const PING_MS = 500;
-/** Timeout for the response to a ping, after which the connection is closed. */
-const SILENCE_MAX_MS = 3_000;
+/** The limits of the time between pings. Members of release 0.4.0 close a connection that is silent for ten seconds. */
+const [PING_MIN_MS, PING_MAX_MS] = [500, 3_000];
+/** Number of unanswered pings after which the connection is closed. */
+const UNANSWERED_MAX = 6;
+
+/** Returns the time between pings. An operator who raises the election timeout expects members to be slow, so the connections wait longer too. */
+export const choosePingMs = (electionMs = 0): number => Math.min(Math.max(electionMs / 2, PING_MIN_MS), PING_MAX_MS);
 
 interface Asked {
   readonly resolve: (reply: Uint8Array) => void;
@@ -33,6 +37,7 @@ export class PeerLink {
   readonly #onUnreachable: () => void;
   readonly #onGone: () => void;
   readonly #backoff: Backoff;
+  readonly #pingMs: number;
   #socket: Socket | undefined;
   /** URL of the connection. */
   #socketUrl: string | undefined;
@@ -55,6 +60,7 @@ export class PeerLink {
       clock: Clock;
       random: Random;
       logger: Logger;
+      pingMs: number;
       /** Opens a connection and completes its handshake. */
       open: (url: string) => Promise<Socket>;
       events: TransportEvents | undefined;
@@ -66,6 +72,7 @@ export class PeerLink {
     this.#self = self;
     this.#clock = deps.clock;
     this.#logger = deps.logger;
+    this.#pingMs = deps.pingMs;
     this.#events = deps.events;
     this.#open = deps.open;
     this.#onUnreachable = deps.onUnreachable;
@@ -177,7 +184,7 @@ export class PeerLink {
     };
     socket.on("error", lost).on("close", () => lost());
     socket.once(RETIRE, () => void this.#replace(socket, url));
-    this.#ping = this.#clock.every(PING_MS, () => this.#checkAlive(socket));
+    this.#ping = this.#clock.every(this.#pingMs, () => this.#checkAlive(socket));
     this.#logger.info("established TCP streaming connection with remote peer", { peer: this.#address.id });
   }
 
@@ -192,8 +199,8 @@ export class PeerLink {
   }
 
   #checkAlive(socket: Socket): void {
-    if (++this.#unansweredPings * PING_MS > SILENCE_MAX_MS) {
-      return this.#drop(new PeerRequestError(`the peer sent nothing for ${SILENCE_MAX_MS} ms`));
+    if (++this.#unansweredPings > UNANSWERED_MAX) {
+      return this.#drop(new PeerRequestError(`the peer sent nothing for ${UNANSWERED_MAX * this.#pingMs} ms`));
     }
     this.#pingedMs = this.#clock.monotonicMs();
     socket.write(encodeFrame(FRAME.ping));
