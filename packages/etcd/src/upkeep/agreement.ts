@@ -59,7 +59,7 @@ export class Agreement {
     // Without a quorum the alarm concerns the whole cluster, as upstream's.
     if (this.#splits >= SPLITS_MAX) this.#raise(0n, index);
     for (const other of paces.keys()) if (!voters.includes(other) || view.alarms.isCorrupt(other)) paces.delete(other);
-    this.#transferIfSlow(paces);
+    await this.#transferIfSlow(paces);
   }
 
   async #ask(to: MemberId, index: number, digests: Map<MemberId, string>, paces: Map<MemberId, number>): Promise<void> {
@@ -82,7 +82,8 @@ export class Agreement {
     raiseCorrupt(this.#member, memberID);
   }
 
-  #transferIfSlow(paces: ReadonlyMap<MemberId, number>): void {
+  /** Waits for the outcome, because a second transfer to another member would make both of them campaign. */
+  async #transferIfSlow(paces: ReadonlyMap<MemberId, number>): Promise<void> {
     const { view, id, config, logger } = this.#member;
     const ownMs = this.#member.diskMs;
     const isCorrupt = view.alarms.isCorrupt(id);
@@ -90,7 +91,7 @@ export class Agreement {
     if (target === undefined) return;
     const reason = isCorrupt ? "this member's data is corrupt" : "this member's disk is slow";
     logger.warn("transferring leadership", { to: target, reason, "fsync-ms": Math.round(ownMs) });
-    this.#member.transferLeadership(target).catch((error: unknown) => {
+    await this.#member.transferLeadership(target).catch((error: unknown) => {
       logger.warn("leadership transfer failed", { to: target, error });
     });
   }
