@@ -10,6 +10,8 @@ import { webFile } from "./service-site.ts";
 import { UpdateServerProcess } from "./update-server.ts";
 
 export const NAMES = ["m1", "m2", "m3"] as const;
+/** Requests a second that the web server can answer on a slow host. Each one starts a CGI script, which takes half a second or more under emulation. */
+export const EMULATED_RATE = 0.25;
 const STATUS = "/run/keelson/update-status.json";
 const AGENT = [
   "UPDATED_AGENT_TIMING_STEADY_INTERVAL_SECS=15",

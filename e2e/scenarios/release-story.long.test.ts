@@ -12,7 +12,7 @@ import { LoadProbe } from "../harness/load-probe.ts";
 import { blockWith } from "../harness/manual.ts";
 import { POST_PATH } from "../harness/registry.ts";
 import { ROOT } from "../harness/tools.ts";
-import { NAMES, UpdatingSite } from "../harness/updating-site.ts";
+import { EMULATED_RATE, NAMES, UpdatingSite } from "../harness/updating-site.ts";
 
 // docs/guides/automatic-updates.md on a clean Debian, and a fix on its way to three VMs.
 const reason = whyNot("qemu") ?? whyNoServers() ?? (await whyNoLan());
@@ -97,17 +97,20 @@ it.skipIf(reason !== undefined)(
     await waitForBuilder(/no news/);
 
     const probe = await LoadProbe.onHost(parts, timeline);
-    const { failures } = await probe.during({ urls, rate: 2, path: POST_PATH, isBalancer: true }, async () => {
-      await archive.upload("netbase", `Fix ${CVE}.`, addFile("usr/share/netbase/fixed", "yes"));
-      timeline.add("archive", `has the fix for ${CVE}`);
-      await waitForBuilder(/write the notes/);
-      await untilLacking("m1", "m2", "m3");
-      await waitForBuilder(/is in testing/);
-      await Promise.all([
-        machines.follow("runs the fix", (status) => /^1\.0\.0\+\S+ idle$/.test(status), STEP_MS),
-        waitForBuilder(/promote \S+ to stable/),
-      ]);
-    });
+    const { failures } = await probe.during(
+      { urls, rate: EMULATED_RATE, path: POST_PATH, isBalancer: true },
+      async () => {
+        await archive.upload("netbase", `Fix ${CVE}.`, addFile("usr/share/netbase/fixed", "yes"));
+        timeline.add("archive", `has the fix for ${CVE}`);
+        await waitForBuilder(/write the notes/);
+        await untilLacking("m1", "m2", "m3");
+        await waitForBuilder(/is in testing/);
+        await Promise.all([
+          machines.follow("runs the fix", (status) => /^1\.0\.0\+\S+ idle$/.test(status), STEP_MS),
+          waitForBuilder(/promote \S+ to stable/),
+        ]);
+      },
+    );
 
     const first = (what: RegExp, who: string) => timeline.find(what, who)[0]?.s ?? Number.NaN;
     expect(first(/promote \S+ to stable/, "builder") - first(/^1\.0\.0\+/, "m3")).toBeGreaterThan(100);

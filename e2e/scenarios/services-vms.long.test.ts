@@ -4,7 +4,7 @@ import { whyNoLan } from "../harness/lan.ts";
 import { LoadProbe } from "../harness/load-probe.ts";
 import { blockWith } from "../harness/manual.ts";
 import { POST_PATH, whyNoRegistry } from "../harness/registry.ts";
-import { NAMES, UpdatingSite } from "../harness/updating-site.ts";
+import { EMULATED_RATE, NAMES, UpdatingSite } from "../harness/updating-site.ts";
 
 const reason = whyNot("qemu") ?? whyNoRegistry() ?? (await whyNoLan());
 if (reason !== undefined) process.stdout.write(`skipped: a service on VMs that update themselves: ${reason}\n`);
@@ -27,7 +27,7 @@ it.skipIf(reason !== undefined)(
 
     await machines.publish("2.0.0");
     const probe = await LoadProbe.onHost(parts, site.timeline);
-    const { failures } = await probe.during({ urls, rate: 2, path: POST_PATH, isBalancer: true }, () =>
+    const { failures } = await probe.during({ urls, rate: EMULATED_RATE, path: POST_PATH, isBalancer: true }, () =>
       machines.follow("runs 2.0.0", (status) => status.startsWith("2.0.0 idle"), UPDATE_MS),
     );
     expect(failures).toEqual([]);
