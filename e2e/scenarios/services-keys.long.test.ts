@@ -164,6 +164,14 @@ describe.skipIf(reason !== undefined)("services on servers and workers", { timeo
     await soon(() => site.on("m2", "curl -sfm 5 http://vault:8080/")).toBe("hello\n");
   });
 
+  it("turns forwarding on again after another program has turned it off", async () => {
+    await cluster.write({ "each.container": webFile("", "Global=true\nPort=8080/http") });
+    await site.sh("fleetctl deploy each.container");
+    await site.on("m2", "ip route replace default dev eth0; echo 0 >/proc/sys/net/ipv4/ip_forward");
+    await soon(() => site.on("m2", "cat /proc/sys/net/ipv4/ip_forward")).toBe("1\n");
+    await site.sh("fleetctl destroy each");
+  });
+
   it("gets one certificate from pebble, serves it while pebble is down, and renews it under load", async () => {
     await cluster.write({ "web.container": webFile("", `Replicas=2\nPort=8080/http\nHost=${HOST}`) });
     for (const name of NAMES) await site.on(name, `echo ${addressOf("m4")} ${HOST} >> /etc/hosts`);
