@@ -67,6 +67,7 @@ export const PACKAGES: readonly Package[] = [
       ...unitsOfImage(
         "dbus.service.d/10-keelson-weight.conf",
         "fleet-dns.service",
+        "fleet-dns@.service",
         "fleet-fence@.service",
         "fleet-network.service",
         "fleet-proxy.service",

@@ -19,12 +19,12 @@ export class ConfigDirectory {
     return await pathExists(join(this.path, "pending"));
   }
 
-  /** Writes the files that differ. If one does, the directory is pending until {@link confirm}. */
-  async write(files: ReadonlyMap<string, string>): Promise<void> {
+  /** Writes the files that differ, and returns their names. If there are any, the directory is pending until {@link confirm}. */
+  async write(files: ReadonlyMap<string, string>): Promise<string[]> {
     for (const name of files.keys())
       if (!this.#known.has(name)) this.#known.set(name, await readOptional(join(this.path, name)));
     const changed = [...files].filter(([name, text]) => this.#known.get(name) !== text);
-    if (changed.length === 0) return;
+    if (changed.length === 0) return [];
     await mkdir(this.path, { recursive: true, mode: this.#mode });
     const options = { mode: this.#mode & 0o666, durable: false };
     await replaceFile(join(this.path, "pending"), "", options);
@@ -37,6 +37,7 @@ export class ConfigDirectory {
       await rm(join(this.path, name), { force: true });
       this.#known.delete(name);
     }
+    return changed.map(([name]) => name);
   }
 
   async confirm(): Promise<void> {

@@ -5,9 +5,10 @@ export {
   listProbeArguments,
   type ProbeResult,
   probeHaproxy,
-  probeNameServer,
+  probeNameServers,
   probePort,
 } from "./path-probes.ts";
 export { type Proxy, ProxyError, type ProxyStatus, type ResponsesBySlot, type Traffic } from "./port.ts";
 export { listeningPorts, listTcpPeers, machineRoutes } from "./proc-net.ts";
-export { rangeProblem, SystemProxy } from "./system-proxy.ts";
+export { rangeProblem } from "./system-names.ts";
+export { SystemProxy } from "./system-proxy.ts";

@@ -4,7 +4,8 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { addressAt, gatewayOf, SERVICE_SUBNETS, serviceAddress } from "./core/addresses.ts";
-import { DNS_PORT, DOMAIN, NAMES_PORT } from "./core/table.ts";
+import { listNameServers } from "./core/names.ts";
+import { DNS_PORT, DOMAIN, NAMES_PORT, type Table } from "./core/table.ts";
 
 export type ProbeResult = "answered" | "refused" | "silent";
 
@@ -58,7 +59,14 @@ async function queryName(server: string): Promise<ProbeResult> {
 }
 
 /** Queries the name server over loopback. */
-export const probeNameServer = (range: string): Promise<ProbeResult> => queryName(`${gatewayOf(range)}:${DNS_PORT}`);
+const probeNameServer = (range: string): Promise<ProbeResult> => queryName(`${gatewayOf(range)}:${DNS_PORT}`);
+
+/** Queries all name servers of the machine, and reports whether any of them is silent. */
+export async function probeNameServers(table: Pick<Table, "range" | "subnets">): Promise<ProbeResult> {
+  const ofProjects = listNameServers(table).map((address) => queryName(`${address}:${DNS_PORT}`));
+  const [main, ...others] = await Promise.all([probeNameServer(table.range), ...ofProjects]);
+  return others.includes("silent") ? "silent" : main;
+}
 
 /** Sends a command through HAProxy's master to its worker. A TCP probe would not do, because the kernel answers it for a process that hangs. */
 export async function probeHaproxy(masterSocket: string): Promise<ProbeResult> {

@@ -50,6 +50,7 @@ dbus-org.freedesktop.network1.service dbus-org.freedesktop.resolve1.service dbus
 dbus-org.freedesktop.timesync1.service dbus.service dbus.socket debug-shell.service default.target dpkg-db-backup.timer
 e2scrub@.service e2scrub_all.service e2scrub_all.timer e2scrub_fail@.service e2scrub_reap.service emergency.service
 emergency.target etcd.service exit.target factory-reset.target final.target first-boot-complete.target fleet-dns.service
+fleet-dns@.service
 fleet-fence@.service fleet-network.service fleet-proxy.service fleetd.service fstrim.service fstrim.timer
 getty-pre.target getty-static.service getty.target getty@.service graphical.target halt.target haproxy.service
 hibernate.target hwclock.service hybrid-sleep.target initrd-cleanup.service initrd-fs.target initrd-parse-etc.service

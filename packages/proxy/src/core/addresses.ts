@@ -23,3 +23,7 @@ export const SERVICE_SUBNETS = 15 * 256;
 
 /** Returns the address of the Nth service of a range. */
 export const serviceAddress = (range: string, n: number): string => addressAt(range, (256 + n) * 256);
+
+/** Returns the address of the name server for the containers in a /24. It lies in the range's first /16, which no service uses. */
+export const locateNameServer = (range: string, subnet: string): string =>
+  addressAt(range, 256 + (Math.floor(ipv4Number(subnet) / 256) % (255 * 256)));

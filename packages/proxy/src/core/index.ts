@@ -18,3 +18,4 @@ export {
   type Slot,
   type Table,
 } from "./table.ts";
+export { listContainerNames, listLocalNames } from "./zones.ts";

@@ -1,41 +1,67 @@
-import { addressAt, gatewayOf, SERVICE_SUBNETS, serviceAddress } from "./addresses.ts";
+import { addressAt, gatewayOf, locateNameServer, SERVICE_SUBNETS, serviceAddress } from "./addresses.ts";
 import { checkTable } from "./syntax.ts";
-import { DNS_PORT, DOMAIN, NAMES_PORT, type Table } from "./table.ts";
+import { DNS_PORT, DOMAIN, DYNAMIC_PORT_MIN, NAMES_PORT, type Table } from "./table.ts";
+import { createClusterZone, createProjectZone, createSharedZone, formatHosts, type Zone } from "./zones.ts";
 
-/** Returns the files of the name server and of the script `fleet-network`, by name. @throws AssertionError for an invalid table */
+/** Returns the addresses of the name servers for the projects on this machine. dnsmasq cannot answer by caller, so each project has its own. */
+export const listNameServers = ({ range, subnets }: Pick<Table, "range" | "subnets">): string[] =>
+  Object.keys(subnets).map((subnet) => locateNameServer(range, subnet));
+
+/** Returns the files of the name servers and of the script `fleet-network`, by name. @throws AssertionError for an invalid table */
 export function nameFiles(table: Table, directory: string): Map<string, string> {
   checkTable(table);
-  const gateway = gatewayOf(table.range);
+  const { range, services, subnets } = table;
+  const cluster = createClusterZone(services);
+  const ofProjects = Object.entries(subnets).flatMap(([subnet, project]) => {
+    const address = locateNameServer(range, subnet);
+    const zone = new Map([...cluster, ...createProjectZone(services, project)]);
+    return formatNameServer(address, zone, directory, address);
+  });
+  return new Map([
+    ["address", `${gatewayOf(range)}\n`],
+    ["rules.nft", packetFilter(table)],
+    ["hosts", formatHosts(cluster)],
+    ...formatNameServer(gatewayOf(range), new Map([...createSharedZone(services), ...cluster]), directory, "dnsmasq"),
+    ...ofProjects,
+    ["projects", listNameServers(table).join("\n")],
+  ]);
+}
+
+/**
+ * Returns the files of one dnsmasq. It must not forward the IPv6 query for one of its names, because clients would wait for a name server outside.
+ * It must still forward the names below them: a service may be called `app` or `dev`, which are top-level domains.
+ */
+function formatNameServer(address: string, zone: Zone, directory: string, stem: string): [string, string][] {
   const settings = [
-    `listen-address=${gateway}`,
+    `listen-address=${address}`,
     `port=${DNS_PORT}`,
     "bind-interfaces",
     "no-hosts",
-    `addn-hosts=${directory}/hosts`,
+    `addn-hosts=${directory}/${stem}.hosts`,
+    `servers-file=${directory}/${stem}.servers`,
     `local=/${DOMAIN}/`,
     "local-ttl=30",
     "dns-forward-max=1000",
     "cache-size=2000",
   ];
-  return new Map([
-    ["address", `${gateway}\n`],
-    ["dnsmasq.conf", settings.map((line) => `${line}\n`).join("")],
-    ["rules.nft", packetFilter(table)],
-    ["hosts", hostsOf(table)],
-  ]);
+  const outside = [...zone.keys()].filter((name) => !name.endsWith(DOMAIN));
+  return [
+    [`${stem}.conf`, settings.map((line) => `${line}\n`).join("")],
+    [`${stem}.hosts`, formatHosts(zone)],
+    [`${stem}.servers`, outside.map((name) => `server=/${name}/\nserver=/*.${name}/#\n`).join("")],
+  ];
 }
 
-function hostsOf({ services }: Table): string {
-  const lines = services.flatMap(({ address, names, slots, routes }) => {
-    if (names.length === 0) return [];
-    const replicas = routes.some(({ id }) => id === "all") ? [...slots.keys()].slice(1, 256) : [];
-    const full = names.filter((name) => name.endsWith(DOMAIN));
-    return [
-      [address, ...names],
-      ...replicas.map((i) => [addressAt(address, i), ...full.map((name) => `${i}.${name}`)]),
-    ];
-  });
-  return lines.map((words) => `${words.join(" ")}\n`).join("");
+/** Returns a named set of nftables. It refuses an empty list of elements. */
+const formatSet = (name: string, type: string, elements: readonly string[]): string =>
+  `  set ${name} { type ${type};${elements.length === 0 ? "" : ` elements = { ${elements.join(", ")} };`} }\n`;
+
+/** Returns the services whose open ports are known, and these ports. */
+function formatPortSets({ services }: Table): string {
+  const known = services.filter(({ openPorts }) => openPorts !== undefined);
+  const ports = known.flatMap(({ address, openPorts = [] }) => openPorts.map((port) => `${address} . ${port}`));
+  const addresses = known.map(({ address }) => address);
+  return formatSet("known", "ipv4_addr", addresses) + formatSet("open", "ipv4_addr . inet_service", ports);
 }
 
 /** The metadata services of most clouds, of Scaleway, of Alibaba Cloud, and Azure's WireServer. Some of these addresses also serve DNS and NTP. */
@@ -62,18 +88,28 @@ ${POD_INTERFACES.map((name) => `    iifname "${name}" accept; oifname "${name}" 
 `;
 
 /**
- * Returns the rules that lead to the proxy. They never change, so no conntrack entry is ever stale. Their priority is before that of the CNI
+ * Returns the rules that lead to the proxy. All connections lead to one port of it, so no conntrack entry is ever stale. The rules'
+ * priority is before that of the CNI
  * plugins, whose published ports match all local addresses. Only the proxy and published ports lead into the bridge of a project.
+ * The proxy would accept a connection to a closed port, which misleads `nc -z`, so such a connection is not passed to it, and is then refused.
  * The chain `probe` comes after all other firewalls, and ends the connections of `isForwardingBlocked` before they leave the machine.
  */
-function packetFilter({ range, blocksMetadata, blocksRouting }: Table): string {
+function packetFilter(table: Table): string {
+  const { range, subnets, blocksMetadata, blocksRouting } = table;
   const gateway = gatewayOf(range);
+  const isQuery = `ip daddr ${gateway} meta l4proto { tcp, udp } th dport 53`;
+  const toProjects = Object.keys(subnets).map(
+    (subnet) => `    ip saddr ${subnet} ${isQuery} dnat to ${locateNameServer(range, subnet)}:${DNS_PORT}\n`,
+  );
   const services = `${serviceAddress(range, 0)}-${addressAt(serviceAddress(range, SERVICE_SUBNETS), -1)}`;
   return `table ip fleet
 delete table ip fleet
 table ip fleet {
+${formatPortSets(table)}\
   chain names {
-    ip daddr ${gateway} meta l4proto { tcp, udp } th dport 53 dnat to ${gateway}:${DNS_PORT}
+${toProjects.join("")}\
+    ${isQuery} dnat to ${gateway}:${DNS_PORT}
+    ip daddr @known tcp dport < ${DYNAMIC_PORT_MIN} ip daddr . tcp dport != @open return
     ip daddr ${services} meta l4proto tcp dnat to ${gateway}:${NAMES_PORT}
   }
   chain containers { type nat hook prerouting priority -110; iifname "rkt*" jump names; }
@@ -82,6 +118,7 @@ table ip fleet {
     type filter hook input priority -10
     ip daddr ${range} iifname != "lo" iifname != "rkt*" drop
     ip daddr ${services} meta l4proto udp ct state new reject
+    ip daddr ${services} meta l4proto tcp ct state new reject with tcp reset
   }
   chain projects { type filter hook forward priority -10; oifname "rktp*" ct state new ct status ! dnat drop; }
   chain probe { type filter hook forward priority 1000; iifname "rkt-probe" reject with icmp type prot-unreachable; }

@@ -33,9 +33,9 @@ export function checkTable({ range, services, subnets, ingress }: Table, keys?: 
     check("prefix", prefix);
     check("name", service);
   }
-  for (const { name, address, names, callers, healthPath, healthHost, slots } of services) {
+  for (const { name, address, names, localNames = [], callers, healthPath, healthHost, slots } of services) {
     check("name", name, ...callers.filter((caller) => caller !== "*"));
-    check("host", ...names);
+    check("host", ...names, ...localNames);
     check("healthPath", healthPath);
     check("host", healthHost);
     check("address", address);

@@ -38,6 +38,10 @@ export interface ProxiedService {
   readonly address: string;
   /** Host names, with and without a domain. */
   readonly names: readonly string[];
+  /** Further host names, which only the containers of its own project know. */
+  readonly localNames?: readonly string[];
+  /** The ports that accept connections at its address, in addition to those from {@link DYNAMIC_PORT_MIN} on. Default: all. */
+  readonly openPorts?: readonly number[];
   /** Projects that may call it; `*` for all. */
   readonly callers: readonly string[];
   /** Checked on the first HTTP route. */
@@ -113,6 +117,8 @@ export const PEER_PORT = 49154;
 /** The packet filter leads connections to services, and DNS queries, to these ports of the range's first address. */
 export const NAMES_PORT = 49155;
 export const DNS_PORT = 49156;
+/** Programs open ports from this one on for a single transfer, and announce them at once, so connections to them are never refused. */
+export const DYNAMIC_PORT_MIN = 32_768;
 /** Number of times that a request is passed on in search of a healthy replica. */
 export const HOPS_MAX = 2;
 /** Maximum time for which requests and new connections wait for a replica. */

@@ -1,6 +1,6 @@
 // Neither HAProxy nor dnsmasq supports systemd's WatchdogSec=.
 import type { MachineCondition } from "@keelson/fleet/internal";
-import { type ProbeResult, probeHaproxy, probeNameServer } from "@keelson/proxy";
+import { type ProbeResult, probeHaproxy, probeNameServers } from "@keelson/proxy";
 import { type Check, type CheckContext, killUnit } from "./check.ts";
 import { readActiveRange } from "./container-path.ts";
 
@@ -37,14 +37,16 @@ export class Watchdog implements Check {
 }
 
 /** Returns the watchdogs of the proxy and the name server. */
-export function createWatchdogs({ record }: CheckContext): Check[] {
+export function createWatchdogs({ record, state }: CheckContext): Check[] {
   const restart = async (unit: string) => {
+    // The instances are the name servers of the projects.
+    if (unit === "fleet-dns") await killUnit("fleet-dns@*.service");
     if (await killUnit(`${unit}.service`))
       record({ reason: "Restarted", message: `restarted ${unit} because it had not answered for a minute` });
   };
   const probeNames = async () => {
     const range = await readActiveRange();
-    return range === undefined ? "refused" : await probeNameServer(range);
+    return range === undefined ? "refused" : await probeNameServers({ range, subnets: state.subnets });
   };
   return [
     new Watchdog("fleet-proxy", () => probeHaproxy("/run/fleet/proxy/master.sock"), restart),

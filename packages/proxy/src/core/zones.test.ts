@@ -1,0 +1,43 @@
+import { expect, it } from "vitest";
+import type { ProxiedService } from "./table.ts";
+import { createClusterZone, createProjectZone, createSharedZone } from "./zones.ts";
+
+const placed = { direct: { machine: "10.0.0.1" } };
+
+function define(project: string, name: string, subnet: number, more: Partial<ProxiedService> = {}): ProxiedService {
+  const names = [`${project}-${name}.fleet.internal`, `${name}.${project}.fleet.internal`, `${project}-${name}`];
+  const routes = [{ id: "all" as const, ports: [0] }];
+  const slots = [{}, placed, placed, {}];
+  return { name: `${project}-${name}`, address: `240.1.${subnet}.0`, names, callers: [], routes, slots, ...more };
+}
+
+const SERVICES = [
+  define("shop", "web", 1, { localNames: ["search.node"] }),
+  define("shop", "db", 2),
+  define("blog", "db", 3),
+];
+
+it.for([
+  ["web", ["240.1.1.0"]],
+  ["db", ["240.1.2.0"]],
+  ["db.blog", ["240.1.3.0"]],
+  ["search.node", ["240.1.1.0"]],
+  ["web.shop_default", ["240.1.1.0"]],
+  ["shop-web-2", ["240.1.1.2"]],
+  ["shop_web_1.shop_default", ["240.1.1.1"]],
+  ["tasks.web", ["240.1.1.1", "240.1.1.2"]],
+  ["blog-db-1", undefined],
+] as const)("resolves %s for the containers of a project", ([name, addresses]) => {
+  expect(createProjectZone(SERVICES, "shop").get(name)).toEqual(addresses);
+});
+
+it("shows a project none of the short names of another one", () => {
+  const zone = createProjectZone(SERVICES, "blog");
+  expect(["db", "web", "search.node"].map((name) => zone.get(name))).toEqual([["240.1.3.0"], undefined, undefined]);
+});
+
+it("gives other callers only the short names that are unambiguous, and keeps them out of /etc/hosts", () => {
+  const zone = createSharedZone(SERVICES);
+  expect(["web", "db", "db.shop"].map((name) => zone.get(name))).toEqual([["240.1.1.0"], undefined, ["240.1.2.0"]]);
+  expect(["web", "db.shop"].filter((name) => createClusterZone(SERVICES).has(name))).toEqual([]);
+});

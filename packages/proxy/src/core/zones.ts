@@ -1,0 +1,101 @@
+// The names that each caller knows. The containers of a project also know the names that Docker would give them.
+import { addressAt } from "./addresses.ts";
+import { SYNTAX } from "./syntax.ts";
+import { DOMAIN, type ProxiedService } from "./table.ts";
+
+/** Addresses by host name. */
+export type Zone = ReadonlyMap<string, readonly string[]>;
+
+type Named = Pick<ProxiedService, "names" | "localNames">;
+
+/** Returns the project of a service and its names there, the main one first. They follow from its names of the form `NAME.PROJECT.fleet.internal`. */
+function findProject({ names }: Named): { project: string | undefined; own: string[] } {
+  const labels = names.map((name) => name.split(".")).filter((one) => one.slice(2).join(".") === DOMAIN);
+  return { project: labels[0]?.[1], own: labels.map(([name = ""]) => name) };
+}
+
+/** Adds `NAME.NETWORK` for the network that Compose creates by default. */
+const withNetwork = (names: readonly string[], project: string): string[] =>
+  [...names, ...names.map((name) => `${name}.${project}_default`)].filter((name) => SYNTAX.host.test(name));
+
+/** Returns the names by which the containers of a project call one of its services. */
+export function listLocalNames(service: Named): string[] {
+  const { project, own } = findProject(service);
+  return project === undefined ? [] : withNetwork([...own, ...(service.localNames ?? [])], project);
+}
+
+/** Returns the names that Compose 2 and Compose 1 give the Nth container of a service. */
+export function listContainerNames(service: Named, index: number): string[] {
+  const { project, own } = findProject(service);
+  if (project === undefined) return [];
+  const names = ["-", "_"].flatMap((separator) => own.slice(0, 1).map((one) => [project, one, index].join(separator)));
+  return withNetwork(names, project);
+}
+
+/** Returns the numbers of the replicas that have an address of their own. */
+const listIndexes = ({ routes, slots }: ProxiedService): number[] =>
+  routes.some(({ id }) => id === "all") ? [...slots.keys()].slice(1, 256) : [];
+
+/** Returns the names that are the same for every caller, including the programs of the machine. */
+export function createClusterZone(services: readonly ProxiedService[]): Zone {
+  return new Map(
+    services.flatMap((service) => {
+      const { address, names } = service;
+      const full = names.filter((name) => name.endsWith(DOMAIN));
+      return [
+        ...names.map((name) => [name, [address]] as const),
+        ...listIndexes(service).flatMap((i) => full.map((name) => [`${i}.${name}`, [addressAt(address, i)]] as const)),
+      ];
+    }),
+  );
+}
+
+/** Returns `SERVICE.PROJECT` for all services. musl does not try the search domains for a name with a dot. */
+function* listQualifiedNames(services: readonly ProxiedService[]): Iterable<[string, string[]]> {
+  for (const service of services) {
+    const { project, own } = findProject(service);
+    for (const name of own) yield [`${name}.${project}`, [service.address]];
+  }
+}
+
+/** Returns the further names for the containers of a project. They take precedence over those of the cluster. */
+export function createProjectZone(services: readonly ProxiedService[], project: string): Zone {
+  const members = services.filter((service) => findProject(service).project === project);
+  const zone = new Map(listQualifiedNames(services));
+  for (const service of members) {
+    const { address, slots } = service;
+    const { own } = findProject(service);
+    const placed = listIndexes(service).filter((i) => slots[i]?.direct !== undefined);
+    const tasks = placed.map((i) => addressAt(address, i));
+    for (const name of tasks.length > 0 ? own : []) zone.set(`tasks.${name}`, tasks);
+    for (const i of listIndexes(service))
+      for (const name of [...listContainerNames(service, i), ...own.map((one) => `${i}.${one}`)])
+        zone.set(name, [addressAt(address, i)]);
+  }
+  // Last, because a name that the user has chosen wins over a derived one.
+  for (const service of members) for (const name of listLocalNames(service)) zone.set(name, [service.address]);
+  return zone;
+}
+
+/**
+ * Returns the further names for callers whose project is unknown, such as containers in the network of the machine. They get a short name if only one
+ * service of the cluster has it.
+ */
+export function createSharedZone(services: readonly ProxiedService[]): Zone {
+  const claims = services.flatMap((service) => findProject(service).own.map((name) => ({ name, service })));
+  const unique = Map.groupBy(claims, ({ name }) => name)
+    .values()
+    .flatMap((same) => (same.length === 1 ? same : []));
+  return new Map([
+    ...listQualifiedNames(services),
+    ...unique.map(({ name, service }) => [name, [service.address]] as const),
+  ]);
+}
+
+/** Formats a zone like /etc/hosts. */
+export function formatHosts(zone: Zone): string {
+  const pairs = [...zone].flatMap(([name, addresses]) => addresses.map((address) => ({ name, address })));
+  return [...Map.groupBy(pairs, ({ address }) => address)]
+    .map(([address, names]) => `${address} ${names.map(({ name }) => name).join(" ")}\n`)
+    .join("");
+}
