@@ -2,7 +2,14 @@
 export { SYNTAX } from "@keelson/proxy/core";
 export { isData, listUnnamedTargets, nameVolume, overlap } from "./core/data/volumes.ts";
 export { parseSchedule } from "./core/jobs/parse-schedule.ts";
-export { ADDRESS_VARIABLE, DEFAULT_PROJECT, projectNetwork, REPLICA_DIRECTORY, serviceName } from "./core/names.ts";
+export {
+  ADDRESS_VARIABLE,
+  DEFAULT_PROJECT,
+  projectNetwork,
+  REPLICA_DIRECTORY,
+  serviceName,
+  shortenName,
+} from "./core/names.ts";
 export {
   CONTENT_BYTES_MAX,
   DEPLOY_SERVICES_MAX,

@@ -79,6 +79,8 @@ export interface HealthReport {
   readonly autoPort?: number;
   /** The directories of a replica's volumes that only its image declares, without scratch space. */
   readonly unnamedVolumes?: readonly string[];
+  /** The TCP ports on which a replica's container listens. Undefined if they are not known. */
+  readonly openPorts?: readonly number[];
 }
 
 /** Returns the revision of the last change of a unit's file or machine. */
@@ -201,6 +203,7 @@ export function formatState(state: StateRecord): string {
     isFallback: state.isFallback,
     autoPort: state.autoPort,
     unnamedVolumes: state.unnamedVolumes,
+    openPorts: state.openPorts,
     observedRevision: state.observedRevision,
   });
 }
@@ -227,6 +230,7 @@ export function parseState(text: string): StateRecord | undefined {
     hungId: textOf(json["hungId"]).slice(0, 64) || undefined,
     autoPort: Number(json["autoPort"]) || undefined,
     unnamedVolumes: Array.isArray(json["unnamedVolumes"]) ? json["unnamedVolumes"].map(textOf) : undefined,
+    openPorts: Array.isArray(json["openPorts"]) ? json["openPorts"].filter(Number.isInteger) : undefined,
     observedRevision: Number(json["observedRevision"]) || undefined,
   };
 }

@@ -20,6 +20,8 @@ export interface Installed extends Address {
   unnamedVolumes?: readonly string[];
   /** Missing if release 0.4.0 has installed it. Its writable layer then has no default limit. */
   readonly hasLayerLimit?: true;
+  /** See `HealthReport.openPorts`. */
+  openPorts?: readonly number[];
   /** See `HealthReport.hungId`. */
   hungId?: string;
   /** Set while it is healthy but the proxy may not have it yet. Other machines must not hear of it before. */
@@ -47,8 +49,8 @@ export interface ReplicaHost {
   saveState(): Promise<void>;
   /** Returns where a replica is to listen. No other replica gets the same. */
   allocate(unit: UnitName, runtime: Runtime): Promise<Address>;
-  /** Replaces the files and variables of a stopped replica. */
-  install(unit: UnitName, address: Address, files: FileEntries): Promise<void>;
+  /** Replaces the files and variables of a stopped replica. In its container, `ownNames` lead to its own address. */
+  install(unit: UnitName, address: Address, files: FileEntries, ownNames?: readonly string[]): Promise<void>;
   /** Sets the credentials with which a replica's image is pulled. */
   setRegistryAuth(unit: UnitName, auth: Uint8Array | undefined): Promise<void>;
   remove(unit: UnitName): Promise<void>;

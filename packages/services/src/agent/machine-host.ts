@@ -134,7 +134,12 @@ export class MachineHost implements ReplicaHost {
     return { address, autoPort };
   }
 
-  async install(unit: UnitName, { address, autoPort }: Address, files: FileEntries): Promise<void> {
+  async install(
+    unit: UnitName,
+    { address, autoPort }: Address,
+    files: FileEntries,
+    ownNames: readonly string[] = [],
+  ): Promise<void> {
     const root = this.#pathOf(unit);
     await rm(root, { recursive: true, force: true });
     await mkdir(root);
@@ -145,10 +150,9 @@ export class MachineHost implements ReplicaHost {
       // For any user of the container. On the machine only root enters the directory above.
       await chmod(target, data === undefined || isExecutable === true ? 0o755 : 0o644);
     }
-    await writeFile(
-      join(root, "variables"),
-      `${ADDRESS_VARIABLE}=${address}\n${autoPort === undefined ? "" : `PORT=${autoPort}\n`}`,
-    );
+    const variables = { [ADDRESS_VARIABLE]: address, PORT: autoPort, RKT_OWN_NAMES: ownNames.join(" ") };
+    const lines = Object.entries(variables).map(([name, value]) => (value ? `${name}=${value}\n` : ""));
+    await writeFile(join(root, "variables"), lines.join(""));
   }
 
   async setRegistryAuth(unit: UnitName, auth: Uint8Array | undefined): Promise<void> {

@@ -6,7 +6,7 @@ import { formatErrorChain, sleep, type UnitName } from "@keelson/types";
 import { hashOptions, parseOptions, REPLICA_SECTION, type UnitFile, type UnitStatus } from "@keelson/unit";
 import { NoKeyError, NotYetError } from "../core/errors.ts";
 import { calculateCheckDelayMs, findHealthSettings, resolveHealthCheck } from "../core/health-check.ts";
-import { parseReplicaUnit, routesOf } from "../core/names.ts";
+import { listOwnNames, parseReplicaUnit, routesOf } from "../core/names.ts";
 import {
   canFailOpen,
   isCrashLooping,
@@ -27,6 +27,7 @@ import { listPreloaded, listStandIns } from "./extra-units.ts";
 import { FailureLogs } from "./failure-logs.ts";
 import { requireFreeVolumes } from "./handover.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
+import { PortWatch } from "./port-watch.ts";
 import { checkAwaitedPorts, probeReplica } from "./probes.ts";
 
 export interface ReplicasOptions extends ServicesContext {
@@ -56,6 +57,7 @@ export class Replicas implements Hooks {
   readonly #installed: Record<UnitName, Installed>;
   readonly #logs: FailureLogs;
   readonly #admission: Admission;
+  readonly #ports: PortWatch;
   /** Decrypted files between `prepare` and the start. */
   readonly #prepared = new Map<UnitName, { readonly hash: string; readonly files: FileEntries }>();
   readonly #waiting = new Map<UnitName, string>();
@@ -68,6 +70,7 @@ export class Replicas implements Hooks {
     this.#installed = options.host.state.replicas;
     this.#logs = new FailureLogs(options.manager);
     this.#admission = new Admission(options);
+    this.#ports = new PortWatch(options);
     // The agent repeats a drain that the previous fleetd did not finish, if it is still due.
     for (const one of Object.values(this.#installed))
       if (!isInService(one.readiness))
@@ -130,7 +133,9 @@ export class Replicas implements Hooks {
       delete this.#installed[name];
       if (replica !== undefined) await sync();
       const address = await host.allocate(name, runtime);
-      await host.install(name, address, this.#prepared.get(name)?.files ?? []);
+      const { service = "", index = 0 } = parseReplicaUnit(name) ?? {};
+      const record = runtime.network === "bridge" ? view.listedService(service) : undefined;
+      await host.install(name, address, this.#prepared.get(name)?.files ?? [], record && listOwnNames(record, index));
       replica = { ...address, hash, runtime, awaitedPorts, hasLayerLimit: true, readiness: STOPPED };
       await this.#logs.noteStart(name);
     }
@@ -183,6 +188,7 @@ export class Replicas implements Hooks {
         .catch((error: unknown) => logger.error("files of a replica were not deleted", { unit: name, error }));
     } else if (replica !== undefined) {
       this.#set(name, replica, noteStatus(replica.readiness, status));
+      this.#ports.noteStatus(name, replica, status);
       if (status.mainPid !== undefined && !this.#inspected.has(replica)) void this.#inspect(name, replica);
       if (replica.readiness.isUp && !this.#checked.has(replica)) void this.#check(name, replica);
     }
@@ -204,7 +210,7 @@ export class Replicas implements Hooks {
         lastExit,
         isFallback: replica.unrouted.wasFallback || undefined,
       };
-    const { autoPort, unnamedVolumes } = replica;
+    const { autoPort, unnamedVolumes, openPorts } = replica;
     // Between the load of a new unit file and its installation, these are still the volumes of the old one.
     const isCurrent = replica.hash === this.#options.view.fleet.unit(name)?.hash;
     return {
@@ -216,6 +222,7 @@ export class Replicas implements Hooks {
       isFallback: canFailOpen(replica.readiness) || undefined,
       hungId: health === "healthy" ? undefined : replica.hungId,
       autoPort,
+      openPorts,
       unnamedVolumes: isCurrent ? unnamedVolumes : undefined,
     };
   }
@@ -301,6 +308,8 @@ export class Replicas implements Hooks {
         port === undefined
           ? await checkAwaitedPorts(this.#options, name, replica)
           : await probeReplica(this.#options, name, replica, port, timeoutMs);
+      // Services that wait for this one connect as soon as it is ready.
+      if (problem === undefined && replica.readiness.health !== "healthy") await this.#ports.look(name, replica);
       if (!isDue() || invocationId !== replica.readiness.invocationId) continue;
       this.#set(name, replica, noteCheck(replica.readiness, problem, clock.wallMs(), retries));
       if (replica.unrouted !== undefined) {

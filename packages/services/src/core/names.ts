@@ -1,4 +1,5 @@
-import { DOMAIN, type RouteId } from "@keelson/proxy/core";
+import { DOMAIN, listContainerNames, listLocalNames, type RouteId } from "@keelson/proxy/core";
+import { crc32 } from "@keelson/types";
 import type { Runtime, ServiceRecord, Spec } from "./schemas.ts";
 
 export const DEFAULT_PROJECT = "default";
@@ -23,13 +24,30 @@ export function parseReplicaUnit(unit: string): { readonly service: string; read
   return service === undefined ? undefined : { service, index: Number(index) };
 }
 
-/** Returns the name in the cluster of what a project calls `name`. */
-export const serviceName = (project: string, name: string): string =>
-  project === DEFAULT_PROJECT ? name : `${project}-${name}`;
+/** The longest name of a service or project, and the part of a longer one that is kept. */
+const [NAME_LENGTH_MAX, KEPT_LENGTH] = [48, 39];
 
-/** Returns the name of a service within its project. */
-export const nameInProject = (project: string, service: string): string =>
-  service.slice(serviceName(project, "").length);
+/** Returns a name as it is, or if it is too long, its beginning and a checksum. */
+export function shortenName(name: string): string {
+  if (name.length <= NAME_LENGTH_MAX) return name;
+  const checksum = crc32(0, new TextEncoder().encode(name)).toString(16).padStart(8, "0");
+  return `${name.slice(0, KEPT_LENGTH)}-${checksum}`;
+}
+
+const formatPrefix = (project: string): string => (project === DEFAULT_PROJECT ? "" : `${project}-`);
+
+/** Returns the name in the cluster of what a project calls `name`. */
+export const serviceName = (project: string, name: string): string => shortenName(formatPrefix(project) + name);
+
+/** Reports whether {@link serviceName} can return a name for a project. */
+export const isNameOfProject = (project: string, service: string): boolean =>
+  service.startsWith(formatPrefix(project).slice(0, service.length === NAME_LENGTH_MAX ? KEPT_LENGTH : undefined));
+
+/** Returns the name of a service within its project. A service whose name was shortened also has the whole one as an alias. */
+export function nameInProject(project: string, service: string): string {
+  const prefix = formatPrefix(project);
+  return service.startsWith(prefix) ? service.slice(prefix.length).replace(/^[_-]+/, "") : service;
+}
 
 /** Returns the CNI network of a project. `rt-resolv` derives the search domain from it. */
 export const projectNetwork = (project: string): string => `fleet.${project}`;
@@ -42,13 +60,20 @@ export function specsOf({ good, wanted, isReverted }: ServiceRecord): Spec[] {
 
 /** Returns the host names of a service, the one to show first. */
 export function hostNames(service: string, { runtime: { project }, settings }: Spec): string[] {
-  const own = [nameInProject(project, service), ...settings.aliases];
+  const whole = settings.aliases.filter((alias) => serviceName(project, alias) === service);
+  const own = [...new Set([...whole, nameInProject(project, service), ...settings.aliases])];
   const inCluster = project === DEFAULT_PROJECT ? own : [service];
   return [
     ...inCluster.map((name) => `${name}.${DOMAIN}`),
     ...own.map((name) => `${name}.${project}.${DOMAIN}`),
     ...inCluster,
   ];
+}
+
+/** Returns the names that lead to a replica's own address inside its container. */
+export function listOwnNames({ name, wanted }: ServiceRecord, index: number): string[] {
+  const named = { names: hostNames(name, wanted), localNames: wanted.settings.localNames };
+  return [...listLocalNames(named), ...listContainerNames(named, index)];
 }
 
 /** Returns the routes of a revision. `port` is that of the replica, and `exposed` that of the name. */

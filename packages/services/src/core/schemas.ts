@@ -24,6 +24,7 @@ export const SECRET_NAME = /^[A-Za-z0-9_][\w.-]{0,127}$/;
 export const REGISTRY_AUTH = "registry-auth";
 
 const name = z.string().regex(SYNTAX.name);
+const hostName = z.string().regex(SYNTAX.host).regex(/^[^*]/);
 const secretName = z.string().regex(SECRET_NAME);
 const port = z.int().min(1).max(65_535);
 const list = <T extends z.ZodType>(item: T) => z.array(item).max(LIST_MAX);
@@ -78,6 +79,8 @@ export const Settings = z.object({
   certificate: secretName.optional(),
   listeners: list(z.object({ port, target: port })),
   aliases: list(name),
+  /** Further host names, which may have dots, and which only the service's own project knows. */
+  localNames: list(hostName).optional(),
   allowFrom: list(z.union([name, z.literal("*")])),
   surge: z.boolean().optional(),
   /** Time for a replica to become ready. */
@@ -122,6 +125,7 @@ export const SETTING_KEYS: Readonly<Record<keyof Settings, string>> = {
   certificate: "Certificate",
   listeners: "Listen",
   aliases: "Alias",
+  localNames: "LocalName",
   allowFrom: "AllowFrom",
   surge: "Surge",
   timeoutMs: "TimeoutStartSec",
@@ -147,10 +151,15 @@ export const SETTING_KEYS: Readonly<Record<keyof Settings, string>> = {
 /** The settings that release 0.4.0 knows. It silently drops all others. */
 const RELEASED_SETTINGS = "replicas hosts certificate listeners aliases allowFrom surge timeoutMs schedule".split(" ");
 
+/** Newer settings that follow from files which release 0.4.0 has deployed. Those files must keep working during an upgrade. */
+const DROPPABLE_SETTINGS = ["localNames"];
+
 /** Returns the keys that are set and that release 0.4.0 does not know, such as `Parallelism=`. */
 export function listNewKeys(settings: Partial<Settings>): string[] {
   return Settings.keyof().options.flatMap((field) =>
-    settings[field] === undefined || RELEASED_SETTINGS.includes(field) ? [] : `${SETTING_KEYS[field]}=`,
+    settings[field] === undefined || [...RELEASED_SETTINGS, ...DROPPABLE_SETTINGS].includes(field)
+      ? []
+      : `${SETTING_KEYS[field]}=`,
   );
 }
 

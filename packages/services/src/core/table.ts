@@ -3,6 +3,7 @@ import type { MachineId, UnitName } from "@keelson/types";
 import { isEjected } from "./error-rates/ejections.ts";
 import { failsOpen, mergeHealthChecks } from "./health-check.ts";
 import { hostNames, parseReplicaUnit, replicaUnit, routesOf, specsOf } from "./names.ts";
+import { findOpenPorts } from "./open-ports.ts";
 import { listReadyStandIns } from "./repair/handover.ts";
 import { instancesOf } from "./rollout/observe.ts";
 import type { Runtime, ServiceRecord } from "./schemas.ts";
@@ -23,6 +24,8 @@ export interface LocalReplica {
   readonly isFallback?: boolean;
   /** The Host header with which its health check passes, if it refuses `localhost`. */
   readonly healthHost?: string;
+  /** See `HealthReport.openPorts`. */
+  readonly openPorts?: readonly number[];
 }
 
 /** What only this machine knows. */
@@ -68,7 +71,7 @@ export function tableOf(view: ServiceView, local: LocalState): Table {
 function refreshSlots(view: ServiceView, service: ProxiedService, local: LocalState): ProxiedService {
   const hasOwnName = service.routes.some(({ id }) => id === "all");
   const slots = service.slots.map((slot, i) => slotOf(view, replicaUnit(service.name, i), local, slot, hasOwnName));
-  return { ...service, slots, holdUntilMs: undefined };
+  return { ...service, slots, holdUntilMs: undefined, openPorts: undefined };
 }
 
 /** Adds the hosts and ports that some services had in the previous table, unless another service has taken them. */
@@ -117,10 +120,13 @@ function serviceOf(
   );
   const rank = ({ id }: Route) => (id === "all" ? "z" : id);
   const slots = units.map((unit, i) => slotOf(view, unit, local, previous?.slots[i], byId.has("all")));
+  const holdUntilMs = findHoldDeadline(view, record, local, slots, previous);
   return {
     name,
     address,
     names: [...new Set(specs.flatMap((spec) => hostNames(name, spec)))],
+    localNames: [...new Set(specs.flatMap(({ settings }) => settings.localNames ?? []))],
+    openPorts: findOpenPorts(view, { name, routes, slots, holdUntilMs }, local),
     callers: [...new Set(specs.flatMap(({ runtime, settings }) => [runtime.project, ...settings.allowFrom]))],
     // One path serves all replicas. While revisions disagree, the proxy checks only the port.
     healthPath: healthPaths.size === 1 && healthHosts.length <= 1 ? [...healthPaths][0] : undefined,
@@ -133,7 +139,7 @@ function serviceOf(
     isSingle:
       record.wanted.settings.replicas <= 1 &&
       (record.wanted.hasVolumes || view.fleet.pin(replicaUnit(name, 1)) !== undefined),
-    holdUntilMs: findHoldDeadline(view, record, local, slots, previous),
+    holdUntilMs,
   };
 }
 

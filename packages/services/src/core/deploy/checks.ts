@@ -1,9 +1,9 @@
 import { reservedBy, SERVICES_METADATA, shortage } from "@keelson/fleet/internal";
-import { DNS_PORT, ipv4Number } from "@keelson/proxy/core";
+import { DNS_PORT, DOMAIN, ipv4Number } from "@keelson/proxy/core";
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
 import { ServiceError } from "../errors.ts";
-import { hostNames, replicaUnit, routesOf, serviceName, specsOf } from "../names.ts";
+import { hostNames, isNameOfProject, replicaUnit, routesOf, specsOf } from "../names.ts";
 import { replicaOptions } from "../replica-unit.ts";
 import { listNewKeys, type ServiceRecord, type Spec } from "../schemas.ts";
 import { explainOutdated } from "../versions.ts";
@@ -55,9 +55,10 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
     refuse("", `the section [${REPLICA_SECTION}] is written by fleet: remove it`);
   if (requirements.global || requirements.machineOf.length > 0 || requirements.replaces.length > 0)
     refuse("", "a replica cannot have Global=, MachineOf= or Replaces=");
-  if (!name.startsWith(serviceName(runtime.project, "")))
+  if (!isNameOfProject(runtime.project, name))
     refuse("", "the name of a service must begin with the name of its project");
-  if (hostNames(name, record.wanted).includes("localhost")) refuse("", "a service cannot have the name localhost");
+  if ([...hostNames(name, record.wanted), ...(settings.localNames ?? [])].includes("localhost"))
+    refuse("", "a service cannot have the name localhost");
   const old = view.get("service", name)?.wanted.runtime ?? runtime;
   if (old.project !== runtime.project)
     refuse("", `${name} is a service of the project ${old.project}: choose another name`);
@@ -143,11 +144,15 @@ function checkJob(proposal: Proposal, { tick }: ServiceRecord): void {
 
 /** Returns what only one service can have, each with the setting that asks for it. */
 function claimsOf(name: string, spec: Spec): [claim: string, setting: string][] {
-  const { hosts, listeners, aliases } = spec.settings;
+  const { hosts, listeners, aliases, localNames = [] } = spec.settings;
   const ofName = (host: string) =>
     aliases.filter((alias) => alias === host.split(".")[0]).map((alias) => `Alias=${alias}`)[0] ?? "";
   return [
     ...hostNames(name, spec).map((host): [string, string] => [`the name ${host}`, ofName(host)]),
+    ...localNames.map((host): [string, string] => [
+      `the name ${host}.${spec.runtime.project}.${DOMAIN}`,
+      `LocalName=${host}`,
+    ]),
     ...hosts.map(({ host, prefix }): [string, string] => [`the host ${host}${prefix}`, `Host=${host}${prefix}`]),
     ...listeners.map(({ port }): [string, string] => [`port ${port}`, `Listen=${port}`]),
   ];
