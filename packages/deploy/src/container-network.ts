@@ -45,7 +45,7 @@ export function joinProject(
   const aliases = names.flatMap((entry) => {
     const alias = entry.value.toLowerCase();
     spec.places[`Alias=${alias}`] = formatPosition(entry);
-    if (SYNTAX.name.test(alias)) return alias;
+    if (SYNTAX.host.test(alias) && !alias.startsWith("*")) return alias;
     if (!alias.includes("%")) spec.warn(entry, "has no effect: it cannot be the name of a service");
     return [];
   });

@@ -69,7 +69,7 @@ export async function readDefinitions(
 function nameOf(spec: ServiceSpec, { runtime }: ServiceKeys): string {
   const own = spec.stem.toLowerCase();
   const name = serviceName(runtime.project, own);
-  if (!SYNTAX.name.test(name) || !SYNTAX.name.test(own))
+  if (!SYNTAX.name.test(name) || !/^[a-z0-9](?:[\w-]*[a-z0-9])?$/.test(own))
     spec.errors.push(
       `${spec.origin}: ${name} cannot be the name of a service, which has ${NAME_RULE}: rename it, or its project`,
     );
@@ -82,6 +82,7 @@ async function define(
   { runtime, settings }: ServiceKeys,
   batch: Batch,
 ): Promise<Definition> {
+  const own = spec.stem.toLowerCase();
   const after = takeDependencies(spec, runtime.project, batch.services).filter((other) => other !== name);
   for (const entry of spec.entries("Install")) spec.edit(entry, undefined);
   if (runtime.isJob) prepareJob(spec);
@@ -113,16 +114,24 @@ async function define(
       files: attachments.files,
       secrets: [...attachments.secrets],
     },
-    settings: {
-      ...settings,
-      aliases: [...new Set([...settings.aliases, ...aliases])],
-    },
+    settings: addNames(settings, [...aliases, ...(name.endsWith(own) ? [] : [own])]),
     after,
     afterStart: after.filter((other) =>
       spec.extras.afterStart.some((one) => serviceName(runtime.project, one) === other),
     ),
     reliesOnRestarts: spec.format === "compose",
     places: spec.places,
+  };
+}
+
+/** Adds further names of a service. Only its own project knows those that are too long for an alias, or have dots. */
+function addNames(settings: Definition["settings"], names: readonly string[]): Definition["settings"] {
+  const aliases = names.filter((name) => SYNTAX.name.test(name));
+  const others = names.filter((name) => !aliases.includes(name) && SYNTAX.host.test(name));
+  return {
+    ...settings,
+    aliases: [...new Set([...settings.aliases, ...aliases])],
+    localNames: others.length === 0 ? settings.localNames : [...new Set([...(settings.localNames ?? []), ...others])],
   };
 }
 

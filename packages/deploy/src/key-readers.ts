@@ -39,6 +39,14 @@ export function defaultTo<T>(fallback: T, read: Reader<T | undefined>): Reader<T
   return (spec, entries) => read(spec, entries) ?? fallback;
 }
 
+/** Leaves a field unset if its list is empty. */
+export function unlessEmpty<T>(read: Reader<T[]>): Reader<T[] | undefined> {
+  return (spec, entries) => {
+    const items = read(spec, entries);
+    return items.length === 0 ? undefined : items;
+  };
+}
+
 export function readNumber({ min, max }: Range): Reader<number | undefined> {
   return readOne(`a number from ${min} to ${max}`, (text) => parseInteger(text, min, max));
 }

@@ -10,7 +10,7 @@ import {
   TUNING_LIMITS,
 } from "@keelson/services/definition";
 import { parseBoolean } from "@keelson/unit";
-import { defaultTo, type Reader, readDuration, readList, readNumber, readOne } from "./key-readers.ts";
+import { defaultTo, type Reader, readDuration, readList, readNumber, readOne, unlessEmpty } from "./key-readers.ts";
 import {
   acceptPattern,
   DAY_MS,
@@ -45,6 +45,7 @@ interface Row<Field extends keyof Fields> {
 }
 
 const parseName = acceptPattern(SYNTAX.name);
+const parseHostName = (text: string) => (SYNTAX.host.test(text) && !text.startsWith("*") ? text : undefined);
 const readBoolean = readOne("true or false", parseBoolean);
 const readTimeout = readOne("a duration such as 30 or 2min", parseDuration);
 const readFence = readOne("true, false, or a duration from 6s to 1h", parseFence);
@@ -98,6 +99,11 @@ export const KEY_TABLE: { readonly [Field in keyof Required<Fields>]: Row<Field>
     read: readList("the name of a project, or *", (text) => (text === "*" ? text : parseName(text))),
   },
   aliases: { key: "Alias", part: "settings", read: readList(`a name of ${NAME_RULE}`, parseName) },
+  localNames: {
+    key: "LocalName",
+    part: "settings",
+    read: unlessEmpty(readList("a host name in lowercase, such as search.node", parseHostName)),
+  },
   surge: { key: "Surge", part: "settings", read: readBoolean },
   drainMs: { key: "DrainSec", part: "runtime", read: defaultTo(30_000, readTimeout) },
   schedule: {

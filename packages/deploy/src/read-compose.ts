@@ -11,7 +11,7 @@ import {
   translateProject,
 } from "@keelson/compose";
 import { useSlashes } from "@keelson/compose/paths";
-import { SYNTAX } from "@keelson/services/definition";
+import { SYNTAX, shortenName } from "@keelson/services/definition";
 import { DeployError, type DeployHost, reportProblems } from "./host.ts";
 import { NAME_RULE } from "./key-table.ts";
 import { ServiceSpec } from "./spec.ts";
@@ -51,7 +51,9 @@ export function readProject(host: DeployHost, env: ComposeHost["env"], options: 
   });
   const unread = paths.length === 1 ? overrideOf(paths[0] ?? "") : undefined;
   if (unread !== undefined) host.warn(`${unread} is not read: name it, too, or name the directory`);
-  const project = loadProject({ stat: statOf, readText, env }, { ...options, paths });
+  const load = (name?: string) => loadProject({ stat: statOf, readText, env }, { ...options, name, paths });
+  const named = load(options.name);
+  const project = shortenName(named.name) === named.name ? named : load(shortenName(named.name));
   if (!SYNTAX.name.test(project.name))
     throw new DeployError(
       `${JSON.stringify(project.name)} cannot be the name of a project, which has ${NAME_RULE}: choose one with -p`,

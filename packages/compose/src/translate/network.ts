@@ -6,6 +6,7 @@ import { identityOf } from "./secrets.ts";
 /** More ports than this are published on the replica's machine, since each is a listener in all proxies. */
 const LISTENERS_MAX = 16;
 const ALIAS = /^[a-z0-9](?:[\w-]{0,46}[a-z0-9])?$/;
+const HOST_NAME = /^(?=.{1,253}$)\w(?:[\w-]{0,61}\w)?(?:\.\w(?:[\w-]{0,61}\w)?)*$/;
 
 /** Translates `ports` and `expose`. Ports are on all ingress machines, unless the service stays on its machine or needs its clients' addresses. */
 export function translatePorts(out: Output, isPinned: boolean): void {
@@ -80,19 +81,23 @@ export function translateNetworks(project: Project, outputs: readonly Output[]):
     if (node === undefined || !name || owners.get(name) === out) return;
     if (owners.has(name))
       return node.warn(`is no name of ${out.name} for other services, since ${owners.get(name)?.name} has it`);
-    if (!ALIAS.test(name) || name === "localhost")
+    if (!HOST_NAME.test(name) || name === "localhost")
       return node.warn(`is no name for other services, which must call ${out.name}`);
     owners.set(name, out);
-    out.add("X-Fleet", "Alias", name, node);
+    out.add("X-Fleet", ALIAS.test(name) ? "Alias" : "LocalName", name, node);
   };
   for (const out of outputs) {
     const { service } = out;
     alias(out, service, service.origin.key);
     // Its name in Swarm.
-    if (ALIAS.test(`${project.name}_${out.name}`)) alias(out, service, `${project.name}_${out.name}`);
+    if (HOST_NAME.test(`${project.name}_${out.name}`)) alias(out, service, `${project.name}_${out.name}`);
     alias(out, service.get("container_name"));
     alias(out, service.get("hostname"));
-    for (const use of service.get("networks")?.fields.values() ?? []) {
+    for (const [key, use] of service.get("networks")?.fields ?? []) {
+      // Docker also knows NAME.NETWORK. The name server adds that for the default network by itself.
+      const network = nameNetwork(project, key);
+      for (const name of network === `${project.name}_default` ? [] : [out.name, service.peek("container_name")?.text])
+        if (name && HOST_NAME.test(`${name}.${network}`)) alias(out, use, `${name}.${network}`);
       for (const item of use.get("aliases")?.items ?? []) alias(out, item);
       for (const key of ["ipv4_address", "ipv6_address"])
         use.get(key)?.refuse(`cannot be fixed: remove it, and call the service ${out.name} by its name`);
@@ -112,6 +117,13 @@ export function translateNetworks(project: Project, outputs: readonly Output[]):
     translateResolver(out, outputs.length === 1);
   }
   checkNetworks(project);
+}
+
+/** Returns the name that Docker gives a network of a project. */
+function nameNetwork({ root, name: project }: Project, key: string): string {
+  const definition = root.peek("networks")?.peek(key);
+  const { isExternal = false, name } = definition === undefined ? {} : identityOf(definition);
+  return name ?? (isExternal ? key : `${project}_${key}`);
 }
 
 function translateResolver(out: Output, isAlone: boolean): void {
