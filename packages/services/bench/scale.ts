@@ -6,7 +6,7 @@ import { EtcdStore, type Session } from "@keelson/coordination";
 import { Etcd } from "@keelson/etcd";
 import { EtcdClient } from "@keelson/etcd-client";
 import { Fleetd, RegistryWriter } from "@keelson/fleet";
-import { formatMachine, formatState, lastChangeOf, SERVICES_METADATA } from "@keelson/fleet/internal";
+import { formatMachine, formatState, Leases, lastChangeOf, SERVICES_METADATA } from "@keelson/fleet/internal";
 import { FakeUnitManager, MemoryAgentMemory } from "@keelson/fleet/testing";
 import { SystemClock, SystemRandom } from "@keelson/log/system";
 import { renderFigures, saveFigures, tempDir } from "@keelson/testkit";
@@ -24,7 +24,13 @@ await using directory = await tempDir("scale");
 await using etcd = await Etcd.start({ dataDir: directory.path });
 await using client = new EtcdClient({ endpoints: etcd.clientUrls, requestTimeoutMs: 60_000 });
 const [store, clock, stop] = [new EtcdStore(client), new SystemClock(), new AbortController()];
-const shared = { clock, logger: silentLogger, manager: new FakeUnitManager(clock), ttlMs: 20_000 };
+const shared = {
+  clock,
+  logger: silentLogger,
+  manager: new FakeUnitManager(clock),
+  ttlMs: 20_000,
+  leases: new Leases(clock, 20_000),
+};
 const fleetd = await Fleetd.start({
   ...shared,
   store,
