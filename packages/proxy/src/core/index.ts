@@ -5,6 +5,7 @@ export {
   DEFAULT_HEALTH_CHECK,
   DNS_PORT,
   DOMAIN,
+  DYNAMIC_PORT_MIN,
   type Endpoint,
   type HealthCheck,
   HOLD_MS,

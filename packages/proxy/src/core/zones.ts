@@ -86,7 +86,7 @@ export function createSharedZone(services: readonly ProxiedService[]): Zone {
   const unique = Map.groupBy(claims, ({ name }) => name)
     .values()
     .flatMap((same) => (same.length === 1 ? same : []));
-  return new Map([
+  return new Map<string, readonly string[]>([
     ...listQualifiedNames(services),
     ...unique.map(({ name, service }) => [name, [service.address]] as const),
   ]);
