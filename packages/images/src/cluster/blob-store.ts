@@ -1,5 +1,5 @@
 import { createReadStream } from "node:fs";
-import { type FileHandle, open, readFile, rename, rm } from "node:fs/promises";
+import { type FileHandle, link, open, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDirectories, replaceFile, syncPath } from "@keelson/host/files";
 import { isMissing, listOptional } from "@keelson/host/optional";
@@ -38,7 +38,7 @@ export type CheckRoom = (bytes: number) => Promise<void>;
 
 const WRITES_MAX = 6;
 /** A download is flushed in steps of this size, so that etcd's fsync on the same disk never waits behind a whole layer. */
-const FLUSH_BYTES = 8 << 20;
+export const FLUSH_BYTES = 8 << 20;
 
 /**
  * Images as their registries sent them: `blobs/` has a file for each digest, and `images/` has a record for each name. A record is written after its
@@ -99,6 +99,14 @@ export class BlobStore {
       this.#writes.delete(blob.digest);
       done.resolve();
     }
+  }
+
+  /** Adds a verified and durable file of the same file system as a blob, unless that exists. The file stays. */
+  async linkBlob(blob: Descriptor, path: string): Promise<void> {
+    if ((await this.listMissing([blob])).length === 0) return;
+    await makeDirectories(join(this.#root, "blobs"), 0o700);
+    await rm(this.locate(blob), { force: true });
+    await link(path, this.locate(blob));
   }
 
   /** Records an image whose blobs have been added. */

@@ -6,7 +6,7 @@ import type { Endpoint } from "../registry/endpoint.ts";
 import { RegistryError } from "../registry/errors.ts";
 import { StoreFullError } from "../store/errors.ts";
 import { type Pace, ServerClient, SlowServerError } from "./server-client.ts";
-import { ClusterSources, type ClusterTls, formatClusterRepository } from "./sources.ts";
+import { ClusterSources, type ClusterTls, formatClusterRepository, PUSHED_REGISTRY } from "./sources.ts";
 
 const PACE: Pace = { windowMs: 10_000, bytesMin: 1 << 20 };
 /** For a slow server that has turned out to be the only source. */
@@ -53,7 +53,11 @@ export async function pullFromAnySource<T extends object>(
   use: (source: PullSource) => Promise<T>,
 ): Promise<T> {
   const { client, reference, servers, signal, pace = PACE } = pull;
-  const useRegistry = () => client.anywhere(reference, pull, (endpoint) => use({ client, endpoint, reference }));
+  const useRegistry = async () => {
+    if (reference.registry === PUSHED_REGISTRY)
+      throw new RegistryError("not-found", `no server that answers has the pushed image ${formatReference(reference)}`);
+    return await client.anywhere(reference, pull, (endpoint) => use({ client, endpoint, reference }));
+  };
   if (servers.length === 0) return await useRegistry();
   // Throws if this machine blocks the registry.
   client.endpoints(reference);

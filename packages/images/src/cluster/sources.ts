@@ -31,3 +31,8 @@ export const ClusterSources: z.ZodType<ClusterSources> = z.object({
 export function formatClusterRepository({ registry, repository }: ImageReference): string {
   return `${registry.replaceAll(/[[\]:]+/g, "-").replaceAll(/^-|-$/g, "")}/${repository}`;
 }
+
+/** The registry in the names of images that were pushed into the cluster. No such host exists: only the cluster's servers have these images. */
+export const PUSHED_REGISTRY = "fleet.internal";
+
+export const isPushed = (image: string): boolean => image.startsWith(`${PUSHED_REGISTRY}/`);
