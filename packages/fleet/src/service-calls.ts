@@ -12,6 +12,8 @@ export interface ServiceCallSpec {
   readonly response: string;
   /** Maximum size of the request's body. Default: 2 MiB. */
   readonly bytesMax?: number;
+  /** Whether the body is a stream of any size. `request` is then the schema of the query. */
+  readonly isUpload?: boolean;
   /** Whether the call is forwarded to the machine in the query parameter `machineID`. */
   readonly isPerMachine?: boolean;
   /** The answer in a cluster without services. Commands for units make these calls too, and must not make fleetd load the services. */
@@ -24,7 +26,7 @@ function define<const Request extends string, const Response extends string>(
   needs: FleetAction,
   request: Request,
   response: Response,
-  options: Pick<ServiceCallSpec, "bytesMax" | "isPerMachine" | "ifNoServices"> = {},
+  options: Pick<ServiceCallSpec, "bytesMax" | "isUpload" | "isPerMachine" | "ifNoServices"> = {},
 ) {
   return { method, path, needs, request, response, ...options };
 }
@@ -56,6 +58,12 @@ export const SERVICE_CALLS = {
   importKey: define("PUT", "/cluster-key", "unit-write", "KeyFile", "NoContent"),
   exportKey: define("POST", "/cluster-key/export", "unit-write", "Empty", "KeyFile"),
   rekey: define("POST", "/cluster-key/rotate", "unit-write", "RekeyRequest", "NoContent"),
+  listImages: define("GET", "/images", "status", "Empty", "ImagesEntity"),
+  pushImage: define("POST", "/images", "unit-write", "PushRequest", "PushedImageEntity"),
+  removeImage: define("DELETE", "/images", "unit-write", "ImageQuery", "NoContent"),
+  planPush: define("POST", "/images/plan", "unit-write", "PushPlanRequest", "PushPlanEntity"),
+  pushBlob: define("POST", "/images/blob", "unit-write", "BlobQuery", "Empty", { isUpload: true }),
+  restoreImage: define("POST", "/images/restore", "unit-write", "RestoreImageRequest", "NoContent"),
   getNetwork: define("GET", "/network", "status", "Empty", "NetworkEntity"),
   setNetwork: define("PUT", "/network", "unit-write", "NetworkRequest", "NoContent"),
   getIngress: define("GET", "/ingress", "status", "Empty", "IngressEntity"),

@@ -34,6 +34,16 @@ export class ServicesClient {
     return parseResponse(call, body);
   }
 
+  /** Makes a call whose body is a stream. @throws ApiError */
+  async upload<Call extends ServiceCall>(
+    call: Call,
+    query: CallInput<Call>,
+    request: Pick<Parameters<FleetClient["stream"]>[0], "body" | "headers" | "signal">,
+  ): Promise<void> {
+    const path = SERVICE_CALLS[call].path.slice(1) + formatQuery(query);
+    await Array.fromAsync(this.#client.stream({ ...request, method: "POST", path })).catch(this.#explain);
+  }
+
   async services(): Promise<ServiceEntity[]> {
     return (await this.call("listServices", {})).services;
   }
@@ -148,18 +158,18 @@ export class ServicesClient {
     await this.call("setIngress", request);
   }
 
-  async #send(...args: Parameters<FleetClient["call"]>): Promise<unknown> {
-    try {
-      return await this.#client.call(...args);
-    } catch (error) {
-      if (!(error instanceof ApiError) || error.status === 0) throw error;
-      // No script expects upstream's prefix from these calls.
-      const message = error.message.replace(/^googleapi: Error \d+: */, "");
-      const silence =
-        error.status === 404 ? "does not support this request: upgrade it" : `answers ${error.status} (see its log)`;
-      throw new ApiError(error.status, message || `fleetd at ${this.#client.endpoint} ${silence}`);
-    }
+  #send(...args: Parameters<FleetClient["call"]>): Promise<unknown> {
+    return this.#client.call(...args).catch(this.#explain);
   }
+
+  readonly #explain = (error: unknown): never => {
+    if (!(error instanceof ApiError) || error.status === 0) throw error;
+    // No script expects upstream's prefix from these calls.
+    const message = error.message.replace(/^googleapi: Error \d+: */, "");
+    const silence =
+      error.status === 404 ? "does not support this request: upgrade it" : `answers ${error.status} (see its log)`;
+    throw new ApiError(error.status, message || `fleetd at ${this.#client.endpoint} ${silence}`);
+  };
 }
 
 function formatQuery(input: object): string {

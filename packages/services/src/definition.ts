@@ -1,6 +1,7 @@
 // For programs that turn files into the definitions of services.
 export { SYNTAX } from "@keelson/proxy/core";
 export { isData, listUnnamedTargets, nameVolume, overlap } from "./core/data/volumes.ts";
+export { namePushedImage, spellImage } from "./core/images/pushed.ts";
 export { parseSchedule } from "./core/jobs/parse-schedule.ts";
 export {
   ADDRESS_VARIABLE,

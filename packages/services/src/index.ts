@@ -104,7 +104,7 @@ export async function openServices(
   const traffic = new TrafficLog(proxy, context.clock);
   const guard = new MachineGuard(parts, host.state, stateDirectory);
   const volumes = openVolumes(
-    { ...parts, saveLastState },
+    { ...parts, saveLastState, listImages: async () => await images?.listForBackup() },
     (unit, signal) => replicas.prefetch(unit, signal),
     openVolumeHost,
   );
@@ -115,7 +115,7 @@ export async function openServices(
     isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
     serveData: (request, path) => volumes.serve(request, path),
     serveImages: images && ((request) => images.serve(request)),
-    call: serviceApi(parts, { replicas, host, traffic }, notifications),
+    call: serviceApi(parts, { replicas, host, traffic }, notifications, images),
     sealKeys: (caKey) => keyring.seal(caKey),
     facts: () => [...serviceFacts(view), ...listVolumeFacts(view), ...listGuardFacts(view), ...listImageFacts(view)],
     listClusterConditions: () => [...conditions.listOfCluster(), ...listImageConditions(view)],

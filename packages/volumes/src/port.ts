@@ -19,6 +19,12 @@ export interface VolumeHost {
   serve(request: ApiRequest, path: string): Promise<void>;
 }
 
+/** The images that were pushed into the cluster: a text that describes them, and the paths of their blobs. */
+export interface BackedUpImages {
+  readonly index: string;
+  readonly files: readonly string[];
+}
+
 /** What a {@link VolumeHost} needs to know about the cluster. */
 export interface VolumeCluster {
   readonly machineId: MachineId;
@@ -32,6 +38,8 @@ export interface VolumeCluster {
   readLocation(id: string): Promise<Location>;
   /** Returns the keys of secrets, in the format of `fleetctl secret export-key`. */
   readClusterKeys(): Promise<string>;
+  /** Returns the pushed images of this server, if there are any. */
+  readonly listImages?: () => Promise<BackedUpImages | undefined>;
 }
 
 /** Resolves when no task of an earlier fleetd runs any more. */

@@ -2,4 +2,4 @@
 export { formatAssignment, formatKeyFile, parseKeyFile, parseLocationVariables } from "./core/key-file.ts";
 export { findLocationProblem, type Location, locateRepository } from "./core/location.ts";
 export { derivePassword, nameStateRepository } from "./restic/passwords.ts";
-export { type ClusterState, readNewestState } from "./restic/read-state.ts";
+export { type ClusterState, IMAGE_INDEX, readNewestState } from "./restic/read-state.ts";

@@ -1,4 +1,5 @@
 // `--from-backup`: turns a new cluster with one server into the cluster of a backup.
+
 import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -20,6 +21,7 @@ import { patiently, say, untilReady } from "../admin/common.ts";
 import { fleetOf } from "../admin/fleet.ts";
 import type { Io } from "../io.ts";
 import { callServices, followRecovery, isAwaited } from "./follow-recovery.ts";
+import { restoreImages } from "./restore-images.ts";
 import { restoreSnapshot } from "./restore-snapshot.ts";
 
 /** A running cluster saves its state every hour. */
@@ -120,6 +122,8 @@ export class ClusterBackup implements AsyncDisposable {
       const { volumes } = await callServices(io, client, "listVolumes", {});
       if (flags.singleServer !== true || !volumes.some(isAwaited)) return;
     }
+    // Before the recovery, which starts the services.
+    await restoreImages(io, client, state.images);
     await callServices(io, client, "recoverCluster", {
       clusterKeys: state.clusterKeys,
       location,

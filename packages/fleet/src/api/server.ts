@@ -6,6 +6,7 @@ import { UnitManagerUnavailableError } from "@keelson/unit";
 import { clusterMetrics } from "../cluster-metrics.ts";
 import { formatConditionMetrics } from "../conditions/monitoring.ts";
 import { ApiError, ContentionError } from "../errors.ts";
+import { SERVICE_CALLS } from "../service-calls.ts";
 import { explainRefusal, NO_STORE } from "../store-problem.ts";
 import { ALL_RIGHTS, demand } from "./access.ts";
 import type { ApiContext } from "./context.ts";
@@ -68,8 +69,8 @@ export class ApiServer implements AsyncDisposable {
       if (this.#serveOwn(url.pathname, response)) return;
       this.#checkAvailable(url.pathname, response);
       const path = /^\/(?:fleet\/v1|v1-alpha)(\/.*)?$/.exec(url.pathname);
-      // The upload of a volume takes as long as it needs.
-      if (path?.[1]?.startsWith(VOLUME_DATA)) bodyLimit[Symbol.dispose]();
+      // The upload of a volume or an image takes as long as it needs.
+      if (path?.[1]?.startsWith(VOLUME_DATA) || path?.[1] === SERVICE_CALLS.pushBlob.path) bodyLimit[Symbol.dispose]();
       if (path !== null) await route(this.#context, request, (path[1] ?? "").replace(/\/$/, ""));
       else if (url.pathname.startsWith("/v2/")) await serveImages(this.#context, request);
       else throw new ApiError(url.pathname === "/" ? 405 : 404, "");

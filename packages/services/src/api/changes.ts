@@ -1,5 +1,6 @@
 import type { Write } from "@keelson/coordination";
 import { ApiError } from "@keelson/fleet";
+import { isPushed } from "@keelson/images/cluster-sources";
 import { rangeProblem } from "@keelson/proxy";
 import type * as z from "zod";
 import { isReadable } from "../core/certificates.ts";
@@ -8,6 +9,7 @@ import { type Change, type Proposal, refusal } from "../core/deploy/change.ts";
 import { checkServers } from "../core/deploy/checks.ts";
 import { type PlanOptions, planDeploy, transactionsOf } from "../core/deploy/plan.ts";
 import { ServiceError } from "../core/errors.ts";
+import { listRetainedImages } from "../core/images/retained.ts";
 import { activeRun, withRun } from "../core/jobs/runs.ts";
 import { listNetworkWarnings } from "../core/network.ts";
 import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, type ServiceRecord } from "../core/schemas.ts";
@@ -114,6 +116,11 @@ export async function deploy(
   const isTrial = view.single("keyring") === undefined;
   const checked = await commitChanges(parts, () => propose(services, isTrial), { ...options, isDryRun: true });
   if (options.isDryRun) return checked;
+  // A dry run builds its images without pushing them.
+  const retained = listRetainedImages(view);
+  const lacking = services.find(({ image }) => image !== undefined && isPushed(image) && !retained.has(image));
+  if (lacking !== undefined)
+    throw refusal(lacking, "", `the cluster does not have the image ${lacking.image} (see: fleetctl image ls)`);
   await initializeNetwork(parts, range);
   let done: ChangesEntity = { changes: [], warnings: [] };
   for (const batch of transactionsOf(services)) {

@@ -6,6 +6,7 @@ import { code, list, number, text, texts } from "./fields.ts";
 import { OperationEntity, VolumeEntity } from "./volume-entities.ts";
 
 export { DeployRequest, IngressRequest } from "../core/schemas.ts";
+export * from "./image-entities.ts";
 export * from "./notification-entities.ts";
 export * from "./volume-entities.ts";
 

@@ -5,6 +5,7 @@ import type { ReplicaHost } from "../agent/host.ts";
 import type { Replicas } from "../agent/replicas.ts";
 import { NoKeyError, ServiceError } from "../core/errors.ts";
 import { RUN, replicaUnit } from "../core/names.ts";
+import type { ClusterImages } from "../images/open.ts";
 import { replicaTargets } from "../monitoring/targets.ts";
 import type { TrafficLog } from "../monitoring/traffic-log.ts";
 import type { Notifications } from "../notifications/open.ts";
@@ -13,14 +14,16 @@ import { createVolumeHandlers } from "../volumes/api.ts";
 import { importKey } from "../volumes/recover.ts";
 import { deploy, destroy, existing, restart, rollback, scale, startRun } from "./changes.ts";
 import { createDescriber } from "./describe.ts";
+import { createImageHandlers } from "./images.ts";
 import { ingressEntity, setIngress } from "./ingress.ts";
 import { describeNetwork, setNetwork } from "./network.ts";
 import { listSecrets, removeSecret, setSecret } from "./secrets.ts";
 import { type Handlers, parseRequest } from "./validation.ts";
 
 /** Returns the body of a request, or its query. The values of a repeated parameter are joined with commas. */
-async function readInput({ method, raw, query }: ApiRequest, bytesMax = 2 << 20): Promise<unknown> {
-  if (method !== "POST" && method !== "PUT")
+async function readInput({ method, raw, query }: ApiRequest, call: ServiceCall): Promise<unknown> {
+  const { bytesMax = 2 << 20, isUpload = false } = SERVICE_CALLS[call];
+  if (isUpload || (method !== "POST" && method !== "PUT"))
     return Object.fromEntries([...new Set(query.keys())].map((key) => [key, query.getAll(key).join(",")]));
   requireJson(raw);
   // The parser's message would quote the body, which may be a secret.
@@ -32,10 +35,12 @@ export function serviceApi(
   parts: Parts,
   { replicas, host, traffic }: { replicas: Pick<Replicas, "failureLog">; host: ReplicaHost; traffic: TrafficLog },
   notifications: Notifications,
+  images?: ClusterImages,
 ): Services["call"] {
   const { view, keyring } = parts;
   const handlers: Handlers = {
     ...createVolumeHandlers(parts),
+    ...createImageHandlers(parts, images),
     ...notifications.handlers,
     listServices: () => ({ services: view.listedServices().map(createDescriber(parts)) }),
     getService: (_, name) => createDescriber(parts)(view.listedService(name) ?? existing(parts, name)),
@@ -61,9 +66,9 @@ export function serviceApi(
     setIngress: (request) => setIngress(parts, request),
   };
   return async <Call extends ServiceCall>(call: Call, request: ApiRequest, name: string) => {
-    const input = await readInput(request, SERVICE_CALLS[call].bytesMax);
+    const input = await readInput(request, call);
     try {
-      return await handlers[call](parseRequest(call, input), name);
+      return await handlers[call](parseRequest(call, input), name, request);
     } catch (cause) {
       throw cause instanceof ServiceError || cause instanceof NoKeyError
         ? new ApiError(409, cause.message, { cause })

@@ -1,4 +1,5 @@
 // Connects the names in `SERVICE_CALLS` with their schemas.
+import type { ApiRequest } from "@keelson/fleet";
 import { ApiError, SERVICE_CALLS, type ServiceCall } from "@keelson/fleet/client";
 import type * as z from "zod";
 import * as entities from "./entities.ts";
@@ -16,6 +17,7 @@ export type Handlers = {
   readonly [Call in ServiceCall]: (
     request: CallRequest<Call>,
     name: string,
+    http: Pick<ApiRequest, "raw">,
   ) => CallResponse<Call> | Promise<CallResponse<Call>>;
 };
 

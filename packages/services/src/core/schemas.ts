@@ -190,6 +190,8 @@ const ImageConfig = z.object({
   user: z.string().max(512),
   /** The value of `PGDATA`. */
   dataDirectory: z.string().max(1_024).optional(),
+  /** The TCP ports of `EXPOSE`. */
+  ports: list(port).optional(),
 });
 export type ImageConfig = z.infer<typeof ImageConfig>;
 
@@ -336,6 +338,16 @@ export const COLLECTIONS = {
   volumes: MachineReport,
   /** By server, from `states/images/<machine>`. */
   images: ImageReport,
+  /** By a hash of the project and the name. `name` is as the user calls it, and `image` as machines pull it. */
+  pushed: z.object({
+    project: name,
+    name: z.string(),
+    image: z.string(),
+    imageConfig: ImageConfig,
+    architectures: z.array(z.string()),
+    sizeBytes: z.number(),
+    pushedMs: z.number(),
+  }),
   secret: z.object({ content: contentId, updatedMs: z.number() }),
   /** Lists `files/<id>` of the data prefix. */
   content: z.object({}),

@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { IMAGES_STATE } from "@keelson/fleet/internal";
 import { isUnderPressure, measureDisk } from "@keelson/host/disk-pressure";
 import { pathExists } from "@keelson/host/optional";
 import { BlobStore, copyImage, serveDistribution } from "@keelson/images/cluster";
-import type { ClusterTls } from "@keelson/images/cluster-sources";
+import { type ClusterTls, isPushed } from "@keelson/images/cluster-sources";
 import { type Descriptor, normalisePlatform } from "@keelson/oci";
 import { formatErrorChain } from "@keelson/types";
 import { shortenImage } from "../core/images/health.ts";
@@ -16,10 +16,11 @@ import {
   listImageServers,
 } from "../core/images/placement.ts";
 import type { ImageReport } from "../core/images/report.ts";
-import { listRetainedImages, type RetainedImage } from "../core/images/retained.ts";
+import { isNeeded, listRetainedImages, type RetainedImage } from "../core/images/retained.ts";
 import { REGISTRY_AUTH } from "../core/schemas.ts";
 import type { Parts } from "../parts.ts";
 import { readRevision } from "../revisions.ts";
+import { ImageReceiver } from "./receiver.ts";
 
 export interface KeeperOptions extends Pick<Parts, "view" | "registry" | "machineId" | "clock" | "logger" | "signal"> {
   readonly agent: Pick<Parts["agent"], "publishState" | "isReady">;
@@ -56,6 +57,7 @@ interface Failure {
 
 /** Keeps a server's copies of the cluster's images: downloads, serves, verifies and deletes them. Its maps are by the images' full names. */
 export class ImageKeeper {
+  readonly receiver: ImageReceiver;
   readonly #options: KeeperOptions;
   readonly #store: BlobStore;
   readonly #downloads = new Map<string, { readonly stop: AbortController; readonly done: Promise<void> }>();
@@ -73,6 +75,7 @@ export class ImageKeeper {
   #scrubMs: number;
   #actions: ImageReport["actions"] = [];
   #published = "";
+  #pushes = 0;
   #cluster:
     | { revision: number; retained: Map<string, RetainedImage>; servers: ImageServer[]; architectures: string[] }
     | undefined;
@@ -80,6 +83,10 @@ export class ImageKeeper {
   private constructor(options: KeeperOptions, store: BlobStore) {
     this.#options = options;
     this.#store = store;
+    this.receiver = new ImageReceiver(store, join(options.directory, "uploads"), {
+      hasRoom: (bytes) => this.#hasRoom(HEADROOM.needed, bytes),
+      add: (name, work) => this.#addPushed(name, work),
+    });
     this.#sweepMs = options.clock.monotonicMs() + GRACE_MS;
     this.#scrubMs = options.clock.monotonicMs() + SCRUB_MS;
   }
@@ -101,23 +108,25 @@ export class ImageKeeper {
 
   /** Starts what is due, without waiting for downloads. */
   async reconcile(): Promise<void> {
-    const { agent, registry, clock, machineId } = this.#options;
+    const { agent, registry, clock } = this.#options;
     if (!agent.isReady || registry.revision === 0) return;
-    const { retained, servers } = this.#readCluster();
+    const { retained } = this.#readCluster();
     const nowMs = clock.monotonicMs();
     for (const [name, { stop }] of this.#downloads) if (!retained.has(name)) stop.abort();
     for (const map of [this.#failures, this.#neverPulled, this.#coveredMs])
       for (const name of map.keys()) if (!retained.has(name)) map.delete(name);
     await this.#collect();
-    for (const { id, name, neededBy } of retained.values()) {
-      const duty = decideDuty(servers, id, machineId);
+    await this.receiver.expire(clock.wallMs());
+    for (const image of retained.values()) {
+      const { name } = image;
+      const duty = this.#decideDuty(image);
       if (duty === "drop") {
         this.#coveredMs.set(name, nowMs);
         this.#failures.delete(name);
       }
       const isDue = duty === "keep" && nowMs >= (this.#coveredMs.get(name) ?? -Infinity) + TAKEOVER_MS;
       // Old images whose registry hangs must not delay the needed ones.
-      const downloadsMax = neededBy.length > 0 ? BACKGROUND_MAX : 1;
+      const downloadsMax = isNeeded(image) ? BACKGROUND_MAX : 1;
       if (isDue && this.#downloads.size < downloadsMax) this.#startDownload(name);
     }
     if (nowMs >= this.#scrubMs) {
@@ -131,6 +140,27 @@ export class ImageKeeper {
   async settle(): Promise<void> {
     for (const { done } of this.#downloads.values()) await done;
     await this.#verifying;
+  }
+
+  /** Every server keeps the pushed images. They have no other home, and a client must find their layers at whichever server it reaches. */
+  #decideDuty({ id, name }: RetainedImage): ReturnType<typeof decideDuty> {
+    const { machineId } = this.#options;
+    const { servers } = this.#readCluster();
+    const isServer = servers.some((server) => server.machineId === machineId);
+    return isServer && isPushed(name) ? "keep" : decideDuty(servers, id, machineId);
+  }
+
+  /** Adds a pushed image to the store while no blob is being deleted. */
+  async #addPushed(name: string, work: () => Promise<void>): Promise<void> {
+    this.#pushes++;
+    try {
+      await this.#sweeping;
+      await work();
+      // Its record in etcd follows in a moment.
+      this.#unusedSinceMs.set(name, this.#options.clock.monotonicMs() + ACTION_MS);
+    } finally {
+      this.#pushes--;
+    }
   }
 
   #readCluster() {
@@ -153,6 +183,7 @@ export class ImageKeeper {
     if (this.#downloads.has(name)) return true;
     const [image, failure] = [this.retained.get(name), this.#failures.get(name)];
     if (image === undefined || signal.aborted || this.#isUpToDate(image)) return false;
+    if (isPushed(name) && listHolders(this.#readCluster().servers, image.id).length === 0) return false;
     const inputs = this.#describeInputs(image);
     if (failure?.inputs === inputs && clock.monotonicMs() < failure.retryMs) return false;
     const stop = new AbortController();
@@ -172,6 +203,7 @@ export class ImageKeeper {
   #isUpToDate({ name, deployedMs }: RetainedImage): boolean {
     if (this.#neverPulled.get(name) === deployedMs) return true;
     const copy = this.#store.copies.get(name);
+    if (copy !== undefined && isPushed(name)) return true;
     if (copy === undefined || (!name.includes("@") && copy.deployedMs < deployedMs)) return false;
     return this.#readCluster().architectures.every((one) => copy.architectures.includes(one));
   }
@@ -184,7 +216,7 @@ export class ImageKeeper {
 
   async #download(retained: RetainedImage, signal: AbortSignal): Promise<void> {
     const { view, registry, contents, machineId, tls, logger } = this.#options;
-    const { id, name, image, deployedMs, neededBy } = retained;
+    const { id, name, image, deployedMs } = retained;
     if (!name.includes("@")) {
       const { options } = await readRevision(registry.store, view, retained.service, retained.revision);
       if (options.some(({ value }) => value.includes(" --pull-policy=never"))) {
@@ -199,14 +231,16 @@ export class ImageKeeper {
       deployedMs,
       // The only machine of some architecture may just be rebooting.
       architectures: [...new Set([...architectures, ...(this.#store.copies.get(name)?.architectures ?? [])])],
-      servers: listCopySources(servers, id, machineId),
+      servers: isPushed(name)
+        ? listHolders(servers, id).map(({ url }) => url)
+        : listCopySources(servers, id, machineId),
       tls,
       signal,
       async readAuth() {
         const secret = view.get("secret", REGISTRY_AUTH);
         return secret && (await contents.read(secret.content));
       },
-      hasRoom: (bytes) => this.#hasRoom(neededBy.length > 0 ? HEADROOM.needed : HEADROOM.older, bytes),
+      hasRoom: (bytes) => this.#hasRoom(isNeeded(retained) ? HEADROOM.needed : HEADROOM.older, bytes),
       onWarning: (text) => logger.warn(text, { image: name }),
     });
     this.#failures.delete(name);
@@ -235,23 +269,23 @@ export class ImageKeeper {
 
   /** Deletes the copies that are unused or surplus. While space is short, each call also evicts one image of an older revision. */
   async #collect(): Promise<void> {
-    const { view, clock, machineId } = this.#options;
+    const { view, clock } = this.#options;
     const isShort = !(await this.#hasRoom(HEADROOM.evict));
-    const { retained, servers } = this.#readCluster();
+    const { retained } = this.#readCluster();
     const nowMs = clock.monotonicMs();
     // A record of a later release may refer to any image.
     const isComplete = view.unreadableServices().length === 0;
     const doomed: string[] = [];
     for (const name of this.#store.copies.keys()) {
-      const id = retained.get(name)?.id;
-      const isUnused = id === undefined ? isComplete : decideDuty(servers, id, machineId) === "drop";
+      const image = retained.get(name);
+      const isUnused = image === undefined ? isComplete : this.#decideDuty(image) === "drop";
       if (!isUnused) this.#unusedSinceMs.delete(name);
       else if (nowMs >= this.#unusedSinceMs.getOrInsert(name, nowMs) + (isShort ? 0 : GRACE_MS)) doomed.push(name);
     }
-    if (this.#downloads.size > 0) return;
+    if (this.#downloads.size + this.#pushes > 0) return;
     const hasGarbage = doomed.length > 0 || (isShort ? this.#sweepMs < Infinity : nowMs >= this.#sweepMs);
     if (!hasGarbage) {
-      const isOlder = ({ name, neededBy }: RetainedImage) => neededBy.length === 0 && this.#store.copies.has(name);
+      const isOlder = (image: RetainedImage) => !isNeeded(image) && this.#store.copies.has(image.name);
       const name = isShort ? [...retained.values()].findLast(isOlder)?.name : undefined;
       if (name === undefined) return;
       doomed.push(name);

@@ -1,13 +1,16 @@
 import { ApiError, type ApiRequest } from "@keelson/fleet";
 import { replaceFile } from "@keelson/host/files";
 import { pathExists } from "@keelson/host/optional";
-import type { ClusterSources } from "@keelson/images/cluster-sources";
+import { type ClusterSources, isPushed } from "@keelson/images/cluster-sources";
 import { formatErrorChain, sleep } from "@keelson/types";
+import type { BackedUpImages } from "@keelson/volumes";
+import { ServiceError } from "../core/errors.ts";
 import { listImageServers, listPullSources } from "../core/images/placement.ts";
 import { listRetainedImages, listScheduledImages } from "../core/images/retained.ts";
 import { reconcileLoop } from "../loop.ts";
 import type { Parts } from "../parts.ts";
 import type { ImageKeeper, KeeperOptions } from "./keeper.ts";
+import type { ImageReceiver } from "./receiver.ts";
 
 /** Minimum time between two rounds, which a busy cluster would otherwise cause a hundred times a second. */
 const PAUSE_MS = 500;
@@ -50,6 +53,18 @@ export class ClusterImages {
     await keeper.serve(raw, response, () =>
       readsAll ? keeper.retained.keys() : listScheduledImages(view, callerMachineId ?? "").map(({ name }) => name),
     );
+  }
+
+  /** Returns the part that receives pushed images. @throws ServiceError on a worker */
+  async openReceiver(): Promise<ImageReceiver> {
+    if (!this.#options.hasEngine) throw new ServiceError("only servers store images: connect to a server");
+    return (await this.#openKeeper()).receiver;
+  }
+
+  /** Returns this server's copies of the pushed images. */
+  async listForBackup(): Promise<BackedUpImages | undefined> {
+    const names = [...listRetainedImages(this.#options.view).keys()].filter(isPushed);
+    return names.length === 0 ? undefined : (await this.openReceiver()).describe(names);
   }
 
   async run(signal: AbortSignal): Promise<void> {

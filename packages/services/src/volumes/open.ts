@@ -9,7 +9,7 @@ import { readBackupKey, readLocation } from "./keys.ts";
 
 /** Connects this machine's disks to the cluster. They are opened in the background, so that trouble with them does not delay the services. */
 export function openVolumes(
-  parts: Parts & Pick<VolumeAgentOptions, "saveLastState">,
+  parts: Parts & Pick<VolumeAgentOptions, "saveLastState"> & Pick<VolumeCluster, "listImages">,
   prefetch: VolumeAgentOptions["prefetch"],
   openHost: OpenVolumeHost | undefined,
 ) {
@@ -21,6 +21,7 @@ export function openVolumes(
     findAssignment: agent.findAssignment,
     findMachine: (id) =>
       view.fleet.machine(id) && { name: view.nameOf(id), apiUrl: view.fleet.machine(id)?.record.apiUrl },
+    listImages: parts.listImages,
     readBackupKey: () => readBackupKey(parts),
     readLocation: (id) => readLocation(parts, id),
     readClusterKeys: async () => formatKeys(await keyring.require()),

@@ -68,6 +68,7 @@ class SystemVolumeHost implements VolumeHost {
       peers: this.#findPeers(assignment),
       tls: this.#options.tls,
       etcd: assignment.task.type === "save-state" ? this.#options.locateEtcd?.() : undefined,
+      images: assignment.task.type === "save-state" ? await this.#cluster.listImages?.() : undefined,
       secrets: await collectSecrets(assignment.task, this.#cluster),
     };
     return await this.#findRunner(assignment).run(order, signal, onProgress);

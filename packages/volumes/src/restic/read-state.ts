@@ -1,6 +1,6 @@
 // Reads a backup of the cluster's own state. osctl does this before there is a cluster.
 import { access, mkdtemp } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { parseJsonObject } from "@keelson/types";
 import * as z from "zod";
 import type { Location } from "../core/location.ts";
@@ -9,7 +9,9 @@ import { nameStateRepository } from "./passwords.ts";
 import { isFailure, type Repository, type ResticContext, runRestic } from "./run.ts";
 import { listSnapshots } from "./snapshots.ts";
 
-export const STATE_FILES = { etcd: "etcd.db", manifest: "manifest.json" } as const;
+export const STATE_FILES = { etcd: "etcd.db", manifest: "manifest.json", images: "images" } as const;
+/** The file that describes the blobs in the directory of the images. */
+export const IMAGE_INDEX = "index.json";
 const ATTEMPTS_MAX = 10;
 
 /** The keys are part of the manifest, which differs each time. In a file of their own, all snapshots would depend on a single stored copy. */
@@ -25,6 +27,8 @@ export type StateManifest = z.infer<typeof StateManifest>;
 export interface ClusterState extends StateManifest {
   /** The path of etcd's snapshot. */
   readonly snapshot: string;
+  /** The directory with the pushed images. It may be empty or missing. */
+  readonly images: string;
 }
 
 /** Restores the newest intact state into the context's `operationDirectory`. It writes nothing to the location. */
@@ -44,7 +48,20 @@ export async function readNewestState(
   });
   for (const { id, time } of snapshots.slice(0, ATTEMPTS_MAX)) {
     try {
-      return await restoreState(repository, id, context);
+      const state = await restoreState(repository, id, context);
+      const restore = [
+        "restore",
+        "--no-lock",
+        `--target=${dirname(state.images)}`,
+        `--include=/${STATE_FILES.images}`,
+        id,
+      ];
+      // Images can be built again, so they are no reason to go back to older records of the volumes.
+      await runRestic(repository, restore, context).catch((error: unknown) => {
+        if (!isFailure(error, "damaged")) throw error;
+        warn(`some pushed images in the backup are damaged: ${error.message}`);
+      });
+      return state;
     } catch (error) {
       if (!isFailure(error, "damaged")) throw error;
       warn(`skipping the backup of ${time}: ${error.message}`);
@@ -70,5 +87,5 @@ export async function restoreState(repository: Repository, id: string, context: 
   if (!manifest.success) throw new Error(`${repository.label}: ${z.prettifyError(manifest.error)}`);
   const snapshot = join(target, STATE_FILES.etcd);
   await access(snapshot);
-  return { ...manifest.data, snapshot };
+  return { ...manifest.data, snapshot, images: join(target, STATE_FILES.images) };
 }

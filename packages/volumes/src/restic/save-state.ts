@@ -1,5 +1,5 @@
-import { stat, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { copyFile, link, mkdir, stat, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { ignoreMissing } from "@keelson/host/optional";
 import { formatErrorChain } from "@keelson/types";
 import type { TaskResult, Tasks } from "../core/index.ts";
@@ -8,7 +8,7 @@ import { addData, explainMissingLocation } from "./copy.ts";
 import { runShared } from "./off-site.ts";
 import { nameStateRepository } from "./passwords.ts";
 import { limitRepacking } from "./prune.ts";
-import { restoreState, STATE_FILES, type StateManifest } from "./read-state.ts";
+import { IMAGE_INDEX, restoreState, STATE_FILES, type StateManifest } from "./read-state.ts";
 import { repairRepository } from "./repair.ts";
 import { openLocal, reachLocal, reachOffSite, requireBackupKey } from "./repositories.ts";
 import { isFailure, makeScratch, type Repository } from "./run.ts";
@@ -65,7 +65,19 @@ async function writeState(directory: string, work: Work): Promise<number> {
   await writeFile(join(directory, STATE_FILES.manifest), "");
   const path = join(directory, STATE_FILES.etcd);
   await saveEtcdSnapshot(path, work);
+  await linkImages(join(directory, STATE_FILES.images), work);
   return (await stat(path)).size;
+}
+
+/** Adds the pushed images, which no registry has. Their links stay valid if the server deletes an image meanwhile. */
+async function linkImages(directory: string, { images }: Work): Promise<void> {
+  await mkdir(directory);
+  if (images === undefined) return;
+  await writeFile(join(directory, IMAGE_INDEX), images.index);
+  for (const path of images.files) {
+    const target = join(directory, basename(path));
+    await link(path, target).catch(() => copyFile(path, target).catch(ignoreMissing));
+  }
 }
 
 async function saveEtcdSnapshot(path: string, { etcd, signal: stopped }: Work): Promise<void> {

@@ -1,6 +1,7 @@
 import type { EtcdClientOptions } from "@keelson/etcd-client";
 import type { MachineId } from "@keelson/types";
 import type { Assignment, Location, Progress, TaskResult, Tasks } from "../core/index.ts";
+import type { BackedUpImages } from "../port.ts";
 
 /** What fleetd writes to the standard input of the process that carries out a task as root. */
 export interface WorkOrder {
@@ -17,6 +18,8 @@ export interface WorkOrder {
   readonly tls?: { readonly identityFile: string; readonly caFile: string };
   /** How fleetd reaches etcd. Only for `save-state`. */
   readonly etcd?: Pick<EtcdClientOptions, "tls" | "credentials"> & { readonly endpoints: readonly string[] };
+  /** Only for `save-state`. */
+  readonly images?: BackedUpImages;
   /** Only on servers, and only as far as the task needs them. */
   readonly secrets: {
     readonly backupKey?: string;

@@ -1,4 +1,5 @@
 import type { Fact, HealthCondition } from "@keelson/fleet/internal";
+import { isPushed } from "@keelson/images/cluster-sources";
 import type { ServiceView } from "../view.ts";
 import { COPIES, chooseKeepers, listHolders, listImageServers } from "./placement.ts";
 import { listRetainedImages } from "./retained.ts";
@@ -15,8 +16,9 @@ export function* listImageConditions(view: ServiceView): Iterable<HealthConditio
     const failing = servers.find(({ failed }) => failed[id] !== undefined);
     if (failing === undefined || copies >= COPIES || chooseKeepers(servers, id).length > copies) continue;
     const server = view.nameOf(failing.machineId);
+    const risk = isPushed(name) ? "the loss of a server may lose it" : "a failover may need its registry";
     const message =
-      `the cluster has ${copies === 0 ? "no copy" : "only one copy"} of ${shortenImage(name)}, so a failover may need its registry; ` +
+      `the cluster has ${copies === 0 ? "no copy" : "only one copy"} of ${shortenImage(name)}, so ${risk}; ` +
       `remove the cause on ${server}, which keeps retrying: ${failing.failed[id] || "see the log of its fleetd"}`;
     for (const service of neededBy)
       yield { kind: "service", name: service, type: "ImageNotStored", detail: name, severity: "notice", message };

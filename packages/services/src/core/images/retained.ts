@@ -1,3 +1,4 @@
+import { isPushed } from "@keelson/images/cluster-sources";
 import { formatReference, ImageReferenceError, parseReference } from "@keelson/oci";
 import type { MachineId } from "@keelson/types";
 import { hashOptions } from "@keelson/unit";
@@ -16,7 +17,7 @@ interface ImageName {
   readonly image: string;
 }
 
-/** An image that a retained revision uses, with the newest such revision. */
+/** An image that was pushed or that a retained revision uses, with the newest such revision, if any. */
 export interface RetainedImage extends ImageName {
   readonly service: string;
   readonly revision: number;
@@ -25,15 +26,19 @@ export interface RetainedImage extends ImageName {
   readonly neededBy: readonly string[];
 }
 
-const names = new WeakMap<HistoryEntry, ImageName | undefined>();
+/** Returns a short hash of a text. */
+export const hashName = (value: string): string =>
+  hashOptions([{ section: "Container", name: "Image", value }]).slice(0, 16);
+
+const names = new WeakMap<Pick<HistoryEntry, "image">, ImageName | undefined>();
 
 /** Returns undefined for an image that exists only on the machines, or whose name contains a variable. */
-function nameImage(entry: HistoryEntry): ImageName | undefined {
+function nameImage(entry: Pick<HistoryEntry, "image">): ImageName | undefined {
   return names.getOrInsertComputed(entry, ({ image }) => {
     if (image === undefined || image.startsWith("localhost/")) return undefined;
     try {
       const name = formatReference(parseReference(image));
-      return { id: hashOptions([{ section: "Container", name: "Image", value: name }]).slice(0, 16), name, image };
+      return { id: hashName(name), name, image };
     } catch (error) {
       if (error instanceof ImageReferenceError) return undefined;
       throw error;
@@ -46,7 +51,10 @@ function listNeededRevisions({ wanted, good, history }: ServiceRecord): (number 
   return [wanted.revision, good?.revision, previous?.revision];
 }
 
-/** Returns the images of all retained revisions by their full names: first the needed ones, and within each group the newest. */
+/** Reports whether a server must not delete an image to make room. No registry could bring back a pushed one. */
+export const isNeeded = ({ name, neededBy }: RetainedImage): boolean => neededBy.length > 0 || isPushed(name);
+
+/** Returns the pushed images and those of all retained revisions by their full names: first the needed ones, and within each group the newest. */
 export function listRetainedImages(view: ServiceView): Map<string, RetainedImage> {
   const images = new Map<string, RetainedImage>();
   for (const record of view.listedServices()) {
@@ -64,7 +72,12 @@ export function listRetainedImages(view: ServiceView): Map<string, RetainedImage
       });
     }
   }
-  const rank = ({ neededBy }: RetainedImage) => Math.sign(neededBy.length);
+  for (const pushed of view.all("pushed").values()) {
+    const named = nameImage(pushed);
+    if (named !== undefined)
+      images.getOrInsert(named.name, { ...named, service: "", revision: 0, deployedMs: pushed.pushedMs, neededBy: [] });
+  }
+  const rank = (image: RetainedImage) => Number(isNeeded(image));
   return new Map([...images].sort(([, a], [, b]) => rank(b) - rank(a) || b.deployedMs - a.deployedMs));
 }
 

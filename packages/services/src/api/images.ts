@@ -1,0 +1,103 @@
+// The calls that push images into the cluster.
+import { ApiError } from "@keelson/fleet";
+import { isPushed } from "@keelson/images/cluster-sources";
+import { ImageReferenceError, normalisePlatform } from "@keelson/oci";
+import { ServiceError } from "../core/errors.ts";
+import { listHolders, listImageServers } from "../core/images/placement.ts";
+import { listDisplaced, namePushedImage, type PushedImage, spellImage } from "../core/images/pushed.ts";
+import { hashName, listRetainedImages } from "../core/images/retained.ts";
+import { requireUpgraded } from "../core/versions.ts";
+import type { ServiceView } from "../core/view.ts";
+import type { ClusterImages } from "../images/open.ts";
+import type { Parts } from "../parts.ts";
+import type { PushedImageEntity } from "./entities.ts";
+import type { CallRequest, Handlers } from "./validation.ts";
+
+type ImageCall = "listImages" | "planPush" | "pushBlob" | "pushImage" | "restoreImage" | "removeImage";
+
+function listArchitectures(view: ServiceView): string[] {
+  const own = normalisePlatform({ os: "linux", architecture: process.arch }).architecture;
+  return [
+    ...new Set([
+      own,
+      ...view
+        .all("proxy")
+        .values()
+        .flatMap(({ architecture = own }) => [architecture]),
+    ]),
+  ].sort();
+}
+
+function describeImage(view: ServiceView, pushed: PushedImage): PushedImageEntity {
+  return { ...pushed, copies: listHolders(listImageServers(view), hashName(pushed.image)).length };
+}
+
+/** Runs a function that parses the name of an image. @throws ServiceError */
+function parsing<T>(parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof ImageReferenceError ? new ServiceError(error.message) : error;
+  }
+}
+
+const findKey = ({ project, name }: CallRequest<"removeImage">): string =>
+  hashName(`${project} ${parsing(() => spellImage(name))}`);
+
+export function createImageHandlers(parts: Parts, images: ClusterImages | undefined): Pick<Handlers, ImageCall> {
+  const { view, writer, clock, registry } = parts;
+  const openReceiver = async () => {
+    if (images === undefined)
+      throw new ServiceError("images need machines with systemd: keelson cluster up --container");
+    requireUpgraded(view, "pushing an image");
+    return await images.openReceiver();
+  };
+  return {
+    listImages: () => ({
+      images: [...view.all("pushed").values()].map((pushed) => describeImage(view, pushed)),
+      architectures: listArchitectures(view),
+      servers: listImageServers(view).length,
+    }),
+    planPush: async (request) => ({ offsets: await (await openReceiver()).plan(request) }),
+    async pushBlob(query, _, { raw }) {
+      await (await openReceiver()).receive(query, raw);
+      return {};
+    },
+    async pushImage({ contents, ...request }) {
+      const [key, pushedMs] = [findKey(request), clock.wallMs()];
+      const image = parsing(() => namePushedImage(request.project, request.name, contents.root));
+      const { architectures, blobs } = contents;
+      if (!architectures.some((one) => listArchitectures(view).includes(one)))
+        throw new ServiceError(
+          `the image is built for ${architectures.join(", ")}, which no machine of the cluster has`,
+        );
+      await (await openReceiver()).commit(image, contents, pushedMs);
+      const sizeBytes = blobs.reduce((sum, { size }) => sum + size, 0);
+      const record = { ...request, name: spellImage(request.name), image, architectures, sizeBytes, pushedMs };
+      await writer.attempt(() => {
+        const displaced = listDisplaced(view.all("pushed"), record).slice(0, 100);
+        const writes = [view.put("pushed", key, record), ...displaced.map((old) => view.put("pushed", old, undefined))];
+        return { conditions: [view.unchanged("pushed", key)], writes, then: undefined };
+      });
+      return describeImage(view, record);
+    },
+    async restoreImage({ image, contents }) {
+      await registry.sync();
+      if (!isPushed(image) || !image.endsWith(`@${contents.root}`))
+        throw new ServiceError(`${image} is not this image`);
+      const retained = listRetainedImages(view).get(image);
+      if (retained !== undefined) await (await openReceiver()).commit(image, contents, retained.deployedMs);
+    },
+    removeImage: (query) =>
+      writer.attempt(() => {
+        const key = findKey(query);
+        if (view.get("pushed", key) === undefined)
+          throw new ApiError(404, `the project ${query.project} has no image ${query.name} (see: fleetctl image ls)`);
+        return {
+          conditions: [view.unchanged("pushed", key)],
+          writes: [view.put("pushed", key, undefined)],
+          then: undefined,
+        };
+      }),
+  };
+}
