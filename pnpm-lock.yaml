@@ -1198,6 +1198,9 @@ importers:
       '@keelson/compose':
         specifier: workspace:*
         version: link:../compose
+      '@keelson/host':
+        specifier: workspace:*
+        version: link:../host
       '@keelson/images':
         specifier: workspace:*
         version: link:../images

@@ -6,6 +6,7 @@ import { Command, Option } from "commander";
 import { modernize } from "./argv.ts";
 import { type Add, addCommands, type Flags } from "./commands.ts";
 import { GROUPS } from "./help/groups.ts";
+import { addImageCommands } from "./image-commands.ts";
 import { CommandError, type Context, type Io } from "./io.ts";
 import { addNotifyCommands } from "./notify-commands.ts";
 import { addServiceCommands } from "./service-commands.ts";
@@ -131,6 +132,7 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
     });
   };
   addServiceCommands(add, program);
+  addImageCommands(add, program);
   addVolumeCommands(add, program);
   addNotifyCommands(add, program);
   addCommands(add);

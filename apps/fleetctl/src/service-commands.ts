@@ -38,6 +38,7 @@ export function addServiceCommands(add: Add, program: Command): void {
           isDryRun: f["dryRun"] === true,
           mayRevert: f["revert"] !== false,
           isResolving: f["resolveImage"] !== false,
+          isBuilding: f["build"] === true,
           image: text(f["image"]),
           range: text(f["serviceRange"]),
           compose: {
@@ -52,6 +53,7 @@ export function addServiceCommands(add: Add, program: Command): void {
         }),
     )
       .option("--dry-run", "check the files and show what would change, without deploying")
+      .option("--build", "build the services that have both build and image, instead of pulling their images")
       .option(
         "--image <ref>",
         "deploy this image instead; with several services, it applies to those that use the same image repository",

@@ -16,7 +16,8 @@ import { checkVolumeKeys } from "./volume-keys.ts";
 /** Passes the port that was chosen for `Port=auto` to the container. */
 const PORT_ASSIGNMENT = "PORT=${PORT}";
 
-export interface ReadOptions extends Pick<ImagesOptions, "image" | "isResolving" | "existing"> {
+export interface ReadOptions
+  extends Pick<ImagesOptions, "image" | "isResolving" | "existing" | "pusher" | "isBuilding"> {
   /** The services of a Compose project. */
   readonly composeSpecs?: readonly ServiceSpec[];
 }
@@ -48,6 +49,10 @@ export async function readDefinitions(
     writers: new Map(),
     needed: [],
   };
+  // A build takes minutes, so what is already known to be wrong is reported first.
+  if (specs.some(({ extras }) => extras.build !== undefined) && specs.some(({ errors }) => errors.length > 0))
+    reportProblems(host, specs);
+  for (const { spec, keys } of heads) await images.build(spec, keys.runtime.project);
   const definitions: Definition[] = [];
   for (const { spec, keys, name } of heads) {
     try {
@@ -86,7 +91,8 @@ async function define(
   const after = takeDependencies(spec, runtime.project, batch.services).filter((other) => other !== name);
   for (const entry of spec.entries("Install")) spec.edit(entry, undefined);
   if (runtime.isJob) prepareJob(spec);
-  const { image, imageConfig } = (spec.isContainer ? await batch.images.pin(spec, name) : undefined) ?? {};
+  const { image, imageConfig } =
+    (spec.isContainer ? await batch.images.pin(spec, name, runtime.project) : undefined) ?? {};
   const attachments = new Attachments(spec, imageConfig?.user);
   attachExtras(spec, attachments);
   attachServiceFiles(spec, attachments);

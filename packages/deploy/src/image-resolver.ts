@@ -1,6 +1,6 @@
-import { inspectImage, resolveDigest } from "@keelson/images/internal";
+import { inspectImage, type OutgoingImage, resolveDigest } from "@keelson/images/internal";
 import type { ServiceEntity } from "@keelson/services/client";
-import type { Definition } from "@keelson/services/definition";
+import { type Definition, PORTS_MAX } from "@keelson/services/definition";
 import { CoreError } from "@keelson/types";
 import { memoize } from "./memoize.ts";
 
@@ -25,13 +25,14 @@ function hasTag(recorded: string, name: string): boolean {
 /** Asks registries about the images of one deploy, once for each. */
 export class ImageResolver {
   readonly #deployed: readonly Deployed[];
-  readonly #resolveDigest: (name: string) => Promise<string>;
+  /** @throws RegistryError */
+  readonly resolveDigest: (name: string) => Promise<string>;
   readonly #inspect: (image: string) => ReturnType<typeof inspectImage>;
 
   constructor(deployed: readonly Deployed[], signal: AbortSignal) {
     this.#deployed = deployed;
     const architectures = deployed[0]?.architectures ?? ARCHITECTURES;
-    this.#resolveDigest = memoize((name) => resolveDigest(name, signal));
+    this.resolveDigest = memoize((name) => resolveDigest(name, signal));
     this.#inspect = memoize((image) => inspectImage(image, architectures, signal));
   }
 
@@ -44,7 +45,7 @@ export class ImageResolver {
     const recorded = this.#deployed.find((one) => one.name === service)?.image;
     const previous = recorded?.includes("@") && hasTag(recorded, name) ? recorded : undefined;
     if (previous !== undefined && keepsTag) return await this.resolve(service, previous);
-    const latest = await this.#resolveDigest(name);
+    const latest = await this.resolveDigest(name);
     if (previous === undefined || previous === latest) return await this.#describe(latest);
     const { manifests } = await this.#inspect(latest);
     // The registry may have deleted the earlier image.
@@ -59,16 +60,20 @@ export class ImageResolver {
       .flatMap(({ history }) => history)
       .find((entry) => entry.image === image && entry.imageConfig);
     if (known !== undefined) return { image, imageConfig: known.imageConfig };
-    const run = (await this.#inspect(image)).config?.run;
-    return {
-      image,
-      imageConfig: run && {
-        user: run.user,
-        dataDirectory: run.env.findLast((one) => one.startsWith("PGDATA="))?.slice("PGDATA=".length),
-        volumes: run.volumes.flatMap((path) => path.replace(/\/+$/, "") || []),
-      },
-    };
+    const { config } = await this.#inspect(image);
+    return { image, imageConfig: config && describeConfig(config) };
   }
+}
+
+/** Returns what a deploy needs from the configuration of an image. */
+export function describeConfig({ run }: OutgoingImage["config"]): NonNullable<Definition["imageConfig"]> {
+  const ports = run.exposedPorts.flatMap(({ port, protocol }) => (protocol === "tcp" ? port : [])).slice(0, PORTS_MAX);
+  return {
+    user: run.user,
+    dataDirectory: run.env.findLast((one) => one.startsWith("PGDATA="))?.slice("PGDATA=".length),
+    volumes: run.volumes.flatMap((path) => path.replace(/\/+$/, "") || []),
+    ports: ports.length === 0 ? undefined : ports,
+  };
 }
 
 const ifUnavailable =

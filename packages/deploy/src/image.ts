@@ -1,5 +1,6 @@
 import { RegistryError } from "@keelson/images";
 import { CoreError, formatErrorChain } from "@keelson/types";
+import type { ImagePusher } from "./image-pusher.ts";
 import { type Deployed, ImageResolver, type ResolvedImage } from "./image-resolver.ts";
 import type { ServiceSpec } from "./spec.ts";
 
@@ -11,6 +12,10 @@ export interface ImagesOptions {
   readonly isResolving: boolean;
   /** The cluster's services. */
   readonly existing: readonly Deployed[];
+  /** Default: nothing is built, and the cluster's pushed images are not used. */
+  readonly pusher?: Pick<ImagePusher, "find" | "build">;
+  /** `--build`. */
+  readonly isBuilding?: boolean;
   readonly isOnlyFile: boolean;
   readonly signal: AbortSignal;
 }
@@ -19,6 +24,8 @@ export interface ImagesOptions {
 export class Images {
   readonly #options: ImagesOptions;
   readonly #resolver: ImageResolver;
+  /** The images of `build`, by their names in the file. Those without a value are pulled. */
+  readonly #built = new Map<string, ResolvedImage | undefined>();
   /** Whether `--image` has replaced one. */
   isReplaced = false;
 
@@ -27,9 +34,34 @@ export class Images {
     this.#resolver = new ImageResolver(options.existing, options.signal);
   }
 
+  /** Builds and pushes the image of a service with `build`, unless it is to be pulled. Other services may name the same image. @throws CoreError */
+  async build(spec: ServiceSpec, project: string): Promise<void> {
+    const { pusher, isBuilding } = this.#options;
+    const [{ build }, name] = [spec.extras, spec.values("Container", "Image").at(-1)?.value];
+    if (build === undefined || name === undefined || pusher === undefined) return;
+    if (this.#built.has(name) || this.#isOverridden(name)) return;
+    const isPulled = build.mayPull && isBuilding !== true && (await this.#mayExist(name));
+    this.#built.set(name, isPulled ? undefined : await pusher.build(project, name, build));
+  }
+
+  /** A registry that does not answer is no reason to deploy something else. Docker Hub denies access to what does not exist. */
+  async #mayExist(name: string): Promise<boolean> {
+    if (name.startsWith("localhost/")) return false;
+    if (!this.#options.isResolving) return true;
+    return await this.#resolver.resolveDigest(name).then(
+      () => true,
+      (error: unknown) => !(error instanceof RegistryError && ["not-found", "unauthorized"].includes(error.problem)),
+    );
+  }
+
+  #isOverridden(name: string): boolean {
+    const { image: override, isOnlyFile } = this.#options;
+    return override !== undefined && (isOnlyFile || repositoryOf(name) === repositoryOf(override));
+  }
+
   /** Edits `Image=` of a file, and returns it. */
-  async pin(spec: ServiceSpec, service: string): Promise<ResolvedImage | undefined> {
-    const { image: override, isResolving, isOnlyFile } = this.#options;
+  async pin(spec: ServiceSpec, service: string, project: string): Promise<ResolvedImage | undefined> {
+    const { image: override, isResolving, pusher } = this.#options;
     for (const entry of spec.values("Container", "AutoUpdate")) {
       spec.warn(entry, "has no effect: a new image is a deploy");
       spec.edit(entry, undefined);
@@ -40,8 +72,13 @@ export class Images {
     const imageFile = entry.value.endsWith(".image") ? (spec.findSibling(entry.value)?.text ?? "") : undefined;
     let image = imageFile === undefined ? entry.value : /^\s*Image\s*=\s*(\S+)/m.exec(imageFile)?.[1];
     if (image === undefined || imageFile?.includes("ImageTag") === true) return undefined;
-    if (override !== undefined && (isOnlyFile || repositoryOf(image) === repositoryOf(override)))
-      [image, this.isReplaced] = [override, true];
+    if (override !== undefined && this.#isOverridden(image)) [image, this.isReplaced] = [override, true];
+    const pushed = this.#built.has(image) ? this.#built.get(image) : await pusher?.find(project, image);
+    if (pushed !== undefined) {
+      for (const pull of spec.values("Container", "Pull")) spec.edit(pull, undefined);
+      spec.edit(entry, pushed.image);
+      return { image: pushed.image, imageConfig: pushed.imageConfig };
+    }
     const policy = spec.values("Container", "Pull").at(-1)?.value;
     const isLocal = image.startsWith("localhost/") || policy === "never";
     let imageConfig: ResolvedImage["imageConfig"];
@@ -53,8 +90,11 @@ export class Images {
         }));
       } catch (error) {
         if (!(error instanceof CoreError)) throw error;
-        const remedy =
-          error instanceof RegistryError ? "; if only the machines can pull it, use --no-resolve-image" : "";
+        const ofRegistry =
+          spec.extras.build === undefined
+            ? "; if only the machines can pull it, use --no-resolve-image"
+            : "; to build it, use --build";
+        const remedy = error instanceof RegistryError ? ofRegistry : "";
         return spec.refuse({ ...entry, value: image }, `cannot be resolved: ${formatErrorChain(error)}${remedy}`);
       }
     }

@@ -40,6 +40,8 @@ export interface RunOptions {
   readonly onStart?: (pid: number) => void;
   /** Receives each line of standard error as it is printed, for progress. */
   readonly onStderrLine?: (line: string) => void;
+  /** The same for standard output. */
+  readonly onStdoutLine?: (line: string) => void;
 }
 
 /** Result of a command. */
@@ -65,7 +67,7 @@ export async function run(argv: readonly [string, ...string[]], options: RunOpti
   signal?.throwIfAborted();
   const started = performance.now();
   const child = start(argv, options);
-  const stdout = new OutputHead(maxOutputBytes);
+  const stdout = new OutputHead(maxOutputBytes, options.onStdoutLine);
   const stderr = new OutputHead(maxOutputBytes, options.onStderrLine);
   const both = new OutputTail();
   child.stdout?.on("data", (chunk: Buffer) => [stdout, both].forEach((output) => output.push(chunk)));

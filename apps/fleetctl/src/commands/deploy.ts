@@ -15,9 +15,10 @@ import { hashOptions } from "@keelson/unit";
 import { type Following, follow } from "../deploy/follow.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { waitForGlobal } from "../wait-global.ts";
+import { createPusher } from "./images.ts";
 import { destroyService } from "./services.ts";
 
-export interface DeployFlags extends Following, Omit<ReadOptions, "existing" | "composeSpecs"> {
+export interface DeployFlags extends Following, Omit<ReadOptions, "existing" | "composeSpecs" | "pusher"> {
   readonly isDryRun: boolean;
   readonly mayRevert: boolean;
   readonly range: string | undefined;
@@ -58,6 +59,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     ...flags,
     existing: before,
     composeSpecs,
+    pusher: createPusher(context, isDryRun),
   });
   const orphans =
     project === undefined

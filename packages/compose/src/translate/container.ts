@@ -1,11 +1,11 @@
 import { quoteWord } from "@keelson/unit";
 import type { Node } from "../node.ts";
+import { translateImage } from "./build.ts";
 import type { Output } from "./output.ts";
 import { literal } from "./output.ts";
 
 /** Keys whose text, or each of whose items, is the value of a key of [Container]. */
 const KEYS = {
-  image: "Image",
   user: "User",
   working_dir: "WorkingDir",
 
@@ -48,11 +48,8 @@ const REFUSED = {
 /** Translates the keys that describe the container itself. */
 export function translateContainer(out: Output): void {
   const { service } = out;
-  const [image, build, pull, runtime, grace] = ["image", "build", "pull_policy", "runtime", "stop_grace_period"].map(
-    (key) => service.get(key),
-  );
-  if (!image?.text) (build ?? service).refuse("needs image: build and push the image, and name it there");
-  else build?.warn("has no effect: run docker compose build --push before a deploy");
+  const [pull, runtime, grace] = ["pull_policy", "runtime", "stop_grace_period"].map((key) => service.get(key));
+  translateImage(out);
   for (const [name, key] of Object.entries(KEYS))
     for (const item of service.get(name)?.items ?? []) out.text(key, item);
   for (const [name, flag] of Object.entries(FLAGS))
@@ -69,7 +66,7 @@ export function translateContainer(out: Output): void {
   }
   if (pull?.text === "never") out.text("Pull", pull);
   else if (pull?.text === "missing" || pull?.text === "if_not_present") out.text("Pull", pull, "missing");
-  else if (pull?.text !== "always")
+  else if (pull?.text !== "always" && pull?.text !== "build")
     pull?.warn("has no effect: each deploy asks the registry, unless it has --no-resolve-image");
   if (!/^(?:|runc|crun)$/.test(runtime?.text ?? ""))
     runtime?.refuse("is not supported: remove it, and name the files of a GPU in devices");

@@ -2,6 +2,7 @@ import type { Assignment, Position } from "@keelson/quadlet/internal";
 import { quoteWord } from "@keelson/unit";
 import type { Node } from "../node.ts";
 import type { Project } from "../read/project.ts";
+import type { Build } from "./build.ts";
 
 /** The value of a `Secret=` that comes with the project, and is no secret of the cluster. */
 export type OwnSecret = { readonly name: string; readonly label: string; readonly position: Position } & (
@@ -33,6 +34,7 @@ export interface TranslatedService {
   readonly afterStart: readonly string[];
   /** Variables of the unit, to which its commands refer. They must travel encrypted. */
   readonly variables: ReadonlyMap<string, string>;
+  readonly build?: Build;
 }
 
 const SECTIONS = ["Unit", "Container", "Service", "X-Fleet"] as const;
@@ -57,6 +59,7 @@ export class Output implements TranslatedService {
   readonly directories: Directory[] = [];
   readonly variables = new Map<string, string>();
   readonly afterStart: string[] = [];
+  build?: Build;
   readonly #settings: Assignment[] = [];
 
   constructor(project: Project, key: string, service: Node) {

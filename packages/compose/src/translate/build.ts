@@ -1,0 +1,96 @@
+import { isAbsolute, join } from "node:path";
+import type { Node } from "../node.ts";
+import type { Output } from "./output.ts";
+
+/** How Docker or Podman builds the image of a service. */
+export interface Build {
+  /** A directory, or the URL of a Git repository. */
+  readonly context: string;
+  /** The text of `dockerfile_inline`. */
+  readonly dockerfile: string | undefined;
+  /** Flags that both programs have. */
+  readonly flags: readonly string[];
+  /** Build arguments. They may be passwords, so they are not among the flags. */
+  readonly variables: ReadonlyMap<string, string>;
+  /** Variables that `--secret` reads. */
+  readonly secrets: ReadonlyMap<string, string>;
+  /** Whether the image may exist in a registry. */
+  readonly mayPull: boolean;
+}
+
+const REMOTE = /^(?:[\w+-]+:\/\/|git@)/;
+const locate = (node: Node): string => (REMOTE.test(node.text) ? node.text : node.filePath);
+
+/** Reads a mapping, or a list of `NAME=VALUE`. A name without a value has none. */
+function readPairs(node: Node | undefined): [name: string, value: Node | undefined][] {
+  if (node?.value instanceof Map)
+    return [...node.fields].map(([name, value]) => [name, value.value === null ? undefined : value]);
+  return (node?.items ?? []).map((item) => {
+    const [, name = "", value] = /^([^=]*)(?:=(.*))?$/s.exec(item.text) ?? [];
+    return [name, value === undefined ? undefined : item.with(value)];
+  });
+}
+
+/** Translates `image` and `build`. Without `image`, the image has the name that Compose would give it. */
+export function translateImage(out: Output): void {
+  const { service, project } = out;
+  const [image, given] = [service.get("image"), service.get("build")];
+  if (given === undefined && !image?.text) return service.refuse("needs image or build");
+  out.text("Image", image?.text ? image : given, image?.text || `${project.name}-${out.name}`);
+  if (given === undefined) return;
+  const build = given.value instanceof Map ? given : given.withFields({ context: given });
+  const context = locate(build.get("context") ?? build.with("."));
+  const variables = readPairs(build.get("args")).flatMap(([name, value]): [string, string][] => {
+    const text = value?.text ?? project.lookup(name);
+    return text === undefined ? [] : [[name, text]];
+  });
+  const secrets = new Map<string, string>();
+  out.build = {
+    context,
+    dockerfile: build.get("dockerfile_inline")?.text,
+    flags: [...listFlags(build, context), ...listSecretFlags(out, build, secrets)],
+    variables: new Map(variables),
+    secrets,
+    mayPull: Boolean(image?.text) && !/^(?:build|never)$/.test(service.peek("pull_policy")?.text ?? ""),
+  };
+  build.ignore("platforms", "the image is built for the CPUs of the cluster");
+  build.ignore("tags cache_to provenance sbom isolation", "the image is pushed only into the cluster");
+  for (const key of ["privileged", "entitlements", "ulimits"])
+    build.get(key)?.refuse("is not supported: build the image yourself, and run fleetctl image push");
+}
+
+function listFlags(build: Node, context: string): string[] {
+  const each = (key: string, flag: string) => (build.get(key)?.items ?? []).map(({ text }) => `--${flag}=${text}`);
+  const pairs = (key: string, flag: string, format = (value: Node) => `=${value.text}`) =>
+    readPairs(build.get(key)).map(([name, value]) => `--${flag}=${name}${value === undefined ? "" : format(value)}`);
+  const file = build.get("dockerfile")?.text;
+  return [
+    // Compose reads the path from the context, and both programs from the working directory.
+    ...(file ? [`--file=${isAbsolute(file) || REMOTE.test(context) ? file : join(context, file)}`] : []),
+    ...each("target", "target"),
+    ...each("network", "network"),
+    ...each("shm_size", "shm-size"),
+    ...each("cache_from", "cache-from"),
+    ...pairs("labels", "label"),
+    ...pairs("ssh", "ssh"),
+    ...pairs("extra_hosts", "add-host", (value) => `:${value.text}`),
+    ...pairs("additional_contexts", "build-context", (value) => {
+      if (value.text.startsWith("service:")) value.refuse("cannot name a service: name its image with docker-image://");
+      return `=${locate(value)}`;
+    }),
+    ...["no_cache", "pull"].flatMap((key) => (build.get(key)?.isTrue === true ? `--${key.replace("_", "-")}` : [])),
+  ];
+}
+
+function listSecretFlags({ project }: Output, build: Node, variables: Map<string, string>): string[] {
+  return (build.get("secrets")?.items ?? []).flatMap((item) => {
+    const name = (item.peek("source") ?? item).text;
+    const id = item.peek("target")?.text ?? name;
+    const definition = project.root.peek("secrets")?.peek(name);
+    const [file, variable] = [definition?.peek("file")?.filePath, definition?.peek("environment")?.text];
+    if (file !== undefined) return `--secret=id=${id},src=${file}`;
+    if (variable === undefined) return item.refuse(`names ${name}, which needs file or environment`) ?? [];
+    variables.set(variable, project.lookup(variable) ?? "");
+    return `--secret=id=${id},env=${variable}`;
+  });
+}
