@@ -21,6 +21,7 @@ import {
 } from "./commands/lists.ts";
 import { cordon, uncordon } from "./commands/machines.ts";
 import { move } from "./commands/move.ts";
+import { findProject, showProject } from "./commands/projects.ts";
 import { destroyService, refuseService, serviceStatus, unitsOrServices } from "./commands/services.ts";
 import { follow } from "./deploy/follow.ts";
 import { MACHINE_HELP } from "./help/machines.ts";
@@ -191,16 +192,17 @@ function addInspection(add: Add): void {
   const machine = (f: Flags) => (f["machine"] === undefined ? {} : { machine: String(f["machine"]) });
   const output = (f: Flags) => ({ output: String(f["output"] ?? "text") });
   add(`cat ${UNITS}`, UNIT_HELP.cat, cat);
-  add("status [names...]", UNIT_HELP.status, (c, a, f) =>
-    a.length === 0
-      ? showConditions(c, f["output"] === "json")
-      : unitsOrServices(
-          c,
-          a,
-          (units) => status(c, units, { ...output(f), ...machine(f) }),
-          (one) => serviceStatus(c, one, output(f)),
-        ),
-  )
+  add("status [names...]", UNIT_HELP.status, async (c, a, f) => {
+    if (a.length === 0) return await showConditions(c, f["output"] === "json");
+    const project = a.length === 1 ? await findProject(c, a[0]) : undefined;
+    if (project !== undefined) return await showProject(c, project, f["output"] === "json");
+    return await unitsOrServices(
+      c,
+      a,
+      (units) => status(c, units, { ...output(f), ...machine(f) }),
+      (one) => serviceStatus(c, one, output(f)),
+    );
+  })
     .option("--machine <id>", "show a unit only on this machine (name, ID or ID prefix)")
     .option("-o, --output <form>", "output format: text or json", "text")
     .addOption(new Option("--ssh-port <n>").hideHelp());

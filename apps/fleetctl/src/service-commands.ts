@@ -37,6 +37,8 @@ export function addServiceCommands(add: Add, program: Command): void {
           ...blocking(f),
           isDryRun: f["dryRun"] === true,
           mayRevert: f["revert"] !== false,
+          isAtomic: f["atomic"] === true,
+          only: text(f["service"])?.split(","),
           isResolving: f["resolveImage"] !== false,
           isBuilding: f["build"] === true,
           image: text(f["image"]),
@@ -52,7 +54,9 @@ export function addServiceCommands(add: Add, program: Command): void {
           isPrinting: f["print"] === true,
         }),
     )
-      .option("--dry-run", "check the files and show what would change, without deploying")
+      .option("--dry-run", "check the files and show what would change, restart and pause, without deploying")
+      .option("--atomic", "if one service fails, also revert the others, except those with volumes")
+      .option("--service <name>", "deploy only this service of the Compose file (repeatable)", repeated)
       .option("--build", "build the services that have both build and image, instead of pulling their images")
       .option(
         "--image <ref>",
@@ -94,7 +98,7 @@ export function addServiceCommands(add: Add, program: Command): void {
       .option(...NO_BACKUP),
   );
   blocks(add("scale <service=replicas...>", SERVICE_HELP.scale, (c, a, f) => scale(c, a, blocking(f))));
-  add("run <job>", SERVICE_HELP.run, (c, [name = ""], f) => runJob(c, name, blocking(f))).option(
+  add("run <service-and-command...>", SERVICE_HELP.run, (c, a, f) => runJob(c, a, blocking(f))).option(
     "--no-block",
     "request the run and return without waiting for it",
   );

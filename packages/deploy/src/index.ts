@@ -2,3 +2,4 @@ export { type ReadOptions, readDefinitions } from "./definitions.ts";
 export type { DeployHost } from "./host.ts";
 export { ImagePusher } from "./image-pusher.ts";
 export { isProjectPath, printProject, readComposeSpecs, readProject } from "./read-compose.ts";
+export { selectServices } from "./select-services.ts";

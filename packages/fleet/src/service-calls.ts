@@ -50,6 +50,8 @@ export const SERVICE_CALLS = {
   localRun: define("GET", "/services/:name/local-run", "status", "MachineQuery", "LocalRunEntity", {
     isPerMachine: true,
   }),
+  runCommand: define("POST", "/services/:name/commands", "unit-write", "CommandRequest", "ChangesEntity"),
+  rollbackProject: define("POST", "/projects/:name/rollback", "unit-run", "ProjectRollbackRequest", "ChangesEntity"),
   traffic: define("GET", "/traffic", "status", "TrafficQuery", "TrafficEntity", { isPerMachine: true }),
   replicaTargets: define("GET", "/prometheus", "status", "TargetsQuery", "TargetsEntity", { ifNoServices: [] }),
   listSecrets: define("GET", "/secrets", "status", "Empty", "SecretsEntity"),

@@ -59,9 +59,10 @@ export class ServicesClient {
   /** Refuses settings that a fleetd of 0.4.0 would silently drop. A dry run shows whether it is one. */
   async deploy(request: CallInput<"deploy">): Promise<ChangesEntity> {
     const { listNewKeys } = await import("./core/schemas.ts");
-    const [setting] = request.services.flatMap(({ name, settings, places }) =>
+    const keys = request.services.flatMap(({ name, settings, places }) =>
       listNewKeys(settings).map((key) => `${places[key] ?? name}: ${key}`),
     );
+    const setting = request.isAtomic === true ? "--atomic" : keys[0];
     if (setting !== undefined && (await this.call("deploy", { ...request, isDryRun: true })).displaced === undefined)
       throw new ApiError(409, `${setting} needs Keelson 0.5.0 or later: upgrade fleetd at ${this.#client.endpoint}`);
     return await this.call("deploy", request);

@@ -7,6 +7,7 @@ import {
   readComposeSpecs,
   readDefinitions,
   readProject,
+  selectServices,
 } from "@keelson/deploy";
 import { hashOfUnit } from "@keelson/fleet/client";
 import type { ChangesEntity, ServiceEntity } from "@keelson/services/client";
@@ -21,6 +22,9 @@ import { destroyService } from "./services.ts";
 export interface DeployFlags extends Following, Omit<ReadOptions, "existing" | "composeSpecs" | "pusher"> {
   readonly isDryRun: boolean;
   readonly mayRevert: boolean;
+  readonly isAtomic: boolean;
+  /** The services of the Compose file to deploy. Default: all. */
+  readonly only: readonly string[] | undefined;
   readonly range: string | undefined;
   readonly compose: Omit<ProjectOptions, "paths">;
   readonly forgetData: string[] | undefined;
@@ -41,8 +45,11 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   const project = args.some(isProjectPath)
     ? readProject(host, context.env, { ...flags.compose, paths: args.filter(isProjectPath) })
     : undefined;
-  if (project === undefined && [flags.isPruning, flags.isPrinting, ...Object.values(flags.compose)].some(Boolean))
-    throw new CommandError("-p, --profile, --env-file, --prune and --print need a Compose file");
+  if (
+    project === undefined &&
+    [flags.isPruning, flags.isPrinting, flags.only, ...Object.values(flags.compose)].some(Boolean)
+  )
+    throw new CommandError("-p, --profile, --env-file, --service, --prune and --print need a Compose file");
   const count = paths.length + (project?.services.size ?? 0);
   if (count === 0 || count > DEPLOY_SERVICES_MAX)
     throw new CommandError(`a deploy has 1 to ${DEPLOY_SERVICES_MAX} services`);
@@ -51,10 +58,12 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     io.out(await printProject(host, project, listMachines));
     return 0;
   }
-  const composeSpecs = project && (await readComposeSpecs(project, listMachines));
+  if (flags.only !== undefined && isPruning) throw new CommandError("--service cannot be used with --prune");
   if (image !== undefined && !/^[\w.:/@[\]-]+$/.test(image))
     throw new CommandError(`--image ${JSON.stringify(image)} is not the name of an image`);
   const before = await services.services();
+  const allSpecs = project && (await readComposeSpecs(project, listMachines));
+  const composeSpecs = allSpecs && flags.only ? selectServices(allSpecs, flags.only, before) : allSpecs;
   const { definitions, needed } = await readDefinitions(host, paths, {
     ...flags,
     existing: before,
@@ -67,6 +76,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
       : before.filter(
           (one) =>
             one.project === project.name &&
+            one.isOneOff !== true &&
             ![...namesOf(project), ...definitions.map(({ name }) => name)].includes(one.name),
         );
   for (const { name } of flags.isPruning && !isDryRun ? [] : orphans)
@@ -74,6 +84,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   const request = {
     services: definitions,
     mayRevert,
+    isAtomic: flags.isAtomic,
     range,
     forgetData,
     isPruning,

@@ -1,6 +1,7 @@
 import { ApiError, ClusterJournal, JOURNAL_LINES_MAX } from "@keelson/fleet/client";
 import type { RunEntity } from "@keelson/services/client";
 import type { Following } from "../deploy/follow.ts";
+import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { patiently } from "../wait.ts";
 import { existingService } from "./services.ts";
@@ -8,14 +9,47 @@ import { existingService } from "./services.ts";
 const POLL_MS = 400;
 
 /** Runs `fleetctl run`. */
-export async function runJob(context: Context, arg: string, { isBlocking }: Following): Promise<number> {
-  const { io, client, services } = context;
+export async function runJob(
+  context: Context,
+  [arg = "", ...command]: readonly string[],
+  following: Following,
+): Promise<number> {
+  const { io, services } = context;
+  if (command.length > 0) return await runCommand(context, arg, command, following);
   const { name } = await existingService(context, arg);
   const number = await services.run(name);
+  if (following.isBlocking) return await followRun(context, name, number);
+  io.out(`${name}: run ${number} is requested\n`);
+  return 0;
+}
+
+/** Runs a command in a new container of a service. Its name in the project is enough if only one project has such a service. */
+async function runCommand(
+  context: Context,
+  arg: string,
+  command: string[],
+  { isBlocking }: Following,
+): Promise<number> {
+  const { io, services } = context;
+  const all = await services.services();
+  const [only, other] = all.filter(({ name, project }) => name === `${project}-${arg}`);
+  const isShort = only !== undefined && other === undefined && !all.some(({ name }) => name === arg);
+  const source = isShort ? only : await existingService(context, arg);
+  const name = (await services.call("runCommand", { command }, source.name)).changes[0]?.name ?? "";
   if (!isBlocking) {
-    io.out(`${name}: run ${number} is requested\n`);
+    io.out(`${name} runs the command (see: fleetctl journal -f ${name})\n`);
     return 0;
   }
+  try {
+    return await followRun(context, name, 1);
+  } finally {
+    // An interrupted command may be a migration, so it keeps running. The cluster removes its job afterwards.
+    if (!io.signal.aborted) await services.destroy(name).catch(ifUnanswered(undefined));
+  }
+}
+
+/** Prints the output of a run, and returns when it has succeeded. @throws CommandError with its exit code */
+async function followRun({ io, client, services }: Context, name: string, number: number): Promise<number> {
   let journal: ClusterJournal | undefined;
   const print = async (run: RunEntity) => {
     const sinceMs = journal === undefined ? await services.startOf(name, run) : undefined;
@@ -30,9 +64,12 @@ export async function runJob(context: Context, arg: string, { isBlocking }: Foll
     for (const error of errors.values()) throw error;
   };
   while (!io.signal.aborted) {
-    const run = (await patiently(io, Number.POSITIVE_INFINITY, () => services.service(name)))?.job?.runs.find(
-      (one) => one.number === number,
-    );
+    const service = await patiently(io, Number.POSITIVE_INFINITY, () => services.service(name));
+    const run = service?.job?.runs.find((one) => one.number === number);
+    if (run === undefined && service?.phase === "deploying") {
+      await io.sleep(POLL_MS);
+      continue;
+    }
     if (run === undefined) throw new CommandError(`${name} was destroyed`);
     // Also after the end: the last lines reach the journal a moment later.
     await io.sleep(POLL_MS);

@@ -11,6 +11,7 @@ import { POLL_MAX_MS, patiently } from "../wait.ts";
 import { findHiddenProblems } from "./conditions.ts";
 import { describeCertificate } from "./ingress.ts";
 import { EXIT_NOT_ACTIVE } from "./inspect.ts";
+import { findProject, rollBackProject, showReleases } from "./projects.ts";
 
 /** Returns the name of the service that an argument such as `web` or `app/web@.container` may mean. */
 const serviceOf = (arg: string): string => unitName(arg).replace(/@?\.service$/, "");
@@ -55,6 +56,8 @@ export async function existingService({ services }: Context, arg: string): Promi
 
 /** Runs `fleetctl history`. */
 export async function history(context: Context, name: string, isJson: boolean): Promise<number> {
+  const project = await findProject(context, name);
+  if (project !== undefined) return showReleases(context, project, isJson);
   const { history: entries, goodRevision, requested, phase, job } = await existingService(context, name);
   const rows = entries.map(({ revision, createdMs, cause, outcome }) => {
     const state = revision === goodRevision ? "current" : (outcome ?? (revision === requested ? phase : "superseded"));
@@ -80,7 +83,12 @@ export async function rollback(
   following: Following & { readonly forgetData?: readonly string[]; readonly skipsBackup?: boolean },
 ): Promise<number> {
   if (more.length > 0 || (given !== undefined && !/^[1-9]\d{0,8}$/.test(given)))
-    throw new CommandError("Name one service and, optionally, a revision number. For example: fleetctl rollback web 5");
+    throw new CommandError(
+      "Name one service or project and, optionally, a number from its history. For example: fleetctl rollback web 5",
+    );
+  const project = await findProject(context, arg);
+  if (project !== undefined)
+    return await rollBackProject(context, project, given === undefined ? undefined : Number(given), following);
   const { name, history: entries, revision: current } = await existingService(context, arg);
   const revision =
     given === undefined

@@ -28,7 +28,8 @@ export async function follow(
   const { io } = context;
   for (const warning of warnings) io.err(`WARNING: ${warning}`);
   for (const change of changes)
-    for (const line of [describeChange(change), ...change.notes]) io.out(`${change.name}: ${line}\n`);
+    for (const line of [describeChange(change), ...(change.plan ?? []), ...change.notes])
+      io.out(`${change.name}: ${line}\n`);
   const started = isBlocking ? changes.filter(({ kind }) => kind !== "unchanged") : [];
   const ask = async (name: string) =>
     started.length > 1 ? await context.services.services() : [(await context.services.service(name)) ?? []].flat();

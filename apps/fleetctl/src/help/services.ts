@@ -14,12 +14,16 @@ export const SERVICE_HELP = {
       revision does not become ready. A service with a volume is briefly down, because its old version has to stop
       before the new one starts. The cluster finishes the deploy even if you interrupt this command.
 
+      A service with build is built by your own Docker or Podman, and its image is uploaded into the cluster, so you
+      need no registry.
+
       Before a new image or a job can change the data in volumes that have backups, the cluster backs them up.
 
       The exit code is 1 if the deploy was refused or reverted, and 3 if it failed and no working revision is running.`,
     args: ["Compose files, a directory that contains one, or .container and .service files"],
     examples: [
-      "fleetctl deploy compose.yaml",
+      "fleetctl deploy --atomic .",
+      "fleetctl deploy --service web compose.yaml",
       "fleetctl deploy --dry-run compose.yaml compose.prod.yaml",
       "fleetctl deploy db.container web.container",
       "fleetctl deploy --image registry.example/shop/web:2 web.container",
@@ -34,23 +38,28 @@ export const SERVICE_HELP = {
     examples: ["fleetctl list-services", "fleetctl list-services --fields=service,image --full"],
   },
   history: {
-    summary: "list the revisions of a service",
+    summary: "list the revisions of a service or project",
     group: GROUPS.services,
     description: `Lists the last ten revisions of a service and what changed in each. Use it to choose a revision for
-      fleetctl rollback. For a job, it also lists the recent runs.`,
-    args: ["name of the service"],
-    examples: ["fleetctl history web"],
+      fleetctl rollback. For a job, it also lists the recent runs.
+
+      For a project, it lists the releases. A release consists of the revisions that one command has created.`,
+    args: ["name of the service or project"],
+    examples: ["fleetctl history web", "fleetctl history shop"],
   },
   rollback: {
-    summary: "return a service to an earlier revision",
+    summary: "return a service or project to an earlier state",
     group: GROUPS.services,
     description: `Deploys an earlier revision of a service again. By default, this is the last revision before the
       current one that was deployed successfully.
 
       The service keeps its number of replicas, its host names, and the current values of fleetctl secret set. The data
-      in its volumes is not rolled back.`,
-    args: ["name of the service, optionally followed by a revision number from fleetctl history"],
-    examples: ["fleetctl rollback web", "fleetctl rollback web 5"],
+      in its volumes is not rolled back.
+
+      If you name a project, all of its services return to an earlier release in one atomic deploy. Jobs such as
+      migrations do not run again.`,
+    args: ["name of a service or project, optionally followed by a revision or release number from fleetctl history"],
+    examples: ["fleetctl rollback web", "fleetctl rollback web 5", "fleetctl rollback shop"],
   },
   scale: {
     summary: "change the number of replicas",
@@ -61,13 +70,17 @@ export const SERVICE_HELP = {
     examples: ["fleetctl scale web=5 worker=0"],
   },
   run: {
-    summary: "run a job now",
+    summary: "run a job, or a command in a new container",
     group: GROUPS.services,
     description: `Runs a job now, prints its output, and exits with the job's exit code. A job is a deployed service
       with Type=oneshot, such as a backup or a database migration. The job keeps running if you interrupt this
-      command.`,
-    args: ["name of the job"],
-    examples: ["fleetctl run backup"],
+      command.
+
+      With a command, it starts a new container with the image, variables, secrets and volumes of any service, like
+      docker compose run. The container gets no traffic and no input, and is removed afterwards. For an interactive
+      command, use fleetctl exec.`,
+    args: ["name of a job, or of a service followed by -- and a command"],
+    examples: ["fleetctl run backup", "fleetctl run web -- rake db:seed"],
   },
   exec: {
     summary: "run a command in a replica or unit",

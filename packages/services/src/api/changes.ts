@@ -7,12 +7,14 @@ import { isReadable } from "../core/certificates.ts";
 import { describeData } from "../core/data/notes.ts";
 import { type Change, type Proposal, refusal } from "../core/deploy/change.ts";
 import { checkServers } from "../core/deploy/checks.ts";
+import { describeAtomicity, describeEffect, listDifferences } from "../core/deploy/effects.ts";
 import { type PlanOptions, planDeploy, transactionsOf } from "../core/deploy/plan.ts";
 import { ServiceError } from "../core/errors.ts";
 import { listRetainedImages } from "../core/images/retained.ts";
 import { activeRun, withRun } from "../core/jobs/runs.ts";
 import { listNetworkWarnings } from "../core/network.ts";
 import { CONTENT_BYTES_MAX, type Definition, type DeployRequest, type ServiceRecord } from "../core/schemas.ts";
+import { requireUpgraded } from "../core/versions.ts";
 import { explainUnreadable } from "../core/view.ts";
 import { describeProtection } from "../core/volumes/deploys.ts";
 import { certificateProblem } from "../ingress/certificate.ts";
@@ -36,7 +38,7 @@ export interface Proposed {
 export async function commitChanges(
   parts: Parts,
   propose: () => Promise<Proposed>,
-  options: Omit<PlanOptions, "nowMs"> = {},
+  options: Omit<PlanOptions, "nowMs"> & { readonly showsPlan?: boolean } = {},
 ): Promise<ChangesEntity> {
   const { view, writer, clock, keyring } = parts;
   const { changes, displaced } = await writer.attempt(async () => {
@@ -59,17 +61,29 @@ export async function commitChanges(
     for (const draft of drafts) await draft.save();
     return { conditions: [serial, ...conditions], writes: [...writes, view.putSingle("serial", {})], then: planned };
   });
+  const entities: ChangeEntity[] = [];
+  for (const change of changes)
+    entities.push({
+      ...changeEntity(parts, change),
+      plan: options.showsPlan ? await describePlan(parts, change) : undefined,
+    });
   return {
-    changes: changes.map((change) => changeEntity(parts, change)),
+    changes: entities,
     displaced,
     warnings: parts.isEmbedded ? [] : [...keyWarnings(view), ...listNetworkWarnings(view)],
   };
 }
 
-function changeEntity(
-  { view, isEmbedded, membership }: Parts,
-  { kind, cause, record, proposal }: Change,
-): ChangeEntity {
+async function describePlan({ view, registry }: Parts, change: Change): Promise<string[]> {
+  const { name, options } = change.proposal;
+  const old = change.kind === "revision" ? view.get("service", name)?.wanted.revision : undefined;
+  const before = old === undefined ? undefined : await readRevision(registry.store, view, name, old);
+  const differences = before === undefined ? [] : listDifferences(before.options, options);
+  return [differences.length === 0 ? [] : `changes ${differences.join(", ")}`, describeEffect(change) ?? []].flat();
+}
+
+function changeEntity({ view, isEmbedded, membership }: Parts, change: Change): ChangeEntity {
+  const { kind, cause, record, proposal } = change;
   const { name, generation, wanted, good, takeover } = record;
   const { runtime, settings, noSurge } = wanted;
   const unsupported = {
@@ -85,6 +99,7 @@ function changeEntity(
     ...(isEmbedded || proposal.places === undefined
       ? []
       : describeProtection(view, proposal, membership() !== undefined)),
+    ...describeAtomicity(view, change),
     ...(takeover.length > 0 ? [`takes over ${takeover.map(({ unit }) => unit).join(", ")}`] : []),
     ...(kind === "revision" && good !== undefined && noSurge !== undefined
       ? [`no surge replica, since ${noSurge}`]
@@ -99,10 +114,12 @@ function changeEntity(
 /** `POST /services`. */
 export async function deploy(
   parts: Parts,
-  { services, ...options }: z.infer<typeof DeployRequest>,
+  { services, isAtomic, ...given }: z.infer<typeof DeployRequest>,
 ): Promise<ChangesEntity> {
   const { view, isEmbedded } = parts;
   checkServers(view);
+  if (isAtomic === true && !given.mayRevert) throw new ServiceError("--atomic cannot be used with --no-revert");
+  const options = { ...given, atomicId: isAtomic === true ? beginAtomic(parts, "--atomic") : undefined };
   const range = options.range ?? (await proposeRange(parts));
   const problem = isEmbedded || view.all("service").size > 0 ? undefined : await rangeProblem(range);
   if (problem !== undefined) throw new ServiceError(problem);
@@ -114,7 +131,11 @@ export async function deploy(
   };
   // The ids of files need the cluster key, which neither bad input nor a dry run may create.
   const isTrial = view.single("keyring") === undefined;
-  const checked = await commitChanges(parts, () => propose(services, isTrial), { ...options, isDryRun: true });
+  const checked = await commitChanges(parts, () => propose(services, isTrial), {
+    ...options,
+    isDryRun: true,
+    showsPlan: options.isDryRun,
+  });
   if (options.isDryRun) return checked;
   // A dry run builds its images without pushing them.
   const retained = listRetainedImages(view);
@@ -133,6 +154,12 @@ export async function deploy(
     done = { changes: [...done.changes, ...changes], warnings };
   }
   return { ...done, displaced: checked.displaced };
+}
+
+/** Returns the id that ties the services of an atomic deploy together. @throws ServiceError */
+export function beginAtomic({ view, random }: Parts, feature: string): string {
+  requireUpgraded(view, feature);
+  return random.u64().toString(36);
 }
 
 async function proposalOf(parts: Parts, definition: Definition, drafts: Draft[] | undefined): Promise<Proposal> {
@@ -213,33 +240,24 @@ export function scale(parts: Parts, name: string, replicas: number): Promise<Cha
   });
 }
 
-/** `POST /services/<name>/rollback`: deploys an earlier revision with today's secrets. */
+/** Returns an earlier revision with today's secrets. */
+export async function proposeRollback(parts: Parts, name: string, revision: number, cause: string): Promise<Proposal> {
+  const proposal = await storedProposal(parts, name, revision);
+  const secrets = proposal.runtime.secrets.map((secret) => ({
+    ...secret,
+    content: secretContent(parts, proposal, secret.name),
+  }));
+  return { ...proposal, runtime: { ...proposal.runtime, secrets }, after: [], cause };
+}
+
+/** `POST /services/<name>/rollback`. */
 export function rollback(
   parts: Parts,
   name: string,
   { revision, ...options }: { revision: number; forgetData?: string[]; skipsBackup?: boolean },
 ): Promise<ChangesEntity> {
-  return commitChanges(
-    parts,
-    async () => {
-      const proposal = await storedProposal(parts, name, revision);
-      const secrets = proposal.runtime.secrets.map((secret) => ({
-        ...secret,
-        content: secretContent(parts, proposal, secret.name),
-      }));
-      return {
-        proposals: [
-          {
-            ...proposal,
-            runtime: { ...proposal.runtime, secrets },
-            after: [],
-            cause: `rollback to revision ${revision}`,
-          },
-        ],
-      };
-    },
-    options,
-  );
+  const propose = () => proposeRollback(parts, name, revision, `rollback to revision ${revision}`);
+  return commitChanges(parts, async () => ({ proposals: [await propose()] }), options);
 }
 
 /** `POST /services/<name>/restart`. */
@@ -257,7 +275,7 @@ export async function startRun(parts: Parts, name: string): Promise<{ number: nu
     const old = existing(parts, name);
     if (!old.wanted.runtime.isJob)
       throw new ServiceError(
-        `${name} is not a job (a service with Type=oneshot). To run a command in one of its replicas, use fleetctl exec`,
+        `${name} is not a job (a service with Type=oneshot). To run a command with its image and settings, use fleetctl run ${name} -- COMMAND`,
       );
     if (activeRun(old) !== undefined)
       throw new ServiceError(`${name} is already running (see: fleetctl journal -f ${name})`);

@@ -5,6 +5,7 @@ import { dueMsOf } from "../core/jobs/schedule.ts";
 import { hostNames, replicaUnit, routesOf, SURGE, specsOf } from "../core/names.ts";
 import { listNetworkWarnings } from "../core/network.ts";
 import { CLEAN_EXIT } from "../core/readiness.ts";
+import { observeRelease } from "../core/rollout/atomic.ts";
 import type { Observation } from "../core/rollout/model.ts";
 import { observe } from "../core/rollout/observe.ts";
 import { positionsOf } from "../core/rollout/replace.ts";
@@ -51,7 +52,8 @@ export function createDescriber(
       generation,
       requested,
       phase,
-      isUnderway: phase === "deploying" || phase === "reverting",
+      isUnderway: phase === "deploying" || phase === "reverting" || observeRelease(view, record).isOpen,
+      isOneOff: record.isOneOff,
       project: wanted.runtime.project,
       isGlobal: wanted.runtime.isGlobal,
       job: wanted.runtime.isJob && jobEntity(view, record),

@@ -19,6 +19,20 @@ export const ScaleRequest = Settings.pick({ replicas: true });
 export const RollbackRequest = DeployRequest.pick({ forgetData: true, skipsBackup: true }).extend({
   revision: z.int().min(1),
 });
+export const ProjectRollbackRequest = DeployRequest.pick({ forgetData: true, skipsBackup: true }).extend({
+  release: z.int().min(0).optional(),
+});
+export const CommandRequest = z.object({
+  command: z
+    .array(
+      z
+        .string()
+        .regex(/^[^\0]*$/)
+        .max(16_384),
+    )
+    .min(1)
+    .max(200),
+});
 export const SecretRequest = z.object({ value: z.base64() });
 export const RekeyRequest = z.object({ isForgetting: z.boolean() });
 export const NetworkRequest = SINGLETONS.network;
@@ -100,7 +114,11 @@ const RevisionEntity = z.object({
   createdMs: number,
   cause: text,
   image: text.optional(),
-  imageConfig: z.object({ volumes: z.array(text), user: text, dataDirectory: text.optional() }).optional(),
+  imageConfig: z
+    .object({ volumes: z.array(text), user: text, dataDirectory: text.optional(), ports: z.array(number).optional() })
+    .optional(),
+  /** The number of the command in its project. Missing in 0.4.0. */
+  release: number.optional(),
   outcome: code("deployed", "failed").optional(),
 });
 
@@ -114,6 +132,8 @@ export const ServiceEntity = z.object({
   isUnderway: z.boolean().optional(),
   project: text,
   isGlobal: z.boolean(),
+  /** Set for the job of `fleetctl run SERVICE -- COMMAND`. */
+  isOneOff: z.boolean().optional(),
   /** Set for a job, of which no replica is wanted or ready. */
   job: JobEntity.optional(),
   /** The revision that the replicas are to have. */
@@ -162,6 +182,8 @@ export const ChangeEntity = z.object({
   revision: number,
   cause: text,
   notes: texts,
+  /** What changes, what restarts and what pauses. Only in a dry run, and missing in 0.4.0. */
+  plan: texts.optional(),
 });
 export type ChangeEntity = z.infer<typeof ChangeEntity>;
 

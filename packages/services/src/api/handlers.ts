@@ -17,6 +17,7 @@ import { createDescriber } from "./describe.ts";
 import { createImageHandlers } from "./images.ts";
 import { ingressEntity, setIngress } from "./ingress.ts";
 import { describeNetwork, setNetwork } from "./network.ts";
+import { rollBackProject, runCommand } from "./projects.ts";
 import { listSecrets, removeSecret, setSecret } from "./secrets.ts";
 import { type Handlers, parseRequest } from "./validation.ts";
 
@@ -48,6 +49,8 @@ export function serviceApi(
     destroyService: (_, name) => destroy(parts, name),
     scale: (request, name) => scale(parts, name, request.replicas),
     rollback: (request, name) => rollback(parts, name, request),
+    rollbackProject: (request, name) => rollBackProject(parts, name, request),
+    runCommand: ({ command }, name) => runCommand(parts, name, command),
     restart: (_, name) => restart(parts, name),
     failureLog: async ({ unit, revision }) => ({ lines: await replicas.failureLog(unit, revision) }),
     startRun: (_, name) => startRun(parts, name),

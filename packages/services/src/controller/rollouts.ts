@@ -6,7 +6,7 @@ import { observeRun, type RunUnit } from "../core/jobs/observe.ts";
 import { activeRun } from "../core/jobs/runs.ts";
 import { dueMsOf } from "../core/jobs/schedule.ts";
 import { stepJob } from "../core/jobs/step.ts";
-import { SURGE } from "../core/names.ts";
+import { RUN, replicaUnit, SURGE } from "../core/names.ts";
 import { replicaOptions } from "../core/replica-unit.ts";
 import type { Action, Observation, Timers } from "../core/rollout/model.ts";
 import { isSettled } from "../core/rollout/model.ts";
@@ -91,6 +91,9 @@ export class Rollouts {
     const conditions = [view.unchanged("service", name), ...actions.flatMap(({ unit }) => view.unchangedUnit(unit))];
     const writes: Write[] = [view.put("service", name, record)];
     if (record === undefined) writes.push({ type: "deletePrefix", prefix: view.dataKey(`revisions/${name}/`) });
+    // The volumes of a one-off job belong to the service that it was made from.
+    if (record === undefined && before.isOneOff === true)
+      writes.push({ type: "delete", key: view.keys.pin(replicaUnit(name, RUN)) });
     const number = actions.find((action) => action.do === "put")?.revision;
     const revision =
       number === undefined ? { options: [] } : await readRevision(this.#context.registry.store, view, name, number);

@@ -201,6 +201,8 @@ const HistoryEntry = z.object({
   cause: z.string(),
   image: z.string().optional(),
   imageConfig: ImageConfig.optional(),
+  /** The number of the command, counted by project, that has created it. Missing in release 0.4.0. */
+  release: z.int().optional(),
   /** Of the unit file without its revision number. */
   hash: z.string(),
   contents: z.array(contentId),
@@ -265,6 +267,10 @@ export const ServiceRecord = z.object({
   /** Whether other services wait for it while it waits for none, as with a database. Its restore test then expects it to become ready. */
   startsAlone: z.boolean().optional(),
   backup: DeployBackup.optional(),
+  /** Set by `--atomic`. If a service with the same `id` fails, this one returns to `before`, provided that it has no data. */
+  atomic: z.object({ id: z.string(), before: Spec.optional() }).optional(),
+  /** Set for the job of `fleetctl run SERVICE -- COMMAND`, which is destroyed after its run. */
+  isOneOff: z.boolean().optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 
@@ -501,6 +507,7 @@ export const DeployRequest = z.object({
   isPruning: z.boolean().optional(),
   /** `--no-backup`. */
   skipsBackup: z.boolean().optional(),
+  isAtomic: z.boolean().optional(),
 });
 
 /** A missing field stays as it is. `renew` lists hosts whose certificates are to be ordered now. */

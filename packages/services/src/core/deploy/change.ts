@@ -36,6 +36,7 @@ export interface Proposal {
   readonly after?: readonly string[];
   readonly afterStart?: readonly string[];
   readonly reliesOnRestarts?: boolean;
+  readonly isOneOff?: boolean;
   /** See `Definition.places`. */
   readonly places?: Readonly<Record<string, string>>;
 }
@@ -71,7 +72,7 @@ export function freeAddress(name: string, range: string, taken: ReadonlySet<stri
 export function changeOf(
   old: ServiceRecord | undefined,
   proposal: Proposal,
-  given: { address: string; mayRevert: boolean; nowMs: number; findZone?: FindZone },
+  given: { address: string; mayRevert: boolean; nowMs: number; findZone?: FindZone; release?: number },
 ): Change {
   const { name, options, runtime, settings, image, imageConfig } = proposal;
   const hash = hashOptions(replicaOptions({ options: [...options], runtime }, 0));
@@ -114,6 +115,7 @@ export function changeOf(
     cause,
     image,
     imageConfig,
+    release: given.release,
     hash,
     contents: contentsOf(runtime),
   };
@@ -130,6 +132,7 @@ export function changeOf(
     proven: old?.proven,
     hasBackups: old?.hasBackups,
     startsAlone: old?.startsAlone,
+    isOneOff: proposal.isOneOff ?? old?.isOneOff,
     mayRevert: given.mayRevert,
     isReverted: false,
     after: old?.after ?? [],

@@ -22,6 +22,8 @@ export interface PlanOptions extends DataOptions {
   readonly range?: string;
   /** The services that earlier transactions of the same deploy have changed. */
   readonly started?: readonly string[];
+  /** Set for an atomic deploy, and the same for all of its transactions. */
+  readonly atomicId?: string;
   /** The plan is only checked, and need not fit into a transaction. */
   readonly isDryRun?: boolean;
 }
@@ -46,6 +48,7 @@ export function planDeploy(
     isDryRun = false,
     started = [],
     skipsBackup,
+    atomicId,
     ...data
   }: PlanOptions,
 ): DeployPlan {
@@ -53,13 +56,16 @@ export function planDeploy(
   const records = new Map(view.listedServices().map((record) => [record.name, record]));
   const taken = new Set(records.values().map(({ address }) => address));
   const writes: Write[] = range === view.range ? [] : [view.putSingle("range", { subnet: range })];
+  const releases = new Map<string, number>();
+  const findRelease = ({ runtime: { project } }: Proposal) =>
+    releases.getOrInsertComputed(project, () => findLastRelease(view, project) + (started.length > 0 ? 0 : 1));
   const drafts = proposals.map((proposal, i) => {
     const { name } = proposal;
     if (proposals.findIndex((other) => other.name === name) !== i)
       throw refusal(proposal, "", `another file also defines the service ${name}`);
     const address = records.get(name)?.address ?? freeAddress(name, range, taken);
     const change = enableBackups(
-      changeOf(records.get(name), proposal, { address, mayRevert, nowMs, findZone }),
+      changeOf(records.get(name), proposal, { address, mayRevert, nowMs, findZone, release: findRelease(proposal) }),
       proposals,
       skipsBackup,
     );
@@ -81,6 +87,7 @@ export function planDeploy(
       backup: skipsBackup ? undefined : planDeployBackup(view, change),
       after: after.filter((other) => records.get(other)?.phase === "deploying" || started.includes(other)),
     };
+    if (atomicId !== undefined) record.atomic = { id: atomicId, before: record.good };
     const afterStart = proposal.afterStart?.filter((other) => records.get(other)?.good === undefined) ?? [];
     if (afterStart.length > 0) record.afterStart = afterStart;
     if (record.good === undefined && record.takeover.length === 0) {
@@ -138,6 +145,14 @@ export function planDeploy(
     ...guarded.pins.map(({ condition }) => condition),
   ];
   return { changes, displaced, writes, conditions };
+}
+
+/** Returns the number of the last command that has created a revision in a project. */
+function findLastRelease(view: ServiceView, project: string): number {
+  const members = view
+    .listedServices()
+    .filter(({ wanted, isOneOff }) => wanted.runtime.project === project && !isOneOff);
+  return members.reduce((last, { history }) => Math.max(last, history.at(-1)?.release ?? 0), 0);
 }
 
 /** Splits a deploy into transactions. No service comes before one that it waits for. */

@@ -1,11 +1,18 @@
 import type { Run, ServiceRecord } from "../schemas.ts";
 
 const RUNS_KEPT = 20;
+const ONE_OFF_KEPT_MS = 600_000;
 
 /** Returns the run of a job that has not ended. */
 export function activeRun({ runs }: ServiceRecord): Run | undefined {
   const last = runs?.at(-1);
   return last?.end === undefined ? last : undefined;
+}
+
+/** Returns when a one-off job is destroyed. Its client does that earlier, after reading the output, unless it was killed. */
+export function findExpiryMs({ isOneOff, runs, phase }: ServiceRecord): number | undefined {
+  const end = isOneOff === true && phase !== "deploying" && phase !== "destroying" ? runs?.at(-1)?.end : undefined;
+  return end && end.atMs + ONE_OFF_KEPT_MS;
 }
 
 export const hasSucceeded = ({ end }: Pick<Run, "end">): boolean => end !== undefined && end.failure === undefined;

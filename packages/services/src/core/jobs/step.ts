@@ -2,10 +2,10 @@ import { formatDuration } from "@keelson/types";
 import { RUN, replicaUnit } from "../names.ts";
 import type { Observation, Step, Timers } from "../rollout/model.ts";
 import { advance } from "../rollout/states.ts";
-import { act, destroy, hasWaitedEnough } from "../rollout/step.ts";
+import { act, destroy, hasWaitedEnough, undoRelease } from "../rollout/step.ts";
 import type { Run, ServiceRecord } from "../schemas.ts";
 import type { RunUnit } from "./observe.ts";
-import { activeRun, updateRun, withRun } from "./runs.ts";
+import { activeRun, findExpiryMs, updateRun, withRun } from "./runs.ts";
 import { dueMsOf, nextTick } from "./schedule.ts";
 import type { FindZone } from "./time-zone.ts";
 
@@ -29,6 +29,8 @@ export function stepJob(
 ): Step {
   const { record, replicas, stopping } = seen;
   if (record.phase === "destroying") return destroy(seen);
+  const undone = undoRelease(seen);
+  if (undone !== undefined) return undone;
   const run = activeRun(record);
   const stale = replicas.filter(({ index }) => run === undefined || index !== RUN || unit?.number !== run.number);
   if (stale.length > 0)
@@ -45,6 +47,8 @@ export function stepJob(
     if (run.claim === undefined && machineId !== undefined && bootId !== undefined)
       return act(updateRun(record, { claim: { machineId, bootId } }));
   }
+  if (nowMs >= (findExpiryMs(record) ?? Number.POSITIVE_INFINITY))
+    return act({ ...record, generation: record.generation + 1, phase: "destroying" });
   if (record.phase === "reverting")
     return act({
       ...advance(record, "complete"),

@@ -40,8 +40,9 @@ export function readState(record: ServiceRecord): RolloutState {
  * - `fail`: a replica has exited, was refused or has timed out, or a dependency has failed.
  * - `stall`: a replica has timed out while it is still starting on its volume.
  * - `resume`: that replica has become ready or has exited.
+ * - `undo`: another service of the same atomic deploy has failed.
  */
-export type RolloutEvent = "complete" | "fail" | "stall" | "resume";
+export type RolloutEvent = "complete" | "fail" | "stall" | "resume" | "undo";
 
 interface Transition {
   readonly from: RolloutState;
@@ -63,6 +64,8 @@ export const TRANSITIONS: readonly Transition[] = [
   { from: "deploying", on: "fail", when: ({ mayRevert }) => !mayRevert, to: "paused", write: rejectRevision },
   { from: "deploying", on: "fail", when: hasGood, to: "reverting", write: startRevert },
   { from: "deploying", on: "fail", to: "restoring-units", write: startRevert },
+  { from: "deploying", on: "undo", to: "reverting", write: undoRevision },
+  { from: "deployed", on: "undo", to: "reverting", write: undoRevision },
   { from: "waiting-for-data", on: "resume", to: "deploying", write: () => ({ failure: undefined }) },
   { from: "failed", on: "complete", to: "deployed", write: acceptRevision },
   { from: "reverting", on: "complete", to: "reverted" },
@@ -91,6 +94,11 @@ function rejectRevision(record: ServiceRecord, failure: Failure | undefined): Pa
 
 function startRevert(record: ServiceRecord, failure: Failure | undefined): Partial<ServiceRecord> {
   return { ...rejectRevision(record, failure), isReverted: true, wanted: record.good ?? record.wanted, after: [] };
+}
+
+function undoRevision(record: ServiceRecord, failure: Failure | undefined): Partial<ServiceRecord> {
+  const good = record.atomic?.before;
+  return { ...startRevert({ ...record, good }, failure), good };
 }
 
 function noteOutcome({ history, wanted }: ServiceRecord, outcome: HistoryEntry["outcome"]): HistoryEntry[] {

@@ -1,0 +1,89 @@
+// `status`, `history` and `rollback` for all services of a project.
+import { formatAgo, spacedTable } from "@keelson/cli";
+import { formatCondition, plainText } from "@keelson/fleet/client";
+import type { ServiceEntity } from "@keelson/services/client";
+import { describeFailure, type Following, follow } from "../deploy/follow.ts";
+import { ifUnanswered } from "../if-unanswered.ts";
+import type { Context } from "../io.ts";
+import { hasLastRunFailed } from "../job-text.ts";
+import { unitName } from "../names.ts";
+import { findHiddenProblems } from "./conditions.ts";
+import { EXIT_NOT_ACTIVE } from "./inspect.ts";
+
+export interface Project {
+  readonly name: string;
+  readonly services: readonly ServiceEntity[];
+}
+
+/** Returns the project that an argument names. A service or unit of the same name comes first. */
+export async function findProject({ client, services }: Context, name = ""): Promise<Project | undefined> {
+  if (!/^[\w-]+$/.test(name)) return undefined;
+  const all = await services.services().catch(ifUnanswered([]));
+  const members = all.filter(({ project, isOneOff }) => project === name && isOneOff !== true);
+  if (members.length === 0 || all.some((one) => one.name === name)) return undefined;
+  return (await client.unit(unitName(name))) === undefined ? { name, services: members } : undefined;
+}
+
+const findRelease = ({ history, revision }: ServiceEntity): number =>
+  history.find((entry) => entry.revision === revision)?.release ?? 0;
+
+/** Runs `fleetctl status` for a project. */
+export async function showProject(context: Context, { name, services }: Project, isJson: boolean): Promise<number> {
+  const found = await Promise.all(services.map((service) => findHiddenProblems(context, service)));
+  const release = Math.max(...services.map(findRelease));
+  const rows = services.map((one) => [
+    one.name,
+    one.job === undefined ? `${one.ready} of ${one.wanted}` : hasLastRunFailed(one.job) ? "run failed" : "job",
+    `${one.phase}, revision ${one.revision}`,
+    String(findRelease(one)),
+    one.endpoints.join(", ") || "-",
+  ]);
+  const notes = new Set([
+    ...services.flatMap((one) => (one.failure === undefined ? [] : `${one.name}: ${describeFailure(one)}\n`)),
+    ...found.flat().map((problem) => `Problem: ${plainText(formatCondition(problem))}\n`),
+  ]);
+  const table = spacedTable([["SERVICE", "READY", "STATE", "RELEASE", "ENDPOINTS"], ...rows]);
+  context.io.out(
+    isJson
+      ? `${JSON.stringify({ project: name, release, services }, null, 2)}\n`
+      : `● ${name}, release ${release}\n${table}${notes.size === 0 ? "" : "\n"}${[...notes].join("")}`,
+  );
+  const isDown = services.some(({ ready, wanted, job }) => ready < wanted || hasLastRunFailed(job));
+  return isDown || found.flat().some(({ kind }) => kind === "service") ? EXIT_NOT_ACTIVE : 0;
+}
+
+/** Runs `fleetctl history` for a project. Release 0 stands for everything that Keelson 0.4.0 has deployed. */
+export function showReleases({ io }: Context, { services }: Project, isJson: boolean): number {
+  const entries = services
+    .flatMap(({ name: service, history, goodRevision, requested, phase }) =>
+      history.map(({ release = 0, revision, createdMs, cause, image, outcome }) => {
+        const state =
+          revision === goodRevision ? "current" : (outcome ?? (revision === requested ? phase : "superseded"));
+        return { release, service, revision, createdMs, state, cause, image };
+      }),
+    )
+    .sort((a, b) => a.release - b.release);
+  const rows = entries.map(({ release, createdMs, service, revision, state, cause }, i) => [
+    ...(entries[i - 1]?.release === release ? ["", ""] : [String(release), formatAgo(Date.now() - createdMs)]),
+    service,
+    String(revision),
+    state,
+    cause,
+  ]);
+  const header = ["RELEASE", "CREATED", "SERVICE", "REVISION", "STATE", "CHANGE"];
+  io.out(isJson ? `${JSON.stringify(entries, null, 2)}\n` : spacedTable([header, ...rows]));
+  return 0;
+}
+
+/** Runs `fleetctl rollback` for a project. */
+export async function rollBackProject(
+  context: Context,
+  { name }: Project,
+  release: number | undefined,
+  { forgetData, skipsBackup, ...following }: Following & { forgetData?: readonly string[]; skipsBackup?: boolean },
+): Promise<number> {
+  const request = { release, forgetData: forgetData?.slice(), skipsBackup };
+  const started = await context.services.call("rollbackProject", request, name);
+  if (started.changes.length === 0) context.io.out(`${name}: no service has to change\n`);
+  return await follow(context, started, following);
+}

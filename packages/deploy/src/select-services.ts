@@ -1,0 +1,36 @@
+import { nameOf } from "@keelson/compose";
+import { serviceName } from "@keelson/services/definition";
+import { FLEET_SECTION } from "@keelson/unit";
+import { DeployError } from "./host.ts";
+import type { ServiceSpec } from "./spec.ts";
+
+const nameInCluster = (spec: ServiceSpec): string =>
+  serviceName(spec.values(FLEET_SECTION, "Project").at(-1)?.value ?? "", spec.stem);
+
+/** Returns some services of a project, together with the dependencies that the cluster does not have yet. Running ones stay as they are. @throws DeployError */
+export function selectServices(
+  specs: readonly ServiceSpec[],
+  names: readonly string[],
+  existing: readonly { readonly name: string }[],
+): ServiceSpec[] {
+  const find = (name: string) => specs.find((spec) => [spec.stem, nameInCluster(spec)].includes(nameOf(name)));
+  const chosen = new Set(
+    names.map((name) => {
+      const spec = find(name);
+      if (spec !== undefined) return spec;
+      throw new DeployError(`there is no service ${name}: choose from ${specs.map(({ stem }) => stem).join(", ")}`);
+    }),
+  );
+  for (const spec of chosen)
+    for (const { value } of spec.values("Unit", "After")) {
+      const other = find(value.replace(/\.service$/, ""));
+      if (other !== undefined && !existing.some(({ name }) => name === nameInCluster(other))) chosen.add(other);
+    }
+  const selected = specs.filter((spec) => chosen.has(spec));
+  // The first specification carries the problems of the whole project.
+  if (specs[0] !== undefined && !chosen.has(specs[0])) {
+    selected[0]?.errors.push(...specs[0].errors);
+    selected[0]?.warnings.push(...specs[0].warnings);
+  }
+  return selected;
+}

@@ -1,0 +1,58 @@
+// Turns a revision of a service into a job that runs one command, as `docker compose run` does.
+import { FLEET_SECTION, quoteWord, splitWords, startCommands, type UnitOption, unfoldValue } from "@keelson/unit";
+import { ServiceError } from "../errors.ts";
+import { nameInProject, serviceName } from "../names.ts";
+import type { Proposal } from "./change.ts";
+
+/** The settings of a job's container. They come last, and so override those of the service. */
+const JOB_SETTINGS = Object.entries({
+  Type: "oneshot",
+  Restart: "no",
+  TimeoutStartSec: "1d",
+  TimeoutStopSec: "10",
+  SuccessExitStatus: "",
+}).map(([name, value]) => ({ section: "Service", name, value }));
+
+/** The running service already has the ports, and a command is not expected to pass its health check. */
+const LEFT_OUT = /^"?--(?:port|health-[\w-]+|sdnotify)(?:=|$)/;
+
+function replaceCommand(line: string, command: readonly string[]): string {
+  const words = splitWords(unfoldValue(line)).map(({ raw }) => raw);
+  const flags = words.includes("--") ? words.slice(0, words.indexOf("--")) : words;
+  const literal = command.map((word) => quoteWord(word.replaceAll(/[%$]/g, "$&$&")));
+  return [...flags.filter((word) => !LEFT_OUT.test(word)), "--health-cmd=none", "--", ...literal].join(" ");
+}
+
+function adaptOption(option: UnitOption, command: readonly string[]): UnitOption[] {
+  if (option.section === FLEET_SECTION && /^(?:Conflicts|MinAvailable)$/.test(option.name)) return [];
+  const isContainer = startCommands([option]).some(({ program }) => program === "rt-prepare");
+  return [isContainer ? { ...option, value: replaceCommand(option.value, command) } : option];
+}
+
+/** Returns the job that runs a command with the image, variables, secrets and volumes of a service. `id` makes its name unique. @throws ServiceError */
+export function proposeOneOff(source: Proposal, command: readonly string[], id: string): Proposal {
+  const { name, options, runtime, image, imageConfig } = source;
+  if (!runtime.isContainer) throw new ServiceError(`${name} is not a container: use fleetctl exec ${name} -- COMMAND`);
+  if (runtime.fenceMs !== undefined)
+    throw new ServiceError(
+      `${name} has AtMostOnce=, so no second container may run: use fleetctl exec ${name} -- COMMAND`,
+    );
+  return {
+    name: serviceName(runtime.project, `${nameInProject(runtime.project, name)}-run-${id}`),
+    options: [...options.flatMap((option) => adaptOption(option, command)), ...JOB_SETTINGS],
+    runtime: { ...runtime, isJob: true, isGlobal: false, ports: [], healthPath: undefined, spread: undefined },
+    settings: {
+      replicas: 1,
+      hosts: [],
+      listeners: [],
+      aliases: [],
+      allowFrom: [],
+      timeoutMs: 86_400_000,
+      backup: false,
+    },
+    image,
+    imageConfig,
+    cause: `one-off command in ${name}`,
+    isOneOff: true,
+  };
+}
