@@ -68,6 +68,7 @@ export const PACKAGES: readonly Package[] = [
         "dbus.service.d/10-keelson-weight.conf",
         "fleet-dns.service",
         "fleet-dns@.service",
+        "fleet-floating-address.service",
         "fleet-fence@.service",
         "fleet-network.service",
         "fleet-proxy.service",

@@ -11,6 +11,8 @@ export interface ProxyStatus {
   readonly peerPort: number;
   /** Ports of the ingress that are not bound, since other programs use them. */
   readonly takenPorts: readonly number[];
+  /** What does not work although the table was applied. */
+  readonly problem?: string;
 }
 
 /** What callers on one machine, and clients of its ingress, have sent to a service. */

@@ -15,6 +15,7 @@ import { tables } from "../src/core/testing.ts";
 import { Haproxy } from "../src/haproxy.ts";
 import { describeDegradation } from "./degradation.ts";
 import { describeHaproxyHolds, describeHolds } from "./holds.ts";
+import { describeHostRules } from "./host-rules.ts";
 import { embeddedLab, haproxyLab, inTree, KEYS, type Lab, type LabMachine, selfSigned } from "./lab.ts";
 import { ADDRESS, answers, ask, send, serviceOn, startReplica, tableOn } from "./traffic.ts";
 
@@ -191,6 +192,7 @@ for (const suite of ["bookworm", "trixie"] as const) {
 
     proxyContract(lab);
     describeHaproxyHolds(lab);
+    describeHostRules(lab);
 
     it("carries HTTP, any TCP port, and the names of replicas, for the projects that may call", async () => {
       const { m1, b } = await deploy(lab());

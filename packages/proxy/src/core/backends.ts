@@ -1,6 +1,7 @@
 import { ONWARD_SETTING } from "./fallbacks.ts";
 import { formatLimit, formatQueue } from "./limits.ts";
 import { FINAL_STATUS_SETTINGS, formatRouteHeader, NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
+import { formatMachineChoice, listReplicaChoice } from "./sticky.ts";
 import {
   DEFAULT_HEALTH_CHECK,
   DOMAIN,
@@ -88,7 +89,7 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
         const server = `${kind === "at" ? "p" : "r"}${i}`;
         return {
           name: server,
-          options: `${peerTls(directory, own, field)} ${options}`,
+          options: `${peerTls(directory, own, field)} ${options}${formatProtocol(service, route.id)}`,
           endpoint,
           off: "drain",
           hasPort: true,
@@ -99,6 +100,8 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
       });
     const mode = [...(isHttp(route.id) ? HTTP_SETTINGS : [TCP_SETTING]), formatLimit(isHttp(route.id))];
     const retries = [formatRouteHeader(own), ...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
+    const choose = (kind: "to" | "get") =>
+      service.isSticky === true && route.id === "h0" ? [formatMachineChoice(name, `${kind}-${own}`)] : [];
     return [
       // First, so that a replica accepts traffic before it gets any.
       {
@@ -111,12 +114,16 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
         settings: [...mode, ...localSettings(service, route, "at"), "option allbackups", ONWARD_SETTING],
         servers: [...replicas(service, route, "at"), ...peers("at", "port", "backup")],
       },
-      { name: `to-${own}`, settings: mode, servers: peers("to", route.id === "all" ? "port" : "zero") },
+      {
+        name: `to-${own}`,
+        settings: [...mode, ...choose("to")],
+        servers: peers("to", route.id === "all" ? "port" : "zero"),
+      },
       ...(isHttp(route.id)
         ? [
             {
               name: `get-${own}`,
-              settings: [...mode, ...retries],
+              settings: [...mode, ...retries, ...choose("get")],
               servers: peers("get", "attempt", `no-ssl-reuse ${SILENCE_OPTION}`),
             },
           ]
@@ -139,8 +146,12 @@ function localSettings(service: ProxiedService, { id }: Route, kind: LocalKind):
     ...(isHttp(id) ? FINAL_STATUS_SETTINGS : []),
     ...(id === "all" ? ["tcp-request content set-dst-port var(sess.port)"] : []),
     ...(kind === "at" && id === "h0" && healthPath !== undefined ? check : []),
+    ...(service.isSticky === true && id === "h0" ? listReplicaChoice(service.name) : []),
   ];
 }
+
+const formatProtocol = ({ isGrpc }: ProxiedService, id: RouteId): string =>
+  isGrpc === true && id === "h0" ? " proto h2" : "";
 
 const formatTime = (ms: number): string => (ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`);
 
@@ -169,7 +180,7 @@ function replicas(service: ProxiedService, { id }: Route, kind: LocalKind): Serv
     return {
       name: `r${i}`,
       // Idle connections are closed before the application does that, which could cross a request.
-      options: (id === "all" ? ofAll : `${check} pool-purge-delay 400ms`) + limit,
+      options: (id === "all" ? ofAll : `${check} pool-purge-delay 400ms`) + limit + formatProtocol(service, id),
       endpoint: local && port !== undefined ? { address: local.address, port } : undefined,
       off: "maint",
       hasPort: id !== "all",

@@ -3,8 +3,18 @@ import { peerTls, TCP_SETTING } from "./backends.ts";
 import { CERTIFICATE_LIST } from "./certificates.ts";
 import { FALLBACK_RULES, MACHINES_MAX } from "./fallbacks.ts";
 import { formatDeadlineLookup, formatHoldSections, formatRequestHold, HOLD_CONNECTION, HOLD_SCRIPT } from "./holds.ts";
-import { formatForwardingRules, LOG_FORMAT, NOTE_REQUEST, RELAXED_PARSER, SYNTAX_RULES } from "./http-rules.ts";
+import { formatHostRules, formatRuleSections } from "./host-rules.ts";
+import {
+  ACCESS_LOG,
+  formatForwardingRules,
+  LOG_FORMAT,
+  NOTE_CLIENT,
+  NOTE_REQUEST,
+  RELAXED_PARSER,
+  SYNTAX_RULES,
+} from "./http-rules.ts";
 import { CAPACITY, formatShare } from "./limits.ts";
+import { LOGIN_SCRIPT } from "./logins.ts";
 import { MACHINE_SCRIPT } from "./machine-checks.ts";
 import { FINAL_STATUS_SETTINGS, NAMELESS_RULES } from "./retries.ts";
 import {
@@ -65,6 +75,7 @@ export function formatFrontends(table: Table, keys: ProxyKeys, host: HaproxyHost
     peers(host),
     formatHandover(host),
     formatHoldSections(host.directory),
+    formatRuleSections(table.ingress),
     web(table, keys, host),
     listeners(table, host),
   ].join("");
@@ -89,6 +100,7 @@ ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directo
   tune.lua.forced-yield 100000000
   lua-load ${directory}/${HOLD_SCRIPT}
   lua-load ${directory}/${MACHINE_SCRIPT}
+  lua-load ${directory}/${LOGIN_SCRIPT}
   log stderr format short daemon info
 defaults
   log global
@@ -211,16 +223,16 @@ function web(table: Table, keys: ProxyKeys, host: HaproxyHost): string {
 ${HTTP_OPTIONS}  maxconn ${CAPACITY.ingress}
   timeout client 5m
 ${ports.map((port) => bind(host, port, port === HTTPS_PORT ? tls : "")).join("")}\
-${expectProxyProtocol(host)}${NOTE_REQUEST}${SYNTAX_RULES}\
-  http-request return status 200 if { path ${READY_PATH} } { ${setting("ready")} -m found }
+${expectProxyProtocol(host)}${table.ingress?.hasAccessLog === true ? ACCESS_LOG : ""}${NOTE_REQUEST}${SYNTAX_RULES}\
   http-request set-log-level silent if { path ${READY_PATH} }
+  http-request return status 200 if { path ${READY_PATH} } { ${setting("ready")} -m found }
   http-request return status 503 if { path ${READY_PATH} }
   http-request set-var(txn.host) req.hdr(host),field(1,:),field(1,/),rtrim(.),lower
   acl own-challenge path ${CHALLENGE_PATH}${SELF_CHECK_TOKEN}
   acl own-challenge var(txn.host),map(${directory}/challenges.map) -m found
   acl own-challenge str(*),map(${directory}/challenges.map) -m found
   http-request return status 200 content-type text/plain lf-string "%[path,field(-1,/)].%[${setting("thumbprint")}]" if { path_reg ^/[.]well-known/acme-challenge/[-_A-Za-z0-9]+$ } own-challenge { ${setting("thumbprint")} -m found }
-${formatForwardingRules(directory)}\
+${formatForwardingRules(directory)}${NOTE_CLIENT}\
   http-request set-var(txn.domain) var(txn.host),field(2,.,0)
   http-request set-var(txn.wildcard) str(*.),concat(,txn.domain)
   http-request ${formatShare("ingress")}
@@ -229,6 +241,7 @@ ${formatForwardingRules(directory)}\
   http-request set-var(txn.route) ${route("txn.host")}
   http-request return status 404 content-type text/plain string "no service has this host and path\\n" unless { var(txn.route) -m found }
 ${ports.includes(HTTPS_PORT) ? redirect("txn.host") + redirect("txn.wildcard") : ""}\
+${formatHostRules(table.ingress, directory)}\
 ${formatRequestHold(directory, "txn.route")}\
   use_backend current-worker if { stopping }
   use_backend get-%[var(txn.route)] if ${IS_REPEATABLE}

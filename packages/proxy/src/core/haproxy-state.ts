@@ -3,6 +3,7 @@ import { type Backend, backendsOf, formatBackend } from "./backends.ts";
 import { type CertificateFiles, formatCertificates, listCertificates } from "./certificates.ts";
 import { formatFrontends, type HaproxyHost } from "./frontends.ts";
 import { formatHoldScript, HOLD_SCRIPT } from "./holds.ts";
+import { listRuleFiles } from "./host-rules.ts";
 import {
   assignMachineSlots,
   listMachineChecks,
@@ -22,8 +23,8 @@ export interface HaproxyState {
   readonly machines: MachineSlots;
   /** Entries by the name of their file. */
   readonly maps: Readonly<Record<string, ReadonlyMap<string, string>>>;
-  /** Contents by the name of their file. */
-  readonly keyFiles: Readonly<Record<string, string>>;
+  /** Contents by the name of their file. HAProxy reads these only at a reload. */
+  readonly fixedFiles: Readonly<Record<string, string>>;
   readonly certificates: CertificateFiles;
 }
 
@@ -41,7 +42,7 @@ export function haproxyState(table: Table, keys: ProxyKeys, host: HaproxyHost, p
     ],
     machines,
     maps: mapsOf(table, keys),
-    keyFiles: { "proxy.pem": keys.own, "trusted.pem": keys.trusted },
+    fixedFiles: { "proxy.pem": keys.own, "trusted.pem": keys.trusted, ...listRuleFiles(table.ingress, directory) },
     certificates: listCertificates(keys),
   };
 }
@@ -93,12 +94,12 @@ export function haproxyFiles({
   backends,
   machines,
   maps,
-  keyFiles,
+  fixedFiles,
   certificates,
 }: HaproxyState): Map<string, string> {
   const lines = (map: ReadonlyMap<string, string>) => [...map].map(([key, value]) => `${key} ${value}\n`).join("");
   return new Map([
-    ...Object.entries(keyFiles),
+    ...Object.entries(fixedFiles),
     ...formatCertificates(certificates, directory),
     ...Object.entries(maps).map(([name, map]) => [name, lines(map)] as const),
     [HOLD_SCRIPT, formatHoldScript(directory)],
@@ -110,10 +111,10 @@ export function haproxyFiles({
 
 /** Returns the commands that turn one state into another, except for its certificates; undefined if that needs a reload. Servers are enabled before others are disabled. */
 export function haproxyCommands(before: HaproxyState, after: HaproxyState): string[] | undefined {
-  const shapeOf = ({ frontends, keyFiles, backends }: HaproxyState) =>
+  const shapeOf = ({ frontends, fixedFiles, backends }: HaproxyState) =>
     JSON.stringify([
       frontends,
-      keyFiles,
+      fixedFiles,
       backends.map(({ name, settings, servers }) => [name, settings, servers.map(({ options }) => options)]),
     ]);
   if (shapeOf(before) !== shapeOf(after)) return undefined;

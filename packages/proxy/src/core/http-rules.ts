@@ -29,6 +29,19 @@ export const NOTE_REQUEST = `  http-request set-var(txn.method) method
 export const LOG_FORMAT =
   "request failed: client %ci status %[var(txn.status)] %ft %b/%s state %ts retries %rc times %Tw/%Tc/%Tt %[var(txn.method)] %[var(txn.target),bytes(0,500),regsub('[^!-~]',?,g)]";
 
+const printable = (variable: string, bytes: number) => `%[var(txn.${variable}),bytes(0,${bytes}),regsub('[^!-~]',?,g)]`;
+
+/** Settings with which a frontend logs every request. The line contains the status, the size of the response, and its time in milliseconds. */
+export const ACCESS_LOG = `  no option dontlog-normal
+  http-request set-var(txn.agent) "req.fhdr(user-agent),regsub(' ',_,g)"
+  log-format "access: client=%[var(txn.client)] method=%[var(txn.method)] url=${printable("target", 500)} status=%[var(txn.status)] bytes=%B ms=%Ta route=%[var(txn.route)] state=%ts agent=${printable("agent", 200)}"
+`;
+
+/** Sets `txn.client` to the address of the client. It must follow {@link formatForwardingRules}, which append that of the load balancer. */
+export const NOTE_CLIENT = `  http-request set-var(txn.client) src
+  http-request set-var(txn.client) req.hdr_ip(x-forwarded-for,-2) if trusted
+`;
+
 /**
  * Returns the rules that describe the client to the application. Only a trusted load balancer may do that itself. CGI and its successors read `_`
  * in a header name as `-` (RFC 3875, 4.1.18), and turn `Proxy` into the variable HTTP_PROXY; load balancers pass both on.

@@ -163,6 +163,12 @@ end)
 local function has_healthy(name) return core.backends[name]:get_stats().act > 0 end
 core.register_converters("has_healthy", function(name) return tostring(has_healthy(name)) end)
 
+-- Returns the name of a server if it gets new traffic. Otherwise, the load balancer chooses.
+core.register_converters("usable_peer", function(id, name)
+  local server = core.backends[name].servers[id]
+  return server and server:get_weight() > 0 and is_enabled(server) and id or "none"
+end)
+
 -- Chooses a machine other than the one that a request came from. An unknown name leaves the choice to the load balancer.
 core.register_fetches("next_machine", function(txn)
   local name, source, ids = txn.f:be_name(), txn.f:src(), {}

@@ -54,6 +54,10 @@ export interface ProxiedService {
   readonly failsOpen?: boolean;
   /** Maximum number of requests or connections that a replica has at a time on each route. Further ones wait in a queue. */
   readonly maxConnections?: number;
+  /** Whether a cookie keeps each client of the first HTTP route with one replica. */
+  readonly isSticky?: boolean;
+  /** Whether the replicas speak HTTP/2 without TLS on the first HTTP route. */
+  readonly isGrpc?: boolean;
   readonly routes: readonly Route[];
   /** By the number of the replica. More slots need a reload, other contents do not. */
   readonly slots: readonly Slot[];
@@ -91,9 +95,45 @@ export interface Slot {
   readonly direct?: { readonly machine: string; readonly container?: string };
 }
 
+/** The requests that go to a service, and what the ingress does with them first. */
+export interface HostRule {
+  /** It may begin with `*.`. */
+  readonly host: string;
+  /** Empty, or a path without a slash at its end. */
+  readonly prefix: string;
+  readonly service: string;
+  /** The networks of the only clients that are admitted. */
+  readonly allowedClients?: readonly string[];
+  /** The users of basic authentication, as in the files of htpasswd. */
+  readonly logins?: readonly { readonly user: string; readonly hash: string }[];
+  /** The URL that replaces the host and the prefix. */
+  readonly redirect?: { readonly to: string; readonly status: number };
+  /** The longest one that begins the path is removed from it. */
+  readonly stripPrefixes?: readonly string[];
+}
+
+/** The page that a service's visitors get in place of the service. */
+export interface Maintenance {
+  readonly page: string;
+  /** The networks of clients that still reach the service. */
+  readonly exempt: readonly string[];
+}
+
+/** An address that the ingress machines pass between them with VRRP. */
+export interface FloatingAddress {
+  readonly address: string;
+  /** The address of this machine. */
+  readonly own: string;
+  /** The addresses of the other ingress machines. */
+  readonly peers: readonly string[];
+}
+
 export interface Ingress {
-  /** `host` may begin with `*.`. `prefix` is empty or a path without a slash at its end. */
-  readonly hosts: readonly { readonly host: string; readonly prefix: string; readonly service: string }[];
+  readonly hosts: readonly HostRule[];
+  /** By the name of the service. */
+  readonly maintenance?: Readonly<Record<string, Maintenance>>;
+  readonly hasAccessLog?: boolean;
+  readonly floating?: FloatingAddress;
   readonly listeners: readonly { readonly port: number; readonly service: string; readonly target: number }[];
   /** Networks of load balancers, whose forwarding headers are kept. */
   readonly trusted: readonly string[];
@@ -127,6 +167,13 @@ export const HOLD_MS = 30_000;
 export const HELD_MAX = 5_000;
 /** Waiting requests are released at this interval, the oldest first. All at once, they would overflow the listen queue of the new replica. */
 export const RELEASE_INTERVAL_MS = 2;
+
+/** Maximum size of a maintenance page. HAProxy must fit it into one buffer. */
+export const PAGE_BYTES_MAX = 12_000;
+
+/** Reports whether the ingress does more with the requests of a rule than to pass them on. */
+export const hasActions = ({ allowedClients, logins, redirect, stripPrefixes }: HostRule): boolean =>
+  (allowedClients ?? logins ?? redirect ?? stripPrefixes) !== undefined;
 
 export const isHttp = (id: RouteId): boolean => id.startsWith("h");
 

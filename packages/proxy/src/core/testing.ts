@@ -21,6 +21,19 @@ const address = fc.oneof(fc.ipV4(), fc.constant("fd00::1"));
 const port = fc.integer({ min: 1_024, max: 49_000 });
 const checkMs = fc.integer({ min: 100, max: 300_000 });
 
+const networks = fc.subarray(["10.0.0.0/8", "192.0.2.1", "fd00::/8"]);
+const actions = {
+  allowedClients: optional(networks),
+  logins: optional(
+    fc.uniqueArray(fc.record({ user: valid("user"), hash: fc.constant(`$1$salt$${"a".repeat(22)}`) }), {
+      selector: ({ user }) => user,
+      maxLength: 2,
+    }),
+  ),
+  redirect: optional(fc.record({ to: valid("url"), status: fc.constant(308) })),
+  stripPrefixes: optional(fc.array(prefix, { maxLength: 2 })),
+};
+
 const service = fc.record({
   name: fc.oneof(validName, fc.constantFrom("if", "a", "a-h0", "a-r1", "0")),
   names: fc.array(host, { maxLength: 2 }),
@@ -30,6 +43,8 @@ const service = fc.record({
     fc.record({ intervalMs: checkMs, timeoutMs: checkMs, retries: fc.integer({ min: 1, max: 100 }) }),
   ),
   failsOpen: fc.boolean(),
+  isSticky: fc.boolean(),
+  isGrpc: fc.boolean(),
   maxConnections: optional(fc.integer({ min: 1, max: 10_000 })),
   holdUntilMs: optional(fc.nat()),
   routes: fc.subarray([...ROUTES]),
@@ -56,12 +71,19 @@ export const tables: fc.Arbitrary<Table> = fc
       subnets: fc.record({ "172.16.64.0/24": validName }),
       ingress: optional(
         fc.record({
-          hosts: fc.array(fc.record({ host, prefix, service: name }), { maxLength: 3 }),
+          hosts: fc.array(
+            fc.record({ host: fc.oneof(host, fc.constant("shop.example")), prefix, service: name, ...actions }),
+            { maxLength: 3 },
+          ),
+          maintenance: optional(
+            fc.dictionary(name, fc.record({ page: fc.string({ minLength: 1 }), exempt: networks })),
+          ),
+          hasAccessLog: fc.boolean(),
           listeners: fc.uniqueArray(fc.record({ port, service: name, target: fc.constantFrom(80, 5432, 25) }), {
             selector: (one) => one.port,
             maxLength: 2,
           }),
-          trusted: fc.subarray(["10.0.0.0/8", "192.0.2.1", "fd00::/8"]),
+          trusted: networks,
           thumbprint: optional(thumbprint),
           isReady: fc.boolean(),
         }),

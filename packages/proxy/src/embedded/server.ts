@@ -7,6 +7,7 @@ import { listenOnSocket } from "@keelson/host/socket";
 import {
   HELD_MAX,
   HOPS_MAX,
+  hasActions,
   type ProxiedService,
   READY_PATH,
   RELEASE_INTERVAL_MS,
@@ -96,6 +97,16 @@ export class EmbeddedProxyServer implements Disposable {
     const service = this.#serviceOf(request);
     if (service === undefined) return void response.writeHead(404).end("no service has this host and path\n");
     const hops = Number(request.headers[HOPS] ?? 0);
+    const { hosts = [], maintenance = {} } = this.#table?.ingress ?? {};
+    if (Object.hasOwn(maintenance, service.name))
+      return void response
+        .writeHead(503, { "content-type": "text/html; charset=utf-8" })
+        .end(maintenance[service.name]?.page);
+    // Passing the request on would skip its restrictions.
+    if (hosts.some((rule) => rule.service === service.name && hasActions(rule)))
+      return void response
+        .writeHead(501)
+        .end("Redirect=, StripPrefix=, BasicAuth= and AllowIP= need machines with HAProxy\n");
     if (hops === 0) this.#count(service.name, response);
     if (service.holdUntilMs === undefined) this.#admit(service, hops, request, response);
     else void this.#hold(service, response).then((current) => this.#admit(current, hops, request, response));

@@ -1,0 +1,34 @@
+import { ipv4Number } from "./addresses.ts";
+import type { FloatingAddress } from "./table.ts";
+
+/**
+ * Returns the configuration with which keepalived holds the floating address on one of the ingress machines.
+ *
+ * A machine takes over after three missing advertisements, which is under two seconds. A cordoned machine has a lower priority, so it gives the
+ * address away before it reboots. Advertisements are unicast, which all switches carry, and a TTL of 255 proves that they come from the same link.
+ */
+export function formatKeepalived({ address, own, peers }: FloatingAddress, device: string, isReady: boolean): string {
+  // Two clusters on one link differ in this number as long as their addresses are close to each other.
+  const routerId = (ipv4Number(address) % 255) + 1;
+  const unicast = `  unicast_src_ip ${own}
+  check_unicast_src
+  unicast_peer {
+${peers.map((peer) => `    ${peer} min_ttl 255\n`).join("")}  }
+`;
+  return `global_defs {
+  vrrp_version 3
+  vrrp_garp_master_refresh 30
+  max_auto_priority -1
+}
+vrrp_instance ingress {
+  state BACKUP
+  interface ${device}
+  virtual_router_id ${routerId}
+  priority ${isReady ? 200 : 100}
+  advert_int 0.5
+${peers.length === 0 ? "" : unicast}  virtual_ipaddress {
+    ${address}/32
+  }
+}
+`;
+}
