@@ -70,7 +70,9 @@ export const CALLS = {
   alias: unary("trust", z.object({ host: Host }), Empty),
   adopt: unary("trust", z.object({ ca: KeyId, isFirst: Flag }), Adoption),
 
-  cluster: unary("status", Empty, ClusterInfo),
+  cluster: unary("connect", Empty, ClusterInfo),
+  /** Connects the input to the fleetd of the machine with this key. The first item is empty, and the others contain what that machine sends. */
+  relay: stream("status", z.object({ key: KeyId }), z.object({ data: z.base64() })),
   token: unary("trust", TokenRequest, Empty),
   revoke: unary("trust", RemovalRequest, Removal),
   /** Returns those of the keys that a machine still accepts, and why its refusal of the others is not durable. */

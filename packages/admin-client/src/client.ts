@@ -11,6 +11,7 @@ import { renew } from "./login.ts";
 import { askMember, type MemberAnswer } from "./member.ts";
 import { type Environment, ETCD_PORT, httpsUrl, TOOLS, variablesOf } from "./places.ts";
 import { type Endpoint, Profile } from "./profile.ts";
+import type { Relay } from "./relay.ts";
 import { afterAnswer, isSameAddress, reachedEndpoint, routeTo, serverAddresses, serverEndpoints } from "./routes.ts";
 import { findStaleAddress } from "./stale-address.ts";
 
@@ -97,18 +98,23 @@ export class AdminClient {
     return this.#connect(server, (chain) => this.#verifyServer(server, chain));
   }
 
-  /** Returns a connection to a machine, which has to prove its key. @throws AdminError */
+  /** Returns a connection to a machine, which has to prove its key. If necessary, it passes through the server that answered last. @throws AdminError */
   to(machine: KnownMachine, signal = this.#signal): Connection {
-    return this.at(machine, routeTo(this.#routes, machine), signal);
+    const [address, server] = [routeTo(this.#routes, machine), this.#server];
+    if (server === undefined || isSameAddress(server, address)) return this.at(machine, address, signal);
+    const verify = (chain: Chain) => this.#verifyServer(server, chain);
+    const relay: Relay = (input, ended) =>
+      this.#connect(server, verify, ended).stream("relay", { key: machine.key }, input);
+    return this.at(machine, address, signal, relay);
   }
 
   /** Returns a connection to a machine at a certain address. @throws AdminError */
-  at({ name, key }: KnownMachine, address: Address | undefined, signal = this.#signal): Connection {
+  at({ name, key }: KnownMachine, address: Address | undefined, signal = this.#signal, relay?: Relay): Connection {
     if (address === undefined) throw new AdminError(`${name} has not reported its address yet`, 503);
     const verify = ([own]: Chain) => {
       if (keyIdOf(own.x509.publicKey) !== key) throw foreign(address, `is not ${name}`);
     };
-    return this.#connect(address, verify, signal);
+    return this.#connect(address, verify, signal, relay);
   }
 
   /** Has all servers that answer at given endpoints put those into their certificates. */
@@ -144,6 +150,7 @@ export class AdminClient {
     const members = (isSingle ? [server] : this.#servers()).map(({ host }) => httpsUrl(host, ETCD_PORT));
     return {
       ...variablesOf(TOOLS.fleetctl, [httpsUrl(server.host, server.port)], files),
+      ...(this.profile.known.project === undefined ? {} : { FLEETCTL_PROJECT: this.profile.known.project }),
       ...variablesOf(TOOLS.etcdctl, members, files),
       ...variablesOf(TOOLS.locksmithctl, members, files),
     };
@@ -242,8 +249,8 @@ export class AdminClient {
     return !isOfIssuing || nowMs - own.validFromDate.getTime() > DAY_MS;
   }
 
-  #connect(server: Address, verify: (chain: Chain) => void, signal = this.#signal): Connection {
-    return new Connection({ server, cert: this.profile.certificate, key: this.profile.key, verify, signal });
+  #connect(server: Address, verify: (chain: Chain) => void, signal = this.#signal, relay?: Relay): Connection {
+    return new Connection({ server, cert: this.profile.certificate, key: this.profile.key, verify, relay, signal });
   }
 
   #notStarted(): AdminError {

@@ -23,6 +23,7 @@ import {
 } from "./calls.ts";
 import { AdminError } from "./errors.ts";
 import { callPath } from "./paths.ts";
+import { openTransport, type Relay } from "./relay.ts";
 
 const CONNECT_MS = 10_000;
 /** Timeout of a call that is answered at once. The longest one restarts a service. */
@@ -37,6 +38,8 @@ export interface ConnectionOptions {
   readonly key: string;
   /** Throws if the server is not the expected one. Nothing is sent to it then. */
   readonly verify: (chain: Chain) => void;
+  /** Another way to the machine, in case this computer cannot reach it. */
+  readonly relay?: Relay | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -82,13 +85,21 @@ export class Connection {
   }
 
   async #send(name: string, body: string | Readable, limit?: AbortSignal): Promise<IncomingMessage> {
-    const { verify, signal: own, ...options } = this.#options;
+    const { verify, relay, signal: own, ...options } = this.#options;
     const signal = limit === undefined ? own : AbortSignal.any([own, limit]);
     const bodyFor = (chain: Chain) => {
       verify(chain);
       return body;
     };
-    const response = await post({ ...options, path: callPath(name), bodyFor, connectMs: CONNECT_MS, signal });
+    const transport = relay && (await openTransport(options.server, relay, CONNECT_MS, signal));
+    const response = await post({
+      ...options,
+      transport,
+      path: callPath(name),
+      bodyFor,
+      connectMs: CONNECT_MS,
+      signal,
+    });
     const { statusCode: status = 0 } = response;
     if (status === 200) return response;
     const error = parseJsonObject(await this.#text(response))?.["error"];

@@ -42,19 +42,21 @@ export async function renew(
 
 /** Makes a key, has it admitted by a token, and writes the profile. @throws AdminError */
 export async function logInByToken(env: Environment, token: Token, signal: AbortSignal): Promise<Profile> {
+  const profile = await redeemToken(env, token, signal);
+  await profile.create();
+  return profile;
+}
+
+/** Makes a key, and has it admitted by a token. The profile is not written. @throws AdminError */
+export async function redeemToken(env: Environment, token: Token, signal: AbortSignal): Promise<Profile> {
   const key = newPrivateKey();
   const answer = await ask(token.servers, { trusted: [], token, state: { name: "", key, revoked: [] } }, signal);
   const { caBundle, revoked, servers, issued } = answer;
   const name = nameOf(caBundle.trusted[0]?.certificate ?? "");
   const endpoints = withGiven({}, token.servers);
   const known = { name, caBundle: caBundle.trusted, revoked, machines: [], servers, endpoints };
-  const profile = new Profile(
-    await freeDirectory(env, name, keyIdOf(key), token.ca),
-    { key, certificate: issued.certificate },
-    known,
-  );
-  await profile.create();
-  return profile;
+  const directory = await freeDirectory(env, name, keyIdOf(key), token.ca);
+  return new Profile(directory, { key, certificate: issued.certificate }, known);
 }
 
 /**
@@ -69,7 +71,8 @@ export async function logInByRecovery(
 ): Promise<Profile> {
   const [key, name, id] = [newPrivateKey(), nameOf(ca.certificate), keyIdOf(ca.key)];
   const own = { key, certificate: signAdmin(ca, key, options.user) };
-  const earlier = (await Profile.open({ ...env, KEELSON_PROFILE: name }).catch(ignoreUnusable))?.known;
+  const earlier = (await Profile.open({ ...env, KEELSON_PROFILE: name, KEELSON_CREDENTIAL: "" }).catch(ignoreUnusable))
+    ?.known;
   const servers = options.servers.length > 0 ? options.servers : earlier === undefined ? [] : serverAddresses(earlier);
   if (servers.length === 0) throw new AdminError("name the address of a server with --server");
   const caBundle = [{ id, certificate: ca.certificate }];
@@ -120,7 +123,7 @@ function ignoreUnusable(error: unknown): undefined {
 
 /** Returns the directory for a new profile. Another cluster of the same name keeps its own. */
 async function freeDirectory(env: Environment, name: string, key: string, ca: string): Promise<string> {
-  const other = await Profile.open({ ...env, KEELSON_PROFILE: name }).catch(ignoreUnusable);
+  const other = await Profile.open({ ...env, KEELSON_PROFILE: name, KEELSON_CREDENTIAL: "" }).catch(ignoreUnusable);
   const isOther = other !== undefined && !other.known.caBundle.some(({ id }) => id === ca);
   return Profile.directoryOf(env, isOther ? `${name}-${key.replace(/[\W_]/g, "").slice(0, 4)}` : name);
 }

@@ -1,9 +1,11 @@
+import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
 import { checkName, FILES, formatReleased, nameOf, parseReleased, TrustDirectory } from "@keelson/trust";
+import { parseJsonObject } from "@keelson/types";
 import * as z from "zod";
 import { AdminError } from "./errors.ts";
 import { type ClientFiles, clusterNames, type Environment, homeOf, INDEX, MACHINE_VARIABLES } from "./places.ts";
@@ -33,10 +35,16 @@ const Knowledge = z.object({
   checkedMs: z.number().optional(),
   /** Directory with the files of the machines. */
   site: z.string().optional(),
+  /** The only project that the user may deploy. */
+  project: z.string().optional(),
 });
 export type Knowledge = z.output<typeof Knowledge>;
 
 const SavedKnowledge = Knowledge.extend({ version: z.literal(1) }).loose();
+
+/** The value of `KEELSON_CREDENTIAL` is this prefix, followed by a {@link Credential} as JSON in base64url. */
+const CREDENTIAL_PREFIX = "keelson-credential1.";
+const Credential = z.object({ key: z.string().includes("PRIVATE KEY"), certificate: z.string(), known: Knowledge });
 
 /** A user's key and certificate for one cluster, and what is known of it. */
 export class Profile {
@@ -65,8 +73,9 @@ export class Profile {
     return join(homeOf(env), checkName(name));
   }
 
-  /** Opens the profile that `KEELSON_PROFILE` names, or else the only one, or else that of this machine. @throws AdminError */
+  /** Opens the profile in `KEELSON_CREDENTIAL`, or the one that `KEELSON_PROFILE` names, or the only one, or that of this machine. @throws AdminError */
   static async open(env: Environment): Promise<Profile> {
+    if (env["KEELSON_CREDENTIAL"]) return await Profile.#ofCredential(env["KEELSON_CREDENTIAL"], env);
     const names = clusterNames(env);
     const name = env["KEELSON_PROFILE"] || (names.length === 1 ? names[0] : undefined);
     if (name !== undefined && names.includes(name)) return await Profile.#read(join(homeOf(env), name));
@@ -77,6 +86,23 @@ export class Profile {
         : `set KEELSON_PROFILE to one of ${names.join(", ")}`;
     const problem = name === undefined ? "no cluster is chosen" : `there is no cluster ${name} in ${homeOf(env)}`;
     throw new AdminError(`${problem}: ${remedy}`);
+  }
+
+  /** The tools read their key from files, so a credential becomes a profile. That also keeps its renewed certificate for the next command. */
+  static async #ofCredential(given: string, env: Environment): Promise<Profile> {
+    const text = given.replaceAll(/\s|^["']|["']$/g, "").replace(/^KEELSON_CREDENTIAL=/, "");
+    const json = Buffer.from(text.slice(CREDENTIAL_PREFIX.length), "base64url").toString();
+    const { data } = Credential.safeParse(parseJsonObject(json));
+    // The message never contains the text, which has the key.
+    if (!text.startsWith(CREDENTIAL_PREFIX) || data === undefined)
+      throw new AdminError(
+        "KEELSON_CREDENTIAL is incomplete or damaged: copy the whole line that osctl user add --project printed",
+      );
+    const directory = join(homeOf(env), ".credentials", hash("sha256", text).slice(0, 16));
+    if (existsSync(join(directory, INDEX))) return await Profile.#read(directory);
+    const profile = new Profile(directory, data, data.known);
+    await profile.create();
+    return profile;
   }
 
   static async #read(directory: string): Promise<Profile> {
@@ -114,6 +140,13 @@ export class Profile {
       ? [FILES.caBundle, FILES.machine, FILES.machine]
       : ["ca.crt", "client.crt", "client.key"];
     return { ca: join(this.directory, ca), cert: join(this.directory, cert), key: join(this.directory, key) };
+  }
+
+  /** Returns the profile as one line for `KEELSON_CREDENTIAL`. Its certificate may expire, because the key is enough to get a new one. */
+  toCredential(project: string): string {
+    const known = { ...this.#known, revoked: [], machines: [], project };
+    const credential: z.input<typeof Credential> = { key: this.key, certificate: this.#certificate, known };
+    return CREDENTIAL_PREFIX + Buffer.from(JSON.stringify(credential)).toString("base64url");
   }
 
   /** Reads what fleetd may have renewed since the identity of this machine was opened. */

@@ -8,7 +8,7 @@ import { type Environment, MACHINE_VARIABLES, TOOLS, type Tool } from "./places.
 const OFFLINE = /^(?:help|version|completion|--?help|--?version|-h)$/;
 
 /**
- * Returns the environment of a tool with the connection to the cluster that `KEELSON_PROFILE` names. For root on a machine of a cluster with mTLS that is its
+ * Returns the environment of a tool with the connection to the cluster that `KEELSON_PROFILE` or `KEELSON_CREDENTIAL` names. For root on a machine of a cluster with mTLS that is its
  * own one. Flags and variables of the caller take precedence. Ends the program if the named cluster cannot be used: its default would be another etcd.
  */
 export async function withCluster(
@@ -18,7 +18,7 @@ export async function withCluster(
 ): Promise<Environment> {
   const tool = TOOLS[name];
   if (argv.length === 0 || OFFLINE.test(argv[0] ?? "")) return env;
-  if (!env["KEELSON_PROFILE"]) {
+  if (!env["KEELSON_PROFILE"] && !env["KEELSON_CREDENTIAL"]) {
     return isGiven(tool, tool.endpoint, env, argv) ? env : completed(tool, ofMachine(), env, argv);
   }
   try {
@@ -26,7 +26,8 @@ export async function withCluster(
     // These take one endpoint, which must be up.
     const isSingle = name === "fleetctl" || /(?:^| )snapshot save(?: |$)/.test(argv.join(" "));
     const client = await AdminClient.open(env, new AbortController().signal, { mayBeStale: !isSingle });
-    return completed(tool, client.variables({ isSingle }), env, argv);
+    const variables = client.variables({ isSingle });
+    return { FLEETCTL_PROJECT: variables["FLEETCTL_PROJECT"], ...completed(tool, variables, env, argv) };
   } catch (error) {
     process.stderr.write(`Error: ${formatErrorChain(error)}\n`);
     process.exit(1);

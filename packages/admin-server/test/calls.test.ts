@@ -21,6 +21,7 @@ const event = { at: 1, what: "updated", from: target, to: target, seconds: 2, te
 const RELEASED: Record<CallName, readonly [request: object, response: object, name?: string]> = {
   hello: [{}, { name: "m1", proof: "p" }],
   bootstrap: [{ certificate: "c", key: "secret", name: "ann", nowMs: 1 }, {}, "found"],
+  relay: [{ key: ID }, { data: "" }],
   hint: [{ servers: "10.0.0.1" }, {}],
   claim: [{ startId: "1", host: "10.0.0.2" }, { isTaken: true }],
   relocate: [{ servers: ["m1=10.0.0.1"] }, { address }],

@@ -4,6 +4,7 @@ export { Leases } from "./agent/leases.ts";
 export { containerHealth } from "./agent/state.ts";
 export { shownMetadata } from "./api/entities.ts";
 export { requireJson } from "./api/http.ts";
+export type { CheckedCall } from "./api/project-access.ts";
 export { gauge } from "./cluster-metrics.ts";
 export type { ConditionSources } from "./conditions/monitor.ts";
 export type { Probe } from "./conditions/probe.ts";

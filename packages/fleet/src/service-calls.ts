@@ -45,6 +45,7 @@ export const SERVICE_CALLS = {
   scale: define("PUT", "/services/:name/scale", "unit-run", "ScaleRequest", "ChangesEntity"),
   rollback: define("POST", "/services/:name/rollback", "unit-run", "RollbackRequest", "ChangesEntity"),
   restart: define("POST", "/services/:name/restart", "unit-run", "Empty", "ChangesEntity"),
+  setMaintenance: define("PUT", "/services/:name/maintenance", "unit-run", "MaintenanceRequest", "NoContent"),
   failureLog: define("GET", "/services/:name/failure-log", "logs", "LogQuery", "LogEntity", { isPerMachine: true }),
   startRun: define("POST", "/services/:name/runs", "unit-run", "Empty", "NewRunEntity", { ifNoServices: "not-found" }),
   localRun: define("GET", "/services/:name/local-run", "status", "MachineQuery", "LocalRunEntity", {

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { request } from "node:https";
+import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { type Certificate, certificatesOf, sentBy, TrustStore, verify } from "@keelson/tls/internal";
 import type { Ca } from "./core/ca.ts";
@@ -22,13 +23,25 @@ export interface Call {
   readonly from?: string | undefined;
   /** Verifies the server and returns the body. Nothing is sent before, and nothing if it throws. */
   readonly bodyFor: (chain: Chain) => string | NodeJS.ReadableStream;
+  /** An open connection to the server. Default: a new one. */
+  readonly transport?: Duplex | undefined;
   /** Timeout for the connection and its handshake. */
   readonly connectMs: number;
   readonly signal: AbortSignal;
 }
 
 /** Sends a POST request over TLS. @throws TrustError */
-export function post({ server, path, cert, key, from, bodyFor, connectMs, signal }: Call): Promise<IncomingMessage> {
+export function post({
+  server,
+  path,
+  cert,
+  key,
+  from,
+  transport,
+  bodyFor,
+  connectMs,
+  signal,
+}: Call): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const call = request({
       host: server.host,
@@ -41,6 +54,7 @@ export function post({ server, path, cert, key, from, bodyFor, connectMs, signal
       // Otherwise each connection loads the public CAs.
       ca: [],
       localAddress: from,
+      ...(transport === undefined ? {} : { socket: transport }),
       agent: false,
       signal,
       rejectUnauthorized: false,

@@ -9,9 +9,11 @@ import {
   isTransient,
   logInByRecovery,
   logInByToken,
-  type Profile,
+  Profile,
+  redeemToken,
   serverEndpoints,
   type TokenRequest,
+  withGiven,
 } from "@keelson/admin-client";
 import { decodeText, FlagError, formatAge } from "@keelson/cli";
 import {
@@ -136,12 +138,31 @@ function tokenCommands(io: Io): Command[] {
   return [list, remove];
 }
 
+interface UserFlags {
+  readonly role?: Role;
+  readonly project?: string;
+  readonly days?: number;
+  readonly for?: number;
+}
+
+async function addUser(io: Io, name: string, { role, project, days, for: forMs = TOKEN_MS }: UserFlags): Promise<void> {
+  if (role === undefined && project === undefined) throw new FlagError("specify either --role or --project");
+  const token = await makeToken(io, await openClient(io), { name, role: role ?? "deploy", project, days, forMs });
+  if (project === undefined) {
+    printToken(io, token, "");
+    return io.err(`Send this token to ${name} as a file. They can then log in with: osctl login FILE\n`);
+  }
+  printToken(io, (await redeemToken(process.env, parseToken(token), io.signal)).toCredential(project), "");
+  io.err(`Store this line as the secret variable KEELSON_CREDENTIAL. To revoke it: osctl user remove ${name}\n`);
+}
+
 function userCommand(io: Io): Command {
   const add = command("add <name>", ACCESS_HELP.userAdd)
     .addOption(
-      new Option("--role <role>", "the user's role (required)")
-        .choices(["read", "operate", "admin"])
-        .makeOptionMandatory(),
+      new Option("--role <role>", "the user's role (required without --project)").choices(["read", "operate", "admin"]),
+    )
+    .addOption(
+      new Option("--project <name>", "print a credential for CI that can deploy only this project").conflicts("role"),
     )
     .option(
       "--days <n>",
@@ -149,12 +170,7 @@ function userCommand(io: Io): Command {
       wholeNumber,
     )
     .option("--for <duration>", "how long the token is valid (default: 24h)", durationMs)
-    .action(
-      async (name: string, { role, days, for: forMs = TOKEN_MS }: { role: Role; days?: number; for?: number }) => {
-        printToken(io, await makeToken(io, await openClient(io), { name: checkName(name), role, days, forMs }), "");
-        io.err(`Send this token to ${name} as a file. They can then log in with: osctl login FILE\n`);
-      },
-    );
+    .action((name: string, flags: UserFlags) => addUser(io, checkName(name), flags));
   const remove = withRemovalFlags(command("remove <name>", ACCESS_HELP.userRemove))
     .option("--key <id>", "revoke only the key with this ID from osctl user list")
     .action(async (name: string, flags: RemovalFlags & { readonly key?: string }) => {
@@ -165,13 +181,15 @@ function userCommand(io: Io): Command {
     .addOption(outputOption())
     .action(async ({ output }: { output: string }) => {
       const client = await openClient(io);
-      const { users } = await client.cluster();
-      const noteOn = (key: string) => (key === keyIdOf(client.profile.key) ? "this computer" : "");
+      const { users: people, projectUsers = [] } = await client.cluster();
+      const users = [...people, ...projectUsers.map((one) => ({ ...one, role: "deploy" }))];
+      const notes = new Map(projectUsers.map(({ key, project }) => [key, `project ${project}`]));
+      notes.set(keyIdOf(client.profile.key), "this computer");
       if (output === "json") printJson(io, users);
       else
         printTable(io, [
           ["USER", "ROLE", "KEY", "ADMITTED BY", "NOTE"],
-          ...users.map(({ name, role, key, by }) => [name, role, key.slice(0, 8), by, noteOn(key)]),
+          ...users.map(({ name, role, key, by }) => [name, role, key.slice(0, 8), by, notes.get(key) ?? ""]),
         ]);
     });
   return command("user", ACCESS_HELP.user).addCommand(add).addCommand(remove).addCommand(list);
@@ -187,7 +205,7 @@ interface LoginFlags {
 function loginCommand(io: Io): Command {
   return command("login [file]", ACCESS_HELP.login)
     .option("--recovery <file>", "log in as an admin with this recovery file instead of a token")
-    .option("--server <addresses>", "with --recovery: comma-separated addresses of the servers")
+    .option("--server <addresses>", "comma-separated addresses at which this computer reaches the servers")
     .option(
       "--passphrase-file <file>",
       "with --recovery: read the passphrase from this file (default: prompt, or read standard input)",
@@ -199,19 +217,28 @@ function loginCommand(io: Io): Command {
       ),
     )
     .action(async (file: string | undefined, flags: LoginFlags) => {
-      if ((file === undefined) === (flags.recovery === undefined))
+      if (file === undefined ? (flags.recovery ?? flags.server) === undefined : flags.recovery !== undefined)
         throw new FlagError("specify either the file that contains your token or --recovery FILE");
       refuseTokenArgument(file ?? "", "login");
-      const profile =
-        file === undefined
-          ? await recover(io, flags)
-          : await logInByToken(process.env, parseToken(await readText(file)), io.signal);
+      const profile = await logIn(io, file, flags);
       const who = identityOf(new X509Certificate(profile.certificate));
       await completeLogin(io, profile, who?.name);
       io.out(
         `You are ${who?.name}, with the role ${who?.role}. For fleetctl, etcdctl and locksmithctl:\n  export KEELSON_PROFILE=${basename(profile.directory)}\n`,
       );
     });
+}
+
+async function logIn(io: Io, file: string | undefined, flags: LoginFlags): Promise<Profile> {
+  if (flags.recovery !== undefined) return await recover(io, flags);
+  const given = parseAddresses(flags.server ?? "");
+  if (file === undefined) {
+    const profile = await Profile.open(process.env);
+    await profile.update({ endpoints: withGiven(profile.known, given) });
+    return profile;
+  }
+  const token = parseToken(await readText(file));
+  return await logInByToken(process.env, { ...token, servers: [...given, ...token.servers] }, io.signal);
 }
 
 /** Makes the given addresses usable for all tools, and tells the user of other keys with the same name, one of which may be lost. */

@@ -55,6 +55,8 @@ export const ClusterInfo = z.object({
   revoked: list(z.string()),
   machines: list(KnownMachine),
   users: list(z.object({ name: z.string(), role: Role, key: z.string(), by: z.string() })),
+  /** The users with the role `deploy`, which clients of 0.4.0 do not know. */
+  projectUsers: list(z.object({ name: z.string(), project: z.string(), key: z.string(), by: z.string() })).optional(),
   /** Tokens that can still be used. */
   tokens: list(KnownToken),
   /** Names of the machines whose keys were revoked. Version 0.3.0 omits it. */
@@ -81,6 +83,15 @@ export const TokenRequest = z.object({
     .max(YEAR_DAYS * 86_400_000),
   name: Text.optional(),
   uses: z.int().min(1).max(1_000).default(1),
+  /** Required for the role `deploy`. */
+  project: z
+    .string()
+    .regex(/^[a-z0-9](?:[a-z0-9_-]{0,46}[a-z0-9])?$/, "is not the name of a project")
+    .refine(
+      (name) => name !== "default",
+      "must not be default, whose services share their names with the whole cluster",
+    )
+    .optional(),
   /** Validity of a user's certificates. */
   days: z
     .int()

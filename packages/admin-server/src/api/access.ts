@@ -69,6 +69,16 @@ export class RoleAccess implements ApiAccess {
     return who === "plaintext" ? ALL_RIGHTS : this.#rightsOf(raw, who);
   }
 
+  findProject(raw: IncomingMessage): string | undefined {
+    const { who } = this.#clientOf(raw.socket);
+    if (typeof who !== "object" || who.role !== "deploy") return undefined;
+    const record = this.#parts.agent.machine.view?.keys.get(who.key);
+    if (record?.revokedMs !== undefined) throw new ApiError(401, `${who.name} was removed from the cluster`);
+    if (record?.project === undefined)
+      throw new ApiError(503, `this machine does not know the project of ${who.name} yet`);
+    return record.project;
+  }
+
   identifyMachine(raw: IncomingMessage, fleet: ApiContext): string | undefined {
     const { who } = this.#clientOf(raw.socket);
     if (typeof who !== "object" || (who.role !== "server" && who.role !== "worker")) return undefined;

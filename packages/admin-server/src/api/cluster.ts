@@ -16,10 +16,13 @@ export const CLUSTER: Handlers<
   async cluster(call) {
     const { semaphore } = await rebootLock(call);
     const [view, { holders }] = await Promise.all([read(call), semaphore.status(call.signal)]);
-    return { ...infoOf(view, call.clock.wallMs()), lockHolders: holders.map(({ id }) => id) };
+    const info = { ...infoOf(view, call.clock.wallMs()), lockHolders: holders.map(({ id }) => id) };
+    return call.who?.role === "deploy" ? { ...info, users: [], projectUsers: [], tokens: [] } : info;
   },
 
-  async token(call, { id, hash, role, forMs, name, uses, days }) {
+  async token(call, { id, hash, role, forMs, name, uses, days, project }) {
+    if ((role === "deploy") !== (project !== undefined))
+      throw new ApiError(400, "the role deploy and a project go together");
     const members = await call.etcd.cluster.memberList();
     await change(call, (view, order) => {
       if (view.tokens.get(id)?.revokedBy !== undefined) {
@@ -41,6 +44,7 @@ export const CLUSTER: Handlers<
         by: order.by,
         ...(order.key === undefined ? {} : { byKey: order.key }),
         name,
+        project,
         days: trust.isMachineRole(role) ? undefined : days,
       } as const;
       return trust.addToken(view, id, record, order);
@@ -177,9 +181,14 @@ function hasNoRecoveryFile({ caBundle, keys }: trust.TrustView): boolean {
 function infoOf(view: trust.TrustView, nowMs: number): Omit<ClusterInfo, "lockHolders"> {
   if (view.caBundle === undefined) throw new ApiError(503, "the cluster is starting");
   const { trusted, issuing, links, rotation, recovery = issuing } = view.caBundle;
-  const { machines = [], users = [] } = Object.groupBy(trust.liveKeys(view), ([, { role }]) =>
-    trust.isMachineRole(role) ? "machines" : "users",
-  );
+  const {
+    machines = [],
+    users = [],
+    projectUsers = [],
+  } = Object.groupBy(trust.liveKeys(view), ([, { role }]) => {
+    if (trust.isMachineRole(role)) return "machines";
+    return role === "deploy" ? "projectUsers" : "users";
+  });
   const removed = [...view.keys.values()].filter((one) => one.revokedMs !== undefined && trust.isMachineRole(one.role));
   return {
     nowMs,
@@ -193,8 +202,11 @@ function infoOf(view: trust.TrustView, nowMs: number): Omit<ClusterInfo, "lockHo
       address: view.seen.get(key)?.address,
     })),
     users: users.map(([key, { name, role, by }]) => ({ name, role, key, by })),
+    projectUsers: projectUsers.map(([key, { name, project = "", by }]) => ({ name, project, key, by })),
     tokens: trust
       .usableTokens(view, nowMs)
+      // osctl uses such a token at once, and never shows it.
+      .filter(([, { role }]) => role !== "deploy")
       .map(([id, { role, name, endMs, by, uses }]) => ({ id, role, name, endMs, by, uses })),
     removed: [...new Set(removed.map(({ name }) => name))],
     ...(recovery === issuing ? {} : { lacksRecoveryFile: true }),

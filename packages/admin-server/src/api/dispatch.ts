@@ -15,6 +15,7 @@ const RUNNING_MAX = 32;
 const LOGGED = [
   "name",
   "role",
+  "project",
   "kind",
   "type",
   "id",
@@ -85,7 +86,9 @@ export class Dispatcher {
 
 function isReadOnly(name: CallName, request: JsonObject): boolean {
   return (
-    ["anyone", "status", "logs"].includes(CALLS[name].needs) || request["dryRun"] === true || request["do"] === "extend"
+    ["anyone", "connect", "status", "logs"].includes(CALLS[name].needs) ||
+    request["dryRun"] === true ||
+    request["do"] === "extend"
   );
 }
 

@@ -9,6 +9,7 @@ import { JOINING } from "./joining.ts";
 import { MOVING } from "./moving.ts";
 import { NETWORK } from "./network.ts";
 import { RECOVER } from "./recover.ts";
+import { RELAY } from "./relay.ts";
 import { VOLUMES } from "./volumes.ts";
 
 /** The handler of each call of the admin API. */
@@ -16,6 +17,7 @@ export const HANDLERS: Handlers<CallName> = {
   ...JOINING,
   ...MOVING,
   ...CLUSTER,
+  ...RELAY,
   ...INSPECT,
   ...NETWORK,
   ...CONTROL,

@@ -46,6 +46,8 @@ export interface ApiAccess {
   serve(context: ApiContext, request: Omit<ApiRequest, "rights">, path: string): Promise<boolean>;
   /** Returns the rights of the client. @throws ApiError if it has none */
   rightsOf(request: IncomingMessage): Rights;
+  /** Returns the project to which the client is limited, if any. @throws ApiError */
+  findProject?(request: IncomingMessage): string | undefined;
   /** Returns the machine whose certificate the client has. */
   identifyMachine?(request: IncomingMessage, context: ApiContext): MachineId | undefined;
 }

@@ -29,6 +29,8 @@ export interface ApiRequest {
   readonly rights: Rights;
   /** Set if the client has the certificate of a machine. */
   readonly callerMachineId?: string | undefined;
+  /** Set if the client has the credential of a project. `rights` then refuses everything, and project-access.ts lists what it may do. */
+  readonly project?: string | undefined;
 }
 
 /** Sends a JSON response. A response with status 204 has no body. */

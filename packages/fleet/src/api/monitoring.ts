@@ -2,6 +2,7 @@ import { ApiError } from "../errors.ts";
 import { readBatches } from "../events/store.ts";
 import type { ApiContext } from "./context.ts";
 import { type ApiRequest, sendJson } from "./http.ts";
+import { findProjectOf } from "./project-access.ts";
 
 /** `GET /events?after=`: the stored events, and the value of `after` for the next ones. */
 export async function listEvents({ registry }: ApiContext, { query, response }: ApiRequest): Promise<void> {
@@ -12,10 +13,18 @@ export async function listEvents({ registry }: ApiContext, { query, response }: 
 }
 
 /** `GET /conditions`: what is wrong in the cluster. With `?local`, what this machine finds at the moment, without the usual delays. */
-export async function listConditions({ conditions }: ApiContext, { query, response }: ApiRequest): Promise<void> {
+export async function listConditions(
+  { conditions, registry }: ApiContext,
+  { query, response, project }: ApiRequest,
+): Promise<void> {
   const monitor = conditions?.();
   await monitor?.refresh();
-  if (query.has("local"))
+  if (project !== undefined) {
+    const own = monitor
+      ?.list()
+      .filter(({ kind, name }) => kind === "service" && findProjectOf(registry.view, name) === project);
+    sendJson(response, 200, { conditions: own ?? [] });
+  } else if (query.has("local"))
     sendJson(response, 200, { conditions: monitor?.findOwn() ?? [], isSettled: monitor?.isSettled });
   else sendJson(response, 200, { conditions: monitor?.list() ?? [] });
 }

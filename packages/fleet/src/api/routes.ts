@@ -10,6 +10,7 @@ import { listMachines, patchMachines } from "./machines.ts";
 import { listConditions, listEvents, machineTargets } from "./monitoring.ts";
 import { searchJournal, unitJournal, unitStatus } from "./owner.ts";
 import { placeUnit } from "./place.ts";
+import { authorizeProject } from "./project-access.ts";
 import { serviceHandler } from "./services.ts";
 import { getState, listStates } from "./states.ts";
 import { deleteUnit, getUnit, listUnits, putUnit, whyUnit } from "./units.ts";
@@ -83,15 +84,20 @@ const PATTERNS = ROUTES.map((one) => [new RegExp(`^${one.path.replace(":name", "
 /** Handles a request below `/fleet/v1` or `/v1-alpha`; `path` is the rest of its path. @throws ApiError */
 export async function route(context: ApiContext, request: ApiRequest, path: string): Promise<void> {
   if (path === "") throw new ApiError(405, "");
-  if (path.startsWith(VOLUME_DATA)) return await serveVolumeData(context, request, path.slice(VOLUME_DATA.length));
-  for (const [pattern, { methods, refusal }] of PATTERNS) {
+  if (path.startsWith(VOLUME_DATA)) {
+    demand(request, "status");
+    return await serveVolumeData(context, request, path.slice(VOLUME_DATA.length));
+  }
+  for (const [pattern, { path: template, methods, refusal }] of PATTERNS) {
     const match = pattern.exec(path);
     if (match === null) continue;
     const found = Object.hasOwn(methods, request.method) ? methods[request.method] : undefined;
     if (found === undefined) throw new ApiError(refusal.status, refusal.message);
     const [action, handler] = found;
-    demand(request, action);
-    return await handler(context, request, decodeName(match[1] ?? ""));
+    const name = decodeName(match[1] ?? "");
+    if (request.project === undefined) demand(request, action);
+    else authorizeProject(context.registry.view, request, template, name);
+    return await handler(context, request, name);
   }
   throw new ApiError(404, "");
 }

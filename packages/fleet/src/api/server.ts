@@ -64,11 +64,12 @@ export class ApiServer implements AsyncDisposable {
         ...received,
         rights: access?.rightsOf(raw) ?? ALL_RIGHTS,
         callerMachineId: access?.identifyMachine?.(raw, this.#context),
+        project: access?.findProject?.(raw),
       };
-      demand(request, "status");
+      const path = /^\/(?:fleet\/v1|v1-alpha)(\/.*)?$/.exec(url.pathname);
+      if (request.project === undefined || path === null) demand(request, "status");
       if (this.#serveOwn(url.pathname, response)) return;
       this.#checkAvailable(url.pathname, response);
-      const path = /^\/(?:fleet\/v1|v1-alpha)(\/.*)?$/.exec(url.pathname);
       // The upload of a volume or an image takes as long as it needs.
       if (path?.[1]?.startsWith(VOLUME_DATA) || path?.[1] === SERVICE_CALLS.pushBlob.path) bodyLimit[Symbol.dispose]();
       if (path !== null) await route(this.#context, request, (path[1] ?? "").replace(/\/$/, ""));

@@ -87,7 +87,7 @@ function join(view: TrustView, request: CertificateRequest, nowMs: number): Admi
       message: `${twin[1].name} has the same /etc/machine-id; make each machine from a new disk, or give this one a new id`,
     };
   }
-  const { role, days } = found;
+  const { role, days, project } = found;
   const record: KeyRecord = {
     version: 1,
     name: wanted,
@@ -95,6 +95,7 @@ function join(view: TrustView, request: CertificateRequest, nowMs: number): Admi
     sinceMs: nowMs,
     by: `token ${token.id}`,
     days,
+    project,
     ...(isMachine && machineId !== undefined ? { machineId } : {}),
   };
   const { conditions, writes } = admission(view, key, record);

@@ -27,6 +27,8 @@ export interface KeyRecord extends VersionedRecord {
   readonly days?: number;
   /** A machine's id in fleet. It belongs to one machine at a time, since a worker may write the states of this id. */
   readonly machineId?: string;
+  /** The project of a key with the role `deploy`. */
+  readonly project?: string;
 }
 
 /** A token. It stays until it has expired, so that a second use can be explained. */
@@ -46,6 +48,8 @@ export interface TokenRecord extends VersionedRecord {
   readonly revokedBy?: string;
   /** See {@link KeyRecord.days}. */
   readonly days?: number;
+  /** See {@link KeyRecord.project}. */
+  readonly project?: string;
 }
 
 /** The rotation of the CA. */
@@ -107,6 +111,7 @@ export function parseKey(text: string): KeyRecord | undefined {
     isCompromised: optional((value) => typeof value === "boolean"),
     days: optional(isTime),
     machineId: optional(isMachineId),
+    project: optional(isText),
   });
 }
 
@@ -129,6 +134,7 @@ export function parseTokenRecord(text: string): TokenRecord | undefined {
     byKey: optional(isKeyId),
     revokedBy: optional(isText),
     days: optional(isTime),
+    project: optional(isText),
   });
 }
 

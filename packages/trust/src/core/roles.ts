@@ -1,17 +1,28 @@
-/** Roles of people, with increasing rights, and of machines. A server has a voting etcd member. */
-export const ROLES = ["read", "operate", "admin", "worker", "server"] as const;
+/** Roles of people, with increasing rights, and of machines. A server has a voting etcd member. `deploy` is limited to one project. */
+export const ROLES = ["read", "operate", "admin", "worker", "server", "deploy"] as const;
 export type Role = (typeof ROLES)[number];
 
 /** `own`: only for what belongs to the calling machine. */
 type Grant = "yes" | "own" | "no";
-type Row = readonly [what: string, read: Grant, operate: Grant, admin: Grant, worker: Grant, server: Grant];
+type Row = readonly [
+  what: string,
+  read: Grant,
+  operate: Grant,
+  admin: Grant,
+  worker: Grant,
+  server: Grant,
+  deploy?: Grant,
+];
 
 /**
  * Who may do what, for every listener. Units run as root, so a role that may submit unit files is root on all machines. `operate` may
- * therefore start only units that an admin has submitted.
+ * therefore start only units that an admin has submitted. `deploy` has no right that a row does not give it: fleet's API has its own list of the
+ * calls that a project may make.
  */
 const TABLE = {
   //                                                                    read   operate  admin  worker  server
+  /** The addresses and keys of the machines, and the CAs. */
+  connect: ["find the cluster's servers", "yes", "yes", "yes", "yes", "yes", "yes"],
   /** Machines, units without their files, states, health, metrics, versions, the reboot lock. */
   status: ["see the state of the cluster", "yes", "yes", "yes", "yes", "yes"],
   logs: ["read logs", "yes", "yes", "yes", "own", "yes"],
