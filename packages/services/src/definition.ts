@@ -1,5 +1,5 @@
 // For programs that turn files into the definitions of services.
-export { SYNTAX } from "@keelson/proxy/core";
+export { PAGE_BYTES_MAX, SYNTAX } from "@keelson/proxy/core";
 export { isData, listUnnamedTargets, nameVolume, overlap } from "./core/data/volumes.ts";
 export { namePushedImage, spellImage } from "./core/images/pushed.ts";
 export { parseSchedule } from "./core/jobs/parse-schedule.ts";
@@ -22,6 +22,7 @@ export {
   LIST_MAX,
   METADATA_KEY,
   PORTS_MAX,
+  REDIRECT_STATUSES,
   REPLICAS_MAX,
   SECRET_NAME,
   TUNING_LIMITS,

@@ -120,7 +120,7 @@ export class ProxySync {
     const table = this.#table();
     const text = JSON.stringify([table, keys]);
     if (text === this.#applied.text && clock.monotonicMs() - this.#applied.atMs < REPEAT_MS) return;
-    const { peerPort, takenPorts } = await proxy.apply(table, keys);
+    const { peerPort, takenPorts, problem: ofProxy } = await proxy.apply(table, keys);
     this.#applied = { text, atMs: clock.monotonicMs() };
     const isServing = ({ ingress }: Partial<Table> = {}) =>
       ingress !== undefined && ingress.hosts.length > 0 && !takenPorts.includes(80);
@@ -128,7 +128,7 @@ export class ProxySync {
       this.#announcedUntilMs = clock.monotonicMs() + DEREGISTRATION_MS;
     Object.assign(host.state, { table, peerPort });
     const problem =
-      takenPorts.length === 0 ? undefined : `another program uses port ${takenPorts.join(", ")} of the ingress`;
+      takenPorts.length === 0 ? ofProxy : `another program uses port ${takenPorts.join(", ")} of the ingress`;
     this.#state = {
       ...this.#state,
       epoch: keys.epoch,

@@ -54,6 +54,7 @@ export function createDescriber(
       phase,
       isUnderway: phase === "deploying" || phase === "reverting" || observeRelease(view, record).isOpen,
       isOneOff: record.isOneOff,
+      isInMaintenance: record.maintenance && true,
       project: wanted.runtime.project,
       isGlobal: wanted.runtime.isGlobal,
       job: wanted.runtime.isJob && jobEntity(view, record),

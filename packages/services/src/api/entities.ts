@@ -15,6 +15,7 @@ export const Empty = z.object({});
 export const NoContent = z.unknown();
 export const KeyFile = z.object({ file: text });
 
+export { MaintenanceRequest } from "../core/schemas.ts";
 export const ScaleRequest = Settings.pick({ replicas: true });
 export const RollbackRequest = DeployRequest.pick({ forgetData: true, skipsBackup: true }).extend({
   revision: z.int().min(1),
@@ -134,6 +135,7 @@ export const ServiceEntity = z.object({
   isGlobal: z.boolean(),
   /** Set for the job of `fleetctl run SERVICE -- COMMAND`. */
   isOneOff: z.boolean().optional(),
+  isInMaintenance: z.boolean().optional(),
   /** Set for a job, of which no replica is wanted or ready. */
   job: JobEntity.optional(),
   /** The revision that the replicas are to have. */
@@ -231,6 +233,8 @@ export const IngressEntity = z.object({
   trusted: texts,
   /** Release 0.4.0 does not send it. */
   proxyProtocol: texts.optional(),
+  hasAccessLog: z.boolean().optional(),
+  floatingAddress: text.optional(),
   acme: text.optional(),
   acmeProfile: text.optional(),
   certificates: list(CertificateEntity),

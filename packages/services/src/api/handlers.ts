@@ -15,8 +15,9 @@ import { importKey } from "../volumes/recover.ts";
 import { deploy, destroy, existing, restart, rollback, scale, startRun } from "./changes.ts";
 import { createDescriber } from "./describe.ts";
 import { createImageHandlers } from "./images.ts";
-import { ingressEntity, setIngress } from "./ingress.ts";
+import { ingressEntity, setIngress, setMaintenance } from "./ingress.ts";
 import { describeNetwork, setNetwork } from "./network.ts";
+import { checkPushedImages, confineHandlers } from "./project-handlers.ts";
 import { rollBackProject, runCommand } from "./projects.ts";
 import { listSecrets, removeSecret, setSecret } from "./secrets.ts";
 import { type Handlers, parseRequest } from "./validation.ts";
@@ -45,12 +46,16 @@ export function serviceApi(
     ...notifications.handlers,
     listServices: () => ({ services: view.listedServices().map(createDescriber(parts)) }),
     getService: (_, name) => createDescriber(parts)(view.listedService(name) ?? existing(parts, name)),
-    deploy: (request) => deploy(parts, request),
+    async deploy(request) {
+      await checkPushedImages(parts, request.services);
+      return await deploy(parts, request);
+    },
     destroyService: (_, name) => destroy(parts, name),
     scale: (request, name) => scale(parts, name, request.replicas),
     rollback: (request, name) => rollback(parts, name, request),
     rollbackProject: (request, name) => rollBackProject(parts, name, request),
     runCommand: ({ command }, name) => runCommand(parts, name, command),
+    setMaintenance: ({ maintenance }, name) => setMaintenance(parts, name, maintenance),
     restart: (_, name) => restart(parts, name),
     failureLog: async ({ unit, revision }) => ({ lines: await replicas.failureLog(unit, revision) }),
     startRun: (_, name) => startRun(parts, name),
@@ -70,8 +75,11 @@ export function serviceApi(
   };
   return async <Call extends ServiceCall>(call: Call, request: ApiRequest, name: string) => {
     const input = await readInput(request, call);
+    const { project } = request;
+    const allowed: Handlers =
+      project === undefined ? handlers : { ...handlers, ...confineHandlers(parts, handlers, project) };
     try {
-      return await handlers[call](parseRequest(call, input), name, request);
+      return await allowed[call](parseRequest(call, input), name, request);
     } catch (cause) {
       throw cause instanceof ServiceError || cause instanceof NoKeyError
         ? new ApiError(409, cause.message, { cause })

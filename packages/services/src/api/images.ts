@@ -63,7 +63,7 @@ export function createImageHandlers(parts: Parts, images: ClusterImages | undefi
       await (await openReceiver()).receive(query, raw);
       return {};
     },
-    async pushImage({ contents, ...request }) {
+    async pushImage({ contents, ...request }, _, { project: limit }) {
       const [key, pushedMs] = [findKey(request), clock.wallMs()];
       const image = parsing(() => namePushedImage(request.project, request.name, contents.root));
       const { architectures, blobs } = contents;
@@ -73,7 +73,15 @@ export function createImageHandlers(parts: Parts, images: ClusterImages | undefi
         );
       await (await openReceiver()).commit(image, contents, pushedMs);
       const sizeBytes = blobs.reduce((sum, { size }) => sum + size, 0);
-      const record = { ...request, name: spellImage(request.name), image, architectures, sizeBytes, pushedMs };
+      const record = {
+        ...request,
+        name: spellImage(request.name),
+        image,
+        architectures,
+        sizeBytes,
+        pushedMs,
+        isConfined: limit !== undefined,
+      };
       await writer.attempt(() => {
         const displaced = listDisplaced(view.all("pushed"), record).slice(0, 100);
         const writes = [view.put("pushed", key, record), ...displaced.map((old) => view.put("pushed", old, undefined))];

@@ -1,16 +1,23 @@
 import type { Write } from "@keelson/coordination";
 import { acmeHosts } from "../core/certificates.ts";
 import { ServiceError } from "../core/errors.ts";
-import type { AcmeSettings, IngressRequest } from "../core/schemas.ts";
+import type { AcmeSettings, IngressRequest, ServiceRecord } from "../core/schemas.ts";
 import { requireUpgraded } from "../core/versions.ts";
 import type { ServiceView } from "../core/view.ts";
 import type { Parts } from "../parts.ts";
+import { existing } from "./changes.ts";
 import { certificateEntities } from "./describe.ts";
 import type { IngressEntity } from "./entities.ts";
 
 /** `GET /ingress`. */
 export function ingressEntity({ view }: Parts): IngressEntity {
-  const { trusted = [], proxyProtocol = [], acme } = view.single("ingress") ?? {};
+  const {
+    trusted = [],
+    proxyProtocol = [],
+    acme,
+    hasAccessLog = false,
+    floatingAddress,
+  } = view.single("ingress") ?? {};
   const machines = view.ingressMachines.map((id) => {
     const [address, proxy] = [view.fleet.machine(id)?.record.publicIp, view.get("proxy", id)];
     const cordon = Object.keys(view.fleet.cordonsOf(id)).length > 0 ? "cordoned" : undefined;
@@ -25,6 +32,8 @@ export function ingressEntity({ view }: Parts): IngressEntity {
     machines: machines.sort((a, b) => a.name.localeCompare(b.name)),
     trusted,
     proxyProtocol,
+    hasAccessLog,
+    floatingAddress: floatingAddress || undefined,
     acme: acme?.directory,
     acmeProfile: acme?.profile,
     certificates: certificateEntities(view),
@@ -39,6 +48,8 @@ export async function setIngress(
   const { view, writer, keyring } = parts;
   const { acme, ...lists } = changes;
   if (lists.proxyProtocol?.length) requireUpgraded(view, "--proxy-protocol");
+  if (lists.hasAccessLog) requireUpgraded(view, "--access-log");
+  if (lists.floatingAddress) checkFloatingAddress(view, lists.floatingAddress);
   if (acme?.profile) requireUpgraded(view, "--acme-profile");
   if (acme?.eab !== undefined) await checkEab(parts, acme.eab.secret);
   await keyring.require();
@@ -53,6 +64,34 @@ export async function setIngress(
       ...renew.map((host) => view.unchanged("certificate", host)),
     ];
     return { conditions, writes, then: undefined };
+  });
+}
+
+function checkFloatingAddress(view: ServiceView, address: string): void {
+  requireUpgraded(view, "--floating-address");
+  const owner = view.fleet.machines().find(({ record }) => record.publicIp === address);
+  if (owner !== undefined)
+    throw new ServiceError(
+      `${address} is the address of ${view.nameOf(owner.record.id)}: choose one that no machine has`,
+    );
+  if (view.ingressMachines.some((id) => view.fleet.machine(id)?.record.publicIp?.includes(":")))
+    throw new ServiceError("a floating address needs ingress machines with IPv4 addresses");
+}
+
+/** `PUT /services/:name/maintenance`. */
+export async function setMaintenance(
+  parts: Parts,
+  name: string,
+  maintenance: ServiceRecord["maintenance"],
+): Promise<void> {
+  const { view, writer } = parts;
+  if (maintenance !== undefined) requireUpgraded(view, "a maintenance page");
+  await writer.attempt(() => {
+    const record = existing(parts, name);
+    if (maintenance !== undefined && record.wanted.settings.hosts.length === 0)
+      throw new ServiceError(`${name} has no Host=, so the ingress has no requests to answer for it`);
+    const writes = [view.put("service", name, { ...record, maintenance })];
+    return { conditions: [view.unchanged("service", name)], writes, then: undefined };
   });
 }
 

@@ -1,5 +1,5 @@
 // The records in etcd and the bodies of requests. Their texts reach the proxy's configuration, so each has its syntax.
-import { SYNTAX } from "@keelson/proxy/core";
+import { PAGE_BYTES_MAX, SYNTAX } from "@keelson/proxy/core";
 import * as z from "zod";
 import { EjectionRecord, ResponseReport } from "./error-rates/records.ts";
 import { ImageReport } from "./images/report.ts";
@@ -71,10 +71,28 @@ const within = ({ min, max }: { min: number; max: number }) => z.int().min(min).
 const Schedule = z.object({ cron: z.string().max(200), zone: z.string().max(100) });
 const command = list(z.string().max(4_096)).min(1);
 
+/** Maximum number of users of a service's basic authentication. The proxy verifies the format of each hash when it starts, which is slow. */
+export const LOGINS_MAX = 50;
+export const REDIRECT_STATUSES = [301, 302, 303, 307, 308] as const;
+
+const HostAndPrefix = z.object({ host: z.string().regex(SYNTAX.host), prefix: z.string().regex(SYNTAX.prefix) });
+/** The entry of `hosts` to which a setting is limited. Default: all of them. */
+const scope = HostAndPrefix.optional();
+
 /** What changes without a restart. */
 export const Settings = z.object({
   replicas: z.int().min(0).max(REPLICAS_MAX),
-  hosts: list(z.object({ host: z.string().regex(SYNTAX.host), prefix: z.string().regex(SYNTAX.prefix) })),
+  hosts: list(HostAndPrefix),
+  redirects: list(
+    z.object({ scope: HostAndPrefix, to: z.string().regex(SYNTAX.url), status: z.literal(REDIRECT_STATUSES) }),
+  ).optional(),
+  stripPrefixes: list(z.object({ scope, prefix: z.string().regex(SYNTAX.prefix).min(1) })).optional(),
+  logins: list(
+    z.object({ scope, user: z.string().regex(SYNTAX.user), hash: z.string().regex(SYNTAX.hash) }),
+  ).optional(),
+  allowedClients: list(z.object({ scope, network: subnet })).optional(),
+  isSticky: z.boolean().optional(),
+  isGrpc: z.boolean().optional(),
   /** A secret, or `none`. Default: by ACME, if that is configured. */
   certificate: secretName.optional(),
   listeners: list(z.object({ port, target: port })),
@@ -122,6 +140,12 @@ export type Settings = z.infer<typeof Settings>;
 export const SETTING_KEYS: Readonly<Record<keyof Settings, string>> = {
   replicas: "Replicas",
   hosts: "Host",
+  redirects: "Redirect",
+  stripPrefixes: "StripPrefix",
+  logins: "BasicAuth",
+  allowedClients: "AllowIP",
+  isSticky: "Sticky",
+  isGrpc: "GRPC",
   certificate: "Certificate",
   listeners: "Listen",
   aliases: "Alias",
@@ -228,6 +252,14 @@ const Run = z.object({
 });
 export type Run = z.infer<typeof Run>;
 
+export const Maintenance = z.object({
+  page: z
+    .string()
+    .min(1)
+    .refine((text) => new TextEncoder().encode(text).length <= PAGE_BYTES_MAX, `has more than ${PAGE_BYTES_MAX} bytes`),
+  exempt: list(subnet),
+});
+
 /** `services/service/<name>`. */
 export const ServiceRecord = z.object({
   name,
@@ -271,6 +303,8 @@ export const ServiceRecord = z.object({
   atomic: z.object({ id: z.string(), before: Spec.optional() }).optional(),
   /** Set for the job of `fleetctl run SERVICE -- COMMAND`, which is destroyed after its run. */
   isOneOff: z.boolean().optional(),
+  /** Set by `fleetctl maintenance on`. It outlasts deploys. */
+  maintenance: Maintenance.optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 
@@ -353,6 +387,8 @@ export const COLLECTIONS = {
     architectures: z.array(z.string()),
     sizeBytes: z.number(),
     pushedMs: z.number(),
+    /** Whether the credential of a project has pushed it. */
+    isConfined: z.boolean().optional(),
   }),
   secret: z.object({ content: contentId, updatedMs: z.number() }),
   /** Lists `files/<id>` of the data prefix. */
@@ -451,6 +487,9 @@ export const SINGLETONS = {
     machines: z.array(z.string()),
     trusted: list(subnet),
     proxyProtocol: list(subnet).optional(),
+    hasAccessLog: z.boolean().optional(),
+    /** Empty if it was turned off. */
+    floatingAddress: z.union([z.ipv4(), z.literal("")]).optional(),
     acme: Acme.optional(),
   }),
   "acme-account": z.object({ content: contentId, thumbprint: z.string().regex(SYNTAX.thumbprint) }),
@@ -509,6 +548,9 @@ export const DeployRequest = z.object({
   skipsBackup: z.boolean().optional(),
   isAtomic: z.boolean().optional(),
 });
+
+/** Without `maintenance`, the service gets its requests again. */
+export const MaintenanceRequest = z.object({ maintenance: Maintenance.optional() });
 
 /** A missing field stays as it is. `renew` lists hosts whose certificates are to be ordered now. */
 export const IngressRequest = SINGLETONS.ingress

@@ -2,6 +2,7 @@ import { type Ingress, type ProxiedService, type Route, type Slot, SYNTAX, type 
 import type { MachineId, UnitName } from "@keelson/types";
 import { isEjected } from "./error-rates/ejections.ts";
 import { failsOpen, mergeHealthChecks } from "./health-check.ts";
+import { listHostRules } from "./host-rules.ts";
 import { hostNames, parseReplicaUnit, replicaUnit, routesOf, specsOf } from "./names.ts";
 import { findOpenPorts } from "./open-ports.ts";
 import { listReadyStandIns } from "./repair/handover.ts";
@@ -62,7 +63,7 @@ export function tableOf(view: ServiceView, local: LocalState): Table {
     blocksMetadata: view.single("network")?.blocksMetadata,
     blocksRouting: view.single("network")?.blocksRouting,
     ingress: isIngress
-      ? keepRules(ingressOf(view, records, local.machineId), local.previous?.ingress, frozen)
+      ? keepRules(ingressOf(view, records, local.machineId, local.previous?.ingress), local.previous?.ingress, frozen)
       : undefined,
   };
 }
@@ -134,6 +135,8 @@ function serviceOf(
     healthCheck: mergeHealthChecks(specs, failsOpen(record)),
     failsOpen: failsOpen(record),
     maxConnections: record.wanted.settings.maxConnections,
+    isSticky: record.wanted.settings.isSticky,
+    isGrpc: record.wanted.settings.isGrpc,
     routes: routes.sort((a, b) => (rank(a) < rank(b) ? -1 : 1)),
     slots,
     isSingle:
@@ -235,21 +238,30 @@ function addressOf(view: ServiceView, id: MachineId): string | undefined {
     : undefined;
 }
 
-function ingressOf(view: ServiceView, records: readonly ServiceRecord[], machineId: MachineId): Ingress {
-  // A host or port that moves to another service stays with the first one until its deploy has ended.
+function ingressOf(
+  view: ServiceView,
+  records: readonly ServiceRecord[],
+  machineId: MachineId,
+  previous?: Ingress,
+): Ingress {
+  // A port that moves to another service stays with the first one until its deploy has ended.
   const specs = (["good", "wanted"] as const).flatMap((which) =>
     records.flatMap(({ name: service, [which]: spec }) => (spec === undefined ? [] : { service, ...spec.settings })),
   );
-  const hosts = new Map<string, Ingress["hosts"][number]>();
+  const hosts = listHostRules(records);
   const listeners = new Map<number, Ingress["listeners"][number]>();
-  for (const spec of specs) {
-    for (const rule of spec.hosts) hosts.getOrInsert(rule.host + rule.prefix, { ...rule, service: spec.service });
+  for (const spec of specs)
     for (const listener of spec.listeners) listeners.getOrInsert(listener.port, { ...listener, service: spec.service });
-  }
-  if (hosts.size > 0) for (const port of [80, 443]) listeners.delete(port);
-  const { trusted = [], proxyProtocol, acme } = view.single("ingress") ?? {};
+  if (hosts.length > 0) for (const port of [80, 443]) listeners.delete(port);
+  const { trusted = [], proxyProtocol, acme, hasAccessLog, floatingAddress } = view.single("ingress") ?? {};
+  const pages = records.flatMap(({ name, maintenance }) =>
+    maintenance === undefined ? [] : [[name, maintenance] as const],
+  );
   return {
-    hosts: [...hosts.values()],
+    hosts,
+    maintenance: pages.length === 0 ? undefined : Object.fromEntries(pages),
+    hasAccessLog,
+    floating: floatingAddress ? describeFloating(view, floatingAddress, machineId, previous?.floating) : undefined,
     listeners: [...listeners.values()].sort((a, b) => a.port - b.port),
     trusted,
     proxyProtocol,
@@ -257,6 +269,19 @@ function ingressOf(view: ServiceView, records: readonly ServiceRecord[], machine
     thumbprint: acme && view.single("acme-account")?.thumbprint,
     isReady: Object.keys(view.fleet.cordonsOf(machineId)).length === 0,
   };
+}
+
+/** While a machine is away, the previous peers stay: its fleetd may be down while its keepalived runs, and both would then take the address. */
+function describeFloating(
+  view: ServiceView,
+  address: string,
+  self: MachineId,
+  previous: Ingress["floating"],
+): Ingress["floating"] {
+  const own = addressOf(view, self) ?? previous?.own;
+  const others = view.ingressMachines.filter((id) => id !== self).map((id) => addressOf(view, id));
+  const peers = new Set([...others, ...(others.includes(undefined) ? (previous?.peers ?? []) : [])]);
+  return own === undefined ? undefined : { address, own, peers: [...peers].flatMap((peer) => peer ?? []).sort() };
 }
 
 /** Returns the hosts with an open order. Challenges for other hosts belong to applications. A controller of 0.4.0 does not record its orders. */

@@ -133,6 +133,7 @@ export function changeOf(
     hasBackups: old?.hasBackups,
     startsAlone: old?.startsAlone,
     isOneOff: proposal.isOneOff ?? old?.isOneOff,
+    maintenance: good && old?.maintenance,
     mayRevert: given.mayRevert,
     isReverted: false,
     after: old?.after ?? [],

@@ -3,6 +3,7 @@ import { DNS_PORT, DOMAIN, ipv4Number } from "@keelson/proxy/core";
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
 import { ServiceError } from "../errors.ts";
+import { findIngressProblem } from "../host-rules.ts";
 import { hostNames, isNameOfProject, replicaUnit, routesOf, specsOf } from "../names.ts";
 import { replicaOptions } from "../replica-unit.ts";
 import { listNewKeys, type ServiceRecord, type Spec } from "../schemas.ts";
@@ -77,6 +78,8 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
     if (settings.hosts.length > 0) refuse("Host=", "needs an HTTP port, such as Port=8080/http");
     if (runtime.healthPath !== undefined) refuse("HealthPath=", "needs an HTTP port, such as Port=8080/http");
   }
+  const ofIngress = findIngressProblem(record.wanted);
+  if (ofIngress !== undefined) refuse(...ofIngress);
   for (const { port, target } of settings.listeners) {
     if (!routes.some(({ id, exposed }) => id === "all" || exposed === target))
       refuse(`Listen=${port}`, `needs Port=${target}`);

@@ -1,0 +1,130 @@
+// Limits the calls of a project's credential, where the name in the path is not enough. See project-access.ts in @keelson/fleet.
+import { ApiError } from "@keelson/fleet";
+import type { CheckedCall } from "@keelson/fleet/internal";
+import { isJsonObject, parseJsonObject } from "@keelson/types";
+import {
+  type Candidate,
+  type Confinement,
+  explainExcess,
+  explainPrivilege,
+  isSecretOf,
+} from "../core/confinement/service.ts";
+import type { Proposal } from "../core/deploy/change.ts";
+import { proposeOneOff } from "../core/deploy/one-off.ts";
+import { specsOf } from "../core/names.ts";
+import { type Definition, REGISTRY_AUTH } from "../core/schemas.ts";
+import type { Parts } from "../parts.ts";
+import { storedProposal } from "./changes.ts";
+import type { Handlers } from "./validation.ts";
+
+async function readConfinement({ view, contents }: Parts, project: string): Promise<Confinement> {
+  const secret = view.get("secret", REGISTRY_AUTH);
+  const { auths, credHelpers } =
+    (secret && parseJsonObject((await contents.read(secret.content)).toString().replace(/^\uFEFF/, ""))) ?? {};
+  const privateRegistries = [auths, credHelpers]
+    .flatMap((entries) => (isJsonObject(entries) ? Object.keys(entries) : []))
+    .map((key) =>
+      key
+        .toLowerCase()
+        .replace(/^\w+:\/\//, "")
+        .replace(/\/.*/, "")
+        .replace(/^.*\.(?=docker\.io$)/, ""),
+    );
+  return { view, project, privateRegistries, decode: (data) => Buffer.from(data, "base64").toString("latin1") };
+}
+
+const describeDefinition = (definition: Definition): Candidate => ({
+  ...definition,
+  files: definition.runtime.files.flatMap(({ entries }) => entries),
+});
+
+async function describeProposal({ contents }: Parts, proposal: Proposal): Promise<Candidate> {
+  const { runtime } = proposal;
+  const files = await Promise.all(runtime.files.map(({ content }) => contents.readFiles(content)));
+  return {
+    ...proposal,
+    runtime: { ...runtime, secrets: runtime.secrets.map(({ name }) => name) },
+    files: files.flat(),
+  };
+}
+
+/** Keeps an admin from running an image that a project's credential has pushed with more rights than that credential has. @throws ApiError */
+export async function checkPushedImages(parts: Parts, definitions: readonly Definition[]): Promise<void> {
+  const confined = [...parts.view.all("pushed").values()].filter(({ isConfined }) => isConfined);
+  for (const definition of definitions) {
+    const pushed = confined.find(({ image }) => image === definition.image);
+    const excess =
+      pushed && explainPrivilege(describeDefinition(definition), await readConfinement(parts, pushed.project));
+    if (pushed !== undefined && excess !== undefined)
+      throw new ApiError(
+        409,
+        `${definition.places[""] ?? definition.name}: ${pushed.name} was pushed with the credential of a project, so it must not have ${excess}. Build or push the image yourself`,
+      );
+  }
+}
+
+/** Returns the handlers that replace the usual ones for the credential of a project. */
+export function confineHandlers(parts: Parts, handlers: Handlers, project: string): Pick<Handlers, CheckedCall> {
+  const { view } = parts;
+  const refuse = (what: string, place?: string): never => {
+    const text = `the credential of the project ${project} may not use ${what}. An admin can do this`;
+    throw new ApiError(403, place === undefined ? text : `${place}: ${text}`);
+  };
+  const requirePlain = async (candidate: Candidate, place = candidate.name) => {
+    const excess = explainExcess(candidate, await readConfinement(parts, project));
+    if (excess !== undefined) refuse(excess, place);
+  };
+  const isOwn = (name: string) => view.listedService(name)?.wanted.runtime.project === project;
+  const requireProject = <Request extends { project: string }>(request: Request): Request =>
+    request.project === project ? request : refuse(`the images of the project ${request.project}`);
+  const requireSecret = (name: string) =>
+    isSecretOf(project, name) || refuse(`the secret ${name}, whose name does not begin with "${project}."`);
+  return {
+    async listServices(...call) {
+      return { services: (await handlers.listServices(...call)).services.filter((one) => one.project === project) };
+    },
+    async deploy(request, ...rest) {
+      const { services, orphans = [], range } = request;
+      if (range !== undefined) refuse("--service-range");
+      const isKnown = (name: string) => isOwn(name) || services.some((one) => one.name === name);
+      const foreign = [...orphans, ...services.flatMap(({ after }) => after)].find((name) => !isKnown(name));
+      if (foreign !== undefined) refuse(`the service ${foreign}`);
+      for (const definition of services) await requirePlain(describeDefinition(definition), definition.places[""]);
+      return await handlers.deploy(request, ...rest);
+    },
+    async runCommand(request, name, http) {
+      if (!isOwn(name)) throw new ApiError(404, `service ${name} does not exist`);
+      await requirePlain(
+        await describeProposal(parts, proposeOneOff(await storedProposal(parts, name), request.command, "0")),
+        name,
+      );
+      return await handlers.runCommand(request, name, http);
+    },
+    async listSecrets(...call) {
+      const { secrets } = await handlers.listSecrets(...call);
+      return { secrets: secrets.filter(({ name }) => isSecretOf(project, name)), warnings: [] };
+    },
+    async setSecret(request, name, http) {
+      requireSecret(name);
+      // A secret can steer the program that reads it.
+      for (const record of view.listedServices())
+        if (
+          specsOf(record).some(
+            ({ runtime, settings }) =>
+              settings.certificate === name || runtime.secrets.some((one) => one.name === name),
+          )
+        )
+          await requirePlain(await describeProposal(parts, await storedProposal(parts, record.name)));
+      return await handlers.setSecret(request, name, http);
+    },
+    removeSecret: (request, name, http) => requireSecret(name) && handlers.removeSecret(request, name, http),
+    async listImages(...call) {
+      const found = await handlers.listImages(...call);
+      return { ...found, images: found.images.filter((one) => one.project === project) };
+    },
+    planPush: (request, ...rest) => handlers.planPush(requireProject(request), ...rest),
+    pushBlob: (request, ...rest) => handlers.pushBlob(requireProject(request), ...rest),
+    pushImage: (request, ...rest) => handlers.pushImage(requireProject(request), ...rest),
+    removeImage: (request, ...rest) => handlers.removeImage(requireProject(request), ...rest),
+  };
+}
