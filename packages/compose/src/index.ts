@@ -3,4 +3,4 @@ export { type ComposeHost, loadProject, type Project, type ProjectOptions } from
 export { ComposeError } from "./report.ts";
 export type { Build } from "./translate/build.ts";
 export { literal, nameOf, type TranslatedService } from "./translate/output.ts";
-export { translateProject } from "./translate/project.ts";
+export { leaveOutDockerTools, translateProject } from "./translate/project.ts";

@@ -115,6 +115,10 @@ async function define(
     imageConfig,
     runtime: {
       ...runtime,
+      ports:
+        spec.format === "compose" && settings.hosts.length > 0
+          ? addWebPort(runtime.ports, imageConfig?.ports)
+          : runtime.ports,
       isContainer: spec.isContainer,
       network,
       files: attachments.files,
@@ -128,6 +132,15 @@ async function define(
     reliesOnRestarts: spec.format === "compose",
     places: spec.places,
   };
+}
+
+/** Like Traefik and nginx-proxy, takes the port for HTTP from the image if the file names none. */
+function addWebPort(
+  ports: Definition["runtime"]["ports"],
+  exposed: readonly number[] = [],
+): Definition["runtime"]["ports"] {
+  if (ports.length > 0 || exposed.length === 0) return ports;
+  return [{ port: exposed.includes(80) ? 80 : Math.min(...exposed), isHttp: true }];
 }
 
 /** Adds further names of a service. Only its own project knows those that are too long for an alias, or have dots. */

@@ -4,6 +4,7 @@ import { decodeText } from "@keelson/cli";
 import {
   type ComposeHost,
   formatServices,
+  leaveOutDockerTools,
   loadProject,
   type Project,
   type ProjectOptions,
@@ -40,7 +41,11 @@ function readText(path: string): string {
 export const isProjectPath = (path: string): boolean => /\.ya?ml$/i.test(path) || statOf(path)?.isDirectory === true;
 
 /** Reads the Compose project of a command line. As in Compose, an override file is found by itself only for a directory. @throws DeployError, ComposeError */
-export function readProject(host: DeployHost, env: ComposeHost["env"], options: ProjectOptions): Project {
+export function readProject(
+  host: DeployHost,
+  env: ComposeHost["env"],
+  options: ProjectOptions & { readonly skipsDockerTools?: boolean },
+): Project {
   const overrideOf = (path: string) =>
     ["yaml", "yml"].map((type) => path.replace(/\w+$/, `override.${type}`)).find(statOf);
   const paths = options.paths.flatMap((path) => {
@@ -51,14 +56,17 @@ export function readProject(host: DeployHost, env: ComposeHost["env"], options: 
   });
   const unread = paths.length === 1 ? overrideOf(paths[0] ?? "") : undefined;
   if (unread !== undefined) host.warn(`${unread} is not read: name it, too, or name the directory`);
-  const load = (name?: string) => loadProject({ stat: statOf, readText, env }, { ...options, name, paths });
+  // CI checks a repository out into a directory of any name.
+  const defaultName = env["FLEETCTL_PROJECT"];
+  const load = (name?: string) =>
+    loadProject({ stat: statOf, readText, env }, { ...options, name, defaultName, paths });
   const named = load(options.name);
   const project = shortenName(named.name) === named.name ? named : load(shortenName(named.name));
   if (!SYNTAX.name.test(project.name))
     throw new DeployError(
       `${JSON.stringify(project.name)} cannot be the name of a project, which has ${NAME_RULE}: choose one with -p`,
     );
-  return project;
+  return options.skipsDockerTools === true ? leaveOutDockerTools(project) : project;
 }
 
 /** Asks the cluster for its machines. It is called only if a file names a machine, so `--print` usually needs no cluster. */

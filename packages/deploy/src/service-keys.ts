@@ -1,6 +1,7 @@
 import { similarNames } from "@keelson/cli";
 import { formatPosition } from "@keelson/quadlet/internal";
 import { FLEET_SECTION, isRequirementKey, parseRequirements } from "@keelson/unit";
+import { addRedirectedHosts } from "./ingress-keys.ts";
 import { KEY_TABLE, type ServiceKeys } from "./key-table.ts";
 import type { ServiceSpec } from "./spec.ts";
 
@@ -20,7 +21,7 @@ export function takeServiceKeys(spec: ServiceSpec): ServiceKeys {
   const keys = parts as ServiceKeys;
   for (const entry of keys.runtime.isGlobal ? spec.values(FLEET_SECTION, "Replicas") : [])
     spec.refuse(entry, "cannot be used with Global=true");
-  return keys;
+  return { ...keys, settings: addRedirectedHosts(keys.settings) };
 }
 
 function checkOtherKeys(spec: ServiceSpec): void {

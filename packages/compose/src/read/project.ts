@@ -19,6 +19,8 @@ export interface ProjectOptions {
   readonly paths: readonly string[];
   /** Default: `COMPOSE_PROJECT_NAME`, `name:`, or that of the directory. */
   readonly name?: string;
+  /** Used in place of the directory's name. */
+  readonly defaultName?: string;
   /** Default: `COMPOSE_PROFILES`. */
   readonly profiles?: readonly string[];
   /** Default: `.env`, if it exists. */
@@ -32,6 +34,8 @@ export interface Project {
   readonly root: Node;
   /** Those of the active profiles. */
   readonly services: ReadonlyMap<string, Node>;
+  /** Those among them that are not deployed. */
+  readonly leftOut: ReadonlySet<string>;
   readonly lookup: Lookup;
   readonly host: ComposeHost;
   readonly report: Report;
@@ -57,6 +61,7 @@ export function loadProject(host: ComposeHost, { paths, ...options }: ProjectOpt
     options.name ||
     given("COMPOSE_PROJECT_NAME") ||
     (named && interpolate(named.text, given, named.origin, files.report)) ||
+    options.defaultName ||
     basename(resolve(directory));
   const name = chosen
     .toLowerCase()
@@ -77,7 +82,7 @@ export function loadProject(host: ComposeHost, { paths, ...options }: ProjectOpt
       "there is no service: they belong below services:, and those with profiles: need --profile",
     );
   for (const service of services.values()) files.resolveEnvironment(service, lookup);
-  return { name, directory, root, services, lookup, host, report: files.report };
+  return { name, directory, root, services, leftOut: new Set(), lookup, host, report: files.report };
 }
 
 class Files {

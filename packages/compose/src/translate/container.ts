@@ -29,7 +29,8 @@ const FLAGS = {
   oom_score_adj: "oom-score-adj",
 };
 const IGNORED = {
-  "labels label_file annotations": "no program reads them here; for Traefik's rules see Host in x-fleet",
+  annotations: "no program reads them here",
+  label_file: "only labels in the Compose file itself are translated",
   logging: "the output goes to the journal (see: fleetctl journal)",
   "tty stdin_open attach": "a replica has no terminal (see: fleetctl exec)",
   "develop pull_refresh_after": "a new version is a deploy",

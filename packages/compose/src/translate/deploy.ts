@@ -21,6 +21,7 @@ export function translateLifecycle(out: Output): void {
     node.ignore("restart", "the name of a service outlasts its deploys");
     if (!/^service_(?:started|healthy|completed_successfully)$/.test(condition?.text ?? ""))
       condition?.refuse("must be service_started, service_healthy or service_completed_successfully");
+    if (project.leftOut.has(name)) continue;
     if (condition?.text === "service_started") out.afterStart.push(nameOf(name));
     if (project.services.has(name)) out.add("Unit", "After", `${nameOf(name)}.service`, node);
     else if (isRequired)
@@ -103,7 +104,7 @@ export function translateDeploy(out: Output, machines: Machines): void {
     update?.ignore("failure_action", "a failed deploy is reverted, unless it has --no-revert");
   if (endpoint?.text !== "vip") endpoint?.warn(`has no effect: single replicas have names such as 1.${out.name}`);
   deploy.ignore("rollback_config", "a revert goes like a deploy");
-  deploy.ignore("labels", "no program reads them here; for Traefik's rules see Host in x-fleet");
+  deploy.get("labels");
   const placement = deploy.get("placement");
   for (const constraint of placement?.get("constraints")?.items ?? []) translateConstraint(out, constraint, machines);
   for (const [i, spread] of (placement?.get("preferences")?.items ?? []).map((item) => item.get("spread")).entries()) {

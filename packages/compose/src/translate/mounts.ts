@@ -2,6 +2,7 @@ import { extname, isAbsolute, join, posix, relative } from "node:path";
 import type { Node } from "../node.ts";
 import { useSlashes } from "../paths.ts";
 import type { Project } from "../read/project.ts";
+import { DOCKER_SOCKET, findDockerTools } from "./ingress/docker-tools.ts";
 import { breaksLine, literal, type Output } from "./output.ts";
 import { identityOf } from "./secrets.ts";
 
@@ -117,11 +118,13 @@ function readMount(out: Output, node: Node): Mount | undefined {
   return source === undefined ? undefined : { out, node, source, rest, isReadOnly };
 }
 
-function boundPath({ project }: Output, node: Node, isReadOnly: boolean): string | undefined {
+function boundPath({ project, service }: Output, node: Node, isReadOnly: boolean): string | undefined {
   const text = node.text.replace(/^~(?=\/|$)/, project.lookup("HOME") ?? "/root");
-  if (/\/(?:docker|podman)\.sock$/.test(text))
+  if (DOCKER_SOCKET.test(text))
     return node.refuse(
-      "has Docker's socket, but there is no Docker: remove it; Host in x-fleet replaces Traefik, and fleetctl deploy Watchtower",
+      findDockerTools(project).has(service.origin.key)
+        ? "has Docker's socket, but there is no Docker. The cluster does the work of this service itself: leave it out with --without-docker-tools"
+        : "has Docker's socket, but there is no Docker: remove the mount, and do without the features that need it",
     );
   if (text === "/etc/timezone")
     return node.warn("leaves out /etc/timezone, which machines do not have: set the variable TZ");

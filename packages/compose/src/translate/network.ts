@@ -108,6 +108,7 @@ export function translateNetworks(project: Project, outputs: readonly Output[]):
     }
     for (const link of service.get("links")?.items ?? []) {
       const [name = "", other = name] = link.text.split(":");
+      if (project.leftOut.has(name)) continue;
       const target = owners.get(nameOf(name)) ?? link.refuse(`names ${name}, which is not defined or needs --profile`);
       if (target === undefined) continue;
       alias(target, link, other);

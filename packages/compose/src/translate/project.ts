@@ -1,6 +1,8 @@
 import type { Project } from "../read/project.ts";
 import { translateContainer } from "./container.ts";
 import { type Machines, translateDeploy, translateLifecycle } from "./deploy.ts";
+import { checkLeftOut, findDockerTools } from "./ingress/docker-tools.ts";
+import { translateIngress } from "./ingress/index.ts";
 import { translateMounts } from "./mounts.ts";
 import { translateNetworks, translatePorts } from "./network.ts";
 import { Output, type TranslatedService } from "./output.ts";
@@ -8,7 +10,9 @@ import { translateSecrets } from "./secrets.ts";
 
 /** Translates the services of a project to `.container` files. Each key is translated, or has a warning or an error in the project's report. */
 export function translateProject(project: Project, machines: Machines): TranslatedService[] {
-  const outputs = [...project.services].map(([key, service]) => new Output(project, key, service));
+  const outputs = [...project.services]
+    .filter(([key]) => !project.leftOut.has(key))
+    .map(([key, service]) => new Output(project, key, service));
   // In this order: later parts depend on the settings of earlier ones.
   for (const out of outputs) {
     translateLifecycle(out);
@@ -17,10 +21,25 @@ export function translateProject(project: Project, machines: Machines): Translat
     translateSecrets(out);
     out.service.get("profiles");
   }
+  translateIngress(project, outputs);
   translateNetworks(project, outputs);
   const pinned = translateMounts(project, outputs);
   for (const out of outputs) translatePorts(out, pinned.has(out));
   for (const key of ["version", "name", "volumes", "secrets", "configs"]) project.root.get(key);
   project.root.refuseUnread();
   return outputs;
+}
+
+/** Returns a project whose proxies and updaters for Docker are not deployed. Their labels still count. */
+export function leaveOutDockerTools(project: Project): Project {
+  const tools = findDockerTools(project);
+  for (const service of tools.values()) {
+    checkLeftOut(project, service);
+    service.warn(
+      "is left out: the cluster has its own ingress, restarts replicas, and updates them with fleetctl deploy",
+    );
+  }
+  if (tools.size === project.services.size)
+    project.report.abort(project.root.origin, "there is no service besides the tools for Docker");
+  return { ...project, leftOut: new Set(tools.keys()) };
 }
