@@ -47,6 +47,7 @@ export function addServiceCommands(add: Add, program: Command): void {
             name: text(f["projectName"]),
             profiles: text(f["profile"])?.split(","),
             envFiles: text(f["envFile"])?.split(","),
+            skipsDockerTools: f["withoutDockerTools"] === true,
           },
           forgetData: text(f["forgetData"])?.split(","),
           isPruning: f["prune"] === true,
@@ -71,6 +72,10 @@ export function addServiceCommands(add: Add, program: Command): void {
         "--env-file <path>",
         "read the Compose file's variables from this file (repeatable; default: .env)",
         repeated,
+      )
+      .option(
+        "--without-docker-tools",
+        "leave out the services that only serve Docker, such as Traefik, nginx-proxy and Watchtower",
       )
       .option("--prune", "destroy the project's services that are no longer in the Compose file")
       .addOption(forgetData())
@@ -126,6 +131,14 @@ export function addServiceCommands(add: Add, program: Command): void {
 }
 
 function addNetworking(add: Add): void {
+  add("maintenance <state> <services...>", SERVICE_HELP.maintenance, async (c, args, f) =>
+    (await import("./commands/maintenance.ts")).setMaintenance(c, args, {
+      page: text(f["page"]),
+      allow: text(f["allow"]),
+    }),
+  )
+    .option("--page <file>", "HTML file to show in place of the default page")
+    .option("--allow <cidrs>", "comma-separated networks of clients that still reach the service");
   prints(
     add("network", SERVICE_HELP.network, (c, _, f) =>
       configureNetwork(c, {
@@ -150,6 +163,8 @@ function addNetworking(add: Add): void {
         eabSecret: text(f["eabSecret"]),
         proxyProtocol: text(f["proxyProtocol"]),
         renew: text(f["renew"]),
+        accessLog: text(f["accessLog"]),
+        floatingAddress: text(f["floatingAddress"]),
         isJson: f["output"] === "json",
       }),
     )
@@ -164,6 +179,14 @@ function addNetworking(add: Add): void {
       .option(
         "--proxy-protocol <cidrs>",
         "comma-separated networks of load balancers that use the PROXY protocol; '' clears the list",
+      )
+      .option(
+        "--access-log <state>",
+        "whether each request is written to the journal of its ingress machine: on or off",
+      )
+      .option(
+        "--floating-address <address>",
+        "an unused IPv4 address that one of the ingress machines always holds; 'off' removes it",
       )
       .option(
         "--acme <url>",

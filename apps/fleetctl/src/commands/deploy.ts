@@ -26,7 +26,7 @@ export interface DeployFlags extends Following, Omit<ReadOptions, "existing" | "
   /** The services of the Compose file to deploy. Default: all. */
   readonly only: readonly string[] | undefined;
   readonly range: string | undefined;
-  readonly compose: Omit<ProjectOptions, "paths">;
+  readonly compose: Omit<ProjectOptions, "paths"> & { readonly skipsDockerTools: boolean };
   readonly forgetData: string[] | undefined;
   readonly isPruning: boolean;
   readonly skipsBackup: boolean;
@@ -49,7 +49,9 @@ export async function deploy(context: Context, args: readonly string[], flags: D
     project === undefined &&
     [flags.isPruning, flags.isPrinting, flags.only, ...Object.values(flags.compose)].some(Boolean)
   )
-    throw new CommandError("-p, --profile, --env-file, --service, --prune and --print need a Compose file");
+    throw new CommandError(
+      "-p, --profile, --env-file, --service, --prune, --print and --without-docker-tools need a Compose file",
+    );
   const count = paths.length + (project?.services.size ?? 0);
   if (count === 0 || count > DEPLOY_SERVICES_MAX)
     throw new CommandError(`a deploy has 1 to ${DEPLOY_SERVICES_MAX} services`);

@@ -1,3 +1,4 @@
+import { isIPv4 } from "node:net";
 import { spacedTable } from "@keelson/cli";
 import type { CertificateEntity } from "@keelson/services/client";
 import { CommandError, type Context } from "../io.ts";
@@ -5,7 +6,9 @@ import { findMachine } from "./machines.ts";
 
 type AcmeFlag = "acme" | "email" | "acmeCa" | "acmeProfile" | "eabKid" | "eabSecret";
 export type IngressFlags = {
-  readonly [flag in "machines" | "trust" | "proxyProtocol" | "renew" | AcmeFlag]: string | undefined;
+  readonly [flag in "machines" | "trust" | "proxyProtocol" | "renew" | "accessLog" | "floatingAddress" | AcmeFlag]:
+    | string
+    | undefined;
 } & { readonly isJson: boolean };
 
 const timeOf = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/, "");
@@ -48,7 +51,14 @@ async function readAcmeFlags({ io }: Context, flags: IngressFlags) {
 async function applyFlags(context: Context, flags: IngressFlags): Promise<void> {
   const { client, services } = context;
   const acme = await readAcmeFlags(context, flags);
-  const hasNewFlag = (flags.proxyProtocol ?? flags.renew ?? flags.acmeProfile ?? flags.eabKid) !== undefined;
+  const { accessLog, floatingAddress } = flags;
+  if (accessLog !== undefined && accessLog !== "on" && accessLog !== "off")
+    throw new CommandError("--access-log must be on or off");
+  if (floatingAddress !== undefined && floatingAddress !== "off" && !isIPv4(floatingAddress))
+    throw new CommandError("--floating-address must be an IPv4 address without a prefix length, or 'off'");
+  const hasNewFlag =
+    (accessLog ?? floatingAddress ?? flags.proxyProtocol ?? flags.renew ?? flags.acmeProfile ?? flags.eabKid) !==
+    undefined;
   if (!hasNewFlag && (flags.machines ?? flags.trust ?? flags.acme) === undefined) return;
   // Release 0.4.0 would silently ignore these flags.
   if (hasNewFlag && (await services.ingress()).proxyProtocol === undefined)
@@ -59,6 +69,8 @@ async function applyFlags(context: Context, flags: IngressFlags): Promise<void> 
     machines: words(flags.machines)?.map((name) => findMachine(known, name).id),
     trusted: words(flags.trust),
     proxyProtocol: words(flags.proxyProtocol),
+    hasAccessLog: accessLog === undefined ? undefined : accessLog === "on",
+    floatingAddress: floatingAddress === "off" ? "" : floatingAddress,
     renew: words(flags.renew?.toLowerCase()),
     acme,
   });
@@ -77,6 +89,8 @@ export async function ingress(context: Context, flags: IngressFlags): Promise<nu
   const lines = [
     `trusted load balancers: ${found.trusted.join(", ") || "none"}`,
     ...(found.proxyProtocol?.length ? [`PROXY protocol from: ${found.proxyProtocol.join(", ")}`] : []),
+    ...(found.floatingAddress === undefined ? [] : [`floating address: ${found.floatingAddress}`]),
+    ...(found.hasAccessLog === true ? ["access log: on (see: journalctl -u fleet-proxy)"] : []),
     `ACME: ${found.acme ?? "off"}${found.acmeProfile === undefined ? "" : `, profile ${found.acmeProfile}`}`,
     ...found.certificates.map(describeCertificate),
   ];

@@ -152,6 +152,12 @@ export async function serviceStatus(
     job === undefined ? ["Ready", `${ready} of ${wanted}`] : ["Schedule", describeSchedule(job)],
     ["Image", image],
     ["Endpoints", endpoints.join(", ")],
+    [
+      "Ingress",
+      service.isInMaintenance === true
+        ? `shows the maintenance page (to end: fleetctl maintenance off ${name})`
+        : undefined,
+    ],
     ["Volumes", [...new Set(service.volumes?.map((one) => `${one.name} on ${one.machine}`))].join(", ")],
     ...[...volumes.values()].flatMap((details) => (details === undefined ? [] : listVolumeFacts(details))),
     ["Failure", service.failure && describeFailure(service)],

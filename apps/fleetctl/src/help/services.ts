@@ -165,6 +165,14 @@ export const SERVICE_HELP = {
       The first deploy in an empty cluster turns both protections on. Without flags, this command changes nothing.`,
     examples: ["fleetctl network", "fleetctl network --metadata block --routing block"],
   },
+  maintenance: {
+    summary: "show a maintenance page in place of services",
+    group: GROUPS.services,
+    description: `With "on", the ingress answers all requests for these services with status 503 and a page. With "off", it
+      passes them on again. You can also name a project. The replicas keep running, other services can still call them,
+      and the page stays through deploys.`,
+    examples: ["fleetctl maintenance on shop --page back-soon.html --allow 192.0.2.7", "fleetctl maintenance off shop"],
+  },
   ingress: {
     summary: "show or configure the ingress and HTTPS",
     group: GROUPS.services,

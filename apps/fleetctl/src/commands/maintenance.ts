@@ -1,0 +1,53 @@
+import { PAGE_BYTES_MAX } from "@keelson/services/definition";
+import { CommandError, type Context } from "../io.ts";
+
+const DEFAULT_PAGE = `<!doctype html>
+<html lang="en">
+<meta name="viewport" content="width=device-width">
+<title>Down for maintenance</title>
+<body style="font-family: system-ui, sans-serif; max-width: 36em; margin: 20vh auto; padding: 0 1em">
+<h1>Down for maintenance</h1>
+<p>This site will be back soon. Please try again in a few minutes.</p>
+`;
+
+export interface MaintenanceFlags {
+  readonly page: string | undefined;
+  readonly allow: string | undefined;
+}
+
+async function readPage({ io }: Context, path: string | undefined): Promise<string> {
+  const page = path === undefined ? DEFAULT_PAGE : await io.readFile(path);
+  if (!page) throw new CommandError(`${path} does not exist or is empty`);
+  if (Buffer.byteLength(page) > PAGE_BYTES_MAX)
+    throw new CommandError(
+      `${path} has more than ${PAGE_BYTES_MAX} bytes: load its images and styles from another host`,
+    );
+  return page;
+}
+
+/** Runs `fleetctl maintenance on|off`, for services or for all services of a project that have a host. */
+export async function setMaintenance(
+  context: Context,
+  [state, ...names]: readonly string[],
+  flags: MaintenanceFlags,
+): Promise<number> {
+  const { io, services } = context;
+  if (state !== "on" && state !== "off") throw new CommandError("the first argument must be on or off");
+  const exempt = flags.allow?.match(/[^\s,]+/g) ?? [];
+  const maintenance = state === "on" ? { page: await readPage(context, flags.page), exempt } : undefined;
+  const all = await services.services();
+  const chosen = names.flatMap((name) => {
+    if (all.some((service) => service.name === name)) return name;
+    const ofProject = all.filter(
+      ({ project, endpoints }) => project === name && endpoints.some((one) => /^https?:\/\//.test(one)),
+    );
+    if (ofProject.length === 0)
+      throw new CommandError(`${name} is neither a service nor a project with a host (see: fleetctl list-services)`);
+    return ofProject.map((service) => service.name);
+  });
+  for (const name of new Set(chosen)) {
+    await services.call("setMaintenance", { maintenance }, name);
+    io.out(`${name}: ${state === "on" ? "visitors get the maintenance page" : "visitors reach the service"}\n`);
+  }
+  return 0;
+}
