@@ -10,7 +10,7 @@ export type DebianSuite = "bookworm" | "trixie";
 
 /** Programs that every test machine has. */
 const INSTALLED = ["curl", "dbus", "iproute2", "netbase", "openssl", "passwd", "systemd", "systemd-sysv"];
-/** Packages in apt's cache, which can be installed without a network: dependencies of ours, and upstream's etcd. */
+/** Packages in apt's cache, which can be installed without a network: dependencies of ours, programs that the manual installs, and upstream's etcd. */
 const CACHED = [
   "ca-certificates",
   "containernetworking-plugins",
@@ -20,9 +20,11 @@ const CACHED = [
   "etcd-server",
   "haproxy",
   "iptables",
+  "keepalived",
   "libatomic1",
   "nftables",
   "openssh-client",
+  "podman",
   "procps",
   "restic",
   "rsync",

@@ -34,6 +34,8 @@ export function formatTranscript(exchanges: readonly Exchange[]): string {
 export function describeShape(output: string): string[] {
   const simplify = (line: string) => VARYING.reduce((text, [part, by]) => text.replaceAll(part, by), line).trim();
   // Whether a deploy prints these lines depends on the speed of the host.
-  const lines = output.split("\n").filter((line) => !/ systemd\[1\]: | is not ready: /.test(line));
+  const lines = output
+    .split("\n")
+    .filter((line) => !/ systemd\[1\]: | is not ready: |: uploading |: copying to /.test(line));
   return [...new Set(lines.map(simplify))].sort();
 }

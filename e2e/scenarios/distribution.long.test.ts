@@ -152,12 +152,12 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
         .toBe(`from ${user}\n`);
     });
 
-    it("deploys from CI with a stored profile", async () => {
+    it("deploys from CI with the credential of a project", async () => {
       const output = await laptop.run(`runuser -l user22 -c 'bash -e' 2>&1 <<'END'
         export PATH=/disk/node_modules/node22/bin:~/.local/bin:$PATH
-        ${blockWith("ci.token", "start/client").trim()} >secret
-        KEELSON_LOGIN=$(cat secret); rm -r ci-profile .keelson
-        ${blockWith("$KEELSON_LOGIN", "start/client")}\nEND`);
+        ${blockWith("osctl user add", "guides/ci").replace("--project shop", "--project user22")}
+        export KEELSON_CREDENTIAL=$(cat shop-ci.credential); rm -r .keelson
+        ${blockWith("fleetctl status shop", "guides/ci").replace("status shop", "status user22")}\nEND`);
       expect(output).toContain("unchanged");
     });
   });

@@ -44,6 +44,8 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: 1_500_000 }, () =
       `mkdir -p /etc/containers; echo 10.0.0.1 ${HOST} >>/etc/hosts
       printf '[[registry]]\\nprefix = "docker.io/library"\\nlocation = "${mirror}"\\ninsecure = true\\n' >/etc/containers/registries.conf`,
     );
+    // Podman's storage cannot be on the overlay that holds the files of a test machine.
+    await servers.on(name, "mkdir -p /var/lib/containers; mount --bind $(mktemp -dp /disk) /var/lib/containers");
     if (name !== "m1") await servers.copy("join.token", "m1", name);
   }
 
@@ -57,10 +59,10 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: 1_500_000 }, () =
     await servers.type(
       block
         .replace(/^.*install\.sh.*\n/m, "")
+        .replace("apt-get install", "apt-get -o Dpkg::Options::=--force-confold install")
         .replace("https://keelson.example.com", "file:///disk")
         .replace(LETS_ENCRYPT, `${PEBBLE} --acme-ca /disk/ca.crt`),
     );
-    if (isOrder) await poll(`curl -sf https://${HOST}/up`).toBe("ok\n");
   }
 
   /** Runs the commands of a transcript, which must succeed unless they end with `# fails`. Returns the transcript with their output. */
@@ -69,7 +71,9 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: 1_500_000 }, () =
     for (const { command, output: shown } of parseTranscript(block)) {
       const script = `${command.endsWith("# fails") ? "! " : ""}{ ${command}\n} </dev/null`;
       const printed = await servers.on("m1", script);
-      const output = printed.replaceAll(PEBBLE, LETS_ENCRYPT).replaceAll(/ +$/gm, "").trimEnd();
+      // The output of a build is Podman's, and too long for the manual.
+      const brief = printed.replaceAll(/(: building with .*\n)(?: {2}.*\n)+/g, "$1  ...\n");
+      const output = brief.replaceAll(PEBBLE, LETS_ENCRYPT).replaceAll(/ +$/gm, "").trimEnd();
       process.stdout.write(formatTranscript([{ command, output }]));
       if (!IS_UPDATE) expect.soft(describeShape(output), command).toEqual(describeShape(shown));
       exchanges.push({ command, output });
@@ -87,6 +91,7 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: 1_500_000 }, () =
     let text = "";
     for (const part of readPage(page).split(/(^```\w+\n[\s\S]*?^```)/m)) {
       const [, kind, block = ""] = /^```(\w+)\n(.*)```$/s.exec(part) ?? [];
+      if (part.includes("<!-- test: wait for the certificate")) await poll(`curl -sf https://${HOST}/up`).toBe("ok\n");
       if (part.includes("<!-- test: freeze")) await signalReplicas("STOP");
       if (part.includes("<!-- test: thaw")) await signalReplicas("CONT");
       if (kind === "sh" && page === TUTORIAL) await runScript(block);
@@ -122,6 +127,36 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: 1_500_000 }, () =
     await servers.on("m1", blockWith("--to /mnt/backups", "guides/backups").replace("/mnt/backups", "/disk"));
     await servers.on("m1", "fleetctl backup run; fleetctl backup test");
     await servers.on("m1", blockWith("osctl trust recovery prod.recovery\n", "operate/recovery"));
+  });
+
+  it("moves a floating address away from a machine that is cordoned or cut off", async () => {
+    const address = servers.containers.addressOf("m1").replace(/\d+$/, "100");
+    const findHolders = async () => {
+      const lists = await Promise.all(SERVERS.map((name) => servers.on(name, "ip -brief address")));
+      return SERVERS.filter((_, i) => lists[i]?.includes(`${address}/`));
+    };
+    await servers.on("m1", blockWith("--floating-address", "reference/ingress").replace("10.0.0.100", address));
+    await poll("fleetctl ingress").toContain("needs the package keepalived");
+    for (const name of SERVERS) await servers.on(name, "apt-get install -y keepalived");
+    await poll("fleetctl ingress").not.toContain("keepalived");
+    await expect.poll(findHolders).toHaveLength(1);
+    const [first = ""] = await findHolders();
+    await servers.on("m1", `fleetctl cordon ${first}`);
+    await expect.poll(async () => (await findHolders()).map((name) => name === first)).toEqual([false]);
+    await servers.on("m1", `fleetctl uncordon ${first}`);
+    const [second = ""] = await findHolders();
+    const request = `curl -sfm 0.3 --noproxy '*' http://${address}/.fleet/ready`;
+    await must("sh", ["-c", `until ${request}; do :; done`], "/");
+    // To the other machines, a pulled cable looks like a power cut.
+    await servers.containers.setCable(second, false);
+    const cutMs = performance.now();
+    await must("sh", ["-c", `until ${request}; do :; done`], "/");
+    process.stdout.write(`the floating address answered again after ${Math.round(performance.now() - cutMs)} ms\n`);
+    await servers.containers.setCable(second, true);
+    await expect.poll(findHolders).toHaveLength(1);
+    await poll("fleetctl ingress --floating-address off").not.toContain(address);
+    await expect.poll(findHolders).toEqual([]);
+    await poll("osctl status >/dev/null && fleetctl list-services").toContain("3/3");
   });
 
   it("has a default-deny firewall that lets the guestbook work, and keeps other hosts out", async () => {

@@ -1,12 +1,9 @@
 name: guestbook
 services:
   web:
-    image: node:24-slim
-    command: node /app/server.mjs
-    user: "1000"
+    build: .
     environment:
       TITLE: ${TITLE:-Guestbook}
-    volumes: [./server.mjs:/app/server.mjs:ro]
     secrets: [db-password]
     depends_on: [db]
     x-fleet:

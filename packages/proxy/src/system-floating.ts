@@ -22,7 +22,7 @@ export class SystemFloatingAddress {
       return undefined;
     }
     if (!(await pathExists("/usr/sbin/keepalived")))
-      return "the floating address needs keepalived: apt-get install keepalived";
+      return "the floating address needs the package keepalived, which this machine does not have";
     const [device] =
       Object.entries(networkInterfaces()).find(([, own]) => own?.some(({ address }) => address === floating.own)) ?? [];
     if (device === undefined || !/^[\w.@-]+$/.test(device))
