@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { type FileHandle, link, open, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -105,8 +106,11 @@ export class BlobStore {
   async linkBlob(blob: Descriptor, path: string): Promise<void> {
     if ((await this.listMissing([blob])).length === 0) return;
     await makeDirectories(join(this.#root, "blobs"), 0o700);
-    await rm(this.locate(blob), { force: true });
-    await link(path, this.locate(blob));
+    // Several pushes may add the same blob at once, and a file of the wrong size may be in its place.
+    const temporary = `${path}.${randomUUID()}`;
+    await link(path, temporary);
+    await rename(temporary, this.locate(blob));
+    await rm(temporary, { force: true });
   }
 
   /** Records an image whose blobs have been added. */

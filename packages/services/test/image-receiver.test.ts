@@ -1,0 +1,64 @@
+import { readFile } from "node:fs/promises";
+import type { IncomingMessage } from "node:http";
+import { PassThrough, Readable } from "node:stream";
+import { BlobStore } from "@keelson/images/cluster";
+import { digestOf } from "@keelson/images/testing";
+import { tempDir } from "@keelson/testkit";
+import { beforeEach, expect, it } from "vitest";
+import { ImageReceiver } from "../src/images/receiver.ts";
+
+const DATA = Buffer.alloc(100_000, "layer");
+const blob = { digest: digestOf(DATA), size: DATA.length, mediaType: "application/octet-stream" };
+const asRequest = (body: Readable) => Object.assign(body, { headers: {} }) as IncomingMessage;
+
+let store: BlobStore;
+let receiver: ImageReceiver;
+const plan = (project: string) => receiver.plan({ project, blobs: [blob] });
+const send = (project: string, data: Buffer, offset = 0) =>
+  receiver.receive({ project, offset, ...blob }, asRequest(Readable.from([data])));
+const commit = (project: string) =>
+  receiver.commit(
+    `fleet.internal/${project}/web@${blob.digest}`,
+    { root: blob.digest, blobs: [blob], architectures: ["amd64"] },
+    0,
+  );
+
+beforeEach(async () => {
+  const work = await tempDir("receiver");
+  store = await BlobStore.open(work.path);
+  receiver = new ImageReceiver(store, work.join("uploads"), { hasRoom: async () => true, add: (_, add) => add() });
+  return () => work[Symbol.asyncDispose]();
+});
+
+it("continues an upload whose client has vanished", async () => {
+  const body = new PassThrough();
+  const first = Promise.allSettled([receiver.receive({ project: "shop", offset: 0, ...blob }, asRequest(body))]);
+  body.write(DATA.subarray(0, 30_000));
+  await expect
+    .poll(() => readFile(`${store.locate(blob).replace("/blobs/", "/uploads/")}.shop.part`))
+    .toHaveLength(30_000);
+  expect(await plan("shop")).toEqual([30_000]);
+  await first;
+  await send("shop", DATA.subarray(30_000), 30_000);
+  await commit("shop");
+  expect((await readFile(store.locate(blob))).equals(DATA)).toBe(true);
+});
+
+it("discards a damaged upload", async () => {
+  await expect(send("shop", Buffer.alloc(DATA.length))).rejects.toThrow("the image is damaged");
+  expect(await plan("shop")).toEqual([0]);
+});
+
+it("gives no project a layer for merely naming its digest", async () => {
+  await send("shop", DATA);
+  await commit("shop");
+  expect([await plan("shop"), await plan("blog")]).toEqual([[null], [0]]);
+  await expect(commit("blog")).rejects.toThrow("push it again");
+});
+
+it("accepts the same layer from several projects at once", async () => {
+  const projects = ["a", "b", "c", "d"];
+  for (const project of projects) await send(project, DATA);
+  await Promise.all(projects.map(commit));
+  expect(store.copies.size).toBe(4);
+});
