@@ -78,7 +78,15 @@ function mayComplete({ service, project }: Output, restart: Node | undefined): b
     .some((other) =>
       has(other.peek("deploy"), "replicas", "mode", "placement", "labels", "restart_policy", "update_config"),
     );
-  return !isStack && has(service, "command", "entrypoint");
+  return !isStack && (has(service, "command", "entrypoint") || isTemplate(service, [...project.services.values()]));
+}
+
+/** Reports whether a service only lends its settings to others, which have their own commands. Docker starts it too, and it exits at once. */
+function isTemplate(service: Node, all: readonly Node[]): boolean {
+  const isHeir = (other: Node) =>
+    other.peek("command") !== undefined && other.peek("image")?.text === (service.peek("image")?.text ?? "");
+  const isNeeded = all.some((other) => other.peek("depends_on")?.peek(service.origin.key) !== undefined);
+  return /^_?(?:base|common|template)$|[-_]base$/.test(service.origin.key) && all.some(isHeir) && !isNeeded;
 }
 
 /** Translates Swarm's `deploy`, and the keys of a service with the same meaning. */

@@ -49,7 +49,7 @@ it.each([
 it("refuses all that cannot work at once, each with its line", () => {
   const lines = [
     ["enviroment: {}", "did you mean environment?"],
-    ["volumes: [/var/run/docker.sock:/var/run/docker.sock]", "Host in x-fleet"],
+    ["volumes: [/var/run/docker.sock:/var/run/docker.sock]", "remove the mount"],
     ["network_mode: service:vpn", "by their names"],
     ["deploy: {resources: {limits: {memroy: 1G}}}", "did you mean memory?"],
     ["depends_on: [db]", "needs --profile"],
@@ -58,8 +58,8 @@ it("refuses all that cannot work at once, each with its line", () => {
     ["secrets: [token]", "must define"],
     ["env_file: none.env", "create it"],
   ] as const;
-  const { errors } = translate(`${web(lines.map(([line]) => line).join("\n"))}  api: {build: .}`);
-  for (const [i, remedy] of [...lines.map((line) => line[1]), "push the image"].entries())
+  const { errors } = translate(`${web(lines.map(([line]) => line).join("\n"))}  api: {user: a}`);
+  for (const [i, remedy] of [...lines.map((line) => line[1]), "needs image or build"].entries())
     expect(errors.filter((error) => error.startsWith(`compose.yaml:${i + 4}:`))).toEqual([
       expect.stringContaining(remedy),
     ]);
@@ -143,4 +143,11 @@ it.each([
 ])("gives the port %s %i warnings about client addresses", (port, count) => {
   const { warnings } = translate(`services:\n  web:\n    image: web\n    ports: [${port}]\n`);
   expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^compose.yaml:4: .*every client/)));
+});
+
+it("lets a service that is only a template for others exit", () => {
+  const { units } = translate(
+    "services:\n  base: &base {image: app}\n  web: {image: app}\n  worker: {<<: *base, command: work, restart: always}",
+  );
+  expect(units.map((unit) => unit.includes("RemainAfterExit=yes"))).toEqual([true, false, false]);
 });

@@ -35,6 +35,7 @@ export function leaveOutDockerTools(project: Project): Project {
   const tools = findDockerTools(project);
   for (const service of tools.values()) {
     checkLeftOut(project, service);
+    for (const key of service.fields.keys()) service.get(key);
     service.warn(
       "is left out: the cluster has its own ingress, restarts replicas, and updates them with fleetctl deploy",
     );
