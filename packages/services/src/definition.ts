@@ -1,5 +1,6 @@
 // For programs that turn files into the definitions of services.
 export { PAGE_BYTES_MAX, SYNTAX } from "@keelson/proxy/core";
+export { explainUnit } from "./core/confinement/unit.ts";
 export { isData, listUnnamedTargets, nameVolume, overlap } from "./core/data/volumes.ts";
 export { namePushedImage, spellImage } from "./core/images/pushed.ts";
 export { parseSchedule } from "./core/jobs/parse-schedule.ts";

@@ -1,0 +1,133 @@
+import { expect, it } from "vitest";
+import { Keys } from "../registry/keys.ts";
+import { RegistryView } from "../registry/view.ts";
+import { authorizeProject } from "./project-access.ts";
+import { ROUTES } from "./routes.ts";
+
+const keys = new Keys();
+const view = new RegistryView(keys);
+for (const project of ["shop", "blog"]) {
+  const key = `${keys.prefix}services/service/${project}-web`;
+  view.apply(key, {
+    key,
+    value: JSON.stringify({ wanted: { runtime: { project } } }),
+    createRevision: 1,
+    modRevision: 1,
+    lease: 0n,
+  });
+}
+
+function isAllowed(call: string, name: string, query = ""): boolean {
+  const [method = "", path = ""] = call.split(" ");
+  try {
+    authorizeProject(view, { method, query: new URLSearchParams(query), project: "shop" }, path, name);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Tries a call on a service, a replica and the project itself, for both projects. */
+function classify(call: string): string {
+  const mayUse = (project: string) =>
+    [project, `${project}-web`, `${project}-web@1.service`].some((name) => isAllowed(call, name));
+  if (mayUse("blog")) return "limited by its handler";
+  return mayUse("shop") ? "only for the project" : "refused";
+}
+
+it("lists what the credential of a project may do with every call of the API", () => {
+  const calls = ROUTES.flatMap(({ path, methods }) => Object.keys(methods).map((method) => `${method} ${path}`));
+  expect(Object.groupBy(calls.sort(), classify)).toMatchInlineSnapshot(`
+    {
+      "limited by its handler": [
+        "DELETE /images",
+        "DELETE /secrets/:name",
+        "GET /conditions",
+        "GET /images",
+        "GET /journal",
+        "GET /machines",
+        "GET /secrets",
+        "GET /services",
+        "POST /images",
+        "POST /images/blob",
+        "POST /images/plan",
+        "POST /services",
+        "POST /services/:name/commands",
+        "PUT /secrets/:name",
+      ],
+      "only for the project": [
+        "DELETE /services/:name",
+        "GET /services/:name",
+        "GET /services/:name/failure-log",
+        "GET /services/:name/local-run",
+        "GET /units/:name",
+        "GET /units/:name/journal",
+        "GET /units/:name/status",
+        "GET /units/:name/why",
+        "POST /projects/:name/rollback",
+        "POST /services/:name/restart",
+        "POST /services/:name/rollback",
+        "POST /services/:name/runs",
+        "PUT /services/:name/maintenance",
+        "PUT /services/:name/scale",
+      ],
+      "refused": [
+        "DELETE /machines/:name/cordon",
+        "DELETE /operations/:name",
+        "DELETE /receivers/:name",
+        "DELETE /units/:name",
+        "GET /backups",
+        "GET /backups/status",
+        "GET /discovery",
+        "GET /events",
+        "GET /ingress",
+        "GET /machines/:name/cordon",
+        "GET /network",
+        "GET /operations",
+        "GET /operations/:name",
+        "GET /prometheus",
+        "GET /prometheus/machines",
+        "GET /receivers",
+        "GET /state",
+        "GET /state/:name",
+        "GET /traffic",
+        "GET /units",
+        "GET /units/:name/volumes",
+        "GET /volumes",
+        "PATCH /machines",
+        "POST /backups/key",
+        "POST /backups/recover",
+        "POST /backups/restore",
+        "POST /backups/resume",
+        "POST /backups/run",
+        "POST /backups/test",
+        "POST /cluster-key/export",
+        "POST /cluster-key/rotate",
+        "POST /images/restore",
+        "POST /notifications/ledgers",
+        "POST /notifications/resume",
+        "POST /receivers/:name/test",
+        "POST /units/:name/exec",
+        "POST /volumes/export",
+        "POST /volumes/import",
+        "POST /volumes/move",
+        "POST /volumes/remove",
+        "POST /volumes/undo",
+        "PUT /backups/settings",
+        "PUT /cluster-key",
+        "PUT /ingress",
+        "PUT /machines/:name/cordon",
+        "PUT /network",
+        "PUT /receivers/:name",
+        "PUT /units/:name",
+        "PUT /units/:name/place",
+      ],
+    }
+  `);
+});
+
+it("refuses a call that is added later, and the journal of other units", () => {
+  expect(classify("GET /later")).toBe("refused");
+  const units = ["shop-web@*.service", "blog-web@*.service", "etcd.service", "shop-web@1.service&unit=etcd.service"];
+  expect(units.map((unit) => isAllowed("GET /journal", "", `unit=${unit}`))).toEqual([true, false, false, false]);
+});
