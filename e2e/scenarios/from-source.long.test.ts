@@ -94,7 +94,7 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
 
   it("uploads only the layer that has changed, and rolls the project back", async () => {
     await cluster.write({ "checkout/index.html": "two\n" });
-    expect(await site.sh(inJob("fleetctl deploy --atomic ."))).toMatch(/uploaded 1 of 3 layers \(\d+ ?B/);
+    expect(await site.sh(inJob("fleetctl deploy --atomic ."))).toMatch(/uploaded 1 of 3 layers \([\d.]+ kB/);
     expect(await readVersions()).toBe("two\ntwo\n");
     expect(await site.sh(inJob(block("fleetctl run")))).toMatch(/^hello$/m);
     expect(await readVersions()).toBe("one\none\n");

@@ -1,0 +1,35 @@
+import { expect, it } from "vitest";
+import type { SimService } from "../testing/sim-services.ts";
+import { propose, TestCluster } from "../testing/test-cluster.ts";
+import { listHostRules } from "./host-rules.ts";
+
+const [root, admin] = ["", "/admin"].map((prefix) => ({ host: "shop.example", prefix })) as [
+  { host: string; prefix: string },
+  { host: string; prefix: string },
+];
+const hosts = [root, admin];
+const allowedClients = [{ network: "10.0.0.0/8", scope: admin }];
+const listAllowed = (cluster: TestCluster) => listHostRules([cluster.read()]).map((rule) => rule.allowedClients);
+
+it("applies a restriction from the start of the deploy that adds it to the end of the one that removes it", () => {
+  const cluster = new TestCluster().run(propose({ hosts }));
+  cluster.deploy(propose({ hosts, allowedClients, version: 2 }));
+  expect(listAllowed(cluster)).toEqual([undefined, ["10.0.0.0/8"]]);
+  cluster.run(propose({ hosts, allowedClients, version: 2 })).deploy(propose({ hosts, version: 3 }));
+  expect(listAllowed(cluster)).toEqual([undefined, ["10.0.0.0/8"]]);
+  expect(listAllowed(cluster.run(propose({ hosts, version: 3 })))).toEqual([undefined, undefined]);
+});
+
+it("keeps the maintenance page through a deploy", () => {
+  const maintenance = { page: "soon", exempt: [] };
+  const cluster = new TestCluster().run(propose({ hosts })).update({ maintenance });
+  expect(cluster.run(propose({ hosts, version: 2 })).read().maintenance).toEqual(maintenance);
+});
+
+it.each<[string, Partial<SimService>]>([
+  ["AllowIP= needs Host=shop.example/admin", { hosts: [root], allowedClients }],
+  ["AllowIP= needs Host=,", { allowedClients: [{ network: "10.0.0.1" }] }],
+  ["BasicAuth= has 60 entries", { hosts, logins: Array(30).fill({ user: "ann", hash: `{SHA}${"a".repeat(27)}=` }) }],
+])("refuses a restriction that could not take effect: %s", (message, service) => {
+  expect(() => new TestCluster().deploy(propose(service))).toThrow(message);
+});
