@@ -5,12 +5,13 @@ import { CommandError, type Context } from "../io.ts";
 import { EXIT_NOT_ACTIVE } from "./inspect.ts";
 
 /** Runs `fleetctl status` without a name. */
-export async function showConditions({ io, client }: Context, isJson: boolean): Promise<number> {
+export async function showConditions({ io, client, env }: Context, isJson: boolean): Promise<number> {
   const conditions = await client.conditions();
   if (conditions === undefined) throw new CommandError("One unit file must be provided.");
   const lines = conditions.map((one) => `${isProblem(one) ? "Error" : "Warning"}: ${plainText(formatCondition(one))}`);
   const hasProblem = conditions.some(isProblem);
-  if (!hasProblem) lines.push("The cluster has no problems.");
+  if (!hasProblem)
+    lines.push(`The ${env["KEELSON_CREDENTIAL"] && env["FLEETCTL_PROJECT"] ? "project" : "cluster"} has no problems.`);
   io.out(`${isJson ? JSON.stringify({ conditions }, null, 2) : lines.join("\n")}\n`);
   return hasProblem ? EXIT_NOT_ACTIVE : 0;
 }

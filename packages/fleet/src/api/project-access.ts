@@ -47,6 +47,8 @@ const SCOPES = new Map<string, Scope>([
   ["GET /machines", "handler"],
   ["GET /conditions", "handler"],
   ["GET /journal", "handler"],
+  ["GET /state", "handler"],
+  ["GET /units", "handler"],
   ["GET /units/:name", "replica"],
   ["GET /units/:name/status", "replica"],
   ["GET /units/:name/journal", "replica"],
@@ -64,6 +66,11 @@ export function findProjectOf(view: RegistryView, service: string): unknown {
   return isJsonObject(runtime) ? runtime["project"] : undefined;
 }
 
+/** Reports whether a client may know of a unit. The credential of a project sees only that project's replicas. */
+export function isVisible(view: RegistryView, { project }: Pick<ApiRequest, "project">, unit: string): boolean {
+  return project === undefined || findProjectOf(view, /^(.*)@(?:\*|\d+)\.service$/.exec(unit)?.[1] ?? "") === project;
+}
+
 /** Refuses a call that is not about the caller's project. What belongs to others seems not to exist. `path` is that of the route. @throws ApiError */
 export function authorizeProject(
   view: RegistryView,
@@ -76,7 +83,7 @@ export function authorizeProject(
     throw new ApiError(403, `this credential is limited to the project ${project}, and may not call ${method} ${path}`);
   if (scope === "service" && findProjectOf(view, name) !== project)
     throw new ApiError(404, `service ${name} does not exist`);
-  const isOwn = (unit: string) => findProjectOf(view, /^(.*)@(?:\*|\d+)\.service$/.exec(unit)?.[1] ?? "") === project;
+  const isOwn = (unit: string) => isVisible(view, { project }, unit);
   if (![...query.getAll("unit"), ...(scope === "replica" ? [name] : [])].every(isOwn))
     throw new ApiError(404, "unit does not exist");
 }

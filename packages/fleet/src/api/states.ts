@@ -4,6 +4,7 @@ import type { ApiContext } from "./context.ts";
 import { stateEntity } from "./entities.ts";
 import { type ApiRequest, sendJson } from "./http.ts";
 import { pageOf } from "./paging.ts";
+import { isVisible } from "./project-access.ts";
 import { streamChanges } from "./watch.ts";
 
 /** `GET /state`, optionally of one machine or unit. */
@@ -15,6 +16,7 @@ export async function listStates({ registry, tokenLimit }: ApiContext, request: 
   const ofUnit = (key: string) => view.statesOf(unit).filter((found) => keyOf(found) > key);
   const statesAfter = function* (key: string) {
     for (const found of unit === "" ? view.statesAfter(key) : ofUnit(key)) {
+      if (!isVisible(view, request, found.name)) continue;
       if (machine === "" || found.state.machineId === machine) yield found;
     }
   };

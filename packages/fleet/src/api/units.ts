@@ -22,6 +22,7 @@ import type { ApiContext } from "./context.ts";
 import { currentState, stateOn, type UnitEntity, unitEntity, type WhyEntity } from "./entities.ts";
 import { type ApiRequest, readJson, requireJson, sendJson } from "./http.ts";
 import { pageOf } from "./paging.ts";
+import { isVisible } from "./project-access.ts";
 import { streamChanges } from "./watch.ts";
 
 /** Answers `GET /units`. */
@@ -29,11 +30,13 @@ export async function listUnits({ registry, tokenLimit }: ApiContext, request: A
   const { view } = registry;
   const keyOf = (unit: UnitRecord) => unit.name;
   const entityOf = (unit: UnitRecord) => shownUnit(unit, view, request);
+  const unitsAfter = (key: string) =>
+    Iterator.from(view.unitsAfter(key)).filter(({ name }) => isVisible(view, request, name));
   if (request.query.has("watch")) {
     const partsOf = (unit: UnitRecord) => [unit, currentState(unit, view)];
-    return await streamChanges(registry, request, { all: () => view.unitsAfter(""), keyOf, entityOf, partsOf });
+    return await streamChanges(registry, request, { all: () => unitsAfter(""), keyOf, entityOf, partsOf });
   }
-  const { items, next } = pageOf((key) => view.unitsAfter(key), keyOf, request.query, tokenLimit);
+  const { items, next } = pageOf(unitsAfter, keyOf, request.query, tokenLimit);
   const units = items.map(entityOf);
   sendJson(request.response, 200, { ...(next === undefined ? {} : { nextPageToken: next }), units });
 }
