@@ -23,7 +23,7 @@ import {
 } from "./calls.ts";
 import { AdminError } from "./errors.ts";
 import { callPath } from "./paths.ts";
-import { openTransport, type Relay } from "./relay.ts";
+import { postWithRelay, type Relay } from "./relay.ts";
 
 const CONNECT_MS = 10_000;
 /** Timeout of a call that is answered at once. The longest one restarts a service. */
@@ -91,15 +91,8 @@ export class Connection {
       verify(chain);
       return body;
     };
-    const transport = relay && (await openTransport(options.server, relay, CONNECT_MS, signal));
-    const response = await post({
-      ...options,
-      transport,
-      path: callPath(name),
-      bodyFor,
-      connectMs: CONNECT_MS,
-      signal,
-    });
+    const call = { ...options, path: callPath(name), bodyFor, connectMs: CONNECT_MS, signal };
+    const response = await (relay === undefined ? post(call) : postWithRelay(call, relay));
     const { statusCode: status = 0 } = response;
     if (status === 200) return response;
     const error = parseJsonObject(await this.#text(response))?.["error"];

@@ -1,12 +1,13 @@
 // Reaches a machine through a server when this computer has no route to it. TLS is still between the two ends, so the server learns nothing.
-import { once } from "node:events";
-import { connect } from "node:net";
+import type { IncomingMessage } from "node:http";
 import { Duplex, PassThrough, Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Address, formatAddress, TrustError } from "@keelson/trust";
+import { post } from "@keelson/trust";
 
 /** Head start of the direct connection. */
 const HEAD_START_MS = 500;
+
+type Call = Parameters<typeof post>[0];
 
 /** Makes the call `relay` to a server. */
 export type Relay = (input: AsyncIterable<Uint8Array>, signal: AbortSignal) => AsyncGenerator<{ data: string }>;
@@ -22,42 +23,37 @@ async function openRelayed(relay: Relay, signal: AbortSignal): Promise<Duplex> {
   );
 }
 
-async function openDirect({ host, port }: Address, signal: AbortSignal): Promise<Duplex> {
-  const socket = connect({ host, port, signal });
-  await once(socket, "connect");
-  return socket;
-}
-
-/** Returns the first connection to a machine that opens, the direct or the relayed one. @throws TrustError */
-export async function openTransport(
-  machine: Address,
-  relay: Relay,
-  timeoutMs: number,
-  signal: AbortSignal,
-): Promise<Duplex> {
+/**
+ * Makes a call directly and, if that fails or takes long, also through a server. The first attempt that completes its handshake sends the request, and
+ * the other one is aborted, so the machine gets it only once.
+ *
+ * @throws TrustError
+ */
+export async function postWithRelay(call: Call, relay: Relay): Promise<IncomingMessage> {
   const stops = [new AbortController(), new AbortController()] as const;
-  const [ofDirect, ofRelay] = [AbortSignal.any([signal, stops[0].signal]), AbortSignal.any([signal, stops[1].signal])];
-  const direct = openDirect(machine, ofDirect);
-  const hasFailed = new Promise((resolve) => direct.catch(resolve));
-  const relayed = Promise.race([hasFailed, sleep(HEAD_START_MS, undefined, { signal: ofRelay })]).then(() =>
-    openRelayed(relay, ofRelay),
+  const [ofDirect, ofRelay] = [
+    AbortSignal.any([call.signal, stops[0].signal]),
+    AbortSignal.any([call.signal, stops[1].signal]),
+  ];
+  let winner: 0 | 1 | undefined;
+  const claim =
+    (index: 0 | 1): Call["bodyFor"] =>
+    (chain) => {
+      stops[index].signal.throwIfAborted();
+      const body = call.bodyFor(chain);
+      winner = index;
+      stops[1 - index]?.abort();
+      return body;
+    };
+  const direct = post({ ...call, signal: ofDirect, bodyFor: claim(0) });
+  const tryRelay = async () => {
+    await Promise.race([Promise.allSettled([direct]), sleep(HEAD_START_MS, undefined, { signal: ofRelay })]);
+    ofRelay.throwIfAborted();
+    const timer = setTimeout(() => stops[1].abort(), call.connectMs);
+    const transport = await openRelayed(relay, ofRelay).finally(() => clearTimeout(timer));
+    return await post({ ...call, transport, signal: ofRelay, bodyFor: claim(1) });
+  };
+  return await Promise.any([direct, tryRelay()]).catch(({ errors }: AggregateError) =>
+    Promise.reject(errors[winner ?? 0]),
   );
-  const timer = setTimeout(() => {
-    for (const stop of stops) stop.abort(new Error(`no connection within ${timeoutMs / 1_000} s`));
-  }, timeoutMs);
-  try {
-    const [winner, stream] = await Promise.any([direct, relayed].map(async (one, i) => [i, await one] as const));
-    stops[1 - winner]?.abort();
-    for (const one of [direct, relayed])
-      one.then(
-        (opened) => opened.on("error", () => {}),
-        () => {},
-      );
-    return stream;
-  } catch (error) {
-    const [cause] = (error as AggregateError).errors;
-    throw new TrustError("ERR_NO_ANSWER", `no answer from ${formatAddress(machine)}`, { cause: cause.cause ?? cause });
-  } finally {
-    clearTimeout(timer);
-  }
 }
