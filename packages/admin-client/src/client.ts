@@ -29,6 +29,7 @@ export class AdminClient {
   readonly #signal: AbortSignal;
   /** The server that answered last, with or without a quorum. */
   #server: Address | undefined;
+  #isOrdered = false;
   /** Why no server has answered with a quorum. The machines are those of an earlier answer then. */
   problem: string | undefined;
   /** The latest answer of {@link AdminClient.cluster}. */
@@ -39,9 +40,19 @@ export class AdminClient {
     this.#signal = signal;
   }
 
-  /** Opens the chosen cluster, and brings the profile up to date if it answers. @throws AdminError */
-  static async open(env: Environment, signal: AbortSignal, { mayBeStale = false } = {}): Promise<AdminClient> {
+  /**
+   * Opens the chosen cluster, and brings the profile up to date if it answers. It uses the fastest server. With `isOrdered`, it prefers the same one
+   * every time, which an upload needs in order to resume.
+   *
+   * @throws AdminError
+   */
+  static async open(
+    env: Environment,
+    signal: AbortSignal,
+    { mayBeStale = false, isOrdered = false } = {},
+  ): Promise<AdminClient> {
     const client = new AdminClient(await Profile.open(env), signal);
+    client.#isOrdered = isOrdered;
     const { checkedMs = 0, machines } = client.profile.known;
     if (mayBeStale && Math.abs(Date.now() - checkedMs) < FRESH_MS) return client;
     try {
@@ -201,11 +212,14 @@ export class AdminClient {
     const servers = serverAddresses(known);
     const usual = reachedEndpoint(known);
     if (servers.length === 0) throw this.#notStarted();
+    const ordered = known.servers.toSorted((a, b) => byName.compare(a.host, b.host));
     const done = new AbortController();
     const signal = AbortSignal.any([this.#signal, done.signal]);
     const ask = async (server: Address) => {
       const isUsual = known.servers.includes(server) || (usual?.isGiven === true && isSameAddress(server, usual));
       if (!isUsual) await sleep(HEAD_START_MS, undefined, { signal });
+      else if (this.#isOrdered)
+        await sleep(Math.max(0, ordered.indexOf(server)) * HEAD_START_MS, undefined, { signal });
       const shown = Promise.withResolvers<X509Certificate>();
       const verify = (chain: Chain) => {
         this.#verifyServer(server, chain);

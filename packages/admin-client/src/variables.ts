@@ -25,7 +25,8 @@ export async function withCluster(
     const { AdminClient } = await import("./client.ts");
     // These take one endpoint, which must be up.
     const isSingle = name === "fleetctl" || /(?:^| )snapshot save(?: |$)/.test(argv.join(" "));
-    const client = await AdminClient.open(env, new AbortController().signal, { mayBeStale: !isSingle });
+    const isOrdered = name === "fleetctl" && argv.some((word) => word === "push" || word === "deploy");
+    const client = await AdminClient.open(env, new AbortController().signal, { mayBeStale: !isSingle, isOrdered });
     const variables = client.variables({ isSingle });
     return { FLEETCTL_PROJECT: variables["FLEETCTL_PROJECT"], ...completed(tool, variables, env, argv) };
   } catch (error) {
