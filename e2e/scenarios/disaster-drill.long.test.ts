@@ -18,7 +18,7 @@ import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { fileEntry } from "../harness/hypervisors.ts";
 import { blockWith } from "../harness/manual.ts";
 import { formatPebbleCommand, whyNoPebble, writePebbleFiles } from "../harness/pebble.ts";
-import { TestRegistry, webImage } from "../harness/registry.ts";
+import { TestRegistry } from "../harness/registry.ts";
 import { ShopImages } from "../harness/shop-images.ts";
 
 const reason = whyNoServers() ?? (await whyNoStorageServers()) ?? (await whyNoPebble()) ?? (await ShopImages.whyNot());
@@ -37,7 +37,8 @@ services:
     deploy: { replicas: 2 }
     x-fleet: { Port: 8080/http, HealthPath: /up, Host: ${HOST} }
   files:
-    image: registry.example/web:1
+    # It is pushed into the cluster, so it must come back from the backup.
+    image: files:1
     stop_signal: SIGKILL
     volumes: [uploads:/www/uploads]
     x-fleet: { Port: 8080/http, BackupLive: /www/uploads }
@@ -127,7 +128,6 @@ describe.skipIf(reason !== undefined)("the disaster drill", { timeout: 900_000 }
     [servers] = await Promise.all([
       DebianServers.create(services).then((created) => parts.use(created)),
       ShopImages.pushReplicas(registry, ["1"]),
-      registry.push("web:1", webImage("files")),
     ]);
     await copyFile(ca.caFile, servers.disk.join("s3-ca.crt"));
     await writePebbleFiles(servers.disk.path, "10.0.0.1", new TestCa(servers.disk.path), {
@@ -142,6 +142,7 @@ describe.skipIf(reason !== undefined)("the disaster drill", { timeout: 900_000 }
     await on("m1", "osctl cluster init > join.token");
     await servers.copy("join.token", "m1", "m2", "m3");
     await servers.type(block("osctl join"));
+    await on("m1", "fleetctl image push --name files:1 /disk/busybox.tar");
     // Pebble is lost with m1, so no later cluster can order a certificate.
     await on("m1", `echo 10.0.0.1 ${HOST} >>/etc/hosts; ${formatPebbleCommand("/disk")}`);
     await poll("m1", "curl -sf --cacert /disk/ca.crt -o /disk/root.crt https://10.0.0.1:15000/roots/0").toBe("");

@@ -15,7 +15,7 @@ const NAMES = ["m1", "m2", "m3"];
 const block = (text: string) => blockWith(text, "guides/ci");
 
 const DOCKERFILE = `FROM registry.example/web:1
-RUN /bin/busybox head -c 3000000 /dev/urandom >/dependencies
+RUN /bin/busybox ln -s busybox /bin/echo && /bin/busybox head -c 3000000 /dev/urandom >/dependencies
 STOPSIGNAL SIGKILL
 COPY index.html /www/
 `;
@@ -113,11 +113,20 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
     expect(await readVersions()).toBe("one\none\n");
   });
 
+  it("resolves Docker's names at 127.0.0.11, and refuses a closed port", async () => {
+    const inWorker = (command: string) => `fleetctl exec shop-worker -- /bin/busybox ${command}`;
+    for (const name of ["web", "shop_web", "web.shop_default", "shop-web-1"]) {
+      expect(await site.sh(inWorker(`nslookup -type=a ${name}. 127.0.0.11`)), name).toMatch(/^Address: 10\./m);
+      expect(await site.sh(inWorker(`wget -qO- http://${name}:8080/`)), name).toBe("one\n");
+    }
+    expect(await cluster.failure(inWorker("nc web 8081 </dev/null"))).toContain("Connection refused");
+  });
+
   it("shows a maintenance page", async () => {
     await site.sh(inJob("fleetctl maintenance on shop"));
-    await expect.poll(curl).toContain("Down for maintenance");
+    await expect.poll(() => curl()).toContain("Down for maintenance");
     await site.sh(inJob("fleetctl maintenance off shop"));
-    await expect.poll(curl).toBe("one\n");
+    await expect.poll(() => curl()).toBe("one\n");
   });
 
   it("keeps the credential from the machines and from other projects", async () => {
@@ -137,14 +146,16 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
       );
     }
     for (const command of [
-      "fleetctl restart blog-x",
+      "fleetctl scale blog-x=0",
       "fleetctl exec shop-web -- sh",
       "fleetctl secret set other </dev/null",
       "osctl status",
       "osctl user list",
     ])
       expect(await cluster.failure(inJob(command)), command).toMatch(/^[1-9]/);
-    expect(await site.sh(inJob("fleetctl list-services"))).not.toContain("blog");
+    expect(await site.sh(inJob("fleetctl list-services; fleetctl list-units; fleetctl list-unit-files"))).not.toContain(
+      "blog",
+    );
   });
 
   it("refuses a damaged archive and another CPU", async () => {
@@ -170,6 +181,17 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
     const [, megabytes] =
       /uploaded 1 of 1 layers \(([\d.]+) ?M/.exec(await site.sh("fleetctl image push large.tar 2>&1")) ?? [];
     expect(Number(megabytes)).toBeLessThan(380);
+  });
+
+  it("operates all machines through the only server that can be reached", async () => {
+    const host = cluster.containers.addressOf("m1").replace(/\d+$/, "1");
+    const rules = `table ip private { chain input { type filter hook input priority 0; ip saddr ${host} tcp dport 49153 drop; }; }`;
+    for (const name of ["m2", "m3"]) await site.on(name, `nft '${rules}'`);
+    expect(await site.sh("osctl exec -n m3 -- cat /proc/sys/kernel/hostname")).toContain("m3");
+    expect(await site.sh("osctl logs fleetd -n m2")).toContain("fleetd");
+    expect((await site.try("osctl status")).stdout).toMatch(/^m2 .* server .*\n^m3 .* server /m);
+    await site.sh(inJob("fleetctl restart shop-web"));
+    for (const name of ["m2", "m3"]) await site.on(name, "nft delete table ip private");
   });
 
   it("stops working when it is revoked", async () => {
