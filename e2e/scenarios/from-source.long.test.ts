@@ -116,8 +116,8 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
   it("resolves Docker's names at 127.0.0.11, and refuses a closed port", async () => {
     const inWorker = (command: string) => `fleetctl exec shop-worker -- /bin/busybox ${command}`;
     for (const name of ["web", "shop_web", "web.shop_default", "shop-web-1"]) {
-      expect(await site.sh(inWorker(`nslookup -type=a ${name}. 127.0.0.11`)), name).toMatch(/^Address: 10\./m);
-      expect(await site.sh(inWorker(`wget -qO- http://${name}:8080/`)), name).toBe("one\n");
+      expect(await site.sh(inWorker(`nslookup -type=a ${name}. 127.0.0.11`)), `for ${name}`).toMatch(/^Address: 10\./m);
+      expect(await site.sh(inWorker(`wget -qO- http://${name}:8080/`)), `for ${name}`).toBe("one\n");
     }
     expect(await cluster.failure(inWorker("nc web 8081 </dev/null"))).toContain("Connection refused");
   });
@@ -141,7 +141,7 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
       "x-fleet: { Host: blog.example/login }",
     ]) {
       await cluster.write({ "checkout/more.yaml": service(keys).replace("registry.example/web:1", "shop-web") });
-      expect(await cluster.failure(inJob("fleetctl deploy more.yaml")), keys).toMatch(
+      expect(await cluster.failure(inJob("fleetctl deploy more.yaml")), `for ${keys}`).toMatch(
         /^1: .*credential of the project shop may not use/s,
       );
     }
@@ -152,7 +152,7 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
       "osctl status",
       "osctl user list",
     ])
-      expect(await cluster.failure(inJob(command)), command).toMatch(/^[1-9]/);
+      expect(await cluster.failure(inJob(command)), `for ${command}`).toMatch(/^[1-9]/);
     expect(await site.sh(inJob("fleetctl list-services; fleetctl list-units; fleetctl list-unit-files"))).not.toContain(
       "blog",
     );

@@ -89,7 +89,7 @@ export function describeHostRules(lab: () => Lab): void {
             await statusOf("/", authorize(user, "wrong")),
             await statusOf("/", authorize(user)),
           ],
-          user,
+          `for ${user}`,
         ).toEqual([200, 401, 200]);
       expect(await statusOf("/", { ...authorize("apr1"), host: "other.example" })).toBe(401);
     });
@@ -140,10 +140,11 @@ export function describeHostRules(lab: () => Lab): void {
         "/%5cadmin",
         "/admin%2fhook",
       ])
-        expect(await statusOf(path), path).toBe(403);
+        expect(await statusOf(path), `for ${path}`).toBe(403);
       for (const path of ["/x/../admin", "/admin/hook/%2e%2e/x", "/admin/hook/..;/x", "/./admin", "/%00/admin"])
-        expect(await statusOf(path), path).toBe(400);
-      for (const path of ["/", "/admin/hook/x", "/a..b", "/x?../admin"]) expect(await statusOf(path), path).toBe(200);
+        expect(await statusOf(path), `for ${path}`).toBe(400);
+      for (const path of ["/", "/admin/hook/x", "/a..b", "/x?../admin"])
+        expect(await statusOf(path), `for ${path}`).toBe(200);
     });
 
     it("shows a maintenance page as it is, except to exempt clients", async () => {

@@ -2,22 +2,6 @@ import { isAbsolute, join } from "node:path";
 import type { Node } from "../node.ts";
 import type { Output } from "./output.ts";
 
-/** How Docker or Podman builds the image of a service. */
-export interface Build {
-  /** A directory, or the URL of a Git repository. */
-  readonly context: string;
-  /** The text of `dockerfile_inline`. */
-  readonly dockerfile: string | undefined;
-  /** Flags that both programs have. */
-  readonly flags: readonly string[];
-  /** Build arguments. They may be passwords, so they are not among the flags. */
-  readonly variables: ReadonlyMap<string, string>;
-  /** Variables that `--secret` reads. */
-  readonly secrets: ReadonlyMap<string, string>;
-  /** Whether the image may exist in a registry. */
-  readonly mayPull: boolean;
-}
-
 const REMOTE = /^(?:[\w+-]+:\/\/|git@)/;
 const locate = (node: Node): string => (REMOTE.test(node.text) ? node.text : node.filePath);
 

@@ -2,7 +2,6 @@ import type { Assignment, Position } from "@keelson/quadlet/internal";
 import { quoteWord } from "@keelson/unit";
 import type { Node } from "../node.ts";
 import type { Project } from "../read/project.ts";
-import type { Build } from "./build.ts";
 
 /** The value of a `Secret=` that comes with the project, and is no secret of the cluster. */
 export type OwnSecret = { readonly name: string; readonly label: string; readonly position: Position } & (
@@ -18,6 +17,22 @@ export interface Directory {
   /** A directory of the project with its first content. */
   readonly seed?: string;
   readonly position: Position;
+}
+
+/** How Docker or Podman builds the image of a service. */
+export interface Build {
+  /** A directory, or the URL of a Git repository. */
+  readonly context: string;
+  /** The text of `dockerfile_inline`. */
+  readonly dockerfile: string | undefined;
+  /** Flags that both programs have. */
+  readonly flags: readonly string[];
+  /** Build arguments. They may be passwords, so they are not among the flags. */
+  readonly variables: ReadonlyMap<string, string>;
+  /** Variables that `--secret` reads. */
+  readonly secrets: ReadonlyMap<string, string>;
+  /** Whether the image may exist in a registry. */
+  readonly mayPull: boolean;
 }
 
 export interface TranslatedService {

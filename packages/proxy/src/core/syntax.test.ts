@@ -24,12 +24,14 @@ it("lets no text of a table add a line, a word or a command to a file", () => {
   const separator = fc.constantFrom("\n", "\r", " ", "\t", "#", "\\", '"', "'", ";", "$", "\0", "\u2028", "{", ")");
   const property = fc.property(tables, separator, fc.nat(), (table, char, position) => {
     expect(filesOf(table)).toContain("frontend names");
-    // Ids of routes are made from numbers.
+    // Ids of routes are made from numbers, and a maintenance page is a file of its own, which HAProxy does not parse.
     let count = 0;
     const withTextAt = (wanted: number): Table => {
       count = 0;
       return JSON.parse(JSON.stringify(table), (key, value) =>
-        typeof value === "string" && key !== "id" && count++ === wanted ? `${value}${char}injected` : value,
+        typeof value === "string" && key !== "id" && key !== "page" && count++ === wanted
+          ? `${value}${char}injected`
+          : value,
       );
     };
     withTextAt(-1);

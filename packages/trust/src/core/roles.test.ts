@@ -28,6 +28,7 @@ it("allows each role what the design lists", () => {
     "admin: status logs unit-texts etcd-read etcd-write unit-run unit-write lock machine-run machine-write trust",
     "worker: status unit-texts lock",
     `server: ${ACTIONS.join(" ")}`,
+    "deploy: ",
   ]);
 });
 

@@ -53,7 +53,7 @@ export function readTraefikSetup({ services }: Project): TraefikSetup {
     .map((port) => port.peek("target")?.text);
   return {
     labels: new Map([...services.values()].flatMap((service) => [...readLabels(service)])),
-    needsEnableLabel: settings.some((text) => /\.exposedbydefault=false$/.test(text)),
+    needsEnableLabel: settings.some((text) => text.endsWith(".exposedbydefault=false")),
     isPublic(name) {
       const address = settings.find((text) => text.startsWith(`entrypoints.${name.toLowerCase()}.address=`));
       if (address === undefined) return WEB_ENTRY_POINT.test(name);

@@ -54,9 +54,6 @@ const CHECKED: Readonly<Record<string, (value: string, container: Container) => 
   "hosts-entry": (value) => /^[\w.:-]+=[\w.-]+$/.test(value),
 };
 
-/** The flags that a container of a project may have. */
-export const CONTAINER_FLAGS: readonly string[] = [...HARMLESS, ...Object.keys(CHECKED)];
-
 /** Returns what the arguments have that a plain container of the project does not, or undefined. */
 export function explainArguments(args: readonly string[], container: Container): string | undefined {
   const end = args.includes("--") ? args.indexOf("--") : args.length;
