@@ -50,15 +50,14 @@ dbus-org.freedesktop.network1.service dbus-org.freedesktop.resolve1.service dbus
 dbus-org.freedesktop.timesync1.service dbus.service dbus.socket debug-shell.service default.target dpkg-db-backup.timer
 e2scrub@.service e2scrub_all.service e2scrub_all.timer e2scrub_fail@.service e2scrub_reap.service emergency.service
 emergency.target etcd.service exit.target factory-reset.target final.target first-boot-complete.target fleet-dns.service
-fleet-dns@.service
-fleet-fence@.service fleet-network.service fleet-proxy.service fleetd.service fstrim.service fstrim.timer
-getty-pre.target getty-static.service getty.target getty@.service graphical.target halt.target haproxy.service
-hibernate.target hwclock.service hybrid-sleep.target initrd-cleanup.service initrd-fs.target initrd-parse-etc.service
-initrd-root-device.target initrd-root-fs.target initrd-switch-root.service initrd-switch-root.target
-initrd-udevadm-cleanup-db.service initrd-usr-fs.target initrd.target integritysetup-pre.target integritysetup.target
-iscsid.service iscsid.socket keelson-admin.service keelson-apply-undo.service keelson-boot-deadline.service
-keelson-boot-deadline.timer keelson-boot-report.service keelson-cloud.service keelson-cloud.timer
-keelson-configure.service keelson-configure.target keelson-debug.service keelson-esp-check.service
+fleet-dns@.service fleet-fence@.service fleet-floating-address.service fleet-network.service fleet-proxy.service
+fleetd.service fstrim.service fstrim.timer getty-pre.target getty-static.service getty.target getty@.service
+graphical.target halt.target haproxy.service hibernate.target hwclock.service hybrid-sleep.target initrd-cleanup.service
+initrd-fs.target initrd-parse-etc.service initrd-root-device.target initrd-root-fs.target initrd-switch-root.service
+initrd-switch-root.target initrd-udevadm-cleanup-db.service initrd-usr-fs.target initrd.target integritysetup-pre.target
+integritysetup.target iscsid.service iscsid.socket keelson-admin.service keelson-apply-undo.service
+keelson-boot-deadline.service keelson-boot-deadline.timer keelson-boot-report.service keelson-cloud.service
+keelson-cloud.timer keelson-configure.service keelson-configure.target keelson-debug.service keelson-esp-check.service
 keelson-first-boot-done.service keelson-first-boot.service keelson-grow.service keelson-guard-mounts.service
 keelson-hello.service keelson-hostname.service keelson-journal.service keelson-power-button@.service
 keelson-trial-deadline.service keelson-trial-deadline.timer keelson-uplink.service kexec.target
