@@ -147,12 +147,15 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: 1_500_000 }, () =
     const [second = ""] = await findHolders();
     const request = `curl -sfm 0.3 --noproxy '*' http://${address}/.fleet/ready`;
     await must("sh", ["-c", `until ${request}; do :; done`], "/");
-    // To the other machines, a pulled cable looks like a power cut.
+    // As in a power cut, the machine falls silent without a farewell.
+    const signal = (name: string) => servers.on(second, `systemctl kill --signal ${name} fleet-floating-address`);
+    await signal("STOP");
     await servers.containers.setCable(second, false);
     const cutMs = performance.now();
     await must("sh", ["-c", `until ${request}; do :; done`], "/");
     process.stdout.write(`the floating address answered again after ${Math.round(performance.now() - cutMs)} ms\n`);
     await servers.containers.setCable(second, true);
+    await signal("CONT");
     await expect.poll(findHolders).toHaveLength(1);
     await poll("fleetctl ingress --floating-address off").not.toContain(address);
     await expect.poll(findHolders).toEqual([]);

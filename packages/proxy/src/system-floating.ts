@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os";
 import { pathExists, readOptional } from "@keelson/host/optional";
-import { formatKeepalived } from "./core/keepalived.ts";
+import { chooseDevices, type Devices, formatKeepalived } from "./core/keepalived.ts";
 import type { Ingress } from "./core/table.ts";
 import { ConfigDirectory } from "./directory.ts";
 import { systemctl } from "./systemctl.ts";
@@ -10,6 +10,7 @@ const [UNIT, FILE] = ["fleet-floating-address", "keepalived.conf"];
 /** The floating address of the ingress, which keepalived holds in the unit `fleet-floating-address`. */
 export class SystemFloatingAddress {
   readonly #directory = new ConfigDirectory("/run/fleet/floating", 0o700);
+  #chosen: (Devices & { readonly address: string }) | undefined;
 
   /** Returns why this machine cannot hold the address, or undefined. @throws ProxyError */
   async apply({ floating, isReady = false }: Partial<Ingress> = {}): Promise<string | undefined> {
@@ -23,11 +24,17 @@ export class SystemFloatingAddress {
     }
     if (!(await pathExists("/usr/sbin/keepalived")))
       return "the floating address needs the package keepalived, which this machine does not have";
-    const [device] =
-      Object.entries(networkInterfaces()).find(([, own]) => own?.some(({ address }) => address === floating.own)) ?? [];
-    if (device === undefined || !/^[\w.@-]+$/.test(device))
+    const cidrs = Object.entries(networkInterfaces()).flatMap(([name, own = []]) =>
+      own.flatMap(({ family, cidr }) => (family === "IPv4" && cidr !== null ? [[name, cidr] as const] : [])),
+    );
+    const found = chooseDevices(floating, cidrs);
+    // An interface without a link is not listed. The address must not then move to another one.
+    if (this.#chosen?.address !== floating.address || found?.floating !== found?.own)
+      this.#chosen = found && { ...found, address: floating.address };
+    const devices = found && this.#chosen;
+    if (devices === undefined)
       return `the floating address needs a network interface with this machine's address, ${floating.own}`;
-    await this.#directory.write(new Map([[FILE, formatKeepalived(floating, device, isReady)]]));
+    await this.#directory.write(new Map([[FILE, formatKeepalived(floating, devices, isReady)]]));
     if (!isRunning || (await this.#directory.isPending())) await systemctl("reload-or-restart", UNIT);
     await this.#directory.confirm();
     return undefined;

@@ -1,0 +1,15 @@
+import { expect, it } from "vitest";
+import { chooseDevices } from "./keepalived.ts";
+
+const DEVICES = [
+  ["eth0", "10.0.0.1/24"],
+  ["eth0", "192.0.2.100/32"],
+  ["eth1", "192.0.2.11/24"],
+] as const;
+const choose = (address: string, own = "10.0.0.1") => chooseDevices({ address, own, peers: [] }, DEVICES);
+
+it("puts the address on the interface of its network, or else on that of the machine's own address", () => {
+  expect(choose("192.0.2.100")).toEqual({ own: "eth0", floating: "eth1" });
+  expect(choose("198.51.100.1")).toEqual({ own: "eth0", floating: "eth0" });
+  expect(choose("192.0.2.100", "10.9.9.9")).toBeUndefined();
+});
