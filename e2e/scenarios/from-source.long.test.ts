@@ -150,7 +150,7 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
       "fleetctl exec shop-web -- sh",
       "fleetctl secret set other </dev/null",
       "osctl status",
-      "osctl user list",
+      "osctl user add other --role admin",
     ])
       expect(await cluster.failure(inJob(command)), `for ${command}`).toMatch(/^[1-9]/);
     expect(await site.sh(inJob("fleetctl list-services; fleetctl list-units; fleetctl list-unit-files"))).not.toContain(
