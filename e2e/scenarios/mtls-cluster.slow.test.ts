@@ -99,7 +99,9 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
       ),
       ...Object.entries(CALLS).map(([name, { needs: action }]) => ({ method: "POST", action, path: callPath(name) })),
     ];
-    const rows: Row[] = [["call", "foreign", ...ROLES]];
+    // The credential of a project has its own list of calls, which project-access.test.ts checks.
+    const roles = ROLES.filter((role) => role !== "deploy");
+    const rows: Row[] = [["call", "foreign", ...roles]];
     for (const { action, ...call } of calls) {
       // No call does anything with a body that is not JSON.
       const probe = {
@@ -108,9 +110,9 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
         port: 49153,
         ...(call.method.startsWith("P") ? { body: "?" } : {}),
       };
-      const statuses = await Promise.all(["foreign", ...ROLES].map((name) => statusOf(probe, clients[name] ?? {})));
+      const statuses = await Promise.all(["foreign", ...roles].map((name) => statusOf(probe, clients[name] ?? {})));
       rows.push([`${call.method} ${call.path}`, ...statuses]);
-      const isRefused = ROLES.map(
+      const isRefused = roles.map(
         (role) => action !== "anyone" && whyForbidden({ name: "somebody", role }, action) !== undefined,
       );
       expect

@@ -106,6 +106,7 @@ it("applies the roles to each gRPC method", async () => {
     admin: "all",
     worker: "Txn, LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive, MemberList, Alarm, Status",
     server: "all",
+    deploy: "",
   });
 });
 
@@ -137,6 +138,7 @@ it("applies them to the gateway, to v2 and to metrics", async () => {
     admin: "all",
     worker: open.join(", "),
     server: "all",
+    deploy: "",
   });
 });
 
