@@ -61,6 +61,8 @@ export class DebianServers extends ClusterFixture<DebianMachine> {
   }
 
   async destroy(name: string): Promise<void> {
+    // The network namespace outlives the machine, and the nft of Debian 12 crashes on sets that the one of Debian 13 has left there.
+    await Promise.allSettled([this.byName.get(name)?.attempt("nft flush ruleset", 10_000)]);
     await this.byName.get(name)?.[Symbol.asyncDispose]();
     this.byName.delete(name);
   }
