@@ -122,6 +122,12 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
     expect(await cluster.failure(inWorker("nc web 8081 </dev/null"))).toContain("Connection refused");
   });
 
+  it("reaches a container by the host name that it announces", async () => {
+    const name = (await site.sh("fleetctl exec shop-web -- /bin/busybox hostname -f")).trim();
+    expect(name).toBe("shop-web-1");
+    expect(await site.sh(`fleetctl exec shop-worker -- /bin/busybox wget -qO- http://${name}:8080/`)).toBe("one\n");
+  });
+
   it("shows a maintenance page", async () => {
     await site.sh(inJob("fleetctl maintenance on shop"));
     await expect.poll(() => curl()).toContain("Down for maintenance");

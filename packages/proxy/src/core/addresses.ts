@@ -24,6 +24,18 @@ export const SERVICE_SUBNETS = 15 * 256;
 /** Returns the address of the Nth service of a range. */
 export const serviceAddress = (range: string, n: number): string => addressAt(range, (256 + n) * 256);
 
+/**
+ * Returns the address that leads to one replica of a service, if it has one. Replica N has the address N in the service's /24. The surge replica, whose
+ * number is 0, has the last address, unless a replica could need that.
+ */
+export function locateReplica(
+  { address, slots }: { readonly address: string; readonly slots: readonly unknown[] },
+  index: number,
+): string | undefined {
+  if (index === 0) return slots.length > 255 ? undefined : addressAt(address, 255);
+  return index > 255 ? undefined : addressAt(address, index);
+}
+
 /** Returns the address of the name server for the containers in a /24. It lies in the range's first /16, which no service uses. */
 export const locateNameServer = (range: string, subnet: string): string =>
   addressAt(range, 256 + (Math.floor(ipv4Number(subnet) / 256) % (255 * 256)));

@@ -1,4 +1,4 @@
-import { addressAt } from "./addresses.ts";
+import { locateReplica } from "./addresses.ts";
 import { type Backend, backendsOf, formatBackend } from "./backends.ts";
 import { type CertificateFiles, formatCertificates, listCertificates } from "./certificates.ts";
 import { formatFrontends, type HaproxyHost } from "./frontends.ts";
@@ -56,8 +56,9 @@ function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): Haproxy
   for (const { name, address, slots, routes: own } of services) {
     for (const { id, ports } of own) for (const port of ports) routes.set(`${address}:${port}`, `${name}-${id}`);
     for (const [i, { direct }] of slots.entries()) {
-      if (direct === undefined || i === 0 || i > 255) continue;
-      routes.set(`${addressAt(address, i)}:0`, `${name}-r${i}`);
+      const ofReplica = direct && locateReplica({ address, slots }, i);
+      if (direct === undefined || ofReplica === undefined) continue;
+      routes.set(`${ofReplica}:0`, `${name}-r${i}`);
       machines.set(`${name}-r${i}`, direct.machine);
       if (direct.container !== undefined) containers.set(`${name}-r${i}`, direct.container);
     }

@@ -21,4 +21,4 @@ export {
   type Slot,
   type Table,
 } from "./table.ts";
-export { listContainerNames, listLocalNames } from "./zones.ts";
+export { listContainerNames, listLocalNames, nameHost } from "./zones.ts";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { ProxiedService } from "./table.ts";
-import { createClusterZone, createProjectZone, createSharedZone } from "./zones.ts";
+import { createClusterZone, createProjectZone, createSharedZone, nameHost } from "./zones.ts";
 
 const placed = { direct: { machine: "10.0.0.1" } };
 
@@ -40,4 +40,14 @@ it("gives other callers only the short names that are unambiguous, and keeps the
   const zone = createSharedZone(SERVICES);
   expect(["web", "db", "db.shop"].map((name) => zone.get(name))).toEqual([["240.1.1.0"], undefined, ["240.1.2.0"]]);
   expect(["web", "db.shop"].filter((name) => createClusterZone(SERVICES).has(name))).toEqual([]);
+});
+
+it.for([
+  ["a replica", define("shop", "worker", 1), 2, "shop-worker-2", "240.1.1.2"],
+  ["the surge replica", define("shop", "worker", 1), 0, "shop-worker-0", "240.1.1.255"],
+  ["a service with an underscore", define("shop", "mail_queue", 1), 1, "shop-mail-queue-1", "240.1.1.1"],
+  ["a service with a long name", define("shop", "w".repeat(60), 1, { name: "shop-ww" }), 1, "shop-ww-1", "240.1.1.1"],
+] as const)("resolves the default host name of %s", ([, service, index, name, address]) => {
+  expect(nameHost(service, index)).toBe(name);
+  expect(createProjectZone([service], "shop").get(name)).toEqual([address]);
 });

@@ -1,5 +1,5 @@
 // The names that each caller knows. The containers of a project also know the names that Docker would give them.
-import { addressAt } from "./addresses.ts";
+import { addressAt, locateReplica } from "./addresses.ts";
 import { SYNTAX } from "./syntax.ts";
 import { DOMAIN, type ProxiedService } from "./table.ts";
 
@@ -30,6 +30,13 @@ export function listContainerNames(service: Named, index: number): string[] {
   if (project === undefined) return [];
   const names = ["-", "_"].flatMap((separator) => own.slice(0, 1).map((one) => [project, one, index].join(separator)));
   return withNetwork(names, project);
+}
+
+/** Returns the default host name of a replica's container. It is one DNS label without underscores, which Java refuses in URLs. */
+export function nameHost(service: Named & { readonly name: string }, index: number): string {
+  const { project, own } = findProject(service);
+  const usual = [project, own[0], index].join("-");
+  return (project === undefined || usual.length > 63 ? `${service.name}-${index}` : usual).replaceAll("_", "-");
 }
 
 /** Returns the numbers of the replicas that have an address of their own. */
@@ -68,6 +75,10 @@ export function createProjectZone(services: readonly ProxiedService[], project: 
     const placed = listIndexes(service).filter((i) => slots[i]?.direct !== undefined);
     const tasks = placed.map((i) => addressAt(address, i));
     for (const name of tasks.length > 0 ? own : []) zone.set(`tasks.${name}`, tasks);
+    for (const i of listIndexes(service).length > 0 ? slots.keys() : []) {
+      const ofReplica = locateReplica(service, i);
+      if (ofReplica !== undefined) zone.set(nameHost(service, i), [ofReplica]);
+    }
     for (const i of listIndexes(service))
       for (const name of [...listContainerNames(service, i), ...own.map((one) => `${i}.${one}`)])
         zone.set(name, [addressAt(address, i)]);

@@ -49,7 +49,7 @@ export interface ReplicaHost {
   saveState(): Promise<void>;
   /** Returns where a replica is to listen. No other replica gets the same. */
   allocate(unit: UnitName, runtime: Runtime): Promise<Address>;
-  /** Replaces the files and variables of a stopped replica. In its container, `ownNames` lead to its own address. */
+  /** Replaces the files and variables of a stopped replica. In its container, `ownNames` lead to its own address, and the first one is the default host name. */
   install(unit: UnitName, address: Address, files: FileEntries, ownNames?: readonly string[]): Promise<void>;
   /** Sets the credentials with which a replica's image is pulled. */
   setRegistryAuth(unit: UnitName, auth: Uint8Array | undefined): Promise<void>;

@@ -150,7 +150,12 @@ export class MachineHost implements ReplicaHost {
       // For any user of the container. On the machine only root enters the directory above.
       await chmod(target, data === undefined || isExecutable === true ? 0o755 : 0o644);
     }
-    const variables = { [ADDRESS_VARIABLE]: address, PORT: autoPort, RKT_OWN_NAMES: ownNames.join(" ") };
+    const variables = {
+      [ADDRESS_VARIABLE]: address,
+      PORT: autoPort,
+      RKT_HOSTNAME: ownNames[0],
+      RKT_OWN_NAMES: ownNames.join(" "),
+    };
     const lines = Object.entries(variables).map(([name, value]) => (value ? `${name}=${value}\n` : ""));
     await writeFile(join(root, "variables"), lines.join(""));
   }

@@ -1,4 +1,4 @@
-import { DOMAIN, listContainerNames, listLocalNames, type RouteId } from "@keelson/proxy/core";
+import { DOMAIN, listContainerNames, listLocalNames, nameHost, type RouteId } from "@keelson/proxy/core";
 import { crc32 } from "@keelson/types";
 import type { Runtime, ServiceRecord, Spec } from "./schemas.ts";
 
@@ -70,10 +70,10 @@ export function hostNames(service: string, { runtime: { project }, settings }: S
   ];
 }
 
-/** Returns the names that lead to a replica's own address inside its container. */
+/** Returns the names that lead to a replica's own address inside its container. The first one is its default host name. */
 export function listOwnNames({ name, wanted }: ServiceRecord, index: number): string[] {
-  const named = { names: hostNames(name, wanted), localNames: wanted.settings.localNames };
-  return [...listLocalNames(named), ...listContainerNames(named, index)];
+  const named = { name, names: hostNames(name, wanted), localNames: wanted.settings.localNames };
+  return [...new Set([nameHost(named, index), ...listLocalNames(named), ...listContainerNames(named, index)])];
 }
 
 /** Returns the routes of a revision. `port` is that of the replica, and `exposed` that of the name. */
