@@ -1,0 +1,112 @@
+import { parseOptions, quoteWord } from "@keelson/unit";
+import { expect, it } from "vitest";
+import { explainUnit } from "./unit.ts";
+
+const ISOLATION = "[Service]\nPrivateMounts=yes\nPrivateNetwork=yes\nDevicePolicy=closed\n";
+const SENT = "%t/fleet/files/%n/files";
+const PREPARE = "/usr/lib/rkt/rt-prepare %N";
+const NETWORK = quoteWord(`--net=fleet.shop:IP=\${FLEET_ADDRESS}`);
+
+/** Checks a unit of the project shop, which owns the directory /own and the port 8080. `variables` is the file with the words of its command. */
+function explain(text: string, variables = ""): string | undefined {
+  const container = {
+    project: "shop",
+    image: "web:1",
+    files: [
+      { path: "files/command", data: variables },
+      { path: "files/site" },
+      { path: "files/app.conf", data: "" },
+      { path: "secrets/sent/value", data: "" },
+    ],
+    secrets: ["shop.key"],
+    isOwnDirectory: (path: string) => path === "/own",
+    mayPublish: (port: number) => port === 8080,
+  };
+  return explainUnit(parseOptions(text), container, (data) => data);
+}
+
+const withArguments = (args: string) =>
+  `${ISOLATION}ExecStartPre=${PREPARE} ${NETWORK} web:1 ${args.split(" ").map(quoteWord).join(" ")}\n`;
+
+it.for([
+  "--init",
+  "--user=0",
+  "--net=none",
+  "--port=80-tcp:8080",
+  "--volume=v0,kind=tmpfs,size=1M",
+  "--volume=v0,kind=host,source=/own",
+  `--volume=v0,kind=host,source=${SENT}/site,readOnly=true`,
+  `--volume=v0,kind=host,source=${SENT}/app.conf`,
+  "--mount=volume=v0,target=/data",
+  "--secret=shop.key,type=env,target=KEY",
+  "--secret=sent",
+  "--caps-add=CAP_CHOWN,ipc_lock",
+  "--sysctl=net.core.somaxconn=1024",
+  "--hosts-entry=10.0.0.1=db",
+  "-- serve --privileged 50%% $$HOME",
+])("allows the arguments %s", (args) => {
+  expect(explain(withArguments(args))).toBeUndefined();
+});
+
+it.for([
+  "--user",
+  "--insecure-options=all",
+  "--constructor=x",
+  "--net=host",
+  "--port=22-tcp:22",
+  "--volume=v0,kind=host,source=/etc",
+  "--volume=v0,kind=other",
+  `--volume=v0,kind=host,source=${SENT}/site`,
+  `--volume=v0,kind=host,source=${SENT}/../..,readOnly=true`,
+  "--secret=blog.key",
+  "--secret=shop.key,source=blog.key",
+  "--caps-add=CHOWN,SYS_ADMIN",
+  "--sysctl=kernel.panic=1",
+])("refuses the flag %s, and names it", (flag) => {
+  expect(explain(withArguments(flag))).toBe(flag);
+});
+
+it.for([
+  ["StateDirectory=rkt/projects/.pins/shop.web", undefined],
+  ["StateDirectory=rkt/projects/.pins/blog.web", "StateDirectory= in [Service]"],
+  ["MemoryMax=1G", undefined],
+  ["PrivateNetwork=no", "PrivateNetwork= in [Service]"],
+  ["[Socket]\nListenStream=22", "ListenStream= in [Socket]"],
+])("checks the line %s", ([line, problem]) => {
+  expect(explain(`${ISOLATION}${line}\n`)).toBe(problem);
+});
+
+it.for([
+  [`/usr/bin/env RKT_FLAGS=--timezone=UTC ${PREPARE} ${NETWORK} web:1`, undefined],
+  [`/usr/bin/env LD_PRELOAD=/own/x ${PREPARE} ${NETWORK} web:1`, "a command on the machine"],
+  ["/usr/bin/env", "a command on the machine"],
+  ['/bin/sh "unfinished', "a command on the machine"],
+  [`${PREPARE} ${NETWORK} 'web:1'`, "a command on the machine"],
+  [`${PREPARE} ${NETWORK} other:1`, "another image than the one that it declares"],
+  [`${PREPARE} web:1`, "a container outside the network of its project"],
+  ["/usr/lib/rkt/rt-net add /var/lib/rkt/pods/named/%N", undefined],
+  [`/bin/chown 1:1 ${SENT}/app.conf`, undefined],
+  [`/bin/chmod 600 ${SENT}/app.conf`, undefined],
+  [`/bin/chmod 4755 ${SENT}/app.conf`, "a command on the machine"],
+  ["/bin/chown 1:1 /etc/passwd", "a command on the machine"],
+  ["/usr/lib/rkt/rt-create directory /own 1:1", undefined],
+  ["/usr/lib/rkt/rt-create directory /etc/new 1:1", "the path /etc/new of the machine"],
+  [
+    `/usr/lib/rkt/rt-create directory /own 1:1 ${SENT}/site`,
+    "a writable copy of a directory (add :ro, or use a named volume)",
+  ],
+])("checks the command %s", ([command, problem]) => {
+  expect(explain(`${ISOLATION}ExecStartPre=${command}\n`)).toBe(problem);
+});
+
+it.for([
+  ['FLEET_WORD_1="hello"\n', undefined],
+  ['FLEET_WORD_1="---"\n', "a command with ---, a specifier or a variable of the machine"],
+  ['FLEET_WORD_1="hello"\nLD_PRELOAD="/own/x"\n', "EnvironmentFile= in [Service]"],
+])("checks the variables %j", ([variables, problem]) => {
+  expect(explain(`${withArguments(`-- \${FLEET_WORD_1}`)}EnvironmentFile=${SENT}/command\n`, variables)).toBe(problem);
+});
+
+it("refuses a container that would share the machine's network", () => {
+  expect(explain(ISOLATION.replace("PrivateNetwork=yes\n", ""))).toBe("a container without PrivateNetwork=");
+});
