@@ -47,6 +47,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     env: { KEELSON_FAULTS: "20", KEELSON_INTEROP: "full", KEELSON_SCALE: "full" },
   },
   "false-alarms": { files: e2e("false-alarms.long") },
+  "floating-address": { files: e2e("floating-address.long") },
   "from-source": { files: e2e("from-source.long") },
   image: { files: e2e("first-boot-network.long", "kernel-features.long", "rebuild.long") },
   installer: cutInstallations(1),
