@@ -21,6 +21,8 @@ const COMPARED: Readonly<Record<string, readonly string[]>> = {
   image: ["e2e/bench/image.ts"],
   vm: ["e2e/bench/vm.ts"],
   services: ["e2e/bench/services.ts"],
+  traffic: ["e2e/bench/traffic.ts"],
+  rollout: ["e2e/bench/rollout.ts"],
   volumes: ["e2e/bench/volumes.ts"],
   scheduling: ["e2e/bench/scheduling.ts", "packages/services/bench/scale.ts"],
   tls: ["e2e/bench/tls.ts"],

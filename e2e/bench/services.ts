@@ -9,16 +9,14 @@ import { whyNot } from "../harness/kinds.ts";
 import { whyNoRegistry } from "../harness/registry.ts";
 import { ServiceSite } from "../harness/service-site.ts";
 import { finish, MB } from "./finish.ts";
+import { formatHaproxy, inNetworkOf, PROXY_TLS, startHaproxy } from "./traffic/machines.ts";
+import { measureInTurns, median } from "./turns.ts";
 
 const part = "services";
 const NAMES = ["m1", "m2", "m3"];
 const ROUNDS = 15;
 /** V8 gives memory back after about this time at rest. */
 const IDLE_MS = 75_000;
-const TLS = "ssl crt /run/fleet/proxy/proxy.pem ca-file /run/fleet/proxy/trusted.pem verify required";
-const haproxy = (lines: string) =>
-  `global\n nbthread 1\n maxconn 1000\ndefaults\n mode http\n timeout connect 2s\n timeout client 1m\n timeout server 1m\n http-reuse always\nlisten it\n${lines}\n`;
-const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[values.length >> 1] ?? 0;
 
 /** Returns the private memory of a machine's processes, in MB: the mean of the machines. */
 async function memoryOf({ site }: ServiceSite): Promise<number> {
@@ -53,19 +51,18 @@ async function requests(cluster: ServiceSite): Promise<Figure[]> {
   const unit =
     "[Service]\nLoadCredential=cfg:./server.cfg\nExecStart=/usr/sbin/haproxy -f %d/cfg\n[X-Fleet]\nPort=8080/http\n";
   await cluster.write({
-    "server.cfg": haproxy(" bind :8080\n http-request return status 200 content-type text/plain string hello"),
+    "server.cfg": formatHaproxy(
+      "http",
+      "bind :8080\n http-request return status 200 content-type text/plain string hello",
+    ),
     "server.service": `${unit}MachineID=${await cluster.machineId("m2")}\n`,
   });
   await site.sh("fleetctl deploy server.service");
   const byHand = {
-    m1: ` bind :7000\n server m2 ${containers.addressOf("m2")}:7001 ${TLS}`,
-    m2: ` bind :7001 ${TLS}\n server own 127.0.0.1:8080`,
+    m1: ` bind :7000\n server m2 ${containers.addressOf("m2")}:7001 ${PROXY_TLS}`,
+    m2: ` bind :7001 ${PROXY_TLS}\n server own 127.0.0.1:8080`,
   };
-  for (const [name, lines] of Object.entries(byHand))
-    await site.on(
-      name,
-      `echo '${haproxy(lines)}' >/run/hand.cfg; systemd-run -q -p Type=notify -p CPUWeight=1000 --nice=-10 haproxy -Ws -f /run/hand.cfg`,
-    );
+  for (const [name, lines] of Object.entries(byHand)) await startHaproxy(cluster, name, formatHaproxy("http", lines));
   const targets = [
     `${(await cluster.status("server")).address}:8080`,
     "127.0.0.1:7000",
@@ -73,15 +70,7 @@ async function requests(cluster: ServiceSite): Promise<Figure[]> {
   ];
   const rateOf = async (target: string, connections: number) => {
     const { stdout } = await run(
-      [
-        "nsenter",
-        `--net=/run/netns/${containers.netnsOf("m1")}`,
-        wrk.binary("wrk"),
-        "-t1",
-        `-c${connections}`,
-        "-d1s",
-        `http://${target}/`,
-      ],
+      [...inNetworkOf(cluster, "m1"), wrk.binary("wrk"), "-t1", `-c${connections}`, "-d1s", `http://${target}/`],
       { env: wrk.env },
     );
     if (/errors|Non-2xx/.test(stdout)) throw new Error(stdout);
@@ -89,9 +78,7 @@ async function requests(cluster: ServiceSite): Promise<Figure[]> {
   };
   const figures: Figure[] = [];
   for (const connections of [32, 1]) {
-    const rates = targets.map((): number[] => []);
-    for (let round = 0; round < ROUNDS; round++)
-      for (const [i, target] of targets.entries()) rates[i]?.push(await rateOf(target, connections));
+    const rates = await measureInTurns(targets, ROUNDS, (target) => rateOf(target, connections));
     const [value, ...others] = rates.map((all) => (connections === 1 ? 1_000 / median(all) : median(all)));
     const head =
       connections === 1

@@ -80,6 +80,11 @@ export class ShopImages implements AsyncDisposable {
     await Promise.all([images.#pushPostgres(), pushWeb()]);
   }
 
+  static async pushPostgres(registry: TestRegistry): Promise<void> {
+    await using images = new ShopImages(registry, await tempDir("shop"));
+    await images.#pushPostgres();
+  }
+
   static async pushNginx(registry: TestRegistry): Promise<void> {
     await using images = new ShopImages(registry, await tempDir("shop"));
     const layer = await images.#pack("nginx", images.#work.join("nginx.tar"));
