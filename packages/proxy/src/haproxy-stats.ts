@@ -8,7 +8,7 @@ export function parseTraffic(csv: string): Map<string, Traffic> {
   const sum = (some: readonly string[][], valueOf: (row: string[]) => number) =>
     some.reduce((total, row) => total + valueOf(row), 0);
   const found = new Map<string, Traffic>();
-  for (const [service, own] of Map.groupBy(rows, ([backend = ""]) => /^(?:to|get)-(.+)-\w+$/.exec(backend)?.[1])) {
+  for (const [service, own] of Map.groupBy(rows, ([backend = ""]) => /^(?:to|get|here)-(.+)-\w+$/.exec(backend)?.[1])) {
     if (service === undefined) continue;
     const http = own.filter((row) => row[head.indexOf("mode")] === "http");
     const count = sum(http, (row) => field(row, "stot"));
@@ -27,7 +27,7 @@ export function parseResponses(csv: string): ResponsesBySlot {
   const first = rows.find((row) => row.includes("hrsp_1xx"))?.indexOf("hrsp_1xx") ?? 0;
   const found = new Map<string, Map<number, ResponseCounts>>();
   for (const row of rows) {
-    const [, service, slot] = /^(?:at|open)-(.+)-h\d+ r(\d+)$/.exec(`${row[0]} ${row[1]}`) ?? [];
+    const [, service, slot] = /^(?:at|open|here)-(.+)-h\d+ r(\d+)$/.exec(`${row[0]} ${row[1]}`) ?? [];
     if (service === undefined) continue;
     // Interim responses are left out, because a final one follows.
     const [ok = 0, redirected = 0, refused = 0, failed = 0] = row.slice(first + 1, first + 5).map(Number);

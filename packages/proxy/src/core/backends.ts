@@ -1,5 +1,6 @@
 import { ONWARD_SETTING } from "./fallbacks.ts";
 import { formatLimit, formatQueue } from "./limits.ts";
+import { listLocalHopSettings, mayHopLocally } from "./local-hop.ts";
 import { FINAL_STATUS_SETTINGS, formatRouteHeader, NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
 import { formatMachineChoice, listReplicaChoice } from "./sticky.ts";
 import {
@@ -64,10 +65,12 @@ type LocalKind = "at" | "open";
 
 /** Returns the names of the backends with the replicas of a route on this machine. */
 export const listLocalBackends = (service: string, id: RouteId): string[] =>
-  ["at", "open"].map((kind) => `${kind}-${service}-${id}`);
+  ["at", "open", ...(isHttp(id) ? ["here"] : [])].map((kind) => `${kind}-${service}-${id}`);
 
 /** Gives up a connection after four retransmissions or three keep-alive probes, so that a GET to a dead machine is still answered within 5 seconds. */
 const SILENCE_OPTION = "tcp-ut 3500ms";
+/** Closes idle connections before the application does that, which could cross a request. */
+const POOL_OPTION = "pool-purge-delay 400ms";
 
 /**
  * Returns the backends of a service. For each route:
@@ -76,6 +79,7 @@ const SILENCE_OPTION = "tcp-ut 3500ms";
  * - `get-` has the same for requests that may be sent twice. It gives up a silent connection early, which would also hit a slow reader of a body.
  * - `at-` has the healthy replicas on this machine, and the other machines as backups.
  * - `open-` has the replicas on this machine that accept connections. See fallbacks.ts.
+ * - `here-` has the replicas on this machine for HTTP requests that stay on it. See local-hop.ts.
  */
 export function backendsOf(service: ProxiedService, directory: string): Backend[] {
   const { name, routes, slots } = service;
@@ -128,9 +132,25 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
             },
           ]
         : []),
+      ...(isHttp(route.id) && mayHopLocally(service) ? [defineLocalHop(service, route, directory, mode)] : []),
     ];
   });
 }
+
+function defineLocalHop(service: ProxiedService, route: Route, directory: string, mode: readonly string[]): Backend {
+  const protocol = formatProtocol(service, route.id);
+  return {
+    name: `here-${service.name}-${route.id}`,
+    settings: [...mode, formatConnectTimeout(service), ...listLocalHopSettings(service, route.id, directory, protocol)],
+    servers: replicas(service, route, "at").map((server) => ({
+      ...server,
+      options: `weight 0 ${POOL_OPTION}${protocol}`,
+    })),
+  };
+}
+
+/** A timeout takes the replica out of traffic, although its listen queue may only be full of the requests that were held. */
+const formatConnectTimeout = ({ isSingle }: ProxiedService): string => `timeout connect ${isSingle === true ? 30 : 5}s`;
 
 function localSettings(service: ProxiedService, { id }: Route, kind: LocalKind): string[] {
   const { healthPath, healthHost = "localhost" } = service;
@@ -138,8 +158,7 @@ function localSettings(service: ProxiedService, { id }: Route, kind: LocalKind):
   const check = ["option httpchk", `http-check send meth GET uri ${healthPath} ver HTTP/1.1 hdr host ${healthHost}`];
   return [
     ...formatQueue(service.maxConnections, isHttp(id)).settings,
-    // A timeout takes the replica out of traffic, although its listen queue may only be full of the requests that were held.
-    `timeout connect ${service.isSingle === true ? 30 : 5}s`,
+    formatConnectTimeout(service),
     ...(kind === "open" || timeoutMs === DEFAULT_HEALTH_CHECK.timeoutMs
       ? []
       : [`timeout check ${formatTime(timeoutMs)}`]),
@@ -179,8 +198,7 @@ function replicas(service: ProxiedService, { id }: Route, kind: LocalKind): Serv
     const ofAll = first === id ? "" : `track ${kind}-${name}-${first}/r${i}`;
     return {
       name: `r${i}`,
-      // Idle connections are closed before the application does that, which could cross a request.
-      options: (id === "all" ? ofAll : `${check} pool-purge-delay 400ms`) + limit + formatProtocol(service, id),
+      options: (id === "all" ? ofAll : `${check} ${POOL_OPTION}`) + limit + formatProtocol(service, id),
       endpoint: local && port !== undefined ? { address: local.address, port } : undefined,
       off: "maint",
       hasPort: id !== "all",

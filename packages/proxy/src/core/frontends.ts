@@ -14,9 +14,10 @@ import {
   SYNTAX_RULES,
 } from "./http-rules.ts";
 import { CAPACITY, formatShare } from "./limits.ts";
+import { ACCEPT_RETRIES, formatLocalCheck, ROUTE_AS_ID } from "./local-hop.ts";
 import { LOGIN_SCRIPT } from "./logins.ts";
 import { MACHINE_SCRIPT } from "./machine-checks.ts";
-import { FINAL_STATUS_SETTINGS, NAMELESS_RULES } from "./retries.ts";
+import { FINAL_STATUS_SETTINGS, IS_REPEATABLE, NAMELESS_RULES } from "./retries.ts";
 import {
   CHALLENGE_PATH,
   isHttp,
@@ -42,9 +43,6 @@ export interface HaproxyHost {
 
 const IS_HTTP = "{ var(sess.route) -m reg .-h[0-9]+$ }";
 const IS_REPLICA = "{ var(sess.route) -m reg .-r[0-9]+$ }";
-/** WebSockets and server-sent events are excluded, because packet loss would often exceed the short TCP timeout of repeatable requests. */
-const IS_REPEATABLE =
-  "{ method GET HEAD } !{ req.hdr(upgrade) -m found } !{ req.hdr(accept) -m beg text/event-stream }";
 /** After a reload, an idle connection is closed by its next response, so that no request crosses the close. */
 const HTTP_OPTIONS = `  option idle-close-on-response\n  option http-ignore-probes\n${RELAXED_PARSER}`;
 const HTTPS_PORT = 443;
@@ -62,6 +60,9 @@ function webPorts({ ingress }: Pick<Table, "ingress">, { certificates }: ProxyKe
 function bind({ hasIpv6 }: HaproxyHost, port: number, options = ""): string {
   return `  bind :${port} ${options}\n${hasIpv6 ? `  bind :::${port} v6only ${options}\n` : ""}`;
 }
+
+const formatLocalHop = (directory: string, route: string, condition = ""): string =>
+  `${ROUTE_AS_ID}  use_backend here-%[var(${route})] if ${formatLocalCheck(directory, route)} ${condition}\n`;
 
 function expectProxyProtocol({ directory }: HaproxyHost): string {
   return `  tcp-request connection expect-proxy layer4 if { src,map_ip(${directory}/proxy-protocol.map) -m found }\n`;
@@ -143,6 +144,8 @@ ${NOTE_REQUEST}${SYNTAX_RULES}${formatRequestHold(directory, "sess.route")}\
   use_backend current-worker if { stopping } ${IS_HTTP}
 ${HOLD_CONNECTION} !${IS_HTTP}
   use_backend replica-machines if ${IS_REPLICA}
+${formatLocalHop(directory, "sess.route", IS_HTTP)}\
+  use_backend at-%[var(sess.route)] if ${formatLocalCheck(directory, "sess.route")}
   use_backend get-%[var(sess.route)] if ${IS_HTTP} ${IS_REPEATABLE}
   use_backend to-%[var(sess.route)]
 backend replica-machines
@@ -202,6 +205,7 @@ frontend old-workers
 ${RELAXED_PARSER}${NOTE_REQUEST}\
   http-request set-var(txn.route) req.hdr(x-fleet-route)
   http-request del-header x-fleet-route
+${ACCEPT_RETRIES}\
 ${formatRequestHold(directory, "txn.route")}\
   use_backend current-worker if { stopping }
   use_backend get-%[var(txn.route)] if ${IS_REPEATABLE}
@@ -244,6 +248,7 @@ ${ports.includes(HTTPS_PORT) ? redirect("txn.host") + redirect("txn.wildcard") :
 ${formatHostRules(table.ingress, directory)}\
 ${formatRequestHold(directory, "txn.route")}\
   use_backend current-worker if { stopping }
+${formatLocalHop(directory, "txn.route")}\
   use_backend get-%[var(txn.route)] if ${IS_REPEATABLE}
   use_backend to-%[var(txn.route)]
 `;
@@ -257,6 +262,7 @@ function listeners({ ingress, services }: Table, host: HaproxyHost): string {
     const http = `${HTTP_OPTIONS}${NOTE_REQUEST}${SYNTAX_RULES}${formatForwardingRules(host.directory)}\
 ${formatRequestHold(host.directory, "sess.route")}\
   use_backend current-worker if { stopping }
+${formatLocalHop(host.directory, "sess.route")}\
   use_backend get-${name}-${route.id} if ${IS_REPEATABLE}
 `;
     const tcp = `${formatDeadlineLookup(host.directory)}${HOLD_CONNECTION}\n`;

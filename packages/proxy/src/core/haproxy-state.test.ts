@@ -98,7 +98,10 @@ it("confines the workers if it has a user for them", () => {
 it("only disables a replica's checked servers when it becomes a fallback", () => {
   const slot = { ...PEER, ...LOCAL };
   expect(
-    haproxyCommands(build({ failsOpen: true, slots: [slot] }), build({ failsOpen: true, slots: [{ fallback: slot }] })),
+    haproxyCommands(
+      build({ failsOpen: true, slots: [slot] }),
+      build({ failsOpen: true, slots: [{ fallback: slot }] }),
+    )?.filter((command) => !/here-|local.map/.test(command)),
   ).toEqual(["set server at-web-all/r0 state maint", "set server at-web-h0/r0 state maint"]);
 });
 

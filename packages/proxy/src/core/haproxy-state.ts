@@ -4,6 +4,7 @@ import { type CertificateFiles, formatCertificates, listCertificates } from "./c
 import { formatFrontends, type HaproxyHost } from "./frontends.ts";
 import { formatHoldScript, HOLD_SCRIPT } from "./holds.ts";
 import { listRuleFiles } from "./host-rules.ts";
+import { LOCAL_MAP, listLocalHops } from "./local-hop.ts";
 import {
   assignMachineSlots,
   listMachineChecks,
@@ -71,6 +72,7 @@ function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): Haproxy
     "containers.map": containers,
     "routes.map": routes,
     "holds.map": new Map(services.flatMap(listHolds)),
+    [LOCAL_MAP]: new Map(services.flatMap(listLocalHops)),
     "subnets.map": new Map(Object.entries(subnets)),
     "callers.map": flags(services.flatMap(({ address, callers }) => callers.map((caller) => `${address}:${caller}`))),
     "hosts.map": new Map(ingress?.hosts.map(({ host, prefix, service }) => [`${host}${prefix}/`, `${service}-h0`])),

@@ -10,6 +10,10 @@
 
 const STATUS_HEADER = "x-fleet-status";
 
+/** WebSockets and server-sent events are excluded, because packet loss would often exceed the short TCP timeout of repeatable requests. */
+export const IS_REPEATABLE =
+  "{ method GET HEAD } !{ req.hdr(upgrade) -m found } !{ req.hdr(accept) -m beg text/event-stream }";
+
 /**
  * A sample expression that sets `txn.attempt` to 1 for the first attempt and to 2 for a retry. HAProxy 2.6 has no fetch for its retry counter, and
  * 3.0 evaluates a server name twice per attempt, so this compares times: `date` is constant within one turn of the event loop.
@@ -19,7 +23,7 @@ export const NOTE_ATTEMPT = "date(0,us),sub(txn.began),bool,add(1),set-var(txn.a
 /** Settings of a backend that retries requests. */
 export const RETRY_SETTINGS: readonly string[] = [
   "retry-on conn-failure empty-response 502 503",
-  "http-request set-var(txn.began) date(0,us)",
+  "http-request set-var(txn.began) date(0,us) unless { var(txn.began) -m found }",
   ...[502, 503].map((status) => `http-response set-status ${status} if { res.hdr(${STATUS_HEADER}) -m str ${status} }`),
   `http-response del-header ${STATUS_HEADER}`,
 ];
