@@ -9,6 +9,6 @@ export {
   probePort,
 } from "./path-probes.ts";
 export { type Proxy, ProxyError, type ProxyStatus, type ResponsesBySlot, type Traffic } from "./port.ts";
-export { listeningPorts, listTcpPeers, machineRoutes } from "./proc-net.ts";
+export { countConnections, listeningPorts, listTcpPeers, machineRoutes } from "./proc-net.ts";
 export { rangeProblem } from "./system-names.ts";
 export { SystemProxy } from "./system-proxy.ts";

@@ -21,6 +21,18 @@ export async function listeningPorts(net: string, { hasLoopback = true } = {}): 
   );
 }
 
+/** The states in which a server may still send: ESTABLISHED, SYN_RECV, FIN_WAIT1, CLOSE_WAIT and LAST_ACK. */
+const OPEN_STATES = /^0[13489]$/;
+
+/** Returns the number of open connections that other hosts have to some ports. `net` is a directory such as /proc/net. */
+export async function countConnections(net: string, ports: readonly number[]): Promise<number> {
+  const rows = [...(await rowsOf(`${net}/tcp`)), ...(await rowsOf(`${net}/tcp6`))];
+  return rows.filter(([, own = "", remote = "", state = ""]) => {
+    const [address = "", port = ""] = own.split(":");
+    return OPEN_STATES.test(state) && ports.includes(Number.parseInt(port, 16)) && !remote.startsWith(address);
+  }).length;
+}
+
 /** Returns the IPv4 addresses with which this machine has TCP connections. */
 export async function listTcpPeers(): Promise<string[]> {
   return [...(await rowsOf("/proc/net/tcp")), ...(await rowsOf("/proc/net/tcp6"))].flatMap(([, , remote = ""]) => {

@@ -5,6 +5,7 @@ import { run } from "@keelson/host/command";
 import { debianTree, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { nameFiles } from "../src/core/names.ts";
+import type { Table } from "../src/core/table.ts";
 import { EMPTY, inTree } from "./lab.ts";
 
 // The older nft of the two supported releases.
@@ -17,10 +18,12 @@ if (!tree.ok) process.stdout.write(`skipped: packet filter: ${tree.reason}\n`);
 const FLEET_NETWORK = resolve(import.meta.dirname, "../../../image/rootfs/usr/lib/keelson/fleet-network");
 const ISOLATED = ["unshare", "--net", "--pid", "--fork", "--mount-proc", "--kill-child", "sh", "-ec"] as const;
 
-/** Prints the connections that succeed. */
-const SCRIPT = `mount -t tmpfs none /run; cp -a /etc/alternatives /etc/protocols etc; mount --bind etc /etc; mkdir /run/fleet; cp -r dns /run/fleet
+const PRELUDE = `mount -t tmpfs none /run; cp -a /etc/alternatives /etc/protocols etc; mount --bind etc /etc; mkdir /run/fleet; cp -r dns /run/fleet
 PATH=$PWD:$PATH
-attach() {
+`;
+
+/** Prints the connections that succeed. */
+const SCRIPT = `attach() {
   ip netns add $1; ip link add $2 up type veth peer eth0 netns $1; ip address add $4.1/24 dev $3
   ip -n $1 address add $4.254/24 dev eth0; ip -n $1 link set eth0 up; ip -n $1 route add default via $4.1
   for port in 53 80; do ip netns exec $1 busybox httpd -p $port -h dns; done
@@ -42,11 +45,8 @@ try dns container 169.254.169.254:53
 try machine "" 169.254.169.254
 wait`;
 
-it.skipIf(!tree.ok).each([
-  ["without the settings, forwards everything", false, "", ["metadata", "routed"]],
-  ["blocks the metadata service and routing, but nothing else", true, "#net.ipv4.ip_forward=1", []],
-  ["still routes where the administrator has turned forwarding on", true, "net.ipv4.ip_forward = 1", ["routed"]],
-])("%s", async (_title, isBlocked, sysctl, further) => {
+/** Runs a script on a machine that has the files of a table, and returns the lines that it prints. */
+async function runWith(table: Table, script: string, sysctl = ""): Promise<string[]> {
   await using work = await tempDir("filter");
   for (const name of ["etc", "dns"]) await mkdir(work.join(name));
   await writeFile(work.join("etc/sysctl.conf"), `${sysctl}\n`);
@@ -55,13 +55,60 @@ it.skipIf(!tree.ok).each([
     (word) => `'${word}'`,
   );
   await writeFile(work.join("nft"), `#!/bin/sh\ncat >input; exec ${nft.join(" ")}\n`, { mode: 0o755 });
-  for (const [name, text] of nameFiles(
-    { ...EMPTY, blocksMetadata: isBlocked, blocksRouting: isBlocked },
-    "/run/fleet/dns",
-  ))
-    await writeFile(work.join("dns", name), text);
-  const { stdout } = await run([...ISOLATED, SCRIPT], { cwd: work.path, timeoutMs: 60_000 });
-  expect(stdout.trim().split("\n").sort()).toEqual(
+  for (const [name, text] of nameFiles(table, "/run/fleet/dns")) await writeFile(work.join("dns", name), text);
+  const { stdout } = await run([...ISOLATED, PRELUDE + script], { cwd: work.path, timeoutMs: 60_000 });
+  return stdout.trim().split("\n");
+}
+
+it.skipIf(!tree.ok).each([
+  ["without the settings, forwards everything", false, "", ["metadata", "routed"]],
+  ["blocks the metadata service and routing, but nothing else", true, "#net.ipv4.ip_forward=1", []],
+  ["still routes where the administrator has turned forwarding on", true, "net.ipv4.ip_forward = 1", ["routed"]],
+])("%s", async (_title, isBlocked, sysctl, further) => {
+  const table = { ...EMPTY, blocksMetadata: isBlocked, blocksRouting: isBlocked };
+  expect((await runWith(table, SCRIPT, sysctl)).sort()).toEqual(
     ["published", "outgoing", "kubernetes", "dns", "machine", ...further].sort(),
   );
 });
+
+/** Prints who answers each caller of a service: its container `db`, or a web server on the port of the proxy. */
+const SHORTCUTS = `ip link set lo up; echo 1 >/proc/sys/net/ipv4/ip_forward
+for n in 0 1 2; do ip link add rktp$n up type bridge; ip address add 172.16.$n.1/24 dev rktp$n; done
+attach() {
+  ip netns add $1; ip link add name $1 up master rktp$2 type veth peer eth0 netns $1; ip link set dev $1 type bridge_slave hairpin on
+  ip -n $1 address add 172.16.$2.$3/24 dev eth0; ip -n $1 link set eth0 up; ip -n $1 route add default via 172.16.$2.1
+}
+attach db 0 2; attach shop 0 3; attach blog 1 2; attach other 2 2
+${FLEET_NETWORK} start
+for name in db proxy; do mkdir $name; echo $name >$name/index.html; done
+ip netns exec db busybox httpd -p 5432 -h db; busybox httpd -p 49155 -h proxy
+try() { echo "$1: $(\${2:+ip netns exec $2} curl -sm 15 --noproxy '*' http://240.1.0.0:\${3:-5432}/)"; }
+try "own project" shop; try again shop; try itself db; try machine; try "allowed project" blog
+try "other project" other; try "other port" shop 80
+echo 'table ip firewall { chain out { type filter hook forward priority 0; policy drop; }; }' | nft -f -
+try "behind a firewall" shop`;
+
+it.skipIf(!tree.ok).each([0, 1])(
+  "takes a shortcut only where it may and can, with bridge-nf-call-iptables=%i",
+  async (flag) => {
+    const shortcut = { address: "172.16.0.2", ports: [5432] };
+    const table = {
+      ...EMPTY,
+      blocksRouting: true,
+      subnets: { "172.16.0.0/24": "shop", "172.16.1.0/24": "blog", "172.16.2.0/24": "other" },
+      services: [
+        { name: "db", address: "240.1.0.0", names: [], callers: ["shop", "blog"], routes: [], slots: [], shortcut },
+      ],
+    };
+    expect(await runWith(table, `sysctl -qew net.bridge.bridge-nf-call-iptables=${flag}\n${SHORTCUTS}`)).toEqual([
+      "own project: db",
+      "again: db",
+      "itself: db",
+      "machine: db",
+      "allowed project: db",
+      "other project: proxy",
+      "other port: proxy",
+      "behind a firewall: proxy",
+    ]);
+  },
+);

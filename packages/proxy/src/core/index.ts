@@ -17,6 +17,7 @@ export {
   type ProxyKeys,
   type Route,
   type RouteId,
+  routeOf,
   SELF_CHECK_TOKEN,
   type Slot,
   type Table,

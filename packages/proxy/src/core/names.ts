@@ -1,4 +1,5 @@
 import { addressAt, gatewayOf, locateNameServer, SERVICE_SUBNETS, serviceAddress } from "./addresses.ts";
+import { formatShortcuts } from "./shortcuts.ts";
 import { checkTable } from "./syntax.ts";
 import { DNS_PORT, DOMAIN, DYNAMIC_PORT_MIN, NAMES_PORT, type Table } from "./table.ts";
 import { createClusterZone, createProjectZone, createSharedZone, formatHosts, type Zone } from "./zones.ts";
@@ -88,9 +89,8 @@ ${POD_INTERFACES.map((name) => `    iifname "${name}" accept; oifname "${name}" 
 `;
 
 /**
- * Returns the rules that lead to the proxy. All connections lead to one port of it, so no conntrack entry is ever stale. The rules'
- * priority is before that of the CNI
- * plugins, whose published ports match all local addresses. Only the proxy and published ports lead into the bridge of a project.
+ * Returns the rules that lead to the proxy. Apart from shortcuts, all connections lead to one port of it. The rules' priority is before that of the CNI
+ * plugins, whose published ports match all local addresses. Only the proxy, shortcuts and published ports lead into the bridge of a project.
  * The proxy would accept a connection to a closed port, which misleads `nc -z`, so such a connection is not passed to it, and is then refused.
  * The chain `probe` comes after all other firewalls, and ends the connections of `isForwardingBlocked` before they leave the machine.
  */
@@ -105,11 +105,12 @@ function packetFilter(table: Table): string {
   return `table ip fleet
 delete table ip fleet
 table ip fleet {
-${formatPortSets(table)}\
+${formatPortSets(table)}${formatShortcuts(table)}\
   chain names {
 ${toProjects.join("")}\
     ${isQuery} dnat to ${gateway}:${DNS_PORT}
     ip daddr @known tcp dport < ${DYNAMIC_PORT_MIN} ip daddr . tcp dport != @open return
+    ip daddr ${services} jump shortcuts
     ip daddr ${services} meta l4proto tcp dnat to ${gateway}:${NAMES_PORT}
   }
   chain containers { type nat hook prerouting priority -110; iifname "rkt*" jump names; }

@@ -57,12 +57,12 @@ export function checkTable({ range, services, subnets, ingress }: Table, keys?: 
     check("subnet", ...exempt);
   }
   check("address", ingress?.floating?.address, ingress?.floating?.own, ...(ingress?.floating?.peers ?? []));
-  for (const { name, address, names, localNames = [], callers, healthPath, healthHost, slots } of services) {
+  for (const { name, address, names, localNames = [], callers, healthPath, healthHost, slots, shortcut } of services) {
     check("name", name, ...callers.filter((caller) => caller !== "*"));
     check("host", ...names, ...localNames);
     check("healthPath", healthPath);
     check("host", healthHost);
-    check("address", address);
+    check("address", address, shortcut?.address);
     for (const { fallback } of slots) check("address", fallback?.peer?.address, fallback?.local?.address);
     for (const { peer, local, direct } of slots)
       check("address", peer?.address, local?.address, direct?.machine, direct?.container);

@@ -42,6 +42,8 @@ export interface ProxiedService {
   readonly localNames?: readonly string[];
   /** The ports that accept connections at its address, in addition to those from {@link DYNAMIC_PORT_MIN} on. Default: all. */
   readonly openPorts?: readonly number[];
+  /** The container on this machine to which the kernel forwards some ports, past the proxy. */
+  readonly shortcut?: { readonly address: string; readonly ports: readonly number[] };
   /** Projects that may call it; `*` for all. */
   readonly callers: readonly string[];
   /** Checked on the first HTTP route. */

@@ -47,6 +47,7 @@ const service = fc.record({
   isGrpc: fc.boolean(),
   maxConnections: optional(fc.integer({ min: 1, max: 10_000 })),
   holdUntilMs: optional(fc.nat()),
+  shortcut: optional(fc.record({ address: fc.ipV4(), ports: fc.uniqueArray(port, { minLength: 1 }) })),
   routes: fc.subarray([...ROUTES]),
   slots: fc.array(
     fc.record({

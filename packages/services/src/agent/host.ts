@@ -22,6 +22,8 @@ export interface Installed extends Address {
   readonly hasLayerLimit?: true;
   /** See `HealthReport.openPorts`. */
   openPorts?: readonly number[];
+  /** The ports on which it may have connections that do not pass the proxy. See `findShortcut`. */
+  shortcutPorts?: readonly number[];
   /** See `HealthReport.hungId`. */
   hungId?: string;
   /** Set while it is healthy but the proxy may not have it yet. Other machines must not hear of it before. */
@@ -65,6 +67,8 @@ export interface ReplicaHost {
   readUnnamedVolumes(unit: UnitName): Promise<string[]>;
   /** Returns the TCP ports that are open to other hosts in the network of a process. No connection is made, since a database may block a client that only connects. */
   readOpenPorts(pid: number): Promise<ReadonlySet<number>>;
+  /** Returns the number of connections that others have to some ports in the network namespace of a process. */
+  countConnections(pid: number, ports: readonly number[]): Promise<number>;
   /** Checks a port, or a path on it. Returns the problem, if any. Never rejects. */
   probe(
     address: string,

@@ -6,7 +6,7 @@ import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
 import { listOptional, readOptional } from "@keelson/host/optional";
-import { listeningPorts, machineRoutes } from "@keelson/proxy";
+import { countConnections, listeningPorts, machineRoutes } from "@keelson/proxy";
 import { addressAt, subnetsOverlap } from "@keelson/proxy/core";
 import { parseJsonObject, type UnitName } from "@keelson/types";
 import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
@@ -196,6 +196,10 @@ export class MachineHost implements ReplicaHost {
 
   readOpenPorts(pid: number): Promise<ReadonlySet<number>> {
     return listeningPorts(`/proc/${pid}/net`, { hasLoopback: false });
+  }
+
+  countConnections(pid: number, ports: readonly number[]): Promise<number> {
+    return countConnections(`/proc/${pid}/net`, ports);
   }
 
   #pathOf(name: string): string {

@@ -4,6 +4,7 @@ import type { ProxyKeys, Table } from "@keelson/proxy/core";
 import { formatErrorChain } from "@keelson/types";
 import type { ResponseReport } from "../core/error-rates/records.ts";
 import { NoKeyError } from "../core/errors.ts";
+import { replicaUnit } from "../core/names.ts";
 import { canFailOpen } from "../core/readiness.ts";
 import type { Collections } from "../core/schemas.ts";
 import { tableOf } from "../core/table.ts";
@@ -120,6 +121,10 @@ export class ProxySync {
     const table = this.#table();
     const text = JSON.stringify([table, keys]);
     if (text === this.#applied.text && clock.monotonicMs() - this.#applied.atMs < REPEAT_MS) return;
+    for (const { name, shortcut } of table.services) {
+      const replica = shortcut && host.state.replicas[replicaUnit(name, 1)];
+      if (replica !== undefined) replica.shortcutPorts = shortcut?.ports;
+    }
     const { peerPort, takenPorts, problem: ofProxy } = await proxy.apply(table, keys);
     this.#applied = { text, atMs: clock.monotonicMs() };
     const isServing = ({ ingress }: Partial<Table> = {}) =>

@@ -17,7 +17,7 @@ import {
   STOPPED,
 } from "../core/readiness.ts";
 import { type ReplicaInfo, replicaInfo } from "../core/replica-unit.ts";
-import { type FileEntries, REGISTRY_AUTH, type Runtime } from "../core/schemas.ts";
+import { type FileEntries, REGISTRY_AUTH } from "../core/schemas.ts";
 import { secretFiles } from "../core/secret-files.ts";
 import type { ServiceView } from "../core/view.ts";
 import type { ClusterImages } from "../images/open.ts";
@@ -163,7 +163,7 @@ export class Replicas implements Hooks {
     this.#admission.cancelRestart(name);
     let isStopped = false;
     try {
-      await this.#drain(name, replica.runtime, signal).catch((error: unknown) => {
+      await this.#drain(name, replica, signal).catch((error: unknown) => {
         this.#options.logger.warn("connections were not drained", { unit: name, error: formatErrorChain(error) });
       });
       signal?.throwIfAborted();
@@ -332,9 +332,9 @@ export class Replicas implements Hooks {
     this.#checked.delete(replica);
   }
 
-  /** Waits until this machine's proxy has no session with a replica. All traffic passes through it, so no other machine has to know yet. */
-  async #drain(name: UnitName, runtime: Runtime, signal: AbortSignal | undefined): Promise<void> {
-    const { host, proxy, clock, sync } = this.#options;
+  /** Waits until a replica has no session. All its traffic passes this machine's proxy or packet filter, so no other machine has to know yet. */
+  async #drain(name: UnitName, { runtime, shortcutPorts }: Installed, signal: AbortSignal | undefined): Promise<void> {
+    const { host, manager, proxy, clock, sync } = this.#options;
     const { service = "", index = 0 } = parseReplicaUnit(name) ?? {};
     await sync();
     const { slots = [], holdUntilMs } = host.state.table?.services.find((one) => one.name === service) ?? {};
@@ -345,8 +345,10 @@ export class Replicas implements Hooks {
     // A user who allows more time than the whole hold prefers the open requests to the new ones.
     const isShortened = isHeld && runtime.drainMs <= HOLD_MS;
     const endMs = clock.monotonicMs() + (isShortened ? Math.min(runtime.drainMs, HELD_DRAIN_MS) : runtime.drainMs);
+    const pid = hasOthers && shortcutPorts !== undefined ? (await manager.status(name)).mainPid : undefined;
     while (routes.length > 0 && clock.monotonicMs() < endMs && signal?.aborted !== true) {
       await sleep(clock, DRAIN_POLL_MS, signal);
+      if (pid !== undefined && (await host.countConnections(pid, shortcutPorts ?? [])) > 0) continue;
       const sessions = await proxy.sessions(service, index, routes);
       // WebSockets do not end by themselves, so waiting for them would only prolong the pause.
       if (sessions === 0 || (isHeld && sessions === (await proxy.countUpgraded?.(service, routes)))) return;

@@ -1,5 +1,6 @@
 import type { Table } from "@keelson/proxy/core";
 import { expect, it } from "vitest";
+import type { SimService } from "../testing/sim-services.ts";
 import { makeContentId, makeRecipient, propose, TestCluster } from "../testing/test-cluster.ts";
 import { type LocalReplica, tableOf } from "./table.ts";
 
@@ -124,4 +125,22 @@ it.each(["m1", "m2"])("makes an ejected replica on %s a fallback", (machineId) =
   const here = { runtime: CONTAINER.runtime, address: "172.16.64.2", isReady: machineId === "m1" };
   const slot = build(start(machineId).put("ejection", "web", { replicas }), undefined, here).services[0]?.slots[1];
   expect([slot?.peer, slot?.local, slot?.fallback?.peer?.machineId]).toEqual([undefined, undefined, machineId]);
+});
+
+it.for<[string, Partial<SimService>, Partial<LocalReplica>, number[] | undefined]>([
+  ["a single ready replica", {}, {}, [25, 5432]],
+  ["a replica that is not ready", {}, { isReady: false }, undefined],
+  ["a replica whose ports are unknown", {}, { openPorts: undefined }, undefined],
+  ["a replica in the machine's network", {}, { runtime: { ...CONTAINER.runtime, network: "host" } }, undefined],
+  ["one of two replicas", { replicas: 2 }, {}, undefined],
+  ["a service with a connection limit", { maxConnections: 5 }, {}, undefined],
+  ["a service that does not fail open", { failOpen: false }, {}, undefined],
+])("chooses the TCP ports that bypass the proxy for %s", ([, settings, changes, ports]) => {
+  const { runtime } = CONTAINER;
+  const cluster = new TestCluster().run(propose({ replicas: 1, failOpen: true, ...settings }, runtime));
+  const local = { runtime, address: "172.16.64.2", isReady: true, openPorts: [25, 80, 5432], ...changes };
+  expect(build(cluster, undefined, local).services[0]?.shortcut?.ports).toEqual(ports);
+  cluster.startUnit("web@0.service", cluster.view.fleet.unit(UNIT)?.options ?? [], "m2");
+  cluster.report("web@0.service", { openPorts: [] });
+  expect(build(cluster, undefined, local).services[0]?.shortcut, "next to a surge replica").toBeUndefined();
 });

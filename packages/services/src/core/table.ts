@@ -8,6 +8,7 @@ import { findOpenPorts } from "./open-ports.ts";
 import { listReadyStandIns } from "./repair/handover.ts";
 import { instancesOf } from "./rollout/observe.ts";
 import type { Runtime, ServiceRecord } from "./schemas.ts";
+import { findShortcut } from "./shortcut.ts";
 import { findHoldDeadline } from "./traffic-hold.ts";
 import { outdatedMachines } from "./versions.ts";
 import type { ServiceView } from "./view.ts";
@@ -49,6 +50,7 @@ export function tableOf(view: ServiceView, local: LocalState): Table {
     const service = serviceOf(view, record, local, previous.get(record.name));
     return {
       ...service,
+      shortcut: findShortcut(record, service),
       names: service.routes.length === 0 ? [] : service.names.filter((name) => !machineNames.has(name)),
     };
   });
@@ -72,7 +74,7 @@ export function tableOf(view: ServiceView, local: LocalState): Table {
 function refreshSlots(view: ServiceView, service: ProxiedService, local: LocalState): ProxiedService {
   const hasOwnName = service.routes.some(({ id }) => id === "all");
   const slots = service.slots.map((slot, i) => slotOf(view, replicaUnit(service.name, i), local, slot, hasOwnName));
-  return { ...service, slots, holdUntilMs: undefined, openPorts: undefined };
+  return { ...service, slots, holdUntilMs: undefined, openPorts: undefined, shortcut: undefined };
 }
 
 /** Adds the hosts and ports that some services had in the previous table, unless another service has taken them. */

@@ -254,6 +254,7 @@ export class SimServices implements AsyncDisposable {
           path.includes("/.units/"),
         ),
       readOpenPorts: async () => new Set(),
+      countConnections: async () => 0,
       probe: async (unit, _port, _path, timeoutMs) =>
         machine.manager.pid(unit) === undefined ||
         ((await manager.content(unit))?.includes("unready") && !this.isEveryReplicaListening)
