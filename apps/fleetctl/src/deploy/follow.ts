@@ -140,7 +140,9 @@ function progressOf({ phase, replicas, revision, waitsFor, job }: ServiceEntity)
             afterMs: REASON_MS,
           },
         ];
-  return replicas.flatMap(({ unit, index, condition, machine, reason, revision: own }) => {
+  return replicas.flatMap(({ unit, index, condition, machine, reason, isSpare, revision: own }) => {
+    // No deploy waits for a spare, and one that fails is reported as the failure of the deploy.
+    if (isSpare === true) return [];
     const label = index === 0 ? "surge replica" : short(unit);
     if (condition === "ready") return own === revision ? { text: `${label} is ready on ${machine}`, afterMs: 0 } : [];
     if (index === 0 && condition === "unschedulable")

@@ -19,6 +19,8 @@ export interface ServiceState {
     readonly index: number;
     readonly revision: number;
     readonly condition: string;
+    /** Set for a further surge replica. */
+    readonly isSpare?: boolean;
     readonly isCompleted?: boolean;
     readonly machine?: string;
     readonly reason?: string;
@@ -174,7 +176,8 @@ function pageService(state: ServiceState, canChange: boolean, problem: string | 
 const updatedOf = ({ replicas, revision, wanted }: ServiceState): number =>
   Math.min(
     wanted,
-    replicas.filter((one) => one.index > 0 && one.revision === revision && one.condition === "ready").length,
+    replicas.filter((one) => one.index > 0 && !one.isSpare && one.revision === revision && one.condition === "ready")
+      .length,
   );
 const lastEnded = ({ job }: ServiceState) => job?.runs.findLast(({ end }) => end !== undefined);
 
@@ -199,7 +202,8 @@ function noteOf(state: ServiceState): string {
   const { name, phase, failure, requested, goodRevision, waitsFor, replicas, wanted, job, certificates } = state;
   const on = (machine: string | undefined) => (machine === undefined ? "" : ` on ${machine}`);
   if (phase === "deploying" && waitsFor !== undefined) return `Revision ${requested} waits for ${waitsFor}.`;
-  const late = job === undefined ? replicas.find(({ condition }) => condition !== "ready") : undefined;
+  const late =
+    job === undefined ? replicas.find(({ condition, isSpare }) => condition !== "ready" && !isSpare) : undefined;
   const run = failure === undefined ? lastEnded(state) : undefined;
   const culprit = failure?.unit === undefined ? "" : `${failure.unit.replace(/\.service$/, "")}${on(failure.machine)} `;
   const sentences = [
@@ -217,9 +221,9 @@ function noteOf(state: ServiceState): string {
 function rowsOf({ name, replicas, job }: ServiceState): PageRow[] {
   const detail = (...parts: (string | undefined)[]) => parts.filter(Boolean).join(" · ");
   if (job === undefined)
-    return replicas.map(({ index, machine, revision, condition, reason }) => ({
+    return replicas.map(({ index, machine, revision, condition, reason, isSpare }) => ({
       name: `${name}@${index}`,
-      detail: detail(index === 0 ? "surge replica" : "", machine, `revision ${revision}`, reason),
+      detail: detail(index === 0 || isSpare ? "surge replica" : "", machine, `revision ${revision}`, reason),
       status: condition === "ready" ? { text: "ready", tone: "good" } : { text: "not ready", tone: "busy" },
     }));
   return job.runs.toReversed().map(({ number, machine, createdMs, end }) => ({

@@ -17,6 +17,7 @@ import {
   STOPPED,
 } from "../core/readiness.ts";
 import { type ReplicaInfo, replicaInfo } from "../core/replica-unit.ts";
+import { explainWaitingSpare } from "../core/rollout/spares.ts";
 import { type FileEntries, REGISTRY_AUTH } from "../core/schemas.ts";
 import { secretFiles } from "../core/secret-files.ts";
 import type { ServiceView } from "../core/view.ts";
@@ -311,7 +312,11 @@ export class Replicas implements Hooks {
       // Services that wait for this one connect as soon as it is ready.
       if (problem === undefined && replica.readiness.health !== "healthy") await this.#ports.look(name, replica);
       if (!isDue() || invocationId !== replica.readiness.invocationId) continue;
-      this.#set(name, replica, noteCheck(replica.readiness, problem, clock.wallMs(), retries));
+      const isFirstPass = problem === undefined && !isInService(replica.readiness);
+      const healthReason = isFirstPass ? explainWaitingSpare(view, name) : undefined;
+      if (healthReason !== undefined)
+        this.#set(name, replica, { ...replica.readiness, healthReason, isUnresponsive: false });
+      else this.#set(name, replica, noteCheck(replica.readiness, problem, clock.wallMs(), retries));
       if (replica.unrouted !== undefined) {
         try {
           await sync();

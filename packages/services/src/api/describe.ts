@@ -6,9 +6,10 @@ import { hostNames, replicaUnit, routesOf, SURGE, specsOf } from "../core/names.
 import { listNetworkWarnings } from "../core/network.ts";
 import { CLEAN_EXIT } from "../core/readiness.ts";
 import { observeRelease } from "../core/rollout/atomic.ts";
-import type { Observation } from "../core/rollout/model.ts";
+import type { Observation, Replica } from "../core/rollout/model.ts";
 import { observe } from "../core/rollout/observe.ts";
 import { positionsOf } from "../core/rollout/replace.ts";
+import { isSpare } from "../core/rollout/spares.ts";
 import type { ServiceRecord } from "../core/schemas.ts";
 import { explainUnreadable, type ServiceView } from "../core/view.ts";
 import { listVolumesOn } from "../core/volumes/usage.ts";
@@ -70,6 +71,7 @@ export function createDescriber(
         condition,
         reason,
         machine: nameOf(id),
+        isSpare: isSpare(record, { index, revision }) || undefined,
         isCompleted: view.fleet.states(unit).get(id ?? "")?.subState === "exited" || undefined,
       })),
       stopping: seen.stopping,
@@ -95,11 +97,14 @@ export function createDescriber(
   };
 }
 
+const isSurge = (record: ServiceRecord, replica: Pick<Replica, "index" | "revision">): boolean =>
+  replica.index === SURGE || isSpare(record, replica);
+
 function countReplicas(seen: Observation): Pick<ServiceEntity, "wanted" | "ready"> {
   if (seen.record.wanted.runtime.isJob || specsOf(seen.record).length === 0) return { wanted: 0, ready: 0 };
   return {
     wanted: positionsOf(seen).length,
-    ready: seen.replicas.filter(({ index, condition }) => index !== SURGE && condition === "ready").length,
+    ready: seen.replicas.filter((one) => !isSurge(seen.record, one) && one.condition === "ready").length,
   };
 }
 

@@ -55,6 +55,8 @@ export const ReplicaEntity = z.object({
   /** Name of its machine. */
   machine: text.optional(),
   condition: code("ready", "unknown", "down", "unschedulable"),
+  /** Set for a further surge replica, which only exists during a deploy. */
+  isSpare: z.boolean().optional(),
   /** Set if its process has exited with 0, and `RemainAfterExit=` keeps it ready. */
   isCompleted: z.boolean().optional(),
   /** Why it is not ready. */

@@ -7,6 +7,7 @@ import { hostNames, parseReplicaUnit, replicaUnit, routesOf, specsOf } from "./n
 import { findOpenPorts } from "./open-ports.ts";
 import { listReadyStandIns } from "./repair/handover.ts";
 import { instancesOf } from "./rollout/observe.ts";
+import { limitSpares } from "./rollout/spares.ts";
 import type { Runtime, ServiceRecord } from "./schemas.ts";
 import { findShortcut } from "./shortcut.ts";
 import { findHoldDeadline } from "./traffic-hold.ts";
@@ -100,12 +101,10 @@ function serviceOf(
   const indexes = [...instancesOf(view, name)].map((unit) =>
     unit.requirements.service === undefined ? 0 : (parseReplicaUnit(unit.name)?.index ?? 0),
   );
-  // A power of two that never shrinks, since each change is a reload.
-  const length = Math.max(
-    4,
-    previous?.slots.length ?? 0,
-    2 ** Math.ceil(Math.log2(Math.max(record.wanted.settings.replicas, ...indexes) + 1)),
-  );
+  const needed = Math.max(record.wanted.settings.replicas + limitSpares(record.wanted), ...indexes) + 1;
+  // The number of slots grows in steps and never shrinks, since each change is a reload.
+  const step = [4, 6].find((count) => count >= needed) ?? 2 ** Math.ceil(Math.log2(needed));
+  const length = Math.max(step, previous?.slots.length ?? 0);
   const units = Array.from({ length }, (_, i) => replicaUnit(name, i));
   const runtimes = [
     ...specs.map(({ runtime }) => runtime),

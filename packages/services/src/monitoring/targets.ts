@@ -4,6 +4,7 @@ import type { TargetsQuery } from "../api/entities.ts";
 import { parseReplicaUnit, routesOf, SURGE } from "../core/names.ts";
 import { replicaInfo } from "../core/replica-unit.ts";
 import { instancesOf } from "../core/rollout/observe.ts";
+import { isSpare } from "../core/rollout/spares.ts";
 import type { Parts } from "../parts.ts";
 
 /** `GET /prometheus?service=&port=`: the replicas, ready or not, for `http_sd_configs`. Without `port`, each has its first HTTP port. */
@@ -12,12 +13,14 @@ export function replicaTargets(
   { service, port: given }: TargetsQuery,
 ): { targets: string[]; labels: Labels }[] {
   const names = service?.split(",") ?? [];
-  return view.listedServices().flatMap(({ name, address, wanted }) => {
+  return view.listedServices().flatMap((record) => {
+    const { name, address, wanted } = record;
     if (wanted.runtime.isJob || (names.length > 0 && !names.includes(name))) return [];
     return [...instancesOf(view, name)].flatMap(({ name: unit, options, target = "" }) => {
       const [info, index = SURGE] = [replicaInfo(options), parseReplicaUnit(unit)?.index];
       const machine = view.fleet.machine(target)?.record;
       if (info === undefined || machine === undefined || index === SURGE || info.runtime.network === "none") return [];
+      if (isSpare(record, { index, revision: info.revision })) return [];
       const port =
         given ??
         routesOf(info.runtime, view.fleet.states(unit).get(target)?.autoPort).find(({ id }) => id === "h0")?.port;

@@ -3,6 +3,7 @@ import { SURGE } from "../names.ts";
 import type { Failure } from "../schemas.ts";
 import { isProven, type Observation, type Replica, readMinReadyMs, type Timers } from "./model.ts";
 import { isSuspended, type Position } from "./replace.ts";
+import { isSpare } from "./spares.ts";
 
 /** Time for which a deploy waits for a machine that fits. */
 const UNSCHEDULABLE_MS = 60_000;
@@ -38,7 +39,10 @@ export function findFailure(
     starting ??
     [...own, ...replicas].find(
       (one) =>
-        one.condition !== "ready" && !suspended.has(one) && !(one.index === SURGE && one.condition === "unschedulable"),
+        one.condition !== "ready" &&
+        !suspended.has(one) &&
+        !isSpare(record, one) &&
+        !(one.index === SURGE && one.condition === "unschedulable"),
     );
   if (seen.isDoubtful && own.some(({ condition }) => condition === "ready")) return undefined;
   const lacksSurge = replicas.some(({ index, condition }) => index === SURGE && condition === "unschedulable");

@@ -59,6 +59,8 @@ export interface Observation {
   readonly areMachinesUnsettled?: boolean;
   /** False while a surge replica would take the place to which another replica is to move. */
   readonly maySurge: boolean;
+  /** The number of spares that may start. See spares.ts. Default: 0. */
+  readonly spares?: number;
   /** Whether another service of its project is still starting. Only in a deploy with `mayExit`. */
   readonly isProjectStarting: boolean;
   /** Whether the canary is watched for longer, to collect evidence about its error rate. */

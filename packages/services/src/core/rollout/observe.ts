@@ -13,6 +13,7 @@ import type { ServiceView } from "../view.ts";
 import { observeRelease } from "./atomic.ts";
 import type { Observation, Replica } from "./model.ts";
 import { isSettled } from "./model.ts";
+import { countRoomForSpares } from "./spares.ts";
 
 /** Returns the instances of a template. */
 export function* instancesOf({ fleet }: ServiceView, prefix: string): Iterable<UnitRecord> {
@@ -63,6 +64,7 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
     isProjectStarting: record.phase === "deploying" && record.mayExit === true && isProjectStarting(view, record),
     // A surge replica would serve from an empty volume.
     maySurge: move?.hasRoomForSurge !== false && !replicas.some(({ unit }) => hasUnnamedVolumes(fleet.unit(unit))),
+    spares: countRoomForSpares(view, record),
     isDoubtful: record.phase === "deploying" && isCanaryDoubtful(record, readReports(view).get(name)),
     errorRate:
       record.phase === "deploying" ? compareRevisions(record, replicas, readReports(view).get(name)) : undefined,

@@ -3,6 +3,7 @@ import { replicaUnit, SURGE } from "../names.ts";
 import type { ServiceRecord } from "../schemas.ts";
 import { calculateMinAvailable, mayServe, mayStop } from "./budget.ts";
 import { type Action, isProven, type Observation, type Replica } from "./model.ts";
+import { isSpare } from "./spares.ts";
 
 /** A replica that should exist. */
 export interface Position {
@@ -56,7 +57,7 @@ interface Round extends Observation {
 export function replaceReplicas(seen: Observation, positions: readonly Position[]): Action[] {
   const round = prepareRound(seen, positions);
   const surged = chooseSurge(round);
-  const replaced = [...surged, ...chooseReplacements(round, surged)];
+  const replaced = [...surged, ...chooseSpares(round), ...chooseReplacements(round, surged)];
   return [
     ...replaced.map((position) => planReplacement(seen.record, position)),
     ...chooseRemovals(round, replaced).map(({ unit }): Action => ({ do: "remove", unit })),
@@ -91,6 +92,14 @@ function chooseSurge({ record, replicas, size, surge, needsSurge }: Round): Posi
   return needsSurge && isFree ? [{ index: SURGE, replica: surge }] : [];
 }
 
+/** Starts the spares once the canary is ready, so that a revision which cannot start is tried only once. */
+function chooseSpares({ record, replicas, size, surge, needsSurge, isDoubtful, spares = 0 }: Round): Position[] {
+  if (!needsSurge || isDoubtful || surge?.condition !== "ready" || isDue(record, surge)) return [];
+  return Array.from({ length: spares }, (_, i) => ({ index: size + 1 + i, replica: undefined })).filter(
+    ({ index }) => !replicas.some((replica) => replica.index === index),
+  );
+}
+
 /** Chooses the missing replicas first, then those that are down, and then those that serve. */
 function chooseReplacements(round: Round, surged: readonly Position[]): Position[] {
   const { record, positions, due, machines, minAvailable } = round;
@@ -119,7 +128,7 @@ function limitNewReplicas({ record, replicas, surge }: Round, surged: readonly P
   if (isProven(record) || updated.length === replicas.length) return Number.POSITIVE_INFINITY;
   // Nobody waits for a surge replica without a machine, or for a global service's replica on a drained one.
   const isCanary = (one: Replica) => one.condition !== "unschedulable" || (one !== surge && one.boundTo === undefined);
-  return surged.length > 0 || updated.some(isCanary) ? 0 : 1;
+  return surged.length > 0 || updated.some((one) => isCanary(one) && !isSpare(record, one)) ? 0 : 1;
 }
 
 /** Chooses the replicas without a position, highest number first, as long as the service is complete without them. */
@@ -128,7 +137,10 @@ function chooseRemovals(round: Round, replaced: readonly Position[]): Replica[] 
   const kept = new Set(positions.map(({ replica }) => replica));
   // A revert would need the surplus replicas again, and the surge replica is the canary.
   const isOnTrial = !isProven(record) && size > 0;
-  const isNeeded = (one: Replica) => (one === surge ? needsSurge || (isOnTrial && !isDue(record, one)) : isOnTrial);
+  const isNeeded = (one: Replica) => {
+    if (one === surge) return needsSurge || (isOnTrial && !isDue(record, one));
+    return isSpare(record, one) ? needsSurge && !isDue(record, one) : isOnTrial;
+  };
   const chosen = new Set<Replica>();
   for (const replica of replicas.filter((one) => !kept.has(one) && !isNeeded(one)).toReversed()) {
     const running = listRunning(round, replaced).filter((one) => !chosen.has(one));
