@@ -25,6 +25,7 @@ const COMPARED: Readonly<Record<string, readonly string[]>> = {
   rollout: ["e2e/bench/rollout.ts"],
   volumes: ["e2e/bench/volumes.ts"],
   scheduling: ["e2e/bench/scheduling.ts", "packages/services/bench/scale.ts"],
+  agents: ["packages/services/bench/agents.ts"],
   tls: ["e2e/bench/tls.ts"],
   start: ["packages/etcd/bench/start.ts"],
   etcd: ["kv", "neighbours", "watch", "scale"].map((name) => `packages/etcd/bench/${name}.ts`),

@@ -4,7 +4,7 @@ import type { Services, ServicesContext } from "@keelson/fleet/internal";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
 import { CLUSTER_SOURCES_FILE, type ClusterTls } from "@keelson/images/cluster-sources";
-import { EmbeddedProxy, SystemProxy } from "@keelson/proxy";
+import { EmbeddedProxy, type Proxy, SystemProxy } from "@keelson/proxy";
 import type { OpenVolumeHost } from "@keelson/volumes";
 import { LastStateWriter } from "./agent/last-state.ts";
 import { MachineHost } from "./agent/machine-host.ts";
@@ -48,6 +48,8 @@ export interface ServicesOptions {
   readonly stateDirectory: string;
   /** The socket of an embedded proxy. Default: HAProxy under systemd. */
   readonly proxySocket?: string;
+  /** Takes the place of the proxy at that socket. */
+  readonly embeddedProxy?: Proxy & Pick<EmbeddedProxy, "runtimeDirectory">;
   /** Returns undefined in a cluster without mTLS. */
   readonly membership?: () => Membership | undefined;
   /** Default: this machine can neither back up nor move volumes. */
@@ -59,15 +61,15 @@ export interface ServicesOptions {
 /** Opens the services of one fleetd. Waits for the unit manager. */
 export async function openServices(
   context: ServicesContext,
-  { stateDirectory, proxySocket, membership = () => undefined, openVolumeHost, tls }: ServicesOptions,
+  { stateDirectory, proxySocket, embeddedProxy, membership = () => undefined, openVolumeHost, tls }: ServicesOptions,
 ): Promise<Services> {
   const { registry, manager, machineId, hasEngine } = context;
   const [view, writer] = [new ServiceView(registry), new RegistryWriter(registry)];
-  const proxy = proxySocket === undefined ? new SystemProxy() : new EmbeddedProxy(proxySocket);
-  const isEmbedded = proxy instanceof EmbeddedProxy;
+  const embedded = embeddedProxy ?? (proxySocket === undefined ? undefined : new EmbeddedProxy(proxySocket));
+  const [proxy, isEmbedded] = [embedded ?? new SystemProxy(), embedded !== undefined];
   const host = await retrying(context, "services", async () => {
     const loaded = new Set((await manager.list()).map(({ name }) => name));
-    return await MachineHost.open(isEmbedded ? await proxy.runtimeDirectory() : "/run", loaded, () => view.range);
+    return await MachineHost.open((await embedded?.runtimeDirectory()) ?? "/run", loaded, () => view.range);
   });
   const { identity, save } = await machineKey(stateDirectory);
   const keyring = new Keyring({
