@@ -15,7 +15,7 @@ if (reason !== undefined) process.stdout.write(`skipped: the floating address af
 
 const NAMES = ["m1", "m2"];
 const COPY_MISSING = `mkdir "$2"; cd "$0"
-for file in usr/sbin/keepalived usr/lib/*-linux-gnu/*.so.*; do [ -e "$1/rootfs/$file" ] || cp -a --parents "$file" "$2"; done`;
+for file in etc/keepalived usr/sbin/keepalived usr/lib/*-linux-gnu/*.so.*; do [ -e "$1/rootfs/$file" ] || cp -a --parents "$file" "$2"; done`;
 
 /** Returns the directory of an image with keepalived. */
 async function buildWithKeepalived(parts: AsyncDisposableStack): Promise<string> {
@@ -39,6 +39,8 @@ it.skipIf(reason !== undefined)("moves the floating address after a power cut", 
   await machines.describe(create, () => "", "http://127.0.0.1:8080");
   await machines.boot();
   await site.sh("osctl cluster bootstrap");
+  // The second machine is a worker, which is not part of the ingress by default.
+  await site.eventually("fleetctl --request-timeout 120 ingress --machines m1,m2");
   await machines.deployWeb();
   await site.sh("fleetctl --request-timeout 120 scale web=2");
   const address = vms.addressOf("m1").replace(/\d+$/, "200");
