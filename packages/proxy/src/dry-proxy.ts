@@ -1,5 +1,5 @@
 import { type HaproxyState, haproxyCommands, haproxyFiles, haproxyState } from "./core/haproxy-state.ts";
-import { nameFiles } from "./core/names.ts";
+import { nameFiles, type ZoneCache } from "./core/names.ts";
 import type { ProxyKeys, Table } from "./core/table.ts";
 import type { Proxy, ProxyStatus, Traffic } from "./port.ts";
 
@@ -9,6 +9,7 @@ const HOST = { directory: "/run/fleet/proxy", threads: 1, hasIpv6: true, takenPo
 export class DryProxy implements Proxy {
   table: Table | undefined;
   readonly #peerPort: number;
+  readonly #zones: ZoneCache = {};
   #state: HaproxyState | undefined;
 
   constructor(peerPort: number) {
@@ -16,7 +17,7 @@ export class DryProxy implements Proxy {
   }
 
   async apply(table: Table, keys: ProxyKeys): Promise<ProxyStatus> {
-    nameFiles(table, HOST.directory);
+    nameFiles(table, HOST.directory, this.#zones);
     const state = haproxyState(table, keys, HOST, this.#state?.machines);
     if (this.#state === undefined || haproxyCommands(this.#state, state)?.length !== 0) haproxyFiles(state);
     [this.table, this.#state] = [table, state];

@@ -1,7 +1,7 @@
 import { pathExists, readOptional } from "@keelson/host/optional";
 import { probeTcp } from "@keelson/host/tcp";
 import { gatewayOf, subnetsOverlap } from "./core/addresses.ts";
-import { listNameServers, nameFiles } from "./core/names.ts";
+import { listNameServers, nameFiles, type ZoneCache } from "./core/names.ts";
 import type { Table } from "./core/table.ts";
 import { ConfigDirectory } from "./directory.ts";
 import { ProxyError } from "./port.ts";
@@ -25,11 +25,12 @@ export async function rangeProblem(range: string): Promise<string | undefined> {
 /** The name servers and the packet filter, in the units `fleet-dns`, `fleet-dns@ADDRESS` and `fleet-network`. */
 export class SystemNames {
   readonly #directory = new ConfigDirectory("/run/fleet/dns", 0o755);
+  readonly #zones: ZoneCache = {};
   #checkedMs = Number.NEGATIVE_INFINITY;
 
   /** @throws ProxyError */
   async apply(table: Table): Promise<void> {
-    const files = nameFiles(table, this.#directory.path);
+    const files = nameFiles(table, this.#directory.path, this.#zones);
     const [address, settings, projects] = await Promise.all(
       ["address", "dnsmasq.conf", "projects"].map((name) => this.#read(name)),
     );

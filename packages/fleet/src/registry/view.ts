@@ -27,6 +27,12 @@ import { UnitPlaces } from "./unit-places.ts";
 /** Part of the view that a change affects. `schedule`: the input of the scheduler; `states`: the states of units on machines, and the records of services. */
 export type Topic = "schedule" | "states";
 
+/** What a key has changed: a unit with its states and pin, a record of the services, or else the machines or the whole view. */
+export interface ViewChange {
+  readonly unit?: UnitName;
+  readonly record?: { readonly kind: string; readonly name: string };
+}
+
 interface Parts {
   object?: Entry;
   targetState?: Entry;
@@ -62,9 +68,21 @@ export class RegistryView {
   /** Of the machines that have left while this view existed. */
   readonly #names = new Map<MachineId, string>();
   readonly #unitNames = new SortedKeys();
+  readonly #serviceVersions = new Map<string, number>();
+  readonly #listeners = new Set<(change: ViewChange) => void>();
 
   constructor(keys: Keys) {
     this.#keys = keys;
+  }
+
+  /** Calls `fn` while each change is applied, until disposed. It is meant for dropping cached results, and must not read the view. @internal */
+  onChange(fn: (change: ViewChange) => void): Disposable {
+    this.#listeners.add(fn);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(fn) };
+  }
+
+  #announce(change: ViewChange): void {
+    for (const fn of this.#listeners) fn(change);
   }
 
   unit(name: UnitName): UnitRecord | undefined {
@@ -191,6 +209,11 @@ export class RegistryView {
     return this.#serviceEntries.get(kind) ?? new Map();
   }
 
+  /** Returns a number that grows whenever the {@link serviceEntries} of a kind change. */
+  serviceVersion(kind: string): number {
+    return this.#serviceVersions.get(kind) ?? 0;
+  }
+
   /** Returns the machines whose engines take part in the election. */
   engines(): MachineId[] {
     return [...this.#engines.values()];
@@ -290,6 +313,8 @@ export class RegistryView {
     // The keys that are read next may lack some of these machines.
     for (const { record } of this.machines()) this.#names.set(record.id, this.nameOf(record.id));
     this.conditions.clear();
+    this.#announce({});
+    for (const [kind, version] of this.#serviceVersions) this.#serviceVersions.set(kind, version + 1);
     for (const part of [this.#parts, this.#units, this.#unitNames, this.#files, this.#serviceEntries, this.#engines])
       part.clear();
     for (const part of [this.#states, this.#machines, this.#places, this.#pins, this.#pinRevisions]) part.clear();
@@ -322,9 +347,11 @@ export class RegistryView {
       const state = entry === undefined ? undefined : parseState(entry.value);
       // A worker can write only keys with its own id, and must not report for another machine by their value.
       this.#states.set(name, leaf, state?.machineId === leaf ? state : undefined);
+      this.#announce({ unit: name });
       return "states";
     }
     if (kind !== "machines") return undefined;
+    this.#announce({});
     if (leaf === "object") this.#applyMachine(name, entry);
     else if (leaf === "cordon" && more !== undefined) this.#machines.setCordon(name, more, entry?.value);
     else if (leaf === "metadata" && more !== undefined) {
@@ -358,11 +385,14 @@ export class RegistryView {
     const entries = this.#serviceEntries.getOrInsertComputed(kind, () => new Map());
     if (entry === undefined) entries.delete(name);
     else entries.set(name, entry);
+    this.#serviceVersions.set(kind, this.serviceVersion(kind) + 1);
+    this.#announce({ record: { kind, name } });
     return kind === "cluster" && name === "migrating" ? "schedule" : "states";
   }
 
   #applyPin(name: UnitName, entry: Entry | undefined): Topic {
     const pin = entry === undefined ? undefined : parsePin(entry.value);
+    this.#announce({ unit: name });
     if (pin === undefined) this.#pins.delete(name);
     else this.#pins.set(name, pin);
     if (entry === undefined) this.#pinRevisions.delete(name);
@@ -380,6 +410,7 @@ export class RegistryView {
   }
 
   #assemble(name: UnitName, { hasNewPin = false } = {}): void {
+    this.#announce({ unit: name });
     const old = this.#units.get(name);
     const { object, targetState, target, why, displacedFrom } = this.#parts.get(name) ?? {};
     for (const machine of old?.displacedFrom ?? []) this.#places.touch(machine);

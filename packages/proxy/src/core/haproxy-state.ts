@@ -13,6 +13,7 @@ import {
   MACHINE_SLOTS_FILE,
   type MachineSlots,
 } from "./machine-checks.ts";
+import { memoize } from "./memoize.ts";
 import { checkTable } from "./syntax.ts";
 import type { ProxiedService, ProxyKeys, Table } from "./table.ts";
 
@@ -38,8 +39,8 @@ export function haproxyState(table: Table, keys: ProxyKeys, host: HaproxyHost, p
     directory,
     frontends: formatFrontends(table, keys, host),
     backends: [
-      ...listMachineChecks(machines, directory),
-      ...table.services.flatMap((service) => backendsOf(service, directory)),
+      ...listChecks(machines, directory),
+      ...table.services.flatMap((service) => listBackends(service, directory)),
     ],
     machines,
     maps: mapsOf(table, keys),
@@ -48,33 +49,40 @@ export function haproxyState(table: Table, keys: ProxyKeys, host: HaproxyHost, p
   };
 }
 
-function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): HaproxyState["maps"] {
-  const [routes, machines, containers] = [
-    new Map<string, string>(),
-    new Map<string, string>(),
-    new Map<string, string>(),
-  ];
-  for (const { name, address, slots, routes: own } of services) {
-    for (const { id, ports } of own) for (const port of ports) routes.set(`${address}:${port}`, `${name}-${id}`);
-    for (const [i, { direct }] of slots.entries()) {
-      const ofReplica = direct && locateReplica({ address, slots }, i);
-      if (direct === undefined || ofReplica === undefined) continue;
-      routes.set(`${ofReplica}:0`, `${name}-r${i}`);
-      machines.set(`${name}-r${i}`, direct.machine);
-      if (direct.container !== undefined) containers.set(`${name}-r${i}`, direct.container);
-    }
+const SERVICE_MAPS = ["machines.map", "containers.map", "routes.map", "holds.map", LOCAL_MAP, "callers.map"] as const;
+type MapEntry = readonly [map: (typeof SERVICE_MAPS)[number], key: string, value: string];
+
+const listChecks = memoize(listMachineChecks);
+const listBackends = memoize(backendsOf);
+const formatSection = memoize(formatBackend);
+
+const listEntries = memoize((service: ProxiedService): MapEntry[] => {
+  const { name, address, slots, routes, callers } = service;
+  const entries: MapEntry[] = [];
+  for (const { id, ports } of routes)
+    for (const port of ports) entries.push(["routes.map", `${address}:${port}`, `${name}-${id}`]);
+  for (const [i, { direct }] of slots.entries()) {
+    const ofReplica = direct && locateReplica(service, i);
+    if (direct === undefined || ofReplica === undefined) continue;
+    entries.push(["routes.map", `${ofReplica}:0`, `${name}-r${i}`], ["machines.map", `${name}-r${i}`, direct.machine]);
+    if (direct.container !== undefined) entries.push(["containers.map", `${name}-r${i}`, direct.container]);
   }
+  for (const pair of listHolds(service)) entries.push(["holds.map", ...pair]);
+  for (const pair of listLocalHops(service)) entries.push([LOCAL_MAP, ...pair]);
+  for (const caller of callers) entries.push(["callers.map", `${address}:${caller}`, "yes"]);
+  return entries;
+});
+
+function mapsOf({ services, subnets, ingress }: Table, keys: ProxyKeys): HaproxyState["maps"] {
+  const ofServices = new Map(SERVICE_MAPS.map((name) => [name, new Map<string, string>()]));
+  for (const service of services)
+    for (const [map, key, value] of listEntries(service)) ofServices.get(map)?.set(key, value);
   const flags = (names: readonly string[]) => new Map(names.map((name) => [name, "yes"]));
   const settings = flags(ingress?.isReady === true ? ["ready"] : []);
   if (ingress?.thumbprint !== undefined) settings.set("thumbprint", ingress.thumbprint);
   return {
-    "machines.map": machines,
-    "containers.map": containers,
-    "routes.map": routes,
-    "holds.map": new Map(services.flatMap(listHolds)),
-    [LOCAL_MAP]: new Map(services.flatMap(listLocalHops)),
+    ...Object.fromEntries(ofServices),
     "subnets.map": new Map(Object.entries(subnets)),
-    "callers.map": flags(services.flatMap(({ address, callers }) => callers.map((caller) => `${address}:${caller}`))),
     "hosts.map": new Map(ingress?.hosts.map(({ host, prefix, service }) => [`${host}${prefix}/`, `${service}-h0`])),
     "https.map": flags(Object.keys(keys.certificates)),
     "trusted.map": flags(ingress?.trusted ?? []),
@@ -108,21 +116,26 @@ export function haproxyFiles({
     [HOLD_SCRIPT, formatHoldScript(directory)],
     [MACHINE_SCRIPT, MACHINE_SCRIPT_TEXT],
     [MACHINE_SLOTS_FILE, machines.join("\n")],
-    ["haproxy.cfg", frontends + backends.map(formatBackend).join("")],
+    ["haproxy.cfg", frontends + backends.map((backend) => formatSection(backend)).join("")],
   ]);
+}
+
+function needsReload(before: HaproxyState, after: HaproxyState): boolean {
+  const outline = ({ frontends, fixedFiles, backends }: HaproxyState) =>
+    JSON.stringify([frontends, fixedFiles, backends.length]);
+  const shape = ({ name, settings, servers }: Partial<Backend> = {}) =>
+    JSON.stringify([name, settings, servers?.map(({ options }) => options)]);
+  const differs = (backend: Backend, i: number) =>
+    backend !== before.backends[i] && shape(backend) !== shape(before.backends[i]);
+  return outline(before) !== outline(after) || after.backends.some(differs);
 }
 
 /** Returns the commands that turn one state into another, except for its certificates; undefined if that needs a reload. Servers are enabled before others are disabled. */
 export function haproxyCommands(before: HaproxyState, after: HaproxyState): string[] | undefined {
-  const shapeOf = ({ frontends, fixedFiles, backends }: HaproxyState) =>
-    JSON.stringify([
-      frontends,
-      fixedFiles,
-      backends.map(({ name, settings, servers }) => [name, settings, servers.map(({ options }) => options)]),
-    ]);
-  if (shapeOf(before) !== shapeOf(after)) return undefined;
+  if (needsReload(before, after)) return undefined;
   const [leaving, first, last]: [string[], string[], string[]] = [[], [], []];
   for (const [b, { name: backend, servers }] of after.backends.entries()) {
+    if (servers === before.backends[b]?.servers) continue;
     for (const [s, { name, endpoint, options, off, hasPort, beforeLeaving, afterChange }] of servers.entries()) {
       const old = before.backends[b]?.servers[s]?.endpoint;
       if (old?.address === endpoint?.address && old?.port === endpoint?.port) continue;

@@ -9,7 +9,8 @@
 // A handshake for every replica would be too expensive, and `track` cannot follow a slot to another machine. So a script applies the results by
 // setting the weights of servers, while fleetd sets their addresses and states.
 import type { Backend } from "./backends.ts";
-import type { Endpoint, Table } from "./table.ts";
+import { memoize } from "./memoize.ts";
+import type { Endpoint, ProxiedService, Table } from "./table.ts";
 
 export const MACHINE_SCRIPT = "machines.lua";
 /** The file that passes the {@link MachineSlots} to the next fleetd. */
@@ -24,18 +25,22 @@ const TICK_MS = 250;
 /** Time for which both checks must stay down until a machine is lost. */
 const LOST_MS = 5_000;
 
+const listPeers = memoize(({ slots }: ProxiedService): string[] =>
+  slots
+    .flatMap(({ peer, local, fallback }) => ((local ?? fallback?.local) ? [] : (peer ?? fallback?.peer ?? [])))
+    .map(({ address, port }) => `${address} ${port}`),
+);
+
 /** Gives each other machine of a table a slot. A machine keeps its previous slot, and with it the results of its checks. */
 export function assignMachineSlots({ services }: Table, previous: MachineSlots = []): MachineSlots {
-  const peers = services.flatMap(({ slots }) =>
-    slots.flatMap(({ peer, local, fallback }) => ((local ?? fallback?.local) ? [] : (peer ?? fallback?.peer ?? []))),
-  );
-  const wanted = new Set(peers.map(({ address, port }) => `${address} ${port}`));
+  const wanted = new Set(services.flatMap((service) => listPeers(service)));
   const added = [...wanted.difference(new Set(previous))];
   const needed = previous.filter((slot) => slot !== "").length + added.length;
   const length = SLOT_BATCH * Math.ceil(Math.max(1, previous.length, needed) / SLOT_BATCH);
   // A slot is not reused in the same update, since its machine would seem healthy while it still has traffic.
   const fill = (old = "") => (old === "" ? (added.shift() ?? "") : wanted.has(old) ? old : "");
-  return Array.from({ length }, (_, i) => fill(previous[i]));
+  const slots = Array.from({ length }, (_, i) => fill(previous[i]));
+  return slots.every((slot, i) => slot === previous[i]) ? previous : slots;
 }
 
 function parseSlot(slot: string): Endpoint | undefined {

@@ -2,15 +2,34 @@ import { addressAt, gatewayOf, locateNameServer, SERVICE_SUBNETS, serviceAddress
 import { formatShortcuts } from "./shortcuts.ts";
 import { checkTable } from "./syntax.ts";
 import { DNS_PORT, DOMAIN, DYNAMIC_PORT_MIN, NAMES_PORT, type Table } from "./table.ts";
-import { createClusterZone, createProjectZone, createSharedZone, formatHosts, type Zone } from "./zones.ts";
+import {
+  createClusterZone,
+  createProjectZone,
+  createSharedZone,
+  formatHosts,
+  summarizeNames,
+  type Zone,
+} from "./zones.ts";
 
 /** Returns the addresses of the name servers for the projects on this machine. dnsmasq cannot answer by caller, so each project has its own. */
 export const listNameServers = ({ range, subnets }: Pick<Table, "range" | "subnets">): string[] =>
   Object.keys(subnets).map((subnet) => locateNameServer(range, subnet));
 
+/** The zones of the previous table. Formatting them is expensive, and most updates change no name. */
+export interface ZoneCache {
+  last?: { readonly summary: string; readonly files: ReadonlyMap<string, string> };
+}
+
 /** Returns the files of the name servers and of the script `fleet-network`, by name. @throws AssertionError for an invalid table */
-export function nameFiles(table: Table, directory: string): Map<string, string> {
+export function nameFiles(table: Table, directory: string, cache: ZoneCache = {}): Map<string, string> {
   checkTable(table);
+  const { range, services, subnets } = table;
+  const summary = [directory, range, JSON.stringify(subnets), ...services.map((one) => summarizeNames(one))].join();
+  if (cache.last?.summary !== summary) cache.last = { summary, files: formatZones(table, directory) };
+  return new Map([["address", `${gatewayOf(range)}\n`], ["rules.nft", packetFilter(table)], ...cache.last.files]);
+}
+
+function formatZones(table: Table, directory: string): Map<string, string> {
   const { range, services, subnets } = table;
   const cluster = createClusterZone(services);
   const ofProjects = Object.entries(subnets).flatMap(([subnet, project]) => {
@@ -19,8 +38,6 @@ export function nameFiles(table: Table, directory: string): Map<string, string> 
     return formatNameServer(address, zone, directory, address);
   });
   return new Map([
-    ["address", `${gatewayOf(range)}\n`],
-    ["rules.nft", packetFilter(table)],
     ["hosts", formatHosts(cluster)],
     ...formatNameServer(gatewayOf(range), new Map([...createSharedZone(services), ...cluster]), directory, "dnsmasq"),
     ...ofProjects,

@@ -1,5 +1,6 @@
 import { assert } from "@keelson/types";
-import type { ProxyKeys, Table } from "./table.ts";
+import { memoize } from "./memoize.ts";
+import type { ProxiedService, ProxyKeys, Table } from "./table.ts";
 
 const OCTET = "(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)";
 const IPV4 = `${OCTET}(?:\\.${OCTET}){3}`;
@@ -30,12 +31,13 @@ export const SYNTAX = {
   thumbprint: /^[\w-]{43}$/,
 } as const;
 
+const check = (kind: keyof typeof SYNTAX, ...texts: readonly (string | undefined)[]) => {
+  for (const text of texts)
+    assert(text === undefined || SYNTAX[kind].test(text), `a ${kind} of the proxy's table is valid`, { text });
+};
+
 /** The last defence: callers validate their input, and name its place. @throws AssertionError for a text that could change the meaning of a file */
 export function checkTable({ range, services, subnets, ingress }: Table, keys?: ProxyKeys): void {
-  const check = (kind: keyof typeof SYNTAX, ...texts: readonly (string | undefined)[]) => {
-    for (const text of texts)
-      assert(text === undefined || SYNTAX[kind].test(text), `a ${kind} of the proxy's table is valid`, { text });
-  };
   check("subnet", range, ...Object.keys(subnets), ...(ingress?.trusted ?? []), ...(ingress?.proxyProtocol ?? []));
   check("name", ...Object.values(subnets));
   check("host", ...Object.keys(keys?.certificates ?? {}), ...(ingress?.challengeHosts ?? []));
@@ -57,14 +59,17 @@ export function checkTable({ range, services, subnets, ingress }: Table, keys?: 
     check("subnet", ...exempt);
   }
   check("address", ingress?.floating?.address, ingress?.floating?.own, ...(ingress?.floating?.peers ?? []));
-  for (const { name, address, names, localNames = [], callers, healthPath, healthHost, slots, shortcut } of services) {
-    check("name", name, ...callers.filter((caller) => caller !== "*"));
-    check("host", ...names, ...localNames);
-    check("healthPath", healthPath);
-    check("host", healthHost);
-    check("address", address, shortcut?.address);
-    for (const { fallback } of slots) check("address", fallback?.peer?.address, fallback?.local?.address);
-    for (const { peer, local, direct } of slots)
-      check("address", peer?.address, local?.address, direct?.machine, direct?.container);
-  }
+  for (const service of services) checkService(service);
 }
+
+const checkService = memoize((service: ProxiedService): void => {
+  const { name, address, names, localNames = [], callers, healthPath, healthHost, slots, shortcut } = service;
+  check("name", name, ...callers.filter((caller) => caller !== "*"));
+  check("host", ...names, ...localNames);
+  check("healthPath", healthPath);
+  check("host", healthHost);
+  check("address", address, shortcut?.address);
+  for (const { fallback } of slots) check("address", fallback?.peer?.address, fallback?.local?.address);
+  for (const { peer, local, direct } of slots)
+    check("address", peer?.address, local?.address, direct?.machine, direct?.container);
+});

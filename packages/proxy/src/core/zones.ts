@@ -1,5 +1,6 @@
 // The names that each caller knows. The containers of a project also know the names that Docker would give them.
 import { addressAt, locateReplica } from "./addresses.ts";
+import { memoize } from "./memoize.ts";
 import { SYNTAX } from "./syntax.ts";
 import { DOMAIN, type ProxiedService } from "./table.ts";
 
@@ -42,6 +43,11 @@ export function nameHost(service: Named & { readonly name: string }, index: numb
 /** Returns the numbers of the replicas that have an address of their own. */
 const listIndexes = ({ routes, slots }: ProxiedService): number[] =>
   routes.some(({ id }) => id === "all") ? [...slots.keys()].slice(1, 256) : [];
+
+/** Returns a text that changes with everything that the zones read of a service. */
+export const summarizeNames = memoize(({ name, address, names, localNames, routes, slots }: ProxiedService): string =>
+  JSON.stringify([name, address, names, localNames, routes, slots.map(({ direct }) => direct !== undefined)]),
+);
 
 /** Returns the names that are the same for every caller, including the programs of the machine. */
 export function createClusterZone(services: readonly ProxiedService[]): Zone {

@@ -14,6 +14,7 @@ import * as z from "zod";
 import { ServiceError } from "../core/errors.ts";
 import { ADDRESS_VARIABLE, parseReplicaUnit, projectNetwork } from "../core/names.ts";
 import type { FileEntries, Runtime } from "../core/schemas.ts";
+import { formatTable } from "../core/table-cache.ts";
 import type { Address, AgentState, ReplicaHost } from "./host.ts";
 import { probePort } from "./port-probe.ts";
 
@@ -42,7 +43,7 @@ export class MachineHost implements ReplicaHost {
   readonly #directory: string;
   readonly #range: () => string;
   readonly #allocated = new Map<UnitName, Address>();
-  #saved = "";
+  #saved: { readonly own: string; readonly table?: AgentState["table"] } = { own: "" };
   #saving = Promise.resolve();
   #allocating: Promise<unknown> = Promise.resolve();
 
@@ -74,10 +75,12 @@ export class MachineHost implements ReplicaHost {
   }
 
   async #save(): Promise<void> {
-    const text = JSON.stringify(this.state);
-    if (text !== this.#saved)
-      await replaceFile(join(this.#directory, "fleet/services.json"), text, { mode: 0o600, durable: false });
-    this.#saved = text;
+    const { table, ...rest } = this.state;
+    const own = JSON.stringify(rest);
+    if (own === this.#saved.own && table === this.#saved.table) return;
+    const text = table === undefined ? own : `{"table":${formatTable(table)},${own.slice(1)}`;
+    await replaceFile(join(this.#directory, "fleet/services.json"), text, { mode: 0o600, durable: false });
+    this.#saved = { own, table };
   }
 
   allocate(unit: UnitName, runtime: Runtime): Promise<Address> {

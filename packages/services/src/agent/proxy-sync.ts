@@ -8,6 +8,7 @@ import { replicaUnit } from "../core/names.ts";
 import { canFailOpen } from "../core/readiness.ts";
 import type { Collections } from "../core/schemas.ts";
 import { tableOf } from "../core/table.ts";
+import { isSameTable, TableCache } from "../core/table-cache.ts";
 import type { ServiceView } from "../core/view.ts";
 import { reconcileLoop } from "../loop.ts";
 import type { ReplicaHost } from "./host.ts";
@@ -32,6 +33,7 @@ const KEY_WAIT_MS = 60_000;
 /** Keeps the table of this machine's proxy up to date, and publishes the proxy's state. */
 export class ProxySync {
   readonly #options: ProxySyncOptions;
+  readonly #cache = new TableCache();
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<void> | undefined;
   #applied = { text: "", atMs: 0 };
@@ -51,8 +53,9 @@ export class ProxySync {
     };
   }
 
-  run(signal: AbortSignal): Promise<void> {
-    return reconcileLoop(this.#options, "update of the proxy", signal, async () => {
+  async run(signal: AbortSignal): Promise<void> {
+    using _ = this.#cache.follow(this.#options.view);
+    await reconcileLoop(this.#options, "update of the proxy", signal, async () => {
       // Before, the states of this machine's replicas are not known.
       if (!this.#options.agent.isReady) return 100;
       // A dry run must not make the other machines load their services.
@@ -119,8 +122,9 @@ export class ProxySync {
     if (host.state.table === undefined && isUnused) return;
     const keys = await this.#options.keys(view.ingressMachines.includes(machineId));
     const table = this.#table();
-    const text = JSON.stringify([table, keys]);
-    if (text === this.#applied.text && clock.monotonicMs() - this.#applied.atMs < REPEAT_MS) return;
+    const text = JSON.stringify(keys);
+    const isUnchanged = table === host.state.table && text === this.#applied.text;
+    if (isUnchanged && clock.monotonicMs() - this.#applied.atMs < REPEAT_MS) return;
     for (const { name, shortcut } of table.services) {
       const replica = shortcut && host.state.replicas[replicaUnit(name, 1)];
       if (replica !== undefined) replica.shortcutPorts = shortcut?.ports;
@@ -158,13 +162,15 @@ export class ProxySync {
           },
         ] as const,
     );
-    return tableOf(view, {
+    const local = {
       machineId,
       nowMs: clock.wallMs(),
       peerPort,
       subnets: { ...subnets },
       previous,
       replicas: new Map(replicas),
-    });
+    };
+    const table = tableOf(view, local, this.#cache);
+    return previous !== undefined && isSameTable(table, previous) ? previous : table;
   }
 }

@@ -1,8 +1,10 @@
 import type { Table } from "@keelson/proxy/core";
+import { Prng } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import type { SimService } from "../testing/sim-services.ts";
 import { makeContentId, makeRecipient, propose, TestCluster } from "../testing/test-cluster.ts";
 import { type LocalReplica, tableOf } from "./table.ts";
+import { formatTable, isSameTable, TableCache } from "./table-cache.ts";
 
 const UNIT = "web@1.service";
 const PUBLIC = { hosts: [{ host: "shop.example", prefix: "" }], listeners: [{ port: 8080, target: 80 }] };
@@ -143,4 +145,35 @@ it.for<[string, Partial<SimService>, Partial<LocalReplica>, number[] | undefined
   cluster.startUnit("web@0.service", cluster.view.fleet.unit(UNIT)?.options ?? [], "m2");
   cluster.report("web@0.service", { openPorts: [] });
   expect(build(cluster, undefined, local).services[0]?.shortcut, "next to a surge replica").toBeUndefined();
+});
+
+it("returns the same tables with a cache as without one, and keeps the objects of unchanged services", () => {
+  const changes: ((cluster: TestCluster) => unknown)[] = [
+    () => {},
+    (cluster) => cluster.report(UNIT),
+    (cluster) => cluster.report(UNIT, { health: "draining" }),
+    (cluster) => cluster.report(UNIT, { health: "unhealthy", isFallback: true }),
+    (cluster) => cluster.loseMachine("m2"),
+    (cluster) => cluster.setMachine("m2"),
+    (cluster) => cluster.setMachine("m2", { publicIp: "192.0.2.99", name: "web" }, { peerPort: 1 }),
+    (cluster) => cluster.put("proxy", "m2", undefined),
+    (cluster) => cluster.set(cluster.keys.target(UNIT), "m1"),
+    (cluster) => cluster.set(cluster.keys.target(UNIT), "m2"),
+    (cluster) => cluster.pin(UNIT, ["/var/lib/rkt/volumes/.units/web@1/data"], "m2"),
+    (cluster) => cluster.update({ hasBackups: cluster.read().hasBackups ? undefined : true }),
+  ];
+  const rng = new Prng(1);
+  const [cluster, cache] = [new TestCluster().run(propose({ replicas: 1 }, CONTAINER.runtime), "m2"), new TableCache()];
+  using _ = cache.follow(cluster.view);
+  let previous: Table | undefined;
+  for (let step = 0; step < 1_000; step++) {
+    if (rng.chance(0.5)) rng.pick(changes)(cluster);
+    const replica = { runtime: CONTAINER.runtime, address: "172.16.64.2", isReady: true };
+    const replicas = new Map(rng.chance(0.1) ? [[UNIT, replica]] : []);
+    const local = { machineId: "m1", nowMs: 10_000 * step, peerPort: 49154, replicas, subnets: {}, previous };
+    const table = tableOf(cluster.view, local, cache);
+    expect(JSON.parse(formatTable(table))).toEqual(tableOf(cluster.view, local));
+    expect(isSameTable(table, previous)).toBe(JSON.stringify(table) === JSON.stringify(previous));
+    previous = table;
+  }
 });

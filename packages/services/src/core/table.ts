@@ -1,4 +1,12 @@
-import { type Ingress, type ProxiedService, type Route, type Slot, SYNTAX, type Table } from "@keelson/proxy/core";
+import {
+  type Ingress,
+  memoize,
+  type ProxiedService,
+  type Route,
+  type Slot,
+  SYNTAX,
+  type Table,
+} from "@keelson/proxy/core";
 import type { MachineId, UnitName } from "@keelson/types";
 import { isEjected } from "./error-rates/ejections.ts";
 import { failsOpen, mergeHealthChecks } from "./health-check.ts";
@@ -10,6 +18,7 @@ import { instancesOf } from "./rollout/observe.ts";
 import { limitSpares } from "./rollout/spares.ts";
 import type { Runtime, ServiceRecord } from "./schemas.ts";
 import { findShortcut } from "./shortcut.ts";
+import { TableCache } from "./table-cache.ts";
 import { findHoldDeadline } from "./traffic-hold.ts";
 import { outdatedMachines } from "./versions.ts";
 import type { ServiceView } from "./view.ts";
@@ -42,18 +51,25 @@ export interface LocalState {
 }
 
 /** Returns the table of this machine's proxy. */
-export function tableOf(view: ServiceView, local: LocalState): Table {
+export function tableOf(view: ServiceView, local: LocalState, cache = new TableCache()): Table {
   const records = view.listedServices().filter((record) => specsOf(record).length > 0 && !record.wanted.runtime.isJob);
   const previous = new Map(local.previous?.services.map((service) => [service.name, service]));
   // In /etc/hosts such a name would hide the machine.
   const machineNames = new Set(view.fleet.machines().map(({ record }) => record.name));
-  const services = records.map((record): ProxiedService => {
+  const calculate = (record: ServiceRecord): ProxiedService => {
     const service = serviceOf(view, record, local, previous.get(record.name));
     return {
       ...service,
       shortcut: findShortcut(record, service),
       names: service.routes.length === 0 ? [] : service.names.filter((name) => !machineNames.has(name)),
     };
+  };
+  const hosted = new Set(local.replicas.keys().map((unit) => parseReplicaUnit(unit)?.service));
+  const services = records.map((record) => {
+    const last = previous.get(record.name);
+    // A hold ends by the clock, and a new service may be needed early by any other one.
+    const isVolatile = hosted.has(record.name) || last?.holdUntilMs !== undefined || record.good === undefined;
+    return cache.read(last, isVolatile, () => calculate(record));
   });
   // A record that cannot be read at all is no reason to stop its traffic.
   const frozen = view.unreadableServices().filter((name) => view.listedService(name) === undefined);
@@ -227,8 +243,13 @@ function isNeededEarly(view: ServiceView, unit: UnitName): boolean {
   const service = parseReplicaUnit(unit)?.service ?? "";
   const record = view.get("service", service);
   if (record === undefined || record.good !== undefined || record.phase === "destroying") return false;
-  return view.listedServices().some(({ after, afterStart }) => after.length === 0 && afterStart?.includes(service));
+  return listAwaitedStarts(view.all("service")).has(service);
 }
+
+const listAwaitedStarts = memoize(
+  (records: ReadonlyMap<string, ServiceRecord>) =>
+    new Set(records.values().flatMap(({ after, afterStart = [] }) => (after.length === 0 ? afterStart : []))),
+);
 
 /** A machine announces its own address, which must not break the configuration of others. */
 function addressOf(view: ServiceView, id: MachineId): string | undefined {

@@ -29,6 +29,7 @@ export class ServiceView {
   readonly fleet: RegistryView;
   readonly keys: Keys;
   readonly #parsed = new WeakMap<Entry, unknown>();
+  readonly #lists = new Map<Kind, { readonly version: number; readonly records: ReadonlyMap<string, unknown> }>();
 
   constructor(registry: { readonly view: RegistryView; readonly keys: Keys }) {
     this.fleet = registry.view;
@@ -40,21 +41,23 @@ export class ServiceView {
   }
 
   /** Returns the records of a kind, sorted by name. */
-  all<K extends keyof Collections>(
-    kind: K,
-    read = (name: string) => this.get(kind, name),
-  ): Map<string, Collections[K]> {
-    const found = new Map<string, Collections[K]>();
+  all<K extends keyof Collections>(kind: K): ReadonlyMap<string, Collections[K]> {
+    const version = this.fleet.serviceVersion(kind);
+    const known = this.#lists.get(kind);
+    if (known?.version === version) return known.records as ReadonlyMap<string, Collections[K]>;
+    const records = new Map<string, Collections[K]>();
     for (const name of [...this.fleet.serviceEntries(kind).keys()].sort()) {
-      const record = read(name);
-      if (record !== undefined) found.set(name, record);
+      const record = this.get(kind, name);
+      if (record !== undefined) records.set(name, record);
     }
-    return found;
+    this.#lists.set(kind, { version, records });
+    return records;
   }
 
   /** Returns the names of the services whose records this release cannot read completely. */
   unreadableServices(): string[] {
-    return [...this.fleet.serviceEntries("service").keys()].filter((name) => this.get("service", name) === undefined);
+    const [entries, records] = [this.fleet.serviceEntries("service"), this.all("service")];
+    return entries.size === records.size ? [] : [...entries.keys()].filter((name) => !records.has(name));
   }
 
   /** Returns a service for display and routing, even if it is in a state that only a later release knows. */
@@ -65,7 +68,8 @@ export class ServiceView {
 
   /** Returns {@link listedService} for all services, sorted by name. */
   listedServices(): ServiceRecord[] {
-    return [...this.all("service", (name) => this.listedService(name)).values()];
+    if (this.unreadableServices().length === 0) return [...this.all("service").values()];
+    return [...this.fleet.serviceEntries("service").keys()].sort().flatMap((name) => this.listedService(name) ?? []);
   }
 
   single<N extends keyof Singletons>(name: N): Singletons[N] | undefined {
