@@ -12,8 +12,8 @@ import { measureQueries } from "./traffic/queries.ts";
 const reason = whyNot("container") ?? whyNoRegistry() ?? (await ShopImages.whyNot());
 if (reason === undefined) {
   await using parts = new AsyncDisposableStack();
-  // Podman gets the network namespace of m3, which does not boot.
-  const cluster = await ServiceSite.create(parts, ["m1", "m2", "m3"]);
+  // Podman gets the network namespace of a machine that does not boot.
+  const cluster = await ServiceSite.create(parts, ["m1", "m2", "podman"]);
   const { registry } = cluster;
   await Promise.all([
     ShopImages.pushPostgres(registry),

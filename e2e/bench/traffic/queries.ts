@@ -8,7 +8,7 @@ import { findContainer, formatHaproxy, PROXY_TLS, startHaproxy } from "./machine
 import { openPodman, type StartContainer } from "./podman.ts";
 
 const ROUNDS = 5;
-const PGBENCH = "env PGPASSWORD=secret /usr/lib/postgresql/17/bin/pgbench -U postgres";
+const PGBENCH = "env PGPASSWORD=secret PGDATABASE=postgres /usr/lib/postgresql/17/bin/pgbench -U postgres";
 const REDIS = "redis-benchmark -q -t get";
 
 const DATABASES = [
@@ -98,7 +98,7 @@ async function compare(database: Database, where: string, peer: string, sides: r
 /** Measures PostgreSQL and Redis by their service names. */
 export async function measureQueries(cluster: ServiceSite): Promise<Figure[]> {
   await using parts = new AsyncDisposableStack();
-  const startContainer = await openPodman(parts, cluster, "m3");
+  const startContainer = await openPodman(parts, cluster, "podman");
   const [local, remote]: [Figure[], Figure[]] = [[], []];
   for (const database of DATABASES) {
     const [inPodman] = await Promise.all([connectInPodman(startContainer, database), deploy(cluster, database)]);
