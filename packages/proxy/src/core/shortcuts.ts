@@ -2,7 +2,8 @@
 //
 // Connections to the proxy pass a firewall's input chain, but these pass its forward chain, which may not admit them. So a caller is in the set
 // `unconfirmed` from the moment its first packet is translated until that packet has passed all firewalls. If one of them drops the packet, the
-// caller stays in the set, and its retransmission and its later connections go to the proxy.
+// caller stays in the set, and its retransmission and its later connections go to the proxy. Deleted elements stay in a set for a second, and
+// thousands of them make it slow, so a caller that has just passed is `confirmed` and skips the test.
 import { gatewayOf } from "./addresses.ts";
 import type { ProxiedService, Table } from "./table.ts";
 
@@ -12,7 +13,8 @@ function formatRule({ range, subnets }: Table, { address, callers, shortcut }: P
   // Programs on the machine call from the gateway's address.
   const sources = [gatewayOf(range), ...allowed.map(([subnet]) => subnet)];
   const match = `ip daddr ${address} tcp dport { ${shortcut.ports.join(", ")} } ip saddr { ${sources.join(", ")} }`;
-  return `    ${match} add @unconfirmed { ip saddr } dnat to ${shortcut.address}\n`;
+  return `    ${match} ip saddr != @confirmed add @unconfirmed { ip saddr }
+    ${match} dnat to ${shortcut.address}\n`;
 }
 
 /**
@@ -20,14 +22,17 @@ function formatRule({ range, subnets }: Table, { address, callers, shortcut }: P
  * that, it would answer a neighbour on the same bridge directly, and the answer would not be translated back.
  */
 export function formatShortcuts(table: Table): string {
+  const isShortcut = `oifname "rktp*" ct status dnat ct original ip daddr ${table.range}`;
   return `  set unconfirmed { type ipv4_addr; size 65535; flags dynamic,timeout; timeout 1h; gc-interval 1s; }
+  set confirmed { type ipv4_addr; size 65535; flags dynamic,timeout; timeout 500ms; gc-interval 1s; }
   chain shortcuts {
     ip saddr @unconfirmed return
 ${table.services.map((service) => formatRule(table, service)).join("")}\
   }
   chain delivery {
     type nat hook postrouting priority 90
-    oifname "rktp*" ct status dnat ct original ip daddr ${table.range} delete @unconfirmed { ip saddr } masquerade
+    ${isShortcut} ip saddr @unconfirmed add @confirmed { ip saddr } delete @unconfirmed { ip saddr }
+    ${isShortcut} masquerade
   }
 `;
 }
