@@ -63,6 +63,8 @@ export interface ProxiedService {
   readonly routes: readonly Route[];
   /** By the number of the replica. More slots need a reload, other contents do not. */
   readonly slots: readonly Slot[];
+  /** The highest number of a replica that is meant to stay. Default: all are. */
+  readonly lastIndex?: number;
   /** Whether it has one replica that a volume pins, so that a slow connection cannot be retried elsewhere. */
   readonly isSingle?: boolean;
   /** Set while a replica is expected soon. Until this time of the machine's clock, requests and new connections wait for a table without it. */

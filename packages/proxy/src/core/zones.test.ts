@@ -51,3 +51,9 @@ it.for([
   expect(nameHost(service, index)).toBe(name);
   expect(createProjectZone([service], "shop").get(name)).toEqual([address]);
 });
+
+it("leaves the spares of a deploy out of tasks.NAME", () => {
+  expect(createProjectZone([define("shop", "web", 1, { lastIndex: 1 })], "shop").get("tasks.web")).toEqual([
+    "240.1.1.1",
+  ]);
+});

@@ -44,10 +44,15 @@ export function nameHost(service: Named & { readonly name: string }, index: numb
 const listIndexes = ({ routes, slots }: ProxiedService): number[] =>
   routes.some(({ id }) => id === "all") ? [...slots.keys()].slice(1, 256) : [];
 
+/** Returns the numbers of the replicas behind `tasks.NAME`. Those that exist only during a deploy are left out. */
+const listTasks = (service: ProxiedService): number[] =>
+  listIndexes(service).filter((i) => service.slots[i]?.direct !== undefined && i <= (service.lastIndex ?? i));
+
 /** Returns a text that changes with everything that the zones read of a service. */
-export const summarizeNames = memoize(({ name, address, names, localNames, routes, slots }: ProxiedService): string =>
-  JSON.stringify([name, address, names, localNames, routes, slots.map(({ direct }) => direct !== undefined)]),
-);
+export const summarizeNames = memoize((service: ProxiedService): string => {
+  const { name, address, names, localNames, routes, slots } = service;
+  return JSON.stringify([name, address, names, localNames, routes, slots.length, listTasks(service)]);
+});
 
 /** Returns the names that are the same for every caller, including the programs of the machine. */
 export function createClusterZone(services: readonly ProxiedService[]): Zone {
@@ -78,8 +83,7 @@ export function createProjectZone(services: readonly ProxiedService[], project: 
   for (const service of members) {
     const { address, slots } = service;
     const { own } = findProject(service);
-    const placed = listIndexes(service).filter((i) => slots[i]?.direct !== undefined);
-    const tasks = placed.map((i) => addressAt(address, i));
+    const tasks = listTasks(service).map((i) => addressAt(address, i));
     for (const name of tasks.length > 0 ? own : []) zone.set(`tasks.${name}`, tasks);
     for (const i of listIndexes(service).length > 0 ? slots.keys() : []) {
       const ofReplica = locateReplica(service, i);

@@ -156,6 +156,7 @@ function serviceOf(
     isGrpc: record.wanted.settings.isGrpc,
     routes: routes.sort((a, b) => (rank(a) < rank(b) ? -1 : 1)),
     slots,
+    lastIndex: record.wanted.runtime.isGlobal ? undefined : record.wanted.settings.replicas,
     isSingle:
       record.wanted.settings.replicas <= 1 &&
       (record.wanted.hasVolumes || view.fleet.pin(replicaUnit(name, 1)) !== undefined),
