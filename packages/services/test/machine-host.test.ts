@@ -1,4 +1,6 @@
+import { once } from "node:events";
 import { mkdir, readdir, writeFile } from "node:fs/promises";
+import { createServer } from "node:net";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { MachineHost } from "../src/agent/machine-host.ts";
@@ -36,4 +38,11 @@ it("serves more projects than it has subnets, one after another", async () => {
     await host.remove(`preview${i}@1.service`);
   }
   expect(Object.values(host.state.subnets)).toEqual(expect.arrayContaining(["kept", "preview399"]));
+});
+
+it("does not take the machine's ports for those of a container that has not entered its network yet", async () => {
+  await using directory = await tempDir("host");
+  await using server = createServer().listen(0);
+  await once(server, "listening");
+  expect(await (await openHost(directory.path)).readOpenPorts(process.pid)).toEqual(new Set());
 });

@@ -1,11 +1,11 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { chmod, mkdir, rm, writeFile } from "node:fs/promises";
+import { chmod, mkdir, rm, stat, writeFile } from "node:fs/promises";
 import { createServer, isIPv4 } from "node:net";
 import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
-import { listOptional, readOptional } from "@keelson/host/optional";
+import { ignoreMissing, listOptional, readOptional } from "@keelson/host/optional";
 import { countConnections, listeningPorts, machineRoutes } from "@keelson/proxy";
 import { addressAt, subnetsOverlap } from "@keelson/proxy/core";
 import { parseJsonObject, type UnitName } from "@keelson/types";
@@ -197,8 +197,13 @@ export class MachineHost implements ReplicaHost {
     });
   }
 
-  readOpenPorts(pid: number): Promise<ReadonlySet<number>> {
-    return listeningPorts(`/proc/${pid}/net`, { hasLoopback: false });
+  async readOpenPorts(pid: number): Promise<ReadonlySet<number>> {
+    // systemd reports the process before it has entered the container's network. Each network has inodes of its own here.
+    const [own, ofMachine] = await Promise.all(
+      [pid, "self"].map((id) => stat(`/proc/${id}/net/tcp`).catch(ignoreMissing)),
+    );
+    if (own === undefined || own.ino === ofMachine?.ino) return new Set();
+    return await listeningPorts(`/proc/${pid}/net`, { hasLoopback: false });
   }
 
   countConnections(pid: number, ports: readonly number[]): Promise<number> {
