@@ -9,7 +9,7 @@ import { stepJob } from "../core/jobs/step.ts";
 import { RUN, replicaUnit, SURGE } from "../core/names.ts";
 import { replicaOptions } from "../core/replica-unit.ts";
 import type { Action, Observation, Timers } from "../core/rollout/model.ts";
-import { isSettled } from "../core/rollout/model.ts";
+import { isSettled, readMinReadyMs } from "../core/rollout/model.ts";
 import { observe } from "../core/rollout/observe.ts";
 import { stepService } from "../core/rollout/step.ts";
 import type { RevisionRecord } from "../core/schemas.ts";
@@ -38,6 +38,8 @@ export class Rollouts {
   readonly #absences: Absences;
   /** By service: the times since which facts have held. */
   readonly #since = new Map<string, Map<string, number>>();
+  /** The time until the next canary has been ready for long enough, as of the current round. */
+  #proofMs = BUSY_MS;
 
   constructor(context: ServicesContext & Partial<Pick<Parts, "membership">>, view: ServiceView, term: Term) {
     this.#context = context;
@@ -51,6 +53,7 @@ export class Rollouts {
     return reconcileLoop(this.#context, "deploy step", this.#term.signal, async () => {
       const errors: unknown[] = [];
       this.#rebalancer.look();
+      this.#proofMs = BUSY_MS;
       // One service must not hold up the others.
       await forEachParallel([...this.#view.all("service").keys()], COMMITS_MAX, (name) =>
         this.#step(name).catch((error: unknown) => void errors.push(error)),
@@ -59,7 +62,10 @@ export class Rollouts {
       const ticks = [...this.#view.all("service").values()].flatMap((record) => dueMsOf(record) ?? []);
       return Math.max(
         0,
-        Math.min(this.#since.size > 0 ? BUSY_MS : REBALANCE_MS, Math.min(...ticks) - this.#context.clock.wallMs()),
+        Math.min(
+          this.#since.size > 0 ? this.#proofMs : REBALANCE_MS,
+          Math.min(...ticks) - this.#context.clock.wallMs(),
+        ),
       );
     });
   }
@@ -82,6 +88,8 @@ export class Rollouts {
     };
     const unit = before.wanted.runtime.isJob && observeRun(view, name);
     const timers = this.#timers(seen, unit);
+    const leftMs = Math.ceil(readMinReadyMs(before) - timers.readyMs);
+    if (timers.readyMs > 0 && leftMs > 0) this.#proofMs = Math.min(this.#proofMs, leftMs);
     const { record, actions: all } = before.wanted.runtime.isJob
       ? stepJob(seen, unit, timers, this.#context.clock.wallMs(), findMachineZone)
       : stepService(seen, timers);
