@@ -10,10 +10,12 @@ const UNIT = "org.freedesktop.systemd1.Unit";
 const SERVICE = "org.freedesktop.systemd1.Service";
 const SERVICE_PROPERTIES = ["MainPID", "Result", "ExecMainCode", "ExecMainStatus", "StatusText"];
 const PROPERTIES = "org.freedesktop.DBus.Properties";
+/** A bus allows each connection 512 match rules by default. Beyond this number of units, one rule covers all of them. */
+const WATCHED_MAX = 400;
 
 /** Events of systemd. */
 export interface SystemdEvents {
-  /** A unit's properties have changed, or a job of it has ended. Undefined for an object that is not a unit. */
+  /** The properties of a unit whose status has been read have changed, or a job of any unit has ended. Undefined for an object that is not a unit. */
   onUnit(name: string | undefined): void;
   /** systemd was re-executed or restarted. */
   onRestart(): void;
@@ -32,6 +34,8 @@ export class Systemd {
   readonly #waiting: Map<string, PromiseWithResolvers<JobResult>>;
   /** Results of jobs that ended before the reply of the call that created them. Kept only while such calls are pending. */
   readonly #early: Map<string, JobResult>;
+  /** The match rules for changes of units, by their condition on the path. */
+  readonly #watched = new Map<string, Promise<void>>();
   #asking = 0;
 
   private constructor(
@@ -58,10 +62,7 @@ export class Systemd {
     listener.onSignal = (signal) => systemd.#onSignal(signal, events);
     try {
       // Subscribes first, since a job may end before the reply of the call that creates it.
-      await bus.addMatch(`type='signal',sender='${SYSTEMD}',interface='${MANAGER}',path='${MANAGER_PATH}'`);
-      await bus.addMatch(
-        `type='signal',sender='${SYSTEMD}',interface='${PROPERTIES}',member='PropertiesChanged',path_namespace='${MANAGER_PATH}/unit'`,
-      );
+      await bus.addMatch(`type='signal',sender='${SYSTEMD}',interface='${MANAGER}',member='JobRemoved'`);
       await bus.addMatch(`type='signal',sender='org.freedesktop.DBus',member='NameOwnerChanged',arg0='${SYSTEMD}'`);
       await systemd.#manager("Subscribe");
       return systemd;
@@ -166,6 +167,7 @@ export class Systemd {
   /** Returns the statuses of units in the order of `names`. Unknown units have the load state `not-found`. */
   async statuses(names: readonly string[], attempts = 3): Promise<UnitStatus[]> {
     if (names.length === 0) return [];
+    await Promise.all(names.map((name) => this.#watch(name)));
     const [rows] = await this.#manager<[readonly (readonly unknown[])[]]>("ListUnitsByNames", "as", [[...names]]);
     const byName = new Map(rows.map((row) => [String(row[0]), row] as const));
     return await Promise.all(
@@ -180,6 +182,19 @@ export class Systemd {
         };
         if (attempts === 1 || !(await this.#hasStartedSince(status))) return status;
         return (await this.statuses([name], attempts - 1))[0] ?? status;
+      }),
+    );
+  }
+
+  /** Subscribes to the changes of one unit. After each reload, systemd announces all units of the machine, which is expensive to decode. */
+  #watch(name: string): Promise<void> {
+    const path =
+      this.#watched.size < WATCHED_MAX ? `path='${unitPath(name)}'` : `path_namespace='${MANAGER_PATH}/unit'`;
+    const rule = `type='signal',sender='${SYSTEMD}',interface='${PROPERTIES}',member='PropertiesChanged',${path}`;
+    return this.#watched.getOrInsertComputed(path, () =>
+      this.#bus.addMatch(rule).catch((error: unknown) => {
+        this.#watched.delete(path);
+        throw error;
       }),
     );
   }
