@@ -99,7 +99,19 @@ export class SystemdUnitManager implements UnitManager {
     if (needed === undefined) return;
     for (const [path, problem] of needed.paths)
       if ((await this.hasPath(path)) === false) throw new UnitManagerError(problem);
-    await pullImage(unit.name, needed, signal);
+    if (!(await this.#isImageInUse(unit.name, needed.fetch))) await pullImage(unit.name, needed, signal);
+  }
+
+  /** Reports whether another instance of the same template runs an image that is named by its digest. The image then needs no pull. */
+  async #isImageInUse(unit: string, fetch: readonly string[]): Promise<boolean> {
+    const { template } = parseUnitName(unit);
+    if (template === undefined || !/@sha256:[0-9a-f]{64}$/.test(fetch.at(-1) ?? "")) return false;
+    for (const name of await this.#files.names()) {
+      if (name === unit || name === template || parseUnitName(name).template !== template) continue;
+      const other = prerequisitesOf({ name, content: (await this.#files.read(name)) ?? "" });
+      if (other?.fetch.at(-1) === fetch.at(-1) && (await this.status(name)).activeState === "active") return true;
+    }
+    return false;
   }
 
   async load(units: readonly UnitFile[]): Promise<void> {
