@@ -62,8 +62,8 @@ function connectFrom({ site }: ServiceSite, machine: string, { name }: Database,
 }
 
 async function connectInPodman(start: StartContainer, { name, image }: Database): Promise<Client> {
-  const { address } = await start(image, ["--env=POSTGRES_PASSWORD=secret"]);
-  const { pid } = await start(image, [`--add-host=${name}:${address}`], ["sleep", "infinity"]);
+  await start(image, [`--name=${name}`, "--env=POSTGRES_PASSWORD=secret"]);
+  const pid = await start(image, [], ["sleep", "infinity"]);
   return async (command) => (await run(["sh", "-c", enter(pid, command, name)], { timeoutMs: 120_000 })).stdout;
 }
 
