@@ -38,6 +38,8 @@ export class RestDetector {
  * young objects, which takes milliseconds, starts a new average.
  */
 export function shrinkHeapAtRest(): void {
+  // At rest no request exists, so V8 would drop the shapes of its objects, and with them the optimized code that the next burst needs.
+  setFlagsFromString("--retain-maps-for-n-gc=100");
   const heapBytes = () => getHeapStatistics().total_heap_size;
   const detector = new RestDetector(heapBytes());
   let collect: ((options: { type: "minor" }) => void) | undefined;
