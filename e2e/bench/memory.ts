@@ -24,12 +24,13 @@ async function sumMemory(command: RegExp): Promise<number> {
     if (command.test(args))
       kibibytes += Number(/^Pss: +(\d+)/m.exec(await readFile(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1]);
   }
+  if (kibibytes === 0) throw new Error(`no process matches ${command}`);
   return (1_024 * kibibytes) / MB;
 }
 
 async function measure(state: string): Promise<Figure> {
   await delay(IDLE_MS);
-  const [etcd, fleetd] = [await sumMemory(/\/etcd\.mjs/), await sumMemory(/\/fleetd\.mjs(?! unit-manager)/)];
+  const [etcd, fleetd] = [await sumMemory(/^etcd /), await sumMemory(/\/fleetd\.mjs(?! unit-manager)/)];
   const upstream = { name: "Nomad", value: await sumMemory(/^\S*nomad agent/) };
   const what = `etcd and fleetd of 3 machines, ${state}`;
   const note = `etcd has ${Math.round(etcd)} MB`;
