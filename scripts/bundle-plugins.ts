@@ -42,8 +42,8 @@ function withGetters(target: string, names: readonly string[], other: string): s
   return `${list}.reduce((all, name) => Object.defineProperty(all, name, ${property}), ${target})`;
 }
 
-/** Packages that servers need only when they call others, and that take a tenth of their start. */
-const LATE = /^@grpc\/grpc-js$/;
+/** Packages that take a tenth of a start. Servers need grpc-js only when they call others, and dbus-next needs xml2js only for introspection. */
+const LATE = /^(?:@grpc\/grpc-js|xml2js)$/;
 
 /** Loads a CommonJS package when one of its exports is used for the first time, instead of at the import. */
 export const latePackages: Plugin = {

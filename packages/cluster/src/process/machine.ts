@@ -59,18 +59,20 @@ export class ProcessMachine implements Machine {
       KEELSON_MACHINE: layout.spec.name,
       ...(programs.compileCache === undefined ? {} : { NODE_COMPILE_CACHE: programs.compileCache }),
     };
-    const service = (name: string, argv: readonly string[]) =>
+    const service = (name: string, argv: readonly string[], env = {}) =>
       new ServiceProcess({
         name,
         argv,
-        env: this.#env,
+        env: { ...this.#env, ...env },
         cwd: layout.directory,
         logFile: join(layout.directory, `${name}.log`),
       });
+    // The same as in fleetd.service.
+    const allocator = { MALLOC_ARENA_MAX: "1", MALLOC_TRIM_THRESHOLD_: "131072" };
     this.#services = {
       units: service("units", unitManagerArgv(programs, layout)),
       etcd: service("etcd", etcdArgv(programs, layout, all)),
-      fleetd: service("fleetd", fleetdArgv(programs, layout, etcdUrls, agentTtlMs)),
+      fleetd: service("fleetd", fleetdArgv(programs, layout, etcdUrls, agentTtlMs), allocator),
     };
   }
 

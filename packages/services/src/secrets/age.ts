@@ -1,5 +1,6 @@
 // age-encryption.org/v1, in ASCII armor, since the store holds text.
 import { createHash, createPrivateKey, hkdfSync, subtle } from "node:crypto";
+import { buffer } from "node:stream/consumers";
 import { armor, Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from "age-encryption";
 
 /** A private key, with its public half. */
@@ -45,17 +46,21 @@ export async function deriveIdentity(pem: string): Promise<Identity> {
   return { secret, recipient: await identityToRecipient(secret) };
 }
 
+/** Given bytes instead of a stream, the library collects its output in a `Response`, which makes Node load its whole HTTP client. */
+const asStream = (data: Uint8Array | string): ReadableStream<Uint8Array> =>
+  ReadableStream.from([new Uint8Array(Buffer.from(data))]);
+
 export async function encrypt(data: Uint8Array | string, recipients: readonly string[]): Promise<string> {
   const encrypter = new Encrypter();
   for (const recipient of recipients) encrypter.addRecipient(recipient);
-  return armor.encode(await encrypter.encrypt(data));
+  return armor.encode(await buffer(await encrypter.encrypt(asStream(data))));
 }
 
 /** Decrypts a file with an identity, or with its file key. */
 export async function decrypt(file: string, key: Identity | Uint8Array): Promise<Buffer> {
   const decrypter = new Decrypter();
   decrypter.addIdentity(key instanceof Uint8Array ? { unwrapFileKey: () => key } : key.secret);
-  return Buffer.from(await decrypter.decrypt(armor.decode(file)));
+  return await buffer(await decrypter.decrypt(asStream(armor.decode(file))));
 }
 
 /** Returns the key that opens this file and no other. */

@@ -101,7 +101,8 @@ function select(view: TrustView, target: RemovalTarget, order: Order): Selection
 
 function findKey(keys: readonly Key[], name: string, given = ""): Key {
   // Tables shorten an id with an ellipsis.
-  const start = given.replace(/…$/, "");
+  // A literal ellipsis would stay in the bundle, and V8 would then keep all of its source with two bytes per character.
+  const start = given.replace(/\u2026$/, "");
   const [found, ...others] = start.length < KEY_PREFIX_MIN ? [] : keys.filter(([id]) => id.startsWith(start));
   if (found !== undefined && others.length === 0) return found;
   throw refuse(`${JSON.stringify(given)} is not the id of one key of ${name}; osctl user list shows the ids`);
