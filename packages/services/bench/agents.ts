@@ -5,6 +5,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
+import { getPriority, setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Etcd } from "@keelson/etcd";
@@ -39,13 +40,17 @@ async function ask(processes: readonly ChildProcess[], question: Question): Prom
   return (field) => answers.reduce((total, [usage]) => total + (usage as Usage)[field], 0);
 }
 
-/** Starts the server in a process of its own, and the agents in further ones. */
+/**
+ * Real machines do not wait for each other's processors. So the server has a process of its own, and so have the three agents that run `web`.
+ * The other agents share further processes, with a lower priority.
+ */
 async function startCluster(parts: AsyncDisposableStack, size: number) {
   const work = parts.use(await tempDir("agents"));
   const etcd = parts.use(await Etcd.start({ dataDir: work.join("etcd") }));
   const start = async (first: number, count: number) => {
     const args = [etcd.clientUrls[0] ?? "", work.path, String(first), String(count)];
     const child = fork(join(import.meta.dirname, "agents/machines.ts"), args);
+    if (first > 1 && child.pid !== undefined) setPriority(child.pid, Math.min(19, getPriority() + 10));
     const exited = once(child, "exit");
     parts.defer(async () => {
       if (child.connected) child.disconnect();
@@ -54,8 +59,8 @@ async function startCluster(parts: AsyncDisposableStack, size: number) {
     await once(child, "message");
     return child;
   };
-  const [server, agents] = [await start(0, 1), [] as ChildProcess[]];
-  for (let done = 0; done < size; done += AGENTS_PER_PROCESS)
+  const [server, agents] = [await start(0, 1), [await start(1, 3)]];
+  for (let done = 3; done < size; done += AGENTS_PER_PROCESS)
     agents.push(await start(1 + done, Math.min(AGENTS_PER_PROCESS, size - done)));
   const awaitTables = async (question: Question) => {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
@@ -72,7 +77,7 @@ async function measure(size: number): Promise<(readonly [what: string, unit: str
   const deployWeb = async () => {
     const startMs = performance.now();
     question.version++;
-    await deploy(work, [["web.service", formatUnit(question.version, `Replicas=3\nAlias=v${question.version}`)]]);
+    await deploy(work, [["web.service", formatUnit(question.version, "Replicas=3\nMachineMetadata=group=1")]]);
     await awaitTables(question);
     const seconds = (performance.now() - startMs) / 1_000;
     process.stderr.write(`bench: ${size} agents have version ${question.version} after ${seconds.toFixed(1)} s\n`);

@@ -7,6 +7,7 @@ import { MemoryAgentMemory } from "@keelson/fleet/testing";
 import { SystemClock } from "@keelson/log/system";
 import { DryProxy } from "@keelson/proxy/dry";
 import { silentLogger } from "@keelson/types";
+import type { ServiceRecord } from "../../src/core/schemas.ts";
 import { openServices } from "../../src/index.ts";
 import { ListeningManager } from "./listening-manager.ts";
 
@@ -16,7 +17,7 @@ export interface Usage {
   /** Keys and values that have arrived through watches. */
   readonly watchBytes: number;
   readonly agentChecks: number;
-  /** The number of machines whose tables route to exactly as many replicas as the message has named, and have seen its version of `web`. */
+  /** The number of machines, once all their tables route to exactly as many replicas as the message has named, and all have seen its version of `web`. */
   readonly settled: number;
   readonly machineChecksPerSecond: number;
   readonly replicaChecksPerSecond: number;
@@ -52,7 +53,7 @@ async function startMachine(number: number) {
     clock,
     logger: silentLogger,
     memory: new MemoryAgentMemory(`m${number}`),
-    machine: { id: String(number).padStart(32, "0"), name: `m${number}` },
+    machine: { id: String(number).padStart(32, "0"), name: `m${number}`, metadata: { group: String(first) } },
     listen: number === 0 ? [`unix://${root}/fleet.sock`] : [],
     // Many machines share this thread, and would miss their heartbeats while all of them load 500 services.
     ttlMs: 60_000,
@@ -65,11 +66,12 @@ async function startMachine(number: number) {
 }
 type Machine = Awaited<ReturnType<typeof startMachine>>;
 
-/** Each version of `web` has an alias of its own, and that of the previous version disappears when the deploy is complete. */
 function isSettled({ fleetd, proxy }: Machine, { replicas, version }: Question): boolean {
   const services = proxy.table?.services ?? [];
-  const aliases = services.find(({ name }) => name === "web")?.names.filter((name) => /^v\d+$/.test(name));
-  if (!fleetd.agent.isReady || (aliases?.join() ?? "v0") !== `v${version}`) return false;
+  const { good }: Partial<ServiceRecord> = JSON.parse(
+    fleetd.registry.view.serviceEntries("service").get("web")?.value ?? "{}",
+  );
+  if (!fleetd.agent.isReady || (good?.revision ?? 0) !== version) return false;
   return services.reduce((total, { slots }) => total + slots.filter(({ peer }) => peer).length, 0) === replicas;
 }
 
@@ -82,7 +84,7 @@ process.on("message", (question: Question) => {
     cpuMs: (user + system) / 1_000,
     watchBytes,
     agentChecks: sum(({ manager }) => manager.checks),
-    settled: sum((machine) => Number(isSettled(machine, question))),
+    settled: machines.every((machine) => isSettled(machine, question)) ? machines.length : 0,
     machineChecksPerSecond: question.countsChecks ? sum(({ proxy }) => proxy.countChecks().ofMachines) : 0,
     replicaChecksPerSecond: question.countsChecks ? sum(({ proxy }) => proxy.countChecks().ofReplicas) : 0,
   } satisfies Usage);
