@@ -1,4 +1,3 @@
-import { hash } from "node:crypto";
 import type { ServicesContext } from "@keelson/fleet/internal";
 import { formatErrorChain } from "@keelson/types";
 import { listResumable, selectLastState } from "../core/last-state.ts";
@@ -17,7 +16,7 @@ interface LastStateOptions
 export class LastStateWriter {
   readonly #options: LastStateOptions;
   #writing: Promise<void> = Promise.resolve();
-  #saved = { own: "", digest: "", revision: 0, atMs: 0, blobs: [] as string[] };
+  #saved = { own: "", values: new Map<string, string>(), revision: 0, atMs: 0, blobs: [] as string[] };
   /** The saved records of machines and their states. */
   #routes = new Map<string, string>();
   #problem = "";
@@ -64,18 +63,19 @@ export class LastStateWriter {
     if (own === before.own && (revision === before.revision || atMs - before.atMs < SAVE_MS)) return;
     const { values, blobs } = selectLastState(view, machineId, this.#routes);
     this.#routes = new Map([...values].filter(([key]) => /\/(?:machines|states)\//.test(key)));
-    const digest = hash("sha256", JSON.stringify([...values]));
+    const isSame =
+      values.size === before.values.size && values.entries().every(([key, value]) => before.values.get(key) === value);
     // A state cannot start without its contents. If they cannot be fetched now, `run` reports that and tries again.
     await this.#addBlobs(blobs).catch(() => {});
     try {
-      if (digest !== before.digest) await lastState.save(values);
-      [this.#saved, this.#problem] = [{ own, digest, revision, atMs, blobs }, ""];
+      if (!isSame) await lastState.save(values);
+      [this.#saved, this.#problem] = [{ own, values, revision, atMs, blobs }, ""];
     } catch (error) {
       if (formatErrorChain(error) !== this.#problem) logger.warn("the last known state cannot be saved", { error });
       this.#problem = formatErrorChain(error);
       // A full disk must not block a deploy or a move, and no state is better than a wrong one.
       if (own !== before.own) await lastState.forget();
-      this.#saved = { ...before, own, digest: "", revision: 0, atMs };
+      this.#saved = { ...before, own, values: new Map(), revision: 0, atMs };
     }
   }
 

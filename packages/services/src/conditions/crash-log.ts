@@ -14,6 +14,10 @@ export class CrashLog {
     this.#clock = clock;
   }
 
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
   /** Takes the exit that a replica's agent reports. Returns how the replica has exited, unless it has recovered. */
   note({ unit, changedAt, condition }: Replica, exit: string | undefined): string | undefined {
     const key = `${unit} ${changedAt}`;

@@ -1,7 +1,7 @@
 import type { Finding } from "@keelson/fleet/internal";
 import { SURGE, specsOf } from "../core/names.ts";
 import type { Replica } from "../core/rollout/model.ts";
-import { observe } from "../core/rollout/observe.ts";
+import { conditionOf, instancesOf, observe } from "../core/rollout/observe.ts";
 import { positionsOf } from "../core/rollout/replace.ts";
 import type { ServiceRecord } from "../core/schemas.ts";
 import type { ServiceView } from "../core/view.ts";
@@ -22,6 +22,7 @@ const OUTAGE_MS = 120_000;
 export function assessReplicas(view: ServiceView, record: ServiceRecord, crashes: CrashLog): Finding[] {
   const { name, phase, wanted, good, requested } = record;
   if (wanted.runtime.isJob || specsOf(record).length === 0) return [];
+  if (crashes.isEmpty && areAllReady(view, name)) return [];
   const seen = observe(view, record);
   const count = positionsOf(seen).length;
   const ready = seen.replicas.filter(({ condition }) => condition === "ready").length;
@@ -54,6 +55,15 @@ export function assessReplicas(view: ServiceView, record: ServiceRecord, crashes
       graceMs,
     },
   ];
+}
+
+/** Every machine assesses every service every few seconds, so the usual case must be cheap. */
+function areAllReady(view: ServiceView, service: string): boolean {
+  for (const unit of instancesOf(view, service)) {
+    const state = view.fleet.states(unit.name).get(unit.target ?? "");
+    if (conditionOf(unit, state) !== "ready" || state?.lastExit !== undefined) return false;
+  }
+  return true;
 }
 
 const readState = ({ fleet }: ServiceView, { unit, machineId = "" }: Replica) => fleet.states(unit).get(machineId);

@@ -1,6 +1,7 @@
 // Chooses the keys of etcd that a machine needs in order to boot without a quorum.
-import type { UnitRecord } from "@keelson/fleet";
+import type { Keys, UnitRecord } from "@keelson/fleet";
 import { formatMachine, formatPin, formatState, PROXY_STATE, unitFileWrites } from "@keelson/fleet/internal";
+import { memoize } from "@keelson/proxy/core";
 import type { MachineId } from "@keelson/types";
 import { grantName, listNeededContents } from "./grants.ts";
 import { replicaInfo } from "./replica-unit.ts";
@@ -63,13 +64,12 @@ export function selectLastState(
   return { values, blobs: contents.map((id) => view.dataKey(`files/${id}`)) };
 }
 
-function* formatUnit(
-  { fleet, keys }: ServiceView,
-  { name, options, desired, target }: UnitRecord,
-  self: MachineId,
-): Iterable<[string, string]> {
+const listFileWrites = memoize(({ name, options }: UnitRecord, keys: Keys) => unitFileWrites(keys, name, options));
+
+function* formatUnit({ fleet, keys }: ServiceView, unit: UnitRecord, self: MachineId): Iterable<[string, string]> {
+  const { name, desired, target } = unit;
   if (target === undefined) return;
-  for (const write of unitFileWrites(keys, name, options)) if (write.type === "put") yield [write.key, write.value];
+  for (const write of listFileWrites(unit, keys)) if (write.type === "put") yield [write.key, write.value];
   yield [keys.targetState(name), desired];
   yield [keys.target(name), target];
   const state = fleet.states(name).get(target);

@@ -64,11 +64,12 @@ export function tableOf(view: ServiceView, local: LocalState, cache = new TableC
       names: service.routes.length === 0 ? [] : service.names.filter((name) => !machineNames.has(name)),
     };
   };
+  const awaited = listAwaitedStarts(view.all("service"));
   const hosted = new Set(local.replicas.keys().map((unit) => parseReplicaUnit(unit)?.service));
   const services = records.map((record) => {
     const last = previous.get(record.name);
-    // A hold ends by the clock, and a new service may be needed early by any other one.
-    const isVolatile = hosted.has(record.name) || last?.holdUntilMs !== undefined || record.good === undefined;
+    // A hold ends by the clock, and the record of another service decides whether this one is needed early.
+    const isVolatile = hosted.has(record.name) || last?.holdUntilMs !== undefined || awaited.has(record.name);
     return cache.read(last, isVolatile, () => calculate(record));
   });
   // A record that cannot be read at all is no reason to stop its traffic.

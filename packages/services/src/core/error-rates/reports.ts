@@ -1,8 +1,11 @@
 // Machines share the responses of their replicas through the state of their proxy, but only while a replica of the service is alarming.
 // A healthy service, and so a good deploy, writes nothing to etcd.
+
+import { memoize } from "@keelson/proxy/core";
 import type { MachineId } from "@keelson/types";
 import { parseReplicaUnit } from "../names.ts";
 import type { Replica } from "../rollout/model.ts";
+import type { Collections } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
 import { calculateRate } from "./compare.ts";
 import type { ResponseReport } from "./records.ts";
@@ -18,13 +21,14 @@ const groupByService = <T extends ResponseReport>(reports: readonly T[]) =>
   Map.groupBy(reports, ({ unit }) => parseReplicaUnit(unit)?.service ?? "");
 
 /** Returns what the machines have published, by service. */
-export function readReports(view: ServiceView): Map<string, PublishedReport[]> {
-  return groupByService(
-    [...view.all("proxy")].flatMap(([machineId, { responses = [] }]) =>
-      responses.map((one) => ({ ...one, machineId })),
-    ),
-  );
-}
+export const readReports = (view: ServiceView): ReadonlyMap<string, PublishedReport[]> =>
+  groupReports(view.all("proxy"));
+
+const groupReports = memoize((states: ReadonlyMap<MachineId, Collections["proxy"]>) =>
+  groupByService(
+    [...states].flatMap(([machineId, { responses = [] }]) => responses.map((one) => ({ ...one, machineId }))),
+  ),
+);
 
 type Identity = Pick<Replica, "unit" | "machineId" | "revision">;
 

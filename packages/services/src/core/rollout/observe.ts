@@ -169,7 +169,7 @@ function lackOf(fleet: ServiceView["fleet"], unit: UnitRecord, { reserve, revisi
   return shortage(reserve, reservedBy(others), machine.capacity);
 }
 
-function conditionOf(unit: UnitRecord, state: StateRecord | undefined): Replica["condition"] {
+export function conditionOf(unit: UnitRecord, state: StateRecord | undefined): Replica["condition"] {
   if (unit.target === undefined) return unit.why === undefined ? "down" : "unschedulable";
   if (state === undefined) return "unknown";
   if (state.hash !== unit.hash || unit.desired !== "launched") return "down";
