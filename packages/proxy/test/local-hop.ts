@@ -22,7 +22,9 @@ export function describeLocalHop(lab: () => Lab): void {
     await m1.nft?.(
       "table ip cut { chain out { type filter hook output priority 0; oif lo tcp dport 49154 reject with tcp reset; }; }",
     );
-    parts.defer(async () => void (await m1.nft?.("delete table ip cut")));
+    parts.defer(async () => {
+      await m1.nft?.("delete table ip cut");
+    });
     expect(await answers(m1, { method: "POST" })).toEqual(["a", "b", "c"]);
     for (const port of [8080, all[0].port]) expect(await send(m1.connect(port, ADDRESS))).toMatch(/^[abc]$/);
     const [ofService = 0, ofReplica = 0] = await count();
