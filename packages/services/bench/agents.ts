@@ -64,7 +64,11 @@ async function startCluster(parts: AsyncDisposableStack, size: number) {
     agents.push(await start(1 + done, Math.min(AGENTS_PER_PROCESS, size - done)));
   const awaitTables = async (question: Question) => {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
-    while ((await ask([server, ...agents], question))("settled") <= size) await delay(250, undefined, { signal });
+    while ((await ask([server, ...agents], question))("settled") <= size) {
+      if (signal.aborted)
+        throw new Error(`the tables of ${size} agents have not settled: try fewer agents on this host`);
+      await delay(250);
+    }
   };
   await awaitTables({ replicas: 0, version: 0 });
   return { work, server, agents, awaitTables };
@@ -84,7 +88,10 @@ async function measure(size: number): Promise<(readonly [what: string, unit: str
     return seconds;
   };
   const others = Array.from({ length: SERVICES - 1 }, (_, i) => [`s${i}.service`, formatUnit(i)] as const);
-  await deploy(work, others, "--no-block");
+  // The proxies start with the first service, and each one that starts makes all others recalculate their whole tables.
+  await deploy(work, others.slice(0, 1), "--no-block");
+  await awaitTables({ replicas: 1, version: 0 });
+  await deploy(work, others.slice(1), "--no-block");
   await deployWeb();
   await delay(REST_MS);
   const before = await ask(agents, question);

@@ -56,7 +56,7 @@ async function startMachine(number: number) {
     machine: { id: String(number).padStart(32, "0"), name: `m${number}`, metadata: { group: String(first) } },
     listen: number === 0 ? [`unix://${root}/fleet.sock`] : [],
     // Many machines share this thread, and would miss their heartbeats while all of them load 500 services.
-    ttlMs: 60_000,
+    ttlMs: 600_000,
     hasEngine: number === 0,
     recordsEvents: true,
     stateDirectory: directory,
