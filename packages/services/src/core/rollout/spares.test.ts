@@ -30,6 +30,7 @@ it.for<[string, Partial<SimService>, (cluster: TestCluster) => unknown, number]>
   ["a machine with 0.4.0", {}, (cluster) => cluster.setMachine("m3", { version: "0.4.0" }), 0],
   ["two replicas", { replicas: 2 }, () => {}, 1],
   ["Parallelism=1", { parallelism: 1 }, () => {}, 0],
+  ["MinReadySec=60", { minReadyMs: 60_000 }, () => {}, 0],
   ["Surge=false", { surge: false }, () => {}, 0],
   ["a machine that is more than half full", { text: "[X-Fleet]\nReserve=memory=200M" }, () => {}, 1],
 ])("counts the room for spares with %s", ([, service, change, count]) => {
@@ -43,8 +44,8 @@ it("sends no traffic to spares before the revision is proven, and keeps three re
   await using sim = new SimServices();
   await sim.fleet.until("all machines are registered", () => sim.view.fleet.machines().length === 3);
   await sim.complete({ version: 1 });
-  await sim.fleet.drive(sim.deploy([{ version: 2, minReadyMs: 20_000 }]));
-  await sim.fleet.run(15_000);
+  await sim.fleet.drive(sim.deploy([{ version: 2 }]));
+  await sim.fleet.run(4_500);
   const listServing = () =>
     sim
       .serving()

@@ -14,6 +14,8 @@ const SPARES_MAX = 2;
 /** Returns how many spares a service can use. One without a port gets none, because it would begin its work before it is ready. */
 export function limitSpares({ settings, runtime, noSurge }: Spec): number {
   if (noSurge !== undefined || settings.parallelism !== undefined || runtime.ports.length === 0) return 0;
+  // A user who tunes the canary expects it to be the only copy of the new revision.
+  if (settings.minReadyMs !== undefined) return 0;
   return Math.max(0, Math.min(SPARES_MAX, settings.replicas - 1));
 }
 
