@@ -39,7 +39,7 @@ export type Behaviour = "run" | "fail" | "restart" | "hang" | "reject" | "unread
 export interface SimService
   extends Partial<Settings>,
     Partial<Pick<Proposal, "name" | "image" | "after" | "afterStart" | "reliesOnRestarts">>,
-    Partial<Pick<Runtime, "isGlobal" | "isJob" | "spread" | "fenceMs">> {
+    Partial<Pick<Runtime, "isGlobal" | "isJob" | "spread" | "fenceMs" | "network" | "ports">> {
   readonly version: number;
   readonly behaviour?: Behaviour;
   /** Further lines of the unit file. */
@@ -65,6 +65,8 @@ export function proposalOf({
   isJob,
   spread,
   fenceMs,
+  network = "host",
+  ports = isJob ? [] : [{ port: 0, isHttp: true }],
   ...settings
 }: SimService): Proposal {
   const command = behaviour === "unpullable" ? "fail unpullable" : behaviour;
@@ -85,8 +87,8 @@ export function proposalOf({
       isJob,
       spread,
       fenceMs,
-      network: "host",
-      ports: isJob ? [] : [{ port: 0, isHttp: true }],
+      network,
+      ports,
       drainMs: 2_000,
       files: [],
       secrets: [],
@@ -135,6 +137,8 @@ export class SimServices implements AsyncDisposable {
   onProbe: (unit: string, timeoutMs: number, machine: SimMachine) => string | undefined = () => undefined;
   /** The number of requests that `web@1` has answered. */
   responses = 0;
+  /** The number of connections that each replica has past the proxy. */
+  directConnections = 0;
   /** How far the wall clock of a machine's controller is ahead. */
   readonly skewsMs = new Map<SimMachine, number>();
   /** Whether replicas with the behaviour `unready` have finished their slow start. */
@@ -254,7 +258,7 @@ export class SimServices implements AsyncDisposable {
           path.includes("/.units/"),
         ),
       readOpenPorts: async () => new Set(),
-      countConnections: async () => 0,
+      countConnections: async () => this.directConnections,
       probe: async (unit, _port, _path, timeoutMs) =>
         machine.manager.pid(unit) === undefined ||
         ((await manager.content(unit))?.includes("unready") && !this.isEveryReplicaListening)

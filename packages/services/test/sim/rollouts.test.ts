@@ -296,3 +296,19 @@ it("starts the task that makes a new service ready, and routes it there", async 
   await fleet.until("the task has run", () => sim.view.get("service", "init")?.phase === "deployed");
   for (const machine of fleet.machines) expect(sim.tableOf(machine)?.services[0]?.slots[1]?.peer).toBeDefined();
 });
+
+it("drains the connections that the kernel has forwarded past the proxy", async () => {
+  const { sim, fleet, homeOf } = await start();
+  const service = { replicas: 1, network: "bridge" as const, ports: [{ port: 5432, isHttp: false }] };
+  await sim.complete({ ...service, version: 1 });
+  const readPid = () => homeOf("web@1.service")?.manager.pid("web@1.service");
+  const pid = readPid();
+  sim.directConnections = 1;
+  await fleet.drive(sim.deploy([{ ...service, version: 2 }]));
+  await fleet.until("replica 1 drains", () => !sim.serving().some((one) => one.startsWith("web@1")));
+  await fleet.run(1_200);
+  expect(readPid()).toBe(pid);
+  sim.directConnections = 0;
+  await fleet.run(600);
+  expect(readPid()).not.toBe(pid);
+});
