@@ -3,7 +3,10 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, it } from "vitest";
 import { countConnections } from "../src/proc-net.ts";
 
-it.skipIf(process.platform !== "linux")("counts the open connections of other hosts to a port", async () => {
+const hasProc = process.platform === "linux";
+if (!hasProc) process.stdout.write("skipped: counting connections: only Linux has /proc/net\n");
+
+it.skipIf(!hasProc)("counts the open connections of other hosts to a port", async () => {
   await using server = createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
