@@ -15,6 +15,7 @@ export {
   type UnitName,
 } from "./ids.ts";
 export { isJsonObject, type JsonObject, parseJsonObject, readJsonObject } from "./json.ts";
+export { memoize } from "./memoize.ts";
 export { forEachParallel } from "./parallel.ts";
 export {
   type Clock,

@@ -1,3 +1,4 @@
+import { memoize } from "@keelson/types";
 import { locateReplica } from "./addresses.ts";
 import { type Backend, backendsOf, formatBackend } from "./backends.ts";
 import { type CertificateFiles, formatCertificates, listCertificates } from "./certificates.ts";
@@ -13,7 +14,6 @@ import {
   MACHINE_SLOTS_FILE,
   type MachineSlots,
 } from "./machine-checks.ts";
-import { memoize } from "./memoize.ts";
 import { checkTable } from "./syntax.ts";
 import type { ProxiedService, ProxyKeys, Table } from "./table.ts";
 

@@ -1,5 +1,4 @@
 export { addressAt, ipv4Number, SERVICE_SUBNETS, serviceAddress, subnetsOverlap } from "./addresses.ts";
-export { memoize } from "./memoize.ts";
 export { SYNTAX } from "./syntax.ts";
 export {
   CHALLENGE_PATH,

@@ -8,8 +8,8 @@
 //
 // A handshake for every replica would be too expensive, and `track` cannot follow a slot to another machine. So a script applies the results by
 // setting the weights of servers, while fleetd sets their addresses and states.
+import { memoize } from "@keelson/types";
 import type { Backend } from "./backends.ts";
-import { memoize } from "./memoize.ts";
 import type { Endpoint, ProxiedService, Table } from "./table.ts";
 
 export const MACHINE_SCRIPT = "machines.lua";

@@ -1,5 +1,4 @@
-import { assert } from "@keelson/types";
-import { memoize } from "./memoize.ts";
+import { assert, memoize } from "@keelson/types";
 import type { ProxiedService, ProxyKeys, Table } from "./table.ts";
 
 const OCTET = "(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)";

@@ -1,6 +1,6 @@
 // The names that each caller knows. The containers of a project also know the names that Docker would give them.
+import { memoize } from "@keelson/types";
 import { addressAt, locateReplica } from "./addresses.ts";
-import { memoize } from "./memoize.ts";
 import { SYNTAX } from "./syntax.ts";
 import { DOMAIN, type ProxiedService } from "./table.ts";
 

@@ -1,8 +1,7 @@
 // Chooses the keys of etcd that a machine needs in order to boot without a quorum.
 import type { Keys, UnitRecord } from "@keelson/fleet";
 import { formatMachine, formatPin, formatState, PROXY_STATE, unitFileWrites } from "@keelson/fleet/internal";
-import { memoize } from "@keelson/proxy/core";
-import type { MachineId } from "@keelson/types";
+import { type MachineId, memoize } from "@keelson/types";
 import { grantName, listNeededContents } from "./grants.ts";
 import { replicaInfo } from "./replica-unit.ts";
 import type { ServiceView } from "./view.ts";

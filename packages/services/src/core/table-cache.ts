@@ -1,4 +1,5 @@
-import { memoize, type ProxiedService, type Table } from "@keelson/proxy/core";
+import { type ProxiedService, type Table } from "@keelson/proxy/core";
+import { memoize } from "@keelson/types";
 import { parseReplicaUnit } from "./names.ts";
 import type { ServiceView } from "./view.ts";
 

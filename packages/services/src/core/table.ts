@@ -1,13 +1,5 @@
-import {
-  type Ingress,
-  memoize,
-  type ProxiedService,
-  type Route,
-  type Slot,
-  SYNTAX,
-  type Table,
-} from "@keelson/proxy/core";
-import type { MachineId, UnitName } from "@keelson/types";
+import { type Ingress, type ProxiedService, type Route, type Slot, SYNTAX, type Table } from "@keelson/proxy/core";
+import { type MachineId, memoize, type UnitName } from "@keelson/types";
 import { isEjected } from "./error-rates/ejections.ts";
 import { failsOpen, mergeHealthChecks } from "./health-check.ts";
 import { listHostRules } from "./host-rules.ts";

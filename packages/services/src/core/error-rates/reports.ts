@@ -1,8 +1,7 @@
 // Machines share the responses of their replicas through the state of their proxy, but only while a replica of the service is alarming.
 // A healthy service, and so a good deploy, writes nothing to etcd.
 
-import { memoize } from "@keelson/proxy/core";
-import type { MachineId } from "@keelson/types";
+import { type MachineId, memoize } from "@keelson/types";
 import { parseReplicaUnit } from "../names.ts";
 import type { Replica } from "../rollout/model.ts";
 import type { Collections } from "../schemas.ts";

@@ -1,6 +1,8 @@
 /**
- * Returns a function that remembers its last result for each immutable object. Successive tables share the objects of the services that have not
- * changed, so an update costs little for each of those.
+ * Returns a function that remembers its last result for each immutable object, for as long as that object exists. It calculates again when one of
+ * the further arguments differs.
+ *
+ * @internal
  */
 export function memoize<Key extends object, Rest extends readonly unknown[], Result>(
   calculate: (key: Key, ...rest: Rest) => Result,
