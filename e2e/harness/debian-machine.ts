@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { type RunResult, run } from "@keelson/host/command";
 import { defaultCacheDir, findProgram, inheritedAptOptions, resolveMirror } from "@keelson/image-builder";
 import { SystemdContainer, systemdContainerProblem } from "@keelson/linux";
+import type { MemoryLimit } from "./memory-limit.ts";
 
 export type DebianSuite = "bookworm" | "trixie";
 
@@ -38,6 +39,18 @@ export function whyNoDebian(): string | undefined {
   );
 }
 
+interface Server {
+  readonly name: string;
+  readonly netns: string;
+  /** A directory for /var/lib/rkt. Containers need one that is not on the overlay of the machine's own files. */
+  readonly containers: string;
+  /** Makes it a small server. `overlay` is a directory for the files that it writes, which are otherwise kept in memory. */
+  readonly small?: { readonly memory: MemoryLimit; readonly overlay: string };
+}
+
+/** Where a small server sees the control group of its memory, which each script has to join. */
+const MEMORY_GROUP = "/memory-limit";
+
 /** A clean Debian with systemd as PID 1, by default without a network. What it writes ends with it. */
 export class DebianMachine implements AsyncDisposable {
   readonly #container: SystemdContainer;
@@ -48,28 +61,30 @@ export class DebianMachine implements AsyncDisposable {
 
   /**
    * Boots a machine that sees the directory `packages` as /packages, and `disk`, which it can write to, as /disk.
-   * @param server its host name, a network namespace instead of one without a network, and a directory for /var/lib/rkt: containers need one
-   *   that is not on the overlay of the machine's own files
+   * @param server what it needs to be part of a cluster
    * @param cached packages that it can install without a network
    */
   static async boot(
     suite: DebianSuite,
     packages: string,
     disk?: string,
-    server?: { readonly name: string; readonly netns: string; readonly containers: string },
+    server?: Server,
     cached: readonly string[] = CACHED,
   ): Promise<DebianMachine> {
     const container = await SystemdContainer.start({
       lowerdirs: [await debianRoot(suite, cached)],
       hostname: server?.name ?? suite,
       ...(server === undefined ? {} : { netns: server.netns }),
+      overlay: server?.small?.overlay,
       arguments: ["fstab=no", "systemd.getty_auto=no"],
       binds: [
         { source: packages, target: "/packages", readOnly: true },
         ...(disk === undefined ? [] : [{ source: disk, target: "/disk" }]),
         ...(server === undefined ? [] : [{ source: server.containers, target: "/var/lib/rkt" }]),
+        ...(server?.small === undefined ? [] : [{ source: server.small.memory.path, target: MEMORY_GROUP }]),
       ],
     });
+    await server?.small?.memory.add(container.pid);
     const machine = new DebianMachine(container);
     await container.waitBoot();
     await machine.run("ip link set lo up");
@@ -93,7 +108,8 @@ export class DebianMachine implements AsyncDisposable {
   }
 
   async attempt(script: string, timeoutMs = 1_200_000): Promise<RunResult> {
-    const command = `export DEBIAN_FRONTEND=noninteractive\n${script}`;
+    const limit = `[ ! -d ${MEMORY_GROUP} ] || echo 0 >${MEMORY_GROUP}/cgroup.procs`;
+    const command = `${limit}; export DEBIAN_FRONTEND=noninteractive\n${script}`;
     return await this.#container.exec(["bash", "-ec", command], { check: false, timeoutMs });
   }
 

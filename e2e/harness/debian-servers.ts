@@ -7,12 +7,16 @@ import { DebianMachine, type DebianSuite, whyNoDebian } from "./debian-machine.t
 import { ClusterFixture } from "./fixture.ts";
 import { Containers } from "./hypervisors.ts";
 import { blockWith } from "./manual.ts";
+import { MemoryLimit } from "./memory-limit.ts";
 import { FETCH_BUSYBOX, whyNoRegistry, writeBusybox } from "./registry.ts";
 import { ROOT } from "./tools.ts";
 
 const PACKAGES = ["keelson-node", "keelson-etcd", "keelson-tools", "keelson-fleet", "keelson-rkt"];
 /** What a shell keeps from one block to the next: directory, variables and functions. */
 const SHELL_STATE = "/run/shell-state";
+
+/** The memory of each server. By default, they share all of the host's. */
+const SERVER_MIB = process.env["KEELSON_SERVER_MIB"];
 
 /** The machines that the manual means by "each server". */
 export const SERVERS = ["m1", "m2", "m3"];
@@ -28,9 +32,11 @@ export class DebianServers extends ClusterFixture<DebianMachine> {
   readonly containers: Containers;
   /** A directory that all servers see as /disk. */
   readonly disk: TempDir;
+  readonly #limits = new AsyncDisposableStack();
 
   private constructor(parts: AsyncDisposableStack, containers: Containers, disk: TempDir) {
     super({ parts, commandMs: 1_200_000 });
+    parts.use(this.#limits);
     parts.defer(async () => {
       for (const name of this.byName.keys()) await this.destroy(name);
     });
@@ -53,7 +59,15 @@ export class DebianServers extends ClusterFixture<DebianMachine> {
   /** Boots a clean machine, in place of an earlier one, and installs the packages as the manual says. */
   async install(name: string, suite: DebianSuite, { hasEtcd = true } = {}): Promise<void> {
     await this.destroy(name);
-    const server = { name, netns: this.containers.netnsOf(name), containers: await mkdtemp(this.disk.join(name)) };
+    const memory =
+      SERVER_MIB === undefined ? undefined : this.#limits.use(await MemoryLimit.create(Number(SERVER_MIB)));
+    const small = memory && { memory, overlay: await mkdtemp(this.disk.join(name)) };
+    const server = {
+      name,
+      small,
+      netns: this.containers.netnsOf(name),
+      containers: await mkdtemp(this.disk.join(name)),
+    };
     this.byName.set(name, await DebianMachine.boot(suite, this.disk.join("packages"), this.disk.path, server));
     await this.on(name, `ln -s /packages/*.deb .; ${hasEtcd ? "" : "rm keelson-etcd*"}`);
     await this.on(name, blockWith("apt-get install", "start/debian"));
