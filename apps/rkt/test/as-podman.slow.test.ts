@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { run } from "@keelson/host/command";
 import { makeBoxLayout, PodMachine, problem } from "@keelson/pods/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
@@ -42,6 +43,17 @@ describe.skipIf(problem !== undefined)("the environment of a program in a .conta
   it("has a name for any user", async () => {
     const script = "whoami; tail -n 1 /etc/passwd; echo ok >/dev/stderr";
     expect(await output(`${OFFLINE}\nUser=1234`, script)).toBe("1234\n1234:*:1234:0:container user:/:/bin/sh\nok");
+  });
+
+  it("leaves the user's entry to an image with a writable /etc/passwd, as Docker does", async () => {
+    const build = `chmod g+w tree/etc/passwd; tar -C tree -cf open.tar etc; cp -a rkt/layout rkt/open
+      umoci raw add-layer --image rkt/open:box open.tar`;
+    await run(["sh", "-ec", build], { cwd: machine.directory });
+    await machine.sh("tar -C /var/lib/rkt/open -c . | rkt fetch --name=localhost/open:1 -");
+    const keys = `${OFFLINE}\nImage=localhost/open:1\nUser=1234\nHealthCmd=env >/dev/shm/check\nHealthInterval=1s`;
+    const script = `whoami 2>/dev/null || echo app:x:1234:0::/home/app:/bin/sh >>/etc/passwd
+      whoami; echo $HOME; until grep -s HOME=/home /dev/shm/check; do sleep 0.1; done`;
+    expect(await output(keys, script)).toBe("app\n/\nHOME=/home/app");
   });
 
   it("has writable directories with the content of the image when the root is read-only", async () => {

@@ -11,6 +11,10 @@ import { ErofsReader, findInLayers, type UserFiles } from "@keelson/oci";
  * @throws LayerError when a layer is damaged or the file is larger than `bytesMax`
  */
 export function readImageFile(layers: readonly string[], path: string, bytesMax = 1024 * 1024): Uint8Array | undefined {
+  return findFile(layers, path, bytesMax)?.bytes;
+}
+
+function findFile(layers: readonly string[], path: string, bytesMax: number) {
   const handles: number[] = [];
   try {
     const readers = layers.map((layer) => {
@@ -22,7 +26,9 @@ export function readImageFile(layers: readonly string[], path: string, bytesMax 
       });
     });
     const found = findInLayers(readers, path);
-    return found?.inode.kind === "file" ? found.reader.content(found.inode, bytesMax) : undefined;
+    if (found?.inode.kind !== "file") return undefined;
+    const { uid, gid, mode } = found.inode;
+    return { bytes: found.reader.content(found.inode, bytesMax), access: { uid, gid, mode } };
   } finally {
     for (const handle of handles) closeSync(handle);
   }
@@ -33,9 +39,7 @@ const USER_FILE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Reads an image's user and group names. Links are resolved within the image. */
 export function readUserFiles(layers: readonly string[]): UserFiles {
-  const read = (path: string) => {
-    const bytes = readImageFile(layers, path, USER_FILE_BYTES_MAX);
-    return bytes === undefined ? undefined : new TextDecoder().decode(bytes);
-  };
-  return { passwd: read("/etc/passwd"), group: read("/etc/group") };
+  const [passwd, group] = ["/etc/passwd", "/etc/group"].map((path) => findFile(layers, path, USER_FILE_BYTES_MAX));
+  const decode = (file: typeof passwd) => file && new TextDecoder().decode(file.bytes);
+  return { passwd: decode(passwd), group: decode(group), passwdAccess: passwd?.access };
 }

@@ -16,6 +16,8 @@ export interface UserFiles {
   readonly passwd: string | undefined;
   /** Text of `/etc/group`. */
   readonly group: string | undefined;
+  /** Owner and permission bits of `/etc/passwd`. */
+  readonly passwdAccess?: { readonly uid: number; readonly gid: number; readonly mode: number };
 }
 
 const ID_MAX = 0xffff_fffe;

@@ -21,9 +21,23 @@ export function ownUserPlan(user: ResolvedUser, files: UserFiles): z.infer<z.Zod
   return { userFiles: { ...(passwd === undefined ? {} : { passwd }), ...(group === undefined ? {} : { group }) } };
 }
 
-/** Returns the file with another line, unless it has the ID already. The ID is the third field in both files. */
+/**
+ * Reports whether an image expects its entrypoint to add an unknown user to /etc/passwd, which it has made writable for that. Such an entrypoint,
+ * like Airflow's, sets up the user's home directory only if it finds no entry.
+ */
+export function addsOwnUser(user: ResolvedUser, { passwd = "", passwdAccess }: UserFiles): boolean {
+  if (passwdAccess === undefined || hasEntry(passwd, user.uid)) return false;
+  const { uid, gid, mode } = passwdAccess;
+  const writeBit = uid === user.uid ? 0o200 : gid === user.gid ? 0o020 : 0o002;
+  return user.uid !== 0 && (mode & writeBit) !== 0;
+}
+
+/** The ID is the third field in both files. */
+const hasEntry = (text: string, id: number): boolean => new RegExp(`^[^:#][^:]*:[^:]*:0*${id}(:|$)`, "m").test(text);
+
+/** Returns the file with another line, unless it has the ID already. */
 function withEntry(text: string | undefined, id: number, line: string): string | undefined {
   if (text === undefined || text.length > LENGTH_MAX) return undefined;
-  if (new RegExp(`^[^:#][^:]*:[^:]*:0*${id}(:|$)`, "m").test(text)) return undefined;
+  if (hasEntry(text, id)) return undefined;
   return `${text}${text === "" || text.endsWith("\n") ? "" : "\n"}${line}\n`;
 }

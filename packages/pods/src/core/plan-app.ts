@@ -5,7 +5,7 @@ import { CAPABILITIES } from "./capabilities.ts";
 import { makeHealth } from "./health.ts";
 import { initPlan, SYSTEMD_STOP_SIGNAL } from "./init-process.ts";
 import { NAME_ANNOTATION } from "./names.ts";
-import { ownUserPlan } from "./own-user.ts";
+import { addsOwnUser, ownUserPlan } from "./own-user.ts";
 import type { AppRequest } from "./request.ts";
 import { withoutSecretVariables } from "./secret.ts";
 
@@ -33,14 +33,20 @@ export interface AppContext {
 
 /** Plans one app, without its mounts. @throws what @keelson/oci throws for an unknown user or an image without a command */
 export function planApp(app: AppRequest, image: PlanImage, context: AppContext): Omit<AppPlan, "mounts"> {
+  const given = [...context.environment, ...app.environment];
   const defaults = processDefaults(image.config, image.files, {
     ...(app.exec === undefined ? {} : { entrypoint: [app.exec] }),
     ...(app.args.length === 0 ? {} : { args: app.args }),
     ...(app.workingDir === undefined ? {} : { workingDir: app.workingDir }),
     ...userOverride(app),
     stopSignal: app.stopSignal,
-    env: [...context.environment, ...app.environment],
+    env: given,
   });
+  const isUserAddedLater = !app.readOnlyRootfs && addsOwnUser(defaults.user, image.files);
+  // Without HOME, crun looks it up for each process, so that health checks and `rkt exec` get the home of the new entry.
+  const isHome = (variable: string) => variable.startsWith("HOME=");
+  const isHomeKnown = !isUserAddedLater || [...image.config.run.env, ...given].some(isHome);
+  const env = defaults.env.filter((variable) => isHomeKnown || !isHome(variable));
   const init = initPlan(app, defaults.args);
   const isStoppedAsSystemd =
     init.isSystemd === true && app.stopSignal === undefined && image.config.run.stopSignal === undefined;
@@ -57,7 +63,7 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
       args: [...defaults.args],
       // As podman and Docker do, and AC_APP_NAME as rkt does.
       env: withoutSecretVariables(
-        withDefaults(defaults.env, {
+        withDefaults(env, {
           AC_APP_NAME: context.name,
           HOSTNAME: context.hostname,
           ...(init.isSystemd === true ? { container: "oci" } : {}),
@@ -80,7 +86,7 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
     readOnlyRootfs: app.readOnlyRootfs,
     ...accessPlan(app, image.config.architecture),
     ...init,
-    ...ownUserPlan(defaults.user, image.files),
+    ...(isUserAddedLater ? {} : ownUserPlan(defaults.user, image.files)),
     limits: limitsOf(app),
     restart: { ...app.restart },
     stop: { signal: isStoppedAsSystemd ? SYSTEMD_STOP_SIGNAL : defaults.stopSignal, timeoutMs: app.stopTimeoutMs },
