@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, type Stats, statSync } from "node:fs";
-import { basename, dirname, join, posix } from "node:path";
+import { basename, dirname, isAbsolute, join, posix } from "node:path";
 import { decodeText } from "@keelson/cli";
 import { type Entry, formatPosition } from "@keelson/quadlet/internal";
 import {
@@ -11,7 +11,7 @@ import {
   SECRET_NAME,
 } from "@keelson/services/definition";
 import { parseEnvironmentFile, quoteWord } from "@keelson/unit";
-import { chooseDirectoryOwner, chooseOwner } from "./owners.ts";
+import { chooseDirectoryOwner, chooseOwner, needsOpenMode } from "./owners.ts";
 import type { ServiceSpec } from "./spec.ts";
 
 /** Reports whether a path is relative to its unit file. */
@@ -39,9 +39,10 @@ export class Attachments {
     this.#user = user === undefined ? imageUser : [user, group ?? []].flat().join(":");
   }
 
-  /** Returns the `UID:GID` for the copy of a directory to which the container writes. */
-  chooseOwner(path: string): string {
-    return chooseDirectoryOwner(this.stat(path) ?? { uid: 0, gid: 0 }, this.#user);
+  /** Returns the `UID:GID` for the copy of a directory to which the container writes, and whether all users may write to it. */
+  chooseAccess(path: string): { readonly owner: string; readonly isOpen: boolean } {
+    const found = (isAbsolute(path) ? statSync(path) : this.stat(path)) ?? { uid: 0, gid: 0, mode: 0 };
+    return { owner: chooseDirectoryOwner(found, this.#user), isOpen: needsOpenMode(found.mode, this.#user) };
   }
 
   /** Returns the path of a file beside the unit file. */

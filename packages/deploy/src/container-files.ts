@@ -27,10 +27,10 @@ export function attachExtras(spec: ServiceSpec, attachments: Attachments): void 
     const lines = [...variables].map(([name, value]) => `${name}="${value.replaceAll(/["\\`$]/g, "\\$&")}"\n`);
     spec.add("Service", "EnvironmentFile", attachments.sendTree("command", lines.join("")));
   }
-  for (const { path, owner, seed, position } of new Map(directories.map((one) => [one.path, one])).values()) {
+  for (const { path, owner, seed, model, position } of new Map(directories.map((one) => [one.path, one])).values()) {
     const refuse = (reason: string) =>
       spec.refuseAt(position, `${seed} ${reason}, or write the absolute path that it has on the machine`);
-    provideDirectory(spec, attachments, { destination: { path }, seed, owner, refuse });
+    provideDirectory(spec, attachments, { destination: { path }, seed, model, owner, refuse });
   }
 }
 

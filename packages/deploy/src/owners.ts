@@ -30,4 +30,8 @@ export function chooseDirectoryOwner(
   return chooseOwner(found, user, ownUid) ?? `${found.uid}:${found.gid}`;
 }
 
+/** Reports whether a directory must stay writable for everybody, as after `chmod 777`, because the ID of the container's user is not known. */
+export const needsOpenMode = (mode: number, user = ""): boolean =>
+  (mode & 0o002) !== 0 && !isRoot(user) && !/^\d+(?::\d+)?$/.test(user);
+
 const isRoot = (user: string | undefined): boolean => user !== undefined && /^(?:|root|0)(?::|$)/.test(user);

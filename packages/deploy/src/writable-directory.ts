@@ -16,7 +16,9 @@ export interface WritableDirectory {
   readonly destination: { readonly volume: string } | { readonly path: string };
   /** The local directory with the initial content, if it exists. */
   readonly seed: string | undefined;
-  /** The `UID:GID` that the file asks for. For root, the owner is chosen from the seed and the container's user. */
+  /** The local directory that shows who may write. Default: the seed. */
+  readonly model?: string;
+  /** The `UID:GID` that the file asks for. For root, the owner is chosen from the model and the container's user. */
   readonly owner?: string;
   /** Reports why the seed cannot be sent. */
   readonly refuse: (reason: string) => void;
@@ -26,7 +28,7 @@ export interface WritableDirectory {
 export function provideDirectory(
   spec: ServiceSpec,
   attachments: Attachments,
-  { destination, seed, owner = ROOT, refuse }: WritableDirectory,
+  { destination, seed, model = seed, owner = ROOT, refuse }: WritableDirectory,
 ): void {
   let sent: string | undefined;
   try {
@@ -34,9 +36,12 @@ export function provideDirectory(
   } catch (error) {
     return refuse(whyNotSent(error));
   }
-  const chosen = seed !== undefined && owner === ROOT ? attachments.chooseOwner(seed) : owner;
+  const { owner: chosen, isOpen } =
+    model !== undefined && owner === ROOT ? attachments.chooseAccess(model) : { owner, isOpen: false };
+  // Earlier releases of rt-create ignore the variable.
+  const prefix = isOpen ? "/usr/bin/env RKT_MODE=a+rwX" : undefined;
   const create = (...words: (string | undefined)[]) =>
-    spec.add("Service", "ExecStartPre", [script("rt-create"), ...words].filter(Boolean).join(" "));
+    spec.add("Service", "ExecStartPre", [prefix, script("rt-create"), ...words].filter(Boolean).join(" "));
   if ("path" in destination) return create("directory", quoteWord(literal(destination.path)), chosen, sent);
   // Without any content, a volume starts as a copy of the image's directory, and gets its owner.
   const hasContent = sent !== undefined && attachments.files.at(-1)?.entries.length !== 1;

@@ -47,6 +47,13 @@ it.skipIf(!isRoot)("rt-create creates a network and volumes for several containe
   expect(await shell(work.path, script)).toBe("{}\n/run/rkt/net.d:\nshop.conflist\n\n/var/lib/v:\na\nb\n");
 });
 
+it.skipIf(!isRoot)("rt-create sets the mode of a new directory, but not of one that exists", async () => {
+  await using work = await tempDir("mode");
+  const script = `mkdir -m 700 /var/lib/old
+    for d in /var/lib/new /var/lib/old; do RKT_MODE=a+rwX $S/rt-create directory $d 0:0; stat -c %a $d; done`;
+  expect(await shell(work.path, script)).toBe("777\n700\n");
+});
+
 it.skipIf(!isRoot)(
   "rt-create updates the sent files that the container has not changed, and follows no link",
   async () => {

@@ -63,12 +63,21 @@ export function translateMounts(project: Project, outputs: readonly Output[]): S
     } else if (isAbsolute(source) && !OF_MACHINE.test(source)) {
       if (looksLikeFile(source))
         node.warn(`needs ${source} on the machine: copy it there, or write a relative path, which is sent`);
-      else out.directories.push({ path: source, owner: ownerOf(out), position: node.position });
+      else
+        out.directories.push({ path: source, owner: ownerOf(out), model: findInHome(mount), position: node.position });
     }
     out.text("Volume", node, (isData ? onMachine(source) : source) + rest);
     if (isData || !(source.startsWith(".") || source.endsWith(".volume") || OF_MACHINE.test(source))) data.push(mount);
   }
   return colocate(project, data, findLoopbackUsers(outputs));
+}
+
+/** Returns the client's directory for a path that begins with `~`, if it exists. Install guides have users prepare those. */
+function findInHome({ out, node, source }: Mount): string | undefined {
+  if (node.peek("source")?.text.startsWith("~") !== true || out.project.host.stat(source) === undefined)
+    return undefined;
+  node.warn(`uses ${source} on the machine, and does not copy your files there: to send them, write a relative path`);
+  return source;
 }
 
 const looksLikeFile = (path: string): boolean =>

@@ -16,6 +16,8 @@ export interface Directory {
   readonly owner: string;
   /** A directory of the project with its first content. */
   readonly seed?: string;
+  /** A directory of the client that shows who may write to it, but whose content is not sent. */
+  readonly model?: string;
   readonly position: Position;
 }
 
