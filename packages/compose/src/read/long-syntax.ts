@@ -102,8 +102,9 @@ function longMount(item: Node): Node {
     item.refuse(`has ${item.text}, which is not SOURCE:TARGET[:OPTIONS]: is a variable empty?`);
   const options = flags.split(",");
   const propagation = options.find((option) => /^r?(?:shared|slave|private)$/.test(option));
+  // Docker ignores z and Z as well, on a machine without SELinux.
   for (const option of options)
-    if (!["", "ro", "rw", propagation].includes(option))
+    if (!["", "ro", "rw", "z", "Z", propagation].includes(option))
       item.warn(`has the option ${option}, which has no effect here`);
   return item.withFields({
     type: /^[./~]/.test(source) ? "bind" : "volume",

@@ -93,7 +93,7 @@ it.each<Case>([
   ["volumes: [./gone:/a:ro]", "gets an empty directory"],
   ["volumes: [/srv/a.conf:/a]", "needs /srv/a.conf on the machine"],
   ["volumes: [/etc/timezone:/a]", "set the variable TZ"],
-  ["volumes: [/srv:/a:z]", "the option z"],
+  ["volumes: [/srv:/a:cached]", "the option cached"],
   ["volumes: [{type: bind, source: /a, target: /a, bind: {create_host_path: false}}]", "creates a missing directory"],
   volume("external: true", "starts empty"),
   ["environment: {A: '{{.Task.ID}}'}", "template of Swarm"],
