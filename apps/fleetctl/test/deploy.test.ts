@@ -209,6 +209,17 @@ it("prints the files of a Compose project, and reports the errors of both steps 
   expect((await fleetctl("deploy Shop")).match(/(?<=^(?:1: )?Shop\/compose.yaml:)\d+/gm)).toEqual(["4", "5", "6", "7"]);
 });
 
+it("activates a service of another profile when it is named, with what it requires", async () => {
+  await write({
+    "tools.yaml": `services:
+  setup: {image: a, profiles: [tools], depends_on: {db: {condition: service_started}, debug: {required: false}}}
+  db: {image: a, profiles: [tools]}
+  debug: {image: a, profiles: [tools]}`,
+  });
+  const printed = await fleetctl("deploy --print --service setup tools.yaml");
+  expect(printed.match(/\w+(?=\.container)/g)).toEqual(["setup", "db"]);
+});
+
 it("runs a job at its deploy and by hand, and keeps its lines and results", async () => {
   await write({
     "count.service": `[Service]\nType=oneshot\nWorkingDirectory=${directory.path}\nExecStart=/bin/sh -c 'echo >>runs; n=$$(wc -l <runs); echo Run $$n; test $$n -lt 3 || exit 9'`,

@@ -43,7 +43,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   // `fleetctl deploy *` names these, too. Containers find them by themselves.
   const paths = [...new Set(args)].filter((path) => !/\.(?:volume|network|image)$/.test(path) && !isProjectPath(path));
   const project = args.some(isProjectPath)
-    ? readProject(host, context.env, { ...flags.compose, paths: args.filter(isProjectPath) })
+    ? readProject(host, context.env, { ...flags.compose, targets: flags.only, paths: args.filter(isProjectPath) })
     : undefined;
   if (
     project === undefined &&

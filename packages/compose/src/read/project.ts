@@ -23,6 +23,8 @@ export interface ProjectOptions {
   readonly defaultName?: string;
   /** Default: `COMPOSE_PROFILES`. */
   readonly profiles?: readonly string[];
+  /** Services that the command names. They are active whatever their profiles are, and so is everything that they require. */
+  readonly targets?: readonly string[];
   /** Default: `.env`, if it exists. */
   readonly envFiles?: readonly string[];
 }
@@ -70,8 +72,13 @@ export function loadProject(host: ComposeHost, { paths, ...options }: ProjectOpt
   const lookup: Lookup = (variable) => (variable === "COMPOSE_PROJECT_NAME" ? name : given(variable));
   const root = files.load(paths, directory, lookup, 0);
   const profiles = options.profiles ?? lookup("COMPOSE_PROFILES")?.split(/\s*,\s*/) ?? [];
+  const targets = new Set(options.targets);
+  for (const target of targets)
+    for (const [other, entry] of root.peek("services")?.peek(target)?.peek("depends_on")?.fields ?? [])
+      if (entry.peek("required")?.isTrue !== false) targets.add(other);
   const services = new Map(
-    [...(root.get("services")?.fields ?? [])].filter(([, service]) => {
+    [...(root.get("services")?.fields ?? [])].filter(([key, service]) => {
+      if (targets.has(key)) return true;
       const own = service.peek("profiles")?.items ?? [];
       return own.length === 0 || profiles.includes("*") || own.some(({ text }) => profiles.includes(text));
     }),
