@@ -21,14 +21,14 @@ import {
 } from "./commands/lists.ts";
 import { cordon, uncordon } from "./commands/machines.ts";
 import { move } from "./commands/move.ts";
-import { findProject, showProject } from "./commands/projects.ts";
+import { findProject, refuseProject, showProject } from "./commands/projects.ts";
 import { destroyService, refuseService, serviceStatus, unitsOrServices } from "./commands/services.ts";
 import { follow } from "./deploy/follow.ts";
 import { MACHINE_HELP } from "./help/machines.ts";
 import { SERVICE_HELP } from "./help/services.ts";
 import { UNIT_HELP } from "./help/units.ts";
 import { CommandError, type Context } from "./io.ts";
-import { isComposeFile } from "./names.ts";
+import { namesProject } from "./names.ts";
 import { SINCE_HELP } from "./since.ts";
 
 /** Values of flags by the names that commander gives them. */
@@ -117,7 +117,7 @@ function addLifecycle(add: Add): void {
   );
   blocks(
     add("destroy [names...]", UNIT_HELP.destroy, async (c, a, f) =>
-      a.length > 0 && a.every(isComposeFile)
+      a.length > 0 && a.every(namesProject)
         ? await (await import("./commands/deploy.ts")).destroyProject(
             c,
             { paths: a, name: f["projectName"]?.toString() },
@@ -126,7 +126,10 @@ function addLifecycle(add: Add): void {
         : await unitsOrServices(
             c,
             a,
-            (units) => destroy(c, units, blocking(f)),
+            async (units) => {
+              if (units.length === 1) await refuseProject(c, units[0]);
+              return await destroy(c, units, blocking(f));
+            },
             (one) => destroyService(c, one, blocking(f)),
           ),
     ).option("-p, --project-name <name>", "name of the Compose project, if you deployed it with -p"),

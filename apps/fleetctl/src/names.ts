@@ -1,3 +1,4 @@
+import { existsSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import type { UnitEntity } from "@keelson/fleet/client";
 import { expandSpecifiers, parseRequirements, parseUnitName, type UnitOption, UnitValueError } from "@keelson/unit";
@@ -18,7 +19,9 @@ export function isContainerFile(path: string): boolean {
   return CONTAINER.test(path);
 }
 
-export const isComposeFile = (path: string): boolean => /\.ya?ml$/i.test(path);
+/** Reports whether an argument is a Compose file, or a directory that is written as a path. A plain name such as `web` means a service. */
+export const namesProject = (path: string): boolean =>
+  /\.ya?ml$/i.test(path) || (/^\.\.?$|[/\\]/.test(path) && existsSync(path) && statSync(path).isDirectory());
 
 /** Appends `.service` to a path without a unit type. */
 export function withType(arg: string): string {

@@ -220,6 +220,16 @@ it("activates a service of another profile when it is named, with what it requir
   expect(printed.match(/\w+(?=\.container)/g)).toEqual(["setup", "db"]);
 });
 
+it("destroys a project by the path of its directory, but not by its name", async () => {
+  await write({
+    "blog/compose.yaml": "services: {idle: {image: a}}",
+    "idle.service": "[Service]\nExecStart=/bin/sleep 600\n[X-Fleet]\nProject=blog\n",
+  });
+  expect(await fleetctl("deploy --no-block idle.service")).toMatch(/^0: /);
+  expect(await fleetctl("destroy blog")).toMatch(/^1: blog is a project: .* fleetctl destroy blog-idle/);
+  expect(await fleetctl("destroy ./blog")).toBe("0: Destroyed blog-idle\n");
+});
+
 it("runs a job at its deploy and by hand, and keeps its lines and results", async () => {
   await write({
     "count.service": `[Service]\nType=oneshot\nWorkingDirectory=${directory.path}\nExecStart=/bin/sh -c 'echo >>runs; n=$$(wc -l <runs); echo Run $$n; test $$n -lt 3 || exit 9'`,

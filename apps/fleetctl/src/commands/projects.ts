@@ -4,7 +4,7 @@ import { formatCondition, plainText } from "@keelson/fleet/client";
 import type { ServiceEntity } from "@keelson/services/client";
 import { describeFailure, type Following, follow } from "../deploy/follow.ts";
 import { ifUnanswered } from "../if-unanswered.ts";
-import type { Context } from "../io.ts";
+import { CommandError, type Context } from "../io.ts";
 import { hasLastRunFailed } from "../job-text.ts";
 import { unitName } from "../names.ts";
 import { findHiddenProblems } from "./conditions.ts";
@@ -22,6 +22,13 @@ export async function findProject({ client, services }: Context, name = ""): Pro
   const members = all.filter(({ project, isOneOff }) => project === name && isOneOff !== true);
   if (members.length === 0 || all.some((one) => one.name === name)) return undefined;
   return (await client.unit(unitName(name))) === undefined ? { name, services: members } : undefined;
+}
+
+/** Keeps `fleetctl destroy` from taking a project for a unit that is already gone. @throws CommandError */
+export async function refuseProject(context: Context, name: string | undefined): Promise<void> {
+  const names = (await findProject(context, name))?.services.map((service) => service.name);
+  if (names !== undefined)
+    throw new CommandError(`${name} is a project: name its Compose file, or run fleetctl destroy ${names.join(" ")}`);
 }
 
 const findRelease = ({ history, revision }: ServiceEntity): number =>

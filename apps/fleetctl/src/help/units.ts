@@ -37,7 +37,8 @@ export const UNIT_HELP = {
     summary: "stop and remove services or units",
     group: GROUPS.both,
     description: `Stops services or units, removes them from the cluster, and waits until they have stopped. If you
-      name a Compose file, all of its services are removed. Volumes are not deleted: their data stays on the machines.`,
+      name a Compose file, or its directory as a path such as ./shop, all of its services are removed.
+      Volumes are not deleted: their data stays on the machines.`,
     args: ["services or units, or the Compose files of one project"],
     examples: ["fleetctl destroy web", "fleetctl destroy compose.yaml", "fleetctl destroy hello@1.service"],
   },
