@@ -53,6 +53,11 @@ describe("an app's health check", () => {
     expect(healthOf([])).toBeUndefined();
   });
 
+  it("gives the check of an image one interval as its start period", () => {
+    expect(healthOf([], IMAGE)?.startPeriodMs).toBe(1000);
+    expect(healthOf(["--health-start-period=3s"], IMAGE)?.startPeriodMs).toBe(3000);
+  });
+
   it.each([
     ["--health-interval=0s", "must be longer than 0"],
     ["--health-on-failure=reboot", "is none of none, kill, restart, stop"],

@@ -66,12 +66,14 @@ export function makeHealth(
       });
     return undefined;
   }
+  // Docker runs its first check after one interval, so images do not expect to pass before. Meanwhile we check more often, and count no failure.
+  const usualPeriodMs = request?.command === undefined ? intervalMs : 0;
   return {
     command: [...test],
     intervalMs,
     timeoutMs: request?.timeoutMs ?? image?.timeoutMs ?? HEALTH_MS,
     retries: request?.retries ?? image?.retries ?? 3,
-    startPeriodMs: request?.startPeriodMs ?? image?.startPeriodMs ?? 0,
+    startPeriodMs: request?.startPeriodMs ?? image?.startPeriodMs ?? usualPeriodMs,
     startIntervalMs: image?.startIntervalMs ?? 5000,
     onFailure: request?.onFailure ?? "none",
     isNotifying: request?.isNotifying ?? false,
