@@ -12,7 +12,8 @@ import {
   translateProject,
 } from "@keelson/compose";
 import { useSlashes } from "@keelson/compose/paths";
-import { SYNTAX, shortenName } from "@keelson/services/definition";
+import type { ServiceEntity } from "@keelson/services/client";
+import { SYNTAX, serviceName, shortenName } from "@keelson/services/definition";
 import { DeployError, type DeployHost, reportProblems } from "./host.ts";
 import { NAME_RULE } from "./key-table.ts";
 import { ServiceSpec } from "./spec.ts";
@@ -72,15 +73,29 @@ export function readProject(
 /** Asks the cluster for its machines. It is called only if a file names a machine, so `--print` usually needs no cluster. */
 type ListMachines = () => Promise<readonly { readonly id: string; readonly name?: string }[]>;
 
-async function translate(project: Project, listMachines: ListMachines): Promise<TranslatedService[]> {
+type Placed = Pick<ServiceEntity, "name" | "replicas" | "volumes">;
+
+async function translate(
+  project: Project,
+  listMachines: ListMachines,
+  existing: readonly Placed[] = [],
+): Promise<TranslatedService[]> {
   const machines = JSON.stringify(project.root).includes("node.hostname") ? await listMachines() : [];
-  return translateProject(project, new Map(machines.map(({ id, name = id }) => [name, id])));
+  const homes = (own: string) => {
+    const { replicas = [], volumes = [] } = existing.find(({ name }) => name === serviceName(project.name, own)) ?? {};
+    return [...replicas, ...volumes].flatMap(({ machine }) => machine ?? []);
+  };
+  return translateProject(project, new Map(machines.map(({ id, name = id }) => [name, id])), homes);
 }
 
 /** Returns the specifications of a project's services. The first one carries the problems of the whole project. */
-export async function readComposeSpecs(project: Project, listMachines: ListMachines): Promise<ServiceSpec[]> {
+export async function readComposeSpecs(
+  project: Project,
+  listMachines: ListMachines,
+  existing?: readonly Placed[],
+): Promise<ServiceSpec[]> {
   const locate = (name: string) => useSlashes(join(project.directory, name));
-  const specs = (await translate(project, listMachines)).map(
+  const specs = (await translate(project, listMachines, existing)).map(
     (service) =>
       new ServiceSpec({
         ...service,

@@ -64,7 +64,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   if (image !== undefined && !/^[\w.:/@[\]-]+$/.test(image))
     throw new CommandError(`--image ${JSON.stringify(image)} is not the name of an image`);
   const before = await services.services();
-  const allSpecs = project && (await readComposeSpecs(project, listMachines));
+  const allSpecs = project && (await readComposeSpecs(project, listMachines, before));
   const composeSpecs = allSpecs && flags.only ? selectServices(allSpecs, flags.only, before) : allSpecs;
   const { definitions, needed } = await readDefinitions(host, paths, {
     ...flags,

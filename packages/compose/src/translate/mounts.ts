@@ -3,6 +3,7 @@ import type { Node } from "../node.ts";
 import { useSlashes } from "../paths.ts";
 import type { Project } from "../read/project.ts";
 import { DOCKER_SOCKET, findDockerTools } from "./ingress/docker-tools.ts";
+import { findLoopbackUsers, type Homes } from "./loopback.ts";
 import { breaksLine, literal, type Output } from "./output.ts";
 import { identityOf } from "./secrets.ts";
 
@@ -27,7 +28,7 @@ const isWithin = (path: string, parent: string): boolean =>
   `${path}/`.startsWith(`${parent}/`) && !path.slice(parent.length).startsWith("/..");
 
 /** Translates the `volumes` of all services, and returns those that their data pins to a machine. */
-export function translateMounts(project: Project, outputs: readonly Output[]): Set<Output> {
+export function translateMounts(project: Project, outputs: readonly Output[], homes: Homes): Set<Output> {
   const all = outputs.flatMap((out) =>
     (out.service.get("volumes")?.items ?? []).flatMap((node) => readMount(out, node) ?? []),
   );
@@ -69,7 +70,7 @@ export function translateMounts(project: Project, outputs: readonly Output[]): S
     out.text("Volume", node, (isData ? onMachine(source) : source) + rest);
     if (isData || !(source.startsWith(".") || source.endsWith(".volume") || OF_MACHINE.test(source))) data.push(mount);
   }
-  return colocate(project, data, findLoopbackUsers(outputs));
+  return colocate(project, data, findLoopbackUsers(outputs, homes));
 }
 
 /** Returns the client's directory for a path that begins with `~`, if it exists. Install guides have users prepare those. */
@@ -175,19 +176,6 @@ function volumeOf(out: Output, node: Node, key: string): string | undefined {
     settings.map(([key, value]) => ({ section: "Volume", name: key, value: literal(value), ...definition.position })),
   );
   return `${name}.volume`;
-}
-
-/** Returns the services that talk to each other over 127.0.0.1: those in the machine's network, and those that publish a port only there. */
-function findLoopbackUsers(outputs: readonly Output[]): Output[] {
-  const isOnHost = (out: Output) => out.last("Network") === "host";
-  const hasLoopbackPort = ({ service }: Output) =>
-    service.peek("ports")?.items.some((port) => /^(?:127\.|::1$)/.test(port.peek("host_ip")?.text ?? "")) === true;
-  // The author of a file that places its services has thought about several machines.
-  const isPlaced = (out: Output) =>
-    Number(out.last("Replicas") ?? 1) > 1 ||
-    ["Global", "Pin", "AtMostOnce", "MachineID", "MachineMetadata"].some((key) => out.last(key) !== undefined);
-  const users = outputs.filter((out) => (isOnHost(out) || hasLoopbackPort(out)) && !isPlaced(out));
-  return users.length > 1 && users.some(isOnHost) ? users : [];
 }
 
 /** The scheduler keeps the users of one volume together. Services that are tied by several volumes, by nested directories or as `neighbours`, get one more that all share. */

@@ -1,0 +1,30 @@
+// Finds the services that must share a machine because they are reached over 127.0.0.1.
+import type { Output } from "./output.ts";
+
+/** Returns the machines on which a service of the project already has replicas or data. */
+export type Homes = (service: string) => readonly string[];
+
+const isOnHost = (out: Output): boolean => out.last("Network") === "host";
+
+const findLoopbackPort = ({ service }: Output) =>
+  service.peek("ports")?.items.find((port) => /^(?:127\.|::1$)/.test(port.peek("host_ip")?.text ?? ""));
+
+/** The author of a file that places its services has thought about several machines. */
+const isPlaced = (out: Output): boolean =>
+  Number(out.last("Replicas") ?? 1) > 1 ||
+  ["Global", "Pin", "AtMostOnce", "MachineID", "MachineMetadata"].some((key) => out.last(key) !== undefined);
+
+/** Returns the services in the machine's network, and those that publish a port only there, if there are several. */
+export function findLoopbackUsers(outputs: readonly Output[], homes: Homes): Output[] {
+  const users = outputs.filter((out) => (isOnHost(out) || findLoopbackPort(out) !== undefined) && !isPlaced(out));
+  if (users.length > 1 && users.some(isOnHost)) return users;
+  // Otherwise the caller is a program of the machine, such as nginx. A service behind the ingress does not need that.
+  const called = users.filter((out) => out.last("Host") === undefined);
+  if (called.length < 2) return [];
+  if (new Set(called.flatMap(({ name }) => homes(name))).size < 2) return called;
+  for (const out of called)
+    findLoopbackPort(out)?.warn(
+      `opens only on the machine of ${out.name}, while other ports of the project on 127.0.0.1 are on another machine (see: fleetctl move --help)`,
+    );
+  return [];
+}
