@@ -11,6 +11,7 @@ import { prepareJob, takeDependencies } from "./lifecycle.ts";
 import { readUnitSpecs } from "./read-units.ts";
 import { takeServiceKeys } from "./service-keys.ts";
 import type { ServiceSpec } from "./spec.ts";
+import { startStoresFirst } from "./start-order.ts";
 import { checkVolumeKeys } from "./volume-keys.ts";
 
 /** Passes the port that was chosen for `Port=auto` to the container. */
@@ -53,12 +54,12 @@ export async function readDefinitions(
   if (specs.some(({ extras }) => extras.build !== undefined) && specs.some(({ errors }) => errors.length > 0))
     reportProblems(host, specs);
   for (const { spec, keys } of heads) await images.build(spec, keys.runtime.project);
-  const definitions: Definition[] = [];
+  const defined = new Map<Definition, ServiceSpec>();
   for (const { spec, keys, name } of heads) {
     try {
       const definition = await define(spec, name, keys, batch);
       checkVolumeKeys(spec, definition);
-      definitions.push(definition);
+      defined.set(definition, spec);
     } catch (error) {
       if (!(error instanceof CoreError)) throw error;
       const hasPosition = error instanceof DeployError || error.details["file"] !== undefined;
@@ -68,7 +69,7 @@ export async function readDefinitions(
   reportProblems(host, specs);
   if (options.image !== undefined && !images.isReplaced)
     throw new DeployError(`no file has an image of the repository of --image ${options.image}`);
-  return { definitions, needed: batch.needed };
+  return { definitions: startStoresFirst(defined, options.existing), needed: batch.needed };
 }
 
 function nameOf(spec: ServiceSpec, { runtime }: ServiceKeys): string {
