@@ -1,7 +1,7 @@
 import type { Write } from "@keelson/coordination";
 import { type ServicesContext, unitFileWrites } from "@keelson/fleet/internal";
 import { forEachParallel } from "@keelson/types";
-import { pinUnnamedVolumes } from "../core/data/pins.ts";
+import { isOnlyPin, pinUnnamedVolumes } from "../core/data/pins.ts";
 import { observeRun, type RunUnit } from "../core/jobs/observe.ts";
 import { activeRun } from "../core/jobs/runs.ts";
 import { dueMsOf } from "../core/jobs/schedule.ts";
@@ -99,8 +99,8 @@ export class Rollouts {
     const conditions = [view.unchanged("service", name), ...actions.flatMap(({ unit }) => view.unchangedUnit(unit))];
     const writes: Write[] = [view.put("service", name, record)];
     if (record === undefined) writes.push({ type: "deletePrefix", prefix: view.dataKey(`revisions/${name}/`) });
-    // The volumes of a one-off job belong to the service that it was made from.
-    if (record === undefined && before.isOneOff === true)
+    // The volumes of a one-off job belong to the service that it was made from. If that has never run, it needs the job's pin to find them.
+    if (record === undefined && before.isOneOff === true && !isOnlyPin(view.fleet.pins(), replicaUnit(name, RUN)))
       writes.push({ type: "delete", key: view.keys.pin(replicaUnit(name, RUN)) });
     const number = actions.find((action) => action.do === "put")?.revision;
     const revision =

@@ -57,3 +57,15 @@ export function pinUnnamedVolumes(view: ServiceView, { name, wanted }: ServiceRe
   }
   return undefined;
 }
+
+/** Reports whether a unit's pin is the only record of where one of its named volumes is. */
+export function isOnlyPin(
+  pins: Iterable<readonly [UnitName, { readonly volumes: readonly string[] }]>,
+  unit: UnitName,
+): boolean {
+  const all = new Map(pins);
+  const elsewhere = new Set([...all].flatMap(([other, { volumes }]) => (other === unit ? [] : volumes)));
+  return (
+    all.get(unit)?.volumes.some((path) => unnamedVolumeTarget(path) === undefined && !elsewhere.has(path)) ?? false
+  );
+}

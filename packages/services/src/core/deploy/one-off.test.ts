@@ -1,6 +1,7 @@
 import { parseOptions } from "@keelson/unit";
 import { expect, it } from "vitest";
 import { propose } from "../../testing/test-cluster.ts";
+import { isOnlyPin } from "../data/pins.ts";
 import { proposeOneOff } from "./one-off.ts";
 
 const PREPARE = "/usr/lib/rkt/rt-prepare %N web:1 --user=1";
@@ -22,4 +23,16 @@ it.for([
   ["has AtMostOnce=", propose({ declared: [], fenceMs: 15_000 })],
 ] as const)("refuses a service that %s", ([reason, source]) => {
   expect(() => proposeOneOff(source, ["true"], "abc")).toThrow(new RegExp(`${reason}.*fleetctl exec`));
+});
+
+it.each([
+  ["/var/lib/rkt/volumes/new", true],
+  ["/var/lib/rkt/volumes/data", false],
+  ["/var/lib/rkt/volumes/.units/web-run-abc@1/%2Fcache", false],
+])("knows whether the pin of a command is still needed to find %s", (path, isNeeded) => {
+  const pins = {
+    "web@1.service": { volumes: ["/var/lib/rkt/volumes/data"] },
+    "web-run-abc@1.service": { volumes: [path] },
+  };
+  expect(isOnlyPin(Object.entries(pins), "web-run-abc@1.service")).toBe(isNeeded);
 });
