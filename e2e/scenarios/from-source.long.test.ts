@@ -128,6 +128,26 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
     expect(await site.sh(`fleetctl exec shop-worker -- /bin/busybox wget -qO- http://${name}:8080/`)).toBe("one\n");
   });
 
+  it("runs a command of a service that is not deployed yet, which later finds the command's files", async () => {
+    await cluster.write({
+      "wiki.yaml": `name: wiki
+services:
+  app: { image: registry.example/web:1, stop_signal: SIGKILL, volumes: [data:/data], depends_on: [db] }
+  db: { image: registry.example/web:1, stop_signal: SIGKILL }
+volumes: { data: }
+`,
+    });
+    // With the others cordoned, the command runs on the machine that the scheduler would choose last, because it also gets the database.
+    await site.sh("fleetctl cordon m1; fleetctl cordon m2");
+    const setup = "busybox wget -qO- http://db:8080/ | busybox tee /data/setup";
+    expect(await site.sh(`fleetctl run -f wiki.yaml app -- sh -c '${setup}'`)).toBe("base\n");
+    await expect.poll(() => site.sh("fleetctl list-services"), { interval: 1_000 }).not.toContain("wiki-app");
+    await site.sh("fleetctl uncordon m1; fleetctl uncordon m2; fleetctl deploy wiki.yaml");
+    expect(await site.sh("fleetctl exec wiki-app -- busybox cat /data/setup")).toBe("base\n");
+    expect(await site.sh(inJob("fleetctl run -f . web -- echo confined"))).toMatch(/^confined$/m);
+    await site.sh("fleetctl destroy wiki.yaml");
+  });
+
   it("shows a maintenance page", async () => {
     await site.sh(inJob("fleetctl maintenance on shop"));
     await expect.poll(() => curl()).toContain("Down for maintenance");

@@ -103,10 +103,25 @@ export function addServiceCommands(add: Add, program: Command): void {
       .option(...NO_BACKUP),
   );
   blocks(add("scale <service=replicas...>", SERVICE_HELP.scale, (c, a, f) => scale(c, a, blocking(f))));
-  add("run <service-and-command...>", SERVICE_HELP.run, (c, a, f) => runJob(c, a, blocking(f))).option(
-    "--no-block",
-    "request the run and return without waiting for it",
-  );
+  add("run <service-and-command...>", SERVICE_HELP.run, async (c, a, f) => {
+    const [paths, envFiles] = [text(f["file"])?.split(","), text(f["envFile"])?.split(",")];
+    const name = text(f["projectName"]);
+    if ((paths ?? name ?? envFiles) === undefined) return await runJob(c, a, blocking(f));
+    const { runFromFile } = await import("./commands/run-from-file.ts");
+    return await runFromFile(c, a, { paths: paths ?? ["."], name, envFiles }, blocking(f));
+  })
+    .option(
+      "-f, --file <path>",
+      "take the service from this Compose file or directory, not from the cluster (repeatable)",
+      repeated,
+    )
+    .option("-p, --project-name <name>", "name of the Compose project; implies --file .")
+    .option(
+      "--env-file <path>",
+      "read the Compose file's variables from this file; implies --file . (repeatable)",
+      repeated,
+    )
+    .option("--no-block", "request the run and return without waiting for it");
   add("exec <service-and-command...>", SERVICE_HELP.exec, (c, a, f) =>
     exec(c, a, {
       user: text(f["user"]),

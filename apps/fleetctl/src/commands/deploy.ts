@@ -33,7 +33,7 @@ export interface DeployFlags extends Following, Omit<ReadOptions, "existing" | "
   readonly isPrinting: boolean;
 }
 
-const createHost = (io: Io): DeployHost => ({ ...io, warn: (message) => io.err(`WARNING: ${message}`) });
+export const createHost = (io: Io): DeployHost => ({ ...io, warn: (message) => io.err(`WARNING: ${message}`) });
 
 /** Runs `fleetctl deploy`. One request starts the deploy; the cluster completes it also without this process. */
 export async function deploy(context: Context, args: readonly string[], flags: DeployFlags): Promise<number> {
@@ -103,15 +103,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
       return 0;
     }
   }
-  for (const { name, options } of needed) {
-    const unit = await client.unit(name);
-    if (unit !== undefined && hashOfUnit(unit) !== hashOptions(options))
-      throw new CommandError(
-        `${name} differs from its .volume file, and replacing it would stop all its users: name a new volume, or destroy that unit first`,
-      );
-    await client.createUnit(name, options, "launched");
-    await waitForGlobal(context, name, "launched", { isBlocking: true, attempts: 0 });
-  }
+  await mountDevices(context, needed);
   const started = await services.deploy(request);
   const { displaced = [] } = started;
   for (const name of displaced)
@@ -121,6 +113,23 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   for (const orphan of exitCode === 0 ? pruned : [])
     if (!displaced.includes(orphan.name) && orphan.phase !== "destroying") await destroyService(context, orphan, flags);
   return exitCode;
+}
+
+/** Starts the global units that mount the devices of `.volume` files. @throws CommandError */
+export async function mountDevices(
+  context: Context,
+  needed: Awaited<ReturnType<typeof readDefinitions>>["needed"],
+): Promise<void> {
+  const { client } = context;
+  for (const { name, options } of needed) {
+    const unit = await client.unit(name);
+    if (unit !== undefined && hashOfUnit(unit) !== hashOptions(options))
+      throw new CommandError(
+        `${name} differs from its .volume file, and replacing it would stop all its users: name a new volume, or destroy that unit first`,
+      );
+    await client.createUnit(name, options, "launched");
+    await waitForGlobal(context, name, "launched", { isBlocking: true, attempts: 0 });
+  }
 }
 
 /** Refuses a `--prune` that could lose data or destroy a service before its successor is ready. @throws CommandError */

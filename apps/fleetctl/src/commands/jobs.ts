@@ -1,6 +1,6 @@
 import { ApiError, ClusterJournal, JOURNAL_LINES_MAX } from "@keelson/fleet/client";
 import type { RunEntity } from "@keelson/services/client";
-import type { Following } from "../deploy/follow.ts";
+import { describeFailure, type Following } from "../deploy/follow.ts";
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { patiently } from "../wait.ts";
@@ -24,18 +24,19 @@ export async function runJob(
 }
 
 /** Runs a command in a new container of a service. Its name in the project is enough if only one project has such a service. */
-async function runCommand(
-  context: Context,
-  arg: string,
-  command: string[],
-  { isBlocking }: Following,
-): Promise<number> {
-  const { io, services } = context;
+async function runCommand(context: Context, arg: string, command: string[], following: Following): Promise<number> {
+  const { services } = context;
   const all = await services.services();
   const [only, other] = all.filter(({ name, project }) => name === `${project}-${arg}`);
   const isShort = only !== undefined && other === undefined && !all.some(({ name }) => name === arg);
   const source = isShort ? only : await existingService(context, arg);
   const name = (await services.call("runCommand", { command }, source.name)).changes[0]?.name ?? "";
+  return await followCommand(context, name, following);
+}
+
+/** Prints the output of a one-off job, and removes the job when it has ended. @throws CommandError with its exit code */
+export async function followCommand(context: Context, name: string, { isBlocking }: Following): Promise<number> {
+  const { io, services } = context;
   if (!isBlocking) {
     io.out(`${name} runs the command (see: fleetctl journal -f ${name})\n`);
     return 0;
@@ -70,7 +71,10 @@ async function followRun({ io, client, services }: Context, name: string, number
       await io.sleep(POLL_MS);
       continue;
     }
-    if (run === undefined) throw new CommandError(`${name} was destroyed`);
+    if (run === undefined)
+      throw new CommandError(
+        service?.failure === undefined ? `${name} was destroyed` : `${name}: ${describeFailure(service)}`,
+      );
     // Also after the end: the last lines reach the journal a moment later.
     await io.sleep(POLL_MS);
     try {

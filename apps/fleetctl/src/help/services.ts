@@ -80,7 +80,7 @@ export const SERVICE_HELP = {
       docker compose run. The container gets no traffic and no input, and is removed afterwards. For an interactive
       command, use fleetctl exec.`,
     args: ["name of a job, or of a service followed by -- and a command"],
-    examples: ["fleetctl run backup", "fleetctl run web -- rake db:seed"],
+    examples: ["fleetctl run backup", "fleetctl run web -- rake db:seed", "fleetctl run -f . web -- rake db:setup"],
   },
   exec: {
     summary: "run a command in a replica or unit",

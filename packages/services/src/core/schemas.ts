@@ -530,6 +530,8 @@ export const Definition = z.object({
   afterStart: list(name).optional(),
   /** Whether it may need services that `after` does not name. Compose files often rely on restarts until their database is up. */
   reliesOnRestarts: z.boolean().optional(),
+  /** Whether it is a job for one command, which the cluster removes after its run. */
+  isOneOff: z.boolean().optional(),
   /** File and line of settings, such as `web.container:7` for `Host=shop.example`, and for the empty text the file. */
   places: z.record(z.string(), z.string()),
 });

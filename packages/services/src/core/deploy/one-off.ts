@@ -2,6 +2,7 @@
 import { FLEET_SECTION, quoteWord, splitWords, startCommands, type UnitOption, unfoldValue } from "@keelson/unit";
 import { ServiceError } from "../errors.ts";
 import { nameInProject, serviceName } from "../names.ts";
+import type { Definition } from "../schemas.ts";
 import type { Proposal } from "./change.ts";
 
 /** The settings of a job's container. They come last, and so override those of the service. */
@@ -30,7 +31,11 @@ function adaptOption(option: UnitOption, command: readonly string[]): UnitOption
 }
 
 /** Returns the job that runs a command with the image, variables, secrets and volumes of a service. `id` makes its name unique. @throws ServiceError */
-export function proposeOneOff(source: Proposal, command: readonly string[], id: string): Proposal {
+export function proposeOneOff<R extends Proposal["runtime"] | Definition["runtime"]>(
+  source: Pick<Proposal, "name" | "options"> & Pick<Definition, "image" | "imageConfig"> & { readonly runtime: R },
+  command: readonly string[],
+  id: string,
+): Omit<Proposal, "runtime" | "options"> & { runtime: R; options: UnitOption[] } {
   const { name, options, runtime, image, imageConfig } = source;
   if (!runtime.isContainer) throw new ServiceError(`${name} is not a container: use fleetctl exec ${name} -- COMMAND`);
   if (runtime.fenceMs !== undefined)

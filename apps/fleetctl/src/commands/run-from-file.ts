@@ -1,0 +1,48 @@
+import { randomBytes } from "node:crypto";
+import { nameOf, type ProjectOptions } from "@keelson/compose";
+import { readComposeSpecs, readDefinitions, readProject, selectServices } from "@keelson/deploy";
+import { proposeOneOff, serviceName } from "@keelson/services/definition";
+import { assert } from "@keelson/types";
+import { type Following, follow } from "../deploy/follow.ts";
+import { CommandError, type Context } from "../io.ts";
+import { createHost, mountDevices } from "./deploy.ts";
+import { createPusher } from "./images.ts";
+import { followCommand } from "./jobs.ts";
+
+/** Runs `fleetctl run --file`. Like `docker compose run`, it starts the missing dependencies of a service, but not the service itself. */
+export async function runFromFile(
+  context: Context,
+  [target = "", ...command]: readonly string[],
+  options: ProjectOptions,
+  following: Following,
+): Promise<number> {
+  if (command.length === 0)
+    throw new CommandError(`--file needs a command, as in: fleetctl run -f . ${target} -- COMMAND`);
+  const { io, client, services } = context;
+  // Standard output belongs to the command.
+  const aside = { ...context, io: { ...io, out: (text: string) => io.err(text.trimEnd()) } };
+  const host = createHost(io);
+  const project = readProject(host, context.env, { ...options, targets: [target], skipsDockerTools: true });
+  const existing = await services.services();
+  const specs = await readComposeSpecs(project, () => client.machines(), existing);
+  const { definitions, needed } = await readDefinitions(host, [], {
+    composeSpecs: selectServices(specs, [target], existing),
+    existing,
+    image: undefined,
+    isResolving: true,
+    pusher: createPusher(aside, false),
+  });
+  const source = definitions.find(({ name }) =>
+    [serviceName(project.name, nameOf(target)), nameOf(target)].includes(name),
+  );
+  assert(source !== undefined, "the selected services include the named one");
+  const { after, afterStart, places } = source;
+  const job = { ...proposeOneOff(source, command, randomBytes(3).toString("hex")), after, afterStart, places };
+  const request = { services: [...definitions.filter((one) => one !== source), job] };
+  if (needed.length > 0) await services.deploy({ ...request, isDryRun: true });
+  await mountDevices(aside, needed);
+  const started = await services.deploy(request);
+  // If a dependency fails, the job fails too, and is then removed.
+  await follow(aside, { ...started, changes: started.changes.filter(({ name }) => name !== job.name) }, following);
+  return await followCommand(context, job.name, following);
+}
