@@ -125,6 +125,8 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
   it("reaches a container by the host name that it announces", async () => {
     const name = (await site.sh("fleetctl exec shop-web -- /bin/busybox hostname -f")).trim();
     expect(name).toBe("shop-web-1");
+    const words = (await site.sh("fleetctl exec shop-web -- /bin/busybox cat /etc/hosts")).split(/\s+/);
+    expect(words.filter((word) => word === name)).toHaveLength(1);
     expect(await site.sh(`fleetctl exec shop-worker -- /bin/busybox wget -qO- http://${name}:8080/`)).toBe("one\n");
   });
 
