@@ -45,6 +45,14 @@ export class Attachments {
     return { owner: chooseDirectoryOwner(found, this.#user), isOpen: needsOpenMode(found.mode, this.#user) };
   }
 
+  /** Returns a symbolic link in a directory that has been sent, if it has any. */
+  findLink(path: string): string | undefined {
+    const link = readdirSync(this.locate(path), { recursive: true, withFileTypes: true }).find((one) =>
+      one.isSymbolicLink(),
+    );
+    return link && join(link.parentPath, link.name);
+  }
+
   /** Returns the path of a file beside the unit file. */
   locate(path: string): string {
     const { stem } = this.#spec;

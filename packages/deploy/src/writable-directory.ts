@@ -33,6 +33,11 @@ export function provideDirectory(
   let sent: string | undefined;
   try {
     sent = seed && attachments.sendTree(seed);
+    const link = seed && attachments.findLink(seed);
+    if (link)
+      spec.warnings.push(
+        `${spec.origin}: the link ${link} arrives as a copy of its target. If a program such as certbot needs its links, copy ${seed} to the machine yourself, and mount it by its absolute path`,
+      );
   } catch (error) {
     return refuse(whyNotSent(error));
   }
