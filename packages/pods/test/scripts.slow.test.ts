@@ -47,6 +47,13 @@ it.skipIf(!isRoot)("rt-create creates a network and volumes for several containe
   expect(await shell(work.path, script)).toBe("{}\n/run/rkt/net.d:\nshop.conflist\n\n/var/lib/v:\na\nb\n");
 });
 
+it.skipIf(!isRoot)("rt-create delivers files to a directory that the first deploy did not send", async () => {
+  await using work = await tempDir("later");
+  const script = `d=/var/lib/rkt/projects/shop/inbox; $S/rt-create directory $d 0:0
+    mkdir /run/sent; echo scan >/run/sent/a; $S/rt-create directory $d 0:0 /run/sent; cat $d/a`;
+  expect(await shell(work.path, script)).toBe("scan\n");
+});
+
 it.skipIf(!isRoot)("rt-create sets the mode of a new directory, but not of one that exists", async () => {
   await using work = await tempDir("mode");
   const script = `mkdir -m 700 /var/lib/old
