@@ -34,6 +34,23 @@ describe.skipIf(problem !== undefined)("the environment of a program in a .conta
   }
   const OFFLINE = "Network=none";
 
+  /** Imports `localhost/NAME:1`, which is the usual image after a script has changed its files. */
+  async function deriveImage(name: string, script: string): Promise<void> {
+    const build = `cp -a tree $0; (cd $0; ${script}); tar --xattrs -C $0 -cf $0.tar .
+      cp -a rkt/layout rkt/$0; umoci raw add-layer --image rkt/$0:box $0.tar`;
+    await run(["sh", "-ec", build, name], { cwd: machine.directory });
+    await machine.sh(`tar -C /var/lib/rkt/${name} -c . | rkt fetch --name=localhost/${name}:1 -`);
+  }
+
+  it("can start a ping whose file has the capability NET_RAW, as Docker can", async () => {
+    await deriveImage(
+      "ping",
+      "for name in ping arping; do rm bin/$name; cp bin/busybox bin/$name; setcap cap_net_raw+ep bin/$name; done",
+    );
+    const script = "for name in ping arping; do /bin/$name 2>&1 | grep -oE 'Usage|not permitted'; done";
+    expect(await output(`${OFFLINE}\nImage=localhost/ping:1`, script)).toBe("Usage\nnot permitted");
+  });
+
   it("has the added capabilities, also for a user other than root", async () => {
     const script = "sed -n 's/^CapEff:\\s*0*//p' /proc/self/status";
     expect(await output(`${OFFLINE}\nUser=1000\nAddCapability=NET_ADMIN`, script)).toBe("1000");
@@ -46,10 +63,7 @@ describe.skipIf(problem !== undefined)("the environment of a program in a .conta
   });
 
   it("leaves the user's entry to an image with a writable /etc/passwd, as Docker does", async () => {
-    const build = `chmod g+w tree/etc/passwd; tar -C tree -cf open.tar etc; cp -a rkt/layout rkt/open
-      umoci raw add-layer --image rkt/open:box open.tar`;
-    await run(["sh", "-ec", build], { cwd: machine.directory });
-    await machine.sh("tar -C /var/lib/rkt/open -c . | rkt fetch --name=localhost/open:1 -");
+    await deriveImage("open", "chmod g+w etc/passwd");
     const keys = `${OFFLINE}\nImage=localhost/open:1\nUser=1234\nHealthCmd=env >/dev/shm/check\nHealthInterval=1s`;
     const script = `whoami 2>/dev/null || echo app:x:1234:0::/home/app:/bin/sh >>/etc/passwd
       whoami; echo $HOME; until grep -s HOME=/home /dev/shm/check; do sleep 0.1; done`;
