@@ -97,6 +97,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "services-operations": { files: e2e("services-operations.long") },
   "services-rolling-upgrade": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "84b5c568" } },
   "services-vms": { files: e2e("services-vms.long") },
+  shortcuts: { files: e2e("shortcuts.long") },
   soak: { files: e2e("soak.long") },
   "soak-machines": { files: e2e("soak-machines.long") },
   tutorial: { files: e2e("tutorial.long") },
