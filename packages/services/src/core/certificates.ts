@@ -4,7 +4,7 @@ import type { ServiceView } from "./view.ts";
 /** Returns `Certificate=` by host: a secret, `none`, or undefined for ACME. Services may share a host, and a secret of one counts for all. */
 function sourcesOf(view: ServiceView): Map<string, string | undefined> {
   const sources = new Map<string, string | undefined>();
-  for (const record of view.listedServices()) {
+  for (const record of view.all("service", (name) => view.listedService(name)).values()) {
     for (const { settings } of specsOf(record).toReversed())
       for (const { host } of settings.hosts) sources.set(host, sources.get(host) ?? settings.certificate);
   }

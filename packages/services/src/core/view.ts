@@ -40,17 +40,31 @@ export class ServiceView {
     return this.#parse(this.fleet.serviceEntries(kind).get(name), COLLECTIONS[kind]) as Collections[K] | undefined;
   }
 
-  /** Returns the records of a kind, sorted by name. */
-  all<K extends keyof Collections>(kind: K): ReadonlyMap<string, Collections[K]> {
+  /** Returns the records of a kind, sorted by name. `recover` may provide those that this release cannot read. */
+  all<K extends keyof Collections>(
+    kind: K,
+    recover?: (name: string) => Collections[K] | undefined,
+  ): ReadonlyMap<string, Collections[K]> {
+    const [entries, records] = [this.fleet.serviceEntries(kind), this.#listReadable(kind)];
+    if (recover === undefined || records.size === entries.size) return records;
+    return this.#list(kind, (name) => records.get(name) ?? recover(name));
+  }
+
+  #listReadable<K extends keyof Collections>(kind: K): ReadonlyMap<string, Collections[K]> {
     const version = this.fleet.serviceVersion(kind);
     const known = this.#lists.get(kind);
     if (known?.version === version) return known.records as ReadonlyMap<string, Collections[K]>;
-    const records = new Map<string, Collections[K]>();
+    const records = this.#list(kind, (name) => this.get(kind, name));
+    this.#lists.set(kind, { version, records });
+    return records;
+  }
+
+  #list<T>(kind: Kind, read: (name: string) => T | undefined): Map<string, T> {
+    const records = new Map<string, T>();
     for (const name of [...this.fleet.serviceEntries(kind).keys()].sort()) {
-      const record = this.get(kind, name);
+      const record = read(name);
       if (record !== undefined) records.set(name, record);
     }
-    this.#lists.set(kind, { version, records });
     return records;
   }
 
@@ -68,8 +82,7 @@ export class ServiceView {
 
   /** Returns {@link listedService} for all services, sorted by name. */
   listedServices(): ServiceRecord[] {
-    if (this.unreadableServices().length === 0) return [...this.all("service").values()];
-    return [...this.fleet.serviceEntries("service").keys()].sort().flatMap((name) => this.listedService(name) ?? []);
+    return [...this.all("service", (name) => this.listedService(name)).values()];
   }
 
   single<N extends keyof Singletons>(name: N): Singletons[N] | undefined {
