@@ -40,6 +40,10 @@ export function leaveOutDockerTools(project: Project): Project {
     service.warn(
       "is left out: the cluster has its own ingress, restarts replicas, and updates them with fleetctl deploy",
     );
+    if (service.peek("ports")?.items.some((port) => port.peek("published")?.text === "443") === true)
+      service.warn(
+        "served HTTPS; the ingress serves a host over plain HTTP until it has a certificate (see: fleetctl ingress --help)",
+      );
   }
   if (tools.size === project.services.size)
     project.report.abort(project.root.origin, "there is no service besides the tools for Docker");

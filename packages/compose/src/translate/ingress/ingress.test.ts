@@ -170,3 +170,8 @@ it.each([
 it("leaves out no application that mounts Docker's socket", () => {
   expect(translate({}, { volumes: TRAEFIK.volumes }).errors).toContain("remove the mount");
 });
+
+it("warns that HTTPS has to be turned on again if the proxy served it", () => {
+  expect(translate(RULE, {}, { ports: ["443:443"] }).warnings).toContain("over plain HTTP");
+  expect(translate(RULE).warnings).not.toContain("over plain HTTP");
+});
