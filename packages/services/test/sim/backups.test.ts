@@ -2,6 +2,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { describeProtection } from "../../src/core/volumes/deploys.ts";
 import { orderBackups, orderRemoval, orderRestore } from "../../src/core/volumes/orders.ts";
 import { DAY_MS, describeUsers, HOUR_MS, MINUTE_MS } from "../../src/core/volumes/policy.ts";
+import { listOpen } from "../../src/core/volumes/queue.ts";
 import { listPinnedWithoutData, markLost } from "../../src/core/volumes/recovery.ts";
 import { changeSettings, suspend } from "../../src/core/volumes/settings.ts";
 import { proposalOf, type SimService } from "../../src/testing/sim-services.ts";
@@ -42,6 +43,19 @@ it("backs up to another server by default, tests every week, and keeps a bounded
   expect(kept.length).toBeLessThan(30);
   expect([...sim.disks.repositories.values()]).toEqual([new Set(kept)]);
   expect(sim.view.all("operation").size).toBeLessThan(10);
+});
+
+it("starts a scheduled restore test only after the cluster's state is saved", async () => {
+  const { sim, backUp, count } = await start([DATABASE]);
+  const running: string[] = [];
+  sim.disks.onTask = ({ task }) => {
+    if (task.type === "restore") running.push(...listOpen(sim.view).map(({ kind }) => kind));
+    return task.type === "save-state" ? 20_000 : 10;
+  };
+  await sim.skip(HOUR_MS);
+  await backUp();
+  expect(count("save-state")).toBeGreaterThan(0);
+  expect(new Set(running)).toEqual(new Set(["test"]));
 });
 
 it("follows Backup=, and includes StateDirectory= but not other paths of the host", async () => {

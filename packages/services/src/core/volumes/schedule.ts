@@ -2,7 +2,7 @@
 import type { MachineId } from "@keelson/types";
 import { chooseServer, findLocation, isOnline, listServers } from "./machines.ts";
 import { DAY_MS, findDueMs, groupForBackup, HOUR_MS, MINUTE_MS, WEEK_MS } from "./policy.ts";
-import { createOperation, listOpen, type Order } from "./queue.ts";
+import { createOperation, findPredecessor, listOpen, type Order } from "./queue.ts";
 import type { VolumeRecord } from "./records.ts";
 import { isConsistent } from "./sources.ts";
 import type { Situation, Transaction } from "./transaction.ts";
@@ -31,6 +31,8 @@ export function startScheduled(situation: Situation, change: Transaction): void 
     .filter(({ machineId, incoming }) => !busy.includes(machineId) && incoming === undefined)
     .sort((a, b) => findLastAttemptMs(a) - findLastAttemptMs(b));
   const find = (isDue: typeof isBackupDue) => idle.filter((volume) => isDue(situation, volume)).slice(0, 1);
+  // A test can wait, and a small server lacks the memory to run it while it saves the cluster's state.
+  const isSavingState = listOpen(view).some((one) => one.kind === "state" && findPredecessor(view, one) === undefined);
   const orders: Omit<Order, "cause">[] = [
     ...groupForBackup(view, find(isBackupDue)).map((volumes) => ({ kind: "backup" as const, volumes })),
     ...find(isUploadDue).map((volume) => ({
@@ -39,7 +41,10 @@ export function startScheduled(situation: Situation, change: Transaction): void 
       request: { isOffSite: true },
     })),
     ...(isStateDue(situation) ? [{ kind: "state" as const, volumes: [] }] : []),
-    ...groupForTest(situation, find(isTestDue)).map((volumes) => ({ kind: "test" as const, volumes })),
+    ...groupForTest(situation, isSavingState ? [] : find(isTestDue)).map((volumes) => ({
+      kind: "test" as const,
+      volumes,
+    })),
   ];
   if (orders[0] === undefined) return;
   const operation = createOperation(situation, { ...orders[0], cause: "schedule" });
