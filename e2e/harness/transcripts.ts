@@ -33,9 +33,9 @@ export function formatTranscript(exchanges: readonly Exchange[]): string {
 /** Returns the distinct lines of an output in alphabetical order, without numbers, ids and alignment. Two runs of a command have the same shape. */
 export function describeShape(output: string): string[] {
   const simplify = (line: string) => VARYING.reduce((text, [part, by]) => text.replaceAll(part, by), line).trim();
-  // Whether a deploy prints these lines depends on the speed of the host.
+  // Whether a command prints these lines depends on the speed of the host.
   const lines = output
     .split("\n")
-    .filter((line) => !/ systemd\[1\]: | is not ready: |: uploading |: copying to /.test(line));
+    .filter((line) => !/ systemd\[1\]: | is not ready: |: uploading |: copying to | waiting: /.test(line));
   return [...new Set(lines.map(simplify))].sort();
 }
