@@ -35,9 +35,9 @@ describe.skipIf(problem !== undefined)("the environment of a program in a .conta
   const OFFLINE = "Network=none";
 
   /** Imports `localhost/NAME:1`, which is the usual image after a script has changed its files. */
-  async function deriveImage(name: string, script: string): Promise<void> {
+  async function deriveImage(name: string, script: string, user = "0"): Promise<void> {
     const build = `cp -a tree $0; (cd $0; ${script}); tar --xattrs -C $0 -cf $0.tar .
-      cp -a rkt/layout rkt/$0; umoci raw add-layer --image rkt/$0:box $0.tar`;
+      cp -a rkt/layout rkt/$0; umoci raw add-layer --image rkt/$0:box $0.tar; umoci config --image rkt/$0:box --config.user=${user}`;
     await run(["sh", "-ec", build, name], { cwd: machine.directory });
     await machine.sh(`tar -C /var/lib/rkt/${name} -c . | rkt fetch --name=localhost/${name}:1 -`);
   }
@@ -63,11 +63,11 @@ describe.skipIf(problem !== undefined)("the environment of a program in a .conta
   });
 
   it("leaves the user's entry to an image with a writable /etc/passwd, as Docker does", async () => {
-    await deriveImage("open", "chmod g+w etc/passwd");
+    await deriveImage("open", "echo usual:x:500:0::/home/app:/bin/sh >>etc/passwd; chmod g+w etc/passwd", "500");
     const keys = `${OFFLINE}\nImage=localhost/open:1\nUser=1234\nHealthCmd=env >/dev/shm/check\nHealthInterval=1s`;
     const script = `whoami 2>/dev/null || echo app:x:1234:0::/home/app:/bin/sh >>/etc/passwd
-      whoami; echo $HOME; until grep -s HOME=/home /dev/shm/check; do sleep 0.1; done`;
-    expect(await output(keys, script)).toBe("app\n/\nHOME=/home/app");
+      whoami; until grep -s HOME= /dev/shm/check; do sleep 0.1; done`;
+    expect(await output(keys, script)).toBe("app\nHOME=/home/app");
   });
 
   it("has writable directories with the content of the image when the root is read-only", async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { addsOwnUser } from "./own-user.ts";
+import { addsOwnUser, findHome } from "./own-user.ts";
 
 it.each([
   [1000, 0, "664", true],
@@ -12,4 +12,9 @@ it.each([
   const passwdAccess = { uid: 0, gid: 0, mode: Number.parseInt(mode, 8) };
   const files = { passwd: "airflow:x:50000:0::/home/airflow:/bin/sh\n", group: undefined, passwdAccess };
   expect(addsOwnUser({ uid, gid, additionalGids: [] }, files)).toBe(expected);
+});
+
+it("finds the home of an image's own user", () => {
+  const files = { passwd: "root:x:0:0::/root:/bin/sh\nairflow:x:50000:0::/home/airflow:/bin/sh\n", group: undefined };
+  expect(["50000", "", "nobody"].map((user) => findHome(user, files))).toEqual(["/home/airflow", undefined, undefined]);
 });

@@ -1,4 +1,4 @@
-import type { ResolvedUser, UserFiles } from "@keelson/oci";
+import { type ResolvedUser, resolveUser, type UserFiles, UserLookupError } from "@keelson/oci";
 import * as z from "zod";
 
 /** Fields of an app's plan. */
@@ -30,6 +30,17 @@ export function addsOwnUser(user: ResolvedUser, { passwd = "", passwdAccess }: U
   const { uid, gid, mode } = passwdAccess;
   const writeBit = uid === user.uid ? 0o200 : gid === user.gid ? 0o020 : 0o002;
   return user.uid !== 0 && (mode & writeBit) !== 0;
+}
+
+/** Returns the home directory of an image's own user, unless that is root or unknown. */
+export function findHome(user: string, files: UserFiles): string | undefined {
+  try {
+    const { uid, home } = resolveUser(user, files);
+    return uid === 0 ? undefined : home;
+  } catch (error) {
+    if (error instanceof UserLookupError) return undefined;
+    throw error;
+  }
 }
 
 /** The ID is the third field in both files. */

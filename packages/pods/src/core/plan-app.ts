@@ -5,7 +5,7 @@ import { CAPABILITIES } from "./capabilities.ts";
 import { makeHealth } from "./health.ts";
 import { initPlan, SYSTEMD_STOP_SIGNAL } from "./init-process.ts";
 import { NAME_ANNOTATION } from "./names.ts";
-import { addsOwnUser, ownUserPlan } from "./own-user.ts";
+import { addsOwnUser, findHome, ownUserPlan } from "./own-user.ts";
 import type { AppRequest } from "./request.ts";
 import { withoutSecretVariables } from "./secret.ts";
 
@@ -43,10 +43,11 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
     env: given,
   });
   const isUserAddedLater = !app.readOnlyRootfs && addsOwnUser(defaults.user, image.files);
-  // Without HOME, crun looks it up for each process, so that health checks and `rkt exec` get the home of the new entry.
+  // The entrypoint sets HOME only for itself. Health checks and `rkt exec` need it too, and it is that of the user whom this one replaces.
   const isHome = (variable: string) => variable.startsWith("HOME=");
-  const isHomeKnown = !isUserAddedLater || [...image.config.run.env, ...given].some(isHome);
-  const env = defaults.env.filter((variable) => isHomeKnown || !isHome(variable));
+  const needsHome = isUserAddedLater && ![...image.config.run.env, ...given].some(isHome);
+  const home = needsHome ? findHome(image.config.run.user, image.files) : undefined;
+  const env = defaults.env.map((variable) => (home !== undefined && isHome(variable) ? `HOME=${home}` : variable));
   const init = initPlan(app, defaults.args);
   const isStoppedAsSystemd =
     init.isSystemd === true && app.stopSignal === undefined && image.config.run.stopSignal === undefined;
