@@ -129,11 +129,7 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
 
   if (IS_LONG)
     it("neither restarts nor cuts off a replica that is too slow for its health check", async () => {
-      // Replicas of the other service may still return to the machines that earlier faults made them leave.
-      const listInvocations = async () =>
-        (await cluster.invocations(NAMES)).filter((line) => line.startsWith("single@"));
-      const before = await listInvocations();
-      expect(before).toHaveLength(1);
+      const before = await cluster.invocations(NAMES);
       const load = { urls: NAMES.map(formatUrl), rate: 2, host: "single.test" };
       const { failures } = await probes.single.during(load, async () => {
         await cluster.site.sh(
@@ -142,7 +138,7 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
         await awaitRecovery();
       });
       expect(failures).toEqual([]);
-      expect(await listInvocations()).toEqual(before);
+      expect(await cluster.invocations(NAMES)).toEqual(before);
     });
 
   if (IS_LONG)
