@@ -4,7 +4,7 @@ import { readComposeSpecs, readDefinitions, readProject, selectServices } from "
 import { proposeOneOff, serviceName } from "@keelson/services/definition";
 import { assert } from "@keelson/types";
 import { type Following, follow } from "../deploy/follow.ts";
-import { CommandError, type Context } from "../io.ts";
+import type { Context } from "../io.ts";
 import { createHost, mountDevices } from "./deploy.ts";
 import { createPusher } from "./images.ts";
 import { followCommand } from "./jobs.ts";
@@ -16,8 +16,6 @@ export async function runFromFile(
   options: ProjectOptions,
   following: Following,
 ): Promise<number> {
-  if (command.length === 0)
-    throw new CommandError(`--file needs a command, as in: fleetctl run -f . ${target} -- COMMAND`);
   const { io, client, services } = context;
   // Standard output belongs to the command.
   const aside = { ...context, io: { ...io, out: (text: string) => io.err(text.trimEnd()) } };

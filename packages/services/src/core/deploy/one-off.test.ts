@@ -18,6 +18,12 @@ it.for(["", " -- serve"])("runs the command literally, without ports and checks,
   ]);
 });
 
+it.for(["", " -- serve $$PORT"])("keeps the service's own command %j if it gets none", (own) => {
+  const options = parseOptions(`[Service]\nExecStartPre=${PREPARE} --port=80-tcp:80${own}\n`);
+  const job = proposeOneOff({ ...propose({ declared: [] }), options }, [], "abc");
+  expect(job.options[0]?.value).toBe(`${PREPARE} --health-cmd=none${own}`);
+});
+
 it.for([
   ["is not a container", propose()],
   ["has AtMostOnce=", propose({ declared: [], fenceMs: 15_000 })],

@@ -19,9 +19,10 @@ const LEFT_OUT = /^"?--(?:port|health-[\w-]+|sdnotify)(?:=|$)/;
 
 function replaceCommand(line: string, command: readonly string[]): string {
   const words = splitWords(unfoldValue(line)).map(({ raw }) => raw);
-  const flags = words.includes("--") ? words.slice(0, words.indexOf("--")) : words;
+  const end = words.includes("--") ? words.indexOf("--") : words.length;
+  const flags = words.slice(0, end).filter((word) => !LEFT_OUT.test(word));
   const literal = command.map((word) => quoteWord(word.replaceAll(/[%$]/g, "$&$&")));
-  return [...flags.filter((word) => !LEFT_OUT.test(word)), "--health-cmd=none", "--", ...literal].join(" ");
+  return [...flags, "--health-cmd=none", ...(command.length === 0 ? words.slice(end) : ["--", ...literal])].join(" ");
 }
 
 function adaptOption(option: UnitOption, command: readonly string[]): UnitOption[] {
@@ -30,7 +31,11 @@ function adaptOption(option: UnitOption, command: readonly string[]): UnitOption
   return [isContainer ? { ...option, value: replaceCommand(option.value, command) } : option];
 }
 
-/** Returns the job that runs a command with the image, variables, secrets and volumes of a service. `id` makes its name unique. @throws ServiceError */
+/**
+ * Returns the job that runs a command with the image, variables, secrets and volumes of a service. An empty command stands for the service's own.
+ * `id` makes the job's name unique.
+ * @throws ServiceError
+ */
 export function proposeOneOff<R extends Proposal["runtime"] | Definition["runtime"]>(
   source: Pick<Proposal, "name" | "options"> & Pick<Definition, "image" | "imageConfig"> & { readonly runtime: R },
   command: readonly string[],
