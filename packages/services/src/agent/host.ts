@@ -16,6 +16,8 @@ export interface Installed extends Address {
   healthHost?: string;
   /** See `ReplicaInfo.awaitedPorts`. */
   readonly awaitedPorts?: readonly number[];
+  /** See `ReplicaInfo.loopbackPorts`. */
+  readonly loopbackPorts?: readonly number[];
   /** See `HealthReport.unnamedVolumes`. Known once its container has started. */
   unnamedVolumes?: readonly string[];
   /** Missing if release 0.4.0 has installed it. Its writable layer then has no default limit. */
@@ -66,7 +68,7 @@ export interface ReplicaHost {
   /** Returns the directories of the unnamed volumes of a replica that has started, without scratch space. */
   readUnnamedVolumes(unit: UnitName): Promise<string[]>;
   /** Returns the TCP ports that are open to other hosts in the network of a process. No connection is made, since a database may block a client that only connects. */
-  readOpenPorts(pid: number): Promise<ReadonlySet<number>>;
+  readOpenPorts(pid: number, options?: { readonly hasLoopback: boolean }): Promise<ReadonlySet<number>>;
   /** Returns the number of connections that others have to some ports in the network namespace of a process. */
   countConnections(pid: number, ports: readonly number[]): Promise<number>;
   /** Checks a port, or a path on it. Returns the problem, if any. Never rejects. */

@@ -197,13 +197,13 @@ export class MachineHost implements ReplicaHost {
     });
   }
 
-  async readOpenPorts(pid: number): Promise<ReadonlySet<number>> {
+  async readOpenPorts(pid: number, { hasLoopback = false } = {}): Promise<ReadonlySet<number>> {
     // systemd reports the process before it has entered the container's network. Each network has inodes of its own here.
     const [own, ofMachine] = await Promise.all(
       [pid, "self"].map((id) => stat(`/proc/${id}/net/tcp`).catch(ignoreMissing)),
     );
     if (own === undefined || own.ino === ofMachine?.ino) return new Set();
-    return await listeningPorts(`/proc/${pid}/net`, { hasLoopback: false });
+    return await listeningPorts(`/proc/${pid}/net`, { hasLoopback });
   }
 
   countConnections(pid: number, ports: readonly number[]): Promise<number> {

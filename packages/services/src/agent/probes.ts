@@ -1,7 +1,7 @@
 import { formatErrorChain, type UnitName } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
+import { explainClosedPorts } from "../core/awaited-ports.ts";
 import { parseReplicaUnit } from "../core/names.ts";
-import { NOTHING_LISTENS } from "../core/readiness.ts";
 import type { ServiceView } from "../core/view.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
 
@@ -39,14 +39,16 @@ export async function probeReplica(
 export async function checkAwaitedPorts(
   { host, manager }: Machine,
   name: UnitName,
-  { awaitedPorts = [], readiness }: Installed,
+  { awaitedPorts = [], loopbackPorts = [], readiness }: Installed,
 ): Promise<string | undefined> {
   if (awaitedPorts.length === 0 || readiness.health === "healthy") return undefined;
   try {
     const { mainPid } = await manager.status(name);
-    const open = mainPid === undefined ? new Set() : await host.readOpenPorts(mainPid);
-    if (awaitedPorts.some((port) => open.has(port))) return undefined;
-    return `${NOTHING_LISTENS} on port ${awaitedPorts.join(" or ")} of the container's address`;
+    const read = async (hasLoopback: boolean) =>
+      mainPid === undefined ? new Set<number>() : await host.readOpenPorts(mainPid, { hasLoopback });
+    // In this order, a port that opens between the two reads is not taken for one on the loopback.
+    const bound = await read(true);
+    return explainClosedPorts({ awaitedPorts, loopbackPorts }, { bound, open: await read(false) });
   } catch (error) {
     return `its ports cannot be read: ${formatErrorChain(error)}`;
   }

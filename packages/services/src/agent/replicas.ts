@@ -122,7 +122,7 @@ export class Replicas implements Hooks {
   async install(unit: UnitFile, signal: AbortSignal): Promise<void> {
     const { view, host, manager, sync } = this.#options;
     const { name } = unit;
-    const { hash, runtime, run, awaitedPorts } = parse(unit);
+    const { hash, runtime, run, awaitedPorts, loopbackPorts } = parse(unit);
     if (runtime === undefined) return this.onStatus(name, undefined);
     await this.#patiently(name, "its volumes", () => requireFreeVolumes(this.#options, unit), signal);
     await this.#patiently(name, "its turn", () => this.#admission.admit(name, { runtime, run }), signal);
@@ -137,7 +137,7 @@ export class Replicas implements Hooks {
       const { service = "", index = 0 } = parseReplicaUnit(name) ?? {};
       const record = runtime.network === "bridge" ? view.listedService(service) : undefined;
       await host.install(name, address, this.#prepared.get(name)?.files ?? [], record && listOwnNames(record, index));
-      replica = { ...address, hash, runtime, awaitedPorts, hasLayerLimit: true, readiness: STOPPED };
+      replica = { ...address, hash, runtime, awaitedPorts, loopbackPorts, hasLayerLimit: true, readiness: STOPPED };
       await this.#logs.noteStart(name);
     }
     this.#prepared.delete(name);

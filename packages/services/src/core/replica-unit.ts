@@ -11,6 +11,8 @@ export interface ReplicaInfo {
   readonly run: number | undefined;
   /** The container is ready only when it listens on one of these ports, if there are any. */
   readonly awaitedPorts?: readonly number[];
+  /** The awaited ports that are published only on the machine's loopback. For these, a listener on the container's loopback counts too. */
+  readonly loopbackPorts?: readonly number[];
 }
 
 const FENCE_UNIT = "fleet-fence@%N.service";
@@ -157,6 +159,7 @@ export function replicaInfo(options: readonly UnitOption[]): ReplicaInfo | undef
         runtime,
         run: Number(one("Run")) || undefined,
         awaitedPorts: all("AwaitedPort").map(Number),
+        loopbackPorts: all("LoopbackPort").map(Number),
       }
     );
   });

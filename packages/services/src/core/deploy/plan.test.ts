@@ -90,6 +90,8 @@ it("splits a deploy that is too large for one transaction, with dependencies fir
 
 it.each([
   ["--port=80-tcp:8080", ["AwaitedPort=80"]],
+  ["--port=80-tcp:127.0.0.1:8080", ["AwaitedPort=80", "LoopbackPort=80"]],
+  ["--port=80-tcp:127.0.0.1:8080 --port=80-tcp:8081", ["AwaitedPort=80"]],
   ["--port=80-tcp:8080 --health-cmd=true", []],
   ["--port=80-tcp:8080 --port=53-udp:53", []],
   ["--volume=a,kind=host,source=/srv/a", ["TimeoutStartSec=infinity"]],

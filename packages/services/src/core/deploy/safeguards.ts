@@ -1,8 +1,8 @@
-import { REPLICA_SECTION, runtimeArguments, startCommands, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
+import { REPLICA_SECTION, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
+import { findAwaitedPorts } from "../awaited-ports.ts";
 import { explainNotKept } from "../data/notes.ts";
 import { listStoredVolumes, listUnnamedTargets, listVolumes } from "../data/volumes.ts";
 import { replicaUnit } from "../names.ts";
-import { PORTS_MAX } from "../schemas.ts";
 import type { ServiceView } from "../view.ts";
 import type { Proposal } from "./change.ts";
 
@@ -32,21 +32,8 @@ export function chooseSafeguards(view: ServiceView, proposal: Proposal): UnitOpt
     added.push({ section: "Service", name: "TimeoutStartSec", value: "infinity" });
   if (runtime.isContainer && !options.some(({ name }) => name.startsWith("LogRateLimit")))
     added.push({ section: "Service", name: "LogRateLimitBurst", value: String(LOG_BURST) });
-  for (const port of findAwaitedPorts(proposal))
-    added.push({ section: REPLICA_SECTION, name: "AwaitedPort", value: String(port) });
+  const { awaitedPorts, loopbackPorts } = findAwaitedPorts(proposal);
+  for (const port of awaitedPorts) added.push({ section: REPLICA_SECTION, name: "AwaitedPort", value: String(port) });
+  for (const port of loopbackPorts) added.push({ section: REPLICA_SECTION, name: "LoopbackPort", value: String(port) });
   return added;
-}
-
-/** Returns the TCP ports to which a container receives outside traffic, if nothing else would show that it works. It must listen on one of them. */
-function findAwaitedPorts({ options, runtime, settings }: Proposal): number[] {
-  const args = startCommands(options)
-    .filter(({ program }) => program === "rt-prepare")
-    .flatMap(runtimeArguments);
-  const isChecked = runtime.ports.length > 0 || args.some((arg) => /^--health-cmd=(?!none$)/i.test(arg));
-  // A service such as a VPN may use only its UDP port.
-  const hasUdp = args.some((arg) => /^--port=\d+-udp:/.test(arg));
-  if (runtime.network !== "bridge" || runtime.isJob || isChecked || hasUdp) return [];
-  const published = args.flatMap((arg) => /^--port=(\d+)-tcp:/.exec(arg)?.[1] ?? []).map(Number);
-  const ports = [...new Set([...published, ...settings.listeners.map(({ target }) => target)])];
-  return ports.length > PORTS_MAX ? [] : ports;
 }
