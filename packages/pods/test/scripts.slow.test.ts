@@ -54,6 +54,16 @@ it.skipIf(!isRoot)("rt-create delivers files to a directory that the first deplo
   expect(await shell(work.path, script)).toBe("scan\n");
 });
 
+it.skipIf(!isRoot)("rt-create follows a later chown or chmod, unless the directory has been written to", async () => {
+  await using work = await tempDir("access");
+  const script = `mkdir /run/sent; echo a >/run/sent/a; p=/var/lib/rkt/projects/shop
+    $S/rt-create directory $p/missing 0:0; $S/rt-create directory $p/open 0:0
+    for d in sent used; do $S/rt-create directory $p/$d 0:0 /run/sent; done; : >$p/used/data
+    for d in missing sent used; do $S/rt-create directory $p/$d 5:6 /run/sent; echo $d $(stat -c %u $p/$d $p/$d/a); done
+    RKT_MODE=a+rwX $S/rt-create directory $p/open 0:0 /run/sent; stat -c %a $p/open`;
+  expect(await shell(work.path, script)).toBe("missing 5 5\nsent 5 5\nused 0 0\n777\n");
+});
+
 it.skipIf(!isRoot)("rt-create sets the mode of a new directory, but not of one that exists", async () => {
   await using work = await tempDir("mode");
   const script = `mkdir -m 700 /var/lib/old
