@@ -53,10 +53,11 @@ export function translateMounts(project: Project, outputs: readonly Output[], ho
         const owner = ownerOf(written.find((other) => other.source === path)?.out ?? out);
         out.directories.push({ path: onMachine(path), owner, seed: stat(path) && path, position: node.position });
       }
-      if (stat(source) !== undefined)
-        node.warn(
-          `copies ${source} to ${onMachine(source)}, which pins the service; later deploys update only the files that it has not changed: for configuration write :ro`,
-        );
+      node.warn(
+        stat(source) === undefined
+          ? `creates ${source} as ${onMachine(source)} on a machine, which pins the service; its files do not appear in your directory`
+          : `copies ${source} to ${onMachine(source)}, which pins the service; later deploys update only the files that it has not changed: for configuration write :ro`,
+      );
     } else if (source.startsWith(".") && stat(source) === undefined && isDirectory(mount)) {
       node.warn(`names ${source}, which does not exist: the container gets an empty directory`);
       out.text("Volume", node, rest.split(":")[1]);

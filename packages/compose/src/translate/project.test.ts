@@ -103,6 +103,13 @@ it("keeps services on one machine that a chain of volumes or directories ties", 
   expect(units[3]).toContain("Volume=shop_w:/w:rw\nVolume=./conf:/c:ro");
 });
 
+it("says where a writable directory is kept, also if it does not exist yet", () => {
+  expect(translate(web("volumes: [./inbox:/a, ./data:/b]"), { "data/": "" }).warnings).toEqual([
+    expect.stringContaining("creates ./inbox as /var/lib/rkt/projects/shop/inbox on a machine"),
+    expect.stringContaining("copies ./data to /var/lib/rkt/projects/shop/data"),
+  ]);
+});
+
 it.each([
   ["command: chown", true],
   ["deploy: {restart_policy: {condition: on-failure}}", true],
