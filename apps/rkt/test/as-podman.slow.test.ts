@@ -105,6 +105,14 @@ describe.skipIf(problem !== undefined)("the environment of a program in a .conta
     expect(await output(OFFLINE, '[ "$(ulimit -n)" = "$(ulimit -Hn)" ] && echo same')).toBe("same");
   });
 
+  it("starts with the limit of the machine if the kernel refuses its own", async () => {
+    // No kernel allows an unlimited number of open files.
+    const hard = await output(OFFLINE, "ulimit -Hn");
+    expect(await output(`${OFFLINE}\nUlimit=nofile=100:-1`, "echo $(ulimit -Sn) $(ulimit -Hn)")).toBe(
+      `warning: this machine does not allow the ulimit nofile=unlimited, so the container gets ${hard}\n100 ${hard}`,
+    );
+  });
+
   it.skipIf(noInit !== undefined)("has an init that ends orphans with RunInit=true", async () => {
     const script = "(sleep 0.01 &); while ps -o comm | grep -q sleep; do :; done; head -c 9 /proc/1/cmdline";
     expect(await output(`${OFFLINE}\nRunInit=true`, script)).toBe("/dev/init");

@@ -12,6 +12,7 @@ import { parsePodName } from "../core/pod-flags.ts";
 import type { PodRequest } from "../core/request.ts";
 import { NetworkError, PodError, RequestError } from "../errors.ts";
 import { type IdReservation, reserveIds } from "./free-ids.ts";
+import { withGrantedLimits } from "./granted-limits.ts";
 import { findTimezone, withLocalFiles } from "./local-files.ts";
 import { adoptVolumes, fillVolumes, makeNullDevices } from "./new-volumes.ts";
 import { findImages, type InputContext, planImage, readMachine } from "./pod-inputs.ts";
@@ -57,8 +58,9 @@ export async function preparePod(
   // As podman, containers of units know the names of the machine's /etc/hosts.
   const asked = unit === undefined ? given : { ...given, hasHostsOfMachine: true };
   const inputs = unit && (await readInputs(asked, context.networkDirectories, pods.root));
-  const onWarning = unit && ((message: string) => context.logger?.warn(message));
-  const request = await withLocalFiles(asked, onWarning);
+  const warn = (message: string) => context.logger?.warn(message);
+  const onWarning = unit && warn;
+  const request = await withGrantedLimits(await withLocalFiles(asked, onWarning), warn);
   const machine = {
     ...(await readMachine(context, request)),
     timezone: await findTimezone(request.timezone, onWarning),
