@@ -70,6 +70,18 @@ it.each([
   expect(look(cluster)).toMatchObject({ dependency, isProjectStarting });
 });
 
+it.each([
+  ["RemainAfterExit=yes", "running", true],
+  ["RemainAfterExit=yes", "exited", false],
+  ["", "running", false],
+] as const)("tolerates exits while a dependency with %j is %s: %s", (text, subState, isProjectStarting) => {
+  const cluster = new TestCluster()
+    .run(propose({ name: "seeder", replicas: 1, text }))
+    .report("seeder@1.service", { subState });
+  cluster.run().update({ phase: "deploying", after: ["seeder"], mayExit: true });
+  expect(look(cluster)).toMatchObject({ dependency: undefined, isProjectStarting });
+});
+
 it("believes that a predecessor has stopped only while its machine reports", () => {
   const cluster = new TestCluster().startUnit("web.service", parseOptions("[Service]\nStateDirectory=data"));
   cluster.deploy(propose({ text: "StateDirectory=data" }));

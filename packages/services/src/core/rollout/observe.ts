@@ -90,7 +90,14 @@ function isRunning(view: ServiceView, service: string): boolean {
   );
 }
 
+/** Reports whether a service is a setup task that has not completed yet. Such a task counts as ready from its start, because it could be a worker. */
+function isSettingUp(view: ServiceView, service: string): boolean {
+  const options = [...instancesOf(view, service)].flatMap((unit) => unit.options);
+  return options.some(({ name, value }) => name === "RemainAfterExit" && value === "yes") && isRunning(view, service);
+}
+
 function isProjectStarting(view: ServiceView, own: ServiceRecord): boolean {
+  if (own.after.some((other) => isSettingUp(view, other))) return true;
   return view
     .all("service")
     .values()
