@@ -114,7 +114,7 @@ export function attachMounts(
     writers.set(directory, writer);
     if (writer !== service) spec.refuse(entry, `is also written by ${writer}: give both the name of one volume`);
     const volume = nameDirectoryVolume(service, path);
-    spec.warn(entry, `becomes the volume ${volume}, which pins the service; for configuration write :ro`);
+    spec.warn(entry, `becomes the volume ${volume}, which pins the service; if the container only reads it, add :ro`);
     const refuse = (reason: string) => spec.refuse(entry, reason);
     provideDirectory(spec, attachments, { destination: { volume }, seed: found && path, refuse });
     return { source: volume, isVolume: true };

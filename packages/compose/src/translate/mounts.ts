@@ -56,7 +56,7 @@ export function translateMounts(project: Project, outputs: readonly Output[], ho
       node.warn(
         stat(source) === undefined
           ? `creates ${source} as ${onMachine(source)} on a machine, which pins the service; its files do not appear in your directory`
-          : `copies ${source} to ${onMachine(source)}, which pins the service; later deploys update only the files that it has not changed: for configuration write :ro`,
+          : `copies ${source} to ${onMachine(source)}, which pins the service; later deploys update only the files that it has not changed; if the container only reads them, add :ro`,
       );
     } else if (source.startsWith(".") && stat(source) === undefined && isDirectory(mount)) {
       node.warn(`names ${source}, which does not exist: the container gets an empty directory`);
