@@ -79,6 +79,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   patroni: { files: e2e("patroni.long") },
   "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
+  "real-clients": { files: e2e("real-clients.long") },
   "release-canary": { files: e2e("release-canary.long") },
   "release-faults": { files: e2e("release-faults.long") },
   "release-gate": { files: e2e("release-gate.long"), only: "breaks the boot|next good input" },

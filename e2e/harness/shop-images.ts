@@ -104,6 +104,13 @@ export class ShopImages implements AsyncDisposable {
     });
   }
 
+  /** Pushes an image that contains nothing but some Debian packages. */
+  static async pushPackages(registry: TestRegistry, name: string, packages: readonly string[]): Promise<void> {
+    await using images = new ShopImages(registry, await tempDir("shop"));
+    const layer = await images.#pack([...packages], images.#work.join("packages.tar"));
+    await images.#pushLayers([layer], { [name]: { entrypoint: [], user: "", env: ["PATH=/usr/bin"] } });
+  }
+
   /** Pushes `notes:1` and `notes:2`, two releases of an application with SQLite. */
   static async pushNotes(registry: TestRegistry): Promise<void> {
     await using images = new ShopImages(registry, await tempDir("shop"));
