@@ -1,5 +1,6 @@
 import type { Write } from "@keelson/coordination";
 import { acmeHosts } from "../core/certificates.ts";
+import { checkIngressMachines } from "../core/deploy/ingress-ports.ts";
 import { ServiceError } from "../core/errors.ts";
 import type { AcmeSettings, IngressRequest, ServiceRecord } from "../core/schemas.ts";
 import { requireUpgraded } from "../core/versions.ts";
@@ -50,6 +51,7 @@ export async function setIngress(
   if (lists.proxyProtocol?.length) requireUpgraded(view, "--proxy-protocol");
   if (lists.hasAccessLog) requireUpgraded(view, "--access-log");
   if (lists.floatingAddress) checkFloatingAddress(view, lists.floatingAddress);
+  if (lists.machines !== undefined) checkIngressMachines(view, view.chooseIngress(lists.machines));
   if (acme?.profile) requireUpgraded(view, "--acme-profile");
   if (acme?.eab !== undefined) await checkEab(parts, acme.eab.secret);
   await keyring.require();

@@ -94,7 +94,11 @@ export class ServiceView {
   }
 
   get ingressMachines(): readonly MachineId[] {
-    const { machines = [] } = this.single("ingress") ?? {};
+    return this.chooseIngress(this.single("ingress")?.machines ?? []);
+  }
+
+  /** Returns the ingress machines for a setting. An empty one stands for the servers. */
+  chooseIngress(machines: readonly MachineId[]): readonly MachineId[] {
     return machines.length > 0 ? machines : [...this.all("holder").keys()];
   }
 

@@ -8,6 +8,7 @@ import type { ServiceView } from "../view.ts";
 import { enableBackups, planDeployBackup } from "../volumes/deploys.ts";
 import { type Change, changeOf, freeAddress, type Proposal, refusal } from "./change.ts";
 import { checkCluster, checkRange, checkService, competesWith } from "./checks.ts";
+import { checkIngressPorts } from "./ingress-ports.ts";
 import { chooseSafeguards } from "./safeguards.ts";
 import { planTakeover } from "./takeover.ts";
 
@@ -135,6 +136,7 @@ export function planDeploy(
     displaced.push(name);
   }
   checkCluster(records, changes);
+  checkIngressPorts(view, [...records.values()], effective);
   writes.push(...expired, ...guarded.pins.map(({ write }) => write));
   if (isDryRun) return { changes, displaced, writes: [], conditions: [] };
   // The caller may add two writes.
