@@ -114,6 +114,7 @@ async function define(
         : listOptions(spec.result),
     image,
     imageConfig,
+    entrypointWords: spec.extras.entrypointWords ?? countEntrypointWords(spec),
     runtime: {
       ...runtime,
       ports:
@@ -133,6 +134,13 @@ async function define(
     reliesOnRestarts: spec.format === "compose",
     places: spec.places,
   };
+}
+
+/** Counts the words of `Entrypoint=`, which is one program or a JSON list. The conversion has already reported an invalid one. */
+function countEntrypointWords(spec: ServiceSpec): number | undefined {
+  const value = spec.entries("Container", "Entrypoint").at(-1)?.value;
+  if (value === undefined || spec.errors.length > 0) return undefined;
+  return value.startsWith("[") ? JSON.parse(value).length : 1;
 }
 
 /** Like Traefik and nginx-proxy, takes the port for HTTP from the image if the file names none. */

@@ -15,7 +15,10 @@ export interface SpecEntry extends Entry {
 }
 
 /** The parts of a service that unit files have no key for. */
-type Extras = Pick<TranslatedService, "secrets" | "directories" | "variables" | "afterStart" | "build">;
+type Extras = Pick<
+  TranslatedService,
+  "secrets" | "directories" | "variables" | "afterStart" | "entrypointWords" | "build"
+>;
 
 /** What a reader has found out about a service. */
 export interface SpecSource extends Pick<ParsedFile, "path" | "assignments" | "sections">, Partial<Extras> {
@@ -58,7 +61,14 @@ export class ServiceSpec {
     this.origin = position === undefined ? path : formatPosition(position);
     this.sections = source.sections ?? [];
     this.siblings = source.siblings ?? [];
-    this.extras = { secrets, directories, variables, afterStart, build: source.build };
+    this.extras = {
+      secrets,
+      directories,
+      variables,
+      afterStart,
+      entrypointWords: source.entrypointWords,
+      build: source.build,
+    };
     this.places = { "": this.origin };
     this.#position = position ?? { file: path, line: 1 };
     this.#written = source.assignments;

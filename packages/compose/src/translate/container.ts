@@ -105,6 +105,7 @@ function translateCommand(out: Output): void {
   const words = [entrypoint, command].flatMap((node) => node?.items ?? []);
   if (entrypoint !== undefined) {
     if (words[0]?.text === "") words.shift();
+    out.entrypointWords = Math.max(0, words.length - (command?.items.length ?? 0));
     if (words.length === 0) entrypoint.refuse("is empty, so command must name the program");
     else out.text("Entrypoint", entrypoint, JSON.stringify([words.shift()?.text]));
   } else if (words.length === 0) command?.warn("has no effect, since it is empty: the command of the image runs");

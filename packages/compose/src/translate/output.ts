@@ -51,6 +51,8 @@ export interface TranslatedService {
   readonly afterStart: readonly string[];
   /** Variables of the unit, to which its commands refer. They must travel encrypted. */
   readonly variables: ReadonlyMap<string, string>;
+  /** The number of words in `entrypoint`. All but the first are at the start of `Exec=`. */
+  readonly entrypointWords?: number;
   readonly build?: Build;
 }
 
@@ -76,6 +78,7 @@ export class Output implements TranslatedService {
   readonly directories: Directory[] = [];
   readonly variables = new Map<string, string>();
   readonly afterStart: string[] = [];
+  entrypointWords?: number;
   build?: Build;
   readonly #settings: Assignment[] = [];
 

@@ -226,8 +226,8 @@ export async function storedProposal(parts: Parts, name: string, revision?: numb
   if (phase === "destroying") throw new ServiceError(`${name} is being destroyed`);
   const number = revision ?? wanted.revision;
   const { options, runtime = wanted.runtime } = await readRevision(parts.registry.store, parts.view, name, number);
-  const { image, imageConfig } = history.find((entry) => entry.revision === number) ?? {};
-  return { name, options, runtime, settings: wanted.settings, image, imageConfig };
+  const { image, imageConfig, entrypointWords } = history.find((entry) => entry.revision === number) ?? {};
+  return { name, options, runtime, settings: wanted.settings, image, imageConfig, entrypointWords };
 }
 
 /** `PUT /services/<name>/scale`. */

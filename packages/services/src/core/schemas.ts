@@ -225,6 +225,8 @@ const HistoryEntry = z.object({
   cause: z.string(),
   image: z.string().optional(),
   imageConfig: ImageConfig.optional(),
+  /** See `Definition.entrypointWords`. Missing in release 0.4.0. */
+  entrypointWords: z.int().optional(),
   /** The number of the command, counted by project, that has created it. Missing in release 0.4.0. */
   release: z.int().optional(),
   /** Of the unit file without its revision number. */
@@ -530,6 +532,8 @@ export const Definition = z.object({
   afterStart: list(name).optional(),
   /** Whether it may need services that `after` does not name. Compose files often rely on restarts until their database is up. */
   reliesOnRestarts: z.boolean().optional(),
+  /** The number of words in the entrypoint, if the file sets one. In the unit file they are joined with the command, which a one-off job replaces. */
+  entrypointWords: z.int().min(0).optional(),
   /** Whether it is a job for one command, which the cluster removes after its run. */
   isOneOff: z.boolean().optional(),
   /** File and line of settings, such as `web.container:7` for `Host=shop.example`, and for the empty text the file. */

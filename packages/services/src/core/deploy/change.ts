@@ -29,6 +29,8 @@ export interface Proposal {
   readonly settings: Settings;
   readonly image: string | undefined;
   readonly imageConfig?: ImageConfig;
+  /** See `Definition.entrypointWords`. */
+  readonly entrypointWords?: number;
   /** For the history. Default: what has changed. */
   readonly cause?: string;
   /** Makes a revision even if nothing has changed. */
@@ -115,6 +117,7 @@ export function changeOf(
     cause,
     image,
     imageConfig,
+    entrypointWords: proposal.entrypointWords,
     release: given.release,
     hash,
     contents: contentsOf(runtime),

@@ -16,19 +16,36 @@ const JOB_SETTINGS = Object.entries({
 
 /** The running service already has the ports, and a command is not expected to pass its health check. */
 const LEFT_OUT = /^"?--(?:port|health-[\w-]+|sdnotify)(?:=|$)/;
+const NO_CHECK = "--health-cmd=none";
+const PROGRAM = /^"?--exec=/;
 
-function replaceCommand(line: string, command: readonly string[]): string {
+const quote = (word: string): string => quoteWord(word.replaceAll(/[%$]/g, "$&$&"));
+
+type Source = Pick<Proposal, "name" | "options" | "entrypointWords">;
+
+function replaceCommand(line: string, command: readonly string[], { name, entrypointWords }: Source): string {
   const words = splitWords(unfoldValue(line)).map(({ raw }) => raw);
   const end = words.includes("--") ? words.indexOf("--") : words.length;
   const flags = words.slice(0, end).filter((word) => !LEFT_OUT.test(word));
-  const literal = command.map((word) => quoteWord(word.replaceAll(/[%$]/g, "$&$&")));
-  return [...flags, "--health-cmd=none", ...(command.length === 0 ? words.slice(end) : ["--", ...literal])].join(" ");
+  if (command.length === 0) return [...flags, NO_CHECK, ...words.slice(end)].join(" ");
+  const args = words.slice(end + 1);
+  if (entrypointWords === undefined && args.length > 0 && flags.some((word) => PROGRAM.test(word)))
+    throw new ServiceError(
+      `an earlier release deployed ${name}, and did not record where its entrypoint ends: name its Compose file with --file, or use fleetctl exec ${name} -- COMMAND`,
+    );
+  const [program, ...rest] = command;
+  // With an empty entrypoint, the command names the program.
+  const own =
+    entrypointWords === 0
+      ? [...flags.filter((word) => !PROGRAM.test(word)), quote(`--exec=${program}`), NO_CHECK, "--", ...rest.map(quote)]
+      : [...flags, NO_CHECK, "--", ...args.slice(0, (entrypointWords ?? 1) - 1), ...command.map(quote)];
+  return own.join(" ");
 }
 
-function adaptOption(option: UnitOption, command: readonly string[]): UnitOption[] {
+function adaptOption(option: UnitOption, command: readonly string[], source: Source): UnitOption[] {
   if (option.section === FLEET_SECTION && /^(?:Conflicts|MinAvailable)$/.test(option.name)) return [];
   const isContainer = startCommands([option]).some(({ program }) => program === "rt-prepare");
-  return [isContainer ? { ...option, value: replaceCommand(option.value, command) } : option];
+  return [isContainer ? { ...option, value: replaceCommand(option.value, command, source) } : option];
 }
 
 /**
@@ -37,7 +54,7 @@ function adaptOption(option: UnitOption, command: readonly string[]): UnitOption
  * @throws ServiceError
  */
 export function proposeOneOff<R extends Proposal["runtime"] | Definition["runtime"]>(
-  source: Pick<Proposal, "name" | "options"> & Pick<Definition, "image" | "imageConfig"> & { readonly runtime: R },
+  source: Source & Pick<Definition, "image" | "imageConfig"> & { readonly runtime: R },
   command: readonly string[],
   id: string,
 ): Omit<Proposal, "runtime" | "options"> & { runtime: R; options: UnitOption[] } {
@@ -49,7 +66,7 @@ export function proposeOneOff<R extends Proposal["runtime"] | Definition["runtim
     );
   return {
     name: serviceName(runtime.project, `${nameInProject(runtime.project, name)}-run-${id}`),
-    options: [...options.flatMap((option) => adaptOption(option, command)), ...JOB_SETTINGS],
+    options: [...options.flatMap((option) => adaptOption(option, command, source)), ...JOB_SETTINGS],
     runtime: { ...runtime, isJob: true, isGlobal: false, ports: [], healthPath: undefined, spread: undefined },
     settings: {
       replicas: 1,
