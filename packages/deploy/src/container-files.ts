@@ -29,7 +29,10 @@ export function attachExtras(spec: ServiceSpec, attachments: Attachments): void 
   }
   for (const { path, owner, seed, model, position } of new Map(directories.map((one) => [one.path, one])).values()) {
     const refuse = (reason: string) =>
-      spec.refuseAt(position, `${seed} ${reason}, or write the absolute path that it has on the machine`);
+      spec.refuseAt(
+        position,
+        `${seed} ${reason}. If it holds data, mount a named volume instead, and fill that with fleetctl volume import`,
+      );
     provideDirectory(spec, attachments, { destination: { path }, seed, model, owner, refuse });
   }
 }

@@ -36,7 +36,7 @@ export function provideDirectory(
     const link = seed && attachments.findLink(seed);
     if (link)
       spec.warnings.push(
-        `${spec.origin}: the link ${link} arrives as a copy of its target. If a program such as certbot needs its links, copy ${seed} to the machine yourself, and mount it by its absolute path`,
+        `${spec.origin}: the link ${link} arrives as a copy of its target. If a program such as certbot needs its links, copy ${seed} to a machine yourself, mount it by its absolute path, and name that machine with MachineID=`,
       );
   } catch (error) {
     return refuse(whyNotSent(error));

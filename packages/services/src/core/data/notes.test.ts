@@ -22,3 +22,13 @@ it("warns of data that is not in the named volume", () => {
     expect.stringContaining("/home/pg, which is in no volume"),
   ]);
 });
+
+it("says that the scheduler does not look for a directory of the machine, unless the machine is already known", () => {
+  const mount = "ExecStartPre=/rt-prepare db --volume=v,kind=host,source=/srv/db --mount=volume=v,target=/data";
+  const describe = ({ view }: TestCluster, more = "") =>
+    describeData(view, propose({ replicas: 1, text: `${mount}\n${more}` }, { isContainer: true }));
+  expect(describe(new TestCluster())).toEqual([expect.stringContaining("that machine's /srv/db")]);
+  expect(describe(new TestCluster(), "[X-Fleet]\nMachineID=m1")).toEqual([]);
+  expect(describe(new TestCluster().loseMachine("m2"))).toEqual([]);
+  expect(describe(new TestCluster().pin("web@1.service", ["/srv/db"]))).toEqual([]);
+});

@@ -53,5 +53,19 @@ export function describeData(view: ServiceView, proposal: Proposal): string[] {
     notes.push(
       `the image keeps its database in ${dataDirectory}, which is in no volume and is lost at every restart: mount the volume there`,
     );
-  return notes;
+  return [...notes, ...describeMachinePaths(view, proposal)];
+}
+
+/** The scheduler does not know on which machine a user has prepared a directory, so the service could start with an empty one. */
+function describeMachinePaths(view: ServiceView, proposal: Proposal): string[] {
+  const { volumes = [], machineId, machineMetadata } = requirementsOf(proposal);
+  const paths = volumes.filter((path) => !isWithin(path, "/var/lib/rkt"));
+  const { isContainer, isGlobal } = proposal.runtime;
+  if (!isContainer || isGlobal || paths.length === 0 || machineId !== undefined) return [];
+  const required = Object.fromEntries(Array.from(machineMetadata, ([key, values]) => [key, [...values]]));
+  if (view.machinesFor({ machineMetadata: required }).length < 2) return [];
+  if ([...view.fleet.pins()].some(([, { created }]) => created.some((path) => volumes.includes(path)))) return [];
+  return [
+    `the scheduler chooses its machine, and it uses that machine's ${paths.join(" and ")}; if your files are on a certain one, name it with MachineID=`,
+  ];
 }
