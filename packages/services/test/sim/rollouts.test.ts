@@ -276,6 +276,15 @@ it("lets a replica that relies on restarts exit only while the rest of its proje
   expect(await failsAfterMs({ ...db, behaviour: "hang" })).toBeGreaterThan(100_000);
 });
 
+it("lets a new service exit until its timeout while its setup task runs", async () => {
+  const { sim, fleet } = await start();
+  const seeder = { name: "seeder", version: 1, replicas: 1, text: "RemainAfterExit=yes" };
+  const web = { version: 1, behaviour: "restart", reliesOnRestarts: true, timeoutMs: 150_000 } as const;
+  await fleet.drive(sim.deploy([seeder, { ...web, after: ["seeder"], afterStart: ["seeder"] }]));
+  const hasFailed = () => sim.view.get("service", "web")?.phase === "failed";
+  expect(await fleet.until("web has failed", hasFailed, 200_000)).toBeGreaterThan(150_000);
+});
+
 it("refuses a service whose volumes are on different machines", async () => {
   const { sim } = await start();
   await sim.complete(...["a", "b"].map((name) => ({ name, version: 1, replicas: 1, text: `StateDirectory=${name}` })));

@@ -78,7 +78,7 @@ it.each([
   const cluster = new TestCluster()
     .run(propose({ name: "seeder", replicas: 1, text }))
     .report("seeder@1.service", { subState });
-  cluster.run().update({ phase: "deploying", after: ["seeder"], mayExit: true });
+  cluster.run().update({ phase: "deploying", afterStart: ["seeder"], mayExit: true });
   expect(look(cluster)).toMatchObject({ dependency: undefined, isProjectStarting });
 });
 

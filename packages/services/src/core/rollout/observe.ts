@@ -97,7 +97,8 @@ function isSettingUp(view: ServiceView, service: string): boolean {
 }
 
 function isProjectStarting(view: ServiceView, own: ServiceRecord): boolean {
-  if (own.after.some((other) => isSettingUp(view, other))) return true;
+  // `after` is emptied before the first replica starts.
+  if (own.afterStart?.some((other) => isSettingUp(view, other))) return true;
   return view
     .all("service")
     .values()
