@@ -1,5 +1,6 @@
 import { loadProject } from "@keelson/compose";
 import { parseQuadletFile } from "@keelson/quadlet/internal";
+import { assert } from "@keelson/types";
 import { type DeployHost, readComposeSpecs, readDefinitions } from "./index.ts";
 import { ServiceSpec } from "./spec.ts";
 
@@ -31,5 +32,6 @@ export async function defineService(files: Readonly<Record<string, string>>) {
   const composeSpecs = project && (await readComposeSpecs(project, async () => []));
   const options = { composeSpecs, existing: [], image: undefined, isResolving: false };
   const { definitions } = await readDefinitions(host, project === undefined ? paths : [], options);
+  assert(definitions[0] !== undefined, "the file defines a service");
   return { ...definitions[0], warnings };
 }
