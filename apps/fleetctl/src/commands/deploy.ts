@@ -14,6 +14,7 @@ import type { ChangesEntity, ServiceEntity } from "@keelson/services/client";
 import { DEPLOY_SERVICES_MAX, serviceName } from "@keelson/services/definition";
 import { hashOptions } from "@keelson/unit";
 import { type Following, follow } from "../deploy/follow.ts";
+import { LateExits } from "../deploy/late-exits.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { waitForGlobal } from "../wait-global.ts";
 import { createPusher } from "./images.ts";
@@ -108,7 +109,13 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   const { displaced = [] } = started;
   for (const name of displaced)
     io.out(`${name}: is destroyed first, since another service takes its volumes, names or ports\n`);
-  const exitCode = await follow(context, started, flags);
+  const exits = new LateExits(
+    context,
+    definitions.map(({ name }) => name),
+  );
+  // A deploy that changes nothing does not look at the services again.
+  if (started.changes.every(({ kind }) => kind === "unchanged")) exits.note(before);
+  const exitCode = await follow(context, started, flags, exits);
   // A revision that was reverted may still need the other orphans.
   for (const orphan of exitCode === 0 ? pruned : [])
     if (!displaced.includes(orphan.name) && orphan.phase !== "destroying") await destroyService(context, orphan, flags);

@@ -4,6 +4,7 @@ import { CommandError, type Context } from "../io.ts";
 import { describeSchedule } from "../job-text.ts";
 import { POLL_MAX_MS, patiently } from "../wait.ts";
 import { BackupReporter } from "./backup.ts";
+import type { LateExits } from "./late-exits.ts";
 
 export interface Following {
   readonly isBlocking: boolean;
@@ -24,6 +25,7 @@ export async function follow(
   context: Context,
   { changes, warnings }: ChangesEntity,
   { isBlocking }: Following,
+  exits?: LateExits,
 ): Promise<number> {
   const { io } = context;
   for (const warning of warnings) io.err(`WARNING: ${warning}`);
@@ -32,7 +34,7 @@ export async function follow(
       io.out(`${change.name}: ${line}\n`);
   const started = isBlocking ? changes.filter(({ kind }) => kind !== "unchanged") : [];
   const ask = async (name: string) =>
-    started.length > 1 ? await context.services.services() : [(await context.services.service(name)) ?? []].flat();
+    changes.length > 1 ? await context.services.services() : [(await context.services.service(name)) ?? []].flat();
   // All share one request.
   let asked: Promise<ServiceEntity[]> | undefined;
   const next = async (name: string) => {
@@ -40,9 +42,14 @@ export async function follow(
       .sleep(POLL_MAX_MS)
       .then(() => patiently(io, Number.POSITIVE_INFINITY, () => ask(name)))
       .finally(() => (asked = undefined));
-    return (await asked).find((service) => service.name === name);
+    const services = await asked;
+    exits?.note(services);
+    return services.find((service) => service.name === name);
   };
-  return Math.max(0, ...(await Promise.all(started.map((change) => followOne(context, change, next, warnings)))));
+  const codes = await Promise.all(started.map((change) => followOne(context, change, next, warnings)));
+  const exitCode = Math.max(0, ...codes);
+  if (exitCode !== 0 || !isBlocking || exits === undefined) return exitCode;
+  return (await exits.awaitRecovery()) ? 0 : EXIT_DOWN;
 }
 
 function describeChange({ kind, revision, cause }: ChangeEntity): string {

@@ -70,6 +70,7 @@ export function createDescriber(
         revision,
         condition,
         reason,
+        exit: condition === "down" ? view.fleet.states(unit).get(id ?? "")?.lastExit : undefined,
         machine: nameOf(id),
         isSpare: isSpare(record, { index, revision }) || undefined,
         isCompleted: view.fleet.states(unit).get(id ?? "")?.subState === "exited" || undefined,

@@ -59,6 +59,8 @@ export const ReplicaEntity = z.object({
   isSpare: z.boolean().optional(),
   /** Set if its process has exited with 0, and `RemainAfterExit=` keeps it ready. */
   isCompleted: z.boolean().optional(),
+  /** How its process has ended, until it is ready again. Missing in 0.4.0. */
+  exit: text.optional(),
   /** Why it is not ready. */
   reason: text.optional(),
 });
