@@ -22,7 +22,7 @@ export class LateExits {
   readonly #context: Context;
   readonly #names: ReadonlySet<string>;
   readonly #byUnit = new Map<string, Exits>();
-  /** The replicas that had not recovered from their exit at the last look. */
+  /** The replicas that had no process at the last look. */
   #down = new Set<string>();
 
   constructor(context: Context, names: readonly string[]) {

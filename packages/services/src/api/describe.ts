@@ -1,3 +1,4 @@
+import type { StateRecord } from "@keelson/fleet";
 import type { MachineId } from "@keelson/types";
 import { acmeHosts, certificateContents } from "../core/certificates.ts";
 import { isWithin, listStoredVolumes, nameVolume, type StoredVolume } from "../core/data/volumes.ts";
@@ -70,7 +71,7 @@ export function createDescriber(
         revision,
         condition,
         reason,
-        exit: condition === "down" ? view.fleet.states(unit).get(id ?? "")?.lastExit : undefined,
+        exit: findExit(view.fleet.states(unit).get(id ?? "")),
         machine: nameOf(id),
         isSpare: isSpare(record, { index, revision }) || undefined,
         isCompleted: view.fleet.states(unit).get(id ?? "")?.subState === "exited" || undefined,
@@ -97,6 +98,9 @@ export function createDescriber(
     };
   };
 }
+
+const findExit = (state: StateRecord | undefined): string | undefined =>
+  state?.activeState === "failed" || state?.subState.startsWith("auto-restart") === true ? state.lastExit : undefined;
 
 const isSurge = (record: ServiceRecord, replica: Pick<Replica, "index" | "revision">): boolean =>
   replica.index === SURGE || isSpare(record, replica);
