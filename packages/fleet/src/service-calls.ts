@@ -51,6 +51,7 @@ export const SERVICE_CALLS = {
   localRun: define("GET", "/services/:name/local-run", "status", "MachineQuery", "LocalRunEntity", {
     isPerMachine: true,
   }),
+  localPath: define("GET", "/local-path", "unit-write", "PathQuery", "LocalPathEntity", { isPerMachine: true }),
   runCommand: define("POST", "/services/:name/commands", "unit-write", "CommandRequest", "ChangesEntity"),
   rollbackProject: define("POST", "/projects/:name/rollback", "unit-run", "ProjectRollbackRequest", "ChangesEntity"),
   traffic: define("GET", "/traffic", "status", "TrafficQuery", "TrafficEntity", { isPerMachine: true }),

@@ -14,6 +14,7 @@ import type { ChangesEntity, ServiceEntity } from "@keelson/services/client";
 import { DEPLOY_SERVICES_MAX, serviceName } from "@keelson/services/definition";
 import { hashOptions } from "@keelson/unit";
 import { type Following, follow } from "../deploy/follow.ts";
+import { addHomes } from "../deploy/homes.ts";
 import { LateExits } from "../deploy/late-exits.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { waitForGlobal } from "../wait-global.ts";
@@ -85,7 +86,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   for (const { name } of flags.isPruning && !isDryRun ? [] : orphans)
     io.err(`WARNING: ${name} is not in the Compose file: --prune destroys it`);
   const request = {
-    services: definitions,
+    services: await addHomes(context, definitions, before),
     mayRevert,
     isAtomic: flags.isAtomic,
     range,

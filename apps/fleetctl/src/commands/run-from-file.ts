@@ -4,6 +4,7 @@ import { readComposeSpecs, readDefinitions, readProject, selectServices } from "
 import { proposeOneOff, serviceName } from "@keelson/services/definition";
 import { assert } from "@keelson/types";
 import { type Following, follow } from "../deploy/follow.ts";
+import { addHomes } from "../deploy/homes.ts";
 import type { Context } from "../io.ts";
 import { createHost, mountDevices } from "./deploy.ts";
 import { createPusher } from "./images.ts";
@@ -36,7 +37,9 @@ export async function runFromFile(
   assert(source !== undefined, "the selected services include the named one");
   const { after, afterStart, places } = source;
   const job = { ...proposeOneOff(source, command, randomBytes(3).toString("hex")), after, afterStart, places };
-  const request = { services: [...definitions.filter((one) => one !== source), job] };
+  const request = {
+    services: await addHomes(context, [...definitions.filter((one) => one !== source), job], existing),
+  };
   if (needed.length > 0) await services.deploy({ ...request, isDryRun: true });
   await mountDevices(aside, needed);
   const started = await services.deploy(request);

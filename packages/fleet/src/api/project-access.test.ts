@@ -83,6 +83,7 @@ it("lists what the credential of a project may do with every call of the API", (
         "GET /discovery",
         "GET /events",
         "GET /ingress",
+        "GET /local-path",
         "GET /machines/:name/cordon",
         "GET /network",
         "GET /operations",

@@ -39,6 +39,9 @@ export const RekeyRequest = z.object({ isForgetting: z.boolean() });
 export const NetworkRequest = SINGLETONS.network;
 
 export const MachineQuery = z.object({ machineID: text.optional() });
+export const PathQuery = MachineQuery.extend({ path: text });
+/** `exists` is missing if fleetd may not look there. */
+export const LocalPathEntity = z.object({ exists: z.boolean().optional() });
 export const LogQuery = MachineQuery.extend({ unit: text.default(""), revision: z.coerce.number<number>().default(0) });
 export const TrafficQuery = MachineQuery.extend({ afterMs: z.coerce.number<number>().default(0) });
 /** `service` is a list with commas. */
@@ -59,7 +62,7 @@ export const ReplicaEntity = z.object({
   isSpare: z.boolean().optional(),
   /** Set if its process has exited with 0, and `RemainAfterExit=` keeps it ready. */
   isCompleted: z.boolean().optional(),
-  /** How its process has ended, until it is ready again. Missing in 0.4.0. */
+  /** How its process has ended, until the next one starts. Missing in 0.4.0. */
   exit: text.optional(),
   /** Why it is not ready. */
   reason: text.optional(),

@@ -60,6 +60,7 @@ export function serviceApi(
     failureLog: async ({ unit, revision }) => ({ lines: await replicas.failureLog(unit, revision) }),
     startRun: (_, name) => startRun(parts, name),
     localRun: (_, name) => host.state.runs[replicaUnit(name, RUN)] ?? {},
+    localPath: async ({ path }) => ({ exists: await parts.manager.hasPath?.(path) }),
     traffic: ({ afterMs }) => traffic.after(afterMs),
     replicaTargets: (query) => replicaTargets(parts, query),
     listSecrets: () => listSecrets(parts),

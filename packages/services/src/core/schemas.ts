@@ -534,6 +534,8 @@ export const Definition = z.object({
   reliesOnRestarts: z.boolean().optional(),
   /** The number of words in the entrypoint, if the file sets one. In the unit file they are joined with the command, which a one-off job replaces. */
   entrypointWords: z.int().min(0).optional(),
+  /** The ID of the only machine on which its directories already exist. A new service starts there. */
+  home: z.string().optional(),
   /** Whether it is a job for one command, which the cluster removes after its run. */
   isOneOff: z.boolean().optional(),
   /** File and line of settings, such as `web.container:7` for `Host=shop.example`, and for the empty text the file. */

@@ -3,7 +3,7 @@ import { type Proposal, requirementsOf } from "../deploy/change.ts";
 import { replicaUnit } from "../names.ts";
 import { explainOutdated } from "../versions.ts";
 import type { ServiceView } from "../view.ts";
-import { isWithin, listStoredVolumes, listUnnamedTargets, listVolumes, overlap } from "./volumes.ts";
+import { isWithin, listMachinePaths, listStoredVolumes, listUnnamedTargets, listVolumes, overlap } from "./volumes.ts";
 
 /** Returns why the unnamed volumes of a service do not pin it; undefined if they do. */
 export function explainNotKept(proposal: Proposal): string | undefined {
@@ -56,15 +56,15 @@ export function describeData(view: ServiceView, proposal: Proposal): string[] {
   return [...notes, ...describeMachinePaths(view, proposal)];
 }
 
-/** The scheduler does not know on which machine a user has prepared a directory, so the service could start with an empty one. */
+/** A prepared directory cannot always be found, and the service could then start with an empty one. See `pinHomes`. */
 function describeMachinePaths(view: ServiceView, proposal: Proposal): string[] {
   const { volumes = [], machineId, machineMetadata } = requirementsOf(proposal);
-  const paths = volumes.filter((path) => !isWithin(path, "/var/lib/rkt"));
-  const { isContainer, isGlobal } = proposal.runtime;
-  if (!isContainer || isGlobal || paths.length === 0 || machineId !== undefined) return [];
+  const paths = listMachinePaths(proposal).filter((path) => volumes.includes(path));
+  if (proposal.runtime.isGlobal || paths.length === 0 || machineId !== undefined) return [];
   const required = Object.fromEntries(Array.from(machineMetadata, ([key, values]) => [key, [...values]]));
   if (view.machinesFor({ machineMetadata: required }).length < 2) return [];
   if ([...view.fleet.pins()].some(([, { created }]) => created.some((path) => volumes.includes(path)))) return [];
+  if (proposal.home !== undefined) return [`only ${view.nameOf(proposal.home)} has its directories`];
   return [
     `the scheduler chooses its machine, and it uses that machine's ${paths.join(" and ")}; if your files are on a certain one, name it with MachineID=`,
   ];

@@ -52,6 +52,12 @@ export function listVolumes(options: readonly UnitOption[], unit: UnitName): Vol
   });
 }
 
+/** Returns the directories that a container mounts by their absolute paths, and that pin it. Users may have prepared those. */
+export function listMachinePaths({ name, options }: { name: string; options: readonly UnitOption[] }): string[] {
+  const mounts = listVolumes(options, replicaUnit(name, 1)).filter(({ target }) => target !== undefined);
+  return [...new Set(mounts.map(({ path }) => path))].filter((path) => !isWithin(path, "/var/lib/rkt"));
+}
+
 /** Returns the volumes on which the replicas of a service have run, even if it has been destroyed since. */
 export function listStoredVolumes({ fleet }: ServiceView, service: string): StoredVolume[] {
   return [...fleet.pins()].flatMap(([unit, { created, machineId }]) =>

@@ -39,6 +39,8 @@ export interface Proposal {
   readonly afterStart?: readonly string[];
   readonly reliesOnRestarts?: boolean;
   readonly isOneOff?: boolean;
+  /** See `Definition.home`. */
+  readonly home?: string;
   /** See `Definition.places`. */
   readonly places?: Readonly<Record<string, string>>;
 }

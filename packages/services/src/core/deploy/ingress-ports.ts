@@ -35,6 +35,7 @@ function predictPlaces(view: ServiceView, { proposal, record }: Change): Place[]
   if (ports === undefined) return [];
   const pins = Array.from(view.fleet.pins(), ([, pin]) => pin);
   const homes = [
+    { machineId: proposal.home },
     ...listPlaces(view, record.name),
     ...pins.filter((pin) => pin.volumes.some((path) => volumes.includes(path))),
   ];

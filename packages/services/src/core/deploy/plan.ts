@@ -1,5 +1,6 @@
 import { type Condition, TXN_OPS_MAX, type Write } from "@keelson/coordination";
 import { type DataOptions, guardData } from "../data/guard.ts";
+import { pinHomes } from "../data/homes.ts";
 import { ServiceError } from "../errors.ts";
 import type { FindZone } from "../jobs/time-zone.ts";
 import type { Definition } from "../schemas.ts";
@@ -137,14 +138,15 @@ export function planDeploy(
   }
   checkCluster(records, changes);
   checkIngressPorts(view, [...records.values()], effective);
-  writes.push(...expired, ...guarded.pins.map(({ write }) => write));
+  const pins = [...guarded.pins, ...pinHomes(view, effective)];
+  writes.push(...expired, ...pins.map(({ write }) => write));
   if (isDryRun) return { changes, displaced, writes: [], conditions: [] };
   // The caller may add two writes.
   if (writes.length > TXN_OPS_MAX - 2 || JSON.stringify(writes).length > TRANSACTION_BYTES_MAX)
     throw new ServiceError(`${proposals.length} services are too many for one transaction: deploy them in two steps`);
   const conditions = [
     ...[...proposals.map(({ name }) => name), ...displaced].map((name) => view.unchanged("service", name)),
-    ...guarded.pins.map(({ condition }) => condition),
+    ...pins.map(({ condition }) => condition),
   ];
   return { changes, displaced, writes, conditions };
 }
