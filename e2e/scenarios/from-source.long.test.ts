@@ -150,6 +150,18 @@ volumes: { data: }
     await site.sh("fleetctl destroy wiki.yaml");
   });
 
+  it("starts new services on the machines where their directories were prepared", async () => {
+    for (const name of NAMES) await site.on(name, `mkdir /var/${name}; echo ${name} >/var/${name}/index.html`);
+    const services = NAMES.map(
+      (name) => `${name}: {image: registry.example/web:1, stop_signal: SIGKILL, volumes: ["/var/${name}:/www"]}`,
+    );
+    await cluster.write({ "prepared.yaml": `name: prepared\nservices: {${services.join(", ")}}\n` });
+    expect(await site.sh("fleetctl deploy prepared.yaml")).toContain("only m2 has its directories");
+    for (const name of NAMES)
+      expect(await site.sh(`fleetctl exec prepared-${name} -- /bin/busybox cat /www/index.html`)).toBe(`${name}\n`);
+    await site.sh("fleetctl destroy prepared.yaml");
+  });
+
   it("shows a maintenance page", async () => {
     await site.sh(inJob("fleetctl maintenance on shop"));
     await expect.poll(() => curl()).toContain("Down for maintenance");
