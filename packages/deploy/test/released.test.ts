@@ -42,6 +42,8 @@ it("makes the same definitions as release 0.4.0", async () => {
     isResolving: false,
   });
   const recorded = (await readRecorded("definitions.jsonl")).trim().split("\n");
-  // `afterStart` is newer. It orders a deploy, and is not part of a revision.
-  expect(definitions).toEqual(recorded.map((line) => ({ ...JSON.parse(line), afterStart: [] })));
+  // `afterStart` and `entrypointWords` are newer. Neither is part of a revision's hash.
+  expect(definitions.map((one) => ({ ...one, entrypointWords: undefined }))).toEqual(
+    recorded.map((line) => ({ ...JSON.parse(line), afterStart: [] })),
+  );
 });
