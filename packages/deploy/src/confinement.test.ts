@@ -4,12 +4,12 @@ import { expect, it } from "vitest";
 import { defineService } from "./testing.ts";
 
 async function explain(files: Readonly<Record<string, string>>): Promise<string | undefined> {
-  const { options = [], image, runtime } = await defineService({ ...files, "a.conf": "text" });
+  const { options, image, runtime } = await defineService({ ...files, "a.conf": "text" });
   const container = {
     project: "shop",
     image,
-    files: runtime?.files.flatMap(({ entries }) => entries) ?? [],
-    secrets: runtime?.secrets ?? [],
+    files: runtime.files.flatMap(({ entries }) => entries),
+    secrets: runtime.secrets,
     isOwnDirectory: (path: string) => path.startsWith("/var/lib/rkt/volumes/shop_"),
     mayPublish: (port: number) => port >= 1_024,
   };

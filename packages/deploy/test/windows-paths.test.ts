@@ -6,7 +6,7 @@ import { defineService } from "../src/testing.ts";
 vi.mock(import("node:path"), async (original) => (await original()).win32);
 
 it("finds the drop-ins and volumes of a .container file", async () => {
-  const { options = [], ...service } = await defineService({
+  const { options, ...service } = await defineService({
     "C:\\shop\\web.container": "[Container]\nImage=web\nVolume=db.volume:/db\nVolume=./data/new:/data",
     "C:\\shop\\web.container.d\\a.conf": "[X-Fleet]\nReplicas=2",
     "C:\\shop\\db.volume": "[Volume]",
@@ -16,7 +16,7 @@ it("finds the drop-ins and volumes of a .container file", async () => {
 });
 
 it("writes the machine's paths in a Compose service with forward slashes", async () => {
-  const { options = [] } = await defineService({
+  const { options } = await defineService({
     "C:\\shop\\compose.yaml": "services: {web: {image: web, volumes: [./data/new:/var/data, /srv/logs:/logs]}}",
   });
   expect(formatOptions(options).match(/(?<=source=|target=)\S+/g)).toEqual([
