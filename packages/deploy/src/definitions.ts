@@ -8,6 +8,7 @@ import { DeployError, type DeployHost, reportProblems } from "./host.ts";
 import { Images, type ImagesOptions } from "./image.ts";
 import { NAME_RULE, type ServiceKeys } from "./key-table.ts";
 import { prepareJob, takeDependencies } from "./lifecycle.ts";
+import { checkPostgresMount } from "./postgres-mount.ts";
 import { readUnitSpecs } from "./read-units.ts";
 import { takeServiceKeys } from "./service-keys.ts";
 import type { ServiceSpec } from "./spec.ts";
@@ -26,6 +27,7 @@ export interface ReadOptions
 /** What the files of one deploy share. */
 interface Batch {
   readonly services: ReadonlySet<string>;
+  readonly existing: ReadOptions["existing"];
   readonly images: Images;
   readonly writers: Map<string, string>;
   /** The global units that mount the devices of `.volume` files. */
@@ -47,6 +49,7 @@ export async function readDefinitions(
   const batch: Batch = {
     services: new Set([...options.existing, ...heads].map(({ name }) => name)),
     images,
+    existing: options.existing,
     writers: new Map(),
     needed: [],
   };
@@ -94,6 +97,7 @@ async function define(
   if (runtime.isJob) prepareJob(spec);
   const { image, imageConfig } =
     (spec.isContainer ? await batch.images.pin(spec, name, runtime.project) : undefined) ?? {};
+  if (!batch.existing.some((one) => one.name === name)) checkPostgresMount(spec, imageConfig);
   const attachments = new Attachments(spec, imageConfig?.user);
   attachExtras(spec, attachments);
   attachServiceFiles(spec, attachments);
