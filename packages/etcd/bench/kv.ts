@@ -3,8 +3,8 @@
 // --scale multiplies the number of requests, --rounds repeats; each figure is the median.
 import { parseArgs } from "node:util";
 import { Channel } from "@keelson/grpc";
-import { KV, Lease } from "@keelson/proto";
-import { type Figure, notMeasured, saveFigures, tempDir } from "@keelson/testkit";
+import { KV, Lease, Maintenance } from "@keelson/proto";
+import { type Figure, notMeasured, ProgramError, saveFigures, tempDir } from "@keelson/testkit";
 import { findH2load, type Load, type LoadResult, runH2load } from "./h2load.ts";
 import { type Subject, startOurs, startTheirs, THEIRS } from "./subject.ts";
 
@@ -62,10 +62,23 @@ interface Measured extends LoadResult {
   readonly cpuUs: number;
 }
 
-async function measure(subject: Subject, what: Load): Promise<Measured> {
+type Role = "leader" | "follower";
+
+/** Finds a member with the role. A follower forwards requests, so both sides must be measured in the same role. */
+async function endpointOf({ endpoints }: Subject, role: Role): Promise<string> {
+  for (const endpoint of endpoints) {
+    using channel = new Channel(new URL(endpoint).host);
+    const { header, leader } = await channel.unary(Maintenance.method.status, {});
+    if ((header?.memberId === leader ? "leader" : "follower") === role) return endpoint;
+  }
+  throw new ProgramError(`the cluster has no ${role}. Run the benchmark again when the host is less busy`);
+}
+
+async function measure(subject: Subject, role: Role, what: Load): Promise<Measured> {
+  const endpoint = await endpointOf(subject, role);
   await using dir = await tempDir("h2load");
   const before = subject.cpuMs();
-  const result = await runH2load(subject.endpoints[0] as string, what, dir);
+  const result = await runH2load(endpoint, what, dir);
   return { ...result, cpuUs: ((subject.cpuMs() - before) * 1000) / what.requests };
 }
 
@@ -80,7 +93,7 @@ function median(results: readonly Measured[]): Measured {
   return results.toSorted((a, b) => a.perSecond - b.perSecond)[results.length >> 1] as Measured;
 }
 
-async function compare(size: 1 | 3): Promise<Figure[]> {
+async function compare(size: 1 | 3, role: Role): Promise<Figure[]> {
   await using ours = await startOurs(size);
   const upstream = await startTheirs(size);
   await using theirs = typeof upstream === "string" ? undefined : upstream;
@@ -90,13 +103,13 @@ async function compare(size: 1 | 3): Promise<Figure[]> {
     const mine: Measured[] = [];
     const other: Measured[] = [];
     // A just-in-time compiler needs a warm-up for each kind of request.
-    for (const subject of [ours, theirs]) if (subject !== undefined) await measure(subject, what);
+    for (const subject of [ours, theirs]) if (subject !== undefined) await measure(subject, role, what);
     for (let round = 0; round < ROUNDS; round++) {
-      const turns = [async () => mine.push(await measure(ours, what))];
-      if (theirs !== undefined) turns.push(async () => other.push(await measure(theirs, what)));
+      const turns = [async () => mine.push(await measure(ours, role, what))];
+      if (theirs !== undefined) turns.push(async () => other.push(await measure(theirs, role, what)));
       for (const turn of round % 2 === 0 ? turns : turns.toReversed()) await turn();
     }
-    const label = size === 1 ? name : `${name}, ${size} members`;
+    const label = size === 1 ? name : `${name}, ${role} of ${size} members`;
     figures.push(...toFigures(label, mine, other.length > 0 ? other : (upstream as string)));
   }
   return figures;
@@ -135,7 +148,8 @@ const missing = await findH2load();
 if (missing !== undefined) saveFigures([notMeasured("etcd", "requests a second", "1/s", missing)]);
 else {
   for (const size of values.members.split(",").map(Number)) {
-    const figures = await compare(size === 3 ? 3 : 1);
+    const figures = await compare(size === 3 ? 3 : 1, "leader");
+    if (size === 3) figures.push(...(await compare(3, "follower")));
     for (const { what, value, unit, upstream, note } of figures) {
       process.stderr.write(`${what}: ${value} ${unit}, upstream ${upstream?.value ?? "-"}; ${note}\n`);
     }
