@@ -1,11 +1,11 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import { text } from "node:stream/consumers";
 import { freePort, type ProcessHandle, runProcess, startProcess, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { readCommands, readReleased } from "./commands.ts";
 import { ACCEPTED, PROGRAMS, type Program } from "./programs.ts";
 
 const names = Object.keys(PROGRAMS);
@@ -83,25 +83,11 @@ describe.each(names)("%s", (name) => {
   });
 });
 
-/** The commands and flags of release 0.1.0: by program, by the command's path. */
-const RELEASED = new URL("released-commands.json", import.meta.url);
-type Commands = Readonly<Record<string, readonly string[]>>;
-const released = JSON.parse(readFileSync(RELEASED, "utf8")) as Readonly<Record<string, Commands>>;
+describe("compatibility with earlier releases", () => {
+  const released = readReleased();
 
-/** Reads the commands and flags of a program from its completion script, and its first-level flags also from its help. */
-async function commandsOf(name: string): Promise<Map<string, Set<string>>> {
-  const [script, help] = [await run(name, ["completion", "bash"]), await run(name, ["--help"])];
-  const commands = new Map<string, Set<string>>();
-  for (const [, path = "", words = ""] of script.stdout.matchAll(/^ {4}"([^"]*)"(?:\|.*)?\) words="([^"$]*)/gm)) {
-    commands.set(path, new Set(words.trim().split(" ")));
-  }
-  for (const [flag] of help.stdout.matchAll(/--[a-z][\w-]*/g)) commands.get("")?.add(flag);
-  return commands;
-}
-
-describe("compatibility with 0.1.0", () => {
-  it.concurrent.each(Object.keys(released))("%s has all commands and flags of the release", async (name) => {
-    const now = await commandsOf(name);
+  it.concurrent.each(Object.keys(released))("%s has all commands and flags that were released", async (name) => {
+    const now = await readCommands((args) => run(name, args));
     const missing = Object.entries(released[name] ?? {}).flatMap(([path, words]) =>
       words.filter((word) => now.get(path)?.has(word) !== true).map((word) => `${path} ${word}`.trim()),
     );

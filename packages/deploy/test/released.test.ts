@@ -1,4 +1,4 @@
-// testdata/0.4.0 holds what fleetctl 0.4.0 made of testdata/shop: the output of `deploy --print`, and the definitions that
+// testdata/VERSION holds what that release of fleetctl made of testdata/shop: the output of `deploy --print`, and the definitions that
 // `deploy --no-resolve-image` sent. Never record them again with a later version: a different definition restarts users' services, or moves their data.
 import { chmod, cp, readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ const host: DeployHost = {
   warn: () => {},
   signal: new AbortController().signal,
 };
-const readRecorded = (name: string) => readFile(join(TESTDATA, "0.4.0", name), "utf8");
+const readRecorded = (release: string, name: string) => readFile(join(TESTDATA, release, name), "utf8");
 const readShop = () => readProject(host, {}, { paths: ["shop"] });
 const listMachines = async () => [];
 
@@ -30,20 +30,21 @@ beforeAll(async () => {
   };
 });
 
-it("prints a Compose project as release 0.4.0 did", async () => {
-  expect(await printProject(host, readShop(), listMachines)).toBe(await readRecorded("print.txt"));
+it.each(["0.4.0", "0.5.0"])("prints a Compose project as release %s did", async (release) => {
+  expect(await printProject(host, readShop(), listMachines)).toBe(await readRecorded(release, "print.txt"));
 });
 
-it("makes the same definitions as release 0.4.0", async () => {
+it.each(["0.4.0", "0.5.0"])("makes the same definitions as release %s", async (release) => {
   const { definitions } = await readDefinitions(host, ["shop/app.container", "shop/worker.service"], {
     composeSpecs: await readComposeSpecs(readShop(), listMachines),
     existing: [],
     image: undefined,
     isResolving: false,
   });
-  const recorded = (await readRecorded("definitions.jsonl")).trim().split("\n");
-  // `afterStart` and `entrypointWords` are newer. Neither is part of a revision's hash.
-  expect(definitions.map((one) => ({ ...one, entrypointWords: undefined }))).toEqual(
-    recorded.map((line) => ({ ...JSON.parse(line), afterStart: [] })),
+  const recorded = (await readRecorded(release, "definitions.jsonl")).trim().split("\n");
+  // Release 0.4.0 lacks `afterStart` and `entrypointWords`. Neither is part of a revision's hash.
+  const ignored = release === "0.4.0" ? { entrypointWords: undefined } : {};
+  expect(definitions.map((one) => ({ ...one, ...ignored }))).toEqual(
+    recorded.map((line) => ({ afterStart: [], ...JSON.parse(line) })),
   );
 });
