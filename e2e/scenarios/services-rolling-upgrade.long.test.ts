@@ -1,4 +1,6 @@
-// A cluster of release 0.4.0 with services, a secret, a job and a certificate is upgraded under load.
+// A cluster of release 0.4.0 or later with services, a secret, a job and a certificate is upgraded under load. KEELSON_EARLIER names the release.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { TestCa } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EARLIER, earlierClone } from "../harness/earlier.ts";
@@ -9,6 +11,7 @@ import type { MtlsSite } from "../harness/mtls-site.ts";
 import { startPebble, whyNoPebble } from "../harness/pebble.ts";
 import { webImage, whyNoRegistry } from "../harness/registry.ts";
 import { ServiceSite, webFile } from "../harness/service-site.ts";
+import { ROOT } from "../harness/tools.ts";
 
 const reason =
   whyNot("container") ??
@@ -32,8 +35,14 @@ const DATABASE_IMAGE = {
   command: ["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", "/var/lib/x/data"],
 };
 
+const readVersion = async (clone = ROOT): Promise<string> =>
+  JSON.parse(await readFile(join(clone, "package.json"), "utf8")).version;
+const earlier = reason === undefined ? await earlierClone(EARLIER ?? "") : ROOT;
+/** Release 0.4.0 lacks several features, which must stay off until its upgrade is complete. */
+const isFrom040 = (await readVersion(earlier)) === "0.4.0";
+
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("a cluster of release 0.4.0 with services", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("a cluster of an earlier release with services", { timeout: 900_000 }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -64,9 +73,12 @@ describe.skipIf(reason !== undefined)("a cluster of release 0.4.0 with services"
     const answers = await loadDuring(async () => {
       for (const name of names) {
         await cluster.install(name, clone);
-        // Only the current release has this setting.
+        expect(await site.on(name, "cd /usr/lib/keelson; ./node fleetd.mjs --version")).toContain(
+          await readVersion(clone),
+        );
+        // Release 0.4.0 lacks this setting, which shows that the proxy has been reloaded.
         await soon(async () => (await site.on(name, "cat /run/fleet/proxy/haproxy.cfg")).includes("abortonclose")).toBe(
-          clone === undefined,
+          clone === undefined || !isFrom040,
         );
         const last = (await listRuns()).at(-1)?.number ?? 0;
         await soon(async () => (await listRuns()).findLast(({ end }) => end)?.number).toBeGreaterThan(last);
@@ -77,13 +89,12 @@ describe.skipIf(reason !== undefined)("a cluster of release 0.4.0 with services"
   }
 
   beforeAll(async () => {
-    const clone = await earlierClone(EARLIER ?? "");
     cluster = await ServiceSite.create(parts, NAMES);
     site = cluster.site;
-    cluster.containers.earlier = clone;
+    cluster.containers.earlier = earlier;
     probe = await LoadProbe.onHost(parts, site.timeline);
     const { variables } = site;
-    site.variables = { ...variables, PATH: `${clone}/bin:${process.env["PATH"]}` };
+    site.variables = { ...variables, PATH: `${earlier}/bin:${process.env["PATH"]}` };
     await Promise.all([
       cluster.registry.push("web:1", webImage("up")),
       cluster.registry.push("db:1", DATABASE_IMAGE),
@@ -110,7 +121,7 @@ describe.skipIf(reason !== undefined)("a cluster of release 0.4.0 with services"
         `curl -sfk --noproxy '*' --resolve ${HOST}:443:${addressOf(name)} https://${HOST}/cgi-bin/app | grep orders`,
       );
     home = (await cluster.status("db")).replicas[0]?.machine ?? "";
-    await site.on(home, "cd /var/lib/rkt/volumes/data && ! grep -r orders .");
+    await site.on(home, `cd /var/lib/rkt/volumes/data && ${isFrom040 ? "!" : ""} grep -r orders .`);
     site.variables = variables;
   }, 1_500_000);
   afterAll(async () => await parts.disposeAsync());
@@ -131,17 +142,22 @@ describe.skipIf(reason !== undefined)("a cluster of release 0.4.0 with services"
 
   it("fails no request and restarts no replica while one machine is rolled back, and upgraded again", async () => {
     await installUnderLoad([home], cluster.containers.earlier);
-    expect(await cluster.failure(`fleetctl ingress --renew ${HOST}`)).toMatch(/^1: .*upgrade/);
+    expect(await cluster.failure(`fleetctl ingress --renew ${HOST}`)).toMatch(isFrom040 ? /^1: .*upgrade/ : /^0: /);
     await installUnderLoad([home]);
   });
 
   it("keeps its network settings until the operator changes them", async () => {
     const readRules = () => site.on("m2", "nft list table ip fleet");
-    expect(await readRules()).not.toMatch(/chain (?:metadata|routing)/);
-    expect((await cluster.status("web")).warnings.join()).toContain("fleetctl network --metadata block");
+    // Clusters that a later release has created block both from the start.
+    expect((await readRules()).match(/chain (?:metadata|routing)/g) ?? []).toHaveLength(isFrom040 ? 0 : 2);
+    expect((await cluster.status("web")).warnings.join().includes("fleetctl network --metadata block")).toBe(isFrom040);
+    const setting = isFrom040 ? "block" : "allow";
     const answers = await loadDuring(async () => {
-      expect(await site.sh("fleetctl network --metadata block --routing block")).toContain("240.0.0.0/12");
-      await soon(readRules).toMatch(/chain metadata.*chain routing.*drop/s);
+      const output = await site.sh(`fleetctl network --metadata ${setting} --routing ${setting}`);
+      expect(output.includes("240.0.0.0/12")).toBe(isFrom040);
+      await soon(readRules).toMatch(
+        isFrom040 ? /chain metadata.*chain routing.*drop/s : /^(?!.*chain (?:metadata|routing))/s,
+      );
     });
     expect([answers, (await cluster.status("web")).warnings.join()]).toEqual([["first orders"], ""]);
   });
@@ -155,7 +171,7 @@ describe.skipIf(reason !== undefined)("a cluster of release 0.4.0 with services"
     expect(answers).toEqual(["first orders", "second orders"]);
   });
 
-  it("keeps the data that was in an unnamed volume through redeploys and garbage collection", async () => {
+  it("keeps the data at its image's volume through redeploys and garbage collection", async () => {
     for (const round of [1, 2]) {
       await writeDatabase(`Environment=ROUND=${round}`);
       await site.sh("fleetctl deploy db.container");
@@ -166,6 +182,8 @@ describe.skipIf(reason !== undefined)("a cluster of release 0.4.0 with services"
     }
   });
 
+  // Later releases never stay in this state.
+  if (!isFrom040) return;
   it("recovers from an etcd that is full of history, once a server is upgraded", async () => {
     // A small quota spares the test from writing 2 GiB.
     const lowerQuota = `mkdir -p /etc/systemd/system/etcd.service.d
