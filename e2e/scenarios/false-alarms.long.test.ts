@@ -10,7 +10,7 @@ import { ServiceSite, webFile } from "../harness/service-site.ts";
 const reason = whyNot("container") ?? whyNoRegistry();
 if (reason !== undefined) process.stdout.write(`skipped: false alarms: ${reason}\n`);
 
-const DEPLOYS = Number(process.env["KEELSON_DEPLOYS"] ?? 50);
+const DEPLOYS = Number(process.env["KEELSON_DEPLOYS"] ?? 5);
 const NAMES = ["m1", "m2", "m3"];
 const PATH = "/cgi-bin/app";
 

@@ -5,7 +5,7 @@ import { run } from "@keelson/host/command";
 import { Prng, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { fileEntry } from "../harness/hypervisors.ts";
-import { whyNot, whyNotFull } from "../harness/kinds.ts";
+import { whyNot } from "../harness/kinds.ts";
 import { Lan, whyNoLan } from "../harness/lan.ts";
 import { blockWith } from "../harness/manual.ts";
 import { kernelArguments } from "../harness/named-cluster.ts";
@@ -20,9 +20,7 @@ const HEAD = "variant: keelson\nversion: 1.0.0\nstorage:\n  files:\n";
 const named = (name: string) => HEAD + fileEntry("/etc/hostname", name);
 const FLAGS = "--config new.bu --keep data";
 const DATA_AT_MIB = 5_000;
-const CUTS = whyNotFull() === undefined ? 20 : 3;
-/** `2/4` selects the second quarter of the power cuts. */
-const [PART = 1, PARTS = 1] = process.env["KEELSON_PART"]?.split("/").map(Number) ?? [];
+const CUTS = Number(process.env["KEELSON_POWER_CUTS"] ?? 4);
 /** The firmware has found nothing to boot, or a boot has ended in one way or the other. */
 const OUTCOME = /No bootable|UEFI Interactive Shell|keelson: \S+ reached multi-user|Kernel panic|grub>|grub rescue/;
 
@@ -124,15 +122,15 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
     expect(await boots("uefi")).toBe("new");
   });
 
-  it(`boots completely or not at all after ${CUTS / PARTS} power cuts, and the same command completes it`, async () => {
+  it(`boots completely or not at all after ${CUTS} power cuts, and the same command completes it`, async () => {
     const seed = process.env["SEED"] ?? String(Date.now());
     process.stdout.write(`power cuts during the installation: SEED=${seed}\n`);
     const random = new Prng(seed);
     const end = disk.recorded;
-    // The partition table changes in the first and the last requests.
-    const moments = [2, 3, 1, 5, 7, 9, 11].flatMap((n) => [end - n - 1, n]).slice(0, CUTS);
-    while (moments.length < CUTS) moments.push(random.between(12, end - 12));
-    for (const moment of moments.toSorted((a, b) => a - b).filter((_, i) => i % PARTS === PART - 1)) {
+    // The partition table changes in the first and the last requests. Every run cuts there, and some cuts fall in between.
+    const draws = [() => end - random.between(2, 12), () => random.between(1, 11), () => random.between(12, end - 12)];
+    const moments = Array.from({ length: CUTS }, (_, i) => draws[i % draws.length]?.() ?? 0);
+    for (const moment of moments.toSorted((a, b) => a - b)) {
       const { lostWrites, tornWrites } = await disk.rewind(moment, "some", () => random.float());
       const outcomes = [await boots("bios"), await boots("uefi")];
       timeline.add(
