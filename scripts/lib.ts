@@ -17,7 +17,8 @@ export interface RunResult {
 
 interface RunOptions {
   readonly cwd?: string;
-  readonly env?: Record<string, string>;
+  /** Variables to add, or to remove if they are undefined. */
+  readonly env?: Record<string, string | undefined>;
   /** File descriptor for the standard output of the program, such as 2. Default: the one of this process. */
   readonly stdout?: number;
 }

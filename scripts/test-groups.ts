@@ -1,12 +1,7 @@
-import { execFileSync } from "node:child_process";
-import { ROOT } from "./lib.ts";
-
-/** Tests of the long tier that run together, in about 25 minutes or less on two cores. */
+/** Tests of the long tier that run together. scripts/verify/parts.ts says which groups a release must pass. */
 export interface Group {
-  /** Long files, and slow ones that have more cases in a group. */
+  /** Long files, and slow ones that have more cases in a group, where `KEELSON_E2E` is `full`. */
   readonly files: readonly string[];
-  /** Whether the files leave out their further cases, which they otherwise run with `KEELSON_E2E=full`. */
-  readonly isShort?: boolean;
   readonly env?: Readonly<Record<string, string>>;
   /** Runs only the tests whose names match this regular expression. */
   readonly only?: string;
@@ -14,14 +9,7 @@ export interface Group {
 
 const e2e = (...names: string[]) => names.map((name) => `e2e/scenarios/${name}.test.ts`);
 
-/** Five of twenty power cuts. `installer-short` runs the other tests of the file. */
-const cutInstallations = (part: number): Group => ({
-  files: e2e("installer.long"),
-  only: "starts a live system|installs after a plan|power cuts",
-  env: { KEELSON_PART: `${part}/4` },
-});
-
-export const GROUPS: Readonly<Record<string, Group>> = {
+const TABLE = {
   arm64: { files: e2e("arm64.long") },
   chaos: { files: e2e("services-chaos.slow") },
   clouds: { files: e2e("clouds.long") },
@@ -50,12 +38,8 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "floating-address": { files: e2e("floating-address.long") },
   "from-source": { files: e2e("from-source.long") },
   image: { files: e2e("first-boot-network.long", "kernel-features.long", "rebuild.long") },
-  installer: cutInstallations(1),
-  "installer-2": cutInstallations(2),
-  "installer-3": cutInstallations(3),
-  "installer-4": cutInstallations(4),
-  "installer-short": { files: e2e("installer.long"), isShort: true },
-  kubernetes: { files: e2e("kubernetes-vms.long", "pods.long") },
+  installer: { files: e2e("installer.long") },
+  kubernetes: { files: e2e("kubernetes-vms.long") },
   "kubernetes-services": { files: e2e("kubernetes-services.long") },
   "memory-hog": { files: e2e("memory-hog.long") },
   mtls: { files: e2e("mtls-cluster.slow", "mtls-refusals.slow") },
@@ -71,11 +55,6 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       "packages/cluster/test/qemu.long.test.ts",
       "packages/image-builder/test/loaders.long.test.ts",
     ],
-    isShort: true,
-  },
-  packages: {
-    files: e2e("install.long", "installed-containers.long", "packages.long", "repository-package.long"),
-    isShort: true,
   },
   patroni: { files: e2e("patroni.long") },
   "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
@@ -97,6 +76,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   "services-month": { files: e2e("services-month.long") },
   "services-operations": { files: e2e("services-operations.long") },
   "services-rolling-upgrade": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "84b5c568" } },
+  "services-rolling-upgrade-0.5": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "d5316283" } },
   "services-vms": { files: e2e("services-vms.long") },
   shortcuts: { files: e2e("shortcuts.long") },
   soak: { files: e2e("soak.long") },
@@ -108,18 +88,23 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   volumes: { files: e2e("volumes.long") },
   "volumes-vms": { files: e2e("volumes-vms.long") },
+} satisfies Record<string, Group>;
+
+export type GroupName = keyof typeof TABLE;
+export const GROUPS: Readonly<Record<GroupName, Group>> = TABLE;
+
+/** Names of former groups, with the tests that have replaced them. */
+const FORMER: Readonly<Record<string, Group>> = {
+  "installer-2": GROUPS.installer,
+  "installer-3": GROUPS.installer,
+  "installer-4": GROUPS.installer,
+  "installer-short": GROUPS.installer,
+  packages: { files: e2e("install.long", "installed-containers.long", "packages.long", "repository-package.long") },
 };
 
-/** Returns the group that CI runs for this commit. All groups take turns, by the number of commits, or by the commit's hash in a clone without history. */
-export function nextGroup(): string {
-  const git = (...args: string[]) => execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).trim();
-  const turn =
-    git("rev-parse", "--is-shallow-repository") === "true"
-      ? Number.parseInt(git("rev-parse", "HEAD").slice(0, 8), 16)
-      : Number(git("rev-list", "--count", "HEAD"));
-  const names = Object.keys(GROUPS);
-  return names[turn % names.length] as string;
-}
+/** Returns the group that has this name, or once had it. */
+export const findGroup = (name: string): Group | undefined =>
+  new Map(Object.entries({ ...FORMER, ...GROUPS })).get(name);
 
 /** Files that skip tests on a host that `npm run setup` has prepared, too. In CI any other skipped test is a failure. */
 export const MAY_SKIP: readonly string[] = [

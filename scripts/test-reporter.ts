@@ -25,6 +25,16 @@ type Line = { readonly started: string } | FileResult;
 /** Variable with the path of the report. */
 export const REPORT_VARIABLE = "KEELSON_TEST_REPORT";
 
+/** What a run of scripts/test.ts reports to `npm run verify`. */
+export interface Summary {
+  readonly failures: readonly string[];
+  /** The files that passed only when they were repeated. */
+  readonly retries: readonly string[];
+}
+
+/** Variable with the path of the file that gets the {@link Summary}. */
+export const SUMMARY_VARIABLE = "KEELSON_SUMMARY";
+
 /**
  * Reporter of vitest that appends the result of each file to a report. vitest's JSON report lacks the reasons of failed hooks and
  * crashed workers, and is missing when the run is killed. This report then still names the test files that were running.
@@ -48,10 +58,12 @@ export default class TestReporter implements Reporter {
   onTestModuleEnd(module: TestModule): void {
     const hooks = [module, ...module.children.allSuites()].flatMap((part) => part.errors());
     const tests = [...module.children.allTests("failed")];
+    // The tests that `-t` leaves out were not asked for, and so they do not count as skipped.
+    const asked = module.project.globalConfig.testNamePattern;
     this.#write({
       file: module.moduleId,
       passed: [...module.children.allTests("passed")].length,
-      skipped: [...module.children.allTests("skipped")].length,
+      skipped: [...module.children.allTests("skipped")].filter((test) => asked?.test(test.fullName) ?? true).length,
       tookMs: Math.round(performance.now() - (this.#startedMs.get(module.moduleId) ?? performance.now())),
       failures: [
         ...hooks.map((error) => ({ why: reasonOf(error) })),

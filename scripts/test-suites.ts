@@ -31,13 +31,13 @@ export const UNIT_OPTIONS = [
 /** Files that need the whole host: they boot emulated VMs, or must lose no request with the timeouts that users get. */
 const ALONE = /[/-]vms\.|\/(?:named-cluster|services-chaos|services-promises|web-demo)\./;
 
-export const isUnitTest = (file: string): boolean => /^[^/]+\/[^/]+\/src\//.test(file);
+export const isUnitTest = (file: string): boolean => /^(?:[^/]+\/[^/]+\/src|scripts)\//.test(file);
 
 export const tierOf = (file: string): Tier => (/\.(slow|long)\.test\.ts$/.exec(file)?.[1] as Tier) ?? "quick";
 
 /** Returns all test files of the repository. */
 export function testFiles(): string[] {
-  return globSync(["{packages,apps}/*/{src,test}/**/*.test.ts", "e2e/scenarios/**/*.test.ts"], {
+  return globSync(["{packages,apps}/*/{src,test}/**/*.test.ts", "{e2e/scenarios,scripts}/**/*.test.ts"], {
     cwd: ROOT,
   }).toSorted();
 }

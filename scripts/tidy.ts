@@ -5,7 +5,6 @@ import root from "../package.json" with { type: "json" };
 import { VERSION } from "../packages/types/src/version.ts";
 import { ROOT } from "./lib.ts";
 import { findBrokenLinks } from "./links.ts";
-import { GROUPS, MAY_SKIP } from "./test-groups.ts";
 import { isUnitTest, testFiles, tierOf } from "./test-suites.ts";
 
 /** Maximum number of lines of a file. */
@@ -49,15 +48,8 @@ for (const manifest of globSync("{packages,apps}/*/package.json", { cwd: ROOT })
 
 if (VERSION !== root.version) findings.push("the version in package.json has changed: npm run version");
 
-const tests = testFiles();
-const grouped = Object.values(GROUPS).flatMap((group) => group.files);
-for (const file of [...grouped, ...MAY_SKIP])
-  if (!tests.includes(file)) findings.push(`scripts/test-groups.ts: there is no ${file}`);
-for (const file of tests) {
-  if (tierOf(file) === "long" && !grouped.includes(file))
-    findings.push(`${file}: in no group of scripts/test-groups.ts`);
+for (const file of testFiles())
   if (tierOf(file) !== "quick" && isUnitTest(file)) findings.push(`${file}: a slow test belongs in test/`);
-}
 
 // Registries and mirrors come from the host's configuration; none may be named in what is committed.
 for (const file of ["pnpm-lock.yaml", ...globSync("image/**/*.json", { cwd: ROOT })]) {

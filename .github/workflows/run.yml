@@ -35,8 +35,16 @@ jobs:
           init-shell: none
       - name: Install the dependencies before any secret is present
         run: node scripts/bootstrap.mjs install
+      - name: Merge the records of the parts, which a release includes
+        if: inputs.artifact != ''
+        uses: actions/download-artifact@v6
+        with:
+          pattern: record-*
+          merge-multiple: true
+          path: out/record
       - run: ${{ inputs.command }}
         env:
+          KEELSON_RECORD: out/record
           KEELSON_URL: ${{ vars.KEELSON_URL }}
           KEELSON_RELEASE_KEY: ${{ secrets.key }}
           KEELSON_RELEASE_PASSPHRASE: ${{ secrets.passphrase }}
@@ -47,6 +55,12 @@ jobs:
           path: ${{ inputs.artifact }}
           compression-level: 0
           if-no-files-found: error
+      - if: always() && inputs.artifact == ''
+        uses: actions/upload-artifact@v6
+        with:
+          name: record-${{ inputs.name }}-${{ github.run_attempt }}
+          path: out/record
+          if-no-files-found: ignore
       - if: failure()
         uses: actions/upload-artifact@v6
         with:

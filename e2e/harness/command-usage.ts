@@ -10,7 +10,7 @@ const { scripts, bin } = JSON.parse(readFileSync(join(ROOT, "package.json"), "ut
   bin: Record<string, string>;
 };
 /** Scripts whose arguments are resolved by a dry run. */
-const DRY = ["test", "sim", "bench"];
+const DRY = ["verify", "test", "sim", "bench"];
 
 const HAS_COMMANDS = /^(?:Available )?Commands:|\[command\]|<command>/im;
 

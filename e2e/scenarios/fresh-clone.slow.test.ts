@@ -14,7 +14,7 @@ const LEFT_OUT: readonly (readonly [command: RegExp, reason: string])[] = [
     "boots the image: container.slow.test.ts, qemu.long.test.ts and update-story.long.test.ts",
   ],
   [/cluster up/, "starts the same cluster as npm start"],
-  [/^(\S+=\S+ )*npm (test|run (check|test:))/, "runs this test"],
+  [/^(\S+=\S+ )*npm (test|run (check|test:|verify))/, "runs this test"],
   [/^npm run coverage/, ".ci/run runs it"],
   [/^npm run setup/, "installs packages on the host"],
   [/^(\S+=\S+ )*npm run (-s )?(bench|sim)/, "runs for minutes, or until a seed fails"],

@@ -1,11 +1,11 @@
 import { once } from "node:events";
-import { cp, mkdir, symlink, writeFile } from "node:fs/promises";
+import { cp, mkdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { makeSpecs, ProcessProvider, waitFor } from "@keelson/cluster";
 import { EtcdClient } from "@keelson/etcd-client";
-import { runProcess, type TempDir, tempDir } from "@keelson/testkit";
+import { runProcess, startProcess, type TempDir, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { LoadProbe } from "../harness/load-probe.ts";
 import { TestRegistry, webImage, whyNoRegistry } from "../harness/registry.ts";
@@ -15,6 +15,7 @@ import { EtcdWriter } from "../harness/writer.ts";
 
 // The checkers of the scenarios must detect failures.
 
+const PATH = `${join(ROOT, "node_modules/.bin")}:${process.env["PATH"]}`;
 const WAIT = { timeoutMs: 60_000 };
 
 it("the load probe reports responses, failures and gaps", async () => {
@@ -119,6 +120,63 @@ it("the slow tier repeats a failed file unless it tests durability, and in CI re
   expect([code, stdout.trimEnd().split("\n").at(-1)]).toEqual([1, "1 passed, 2 failed, 1 skipped"]);
 });
 
+it("npm run verify records each part, counts a killed or skipping one as failed, and continues there", async () => {
+  await using dir = await tempDir("verify");
+  await using record = await tempDir("record");
+  const mode = record.join("mode");
+  await repositoryWith(dir, {
+    "test/part.slow.test.ts": `import { readFileSync, writeFileSync } from "node:fs";
+      const mode = readFileSync("${mode}", "utf8");
+      it("runs", () => { if (process.env.KEELSON_DEPLOYS) throw new Error("inherited"); });
+      it.skipIf(mode === "skip")("may hang", async () => {
+        if (mode !== "hang") return;
+        writeFileSync("${mode}", "hanging");
+        await new Promise(() => {});
+      });`,
+  });
+  // The real one would install the workspace and Debian's packages.
+  await writeFile(
+    dir.join("scripts/bootstrap.mjs"),
+    `if (process.argv.splice(2, 1)[0] === "test") await import("./test.ts");`,
+  );
+  for (const name of ["host", "types"]) await symlink(join(ROOT, "packages", name), dir.join("packages", name));
+  await writeFile(dir.join(".gitignore"), "*\n!changed\n");
+  const commit = "git init -q; git -c user.name=test -c user.email=test@example.com commit -qm first --allow-empty";
+  expect(await runProcess("sh", ["-ec", commit], { cwd: dir.path })).toMatchObject({ code: 0 });
+  const env = { ...process.env, PATH, KEELSON_RECORD: record.path, KEELSON_DEPLOYS: "1" };
+  const script = dir.join("scripts/verify.ts");
+  const verify = (...args: string[]) => runProcess(process.execPath, [script, ...args], { env, timeoutMs: 180_000 });
+  const isDue = async () => (await verify("--dry-run")).stdout.includes("slow-packages");
+  const runIn = async (how: string, ...args: string[]) => {
+    await writeFile(mode, how);
+    return await verify("slow-packages", ...args);
+  };
+
+  expect(await runIn("skip")).toMatchObject({ code: 1, stdout: expect.stringMatching(/^FAIL .*\n +skipped 1 tests/m) });
+  expect(await isDue()).toBe(true);
+  expect(await runIn("pass")).toMatchObject({ code: 0, stdout: expect.stringContaining("INCOMPLETE: 1 of") });
+  expect(await isDue()).toBe(false);
+  expect(await verify("--check")).toMatchObject({ code: 1 });
+
+  await writeFile(mode, "hang");
+  await using hanging = startProcess(process.execPath, [script, "slow-packages"], { env });
+  await expect.poll(() => readFile(mode, "utf8")).toBe("hanging");
+  // This is all that a power cut would leave.
+  expect((await verify("--list")).stdout).toMatch(/^slow-packages .* failed at .*not finished$/m);
+  process.kill(hanging.pid, "SIGTERM");
+  expect(await hanging.waitForExit()).toMatchObject({ code: 1 });
+  expect(await isDue()).toBe(true);
+  expect(await runIn("hang", "--minutes=0.05")).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining("the deadline"),
+  });
+
+  await writeFile(dir.join("changed"), "");
+  expect(await runIn("pass")).toMatchObject({ code: 0, stdout: expect.stringContaining("with uncommitted changes") });
+  await rm(dir.join("changed"));
+  expect(await isDue()).toBe(true);
+});
+
 /** Makes a repository with the scripts of this one and a package `x` with some tests. Returns a function that runs `npm test` there. */
 async function repositoryWith(dir: TempDir, tests: Readonly<Record<string, string>>) {
   for (const path of ["scripts", "vitest.config.ts", "package.json"])
@@ -128,7 +186,7 @@ async function repositoryWith(dir: TempDir, tests: Readonly<Record<string, strin
     await mkdir(dirname(dir.join("packages/x", path)), { recursive: true });
     await writeFile(dir.join("packages/x", path), `import { afterAll, it } from "vitest";\nvoid afterAll;\n${text}\n`);
   }
-  const env = { ...process.env, PATH: `${join(ROOT, "node_modules/.bin")}:${process.env["PATH"]}` };
+  const env = { ...process.env, PATH };
   return (args: readonly string[], more: Record<string, string> = {}) =>
     runProcess(process.execPath, [dir.join("scripts/test.ts"), ...args], {
       env: { ...env, ...more },

@@ -11,7 +11,10 @@ it.skipIf(!actionlint.ok)("actionlint accepts the workflows", async () => {
   expect(await runProcess(program, [], { cwd: ROOT })).toMatchObject({ code: 0, stdout: "" });
 });
 
-it("lists the long groups as JSON for the nightly workflow", async () => {
-  const { stdout } = await runProcess(process.execPath, ["scripts/test.ts", "long", "--list"], { cwd: ROOT });
-  expect(JSON.parse(stdout)).toContain("distribution");
+it("lists the parts and the other groups as JSON for the workflows", async () => {
+  const { stdout } = await runProcess(process.execPath, ["scripts/verify.ts", "--json"], { cwd: ROOT });
+  expect(JSON.parse(stdout)).toEqual({
+    parts: expect.arrayContaining(["quick", "debian"]),
+    outside: expect.arrayContaining(["soak"]),
+  });
 });

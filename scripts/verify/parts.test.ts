@@ -1,0 +1,45 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { ROOT } from "../lib.ts";
+import { findGroup, GROUPS, MAY_SKIP } from "../test-groups.ts";
+import { testFiles, tierOf } from "../test-suites.ts";
+import { OUTSIDE, PARTS } from "./parts.ts";
+
+const files = testFiles();
+const grouped = Object.values(GROUPS).flatMap((group) => group.files);
+const longParts = PARTS.filter((part) => "groups" in part);
+
+it("has every long file in a group", () => {
+  expect(files.filter((file) => tierOf(file) === "long" && !grouped.includes(file))).toEqual([]);
+});
+
+it("has every group either in one part or in the list of those outside", () => {
+  const placed = [...longParts.flatMap((part) => part.groups), ...Object.keys(OUTSIDE)];
+  expect(placed.toSorted()).toEqual(Object.keys(GROUPS).toSorted());
+});
+
+it("has every slow file in a part", () => {
+  const folders = PARTS.flatMap((part) =>
+    "command" in part && part.command[1] === "slow" ? part.command.slice(2) : [],
+  );
+  const isInPart = (file: string) => folders.some((folder) => file.startsWith(`${folder}/`));
+  expect(files.filter((file) => tierOf(file) === "slow" && !isInPart(file))).toEqual([]);
+});
+
+it("names only files that exist", () => {
+  const paths = [...grouped, ...MAY_SKIP, ...longParts.flatMap((part) => part.paths)];
+  expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+});
+
+it("gives a part at most 25 minutes, and all of them four hours", () => {
+  expect(PARTS.filter(({ minutes }) => minutes > 25)).toEqual([]);
+  expect(PARTS.reduce((sum, { minutes }) => sum + minutes, 0)).toBeLessThanOrEqual(240);
+});
+
+it.each(["installer-2", "installer-3", "installer-4", "installer-short", "packages"])(
+  "still knows the group %s",
+  (name) => {
+    expect(findGroup(name)?.files.length).toBeGreaterThan(0);
+  },
+);
