@@ -3,29 +3,30 @@ on:
   schedule:
     - cron: "17 1 * * *"
   workflow_dispatch:
-  workflow_call:
 permissions:
   contents: read
 jobs:
+  verify:
+    uses: ./.github/workflows/verify.yml
   list:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     outputs:
-      groups: ${{ steps.list.outputs.groups }}
+      names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - id: list
         run: |
-          groups=$(npm run -s test:long -- --list)
-          echo "groups=$groups" >>"$GITHUB_OUTPUT"
-  long:
+          names=$(npm run -s verify -- --json)
+          echo "names=$names" >>"$GITHUB_OUTPUT"
+  outside:
     needs: list
     strategy:
       fail-fast: false
       matrix:
-        group: ${{ fromJSON(needs.list.outputs.groups) }}
+        group: ${{ fromJSON(needs.list.outputs.names).outside }}
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.group }}

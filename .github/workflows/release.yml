@@ -6,19 +6,14 @@ on:
 permissions:
   contents: read
 jobs:
-  test:
-    uses: ./.github/workflows/run.yml
-    with:
-      name: ci
-      command: .ci/run
-  long:
-    uses: ./.github/workflows/nightly.yml
+  verify:
+    uses: ./.github/workflows/verify.yml
   release:
-    needs: [test, long]
+    needs: verify
     uses: ./.github/workflows/run.yml
     with:
       name: release
-      command: npm run release -- --url "$KEELSON_URL" --version "${GITHUB_REF_NAME#v}"
+      command: npm run release -- --require-verified --url "$KEELSON_URL" --version "${GITHUB_REF_NAME#v}"
       artifact: dist/release
     secrets:
       key: ${{ secrets.KEELSON_RELEASE_KEY }}

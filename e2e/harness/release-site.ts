@@ -68,7 +68,14 @@ export class ReleaseSite implements AsyncDisposable {
       cwd: ROOT,
       check,
       timeoutMs: 1_500_000,
-      env: { ...process.env, NODE_ENV: undefined, DPKG_DEB_COMPRESSOR_LEVEL: "0", ZSTD_CLEVEL: "1", ...env },
+      env: {
+        ...process.env,
+        NODE_ENV: undefined,
+        DPKG_DEB_COMPRESSOR_LEVEL: "0",
+        ZSTD_CLEVEL: "1",
+        KEELSON_RECORD: this.work.join("record"),
+        ...env,
+      },
     });
   }
 

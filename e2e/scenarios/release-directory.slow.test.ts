@@ -20,6 +20,7 @@ it("runs no command of an install script that is cut off at any line", async () 
 
 describe.skipIf(problem !== undefined)("npm run release", () => {
   let site: ReleaseSite;
+  let printed: string;
   const sh = async (script: string) => (await run(["sh", "-ec", script], { cwd: site.path() })).stdout;
   const runClient = (program: string, ...args: string[]) =>
     // With --permission, Node refuses child processes, native code, the network, and files outside this directory, such as /proc.
@@ -35,7 +36,7 @@ describe.skipIf(problem !== undefined)("npm run release", () => {
   beforeAll(async () => {
     site = await ReleaseSite.start();
     await writeSigningKey(site.work.join("other.key"), "a passphrase");
-    await site.release(["--version=1.0.0", "examples", "client"]);
+    printed = (await site.release(["--version=1.0.0", "examples", "client"])).stdout;
     await sh(`tar -C ${site.work.path} -xf npm/keelson-client.tgz`);
   });
   afterAll(() => site[Symbol.asyncDispose]());
@@ -48,6 +49,13 @@ describe.skipIf(problem !== undefined)("npm run release", () => {
     expect(await sh("grep -rl 'PGP PRIVATE KEY' . || :")).toBe("");
     expect(await sh("tar -tf examples/web.tar.gz")).toMatch(/^web\/demo.service$/m);
     expect(await sh("cat sbom/1.0.0/keelson-client-*")).toContain("pkg:npm/commander@");
+  });
+
+  it("includes the record of its commit, and says that it is incomplete", async () => {
+    const commit = (await run(["git", "rev-parse", "HEAD"], { cwd: ROOT })).stdout.trim();
+    expect(JSON.parse(await sh(`cat verification/1.0.0/${commit}.json`))).toMatchObject({ commit, isComplete: false });
+    expect(await sh(`cat verification/1.0.0/${commit}.txt`)).toContain("INCOMPLETE");
+    expect(printed).toMatch(/INCOMPLETE: 0 of .*\nNot run: quick/);
   });
 
   it("packs a client without native code, install scripts or dependencies", async () => {
@@ -74,6 +82,7 @@ describe.skipIf(problem !== undefined)("npm run release", () => {
 
   it.each([
     ["--url=https://example.com/a'b", "--url must be"],
+    ["--require-verified", "run npm run verify"],
     ["--version=0.9.0", "already has version 1.0.0"],
     ["--key=WORK/other.key", "signed with another key"],
     ["--key=WORK/package/LICENSE", "cannot sign with"],

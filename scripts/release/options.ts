@@ -18,6 +18,7 @@ export const USAGE = `Usage: npm run release -- --url URL --key FILE [OPTION...]
   --arch LIST        the architectures of the Debian packages (default: amd64,arm64)
   --public-key FILE  a public key of osctl key, with which the images verify OS updates
   --update-node      use the newest release of Node instead of the pinned one
+  --require-verified refuse a commit that has not passed all parts of npm run verify
 
 The default parts are ${DEFAULT_PARTS.join(", ")}.
 You can also name arm64-disk, or single Debian packages such as keelson-node.
@@ -39,6 +40,7 @@ export interface ReleaseOptions {
   readonly debs: readonly string[];
   readonly updateKeys: readonly string[];
   readonly updatesNode: boolean;
+  readonly requiresVerified: boolean;
 }
 
 /** Parses the command line. @throws FlagError */
@@ -66,6 +68,7 @@ export function parseOptions(args: string[]): ReleaseOptions {
     debs: DEBS.filter((name) => names.includes("apt") || names.includes(name)),
     updateKeys: (values["public-key"] ?? []).map(locate),
     updatesNode: values["update-node"],
+    requiresVerified: values["require-verified"],
   };
 }
 
@@ -78,6 +81,7 @@ function parseFlags(args: string[]) {
     arch: { type: "string", default: "amd64,arm64" },
     "public-key": { type: "string", multiple: true },
     "update-node": { type: "boolean", default: false },
+    "require-verified": { type: "boolean", default: false },
   } as const;
   try {
     return parseArgs({ args, options, allowPositionals: true });
