@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { defineService } from "./testing.ts";
 
 const HASH = `$2y$05$${"a".repeat(53)}`;
@@ -24,6 +24,8 @@ it.each([
   "AllowIP=10.0.0.256 10.0.0.1",
   "AllowIP=10.0.0.0/33",
   "AllowIP=a.example",
+  "AllowIP=,",
+  'BasicAuth=""',
   `BasicAuth=ann:${HASH.replace("05", "31")}`,
   "StripPrefix=/a'b",
   "Redirect=a.example b.example",
@@ -35,4 +37,29 @@ it.each([
 
 it("does not print a password that was given in place of a hash", async () => {
   await expect(define("BasicAuth=ann:hunter2")).rejects.toThrow(/^(?!.*hunter2).*htpasswd/s);
+});
+
+describe.each([
+  ["BasicAuth", `ann:${HASH.split("$").join("$$")}`],
+  ["AllowIP", "10.0.0.1"],
+])("an empty %s", (key, valid) => {
+  it.each([
+    '"${UNSET}"',
+    "${UNSET}",
+    '" "',
+    '"${UNSET},${UNSET}"',
+    `'""'`,
+    "",
+    "[]",
+    `["${valid}", "$UNSET"]`,
+    '"a.example/admin $UNSET"',
+  ])("is refused in a Compose file as %s", async (value) => {
+    const text = `services:\n  web:\n    image: web\n    x-fleet:\n      Host: a.example\n      Port: 80/http\n      ${key}: ${value}\n`;
+    await expect(defineService({ "compose.yaml": text })).rejects.toThrow(`compose.yaml:7: ${key}`);
+  });
+
+  it("resets the list in a unit file, with a warning unless new values follow", async () => {
+    expect((await define(`${key}=${valid}\n${key}=`)).warnings.join()).toContain(`web.container:6: ${key}= is empty`);
+    expect((await define(`${key}=\n${key}=${valid}`)).warnings.join()).not.toContain("is empty");
+  });
 });

@@ -1,6 +1,7 @@
 // The keys of a service that tell the ingress what to do with its requests. Each value may begin with one of the service's hosts.
 import { isIP } from "node:net";
 import { type Definition, LIST_MAX, REDIRECT_STATUSES, SYNTAX } from "@keelson/services/definition";
+import { FLEET_SECTION } from "@keelson/unit";
 import type { Reader } from "./key-readers.ts";
 import { type Parser, parseHost } from "./key-values.ts";
 
@@ -17,7 +18,7 @@ function readScoped<Item>(expected: string, parser: Parser<Item>): Reader<(Item 
       const scope =
         words.length > 1 && parser(first) === undefined && /^[^/]*[a-z]/i.test(first) ? parseHost(first) : undefined;
       const parsed = words.slice(scope === undefined ? 0 : 1).map(parser);
-      if (parsed.includes(undefined))
+      if (parsed.length === 0 || parsed.includes(undefined))
         spec.refuseAt(entry, `${entry.key}= needs ${expected}, optionally after one of the service's hosts`);
       return parsed.flatMap((item) => (item === undefined ? [] : { ...item, scope }));
     });
@@ -28,26 +29,38 @@ function readScoped<Item>(expected: string, parser: Parser<Item>): Reader<(Item 
   };
 }
 
+/** An empty value resets a list, which a drop-in may intend. It is also what a template makes of a missing variable. */
+function warnIfEmptied<T>(key: string, read: Reader<T>): Reader<T> {
+  return (spec, entries) => {
+    const reset = spec.entries(FLEET_SECTION, key).findLast(({ value }) => value === "");
+    if (reset !== undefined && entries.length === 0) spec.warn(reset, "is empty, so it keeps nobody out");
+    return read(spec, entries);
+  };
+}
+
 export const readStripPrefixes = readScoped("a path such as /api", (text) => {
   const prefix = text.replace(/\/$/, "");
   return prefix !== "" && SYNTAX.prefix.test(prefix) ? { prefix } : undefined;
 });
 
-export const readLogins = readScoped(
-  "USER:HASH as `htpasswd -nB USER` prints it (bcrypt with a cost of at most 12, MD5 or SHA)",
-  (text) => {
+export const readLogins = warnIfEmptied(
+  "BasicAuth",
+  readScoped("USER:HASH as `htpasswd -nB USER` prints it (bcrypt with a cost of at most 12, MD5 or SHA)", (text) => {
     // Other keys need two dollar signs, so both spellings are accepted.
     const [, user = "", hash = ""] = /^([^:]*):(.*)$/.exec(text.replaceAll("$$", "$")) ?? [];
     return SYNTAX.user.test(user) && SYNTAX.hash.test(hash) ? { user, hash } : undefined;
-  },
+  }),
 );
 
-export const readAllowedClients = readScoped("addresses or networks, such as 192.0.2.0/24", (network) => {
-  const [address = "", length = "0"] = network.split("/");
-  const isValid =
-    isIP(address) !== 0 && Number(length) <= (isIP(address) === 4 ? 32 : 128) && SYNTAX.subnet.test(network);
-  return isValid ? { network } : undefined;
-});
+export const readAllowedClients = warnIfEmptied(
+  "AllowIP",
+  readScoped("addresses or networks, such as 192.0.2.0/24", (network) => {
+    const [address = "", length = "0"] = network.split("/");
+    const isValid =
+      isIP(address) !== 0 && Number(length) <= (isIP(address) === 4 ? 32 : 128) && SYNTAX.subnet.test(network);
+    return isValid ? { network } : undefined;
+  }),
+);
 
 export const readRedirects: Reader<Settings["redirects"]> = (spec, entries) => {
   const redirects = entries.flatMap((entry) => {
