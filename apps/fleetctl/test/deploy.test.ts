@@ -201,7 +201,9 @@ it("prints the files of a Compose project, and reports the errors of both steps 
     "Shop/compose.yaml": "services:\n  web:\n    image: localhost/web\n",
     "Shop/compose.override.yaml": "services: {web: {user: ann}}",
   });
-  expect(await fleetctl("deploy --print Shop")).toMatch(/^0: # web.container\n.*User=ann\n.*Project=shop\n/s);
+  expect(await fleetctl("deploy --print Shop")).toMatch(
+    /^0: Reading .*override.yaml\n# web.container\n.*User=ann\n.*Project=shop\n/s,
+  );
   await write({
     "Shop/compose.yaml":
       "services:\n  web:\n    image: localhost/web\n    volumes: [./a.conf:/a]\n    gpus: all\n    x-fleet: {Hots: a}\n    stop_signal: NO",
@@ -312,4 +314,22 @@ describe("a service with a secret", () => {
     expect(await fleetctl("destroy show")).toBe("0: Destroyed show\n");
     expect(etcd.read([{ prefix: "" }]).entries.filter(({ key }) => key.includes("show"))).toEqual([]);
   });
+});
+
+it("reads the files in COMPOSE_FILE instead of the override file, and names them", async () => {
+  const stage = (user: string) => `services: {db: {image: db, user: ${user}}}`;
+  await write({
+    "stages/compose.yaml": stage("base"),
+    "stages/compose.override.yaml": stage("development"),
+    "stages/prod.yaml": stage("production"),
+    "stages/.env": "COMPOSE_FILE=compose.yaml:prod.yaml",
+  });
+  expect(await fleetctl("deploy --print stages")).toMatch(
+    /^0: Reading stages\/compose.yaml, stages\/prod.yaml\n.*User=production/s,
+  );
+  expect(await fleetctl("deploy --print stages/compose.yaml")).toMatch(
+    /^0: WARNING: stages\/prod.yaml is not read.*User=base/s,
+  );
+  await write({ "stages/.env": "COMPOSE_FILE=compose.yaml:gone.yaml" });
+  expect(await fleetctl("deploy stages")).toMatch(/^1: .*COMPOSE_FILE names "gone.yaml"/);
 });

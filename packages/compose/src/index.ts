@@ -1,5 +1,5 @@
 export { formatServices } from "./print.ts";
-export { type ComposeHost, loadProject, type Project, type ProjectOptions } from "./read/project.ts";
+export { type ComposeHost, listChosenBeside, loadProject, type Project, type ProjectOptions } from "./read/project.ts";
 export { ComposeError } from "./report.ts";
 export type { Build } from "./translate/output.ts";
 export { literal, nameOf, type TranslatedService } from "./translate/output.ts";

@@ -78,23 +78,24 @@ function expanded(service: Node): unknown {
   return plain;
 }
 
-/** Returns whether both have accepted the files. */
-async function compare(paths: readonly string[]): Promise<boolean> {
+/** Returns whether both have accepted the files. Without any paths, both choose the files of the directory `cwd`. */
+async function compare(paths: readonly string[], cwd?: string, more = {}): Promise<boolean> {
   const args = [
     "-i",
-    ...Object.entries(env).map((pair) => pair.join("=")),
+    ...Object.entries({ ...env, ...more }).map((pair) => pair.join("=")),
     join(compose.ok ? compose.bin : "", "docker-compose"),
     ...paths.flatMap((path) => ["-f", path]),
     "config",
     "--format",
     "json",
   ];
-  const { code, stdout, stderr } = await runProcess("env", args);
+  const { code, stdout, stderr } = await runProcess("env", args, { cwd });
   if (code !== 0) {
-    process.stdout.write(`Compose refuses ${paths[0]}: ${stderr.trim().split("\n").at(-1)}\n`);
+    process.stdout.write(`Compose refuses ${paths[0] ?? cwd}: ${stderr.trim().split("\n").at(-1)}\n`);
     return false;
   }
-  const [theirs, ours] = [JSON.parse(stdout.replaceAll("$$", "$")), loadProject(host, { paths })];
+  const theirs = JSON.parse(stdout.replaceAll("$$", "$"));
+  const ours = loadProject({ ...host, env: { ...env, ...more } }, { paths: cwd === undefined ? paths : [cwd] });
   expect([...ours.report.errors]).toEqual([]);
   expect([ours.name, ...[...ours.services.keys()].sort()]).toEqual([
     theirs.name,
@@ -157,13 +158,71 @@ const CASES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
+/** Each file leaves its name in the environment of the service. */
+const mark = (...names: string[]) =>
+  Object.fromEntries(
+    names.map((name) => [name, web(`environment: {"${name}": "$A$B", LAST: "${name}"}\nvolumes: [./x:/x]`)]),
+  );
+const STAGES = mark("compose.yaml", "compose.override.yaml", "prod.yaml", "sub/test.yaml");
+const PRODUCTION = { ...STAGES, ".env": "COMPOSE_FILE=compose.yaml:prod.yaml\nA=a" };
+const OVERRIDES = [
+  "compose.override.yml",
+  "compose.override.yaml",
+  "docker-compose.override.yml",
+  "docker-compose.override.yaml",
+];
+const USUAL = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+/** The files of a directory, and variables of the shell. */
+const CHOICES: [string, Record<string, string>, Record<string, string>?][] = [
+  ...USUAL.map((name, i): [string, Record<string, string>] => [
+    `${name} first`,
+    mark(...USUAL.slice(i), ...OVERRIDES.slice(i)),
+  ]),
+  ["an override file with another stem", mark("compose.yaml", "docker-compose.override.yml")],
+  ["COMPOSE_FILE in .env", PRODUCTION],
+  ["COMPOSE_FILE in the shell, too", PRODUCTION, { COMPOSE_FILE: "prod.yaml:compose.yaml" }],
+  ["COMPOSE_FILE with a variable", { ...STAGES, ".env": "COMPOSE_FILE=./${STAGE}.yaml" }, { STAGE: "prod" }],
+  ["COMPOSE_PATH_SEPARATOR", { ...STAGES, ".env": "COMPOSE_PATH_SEPARATOR=,\nCOMPOSE_FILE=compose.yaml,prod.yaml" }],
+  [
+    "a first file in a subdirectory",
+    { ...STAGES, ".env": "COMPOSE_FILE=sub/test.yaml:prod.yaml\nA=outer", "sub/.env": "A=inner\nB=$A" },
+  ],
+  [
+    "COMPOSE_ENV_FILES",
+    { ...PRODUCTION, one: "COMPOSE_FILE=prod.yaml\nB=1", two: "B=2" },
+    { COMPOSE_ENV_FILES: "one,two" },
+  ],
+  ["COMPOSE_DISABLE_ENV_FILE", PRODUCTION, { COMPOSE_DISABLE_ENV_FILE: "true" }],
+];
+
+async function writeFiles(files: Readonly<Record<string, string>>) {
+  const directory = await tempDir("My.App");
+  for (const [name, text] of Object.entries(files)) {
+    await mkdir(dirname(directory.join(name)), { recursive: true });
+    await writeFile(directory.join(name), text);
+  }
+  return directory;
+}
+
 describe.skipIf(!compose.ok)("docker compose config agrees", () => {
+  it.for(CHOICES)("on the files of a directory with %s", async ([, files, variables]) => {
+    await using directory = await writeFiles(files);
+    expect(await compare([], directory.path, variables)).toBe(true);
+  });
+
+  it.each(["", "compose.yaml:", "compose.yaml:gone.yaml", "sub"])("that COMPOSE_FILE=%s is an error", async (value) => {
+    await using directory = await writeFiles({ ...STAGES, ".env": `COMPOSE_FILE=${value}` });
+    expect(await compare([], directory.path)).toBe(false);
+    expect(() => loadProject(host, { paths: [directory.path] })).toThrow("COMPOSE_FILE names");
+  });
+
+  it("that named files take the place of COMPOSE_FILE", async () => {
+    await using directory = await writeFiles(PRODUCTION);
+    expect(await compare([directory.join("compose.yaml")])).toBe(true);
+  });
+
   it.each(Object.entries(CASES))("on %s", async (_, files) => {
-    await using directory = await tempDir("My.App");
-    for (const [name, text] of Object.entries(files)) {
-      await mkdir(dirname(directory.join(name)), { recursive: true });
-      await writeFile(directory.join(name), text);
-    }
+    await using directory = await writeFiles(files);
     expect(
       await compare(Object.keys(files).flatMap((name) => (name.includes("compose.") ? directory.join(name) : []))),
     ).toBe(true);

@@ -1,10 +1,11 @@
 import { readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { decodeText } from "@keelson/cli";
 import {
   type ComposeHost,
   formatServices,
   leaveOutDockerTools,
+  listChosenBeside,
   loadProject,
   type Project,
   type ProjectOptions,
@@ -17,9 +18,6 @@ import { SYNTAX, serviceName, shortenName } from "@keelson/services/definition";
 import { DeployError, type DeployHost, reportProblems } from "./host.ts";
 import { NAME_RULE } from "./key-table.ts";
 import { ServiceSpec } from "./spec.ts";
-
-/** What Compose looks for in a directory, in its order. */
-const USUAL = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
 
 function statOf(path: string): ReturnType<ComposeHost["stat"]> {
   try {
@@ -41,27 +39,24 @@ function readText(path: string): string {
 /** Reports whether an argument is a Compose file, or a directory, which must have one. */
 export const isProjectPath = (path: string): boolean => /\.ya?ml$/i.test(path) || statOf(path)?.isDirectory === true;
 
-/** Reads the Compose project of a command line. As in Compose, an override file is found by itself only for a directory. @throws DeployError, ComposeError */
+/** Reads the Compose project of a command line. As in Compose, `COMPOSE_FILE` and override files apply only to a directory. @throws DeployError, ComposeError */
 export function readProject(
   host: DeployHost,
   env: ComposeHost["env"],
   options: ProjectOptions & { readonly skipsDockerTools?: boolean },
 ): Project {
-  const overrideOf = (path: string) =>
-    ["yaml", "yml"].map((type) => path.replace(/\w+$/, `override.${type}`)).find(statOf);
-  const paths = options.paths.flatMap((path) => {
-    if (statOf(path)?.isDirectory !== true) return path;
-    const found = USUAL.map((name) => join(path, name)).find(statOf);
-    if (found === undefined) throw new DeployError(`${path} has no compose.yaml`);
-    return [found, overrideOf(found) ?? []].flat();
-  });
-  const unread = paths.length === 1 ? overrideOf(paths[0] ?? "") : undefined;
-  if (unread !== undefined) host.warn(`${unread} is not read: name it, too, or name the directory`);
+  const files = { stat: statOf, readText, env };
   // CI checks a repository out into a directory of any name.
   const defaultName = env["FLEETCTL_PROJECT"];
-  const load = (name?: string) =>
-    loadProject({ stat: statOf, readText, env }, { ...options, name, defaultName, paths });
+  const load = (name?: string) => loadProject(files, { ...options, name, defaultName });
   const named = load(options.name);
+  const [only, second] = options.paths;
+  if (only !== undefined && second === undefined && statOf(only)?.isDirectory === false) {
+    const chosen = listChosenBeside(files, only, options.envFiles);
+    const unread = chosen.filter((path) => resolve(path) !== resolve(only));
+    for (const path of unread.length < chosen.length ? unread : [])
+      host.warn(`${path} is not read: name it, too, or name the directory`);
+  }
   const project = shortenName(named.name) === named.name ? named : load(shortenName(named.name));
   if (!SYNTAX.name.test(project.name))
     throw new DeployError(

@@ -37,6 +37,15 @@ export interface DeployFlags extends Following, Omit<ReadOptions, "existing" | "
 
 export const createHost = (io: Io): DeployHost => ({ ...io, warn: (message) => io.err(`WARNING: ${message}`) });
 
+/** Reads a Compose project. If a directory stands for other files than its usual one, prints their names. */
+export function openProject({ io, env }: Context, options: Parameters<typeof readProject>[2]): Project {
+  const project = readProject(createHost(io), env, options);
+  const found = project.paths.filter((path) => !options.paths.includes(path));
+  if (found.length > 1 || (found.length > 0 && project.lookup("COMPOSE_FILE") !== undefined))
+    io.err(`Reading ${project.paths.join(", ")}`);
+  return project;
+}
+
 /** Runs `fleetctl deploy`. One request starts the deploy; the cluster completes it also without this process. */
 export async function deploy(context: Context, args: readonly string[], flags: DeployFlags): Promise<number> {
   const { io, client, services } = context;
@@ -45,7 +54,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   // `fleetctl deploy *` names these, too. Containers find them by themselves.
   const paths = [...new Set(args)].filter((path) => !/\.(?:volume|network|image)$/.test(path) && !isProjectPath(path));
   const project = args.some(isProjectPath)
-    ? readProject(host, context.env, { ...flags.compose, targets: flags.only, paths: args.filter(isProjectPath) })
+    ? openProject(context, { ...flags.compose, targets: flags.only, paths: args.filter(isProjectPath) })
     : undefined;
   if (
     project === undefined &&
@@ -165,7 +174,7 @@ const namesOf = ({ name, root }: Project): string[] =>
 
 /** Runs `fleetctl destroy` for Compose files. Volumes stay. */
 export async function destroyProject(context: Context, options: ProjectOptions, following: Following): Promise<number> {
-  const project = readProject(createHost(context.io), context.env, { ...options, profiles: ["*"] });
+  const project = openProject(context, { ...options, profiles: ["*"] });
   const found = (await context.services.services()).filter(
     (one) => one.project === project.name && namesOf(project).includes(one.name),
   );

@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { nameOf, type ProjectOptions } from "@keelson/compose";
-import { readComposeSpecs, readDefinitions, readProject, selectServices } from "@keelson/deploy";
+import { readComposeSpecs, readDefinitions, selectServices } from "@keelson/deploy";
 import { proposeOneOff, serviceName } from "@keelson/services/definition";
 import { assert } from "@keelson/types";
 import { type Following, follow } from "../deploy/follow.ts";
 import { addHomes } from "../deploy/homes.ts";
 import type { Context } from "../io.ts";
-import { createHost, mountDevices } from "./deploy.ts";
+import { createHost, mountDevices, openProject } from "./deploy.ts";
 import { createPusher } from "./images.ts";
 import { followCommand } from "./jobs.ts";
 
@@ -21,7 +21,7 @@ export async function runFromFile(
   // Standard output belongs to the command.
   const aside = { ...context, io: { ...io, out: (text: string) => io.err(text.trimEnd()) } };
   const host = createHost(io);
-  const project = readProject(host, context.env, { ...options, targets: [target], skipsDockerTools: true });
+  const project = openProject(context, { ...options, targets: [target], skipsDockerTools: true });
   const existing = await services.services();
   const specs = await readComposeSpecs(project, () => client.machines(), existing);
   const { definitions, needed } = await readDefinitions(host, [], {

@@ -1,6 +1,7 @@
 import { basename, dirname, join, resolve } from "node:path";
 import { Node } from "../node.ts";
 import { ComposeError, Report } from "../report.ts";
+import { chooseFiles, locate } from "./choose-files.ts";
 import { inLongSyntax } from "./long-syntax.ts";
 import { merge } from "./merge.ts";
 import { interpolate, type Lookup, parseDotEnv } from "./variables.ts";
@@ -15,7 +16,10 @@ export interface ComposeHost {
 }
 
 export interface ProjectOptions {
-  /** Later ones override earlier ones. Relative paths in all of them begin at the first one's directory. */
+  /**
+   * Files, or directories, which stand for the files that Compose would choose there. Later files override earlier ones. Relative paths in all of
+   * them begin at the first file's directory.
+   */
   readonly paths: readonly string[];
   /** Default: `COMPOSE_PROJECT_NAME`, `name:`, or that of the directory. */
   readonly name?: string;
@@ -25,13 +29,15 @@ export interface ProjectOptions {
   readonly profiles?: readonly string[];
   /** Services that the command names. They are active whatever their profiles are, and so is everything that they require. */
   readonly targets?: readonly string[];
-  /** Default: `.env`, if it exists. */
+  /** Default: `COMPOSE_ENV_FILES`, or `.env` if it exists. */
   readonly envFiles?: readonly string[];
 }
 
 /** Compose files as `docker compose config` shows them: merged, in the long syntax, with `env_file` in `environment`. */
 export interface Project {
   readonly name: string;
+  /** The files that were merged. */
+  readonly paths: readonly string[];
   readonly directory: string;
   readonly root: Node;
   /** Those of the active profiles. */
@@ -47,14 +53,9 @@ const FILE_BYTES_MAX = 1 << 20;
 const NESTING_MAX = 20;
 
 /** Reads a project. Most problems are in its `report`. @throws ComposeError for those after which nothing can be read */
-export function loadProject(host: ComposeHost, { paths, ...options }: ProjectOptions): Project {
+export function loadProject(host: ComposeHost, options: ProjectOptions): Project {
   const files = new Files(host);
-  const directory = dirname(paths[0] ?? ".");
-  const given = files.variables(
-    (variable) => (Object.hasOwn(host.env, variable) ? host.env[variable] : undefined),
-    directory,
-    options.envFiles,
-  );
+  const { paths, directory, given } = files.choose(options);
   const named = paths
     .flatMap((path) => files.documents(path, directory))
     .flatMap((document) => document.peek("name") ?? [])
@@ -89,7 +90,17 @@ export function loadProject(host: ComposeHost, { paths, ...options }: ProjectOpt
       "there is no service: they belong below services:, and those with profiles: need --profile",
     );
   for (const service of services.values()) files.resolveEnvironment(service, lookup);
-  return { name, directory, root, services, leftOut: new Set(), lookup, host, report: files.report };
+  return { name, paths, directory, root, services, leftOut: new Set(), lookup, host, report: files.report };
+}
+
+/** Returns the files that Compose would choose in the directory of a file, or none if it would fail. */
+export function listChosenBeside(host: ComposeHost, path: string, envFiles: ProjectOptions["envFiles"]): string[] {
+  try {
+    return new Files(host).choose({ paths: [dirname(path)], envFiles }).paths;
+  } catch (error) {
+    if (error instanceof ComposeError) return [];
+    throw error;
+  }
 }
 
 class Files {
@@ -99,6 +110,26 @@ class Files {
 
   constructor(host: ComposeHost) {
     this.#host = host;
+  }
+
+  /** Returns the Compose files, the project's directory and the variables. The `.env` of a named directory overrides the `.env` beside the first file. */
+  choose(options: ProjectOptions): { paths: string[]; directory: string; given: Lookup } {
+    const { env } = this.#host;
+    const shell: Lookup = (variable) => (Object.hasOwn(env, variable) ? env[variable] : undefined);
+    const isDirectory = (path: string) => this.#host.stat(path)?.isDirectory === true;
+    const isFile = (path: string) => this.#host.stat(path)?.isDirectory === false;
+    const start = options.paths.find(isDirectory);
+    const envFiles =
+      options.envFiles ??
+      shell("COMPOSE_ENV_FILES")
+        ?.match(/[^,]+/g)
+        ?.map((path) => locate(start ?? ".", path)) ??
+      (/^(?:1|t|true)$/i.test(shell("COMPOSE_DISABLE_ENV_FILE") ?? "") ? [] : undefined);
+    const readIn = (directory: string) => this.variables(shell, directory, envFiles);
+    const paths = options.paths.flatMap((path) => (isDirectory(path) ? chooseFiles(path, readIn(path), isFile) : path));
+    const directory = dirname(paths[0] ?? ".");
+    const outer = start === undefined || start !== options.paths[0] ? shell : readIn(start);
+    return { paths, directory, given: this.variables(outer, directory, envFiles) };
   }
 
   /** Returns the variables of `outer`, and behind them those of some files. */
