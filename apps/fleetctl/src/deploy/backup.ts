@@ -29,9 +29,14 @@ export class BackupReporter {
 
   /** Prints how to get the data back if the failed deploy may have changed it. A job can change the data of other services. */
   suggestRestore({ name, backup, failure, job }: ServiceEntity): void {
-    const commands = backup?.restoreCommands ?? [];
-    if (commands.length === 0 || (failure?.data === undefined && job === undefined)) return;
-    const advice = `${name}: to return to the data from before this deploy, without anything written since, run:`;
-    this.#io.err([advice, ...commands].join("\n  "));
+    if (failure?.data === undefined && job === undefined) return;
+    const suggest = (advice: string, commands: readonly string[] = []) => {
+      if (commands.length > 0) this.#io.err([`${name}: ${advice}, run:`, ...commands].join("\n  "));
+    };
+    suggest("to return to the data from before this deploy, without anything written since", backup?.restoreCommands);
+    suggest(
+      "earlier attempts have failed too, and may already have changed the data. To return to the data from before the first attempt",
+      backup?.firstRestoreCommands,
+    );
   }
 }

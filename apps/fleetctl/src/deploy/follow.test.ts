@@ -71,6 +71,17 @@ it.each<[string, Partial<ServiceEntity>[], RegExp]>([
     ],
     /^1 .*run:\s+fleetctl backup restore db --id b1$/s,
   ],
+  [
+    "also offers the backup from before the first failed attempt",
+    [
+      {
+        phase: "reverted",
+        failure: { reason: "ended", data: "changed" },
+        backup: { isPending: false, restoreCommands: ["restore b2"], firstRestoreCommands: ["restore b1"] },
+      },
+    ],
+    /^1 .*run:\s+restore b2\n.*before the first attempt, run:\s+restore b1$/s,
+  ],
 ])("%s", async (_, answers, expected) => {
   const lines: string[] = [];
   const print = (text: string) => lines.push(text.trim());

@@ -168,6 +168,8 @@ export const ServiceEntity = z.object({
       isPending: z.boolean(),
       operation: OperationEntity.optional(),
       restoreCommands: texts,
+      /** If earlier attempts have failed, these return to the data from before the first one. Missing in 0.5.0. */
+      firstRestoreCommands: texts.optional(),
       error: text.optional(),
     })
     .optional(),

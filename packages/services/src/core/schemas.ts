@@ -301,6 +301,8 @@ export const ServiceRecord = z.object({
   /** Whether other services wait for it while it waits for none, as with a database. Its restore test then expects it to become ready. */
   startsAlone: z.boolean().optional(),
   backup: DeployBackup.optional(),
+  /** The ids of the backups before each attempt since the last successful deploy, the oldest attempt first. They do not expire. Missing in 0.5.0. */
+  protectedBackups: z.array(z.array(z.string())).optional(),
   /** Set by `--atomic`. If a service with the same `id` fails, this one returns to `before`, provided that it has no data. */
   atomic: z.object({ id: z.string(), before: Spec.optional() }).optional(),
   /** Set for the job of `fleetctl run SERVICE -- COMMAND`, which is destroyed after its run. */

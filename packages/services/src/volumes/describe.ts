@@ -142,19 +142,25 @@ export function describeBackupStatus(situation: Situation): BackupStatusEntity {
   };
 }
 
-export function describeDeployBackup(view: ServiceView, { backup, phase }: ServiceRecord): ServiceEntity["backup"] {
+export function describeDeployBackup(
+  view: ServiceView,
+  { backup, phase, protectedBackups = [] }: ServiceRecord,
+): ServiceEntity["backup"] {
   if (backup === undefined) return undefined;
   const { isPending, error, operations = [] } = backup;
   const operation = listOpen(view).find(({ id }) => isPending && operations.includes(id));
-  const restoreCommands = readVolumes(view, backup.volumes).flatMap((volume) =>
-    volume.backups.flatMap(({ id }) =>
-      operations.includes(id) ? `fleetctl backup restore ${quoteShellWord(formatName(volume))} --id ${id}` : [],
-    ),
-  );
+  const listCommands = (ids: readonly string[]) =>
+    readVolumes(view, backup.volumes).flatMap((volume) =>
+      volume.backups.flatMap(({ id }) =>
+        ids.includes(id) ? `fleetctl backup restore ${quoteShellWord(formatName(volume))} --id ${id}` : [],
+      ),
+    );
+  const first = protectedBackups[0]?.filter((id) => !operations.includes(id)) ?? [];
   return {
     isPending: isPending && phase === "deploying",
     error,
-    restoreCommands,
+    restoreCommands: listCommands(operations),
+    firstRestoreCommands: listCommands(first),
     operation: operation && describeOperation(view, operation),
   };
 }

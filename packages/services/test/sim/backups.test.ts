@@ -195,6 +195,28 @@ it("backs up before a new image or a migration job, and only then", async () => 
   ]);
 });
 
+it("keeps the backup from before a failed migration until a deploy has succeeded", async () => {
+  const { sim } = await start([DATABASE]);
+  const migrate = (version: number, behaviour?: "fail") =>
+    sim.complete({ name: "migrate", version, isJob: true, after: ["db"], behaviour });
+  const listIds = () => sim.volume().backups.map(({ id }) => id);
+  await sim.skip(HOUR_MS);
+  await migrate(1);
+  await migrate(2, "fail");
+  const good = listIds().at(-1);
+  for (let attempt = 0; attempt < 12; attempt++) await migrate(2, "fail");
+  for (let day = 0; day < 4; day++) await sim.skip(DAY_MS);
+  const record = await migrate(2, "fail");
+  expect(listIds()).toContain(good);
+  expect(record?.protectedBackups).toHaveLength(10);
+  expect(record && describeDeployBackup(sim.view, record)?.firstRestoreCommands).toEqual([
+    `fleetctl backup restore rows --id ${good}`,
+  ]);
+  expect((await migrate(3))?.phase).toBe("deployed");
+  await sim.skip(DAY_MS);
+  expect(listIds()).not.toContain(good);
+});
+
 it.each([
   [{}, "deployed"],
   [{ isConfigured: true }, "reverted"],

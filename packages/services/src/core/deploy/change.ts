@@ -137,6 +137,7 @@ export function changeOf(
     proven: old?.proven,
     hasBackups: old?.hasBackups,
     startsAlone: old?.startsAlone,
+    protectedBackups: old?.protectedBackups,
     isOneOff: proposal.isOneOff ?? old?.isOneOff,
     maintenance: good && old?.maintenance,
     mayRevert: given.mayRevert,

@@ -83,7 +83,10 @@ export function advance(record: ServiceRecord, event: RolloutEvent, failure?: Fa
 }
 
 function acceptRevision(record: ServiceRecord): Partial<ServiceRecord> {
-  return { good: record.wanted, failure: undefined, after: [], takeover: [], history: noteOutcome(record, "deployed") };
+  // Scaling the good revision says nothing about the data that a failed revision has left.
+  const protectedBackups = record.wanted.revision === record.good?.revision ? record.protectedBackups : undefined;
+  const history = noteOutcome(record, "deployed");
+  return { good: record.wanted, failure: undefined, after: [], takeover: [], history, protectedBackups };
 }
 
 /** If only settings were changed, the revision itself is still good. */

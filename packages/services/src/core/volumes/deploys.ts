@@ -15,6 +15,9 @@ import type { DeployBackup, VolumeRecord } from "./records.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { formatName, isCopyable, isManaged, listUsers, readVolumes } from "./usage.ts";
 
+/** Bounds `protectedBackups`. The earliest attempts are kept, because later ones may have backed up damaged data. */
+const PROTECTED_ATTEMPTS_MAX = 10;
+
 /** Adds what backups need to know to the record of a change, even if the file is unchanged. `--no-backup` also releases a deploy that is waiting. */
 export function enableBackups(change: Change, together: readonly Proposal[], skipsBackup = false): Change {
   const { record, proposal } = change;
@@ -88,9 +91,18 @@ function settle({ view }: Situation, _: Transaction, record: ServiceRecord, back
   // Scripts from before there were backups must keep working.
   const isRequired =
     view.single("backup")?.isConfigured === true || users.some((unit) => Boolean(readSettings(view, unit).backup));
-  if (error === undefined || !isRequired) return settled;
+  if (error === undefined || !isRequired) return protect(settled, readVolumes(view, backup.volumes));
   const reason = `the backup before the deploy failed (${error}). To deploy without one, add --no-backup`;
   return advance({ ...settled, mayRevert: true }, "fail", { reason });
+}
+
+/** Keeps the backups that a deploy has made, now that it may change the data. */
+function protect(record: ServiceRecord, volumes: readonly VolumeRecord[]): ServiceRecord {
+  const { backup, protectedBackups = [] } = record;
+  const made =
+    backup?.operations?.filter((id) => volumes.some(({ backups }) => backups.some((one) => one.id === id))) ?? [];
+  if (made.length === 0 || protectedBackups.length >= PROTECTED_ATTEMPTS_MAX) return record;
+  return { ...record, protectedBackups: [...protectedBackups, made] };
 }
 
 /** Returns what a user should know about the safety of a service's data. Backups are mentioned only for a new volume. */

@@ -91,6 +91,10 @@ export const EFFECTS: Partial<Record<Phase, (success: Success) => void>> = {
 
 function recordBackup({ view, change, operation, plan, result, nowMs }: Success): void {
   const { id, cause, phaseMs: atMs = nowMs } = operation;
+  const retention = view.single("backup")?.retention ?? DEFAULT_RETENTION;
+  const protectedIds = [...view.all("service").values()].flatMap(({ protectedBackups = [] }) =>
+    protectedBackups.flat(),
+  );
   change.updateVolumes(operation.volumes, (volume) => {
     const snapshot = result.snapshots?.[volume.id];
     if (snapshot === undefined) throw new ServiceError(`${volume.machineName} has reported no snapshot`);
@@ -98,7 +102,7 @@ function recordBackup({ view, change, operation, plan, result, nowMs }: Success)
     const image = history.find(({ revision }) => revision === good?.revision)?.image;
     const backup = { ...snapshot, id, atMs, cause, image, pauseMs: result.pauseMs, serverId: plan.serverId };
     return {
-      backups: applyRetention([...volume.backups, backup], view.single("backup")?.retention ?? DEFAULT_RETENTION),
+      backups: applyRetention([...volume.backups, backup], retention, protectedIds),
       prunedMs: volume.prunedMs ?? nowMs,
       needsRepair: plan.location === undefined ? undefined : volume.needsRepair,
       failures: clear(volume, "backup"),
