@@ -24,6 +24,7 @@ export interface Mount {
   /** The directory of the file system that is mounted, which is `/` except for bind mounts. */
   readonly root: string;
   readonly mount: string;
+  readonly isReadOnly: boolean;
   readonly type: string;
   /** The source, which for most file systems is a path below /dev. */
   readonly device: string;
@@ -38,9 +39,9 @@ export function readMountTable(pid: number | "self" = "self"): Mount[] {
 export function parseMountTable(text: string): Mount[] {
   return (text.match(/[^\n]+/g) ?? []).map((line) => {
     const fields = line.split(" ").map(unescapeOctal);
-    const [, , number = "", root = "", mount = ""] = fields;
+    const [, , number = "", root = "", mount = "", options = ""] = fields;
     const [type = "", device = ""] = fields.slice(fields.indexOf("-") + 1);
-    return { number, root, mount, type, device };
+    return { number, root, mount, isReadOnly: options.split(",").includes("ro"), type, device };
   });
 }
 

@@ -1,7 +1,8 @@
 // For programs that turn files into the definitions of services.
 export { PAGE_BYTES_MAX, SYNTAX } from "@keelson/proxy/core";
 export { explainUnit } from "./core/confinement/unit.ts";
-export { isData, listMachinePaths, listUnnamedTargets, nameVolume, overlap } from "./core/data/volumes.ts";
+export { isData, listMachinePaths, listUnnamedTargets, listVolumes, nameVolume, overlap } from "./core/data/volumes.ts";
+export { requirementsOf } from "./core/deploy/change.ts";
 export { proposeOneOff } from "./core/deploy/one-off.ts";
 export { namePushedImage, spellImage } from "./core/images/pushed.ts";
 export { parseSchedule } from "./core/jobs/parse-schedule.ts";

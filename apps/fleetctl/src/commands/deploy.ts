@@ -13,8 +13,8 @@ import { hashOfUnit } from "@keelson/fleet/client";
 import type { ChangesEntity, ServiceEntity } from "@keelson/services/client";
 import { DEPLOY_SERVICES_MAX, serviceName } from "@keelson/services/definition";
 import { hashOptions } from "@keelson/unit";
+import { checkDirectories } from "../deploy/directories.ts";
 import { type Following, follow } from "../deploy/follow.ts";
-import { addHomes } from "../deploy/homes.ts";
 import { LateExits } from "../deploy/late-exits.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { waitForGlobal } from "../wait-global.ts";
@@ -95,7 +95,7 @@ export async function deploy(context: Context, args: readonly string[], flags: D
   for (const { name } of flags.isPruning && !isDryRun ? [] : orphans)
     io.err(`WARNING: ${name} is not in the Compose file: --prune destroys it`);
   const request = {
-    services: await addHomes(context, definitions, before),
+    services: await checkDirectories(context, definitions, before),
     mayRevert,
     isAtomic: flags.isAtomic,
     range,

@@ -3,8 +3,8 @@ import { nameOf, type ProjectOptions } from "@keelson/compose";
 import { readComposeSpecs, readDefinitions, selectServices } from "@keelson/deploy";
 import { proposeOneOff, serviceName } from "@keelson/services/definition";
 import { assert } from "@keelson/types";
+import { checkDirectories } from "../deploy/directories.ts";
 import { type Following, follow } from "../deploy/follow.ts";
-import { addHomes } from "../deploy/homes.ts";
 import type { Context } from "../io.ts";
 import { createHost, mountDevices, openProject } from "./deploy.ts";
 import { createPusher } from "./images.ts";
@@ -31,15 +31,13 @@ export async function runFromFile(
     isResolving: true,
     pusher: createPusher(aside, false),
   });
-  const source = definitions.find(({ name }) =>
-    [serviceName(project.name, nameOf(target)), nameOf(target)].includes(name),
-  );
+  // The command gets the directories and the machine that its service has, or would get.
+  const checked = await checkDirectories(context, definitions, existing);
+  const source = checked.find(({ name }) => [serviceName(project.name, nameOf(target)), nameOf(target)].includes(name));
   assert(source !== undefined, "the selected services include the named one");
-  const { after, afterStart, places } = source;
-  const job = { ...proposeOneOff(source, command, randomBytes(3).toString("hex")), after, afterStart, places };
-  const request = {
-    services: await addHomes(context, [...definitions.filter((one) => one !== source), job], existing),
-  };
+  const { after, afterStart, places, home } = source;
+  const job = { ...proposeOneOff(source, command, randomBytes(3).toString("hex")), after, afterStart, places, home };
+  const request = { services: [...checked.filter((one) => one !== source), job] };
   if (needed.length > 0) await services.deploy({ ...request, isDryRun: true });
   await mountDevices(aside, needed);
   const started = await services.deploy(request);

@@ -40,8 +40,12 @@ export const NetworkRequest = SINGLETONS.network;
 
 export const MachineQuery = z.object({ machineID: text.optional() });
 export const PathQuery = MachineQuery.extend({ path: text });
-/** `exists` is missing if fleetd may not look there. */
-export const LocalPathEntity = z.object({ exists: z.boolean().optional() });
+export const LocalPathEntity = z.object({
+  /** Missing if fleetd may not look there. */
+  exists: z.boolean().optional(),
+  /** The running containers of other engines, such as Docker, that can write to the path. Missing in 0.5.0. */
+  foreignWriters: texts.optional(),
+});
 export const LogQuery = MachineQuery.extend({ unit: text.default(""), revision: z.coerce.number<number>().default(0) });
 export const TrafficQuery = MachineQuery.extend({ afterMs: z.coerce.number<number>().default(0) });
 /** `service` is a list with commas. */

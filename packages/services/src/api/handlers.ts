@@ -1,6 +1,7 @@
 import { ApiError, type ApiRequest, readJson } from "@keelson/fleet";
 import { SERVICE_CALLS, type ServiceCall } from "@keelson/fleet/client";
 import { requireJson, type Services } from "@keelson/fleet/internal";
+import { findForeignWriters } from "@keelson/volumes/foreign-writers";
 import type { ReplicaHost } from "../agent/host.ts";
 import type { Replicas } from "../agent/replicas.ts";
 import { NoKeyError, ServiceError } from "../core/errors.ts";
@@ -60,7 +61,10 @@ export function serviceApi(
     failureLog: async ({ unit, revision }) => ({ lines: await replicas.failureLog(unit, revision) }),
     startRun: (_, name) => startRun(parts, name),
     localRun: (_, name) => host.state.runs[replicaUnit(name, RUN)] ?? {},
-    localPath: async ({ path }) => ({ exists: await parts.manager.hasPath?.(path) }),
+    localPath: async ({ path }) => ({
+      exists: await parts.manager.hasPath?.(path),
+      foreignWriters: parts.manager.isSystem === true ? await findForeignWriters(path) : [],
+    }),
     traffic: ({ afterMs }) => traffic.after(afterMs),
     replicaTargets: (query) => replicaTargets(parts, query),
     listSecrets: () => listSecrets(parts),
