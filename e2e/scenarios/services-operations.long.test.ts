@@ -197,7 +197,7 @@ describe.skipIf(reason !== undefined)("services on four machines", { timeout: 90
       "fleetctl deploy web.container; for i in 1 2 3 4; do fleetctl exec web@$i -- busybox rm /www/metrics; done",
     );
     await firing("FleetServiceDown").toBe(1);
-    await site.on("m4", "curl -s http://web:8080/");
+    expect(await site.on("m4", "curl -so /dev/null -w '%{http_code}' http://web:8080/")).toBe("503");
     await poll("sum(fleet_service_errors_total)").toBe(1);
     await firing("FleetDeployFailed").toBe(0);
   });

@@ -1,5 +1,5 @@
 // Decides which ports of a service accept connections, so that `nc -z db 5432` succeeds only when the database listens.
-import { DYNAMIC_PORT_MIN, type ProxiedService } from "@keelson/proxy/core";
+import { DYNAMIC_PORT_MIN, isHttp, type ProxiedService } from "@keelson/proxy/core";
 import type { MachineId, UnitName } from "@keelson/types";
 import { replicaUnit } from "./names.ts";
 import type { ServiceView } from "./view.ts";
@@ -16,7 +16,7 @@ export function selectReportedPorts(listening: Iterable<number>): number[] | und
 /** The part of this machine's state that decides about open ports. */
 interface Observer {
   readonly machineId: MachineId;
-  readonly replicas: ReadonlyMap<UnitName, { readonly openPorts?: readonly number[] }>;
+  readonly replicas: ReadonlyMap<UnitName, { readonly openPorts?: readonly number[]; readonly isFallback?: boolean }>;
 }
 
 /** Returns the open ports of the replicas that get traffic. Returns undefined while any of them is unknown, so that a missing state refuses nothing. */
@@ -29,11 +29,17 @@ export function findOpenPorts(
   const open = new Set<number>();
   for (const [i, slot] of slots.entries()) {
     const { peer, local: here } = slot.fallback ?? slot;
-    if (peer === undefined && here === undefined) continue;
+    const unit = replicaUnit(name, i);
+    if (peer === undefined && here === undefined) {
+      // With FailOpen=false, a replica that fails its checks still listens. Its callers get status 503, which the metrics count.
+      const reports = [local.replicas.get(unit), ...view.fleet.states(unit).values()];
+      if (reports.some((report) => report?.isFallback === true))
+        for (const port of routes.flatMap(({ id, ports }) => (isHttp(id) ? ports : []))) open.add(port);
+      continue;
+    }
     // The proxy checks the declared ports by itself.
     for (const port of routes.flatMap(({ ports }) => ports)) open.add(port);
     if (!routes.some(({ id }) => id === "all")) continue;
-    const unit = replicaUnit(name, i);
     const report = here === undefined ? view.fleet.states(unit).get(peer?.machineId ?? "") : local.replicas.get(unit);
     const ports = report?.openPorts && selectReportedPorts(report.openPorts);
     if (ports === undefined) return undefined;

@@ -122,6 +122,18 @@ it.each([undefined, false])("with FailOpen=%s, decides whether an unhealthy repl
   expect(remote.services[0]?.healthCheck?.retries).toBe(failOpen === false ? 3 : 1);
 });
 
+it("with FailOpen=false, keeps only the HTTP ports open while an unhealthy replica still listens", () => {
+  const cluster = new TestCluster().run(propose({ replicas: 1, failOpen: false }, CONTAINER.runtime), "m2");
+  const listOpen = (local?: LocalReplica) => build(cluster, undefined, local).services[0]?.openPorts;
+  cluster.report(UNIT, { health: "unhealthy", isFallback: true });
+  expect(listOpen()).toEqual([80]);
+  cluster.report(UNIT, { health: "starting" });
+  expect(listOpen()).toEqual([]);
+  expect(listOpen({ runtime: CONTAINER.runtime, address: "172.16.64.2", isReady: false, isFallback: true })).toEqual([
+    80,
+  ]);
+});
+
 it.each(["m1", "m2"])("makes an ejected replica on %s a fallback", (machineId) => {
   const replicas = [{ unit: UNIT, machineId, revision: 1, reason: "", durationMs: 1 }];
   const here = { runtime: CONTAINER.runtime, address: "172.16.64.2", isReady: machineId === "m1" };
