@@ -84,8 +84,7 @@ function validate(c: ResolvedConfig): void {
   refuseIf(c.id < 0n || c.id >= 2n ** 64n, "id must be an unsigned 64-bit integer");
   refuseIf(isLocalTarget(c.id), "cannot use local target as id");
   refuseIf(!(c.heartbeatTick > 0), "heartbeat tick must be greater than 0");
-  refuseIf(!(c.electionTick > c.heartbeatTick), "election tick must be greater than heartbeat tick");
-  refuseIf(!Number.isSafeInteger(c.electionTick), "election tick must be an integer");
+  checkElectionTick(c.electionTick, c.heartbeatTick);
   refuseIf(!Number.isSafeInteger(c.heartbeatTick), "heartbeat tick must be an integer");
   refuseIf(!Number.isSafeInteger(c.applied) || c.applied < 0, "applied must be a log index");
   refuseIf(!(c.maxSizePerMsg >= 0), "max size per message must not be negative");
@@ -98,6 +97,12 @@ function validate(c: ResolvedConfig): void {
     c.readOnlyOption === "lease-based" && !c.checkQuorum,
     "CheckQuorum must be enabled when ReadOnlyOption is ReadOnlyLeaseBased",
   );
+}
+
+/** @throws RaftConfigError */
+export function checkElectionTick(electionTick: number, heartbeatTick: number): void {
+  refuseIf(!(electionTick > heartbeatTick), "election tick must be greater than heartbeat tick");
+  refuseIf(!Number.isSafeInteger(electionTick), "election tick must be an integer");
 }
 
 function refuseIf(condition: boolean, why: string): void {

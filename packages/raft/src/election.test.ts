@@ -22,6 +22,14 @@ describe("starting an election (paper 5.2)", () => {
     }
     expect([...seen]).toEqual([10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
   });
+  it("a new election timeout replaces the one that is running", () => {
+    const n = new TestNode(1n, { random: { below: () => 0, u64: () => 0n } });
+    n.tick(9);
+    n.raft.setElectionTick(30);
+    expect(n.tick(20)).toEqual([]);
+    expect(n.tick(1).map((m) => m.type)).toEqual(["MsgVote", "MsgVote"]);
+    expect(() => n.raft.setElectionTick(1)).toThrow("election tick must be greater than heartbeat tick");
+  });
   it("a heartbeat postpones the election", () => {
     const n = new TestNode(1n);
     n.tick(18);

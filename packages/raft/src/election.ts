@@ -86,10 +86,10 @@ export function poll(
  * partitioned or removed cannot disrupt the cluster (thesis 4.2.3). Requests of a leadership transfer are not ignored.
  */
 export function refusesUnderLease(r: Raft, m: Message): boolean {
-  const inLease = r.config.checkQuorum && r.lead !== NONE && r.electionElapsed < r.config.electionTick;
+  const inLease = r.config.checkQuorum && r.lead !== NONE && r.electionElapsed < r.electionTick;
   if (!inLease || isTransfer(m.context)) return false;
   r.logger.info(
-    `${voteLine(r)} ignored ${m.type} from ${candidateLine(r, m)}: lease is not expired (remaining ticks: ${r.config.electionTick - r.electionElapsed})`,
+    `${voteLine(r)} ignored ${m.type} from ${candidateLine(r, m)}: lease is not expired (remaining ticks: ${r.electionTick - r.electionElapsed})`,
   );
   return true;
 }

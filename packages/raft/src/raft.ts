@@ -1,6 +1,6 @@
 import type { MemberId, Random } from "@keelson/types";
 import { hexId } from "@keelson/types";
-import type { ResolvedConfig } from "./config.ts";
+import { checkElectionTick, type ResolvedConfig } from "./config.ts";
 import { broken } from "./errors.ts";
 import { RaftLog } from "./log.ts";
 import type { RaftLogger } from "./logger.ts";
@@ -65,6 +65,8 @@ export class Raft {
   /** Ticks since the last message of a leader; on a leader, ticks since the last check of the quorum. */
   electionElapsed = 0;
   heartbeatElapsed = 0;
+  /** The election timeout in ticks. It starts with the configured value. */
+  electionTick: number;
   /** Random number in [electionTick, 2 * electionTick), drawn again at each change of role. */
   randomizedElectionTimeout = 0;
 
@@ -72,6 +74,7 @@ export class Raft {
     this.id = config.id;
     this.name = hexId(config.id);
     this.config = config;
+    this.electionTick = config.electionTick;
     this.logger = config.logger;
     this.#random = config.random;
     this.log = new RaftLog(config.storage, config.logger, config.maxCommittedSizePerReady);
@@ -206,6 +209,18 @@ export class Raft {
     return this.electionElapsed >= this.randomizedElectionTimeout;
   }
 
+  /** Changes the election timeout, including the one that is running. */
+  setElectionTick(ticks: number): void {
+    checkElectionTick(ticks, this.config.heartbeatTick);
+    if (ticks === this.electionTick) return;
+    this.electionTick = ticks;
+    this.#randomizeElectionTimeout();
+  }
+
+  #randomizeElectionTimeout(): void {
+    this.randomizedElectionTimeout = this.electionTick + this.#random.below(this.electionTick);
+  }
+
   abortLeaderTransfer(): void {
     this.leadTransferee = NONE;
   }
@@ -223,7 +238,7 @@ export class Raft {
     this.lead = NONE;
     this.electionElapsed = 0;
     this.heartbeatElapsed = 0;
-    this.randomizedElectionTimeout = this.config.electionTick + this.#random.below(this.config.electionTick);
+    this.#randomizeElectionTimeout();
     this.abortLeaderTransfer();
     this.tracker.resetVotes();
     const last = this.log.lastIndex();

@@ -111,6 +111,15 @@ export class RawNode {
     tick(this.#raft);
   }
 
+  /**
+   * Replaces the configured `electionTick`, for an application that adapts it to slow machines. It also sets the period of a leader's quorum check.
+   * Reads that are `lease-based` are safe only while no follower has a shorter timeout than its leader.
+   * @throws RaftConfigError
+   */
+  setElectionTick(ticks: number): void {
+    this.#raft.setElectionTick(ticks);
+  }
+
   /** Starts an election now. */
   campaign(): void {
     step(this.#raft, newMessage("MsgHup", NONE));

@@ -137,7 +137,7 @@ function tickElection(r: Raft): void {
 function tickLeader(r: Raft): void {
   r.heartbeatElapsed++;
   r.electionElapsed++;
-  if (r.electionElapsed >= r.config.electionTick) {
+  if (r.electionElapsed >= r.electionTick) {
     r.electionElapsed = 0;
     if (r.config.checkQuorum) step(r, fromSelf(r, "MsgCheckQuorum"));
     // A transfer that takes longer than an election timeout has failed. Accept proposals again.
