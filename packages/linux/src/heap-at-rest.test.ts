@@ -3,12 +3,12 @@ import { RestDetector } from "./heap-at-rest.ts";
 
 const MB = 1024 * 1024;
 
-/** Looks at a process that uses the given processor time in each second. Returns the seconds in which the heap is to be collected. */
-function collections(seconds: readonly (readonly [cpuMs: number, heapMb: number])[]): number[] {
+/** Looks at a process that uses the given processor time per second between two looks. Returns the looks at which the heap is to be collected. */
+function collections(looks: readonly (readonly [cpuMs: number, heapMb: number])[]): number[] {
   const detector = new RestDetector(40 * MB);
   let cpuMs = 0;
-  return seconds.flatMap(([ms, heapMb], i) => {
-    cpuMs += ms;
+  return looks.flatMap(([ms, heapMb], i) => {
+    cpuMs += 5 * ms;
     return detector.look(cpuMs, heapMb * MB) ? [i] : [];
   });
 }
@@ -26,7 +26,7 @@ it("collects once when the work that has filled the heap ends", () => {
       [5, 200],
       [5, 60],
     ]),
-  ).toEqual([6]);
+  ).toEqual([5]);
 });
 
 it("collects again only when the heap has grown again", () => {
@@ -37,7 +37,7 @@ it("collects again only when the heap has grown again", () => {
       [5, heapMb],
       [5, 50],
     ] as const;
-  expect(collections([...burst(40), ...burst(150), ...burst(70), ...burst(150)])).toEqual([6, 14]);
+  expect(collections([...burst(40), ...burst(150), ...burst(70), ...burst(150)])).toEqual([5, 13]);
 });
 
 it("does not collect while the process is busy", () => {
