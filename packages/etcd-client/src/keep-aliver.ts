@@ -26,6 +26,8 @@ interface Entry {
 
 /** The least time between two rounds of renewals, which limits the work of a client with many leases. */
 const TICK_MS = 100;
+/** Delay of the timer from which this process counts as having been paused. */
+const PAUSE_MS = 250;
 /** Time for which a server may leave renewals unanswered. It doubles while no server answers in time. */
 const PATIENCE_MIN_MS = 2_000;
 
@@ -146,13 +148,15 @@ export class KeepAliver {
 
   /** Sends the renewals that are due, and sets the timer for the next one. Without a stream, `#serve` calls it when there is a new one. */
   #tick(): void {
+    const wasPaused = this.#clock.monotonicMs() - this.#wakeMs > PAUSE_MS;
     this.#stopTimer();
     const call = this.#call;
     if (call === undefined) return;
     const now = this.#clock.monotonicMs();
     let wakeMs = Number.POSITIVE_INFINITY;
     for (const entry of this.#entries.values()) {
-      if (now >= this.#giveUpMs(entry)) {
+      // After a pause of this process, the timer runs before the answers that are waiting have been read.
+      if (now >= this.#giveUpMs(entry) && !wasPaused) {
         this.#logger.debug("lease renewal not answered", { lease: entry.lease.id });
         this.#patienceMs = Math.max(this.#patienceMs, Math.min(2 * this.#patienceMs, periodMs(entry.lease)));
         call.cancel(); // `#run` continues on another endpoint
@@ -170,6 +174,8 @@ export class KeepAliver {
 
   /** Returns the time at which the stream is given up unless the oldest renewal of a lease has been answered. */
   #giveUpMs({ lease, sentMs: [oldest = Number.POSITIVE_INFINITY] }: Entry): number {
+    // A new stream to the only server would wait just as long, and the answers on the old stream would be lost.
+    if (this.#caller.pool.size === 1) return Number.POSITIVE_INFINITY;
     return oldest + Math.min(this.#patienceMs, periodMs(lease));
   }
 

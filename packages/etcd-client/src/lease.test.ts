@@ -2,6 +2,7 @@ import { PassThrough } from "node:stream";
 import { create, type DescMessage } from "@bufbuild/protobuf";
 import { type Channel, RpcError, Status } from "@keelson/grpc";
 import { SimClock } from "@keelson/testkit";
+import type { Clock } from "@keelson/types";
 import { expect, it } from "vitest";
 import { EtcdClient } from "./client.ts";
 
@@ -85,8 +86,8 @@ it("holds no lease that is not renewed in memory, unless the program uses its si
   expect(lost.reason).toMatchObject({ code: "ERR_LEASE_LOST" });
 });
 
-/** Returns a client of one member, which grants leases of 30 s and answers each renewal after a delay. */
-function slowClientOf(clock: SimClock, delayMs: number) {
+/** Returns a client whose members grant leases of 30 s and answer each renewal after a delay. */
+function slowClientOf(clock: Clock, delayMs: number, endpoints = "m1:2379,m2:2379") {
   const counts = { streams: 0, renewals: 0 };
   const bidi = () => {
     counts.streams++;
@@ -101,7 +102,7 @@ function slowClientOf(clock: SimClock, delayMs: number) {
   const unary: Call = async ({ output }) => create(output, { ID: 7n, TTL: 30n });
   const channel = { state: () => "ready", connect: async () => true, close() {}, unary, bidi } as unknown as Channel;
   const random = { below: () => 0, u64: () => 0n };
-  return { counts, client: new EtcdClient({ endpoints: "m1:2379", connect: () => channel, random, clock }) };
+  return { counts, client: new EtcdClient({ endpoints, connect: () => channel, random, clock }) };
 }
 
 it("keeps a long lease on a server that takes three seconds for each renewal", async () => {
@@ -111,6 +112,29 @@ it("keeps a long lease on a server that takes three seconds for each renewal", a
   const lease = await client.lease.grant(30);
   await clock.runAsync(120_000);
   expect([lease.lost.aborted, counts.streams]).toEqual([false, 2]);
+});
+
+it("waits for the answers of its only server instead of opening another stream", async () => {
+  const clock = new SimClock();
+  const { client, counts } = slowClientOf(clock, 12_000, "m1:2379");
+  await using _ = client;
+  const lease = await client.lease.grant(30);
+  await clock.runAsync(28_000);
+  expect([lease.remainingMs(), counts.streams]).toEqual([12_000, 1]);
+});
+
+it("does not blame the server for a pause of its own process", async () => {
+  const clock = new SimClock();
+  const view = clock.view({});
+  const { client, counts } = slowClientOf(view, 2_050);
+  await using _ = client;
+  await client.lease.grant(30);
+  await clock.runAsync(10_001);
+  view.pause();
+  await clock.runAsync(5_000);
+  view.resume();
+  await clock.runAsync(1_000);
+  expect(counts).toEqual({ streams: 1, renewals: 1 });
 });
 
 it("sleeps until the next renewal is due", async () => {
