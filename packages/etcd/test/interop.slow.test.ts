@@ -137,8 +137,14 @@ function secured(dir: string): { options: EtcdClusterOptions; flags: readonly st
 
 /** Only with KEELSON_INTEROP=full: upstream's lasts a minute. */
 const SLOW_CASES: typeof CASES = {
-  async "check perf"({ run }) {
-    expect(await run("check", "perf")).toMatch(/^PASS: Throughput is \d+ writes\/s$/m);
+  // The verdict and the exit code depend on the speed of the host. The writes must succeed on any host.
+  async "check perf"({ run, start }) {
+    await using check = start("check", "perf");
+    await check.waitForExit(TIMEOUT_MS);
+    const report = check.output("stdout");
+    expect(report).toMatch(/(PASS: Throughput is|FAIL: Throughput too low:) [1-9]\d* writes\/s$/m);
+    expect(report).not.toContain("too many errors");
+    expect(await run("get", "/etcdctl-check-perf/", "--prefix", "--keys-only")).toBe("");
   },
   async "check datascale"({ run }) {
     expect(await run("check", "datascale")).toMatch(/^PASS: Approximate system memory used : [\d.-]+ MB\.$/m);
