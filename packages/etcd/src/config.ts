@@ -18,6 +18,8 @@ export interface ServerConfig {
   readonly heartbeatMs: number;
   /** Time without a leader after which a follower starts an election: at least 5 heartbeats, at most 50 s. Default 1000. */
   readonly electionMs: number;
+  /** If set, the election timeout grows up to this value while members are slow, and returns to `electionMs` when they are not. At most 50 s. */
+  readonly maxElectionMs?: number | undefined;
   /** Number of applied entries after which the Raft log is compacted. */
   readonly snapshotCount: number;
   /** Number of applied entries that a compaction keeps, so that a slightly slow follower needs no snapshot. */
@@ -68,6 +70,7 @@ export const DEFAULT_CONFIG: ServerConfig = {
   initialClusterToken: "etcd-cluster",
   heartbeatMs: 100,
   electionMs: 1000,
+  maxElectionMs: undefined,
   snapshotCount: 10_000,
   snapshotCatchUpEntries: 5_000,
   maxRequestBytes: 1_572_864,

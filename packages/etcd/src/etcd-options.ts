@@ -136,7 +136,7 @@ function definedOf(options: EtcdOptions): Partial<ServerConfig> {
   return Object.fromEntries(chosen.map((key) => [key, values[key]])) as Partial<ServerConfig>;
 }
 
-function checkTimes({ heartbeatMs, electionMs }: ServerConfig): void {
+function checkTimes({ heartbeatMs, electionMs, maxElectionMs = electionMs }: ServerConfig): void {
   if (!(heartbeatMs > 0)) throw new ConfigError(`heartbeat-interval must be >0 (set to ${heartbeatMs}ms)`);
   if (!(electionMs > 0)) throw new ConfigError(`election-timeout must be >0 (set to ${electionMs}ms)`);
   if (5 * heartbeatMs > electionMs) {
@@ -148,6 +148,9 @@ function checkTimes({ heartbeatMs, electionMs }: ServerConfig): void {
     throw new ConfigError(
       `--election-timeout[${electionMs}ms] is too long, and should be set less than ${ELECTION_MS_MAX}ms`,
     );
+  }
+  if (!(maxElectionMs >= electionMs && maxElectionMs <= ELECTION_MS_MAX)) {
+    throw new ConfigError(`maxElectionMs must be from ${electionMs} to ${ELECTION_MS_MAX} (set to ${maxElectionMs})`);
   }
 }
 

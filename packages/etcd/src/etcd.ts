@@ -158,7 +158,6 @@ async function assemble(given: EtcdOptions, cleanup: Cleanup, meet?: Meet): Prom
     listener,
     events: peerMetrics(registry),
     connect: tls.peer?.connect,
-    electionMs: config.electionMs,
     initialCluster: config.initialCluster,
   });
   const failed = Promise.withResolvers<MemberFailedError>();

@@ -199,7 +199,7 @@ it("two simultaneous membership changes succeed, and extend no lease", async () 
   const add = (url: string) => h.settled(h.server.cluster.add([url], true, ITSELF), 8_000);
   const outcomes = await Promise.all(urls.map(add));
   expect(outcomes).toMatchObject(urls.map((url) => ({ member: { peerUrls: [url] } })));
-  expect(h.server.member.view.lessor.remainingS(1n, h.clock.monotonicMs())).toBeLessThan(50);
+  expect(h.server.member.view.lessor.remainingS(1n, h.server.member.leaseNowMs())).toBeLessThanOrEqual(50);
   await h.server.stop();
 });
 

@@ -16,8 +16,8 @@ import { MAX_LEASE_TTL_S } from "../core/validate.ts";
 import type { Member } from "../member/member.ts";
 import { decodePeerReply, encodePeerJson, type PeerReply, type PeerRequest } from "../peers/peer-requests.ts";
 
-const RETRY_MS = 20;
-const PEER_TIMEOUT_MIN_MS = 1_000;
+/** Pause before a request to the leader is repeated. It doubles while the same leader fails to serve the request. */
+const [RETRY_MIN_MS, RETRY_MAX_MS] = [20, 320];
 
 /** The operations of etcdserverpb.Lease. All methods throw EtcdError. */
 export class LeaseApi {
@@ -95,7 +95,7 @@ export class LeaseApi {
     const keys = request.op === "lease-ttl" && request.keys ? lessor.keysOf(id) : [];
     return {
       ok: true,
-      ttl: lessor.remainingS(id, this.#member.nowMs()) ?? -1,
+      ttl: lessor.remainingS(id, this.#member.leaseNowMs()) ?? -1,
       grantedTtl: lease.ttlS,
       keys: keys.toSorted((a, b) => Buffer.compare(a, b)).map((key) => Buffer.from(key).toString("base64")),
     };
@@ -121,29 +121,34 @@ export class LeaseApi {
   async #atLeader(request: PeerRequest): Promise<Extract<PeerReply, { ok: true }>> {
     const member = this.#member;
     const deadline = member.nowMs() + member.requestTimeoutMs;
-    for (;;) {
+    for (let pauseMs = RETRY_MIN_MS; ; ) {
       if (member.stopped) throw new EtcdError("ERR_STOPPED");
+      const { leader } = member;
       try {
-        const reply = await this.#ask(request);
+        const reply = await this.#ask(request, deadline);
         if (reply !== undefined) return reply;
       } catch (error) {
         if (error instanceof EtcdError && error.code !== "ERR_NOT_LEADER") throw error;
         // The leader stopped or changed; the next attempt finds the new one.
       }
       if (member.nowMs() >= deadline) throw new EtcdError(member.leader === 0n ? "ERR_NO_LEADER" : "ERR_TIMEOUT");
-      await sleep(member.clock, RETRY_MS);
+      if (member.leader !== leader) pauseMs = RETRY_MIN_MS;
+      if (member.leader === 0n) await member.waitForLeader(deadline - member.nowMs());
+      else await sleep(member.clock, pauseMs);
+      pauseMs = Math.min(2 * pauseMs, RETRY_MAX_MS);
     }
   }
 
-  async #ask(request: PeerRequest): Promise<Extract<PeerReply, { ok: true }> | undefined> {
+  async #ask(request: PeerRequest, deadlineMs: number): Promise<Extract<PeerReply, { ok: true }> | undefined> {
     const member = this.#member;
     if (member.isLeader) {
       const reply = await this.asLeader(request);
       return reply.ok ? reply : undefined;
     }
     if (member.leader === 0n) return undefined;
-    const timeoutMs = Math.max(PEER_TIMEOUT_MIN_MS, member.config.electionMs);
-    return decodePeerReply(await member.transport.request(member.leader, encodePeerJson(request), timeoutMs));
+    // A slow leader answers the first copy of a request first, so a second copy would only add to its work.
+    const reply = await member.askLeader(encodePeerJson(request), deadlineMs - member.nowMs());
+    return reply && decodePeerReply(reply);
   }
 
   #newId(): LeaseId {

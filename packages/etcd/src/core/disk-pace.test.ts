@@ -1,14 +1,18 @@
 import { expect, it } from "vitest";
-import { DiskPace, fasterLeader } from "./disk-pace.ts";
+import { DISK_SAMPLE_MS, DiskPace, fasterLeader } from "./disk-pace.ts";
+
+function wait(pace: DiskPace, ms: number): DiskPace {
+  for (let waitedMs = 0; waitedMs < ms; waitedMs += DISK_SAMPLE_MS) pace.sample();
+  return pace;
+}
 
 it("detects both many slow writes and a hanging one, but not a single slow one", () => {
   const pace = new DiskPace();
-  for (let i = 0; i < 20; i++) pace.end(300);
-  expect(pace.ms(0)).toBeGreaterThan(290);
+  for (let i = 0; i < 20; i++) wait(pace, 300).end();
+  expect(pace.ms).toBeGreaterThan(290);
   const stuck = new DiskPace();
-  stuck.begin(1_000);
-  expect(fasterLeader(stuck.ms(1_400), new Map([[1n, 1]]), 1_000)).toBeUndefined();
-  expect(fasterLeader(stuck.ms(2_000), new Map([[1n, 1]]), 1_000)).toBe(1n);
+  expect(fasterLeader(wait(stuck, 400).ms, new Map([[1n, 1]]), 1_000)).toBeUndefined();
+  expect(fasterLeader(wait(stuck, 600).ms, new Map([[1n, 1]]), 1_000)).toBe(1n);
 });
 
 it.each([

@@ -5,27 +5,35 @@ const SLOW_SHARE = 0.2;
 /** Factor by which another member's disk must be faster to become the leader. */
 const FASTER = 4;
 const WEIGHT = 0.2;
+/** Resolution of the duration of an fsync. */
+export const DISK_SAMPLE_MS = 25;
 
 /**
  * Duration of an fsync as a moving average, which includes the running one if that takes longer. A single slow fsync must not count as a slow
  * disk: each transfer of the leadership interrupts the writes.
+ *
+ * The duration is a count of timer events during the fsync, and not the difference of two clock readings. A process that waits for the CPU misses these
+ * events, so that wait is not blamed on the disk.
  */
 export class DiskPace {
   #averageMs = 0;
-  #sinceMs: number | undefined;
+  #runningMs = 0;
 
-  begin(nowMs: number): void {
-    this.#sinceMs ??= nowMs;
+  /** Must be called every `DISK_SAMPLE_MS` during an fsync, by a timer that does not make up for missed events. */
+  sample(): void {
+    this.#runningMs += DISK_SAMPLE_MS;
   }
 
-  end(tookMs: number): void {
-    this.#sinceMs = undefined;
+  /** Ends the running fsync, and returns its duration. */
+  end(): number {
+    const tookMs = this.#runningMs;
+    this.#runningMs = 0;
     this.#averageMs += (tookMs - this.#averageMs) * WEIGHT;
+    return tookMs;
   }
 
-  ms(nowMs: number): number {
-    const runningMs = this.#sinceMs === undefined ? 0 : nowMs - this.#sinceMs;
-    return this.#averageMs + Math.max(0, runningMs - this.#averageMs) * WEIGHT;
+  get ms(): number {
+    return this.#averageMs + Math.max(0, this.#runningMs - this.#averageMs) * WEIGHT;
   }
 }
 

@@ -56,7 +56,7 @@ it("a checkpoint keeps the remaining time over a change of the leader, and a ren
   const old = new Lessor();
   old.promote(0, 0);
   old.grant(lease(1n, 1_000), 0);
-  old.grant(lease(2n, 4), 0); // too short to be worth it
+  old.grant(lease(2n, 59), 0); // too short to be worth it
   expect(old.takeCheckpoints(99_000, 10)).toEqual([]);
   expect(old.takeCheckpoints(400_000, 10)).toEqual([{ id: 1n, ttlS: 1_000, remainingS: 600 }]);
   const next = new Lessor();
@@ -72,28 +72,28 @@ it("a checkpoint keeps the remaining time over a change of the leader, and a ren
 it("a lease that is renewed after a third of its time writes no checkpoints", () => {
   const lessor = new Lessor();
   lessor.promote(0, 0);
-  lessor.grant(lease(1n, 9), 0);
+  lessor.grant(lease(1n, 90), 0);
   for (let now = 0; now < 1_000_000; now += 100) {
-    if (now % 3_000 === 0) lessor.renew(1n, now);
+    if (now % 30_000 === 0) lessor.renew(1n, now);
     expect(lessor.takeCheckpoints(now, 10)).toEqual([]);
   }
 });
 
-it("a lease of 10 s without renewals has checkpoints at 6, 4 and 2 s, so that a new leader does not extend it", () => {
+it("a lease of 100 s without renewals has checkpoints at 60, 40 and 20 s, so that a new leader does not extend it", () => {
   const lessor = new Lessor();
   lessor.promote(0, 0);
-  lessor.grant(lease(1n, 10), 0);
+  lessor.grant(lease(1n, 100), 0);
   const notes: [number, number][] = [];
-  for (let now = 0; now < 20_000; now += 100) {
+  for (let now = 0; now < 200_000; now += 100) {
     for (const { remainingS } of lessor.takeCheckpoints(now, 10)) {
       notes.push([now, remainingS]);
       lessor.checkpoint(1n, remainingS, now);
     }
   }
   expect(notes).toEqual([
-    [4_000, 6],
-    [6_000, 4],
-    [8_000, 2],
+    [40_000, 60],
+    [60_000, 40],
+    [80_000, 20],
   ]);
 });
 

@@ -17,7 +17,7 @@ interface Lease {
   remainingS: number;
   /** Attached keys, encoded by `bytesToKey`. */
   readonly keys: Set<string>;
-  /** Time of expiry on the leader's monotonic clock; infinity on other members. */
+  /** Time of expiry on the leader's `LeaseClock`; infinity on other members. */
   deadlineMs: number;
   /** Whether the lease's revocation is proposed and not applied yet. */
   revoking: boolean;
@@ -26,15 +26,18 @@ interface Lease {
   nextCheckpointMs: number;
 }
 
-/** Minimum TTL of leases with checkpoints of their remaining time in the log, seconds. */
-const CHECKPOINT_MIN_TTL_S = 5;
+/**
+ * Minimum TTL of leases with checkpoints of their remaining time in the log, seconds. The renewal of a shorter lease is late whenever the cluster is
+ * overloaded, and would then cost two writes.
+ */
+const CHECKPOINT_MIN_TTL_S = 60;
 /** Remaining share of the TTL at the first checkpoint: a client that renews after a third of the TTL never causes one. */
 const FIRST_CHECKPOINT_SHARE = 0.6;
 const NEXT_CHECKPOINT_SHARE = 0.2;
 
 /**
  * Leases and their keys. These are replicated (`grant`, `revoke`, `checkpoint`, `attach`, `detach`). Only the leader knows when leases
- * expire, on its own monotonic clock, from `promote` to `demote`.
+ * expire, on its own `LeaseClock`, from `promote` to `demote`.
  *
  * Expiry is safe if the caller follows three rules:
  * 1. It promotes the lessor only after an entry of its own term is applied: no revocation by an earlier leader can follow then.

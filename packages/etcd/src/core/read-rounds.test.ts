@@ -42,6 +42,8 @@ it("repeats a round after a timeout, and ignores responses to other rounds", () 
   rounds.next(0);
   expect(rounds.next(READ_RETRY_MS - 1)).toBeUndefined();
   expect(rounds.next(READ_RETRY_MS)).toBe(101);
+  expect(rounds.next(3 * READ_RETRY_MS - 1)).toBeUndefined();
+  expect(rounds.next(3 * READ_RETRY_MS)).toBe(101);
   rounds.confirmed(100, 5, 5);
   expect(log).toEqual([]);
 });

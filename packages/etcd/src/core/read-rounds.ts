@@ -10,12 +10,15 @@ interface Round {
   readonly id: number;
   readonly reads: WaitingRead[];
   sentMs: number;
+  /** Time after `sentMs` at which the round is repeated. */
+  retryMs: number;
   /** Index that must be applied; set when a quorum has confirmed the leader. */
   index: number | undefined;
 }
 
-/** Timeout of a round, after which it is repeated: its message may be lost (upstream: readIndexRetryTime). */
+/** Timeout of a round, after which it is repeated: its message may be lost (upstream: readIndexRetryTime). It doubles with each repetition. */
 export const READ_RETRY_MS = 500;
+const READ_RETRY_MAX_MS = 2_000;
 
 /**
  * Shares ReadIndex rounds between reads. Reads that arrive during a round all join the next one. A read must not join a round that
@@ -44,12 +47,19 @@ export class ReadRounds {
   /** Returns the id of a new round, if reads are waiting and none is running. */
   next(nowMs: number): number | undefined {
     if (this.#asking !== undefined) {
-      if (nowMs - this.#asking.sentMs < READ_RETRY_MS) return undefined;
+      if (nowMs - this.#asking.sentMs < this.#asking.retryMs) return undefined;
+      this.#asking.retryMs = Math.min(2 * this.#asking.retryMs, READ_RETRY_MAX_MS);
       this.#asking.sentMs = nowMs;
       return this.#asking.id;
     }
     if (this.#waiting.length === 0) return undefined;
-    this.#asking = { id: ++this.#lastId, reads: this.#waiting, sentMs: nowMs, index: undefined };
+    this.#asking = {
+      id: ++this.#lastId,
+      reads: this.#waiting,
+      sentMs: nowMs,
+      retryMs: READ_RETRY_MS,
+      index: undefined,
+    };
     this.#waiting = [];
     return this.#asking.id;
   }

@@ -2,6 +2,7 @@ import type { SoftState } from "@keelson/raft";
 import type { Clock, MemberId } from "@keelson/types";
 import type { ServerConfig } from "../config.ts";
 import { EtcdError } from "../core/errors.ts";
+import { QuorumContact } from "../core/quorum-contact.ts";
 
 /** Records the rounds of a loop that runs at least once in each heartbeat interval, to detect pauses of the process. */
 class LoopRounds {
@@ -27,14 +28,19 @@ class LoopRounds {
 
 /** The leader as far as this member knows, and how certain it can be that it leads itself. */
 export class Leadership {
+  readonly contact = new QuorumContact();
+  readonly #id: MemberId;
   readonly #clock: Clock;
   readonly #config: ServerConfig;
   readonly #rounds = new LoopRounds();
   readonly #waiting = new Set<() => void>();
   #isClosed = false;
+  /** The result of the last `checkQuorum`. */
+  #contactMs = Number.NEGATIVE_INFINITY;
   #soft: SoftState = { lead: 0n, raftState: "StateFollower" };
 
-  constructor(clock: Clock, config: ServerConfig) {
+  constructor(id: MemberId, clock: Clock, config: ServerConfig) {
+    this.#id = id;
     this.#clock = clock;
     this.#config = config;
   }
@@ -51,12 +57,20 @@ export class Leadership {
   }
 
   /**
-   * Whether this leader has had no pause long enough for the others to elect another one. After such a pause, only a quorum can confirm
-   * it.
+   * Whether this leader has had no pause, and no loss of contact, long enough for the others to elect another one. Otherwise only a quorum can confirm
+   * it. This uses the configured election timeout, because the other members may not have extended theirs.
    */
   get isSteady(): boolean {
-    const steadyMs = this.#rounds.steadyMs(this.#clock.monotonicMs(), this.#gapMs);
-    return this.isOwn && steadyMs >= this.#config.electionMs;
+    const nowMs = this.#clock.monotonicMs();
+    const { electionMs } = this.#config;
+    const hasContact = nowMs - this.#contactMs < electionMs;
+    return this.isOwn && hasContact && this.#rounds.steadyMs(nowMs, this.#gapMs) >= electionMs;
+  }
+
+  /** Returns the time at which a quorum last answered this leader, and keeps it for `isSteady`. */
+  checkQuorum(term: number, voters: readonly MemberId[]): number {
+    this.#contactMs = this.contact.lastMs(this.#id, term, voters, this.#clock.monotonicMs());
+    return this.#contactMs;
   }
 
   /** Records a round of the member's loop. */
@@ -85,13 +99,22 @@ export class Leadership {
     return true;
   }
 
-  /** Resolves when `target` leads. @throws EtcdError ERR_TIMEOUT after two election timeouts, and when the member stops */
-  async waitFor(target: MemberId): Promise<void> {
-    const deadlineMs = this.#clock.monotonicMs() + 2 * this.#config.electionMs;
+  /** Resolves when `target` leads. @throws EtcdError ERR_TIMEOUT after `timeoutMs`, and when the member stops */
+  async waitFor(target: MemberId, timeoutMs: number): Promise<void> {
+    const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     while (this.leader !== target) {
       if (this.#clock.monotonicMs() >= deadlineMs || this.#isClosed) throw new EtcdError("ERR_TIMEOUT");
       await this.#changed(deadlineMs);
     }
+  }
+
+  /** Returns the result of `work`, or undefined as soon as another leader is elected or the member stops. */
+  unlessChanged<T>(work: Promise<T>): Promise<T | undefined> {
+    const { promise, resolve, reject } = Promise.withResolvers<T | undefined>();
+    const changed = () => resolve(undefined);
+    this.#waiting.add(changed);
+    work.then(resolve, reject);
+    return promise.finally(() => this.#waiting.delete(changed));
   }
 
   /** Ends all waiting: the member stops. */

@@ -36,7 +36,8 @@ class Leader {
       },
     } as unknown as RawNode;
     const logger = { debug: () => undefined } as unknown as Logger;
-    expireLeases(this.lessor, 1, { node, proposals: this.proposals, logger, nowMs: () => nowMs, timeoutMs: 1_000 });
+    const times = { nowMs: () => nowMs, deadlineMs: nowMs + 1_000 };
+    expireLeases(this.lessor, 1, { node, proposals: this.proposals, logger, ...times });
   }
 
   /** Applies what is in the log. Returns how many keys that took away. */

@@ -13,8 +13,10 @@ interface Deps {
   readonly node: RawNode;
   readonly proposals: Proposals;
   readonly logger: Logger;
+  /** Reads the clock of the leases. */
   readonly nowMs: () => number;
-  readonly timeoutMs: number;
+  /** Monotonic time at which the proposals time out. */
+  readonly deadlineMs: number;
 }
 
 /**
@@ -47,7 +49,7 @@ function propose(
   deps: Deps,
   lost: (place: number) => void,
 ): void {
-  const done = deps.proposals.proposeManyNow(requests, deps.nowMs() + deps.timeoutMs, deps.node);
+  const done = deps.proposals.proposeManyNow(requests, deps.deadlineMs, deps.node);
   for (const place of requests.keys()) {
     if (done === undefined) lost(place);
     else {

@@ -1,7 +1,7 @@
 import type { Entry, HardState } from "@keelson/raft";
 import type { KvStore, WriteOp } from "@keelson/storage";
 import type { Clock, Logger } from "@keelson/types";
-import { DiskPace } from "../core/disk-pace.ts";
+import { DISK_SAMPLE_MS, DiskPace } from "../core/disk-pace.ts";
 import type { LogPosition } from "../core/records.ts";
 import type { TakenChanges } from "./applied-store.ts";
 import type { LogStore } from "./log-store.ts";
@@ -36,7 +36,7 @@ export class LogWriter {
 
   /** Duration of an fsync at present, milliseconds. */
   get fsyncMs(): number {
-    return this.#pace.ms(this.#deps.clock.monotonicMs());
+    return this.#pace.ms;
   }
 
   /** Resolves when all batches submitted so far are in the store. Rejects if the latest one failed. */
@@ -83,16 +83,22 @@ export class LogWriter {
   }
 
   async #write(ops: readonly WriteOp[], sync: boolean): Promise<void> {
-    const { store, clock, events, logger } = this.#deps;
+    const { store, clock, events } = this.#deps;
     const startMs = clock.monotonicMs();
-    if (sync) this.#pace.begin(startMs);
-    await store.write(ops, { sync });
+    await (sync ? this.#writeDurably(ops) : store.write(ops, { sync }));
     const tookMs = clock.monotonicMs() - startMs;
-    if (sync) this.#pace.end(tookMs);
     if (sync) events.onFsync?.(tookMs);
     events.onWrite?.(tookMs, ops);
+  }
+
+  /** The Raft loop waits for each of these writes, so only one runs at a time. */
+  async #writeDurably(ops: readonly WriteOp[]): Promise<void> {
+    const { store, clock, logger } = this.#deps;
+    using _samples = clock.every(DISK_SAMPLE_MS, () => this.#pace.sample());
+    await store.write(ops, { sync: true });
+    const tookMs = this.#pace.end();
     if (tookMs > SLOW_FSYNC_MS) {
-      logger.warn("slow fdatasync", { took: `${Math.round(tookMs)}ms`, "expected-duration": `${SLOW_FSYNC_MS}ms` });
+      logger.warn("slow fdatasync", { took: `${tookMs}ms`, "expected-duration": `${SLOW_FSYNC_MS}ms` });
     }
   }
 }

@@ -187,7 +187,12 @@ export class Member {
 
   /** Renews a lease, as the leader. */
   renewLease(id: LeaseId): ReturnType<StateMachine["lessor"]["renew"]> {
-    return this.state.lessor.renew(id, this.nowMs());
+    return this.state.lessor.renew(id, this.leaseNowMs());
+  }
+
+  /** Reads the clock by which leases expire. */
+  leaseNowMs(): number {
+    return this.#parts.leaseClock.read(this.nowMs());
   }
 
   // Raft and the leader.
@@ -202,10 +207,7 @@ export class Member {
     return this.#parts.leadership.isOwn;
   }
 
-  /**
-   * Whether this leader has had no pause long enough for the others to elect another one. After such a pause, only a quorum can confirm
-   * it.
-   */
+  /** Whether this leader is certain to lead without asking a quorum: see `Leadership.isSteady`. */
   get leadsSteadily(): boolean {
     return this.#parts.leadership.isSteady;
   }
@@ -214,7 +216,17 @@ export class Member {
   transferLeadership(target: MemberId): Promise<void> {
     const { driver, leadership } = this.#parts;
     driver.call(() => driver.node.transferLeader(target));
-    return leadership.waitFor(target);
+    return leadership.waitFor(target, this.config.electionMs + this.electionMs);
+  }
+
+  /** The current election timeout, which is longer than the configured one while members are slow. */
+  get electionMs(): number {
+    return this.#parts.electionTimeout.ms;
+  }
+
+  /** Sends a request to the leader and returns its response, or undefined if another leader is elected first. Rejects after `timeoutMs`. */
+  askLeader(body: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined> {
+    return this.#parts.leadership.unlessChanged(this.transport.request(this.leader, body, timeoutMs));
   }
 
   /** Resolves with true once this member knows a leader, or with false after `timeoutMs`. */
@@ -237,6 +249,11 @@ export class Member {
   /** How long an fsync takes on this member at present, milliseconds. */
   get diskMs(): number {
     return this.#parts.writer.fsyncMs;
+  }
+
+  /** Runs `task` about every `periodMs` until the member stops, without a timer of its own. The first run may come sooner. */
+  every(periodMs: number, task: () => void): Disposable {
+    return this.#parts.heartbeat.every(periodMs, task);
   }
 
   nowMs(): number {

@@ -4,6 +4,8 @@ import { Access } from "../auth/access.ts";
 import type { JwtTokens } from "../auth/jwt-tokens.ts";
 import { SimpleTokens } from "../auth/simple-tokens.ts";
 import type { ServerConfig } from "../config.ts";
+import { ElectionTimeout } from "../core/election-timeout.ts";
+import { LeaseClock } from "../core/lease-clock.ts";
 import { PeerGate } from "../peers/peer-gate.ts";
 import { PeerRecords, type StoredPeerRecords } from "../peers/peer-records.ts";
 import { PeerStats } from "../peers/peer-stats.ts";
@@ -65,7 +67,8 @@ export function createParts(deps: MemberDeps, { loaded, events, timeoutMs, onFai
   const node = createRaftNode({ ...deps, id, storage: log, applied: loaded.state.applied.index });
   const driver = new RaftDriver({ node, logger, onFailure });
   const fail = (error: unknown) => driver.fail(error);
-  const base = { ...deps, id, events, timeoutMs, log, driver, fail, view, current };
+  const timing = { timeoutMs, electionTimeout: new ElectionTimeout(config), leaseClock: new LeaseClock() };
+  const base = { ...deps, ...timing, id, events, log, driver, fail, view, current };
 
   const reads = new LinearReads(base);
   const simple = new SimpleTokens(clock, random, config.authTokenTtlMs);
@@ -78,7 +81,7 @@ export function createParts(deps: MemberDeps, { loaded, events, timeoutMs, onFai
   const snapshots = new SnapshotExchange({ ...base, replica });
   const retention = new LogRetention({ ...base, replica });
 
-  const leadership = new Leadership(clock, config);
+  const leadership = new Leadership(id, clock, config);
   const integrity = new Integrity(base);
   const peerStats = new PeerStats(clock);
   const records = new PeerRecords(store, deps.peerRecords);

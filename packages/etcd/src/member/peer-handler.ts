@@ -1,4 +1,5 @@
 import type { Clock, Logger, MemberId, Random } from "@keelson/types";
+import type { ElectionTimeout } from "../core/election-timeout.ts";
 import { removedError } from "../core/errors.ts";
 import type { PeerGate } from "../peers/peer-gate.ts";
 import type { PeerStats } from "../peers/peer-stats.ts";
@@ -16,6 +17,7 @@ interface Deps {
   readonly random: Random;
   readonly logger: Logger;
   readonly driver: RaftDriver;
+  readonly electionTimeout: ElectionTimeout;
   readonly leadership: Leadership;
   readonly peerGate: PeerGate;
   readonly peerStats: PeerStats;
@@ -26,15 +28,21 @@ interface Deps {
 
 /** Returns the handler that passes what peers send to the parts of a member. Requests are answered by others. */
 export function createPeerHandler(deps: Deps): Omit<PeerHandler, "onRequest"> {
-  const { id, driver, leadership, peerGate, peerStats, proposals, replica, snapshots } = deps;
+  const { id, clock, driver, electionTimeout, leadership, peerGate, peerStats, proposals, replica, snapshots } = deps;
   const isRemoved = (peer: MemberId) => replica.state.members.isRemoved(peer);
   return {
     isRemoved,
     handshake: (to) => ({ ...peerGate.handshake(to), urls: replica.state.members.get(id)?.peerUrls ?? [] }),
-    onHandshake: (from, handshake) => peerGate.admit(from, handshake),
+    onHandshake: (from, handshake) => {
+      electionTimeout.connected(from);
+      return peerGate.admit(from, handshake);
+    },
     onRemoved: () => driver.fail(removedError(id)),
     onMessage: (m) => {
       if (isRemoved(m.from)) return;
+      const nowMs = clock.monotonicMs();
+      electionTimeout.received(m, nowMs);
+      leadership.contact.received(m, nowMs);
       peerStats.received(m);
       peerGate.received(m);
       driver.step(m);

@@ -14,11 +14,16 @@ interface Deps {
   readonly applied: number;
 }
 
+/** Converts an election timeout to ticks. */
+export function electionTicks(electionMs: number, { heartbeatMs }: ServerConfig): number {
+  return Math.max(2, Math.round(electionMs / heartbeatMs));
+}
+
 /** Creates the Raft node of a member, with upstream's limits. A tick is a heartbeat interval. */
 export function createRaftNode({ id, config, random, storage, logger, applied }: Deps): RawNode {
   return new RawNode({
     id,
-    electionTick: Math.max(2, Math.round(config.electionMs / config.heartbeatMs)),
+    electionTick: electionTicks(config.electionMs, config),
     heartbeatTick: 1,
     storage,
     random,

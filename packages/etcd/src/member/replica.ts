@@ -8,6 +8,7 @@ import type { Access } from "../auth/access.ts";
 import type { ServerConfig } from "../config.ts";
 import { removedError } from "../core/errors.ts";
 import { generationPrefix, META, text } from "../core/keys.ts";
+import type { LeaseClock } from "../core/lease-clock.ts";
 import { decodeNumber } from "../core/records.ts";
 import type { StateMachine } from "../core/state-machine.ts";
 import type { PeerTransport } from "../transport/port.ts";
@@ -38,6 +39,7 @@ export interface CurrentState {
 interface Deps {
   readonly config: ServerConfig;
   readonly clock: Clock;
+  readonly leaseClock: LeaseClock;
   readonly logger: Logger;
   readonly store: KvStore;
   readonly transport: PeerTransport;
@@ -155,7 +157,7 @@ export class Replica implements Disposable {
   }
 
   #apply(entry: Entry): void {
-    const { events, proposals, clock, slowApplies } = this.#deps;
+    const { events, proposals, clock, leaseClock, slowApplies } = this.#deps;
     if (entry.term > this.#term) this.#firstOfTerm(entry.term);
     const at = { index: entry.index, term: entry.term };
     if (entry.type !== "EntryNormal") return this.#applyConfChange(entry);
@@ -166,7 +168,7 @@ export class Replica implements Disposable {
     const request =
       proposals.find(entry.data) ?? decodeLogEntry(entry.data) ?? fromBinary(InternalRaftRequestSchema, entry.data);
     const startMs = clock.monotonicMs();
-    const outcome = this.state.apply(request, at, startMs);
+    const outcome = this.state.apply(request, at, leaseClock.read(startMs));
     const tookMs = clock.monotonicMs() - startMs;
     events.onRequest?.(request, outcome, tookMs);
     slowApplies.onRequest(tookMs, request, outcome);
@@ -193,7 +195,8 @@ export class Replica implements Disposable {
     if (raftState !== "StateLeader" || term !== entry.term) return;
     // A later empty entry replaces a membership change that Raft refused; it must not restart the clock of the leases.
     if (this.state.lessor.primary) return;
-    this.state.lessor.promote(this.#deps.clock.monotonicMs(), this.#deps.config.electionMs);
+    const { clock, config, leaseClock } = this.#deps;
+    this.state.lessor.promote(leaseClock.read(clock.monotonicMs()), config.electionMs);
   }
 
   #applyConfChange(entry: Entry): void {

@@ -10,9 +10,14 @@ import { lasting } from "./local-calls.ts";
 it("handles the end of a stream that lost its leader while the client did not read", async () => {
   const clock = new SimClock();
   const server = {
-    clock,
     config: { electionMs: 1_000 },
-    member: { leader: 0n, term: 1, view: { header: () => undefined } },
+    member: {
+      leader: 0n,
+      term: 1,
+      electionMs: 1_000,
+      every: clock.every.bind(clock),
+      view: { header: () => undefined },
+    },
     lease: { renew: async () => 60 },
   } as unknown as EtcdServer;
   const metadata = new Metadata();

@@ -17,10 +17,10 @@ export function losesLeader(
   lost: (error: EtcdError) => void,
 ): Disposable | undefined {
   if (!wantsLeader(context)) return undefined;
-  const { electionMs } = server.config;
+  const { config, member } = server;
   let withoutMs = 0;
-  return server.clock.every(electionMs, () => {
-    withoutMs = server.member.leader === 0n ? withoutMs + electionMs : 0;
-    if (withoutMs >= ELECTIONS * electionMs) lost(new EtcdError("ERR_NO_LEADER"));
+  return member.every(config.electionMs, () => {
+    withoutMs = member.leader === 0n ? withoutMs + config.electionMs : 0;
+    if (withoutMs >= ELECTIONS * member.electionMs) lost(new EtcdError("ERR_NO_LEADER"));
   });
 }

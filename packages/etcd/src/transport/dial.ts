@@ -73,11 +73,11 @@ export function dial(
     },
   });
   const giveUp = (ms: number) => void req.destroy(new Error(`no answer within ${ms} ms`));
-  let timer = setTimeout(() => {
+  let timer = afterWaitingInput(CONNECT_TIMEOUT_MS, () => {
     if (req.socket?.connecting !== false) return giveUp(CONNECT_TIMEOUT_MS);
-    timer = setTimeout(() => giveUp(ANSWER_TIMEOUT_MS), ANSWER_TIMEOUT_MS - CONNECT_TIMEOUT_MS).unref();
-  }, CONNECT_TIMEOUT_MS).unref();
-  const done = () => clearTimeout(timer);
+    timer = afterWaitingInput(ANSWER_TIMEOUT_MS - CONNECT_TIMEOUT_MS, () => giveUp(ANSWER_TIMEOUT_MS));
+  });
+  const done = () => timer[Symbol.dispose]();
   req.on("upgrade", (res, socket: Socket, head) => {
     done();
     socket.setNoDelay(true);
@@ -98,6 +98,20 @@ export function dial(
   });
   req.end();
   return promise;
+}
+
+/** Calls `fn` after `ms`, once the waiting input has been read. After a pause of this process, a plain timer would run before an answer that arrived in time. */
+function afterWaitingInput(ms: number, fn: () => void): Disposable {
+  let immediate: NodeJS.Immediate | undefined;
+  const timer = setTimeout(() => {
+    immediate = setImmediate(fn);
+  }, ms).unref();
+  return {
+    [Symbol.dispose]() {
+      clearTimeout(timer);
+      clearImmediate(immediate);
+    },
+  };
 }
 
 function agentOf(connect: PeerConnect = new TlsClient().connect): Agent {

@@ -13,13 +13,16 @@ export class PeerRequestError extends CoreError<"ERR_ETCD_PEER_REQUEST"> {
 /** Maximum number of buffered bytes in a connection. Further messages are dropped and reported to Raft. */
 const BUFFER_BYTES_MAX = 64 * 1024 * 1024;
 const BACKOFF = { minMs: 20, maxMs: 500 };
-/** The limits of the time between pings. Members of release 0.4.0 close a connection that is silent for ten seconds. */
-const [PING_MIN_MS, PING_MAX_MS] = [500, 3_000];
-/** Number of unanswered pings after which the connection is closed. */
-const UNANSWERED_MAX = 6;
-
-/** Returns the time between pings. An operator who raises the election timeout expects members to be slow, so the connections wait longer too. */
-export const choosePingMs = (electionMs = 0): number => Math.min(Math.max(electionMs / 2, PING_MIN_MS), PING_MAX_MS);
+/** Time between pings. Members of releases 0.4.0 and 0.5.0 close a connection that is silent for ten seconds. */
+const PING_MS = 2_500;
+/** A peer counts as disconnected when a ping is unanswered for an election timeout, or for at least this time. */
+const INACTIVE_MIN_MS = 1_000;
+/**
+ * The connection is closed when a ping is unanswered for four election timeouts, within these limits. A paused peer would have to spend its first CPU time
+ * on new TLS handshakes. After a partition, however, a new connection works sooner than the retransmissions of the old one.
+ */
+const [CLOSE_MIN_MS, CLOSE_MAX_MS] = [5_000, 20_000];
+const CLOSE_ELECTIONS = 4;
 
 interface Asked {
   readonly resolve: (reply: Uint8Array) => void;
@@ -37,17 +40,17 @@ export class PeerLink {
   readonly #onUnreachable: () => void;
   readonly #onGone: () => void;
   readonly #backoff: Backoff;
-  readonly #pingMs: number;
   #socket: Socket | undefined;
   /** URL of the connection. */
   #socketUrl: string | undefined;
   #connectedAtMs = 0;
-  /** Pings are counted instead of the time, so that a stall of this member is not blamed on its peer. */
-  #unansweredPings = 0;
+  /** Time for which a ping has been unanswered. It is counted in ticks, so that a pause of this member is not blamed on its peer. */
+  #unansweredMs: number | undefined;
+  #isActive = false;
+  #untilPingMs = 0;
   #pingedMs = 0;
   #urlIndex = 0;
   #retry: Disposable | undefined;
-  #ping: Disposable | undefined;
   #closed = false;
   #nextRequest = 1;
   readonly #asked = new Map<number, Asked>();
@@ -60,7 +63,6 @@ export class PeerLink {
       clock: Clock;
       random: Random;
       logger: Logger;
-      pingMs: number;
       /** Opens a connection and completes its handshake. */
       open: (url: string) => Promise<Socket>;
       events: TransportEvents | undefined;
@@ -72,7 +74,6 @@ export class PeerLink {
     this.#self = self;
     this.#clock = deps.clock;
     this.#logger = deps.logger;
-    this.#pingMs = deps.pingMs;
     this.#events = deps.events;
     this.#open = deps.open;
     this.#onUnreachable = deps.onUnreachable;
@@ -102,9 +103,28 @@ export class PeerLink {
     return true;
   }
 
-  /** Milliseconds since the connection was established, or undefined without one. */
+  /** Milliseconds since the connection was established, or undefined if there is none or the peer does not answer on it. */
   get connectedForMs(): number | undefined {
-    return this.#socket === undefined ? undefined : this.#clock.monotonicMs() - this.#connectedAtMs;
+    return this.#socket !== undefined && this.#isActive ? this.#clock.monotonicMs() - this.#connectedAtMs : undefined;
+  }
+
+  /** Sends a ping when one is due, and closes the connection to a peer that does not answer. */
+  tick(intervalMs: number, electionMs: number): void {
+    const socket = this.#socket;
+    if (socket === undefined) return;
+    if (this.#unansweredMs !== undefined) {
+      this.#unansweredMs += intervalMs;
+      if (this.#unansweredMs > Math.max(INACTIVE_MIN_MS, electionMs)) this.#isActive = false;
+      if (this.#unansweredMs > Math.min(Math.max(CLOSE_ELECTIONS * electionMs, CLOSE_MIN_MS), CLOSE_MAX_MS)) {
+        return this.#drop(new PeerRequestError(`the peer sent nothing for ${this.#unansweredMs} ms`));
+      }
+    }
+    this.#untilPingMs -= intervalMs;
+    if (this.#untilPingMs > 0) return;
+    this.#untilPingMs = PING_MS;
+    this.#unansweredMs ??= 0;
+    this.#pingedMs = this.#clock.monotonicMs();
+    socket.write(encodeFrame(FRAME.ping));
   }
 
   /** Sends messages. Returns false if they were certainly not sent. */
@@ -170,7 +190,7 @@ export class PeerLink {
     this.#failing = false;
     this.#backoff.reset();
     this.#connectedAtMs = this.#clock.monotonicMs();
-    this.#unansweredPings = 0;
+    this.#markActive();
     const reader = new FrameReader();
     socket.on("data", (chunk: Buffer) => {
       try {
@@ -184,7 +204,6 @@ export class PeerLink {
     };
     socket.on("error", lost).on("close", () => lost());
     socket.once(RETIRE, () => void this.#replace(socket, url));
-    this.#ping = this.#clock.every(this.#pingMs, () => this.#checkAlive(socket));
     this.#logger.info("established TCP streaming connection with remote peer", { peer: this.#address.id });
   }
 
@@ -194,20 +213,16 @@ export class PeerLink {
     const next = await this.#open(url).catch(() => undefined);
     if (next === undefined) return;
     if (this.#closed || this.#socket !== old) return void next.destroy();
-    this.#ping?.[Symbol.dispose]();
     this.#connected(next, url);
   }
 
-  #checkAlive(socket: Socket): void {
-    if (++this.#unansweredPings > UNANSWERED_MAX) {
-      return this.#drop(new PeerRequestError(`the peer sent nothing for ${UNANSWERED_MAX * this.#pingMs} ms`));
-    }
-    this.#pingedMs = this.#clock.monotonicMs();
-    socket.write(encodeFrame(FRAME.ping));
+  #markActive(): void {
+    this.#unansweredMs = undefined;
+    this.#isActive = true;
   }
 
   #received({ kind, body }: Frame): void {
-    this.#unansweredPings = 0;
+    this.#markActive();
     if (kind === FRAME.pong) this.#events?.onRoundTrip?.(this.#address.id, this.#clock.monotonicMs() - this.#pingedMs);
     if (kind === FRAME.reply) this.#finish(body.readUInt32BE(0), new Uint8Array(body.subarray(4)));
     else if (kind === FRAME.refusal) {
@@ -226,7 +241,6 @@ export class PeerLink {
     const socket = this.#socket;
     if (socket === undefined) return;
     this.#socket = undefined;
-    this.#ping?.[Symbol.dispose]();
     socket.removeAllListeners("error");
     socket.on("error", () => undefined);
     socket.destroy();

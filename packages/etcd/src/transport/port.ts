@@ -52,6 +52,8 @@ export interface PeerTransport {
   request(to: MemberId, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
   /** Returns how long the peer has been connected in milliseconds, or undefined if it is not connected. */
   connectedForMs(id: MemberId): number | undefined;
+  /** Called once in each heartbeat interval, with the current election timeout. A transport checks its connections then. */
+  tick?(intervalMs: number, electionMs: number): void;
   stop(): Promise<void>;
 }
 

@@ -7,7 +7,7 @@ import { assert, type Clock, type ClusterId, hexId, type Logger, type MemberId, 
 import { dial, type PeerConnect, PeerDialError, STREAM_PATH, type StreamKind } from "./dial.ts";
 import { encodeFrame, FRAME, type Frame, FrameReader, numbered } from "./frames.ts";
 import { handshakeHeaders, readHandshake } from "./handshake-headers.ts";
-import { choosePingMs, PeerLink, PeerRequestError } from "./peer-link.ts";
+import { PeerLink, PeerRequestError } from "./peer-link.ts";
 import type { PeerListener } from "./peer-listener.ts";
 import type { PeerAddress, PeerHandler, PeerTransport, TransportEvents } from "./port.ts";
 import { receiveSnapshotFrom, sendSnapshotTo } from "./snapshot-stream.ts";
@@ -20,8 +20,6 @@ export interface TcpTransportOptions {
   readonly listener: Pick<PeerListener, "close">;
   readonly events?: TransportEvents;
   readonly connect?: PeerConnect;
-  /** The member's election timeout. A long one makes the connections more patient. */
-  readonly electionMs?: number;
   /**
    * Peer URLs by the names of the members, from the flags. They are tried last: the state has newer ones after a change of the membership,
    * but not after all servers got other addresses.
@@ -29,8 +27,8 @@ export interface TcpTransportOptions {
   readonly initialCluster?: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Number of ping intervals without data after which an incoming connection is closed. */
-const SILENT_PINGS_MAX = 20;
+/** Time without data after which an incoming connection is closed. It is long, because a pause of this member counts too. */
+const SILENT_MS = 60_000;
 /** Interval at which a member reports that a large message is arriving. */
 const PROGRESS_MS = 500;
 const GONE = "410 Gone";
@@ -137,6 +135,10 @@ export class TcpTransport implements PeerTransport {
     return this.#links.get(id)?.connectedForMs;
   }
 
+  tick(intervalMs: number, electionMs: number): void {
+    for (const link of this.#links.values()) link.tick(intervalMs, electionMs);
+  }
+
   async stop(): Promise<void> {
     this.#stopped = true;
     for (const link of this.#links.values()) link.close();
@@ -152,7 +154,6 @@ export class TcpTransport implements PeerTransport {
     const onUnreachable = () => this.#handler?.onUnreachable(peer.id);
     const onGone = () => this.#handler?.onGone(peer.id);
     return new PeerLink(peer, this.#ids.memberId, {
-      pingMs: choosePingMs(this.#options.electionMs),
       clock,
       random,
       logger,
@@ -255,7 +256,7 @@ export class TcpTransport implements PeerTransport {
 
   #readMessages(socket: Socket, from: MemberId): void {
     // The peer sends pings regularly. Without this timeout, sockets of a peer that vanished would stay open forever.
-    socket.setTimeout(SILENT_PINGS_MAX * choosePingMs(this.#options.electionMs), () => socket.destroy());
+    socket.setTimeout(SILENT_MS, () => socket.destroy());
     // The peer connects again, and what it has sent until then still arrives.
     socket.once(RETIRE, () => socket.end());
     const reader = new FrameReader();

@@ -7,7 +7,12 @@ import { DataDirError } from "../core/errors.ts";
 import type { Member } from "../member/member.ts";
 import { decodePeerReply, encodePeerJson, type PeerReply } from "../peers/peer-requests.ts";
 
+/** Minimum timeout for the answer of a member. A longer election timeout extends it. */
 const ANSWER_MS = 900;
+/** Interval of comparisons while neither the state nor the connected members change. */
+const UNCHANGED_MS = 10_000;
+/** Pause after a transfer of the leadership has failed. The leader accepts no writes during each attempt. */
+const TRANSFER_PAUSE_MS = 10_000;
 /** Timeout of the comparison at the start of a member, and the interval at which it retries members that are not connected yet. */
 const VET_MS = 500;
 const VET_RETRY_MS = 20;
@@ -24,6 +29,9 @@ export class Agreement {
   #index = 0;
   #splits = 0;
   #asking = false;
+  /** The index and the members of the last comparison in which all connected members agreed. */
+  #agreed: { readonly subject: string; readonly atMs: number } | undefined;
+  #nextTransferMs = Number.NEGATIVE_INFINITY;
 
   constructor(member: Member) {
     this.#member = member;
@@ -34,24 +42,28 @@ export class Agreement {
     const index = this.#index;
     this.#index = this.#member.view.applied.index;
     if (this.#asking || index === 0) return;
+    const { view, transport } = this.#member;
+    const others = view.members.list().flatMap(({ id }) => (transport.connectedForMs(id) === undefined ? [] : [id]));
+    const [subject, atMs] = [[index, ...others].join(), this.#member.nowMs()];
+    if (this.#agreed?.subject === subject && atMs - this.#agreed.atMs < UNCHANGED_MS) return;
     this.#asking = true;
     try {
-      await this.#compare(index);
+      if (await this.#compare(index, others)) this.#agreed = { subject, atMs };
     } finally {
       this.#asking = false;
     }
   }
 
-  async #compare(index: number): Promise<void> {
+  /** Returns whether all of `others` have answered with the digest of this member. */
+  async #compare(index: number, others: readonly MemberId[]): Promise<boolean> {
     const { id, view } = this.#member;
     const digests = new Map<MemberId, string>();
     const paces = new Map<MemberId, number>();
     const own = view.digests.at(index);
-    if (own === undefined) return;
+    if (own === undefined) return false;
     digests.set(id, own);
-    const others = view.members.list().filter((m) => m.id !== id);
-    await Promise.all(others.map((m) => this.#ask(m.id, index, digests, paces)));
-    if (this.#member.stopped || !this.#member.isLeader) return;
+    await Promise.all(others.map((other) => this.#ask(other, index, digests, paces)));
+    if (this.#member.stopped || !this.#member.isLeader) return false;
     const voters = view.members.voters().map((m) => m.id);
     const verdict = compareDigests(digests, voters);
     this.#splits = verdict.type === "split" ? this.#splits + 1 : 0;
@@ -60,11 +72,13 @@ export class Agreement {
     if (this.#splits >= SPLITS_MAX) this.#raise(0n, index);
     for (const other of paces.keys()) if (!voters.includes(other) || view.alarms.isCorrupt(other)) paces.delete(other);
     await this.#transferIfSlow(paces);
+    return others.every((other) => digests.get(other) === own);
   }
 
   async #ask(to: MemberId, index: number, digests: Map<MemberId, string>, paces: Map<MemberId, number>): Promise<void> {
     try {
-      const { digest, diskMs } = await askDigest(this.#member, to, index, ANSWER_MS);
+      const timeoutMs = Math.max(ANSWER_MS, this.#member.electionMs);
+      const { digest, diskMs } = await askDigest(this.#member, to, index, timeoutMs);
       if (digest !== undefined) digests.set(to, digest);
       if (diskMs !== undefined) paces.set(to, diskMs);
     } catch {
@@ -84,14 +98,15 @@ export class Agreement {
 
   /** Waits for the outcome, because a second transfer to another member would make both of them campaign. */
   async #transferIfSlow(paces: ReadonlyMap<MemberId, number>): Promise<void> {
-    const { view, id, config, logger } = this.#member;
+    const { view, id, electionMs, logger } = this.#member;
     const ownMs = this.#member.diskMs;
     const isCorrupt = view.alarms.isCorrupt(id);
-    const target = isCorrupt ? [...paces.keys()][0] : fasterLeader(ownMs, paces, config.electionMs);
-    if (target === undefined) return;
+    const target = isCorrupt ? [...paces.keys()][0] : fasterLeader(ownMs, paces, electionMs);
+    if (target === undefined || this.#member.nowMs() < this.#nextTransferMs) return;
     const reason = isCorrupt ? "this member's data is corrupt" : "this member's disk is slow";
     logger.warn("transferring leadership", { to: target, reason, "fsync-ms": Math.round(ownMs) });
     await this.#member.transferLeadership(target).catch((error: unknown) => {
+      this.#nextTransferMs = this.#member.nowMs() + TRANSFER_PAUSE_MS;
       logger.warn("leadership transfer failed", { to: target, error });
     });
   }

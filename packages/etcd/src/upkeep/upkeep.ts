@@ -21,7 +21,7 @@ export class Upkeep implements Disposable {
     this.#member = member;
     this.#space = new Space(member);
     this.#agreement = new Agreement(member);
-    this.#timers = [member.clock.every(CHECK_MS, () => this.#check()), startAutoCompaction(member)];
+    this.#timers = [member.every(CHECK_MS, () => this.#check()), startAutoCompaction(member)];
   }
 
   /** Refuses a request for which there is no space. @throws EtcdError */
@@ -34,7 +34,6 @@ export class Upkeep implements Disposable {
   }
 
   #check(): void {
-    if (this.#member.stopped) return this[Symbol.dispose]();
     if (this.#member.leader === 0n) return;
     const { id, damage, view } = this.#member;
     if (damage !== undefined && !view.alarms.isCorrupt(id)) raiseCorrupt(this.#member, id);

@@ -2,7 +2,7 @@ import { CALM_LINK, Prng, runSim, SimClock, SimNetwork, Trace } from "@keelson/t
 import type { MemberId } from "@keelson/types";
 import type { EtcdServer } from "../../src/index.ts";
 import { Invariants } from "./sim-invariants.ts";
-import { type Sabotage, SimMember } from "./sim-member.ts";
+import { type Sabotage, SimMember, type Timing } from "./sim-member.ts";
 import type { Packet } from "./sim-transport.ts";
 
 const NAMES = ["a", "b", "c"];
@@ -10,17 +10,19 @@ const NAMES = ["a", "b", "c"];
 /** Three members on a network and on disks without faults, in virtual time: a busy machine changes nothing. */
 export class CalmCluster {
   readonly clock: SimClock;
+  readonly network: SimNetwork<MemberId, Packet>;
   readonly members: readonly SimMember[];
 
-  constructor(seed: number, sabotage: Sabotage = {}, clock = new SimClock()) {
+  constructor(seed: number, sabotage: Sabotage = {}, clock = new SimClock(), timing: Timing = {}) {
     this.clock = clock;
     const rng = new Prng(seed);
     const network = new SimNetwork<MemberId, Packet>({ clock, rng: rng.fork("network"), link: CALM_LINK });
+    this.network = network;
     const fail = (error: unknown) => {
       throw error;
     };
     const shared = { names: NAMES, clock, network, trace: new Trace(), sabotage, invariants: new Invariants(fail) };
-    this.members = NAMES.map((name) => new SimMember({ ...shared, name, rng: rng.fork(name) }));
+    this.members = NAMES.map((name) => new SimMember({ ...shared, name, timing, rng: rng.fork(name) }));
     for (const member of this.members) void member.start(); // goes on as the clock does
   }
 
@@ -54,6 +56,18 @@ export class CalmCluster {
   /** Lets `ms` of virtual time pass. */
   async pass(ms: number): Promise<void> {
     await runSim(this.clock, { untilMs: this.clock.monotonicMs() + ms });
+  }
+
+  /** Gives members no CPU time for `ms`. Their timers then run before the messages that have arrived, as in Node. */
+  async pause(members: readonly SimMember[], ms: number): Promise<void> {
+    for (const { id, view } of members) {
+      view?.pause();
+      this.network.pause(id);
+    }
+    await this.pass(ms);
+    for (const { view } of members) view?.resume();
+    await this.pass(1);
+    for (const { id } of members) this.network.resume(id);
   }
 
   /** Waits until a member leads and all others follow it. */

@@ -69,9 +69,9 @@ const withoutPositions = ({ disk, known }: Handshake): Handshake => ({
 /** `firstSeed` is shortly before a seed that fails, to keep the test short. */
 const broken: [title: string, sabotage: Sabotage, paceMs: number, firstSeed: number][] = [
   ["appends are not synced", { store: (store) => forgetful(store, (ops) => !appends(ops)) }, 1_500, 1],
-  ["votes are not synced", { store: (store) => forgetful(store, (ops) => !votes(ops)) }, 500, 440],
+  ["votes are not synced", { store: (store) => forgetful(store, (ops) => !votes(ops)) }, 500, 745],
   ["disk ids are not compared", { handshake: withoutDisks }, 1_500, 1],
-  ["positions are not compared", { handshake: withoutPositions }, 1_500, 30],
+  ["positions are not compared", { handshake: withoutPositions }, 1_500, 50],
   ["reads are answered without ReadIndex", { readWithoutReadIndex: true }, 1_500, 1],
 ];
 

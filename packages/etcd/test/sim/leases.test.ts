@@ -59,13 +59,13 @@ it.each(SEEDS)("a lease is renewed through a follower, also when the leader chan
   expect(lived).toBeLessThan(60_000);
 });
 
-it.each(SEEDS)("a new leader neither extends a lease nor expires it early (seed %i)", async (seed) => {
-  const { cluster, leader, leftS, livedMs } = await withLease(seed, 10);
-  await cluster.pass(8_500);
+it.each(SEEDS)("a new leader neither extends a long lease nor expires it early (seed %i)", async (seed) => {
+  const { cluster, leader, leftS, livedMs } = await withLease(seed, 60);
+  await cluster.pass(50_000);
   leader.killProcess();
-  // The last checkpoint was at 2 s, and the duration of an election is added.
-  expect(await leftS()).toBeLessThanOrEqual(3);
+  // The last checkpoint was at 12 s, and the duration of an election is added.
+  expect(await leftS()).toBeLessThanOrEqual(13);
   const lived = await livedMs();
-  expect(lived).toBeGreaterThanOrEqual(9_990);
-  expect(lived).toBeLessThan(15_000);
+  expect(lived).toBeGreaterThanOrEqual(59_980);
+  expect(lived).toBeLessThan(68_000);
 });

@@ -9,6 +9,10 @@ import { type Packet, SimTransport } from "./sim-transport.ts";
 
 export const TOKEN = "sim";
 
+export type Timing = Partial<Pick<ServerConfig, "heartbeatMs" | "electionMs" | "maxElectionMs">>;
+/** The timing of `etcd --adaptive-timing`. */
+export const ADAPTIVE_TIMING: Timing = { heartbeatMs: 250, electionMs: 1_250, maxElectionMs: 10_000 };
+
 /** Breaks a member on purpose, to prove that the simulator detects the defect. */
 export interface Sabotage {
   /** Wraps the disk, for example to forget fsyncs. */
@@ -27,6 +31,7 @@ export interface SimMemberOptions {
   readonly rng: Prng;
   readonly trace: Trace;
   readonly sabotage: Sabotage;
+  readonly timing: Timing;
   readonly invariants: Invariants;
 }
 
@@ -115,6 +120,7 @@ export class SimMember {
     });
     const config: ServerConfig = {
       ...DEFAULT_CONFIG,
+      ...this.#options.timing,
       name,
       advertiseClientUrls: [`http://${name}:2379`],
       advertisePeerUrls: [urlOf(name)],

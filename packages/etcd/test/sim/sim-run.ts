@@ -15,7 +15,7 @@ import { SimClients } from "./sim-clients.ts";
 import { SimDisks } from "./sim-disks.ts";
 import { SimFaults } from "./sim-faults.ts";
 import { Invariants } from "./sim-invariants.ts";
-import { type Sabotage, SimMember } from "./sim-member.ts";
+import { ADAPTIVE_TIMING, type Sabotage, SimMember } from "./sim-member.ts";
 import type { Packet } from "./sim-transport.ts";
 import { type SeenEvents, SimWatcher } from "./sim-watcher.ts";
 
@@ -61,9 +61,23 @@ export async function simulate({ rng, trace }: Omit<SeedRun, "seed">, options: S
     failure ??= error;
   };
   const invariants = new Invariants(fail);
-  const members = NAMES.map(
-    (name) => new SimMember({ name, names: NAMES, clock, network, rng: rng.fork(name), trace, sabotage, invariants }),
-  );
+  // During an upgrade, members with adaptive timing and with upstream's timing are in one cluster.
+  const timings = rng.fork("timing");
+  const adaptiveShare = timings.pick([0, 0.5, 1]);
+  const members = NAMES.map((name) => {
+    const timing = timings.chance(adaptiveShare) ? ADAPTIVE_TIMING : {};
+    return new SimMember({
+      name,
+      names: NAMES,
+      clock,
+      network,
+      rng: rng.fork(name),
+      trace,
+      sabotage,
+      timing,
+      invariants,
+    });
+  });
   const check = () => {
     if (failure !== undefined) throw failure;
   };

@@ -28,6 +28,11 @@ export function registerState(r: Registry, server: EtcdServer): void {
   r.gauge("etcd_server_is_leader", "Whether or not this member is a leader. 1 if is, 0 otherwise.", () =>
     bit(member().isLeader),
   );
+  r.gauge(
+    "keelson_etcd_election_timeout_seconds",
+    "The current election timeout, which adaptive timing extends while members are slow.",
+    () => member().electionMs / 1000,
+  );
   r.gauge("etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.", () =>
     bit(member().view.isLearner),
   );
