@@ -8,6 +8,7 @@ import { FLAGS } from "./flags.ts";
 import { isTrue, listOf, parseDurationMs } from "./go-values.ts";
 import { type LogConfig, logConfig } from "./logging/log-config.ts";
 import { type OldFlagNote, replaceOldFlags } from "./old-flags.ts";
+import { timingOptions } from "./timing.ts";
 import { tlsOptions } from "./tls-config.ts";
 import { upkeepOptions } from "./upkeep-flags.ts";
 import { type FlagValues, UsageError } from "./usage.ts";
@@ -79,6 +80,7 @@ export function toConfig(given: FlagValues, host = defaultHost): ProgramConfig {
     initialClusterState: stateOf(get),
     initialClusterToken: discovery.kind === "registry" ? discovery.token : get("initial-cluster-token"),
     ...tlsOptions(get),
+    ...timingOptions(values),
     ...limits(get),
   };
   const trust = directory === "" ? {} : { trust: { directory, socket } };
@@ -88,8 +90,6 @@ export function toConfig(given: FlagValues, host = defaultHost): ProgramConfig {
 function limits(get: Get): EtcdOptions {
   const ms = (flag: string) => Math.max(0, parseDurationMs(get(flag)) ?? 0);
   return {
-    heartbeatMs: Number(get("heartbeat-interval")),
-    electionMs: Number(get("election-timeout")),
     snapshotCount: orDefault("snapshot-count", get),
     snapshotCatchUpEntries: orDefault("snapshot-catchup-entries", get),
     maxTxnOps: positive("max-txn-ops", get),

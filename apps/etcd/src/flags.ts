@@ -37,6 +37,11 @@ const MEMBER: Readonly<Record<string, Row>> = {
   "snapshot-catchup-entries": used("int", "5000", "number of entries to keep after a compaction, for slow followers"),
   "heartbeat-interval": used("int", "100", "time (in milliseconds) of a heartbeat interval"),
   "election-timeout": used("int", "1000", "time (in milliseconds) for an election to timeout"),
+  "adaptive-timing": used(
+    "bool",
+    "false",
+    "default to a heartbeat interval of 250 ms and an election timeout that grows from 1250 ms to 10 s while members are slow; on with --trust-directory",
+  ),
   "initial-election-tick-advance": accepted("bool", "true", "a member that starts alone campaigns at once"),
   "listen-peer-urls": used("string", "http://localhost:2380", "URLs to listen on for peer traffic"),
   "listen-client-urls": used("string", "http://localhost:2379", "URLs to listen on for client gRPC and HTTP traffic"),
