@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import type { AdminServer } from "@keelson/admin-server";
-import type { OpenServices } from "@keelson/fleet/internal";
+import { type OpenServices, Trigger } from "@keelson/fleet/internal";
 import type { OpenVolumeHost } from "@keelson/volumes";
 import { filesToOthers } from "./api-tls.ts";
 import type { Config } from "./config.ts";
@@ -27,6 +27,8 @@ export function servicesOf(
         credentials: etcd.credentials,
       }),
     });
+  const membershipChanges = new Trigger();
+  admin?.onChange(() => membershipChanges.raise());
   return async (context) => {
     const { openServices } = await import("@keelson/services");
     return await openServices(context, {
@@ -34,6 +36,7 @@ export function servicesOf(
       proxySocket,
       tls: admin?.files ?? filesToOthers(apiTls),
       membership: () => admin?.membership,
+      membershipChanges,
       ...(manager.kind === "systemd" ? { openVolumeHost } : {}),
     });
   };

@@ -14,6 +14,7 @@ import { Engine } from "./engine/engine.ts";
 import { EventRecorder } from "./events/recorder.ts";
 import { LastStateFiles } from "./last-state/files.ts";
 import { resumeUntilLoaded } from "./last-state/resume.ts";
+import { Loops } from "./loops.ts";
 import { Metrics, meterStore } from "./metrics.ts";
 import { Registry } from "./registry/registry.ts";
 import { RegistryWriter } from "./registry/writer.ts";
@@ -212,7 +213,8 @@ export class Fleetd {
     };
     const ttl = ttlMs === undefined ? {} : { ttlMs };
     const proof = launchProof === undefined ? {} : { launchProof };
-    const shared = { store, registry, clock, random, logger, ...ttl, leases: new Leases(clock, ttlMs) };
+    const [leases, loops] = [new Leases(clock, ttlMs), new Loops(clock, logger)];
+    const shared = { store, registry, clock, random, logger, ...ttl, leases, loops };
     const { standby, hasEngine = true, openServices } = options;
     const stop = new AbortController();
     const lastState =

@@ -27,6 +27,7 @@ export { explain } from "./core/reconcile.ts";
 export { type Misplaced, misplacedReplicas } from "./core/spread.ts";
 export { LastStateFiles } from "./last-state/files.ts";
 export { openSavedStore } from "./last-state/saved-store.ts";
+export { type EventSource, type LoopOptions, Loops, runDuties } from "./loops.ts";
 export { GUARD_STATE, HOLD_PREFIX, IMAGES_STATE, PROXY_STATE, VOLUMES_STATE } from "./registry/keys.ts";
 export {
   formatMachine,
@@ -41,4 +42,4 @@ export { unitFileWrites } from "./registry/writer.ts";
 export { removeServices } from "./remove-services.ts";
 export type { OpenServices, Services, ServicesContext } from "./services-port.ts";
 export { explainRefusal, NO_QUORUM, STORE_FULL } from "./store-problem.ts";
-export { Signal } from "./time.ts";
+export { Signal, Trigger } from "./time.ts";

@@ -10,6 +10,7 @@ import type { Finding, HealthCondition, MachineFinding } from "./core/conditions
 import type { Leaver } from "./core/drain.ts";
 import type { Fact } from "./core/events.ts";
 import type { LastStateFiles } from "./last-state/files.ts";
+import type { Loops } from "./loops.ts";
 import type { HealthReport } from "./registry/records.ts";
 import type { Registry } from "./registry/registry.ts";
 import type { ServiceCall } from "./service-calls.ts";
@@ -24,6 +25,7 @@ export interface ServicesContext {
   readonly hasEngine: boolean;
   /** Opens the lease for an election. */
   readonly leases: Leases;
+  readonly loops: Loops;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

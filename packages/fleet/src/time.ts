@@ -34,6 +34,10 @@ export class Signal {
     this.#wake?.();
   }
 
+  lower(): void {
+    this.#isRaised = false;
+  }
+
   /** Resolves when the flag is raised, and lowers it; or when the signal aborts. Only one caller may wait at a time. */
   async wait(signal: AbortSignal): Promise<void> {
     while (!this.#isRaised && !signal.aborted) {
@@ -48,5 +52,20 @@ export class Signal {
       });
     }
     this.#isRaised = false;
+  }
+}
+
+/** An event without data, to which loops subscribe. */
+export class Trigger {
+  readonly #listeners = new Set<() => void>();
+
+  /** Calls `fn` after each `raise` until disposed. */
+  subscribe(fn: () => void): Disposable {
+    this.#listeners.add(fn);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(fn) };
+  }
+
+  raise(): void {
+    for (const fn of this.#listeners) fn();
   }
 }

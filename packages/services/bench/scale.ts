@@ -6,7 +6,7 @@ import { EtcdStore, type Session } from "@keelson/coordination";
 import { Etcd } from "@keelson/etcd";
 import { EtcdClient } from "@keelson/etcd-client";
 import { Fleetd, RegistryWriter } from "@keelson/fleet";
-import { formatMachine, formatState, Leases, lastChangeOf, SERVICES_METADATA } from "@keelson/fleet/internal";
+import { formatMachine, formatState, Leases, Loops, lastChangeOf, SERVICES_METADATA } from "@keelson/fleet/internal";
 import { FakeUnitManager, MemoryAgentMemory } from "@keelson/fleet/testing";
 import { SystemClock, SystemRandom } from "@keelson/log/system";
 import { renderFigures, saveFigures, tempDir } from "@keelson/testkit";
@@ -30,6 +30,7 @@ const shared = {
   manager: new FakeUnitManager(clock),
   ttlMs: 20_000,
   leases: new Leases(clock, 20_000),
+  loops: new Loops(clock, silentLogger),
 };
 const fleetd = await Fleetd.start({
   ...shared,

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { RegistryWriter } from "@keelson/fleet";
-import type { Services, ServicesContext } from "@keelson/fleet/internal";
+import type { EventSource, Services, ServicesContext } from "@keelson/fleet/internal";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
 import { CLUSTER_SOURCES_FILE, type ClusterTls } from "@keelson/images/cluster-sources";
@@ -52,6 +52,8 @@ export interface ServicesOptions {
   readonly embeddedProxy?: Proxy & Pick<EmbeddedProxy, "runtimeDirectory">;
   /** Returns undefined in a cluster without mTLS. */
   readonly membership?: () => Membership | undefined;
+  /** Announces changes of the membership. */
+  readonly membershipChanges?: EventSource;
   /** Default: this machine can neither back up nor move volumes. */
   readonly openVolumeHost?: OpenVolumeHost;
   /** The files with which this machine pulls images from the servers. */
@@ -59,10 +61,9 @@ export interface ServicesOptions {
 }
 
 /** Opens the services of one fleetd. Waits for the unit manager. */
-export async function openServices(
-  context: ServicesContext,
-  { stateDirectory, proxySocket, embeddedProxy, membership = () => undefined, openVolumeHost, tls }: ServicesOptions,
-): Promise<Services> {
+export async function openServices(context: ServicesContext, options: ServicesOptions): Promise<Services> {
+  const { stateDirectory, proxySocket, embeddedProxy, openVolumeHost, tls } = options;
+  const { membership = () => undefined, membershipChanges } = options;
   const { registry, manager, machineId, hasEngine } = context;
   const [view, writer] = [new ServiceView(registry), new RegistryWriter(registry)];
   const embedded = embeddedProxy ?? (proxySocket === undefined ? undefined : new EmbeddedProxy(proxySocket));
@@ -82,7 +83,7 @@ export async function openServices(
     saveIdentity: save,
   });
   const contents = new Contents({ view, store: registry.store, writer, keyring, machineId, identity });
-  const parts: Parts = { ...context, view, writer, keyring, contents, membership, isEmbedded };
+  const parts: Parts = { ...context, view, writer, keyring, contents, membership, membershipChanges, isEmbedded };
   const proxySync = new ProxySync({
     ...parts,
     host,
@@ -181,7 +182,7 @@ function pruneHost(parts: Parts, host: MachineHost, signal: AbortSignal): Promis
       .values()
       .map(({ wanted }) => wanted.runtime.project);
     if (agent.isReady) await host.prune(new Set(projects), view.fleet.serviceEntries("service"));
-    return 5_000;
+    return 10_000;
   });
 }
 
@@ -189,11 +190,13 @@ function pruneHost(parts: Parts, host: MachineHost, signal: AbortSignal): Promis
 async function holdKey(parts: Parts, signal: AbortSignal): Promise<void> {
   const { view, keyring } = parts;
   const hasKey = Promise.withResolvers<void>();
-  const registering = reconcileLoop(parts, "registration as key holder", signal, async () => {
+  const register = async () => {
     if (view.single("keyring") !== undefined) await keyring.register();
     if ((await keyring.keys()).length > 0) hasKey.resolve();
-    return 2_000;
-  });
+    return 60_000;
+  };
+  const wakeOn = [parts.membershipChanges];
+  const registering = reconcileLoop(parts, "registration as key holder", signal, register, { wakeOn });
   await Promise.race([hasKey.promise, registering]);
   await whileElected(parts, signal, async (term) => {
     // A `rekey` may have dropped this machine while it was away. Another controller will share the key again.

@@ -1,5 +1,5 @@
 import type { RegistryWriter } from "@keelson/fleet";
-import type { ServicesContext } from "@keelson/fleet/internal";
+import type { EventSource, ServicesContext } from "@keelson/fleet/internal";
 import type { ServiceView } from "./core/view.ts";
 import type { Contents } from "./secrets/contents.ts";
 import type { Keyring, Membership } from "./secrets/keyring.ts";
@@ -11,6 +11,8 @@ export interface Parts extends ServicesContext {
   readonly keyring: Keyring;
   readonly contents: Contents;
   readonly membership: () => Membership | undefined;
+  /** Announces changes of the membership, which is not in the registry. */
+  readonly membershipChanges?: EventSource;
   /** Whether this machine has the embedded unit manager and proxy. */
   readonly isEmbedded: boolean;
 }

@@ -1,4 +1,5 @@
 // The controller of certificates against pebble, the test CA of Let's Encrypt. packages/proxy tests how HAProxy answers the challenges.
+
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
@@ -7,6 +8,7 @@ import type { AddressInfo } from "node:net";
 import type { Write } from "@keelson/coordination";
 import { MemoryEtcd, MemoryStore } from "@keelson/coordination/testing";
 import { Registry, RegistryWriter } from "@keelson/fleet";
+import { Loops } from "@keelson/fleet/internal";
 import { SystemClock, SystemRandom } from "@keelson/log/system";
 import { freePort, type ProcessHandle, startProcess, TestCa, tempDir, upstreamPackage } from "@keelson/testkit";
 import { silentLogger as logger } from "@keelson/types";
@@ -94,7 +96,7 @@ async function startCluster() {
   const shared = { view, writer, identity, machineId: "m1" };
   const keyring = new Keyring({ ...shared, isHolder: true, membership: () => undefined, saveIdentity: async () => {} });
   const contents = new Contents({ ...shared, store, keyring });
-  const parts = { ...shared, registry, keyring, contents, clock, logger };
+  const parts = { ...shared, registry, keyring, contents, clock, logger, loops: new Loops(clock, logger) };
   const commit: Term["commit"] = async (conditions, writes) => {
     if (writes.some((one) => one.type === "put" && state.refusesWrite(one.value))) {
       state.refusals++;

@@ -3,6 +3,7 @@ import { mkdir } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { ApiError } from "@keelson/fleet";
+import { Loops } from "@keelson/fleet/internal";
 import { listOptional } from "@keelson/host/optional";
 import { openMachineImages } from "@keelson/images";
 import { SystemClock } from "@keelson/log";
@@ -67,6 +68,7 @@ export class ImageCluster implements AsyncDisposable {
       signal,
       hasEngine,
       logger: silentLogger,
+      loops: new Loops(clock, silentLogger),
       agent: { isReady: true, publishState },
       contents: { read: async () => Buffer.from(this.auth) },
       tls: undefined,

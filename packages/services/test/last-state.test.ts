@@ -1,6 +1,6 @@
 import { mkdir, readdir } from "node:fs/promises";
 import { Registry } from "@keelson/fleet";
-import { LastStateFiles, openSavedStore } from "@keelson/fleet/internal";
+import { LastStateFiles, Loops, openSavedStore } from "@keelson/fleet/internal";
 import { tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { expect, it, onTestFinished } from "vitest";
@@ -19,7 +19,7 @@ async function start() {
   onTestFinished(() => directory[Symbol.asyncDispose]());
   const { clock, registry } = sim.fleet;
   const lastState = new LastStateFiles(directory.path, "m1");
-  const shared = { clock, logger: silentLogger };
+  const shared = { clock, logger: silentLogger, loops: new Loops(clock, silentLogger) };
   const writer = new LastStateWriter({ ...shared, registry, lastState, view: sim.view, machineId: "m1" });
   /** Returns what m1 would see after a power cut. */
   const boot = async () => {

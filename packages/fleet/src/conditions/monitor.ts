@@ -1,4 +1,4 @@
-import { type Clock, type Logger, type MachineId, sleep } from "@keelson/types";
+import type { Clock, Logger, MachineId } from "@keelson/types";
 import type { Agent } from "../agent/agent.ts";
 import {
   type Finding,
@@ -11,12 +11,13 @@ import { describeAbsence } from "../core/health/absences.ts";
 import { markConsequences } from "../core/health/consequences.ts";
 import { Debouncer } from "../core/health/debouncer.ts";
 import { addSubject, formatReport } from "../core/health/report.ts";
+import type { Loops } from "../loops.ts";
 import { CONDITIONS_STATE } from "../registry/keys.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { Services } from "../services-port.ts";
 import { describeRegistration } from "../store-problem.ts";
-import { unlessAborted } from "../time.ts";
-import { type Probe, ProbeRunner } from "./probe.ts";
+import { Trigger } from "../time.ts";
+import { type Probe, ProbeLoop, ROUND_MS } from "./probe.ts";
 import { type Member, RollCall } from "./roll-call.ts";
 
 /** What the program around fleet adds to the list of conditions. */
@@ -36,11 +37,11 @@ export interface MonitorOptions extends ConditionSources {
   };
   readonly machine: { readonly id: MachineId; readonly name?: string };
   readonly standby?: string;
+  readonly loops: Loops;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-const ROUND_MS = 5_000;
 /** Time for which a request waits for probes. */
 const REFRESH_MS = 1_500;
 /** A report in which only the messages have changed is written at most this often. */
@@ -57,8 +58,9 @@ const SHUTTING_DOWN = {
 /** Keeps the list of conditions: it checks this machine, publishes the result, and adds what the registry says about the rest of the cluster. */
 export class ConditionMonitor {
   readonly #options: MonitorOptions;
-  readonly #runners: readonly ProbeRunner[];
+  readonly #probes: readonly ProbeLoop[];
   readonly #rollCall: RollCall;
+  readonly #probed = new Trigger();
   readonly #debouncer = new Debouncer();
   readonly #listeners = new Set<(conditions: readonly HealthCondition[]) => void>();
   /** The identities of the listed conditions that this machine has found itself. */
@@ -70,7 +72,8 @@ export class ConditionMonitor {
 
   constructor(options: MonitorOptions) {
     this.#options = options;
-    this.#runners = (options.probes ?? []).map((probe) => new ProbeRunner(probe, options.clock));
+    const { probes = [], registry } = options;
+    this.#probes = probes.map((probe) => new ProbeLoop(probe, registry.view, () => this.#probed.raise()));
     this.#rollCall = new RollCall(options.registry, options.clock);
   }
 
@@ -85,20 +88,10 @@ export class ConditionMonitor {
 
   /** Runs until the signal aborts. Never rejects, because the cluster works without the list. */
   async run(signal: AbortSignal): Promise<void> {
-    const { registry, clock, logger, listMembers, agent } = this.#options;
-    for (; !signal.aborted; await sleep(clock, ROUND_MS, signal)) {
-      await this.#probe(this.#runners, signal);
-      if (this.#registeredMs === undefined && agent.problem === undefined && registry.revision > 0) {
-        this.#registeredMs = clock.monotonicMs();
-        if (listMembers === undefined)
-          this.#rollCall.recall().catch((error: unknown) => logger.warn("cannot read earlier events", { error }));
-      }
-      try {
-        this.#publish(this.list());
-      } catch (error) {
-        logger.error("cannot list the conditions", { error });
-      }
-    }
+    const { loops } = this.#options;
+    // fleetd must be able to stop while a probe hangs.
+    for (const probe of this.#probes) void loops.run(probe, signal);
+    await loops.run({ name: "listing of the conditions", wakeOn: [this.#probed], round: () => this.#round() }, signal);
   }
 
   /** Calls `fn` when a condition has begun or ended, until disposed. */
@@ -108,8 +101,12 @@ export class ConditionMonitor {
   }
 
   /** Repeats the probes that have found something, so that an operator sees a repair at once. */
-  refresh(): Promise<void> {
-    return this.#probe(this.#runners.filter(({ findings }) => findings.length > 0));
+  async refresh(): Promise<void> {
+    const done = Promise.withResolvers<unknown>();
+    using _ = this.#options.clock.after(REFRESH_MS, () => done.resolve(undefined));
+    const due = this.#probes.filter(({ findings }) => findings.length > 0);
+    void Promise.all(due.map((probe) => probe.repeat())).then(done.resolve);
+    await done.promise;
   }
 
   /** Tells the other machines that the coming absence of this one is planned. */
@@ -136,9 +133,10 @@ export class ConditionMonitor {
 
   /** Returns what this machine finds at the moment, even if it has not lasted long enough for the list. */
   findOwn(): Finding[] {
-    const { machine, services, agent, standby, isBooting } = this.#options;
+    const { machine, services, agent, standby, isBooting, loops } = this.#options;
     const found: MachineFinding[] = [
-      ...this.#runners.flatMap(({ findings }) => findings),
+      ...this.#probes.flatMap(({ findings }) => findings),
+      ...loops.listFindings(),
       ...describeRegistration(standby, agent.problem),
       ...(services?.opened?.listMachineConditions?.() ?? []),
       ...(this.#isShuttingDown ? [SHUTTING_DOWN] : []),
@@ -171,12 +169,15 @@ export class ConditionMonitor {
     return isCurrent ? findings : findings.map((one) => ({ ...one, severity: "notice" }));
   }
 
-  async #probe(runners: readonly ProbeRunner[], signal?: AbortSignal): Promise<void> {
-    const { registry, clock } = this.#options;
-    const done = Promise.withResolvers<unknown>();
-    using _ = clock.after(REFRESH_MS, () => done.resolve(undefined));
-    void Promise.all(runners.map((runner) => runner.run(registry.view))).then(done.resolve);
-    await (signal === undefined ? done.promise : unlessAborted(done.promise, signal));
+  #round(): number {
+    const { registry, clock, logger, listMembers, agent } = this.#options;
+    if (this.#registeredMs === undefined && agent.problem === undefined && registry.revision > 0) {
+      this.#registeredMs = clock.monotonicMs();
+      if (listMembers === undefined)
+        this.#rollCall.recall().catch((error: unknown) => logger.warn("cannot read earlier events", { error }));
+    }
+    this.#publish(this.list());
+    return ROUND_MS;
   }
 
   #publish(conditions: readonly HealthCondition[]): void {

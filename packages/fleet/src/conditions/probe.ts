@@ -1,57 +1,65 @@
-import { type Clock, formatErrorChain } from "@keelson/types";
+import { formatErrorChain } from "@keelson/types";
 import type { MachineFinding } from "../core/conditions.ts";
+import { describeTrouble, type LoopOptions } from "../loops.ts";
 import type { RegistryView } from "../registry/view.ts";
+import { Trigger } from "../time.ts";
 
 /** A check of this machine that fleetd repeats. */
 export interface Probe {
   /** Completes "the check of …". */
   readonly name: string;
-  /** Minimum pause between two runs while the check finds nothing. Default: it runs in every round. */
+  /** The pause between two runs while the check finds nothing. Default: {@link ROUND_MS}. */
   readonly everyMs?: number;
   look(view: RegistryView): readonly MachineFinding[] | Promise<readonly MachineFinding[]>;
 }
 
-const SLOW_MS = 10_000;
-const FAILING_MS = 30_000;
+/** The interval at which the conditions are listed, and at which a probe runs that has found something. */
+export const ROUND_MS = 5_000;
 
-/** Runs a probe in the background and keeps its last result. A probe that hangs is reported, and is not started a second time. */
-export class ProbeRunner {
+/** The loop of a probe, with its last result. */
+export class ProbeLoop implements LoopOptions {
+  readonly name: string;
+  readonly hangMs = 10_000;
   readonly #probe: Probe;
-  readonly #clock: Clock;
+  readonly #view: RegistryView;
+  readonly #onFindings: () => void;
+  readonly #requested = new Trigger();
+  readonly wakeOn = [this.#requested];
   #found: readonly MachineFinding[] = [];
   #error: string | undefined;
-  #running: Promise<void> | undefined;
-  #startedMs = Number.NEGATIVE_INFINITY;
+  #next = Promise.withResolvers<void>();
 
-  constructor(probe: Probe, clock: Clock) {
+  /** `onFindings` is called after each run that has found something, and after the first one that no longer has. */
+  constructor(probe: Probe, view: RegistryView, onFindings: () => void) {
+    this.name = `check of ${probe.name}`;
     this.#probe = probe;
-    this.#clock = clock;
+    this.#view = view;
+    this.#onFindings = onFindings;
   }
 
   get findings(): readonly MachineFinding[] {
-    const isHung = this.#running !== undefined && this.#clock.monotonicMs() - this.#startedMs >= SLOW_MS;
-    if (!isHung && this.#error === undefined) return this.#found;
-    const { name } = this.#probe;
-    const message = `the check of ${name} ${isHung ? "hangs" : `fails (${this.#error})`}; look for the cause with osctl logs`;
-    return [...this.#found, { type: "CheckFailing", detail: name, severity: "problem", message, afterMs: FAILING_MS }];
+    if (this.#error === undefined) return this.#found;
+    return [...this.#found, describeTrouble(this.name, `fails (${this.#error})`)];
   }
 
-  /** Runs the probe if it is due, or if it has found something. Never rejects. */
-  async run(view: RegistryView): Promise<void> {
-    const isDue = this.#clock.monotonicMs() - this.#startedMs >= (this.#probe.everyMs ?? 0);
-    if (this.#running !== undefined || (!isDue && this.findings.length === 0)) return;
-    this.#startedMs = this.#clock.monotonicMs();
-    this.#running = this.#look(view);
-    await this.#running;
-    this.#running = undefined;
+  /** Runs the probe as soon as possible, and resolves when it has ended. */
+  repeat(): Promise<void> {
+    this.#requested.raise();
+    return this.#next.promise;
   }
 
-  async #look(view: RegistryView): Promise<void> {
+  async round(): Promise<number> {
+    const [done, hadFindings] = [this.#next, this.findings.length > 0];
+    this.#next = Promise.withResolvers();
     try {
-      this.#found = await this.#probe.look(view);
+      this.#found = await this.#probe.look(this.#view);
       this.#error = undefined;
     } catch (error) {
       this.#error = formatErrorChain(error);
     }
+    done.resolve();
+    const hasFindings = this.findings.length > 0;
+    if (hadFindings || hasFindings) this.#onFindings();
+    return hasFindings ? ROUND_MS : (this.#probe.everyMs ?? ROUND_MS);
   }
 }

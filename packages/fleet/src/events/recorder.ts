@@ -1,5 +1,5 @@
 import { StoreUnavailableError } from "@keelson/coordination";
-import { type Clock, formatErrorChain, type Logger, type Revision, sleep } from "@keelson/types";
+import { type Clock, formatErrorChain, type Logger, type Revision } from "@keelson/types";
 import type { ConditionMonitor } from "../conditions/monitor.ts";
 import { listConditionFacts } from "../conditions/monitoring.ts";
 import {
@@ -13,10 +13,11 @@ import {
 } from "../core/events.ts";
 import type { Write } from "../deprecated.ts";
 import type { Engine } from "../engine/engine.ts";
+import type { Loops } from "../loops.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { RegistryView } from "../registry/view.ts";
 import type { LazyServices } from "../services-port.ts";
-import { Signal, unlessAborted } from "../time.ts";
+import { unlessAborted } from "../time.ts";
 import { machineFacts, unitFacts } from "./facts.ts";
 import { batchKey, type EventBatch, readBatches } from "./store.ts";
 
@@ -25,6 +26,7 @@ export interface RecorderOptions {
   readonly engine: Pick<Engine, "isLeader">;
   readonly services: LazyServices | undefined;
   readonly conditions?: Pick<ConditionMonitor, "subscribe">;
+  readonly loops: Loops;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -35,7 +37,7 @@ const INTERVAL_MS = 500;
 const PENDING_MS = 60_000;
 /** Two servers note the same event within this time. */
 const SAME_MS = 3_000;
-const RESTART_MS = 10_000;
+const RETRY_MS = 10_000;
 const DELETES_MAX = 100;
 
 /** Finds events in the changes of the registry. Every engine does so and the leader stores them, so the loss of a leader is an event, too. */
@@ -44,6 +46,10 @@ export class EventRecorder {
   #pending: (Omit<EventBatch, "serial"> & { readonly foundMs: number })[] = [];
   /** Undefined unless this recorder was the last to read or write. */
   #stored: EventBatch[] | undefined;
+  #problems: Fact[] = [];
+  #seen: { readonly facts: Facts; readonly revision: Revision; readonly problems: Fact[] } | undefined;
+  /** The reason for which etcd has last refused events. */
+  #logged = "";
 
   constructor(options: RecorderOptions) {
     this.#options = options;
@@ -51,56 +57,42 @@ export class EventRecorder {
 
   /** Records events until the signal aborts. Never rejects, because the cluster works without its events. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#options;
-    while (!signal.aborted) {
-      try {
-        await this.#record(signal);
-      } catch (error) {
-        logger.error("event recorder failed, restarting it", { error });
-        this.#stored = undefined;
-        await sleep(clock, RESTART_MS, signal);
-      }
-    }
+    const { registry, conditions, loops } = this.#options;
+    using _ = conditions?.subscribe((list) => (this.#problems = listConditionFacts(list)));
+    await registry.loaded(signal);
+    const [round, wakeOn] = [() => this.#record(signal), [registry, conditions]];
+    await loops.run({ name: "recording of events", wakeOn, round, restMs: INTERVAL_MS, retryMs: RETRY_MS }, signal);
   }
 
-  async #record(signal: AbortSignal): Promise<void> {
-    const { registry, services, conditions, engine, clock, logger } = this.#options;
-    const changed = new Signal();
-    using _ = registry.subscribe(() => changed.raise());
-    let problems: Fact[] = [];
-    using _conditions = conditions?.subscribe((list) => {
-      problems = listConditionFacts(list);
-      changed.raise();
-    });
-    await registry.loaded(signal);
-    let seen: { readonly facts: Facts; readonly revision: Revision; readonly problems: Fact[] } | undefined;
-    let logged = "";
-    while (!signal.aborted) {
-      await services?.loaded();
-      const { view, revision } = registry;
-      if (revision !== seen?.revision || problems !== seen.problems) {
-        const facts = indexFacts([
-          ...machineFacts(view),
-          ...(services?.opened?.facts() ?? []),
-          ...unitFacts(view),
-          ...problems,
-        ]);
-        const events = seen === undefined ? [] : eventsBetween(seen.facts, facts, clock.wallMs());
-        if (events.length > 0) this.#pending.push({ revision, events, foundMs: clock.monotonicMs() });
-        seen = { facts, revision, problems };
-      }
-      this.#pending = this.#pending.filter(({ foundMs }) => clock.monotonicMs() - foundMs < PENDING_MS);
-      try {
-        if (!engine.isLeader) this.#stored = undefined;
-        else if (this.#pending.length > 0) await unlessAborted(this.#write(), signal);
-      } catch (error) {
-        if (!(error instanceof StoreUnavailableError)) throw error;
-        if (formatErrorChain(error) !== logged) logger.warn("events were not recorded, retrying", { error });
-        logged = formatErrorChain(error);
-      }
-      if (this.#pending.length === 0) await changed.wait(signal);
-      await sleep(clock, INTERVAL_MS, signal);
+  async #record(signal: AbortSignal): Promise<number> {
+    const { services, engine, clock, logger } = this.#options;
+    await services?.loaded();
+    this.#findEvents();
+    this.#pending = this.#pending.filter(({ foundMs }) => clock.monotonicMs() - foundMs < PENDING_MS);
+    try {
+      if (!engine.isLeader) this.#stored = undefined;
+      else if (this.#pending.length > 0) await unlessAborted(this.#write(), signal);
+    } catch (error) {
+      if (!(error instanceof StoreUnavailableError)) throw error;
+      if (formatErrorChain(error) !== this.#logged) logger.warn("events were not recorded, retrying", { error });
+      this.#logged = formatErrorChain(error);
     }
+    return this.#pending.length === 0 ? Number.POSITIVE_INFINITY : INTERVAL_MS;
+  }
+
+  #findEvents(): void {
+    const { registry, services, clock } = this.#options;
+    const [{ view, revision }, problems, seen] = [registry, this.#problems, this.#seen];
+    if (revision === seen?.revision && problems === seen.problems) return;
+    const facts = indexFacts([
+      ...machineFacts(view),
+      ...(services?.opened?.facts() ?? []),
+      ...unitFacts(view),
+      ...problems,
+    ]);
+    const events = seen === undefined ? [] : eventsBetween(seen.facts, facts, clock.wallMs());
+    if (events.length > 0) this.#pending.push({ revision, events, foundMs: clock.monotonicMs() });
+    this.#seen = { facts, revision, problems };
   }
 
   async #write(): Promise<void> {

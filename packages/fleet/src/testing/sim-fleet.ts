@@ -7,6 +7,7 @@ import { Leases } from "../agent/leases.ts";
 import { MemoryAgentMemory } from "../agent/record.ts";
 import type { DesiredState } from "../core/model.ts";
 import { Engine } from "../engine/engine.ts";
+import { Loops } from "../loops.ts";
 import type { Metrics } from "../metrics.ts";
 import { Registry } from "../registry/registry.ts";
 import { RegistryWriter } from "../registry/writer.ts";
@@ -138,6 +139,7 @@ export class SimMachine {
       machineId: id,
       hasEngine,
       leases: new Leases(clock),
+      loops: new Loops(clock, logger),
       signal: this.#stop.signal,
     };
     this.#services = openServices && new LazyServices(registry, () => openServices({ ...context, agent }));

@@ -6,6 +6,7 @@ import type { Probe } from "../../src/conditions/probe.ts";
 import type { MachineFinding } from "../../src/core/conditions.ts";
 import { EventRecorder } from "../../src/events/recorder.ts";
 import { readBatches } from "../../src/events/store.ts";
+import { Loops } from "../../src/loops.ts";
 import { SimFleet, type SimMachine } from "../../src/testing/sim-fleet.ts";
 
 const FULL: MachineFinding = { type: "DiskPressure", severity: "problem", message: "full" };
@@ -24,7 +25,7 @@ async function start({ hasMtls = true, probes = [] as Probe[] } = {}) {
   const members = ["m1", "m2"].map((name) => ({ name, machineId: name, sinceMs: -1e9 }));
   const faults: MachineFinding[] = [];
   const watch = ({ id, registry, agent, engine }: SimMachine, own: Probe[] = []) => {
-    const shared = { registry, clock: fleet.clock, logger: silentLogger };
+    const shared = { registry, clock: fleet.clock, logger: silentLogger, loops: new Loops(fleet.clock, silentLogger) };
     const conditions = new ConditionMonitor({
       ...shared,
       agent,

@@ -2,6 +2,7 @@ import { silentLogger } from "@keelson/types";
 import { expect, it, onTestFinished } from "vitest";
 import { EventRecorder } from "../../src/events/recorder.ts";
 import { readBatches } from "../../src/events/store.ts";
+import { Loops } from "../../src/loops.ts";
 import { SimFleet } from "../../src/testing/sim-fleet.ts";
 
 async function start(ids = ["m1", "m2", "m3"]) {
@@ -13,10 +14,9 @@ async function start(ids = ["m1", "m2", "m3"]) {
   });
   const machines = ids.map((id) => fleet.add(id));
   await fleet.run(1_000);
+  const shared = { clock: fleet.clock, logger: silentLogger, loops: new Loops(fleet.clock, silentLogger) };
   for (const { registry, engine } of machines)
-    void new EventRecorder({ registry, engine, services: undefined, clock: fleet.clock, logger: silentLogger }).run(
-      stop.signal,
-    );
+    void new EventRecorder({ ...shared, registry, engine, services: undefined }).run(stop.signal);
   const events = async () => {
     await fleet.run(20_000);
     return (await fleet.drive(readBatches(fleet.registry))).flatMap((batch) =>

@@ -8,7 +8,7 @@ import { reconcileLoop } from "../loop.ts";
 const SAVE_MS = 15_000;
 
 interface LastStateOptions
-  extends Pick<ServicesContext, "registry" | "clock" | "logger" | "machineId" | "lastState" | "isDetached"> {
+  extends Pick<ServicesContext, "registry" | "loops" | "clock" | "logger" | "machineId" | "lastState" | "isDetached"> {
   readonly view: ServiceView;
 }
 
@@ -28,7 +28,7 @@ export class LastStateWriter {
   async run(signal: AbortSignal): Promise<void> {
     const { lastState, view } = this.#options;
     let kept: readonly string[] | undefined;
-    await reconcileLoop(this.#options, "saving the last known state", signal, async () => {
+    await reconcileLoop(this.#options, "saving of the last known state", signal, async () => {
       if (!view.fleet.hasServices) return SAVE_MS;
       await this.#inTurn(async () => {
         await this.#save();

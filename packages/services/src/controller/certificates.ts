@@ -1,3 +1,4 @@
+import { runDuties } from "@keelson/fleet/internal";
 import { acmeHosts, certificateContents, isReadable } from "../core/certificates.ts";
 import { newPrivateKey, thumbprintOf } from "../ingress/acme.ts";
 import { parseCertificate } from "../ingress/certificate.ts";
@@ -6,13 +7,14 @@ import { reconcileLoop } from "../loop.ts";
 import type { Term } from "./election.ts";
 import { type CertificateParts, Orders, updateCertificate } from "./orders.ts";
 
-const INTERVAL_MS = 2_000;
+/** The interval of the rounds while certificates are ordered from a CA, and the longer one otherwise. */
+const [ORDERING_MS, IDLE_MS] = [2_000, 60_000];
 
 /** Keeps the ACME account and the records of certificates up to date. All ingress machines share each certificate. */
 export function maintainCertificates(parts: CertificateParts, term: Term, check = checkChallenge): Promise<void> {
   const { view, contents } = parts;
   const orders = new Orders(parts, term, check);
-  return reconcileLoop(parts, "renewal of certificates", term.signal, async () => {
+  const order = async () => {
     const [settings, account] = [view.single("ingress")?.acme, view.single("acme-account")];
     if (settings !== undefined && account !== undefined && isReadable(view, account.content))
       await orders.step({ settings, account });
@@ -23,9 +25,10 @@ export function maintainCertificates(parts: CertificateParts, term: Term, check 
         [view.putSingle("acme-account", { content: await contents.add(key), thumbprint: thumbprintOf(key) })],
       );
     }
-    await removeUnused(parts, term);
-    await recordProvided(parts, term);
-    return INTERVAL_MS;
+  };
+  return reconcileLoop(parts, "renewal of certificates", term.signal, async () => {
+    await runDuties([order, removeUnused, recordProvided], (duty) => duty(parts, term));
+    return view.single("ingress")?.acme === undefined ? IDLE_MS : ORDERING_MS;
   });
 }
 

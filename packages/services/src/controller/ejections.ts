@@ -1,4 +1,4 @@
-import type { ServicesContext } from "@keelson/fleet/internal";
+import { runDuties, type ServicesContext } from "@keelson/fleet/internal";
 import { OutlierDetector } from "../core/error-rates/ejections.ts";
 import { readReports } from "../core/error-rates/reports.ts";
 import { observe } from "../core/rollout/observe.ts";
@@ -13,7 +13,7 @@ export function ejectOutliers(context: ServicesContext, view: ServiceView, term:
     for (const name of detectors.keys()) if (view.get("service", name) === undefined) detectors.delete(name);
     const reports = readReports(view);
     const watched = new Set([...reports.keys(), ...view.all("ejection").keys()]);
-    for (const name of watched) {
+    await runDuties(watched, async (name) => {
       const [record, stored] = [view.get("service", name), view.get("ejection", name)?.replicas ?? []];
       const detector = detectors.getOrInsertComputed(name, () => new OutlierDetector());
       // A controller of 0.4.0 would never end an ejection.
@@ -21,10 +21,10 @@ export function ejectOutliers(context: ServicesContext, view: ServiceView, term:
         record === undefined || view.fleet.hasOldServer
           ? []
           : detector.step(observe(view, record), reports.get(name) ?? [], stored, context.clock.monotonicMs());
-      if (replicas.length === stored.length && replicas.every((one) => stored.includes(one))) continue;
+      if (replicas.length === stored.length && replicas.every((one) => stored.includes(one))) return;
       const write = view.put("ejection", name, replicas.length === 0 ? undefined : { replicas });
       await term.commit([view.unchanged("ejection", name)], [write]);
-    }
+    });
     return watched.size > 0 ? 1_000 : 60_000;
   });
 }

@@ -1,6 +1,6 @@
 import type { Write } from "@keelson/coordination";
 import type { UnitRecord } from "@keelson/fleet";
-import type { ServicesContext } from "@keelson/fleet/internal";
+import { runDuties, type ServicesContext } from "@keelson/fleet/internal";
 import type { UnitName } from "@keelson/types";
 import { decideHandover, type Handover } from "../core/repair/handover.ts";
 import type { ServiceView } from "../core/view.ts";
@@ -14,12 +14,12 @@ export function completeHandovers(context: ServicesContext, view: ServiceView, t
     const nowMs = context.clock.monotonicMs();
     const displaced = [...view.fleet.eachUnit()].filter(({ displacedFrom }) => displacedFrom !== undefined);
     displacedSince = new Map(displaced.map(({ name }) => [name, displacedSince.get(name) ?? nowMs]));
-    for (const [name, sinceMs] of displacedSince) {
+    await runDuties(displacedSince, async ([name, sinceMs]) => {
       const unit = view.fleet.unit(name);
       const handover = unit && decideHandover(view.fleet, unit, nowMs - sinceMs);
       if (unit !== undefined && handover !== undefined)
         await term.commit(view.unchangedUnit(name), listWrites(view, unit, handover));
-    }
+    });
     return displaced.length > 0 ? 5_000 : 3_600_000;
   });
 }

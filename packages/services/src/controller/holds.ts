@@ -1,4 +1,4 @@
-import type { ServicesContext } from "@keelson/fleet/internal";
+import { runDuties, type ServicesContext } from "@keelson/fleet/internal";
 import type { ServiceView } from "../core/view.ts";
 import { reconcileLoop } from "../loop.ts";
 import type { Term } from "./election.ts";
@@ -27,8 +27,8 @@ export function expireHolds(context: ServicesContext, view: ServiceView, term: T
       return { name, condition, sinceMs, leftMs: sinceMs + expiryMsOf(fenceMs) - nowMs };
     });
     outdatedSince = new Map(outdated.map(({ condition, sinceMs }) => [condition.modRevision, sinceMs]));
-    for (const { name, condition, leftMs } of outdated)
-      if (leftMs <= 0) await term.commit([condition], [view.put("hold", name, undefined)]);
+    const expired = outdated.filter(({ leftMs }) => leftMs <= 0);
+    await runDuties(expired, ({ name, condition }) => term.commit([condition], [view.put("hold", name, undefined)]));
     return Math.max(0, Math.min(60_000, ...outdated.map(({ leftMs }) => leftMs)));
   });
 }

@@ -1,5 +1,6 @@
 import { createPublicKey, randomUUID } from "node:crypto";
 import type { Write } from "@keelson/coordination";
+import { runDuties } from "@keelson/fleet/internal";
 import { DOMAIN } from "@keelson/proxy/core";
 import { issue } from "@keelson/tls/internal";
 import { isReadable } from "../core/certificates.ts";
@@ -10,8 +11,6 @@ import { reconcileLoop } from "../loop.ts";
 import type { Parts } from "../parts.ts";
 import type { Term } from "./election.ts";
 
-/** Removals of machines and new CAs are no changes of the registry. */
-const INTERVAL_MS = 1_000;
 /** Time after which a content that no record refers to is deleted. */
 const ORPHAN_MS = 3_600_000;
 const COLLECT_MS = 60_000;
@@ -21,21 +20,21 @@ const BATCH_MAX = 50;
 export function maintainKeys(parts: Parts, term: Term): Promise<void> {
   let orphans = new Map<string, number>();
   let collectedMs = parts.clock.monotonicMs();
-  return reconcileLoop(parts, "distribution of keys", term.signal, async () => {
-    await parts.keyring.share();
-    await rotateProxyKey(parts, term);
-    await updateGrants(parts, term);
-    if (parts.clock.monotonicMs() - collectedMs >= COLLECT_MS) {
-      collectedMs = parts.clock.monotonicMs();
-      orphans = new Map(unusedContents(parts.view).map((id) => [id, orphans.get(id) ?? collectedMs]));
-      await deleteContents(
-        parts,
-        term,
-        [...orphans].flatMap(([id, sinceMs]) => (collectedMs - sinceMs >= ORPHAN_MS ? id : [])),
-      );
-    }
-    return INTERVAL_MS;
-  });
+  const collect = async () => {
+    if (parts.clock.monotonicMs() - collectedMs < COLLECT_MS) return;
+    collectedMs = parts.clock.monotonicMs();
+    orphans = new Map(unusedContents(parts.view).map((id) => [id, orphans.get(id) ?? collectedMs]));
+    await deleteContents(
+      parts,
+      term,
+      [...orphans].flatMap(([id, sinceMs]) => (collectedMs - sinceMs >= ORPHAN_MS ? id : [])),
+    );
+  };
+  const round = async () => {
+    await runDuties([() => parts.keyring.share(), rotateProxyKey, updateGrants, collect], (duty) => duty(parts, term));
+    return COLLECT_MS / 2;
+  };
+  return reconcileLoop(parts, "distribution of keys", term.signal, round, { wakeOn: [parts.membershipChanges] });
 }
 
 async function rotateProxyKey({ view, contents, membership }: Parts, term: Term): Promise<void> {

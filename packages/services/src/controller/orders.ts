@@ -13,7 +13,7 @@ import type { checkChallenge } from "../ingress/self-check.ts";
 import type { Parts } from "../parts.ts";
 import type { Term } from "./election.ts";
 
-export interface CertificateParts extends Pick<Parts, "registry" | "view" | "logger" | "clock"> {
+export interface CertificateParts extends Pick<Parts, "registry" | "loops" | "view" | "logger" | "clock"> {
   readonly contents: Pick<Parts["contents"], "add" | "read">;
 }
 

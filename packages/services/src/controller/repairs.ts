@@ -1,5 +1,4 @@
-import type { ServicesContext } from "@keelson/fleet/internal";
-import { sleep } from "@keelson/types";
+import { runDuties, type ServicesContext } from "@keelson/fleet/internal";
 import { planEviction } from "../core/repair/handover.ts";
 import { observeHealth } from "../core/repair/observe.ts";
 import { mayRepair } from "../core/repair/policy.ts";
@@ -38,12 +37,13 @@ export function repairReplicas(context: ServicesContext, view: ServiceView, term
     return replicas.filter(({ failure }) => failure !== undefined);
   }
 
-  return reconcileLoop(context, "repair of replicas", term.signal, async () => {
+  async function round(): Promise<number> {
     const failing: ReplicaHealth[] = [];
-    for (const name of new Set([...view.all("service").keys(), ...view.all("repair").keys()]))
-      failing.push(...(await repair(name)));
+    const names = new Set([...view.all("service").keys(), ...view.all("repair").keys()]);
+    await runDuties(names, async (name) => failing.push(...(await repair(name))));
     failingSince = new Map(failing.map((replica) => [identify(replica), readSinceMs(replica)]));
-    await sleep(clock, ROUND_MS, term.signal);
     return failing.length > 0 ? 0 : 30_000;
-  });
+  }
+
+  return reconcileLoop(context, "repair of replicas", term.signal, round, { restMs: ROUND_MS });
 }

@@ -1,5 +1,4 @@
 import { type Fact, GUARD_STATE, type MachineCondition } from "@keelson/fleet/internal";
-import { formatErrorChain, sleep } from "@keelson/types";
 import type { AgentState } from "../agent/host.ts";
 import type { Collections } from "../core/schemas.ts";
 import type { ServiceView } from "../core/view.ts";
@@ -17,6 +16,8 @@ import { createWatchdogs } from "./watchdog.ts";
 const PUBLISHED_MS = 120_000;
 const ACTIONS_MAX = 20;
 const RETRY_MS = 10_000;
+/** Measuring or cleaning a full disk takes many minutes. */
+const HANG_MS = 1_200_000;
 
 /** Protects a machine's disk, memory and network. See docs/reference/resources.md. */
 export class MachineGuard {
@@ -50,18 +51,10 @@ export class MachineGuard {
     return this.#checks.flatMap((check) => check.listConditions?.() ?? []);
   }
 
-  async #repeat(check: Check, signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#parts;
-    let logged = "";
-    while (!signal.aborted) {
-      const startMs = clock.monotonicMs();
-      const error = await check.check().then(() => "", formatErrorChain);
-      if (error !== "" && error !== logged && !signal.aborted)
-        logger.warn(`check of ${check.name} failed, retrying`, { error });
-      logged = error;
-      const leftMs = Math.max(check.intervalMs / 4, startMs + check.intervalMs - clock.monotonicMs());
-      await sleep(clock, error === "" ? leftMs : RETRY_MS, signal);
-    }
+  #repeat(check: Check, signal: AbortSignal): Promise<void> {
+    const round = () => check.check().then(() => check.intervalMs);
+    const limits = { restMs: check.intervalMs / 4, retryMs: RETRY_MS, hangMs: HANG_MS };
+    return this.#parts.loops.run({ name: `check of ${check.name}`, round, ...limits }, signal);
   }
 
   #record(action: Action): void {

@@ -2,7 +2,7 @@ import { ApiError, type ApiRequest } from "@keelson/fleet";
 import { replaceFile } from "@keelson/host/files";
 import { pathExists } from "@keelson/host/optional";
 import { type ClusterSources, isPushed } from "@keelson/images/cluster-sources";
-import { formatErrorChain, sleep } from "@keelson/types";
+import { formatErrorChain } from "@keelson/types";
 import type { BackedUpImages } from "@keelson/volumes";
 import { ServiceError } from "../core/errors.ts";
 import { listImageServers, listPullSources } from "../core/images/placement.ts";
@@ -15,7 +15,7 @@ import type { ImageReceiver } from "./receiver.ts";
 /** Minimum time between two rounds, which a busy cluster would otherwise cause a hundred times a second. */
 const PAUSE_MS = 500;
 
-export interface ClusterImagesOptions extends KeeperOptions, Pick<Parts, "hasEngine"> {
+export interface ClusterImagesOptions extends KeeperOptions, Pick<Parts, "hasEngine" | "loops"> {
   /** The file from which rkt learns where the images are. */
   readonly sourcesFile: string;
 }
@@ -68,16 +68,16 @@ export class ClusterImages {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { view, clock, hasEngine, directory } = this.#options;
+    const { view, hasEngine, directory } = this.#options;
     // A former server still has to delete its copies.
     const isKeeping = async () =>
       this.#keeper !== undefined || (hasEngine && listRetainedImages(view).size > 0) || (await pathExists(directory));
-    await reconcileLoop(this.#options, "upkeep of the cluster's images", signal, async () => {
+    const round = async () => {
       await this.publishSources();
       if (await isKeeping()) await (await this.#openKeeper()).reconcile();
-      await sleep(clock, PAUSE_MS, signal);
       return 5_000;
-    });
+    };
+    await reconcileLoop(this.#options, "upkeep of the cluster's images", signal, round, { restMs: PAUSE_MS });
     // After a change of settings, the next keeper opens the same directory.
     await Promise.allSettled([this.#keeper?.then((keeper) => keeper.settle())]);
   }

@@ -1,5 +1,5 @@
 import { StoreUnavailableError } from "@keelson/coordination";
-import { formatErrorChain, type MachineId, sleep } from "@keelson/types";
+import type { MachineId } from "@keelson/types";
 import { EMPTY_LEDGER, includesLedger } from "../core/notifications/ledger.ts";
 import { type Batch, type Failure, Outbox, type Round } from "../core/notifications/outbox.ts";
 import type { Receiver, ServerReport } from "../core/notifications/records.ts";
@@ -12,7 +12,10 @@ import { listReceivers } from "./settings.ts";
 import type { StateFile } from "./state-file.ts";
 
 export interface NotifierOptions
-  extends Pick<Parts, "view" | "registry" | "machineId" | "clock" | "logger" | "listConditions" | "isRegistered"> {
+  extends Pick<
+    Parts,
+    "view" | "registry" | "machineId" | "clock" | "logger" | "loops" | "listConditions" | "isRegistered"
+  > {
   readonly files: readonly Pick<StateFile, "load" | "save">[];
   readonly peers: Pick<PeerClient, "exchange">;
   readonly call: (receiver: Receiver, items: readonly Item[], stop: AbortSignal) => Promise<Failure | undefined>;
@@ -47,18 +50,18 @@ export class Notifier {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { files, clock, logger, registry } = this.#options;
+    const { files, clock, loops, registry } = this.#options;
     await registry.loaded(signal);
     this.#followSettings();
     for (const saved of await Promise.all(files.map((file) => file.load()))) {
       this.#merge(saved?.ledgers ?? {});
       Object.assign(this.#roster.apiUrls, saved?.apiUrls);
     }
-    for (let logged = ""; !signal.aborted; await sleep(clock, ROUND_MS, signal)) {
-      const error = await this.#runRound(signal).then(() => "", formatErrorChain);
-      if (error !== "" && error !== logged) logger.error("notifications failed, retrying", { error });
-      logged = error;
-    }
+    const isUnused = () => this.#outboxes.size === 0;
+    const round = () => this.#runRound(signal).then(() => (isUnused() ? Number.POSITIVE_INFINITY : ROUND_MS));
+    // Rounds measure the time for which a server has been silent, so only the first receiver may start one early.
+    const wakeOn = [{ subscribe: (wake: () => void) => registry.subscribe(() => isUnused() && wake()) }];
+    await loops.run({ name: "sending of notifications", wakeOn, round, retryMs: ROUND_MS }, signal);
     using _ = clock.after(STOP_MS, () => this.#abandon.abort());
     await Promise.all(this.#calls);
   }

@@ -1,7 +1,7 @@
 import { StoreUnavailableError } from "@keelson/coordination";
 import { MemoryEtcd, MemoryStore } from "@keelson/coordination/testing";
 import { Registry } from "@keelson/fleet";
-import type { HealthCondition } from "@keelson/fleet/internal";
+import { type HealthCondition, Loops } from "@keelson/fleet/internal";
 import { Prng, SimClock } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import type { Failure } from "../core/notifications/outbox.ts";
@@ -60,7 +60,8 @@ export class SimNotifiers {
     const commit = store.commit.bind(store);
     store.commit = (...args) => (this.isEtcdFull ? Promise.reject(new StoreUnavailableError("full")) : commit(...args));
     const registry = this.#connect(store);
-    const notifier = new Notifier({ ...this.#createPorts(id), registry, view: new ServiceView(registry), clock });
+    const [view, loops] = [new ServiceView(registry), new Loops(clock, silentLogger)];
+    const notifier = new Notifier({ ...this.#createPorts(id), registry, view, clock, loops });
     this.#running.set(id, { notifier, clock, store });
     this.#register(id, true);
     void notifier.run(new AbortController().signal);
@@ -78,7 +79,7 @@ export class SimNotifiers {
     this.#register(id, !isIsolated);
   }
 
-  #createPorts(id: string): Omit<NotifierOptions, "registry" | "view" | "clock"> {
+  #createPorts(id: string): Omit<NotifierOptions, "registry" | "view" | "clock" | "loops"> {
     const isRegistered = () => this.etcd.isUp && !this.isolated.has(id);
     const canReach = (other: string) => !this.isPortBlocked && !this.isolated.has(id) && !this.isolated.has(other);
     const save = async (state: SavedState) => {

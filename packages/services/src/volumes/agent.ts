@@ -1,4 +1,4 @@
-import { type ServicesContext, Signal, VOLUMES_STATE } from "@keelson/fleet/internal";
+import { type ServicesContext, Trigger, VOLUMES_STATE } from "@keelson/fleet/internal";
 import { formatErrorChain, sleep, type UnitName } from "@keelson/types";
 import { parseOptions, type UnitFile } from "@keelson/unit";
 import type { VolumeCluster, VolumeHost } from "@keelson/volumes";
@@ -52,8 +52,8 @@ export class VolumeAgent {
   readonly #current = new Map<string, Current>();
   /** Includes tasks that were aborted and have not ended yet. */
   readonly #running = new Map<Current, Promise<void>>();
-  readonly #scanDue = new Signal();
-  readonly #cleanDue = new Signal();
+  readonly #scanDue = new Trigger();
+  readonly #cleanDue = new Trigger();
   #pauses = { revision: -1, paths: [] as string[], units: [] as UnitName[] };
   #inventory: Inventory | undefined;
   /** Counts the tasks that have taken a volume away, which outdates a scan that is under way. */
@@ -85,7 +85,7 @@ export class VolumeAgent {
     const seen = new Map<string, string>();
     const hasChanged = (topic: string, value: unknown) =>
       seen.get(topic) !== seen.set(topic, JSON.stringify(value)).get(topic);
-    const following = reconcileLoop(this.#options, "tasks on volumes", signal, async () => {
+    const following = reconcileLoop(this.#options, "assignment of tasks on volumes", signal, async () => {
       const { paths, units } = this.#readPauses();
       if (hasChanged("pauses", [paths, units, listArrivals(view, machineId)])) agent.refresh();
       this.#follow();
@@ -114,8 +114,8 @@ export class VolumeAgent {
     });
     await Promise.all([
       following,
-      this.#repeat("measuring the volumes", this.#scanDue, signal, () => this.#scan(host, signal)),
-      this.#repeat("deleting temporary copies", this.#cleanDue, signal, () =>
+      this.#repeat("measuring of the volumes", this.#scanDue, signal, () => this.#scan(host, signal)),
+      this.#repeat("deletion of temporary copies", this.#cleanDue, signal, () =>
         host.clean((id) => this.#isNeeded(id), signal),
       ),
     ]);
@@ -235,17 +235,17 @@ export class VolumeAgent {
   }
 
   /** Does a chore whenever `due` is raised, and from time to time. */
-  async #repeat(what: string, due: Signal, signal: AbortSignal, chore: () => Promise<void>): Promise<void> {
-    const { clock, logger } = this.#options;
-    for (await due.wait(signal); !signal.aborted; ) {
+  async #repeat(name: string, due: Trigger, signal: AbortSignal, chore: () => Promise<void>): Promise<void> {
+    const { clock, logger, loops } = this.#options;
+    const round = async () => {
       const startMs = clock.monotonicMs();
+      // Both chores read whole directory trees, so one that has failed is not repeated any sooner.
       await chore().catch(
-        (error: unknown) => signal.aborted || logger.warn(`${what} failed`, { error: formatErrorChain(error) }),
+        (error: unknown) => signal.aborted || logger.warn(`${name} failed`, { error: formatErrorChain(error) }),
       );
-      const pauseMs = Math.min(HOUR_MS, Math.max(5 * MINUTE_MS, (clock.monotonicMs() - startMs) / SCAN_SHARE));
-      using _ = clock.after(pauseMs, () => due.raise());
-      await due.wait(signal);
-    }
+      return Math.min(HOUR_MS, Math.max(5 * MINUTE_MS, (clock.monotonicMs() - startMs) / SCAN_SHARE));
+    };
+    await loops.run({ name, round, wakeOn: [due], hangMs: 24 * HOUR_MS }, signal);
   }
 
   #publish({ canTransfer }: VolumeHost): void {

@@ -1,4 +1,4 @@
-import type { ServicesContext } from "@keelson/fleet/internal";
+import { runDuties, type ServicesContext } from "@keelson/fleet/internal";
 import { parseJsonObject } from "@keelson/types";
 import type { Term } from "../controller/election.ts";
 import type { ServiceView } from "../core/view.ts";
@@ -64,7 +64,7 @@ export function hasUnreadable(view: ServiceView): boolean {
 
 /** Carries out the operations on volumes during one term, and starts the ones that are due. `prepare` creates the backup key. */
 export async function controlVolumes(context: Context, term: Term, prepare: () => Promise<unknown>): Promise<void> {
-  await Promise.all([runOperations(context, term), runDuties(context, term, prepare)]);
+  await Promise.all([runOperations(context, term), keepUp(context, term, prepare)]);
 }
 
 async function commit(term: Term, { conditions, writes }: Transaction): Promise<boolean> {
@@ -75,40 +75,34 @@ function runOperations(context: Context, term: Term): Promise<void> {
   const { view, clock, logger } = context;
   let since = new Map<string, number>();
   return reconcileLoop(context, "operation on volumes", term.signal, async () => {
-    const [before, errors]: [typeof since, unknown[]] = [since, []];
+    const before = since;
     since = new Map();
-    for (const { id } of listOpen(view)) {
+    await runDuties(listOpen(view), async ({ id }) => {
       const operation = view.get("operation", id);
       if (
         operation === undefined ||
         operation.end !== undefined ||
         (operation.plan === undefined && hasUnreadable(view))
       )
-        continue;
+        return;
       const nowMs = clock.monotonicMs();
       const measure = (fact: string) =>
         nowMs - since.getOrInsertComputed(`${id} ${fact}`, (key) => before.get(key) ?? nowMs);
-      try {
-        if (!(await commit(term, stepOperation(readSituation(context), operation, measure)))) continue;
-        const next = view.get("operation", id) ?? operation;
-        logger.info("operation has advanced", {
-          id,
-          kind: next.kind,
-          subject: next.subject,
-          phase: readPhase(next),
-          result: next.end?.message,
-        });
-      } catch (error) {
-        // One operation must not hold up the others.
-        errors.push(error);
-      }
-    }
-    if (errors.length > 0) throw errors[0];
+      if (!(await commit(term, stepOperation(readSituation(context), operation, measure)))) return;
+      const next = view.get("operation", id) ?? operation;
+      logger.info("operation has advanced", {
+        id,
+        kind: next.kind,
+        subject: next.subject,
+        phase: readPhase(next),
+        result: next.end?.message,
+      });
+    });
     return listOpen(view).length > 0 ? BUSY_MS : IDLE_MS;
   });
 }
 
-function runDuties(context: Context, term: Term, prepare: () => Promise<unknown>): Promise<void> {
+function keepUp(context: Context, term: Term, prepare: () => Promise<unknown>): Promise<void> {
   const { view, clock } = context;
   let lastMs = -Infinity;
   return reconcileLoop(context, "upkeep of volumes", term.signal, async () => {
@@ -118,11 +112,11 @@ function runDuties(context: Context, term: Term, prepare: () => Promise<unknown>
     const restMs = lastMs + DUTY_MS - clock.monotonicMs();
     if (restMs > 0) return restMs;
     await prepare();
-    for (const duty of DUTIES) {
+    await runDuties(DUTIES, async (duty) => {
       const change = new Transaction(view);
       duty(readSituation(context), change);
       await commit(term, change);
-    }
+    });
     lastMs = clock.monotonicMs();
     return IDLE_MS;
   });
