@@ -1,7 +1,7 @@
 import { StoreCompactedError, StoreUnavailableError } from "@keelson/coordination";
 import { MemoryEtcd, MemoryStore } from "@keelson/coordination/testing";
 import { Prng, SimClock } from "@keelson/testkit";
-import { type Logger, silentLogger } from "@keelson/types";
+import { type Logger, silentLogger, sleep } from "@keelson/types";
 import { parseOptions } from "@keelson/unit";
 import { expect, it, vi } from "vitest";
 import type { FleetStore } from "../store.ts";
@@ -85,4 +85,38 @@ it("logs once that it cannot reach the store", async () => {
   await running;
   expect(read.mock.calls.length).toBeGreaterThan(10);
   expect(warn).toHaveBeenCalledTimes(1);
+});
+
+/** A registry whose requests and watch take some time. */
+async function delayed({ requestMs, watchMs }: { requestMs: number; watchMs: number }) {
+  const [clock, stop] = [new SimClock(), new AbortController()];
+  const etcd = new MemoryEtcd(clock);
+  const store = new MemoryStore(etcd, { latencyMs: requestMs / 2, timeoutMs: 60_000 });
+  store.watch = async function* (...args) {
+    for await (const batch of new MemoryStore(etcd).watch(...args)) yield await sleep(clock, watchMs).then(() => batch);
+  };
+  const registry = new Registry({ store, clock, random: new Prng(1), logger: silentLogger });
+  void registry.run(stop.signal);
+  const pass = (ms: number) => clock.runAsync(clock.monotonicMs() + ms);
+  await pass(60_000);
+  const reads = vi.spyOn(store, "read");
+  const write = (name: string) =>
+    registry.commit([], [{ type: "put", key: registry.keys.machineMetadata("m1", name), value: "" }]);
+  return { etcd, registry, reads, write, pass, [Symbol.dispose]: () => stop.abort() };
+}
+
+it("waits for a watch that is as slow as the requests, instead of reading all keys", async () => {
+  using world = await delayed({ requestMs: 1_000, watchMs: 5_000 });
+  const writing = world.write("a");
+  await world.pass(60_000);
+  expect([(await writing).revision, world.reads.mock.calls.length]).toEqual([world.registry.revision, 0]);
+});
+
+it("reads all keys soon when only the watch hangs, and shares the read among all who wait", async () => {
+  using world = await delayed({ requestMs: 10, watchMs: 3_600_000 });
+  const writing = Promise.all(["a", "b", "c", "d", "e", "f", "g", "h"].map(world.write));
+  await world.pass(1_500);
+  await writing;
+  expect(world.registry.revision).toBe(world.etcd.revision);
+  expect(world.reads.mock.calls.length).toBeLessThanOrEqual(2);
 });

@@ -1,4 +1,11 @@
-import { type Snapshot, StoreCompactedError, StoreUnavailableError } from "@keelson/coordination";
+import {
+  type CommitResult,
+  type Condition,
+  type Snapshot,
+  StoreCompactedError,
+  StoreUnavailableError,
+  type Write,
+} from "@keelson/coordination";
 import { SystemRandom } from "@keelson/log/system";
 import { Backoff, type Clock, formatErrorChain, type Logger, type Random, type Revision, sleep } from "@keelson/types";
 import type { FleetStore } from "../store.ts";
@@ -16,6 +23,9 @@ export interface RegistryOptions {
   readonly keyPrefix?: string;
 }
 
+/** The watch gets this time to deliver a write, in addition to `PATIENCE` times the duration of recent requests, but at most `WATCH_MS_MAX`. */
+const [WATCH_MS_MIN, WATCH_MS_MAX, PATIENCE] = [1_000, 15_000, 4];
+
 /**
  * A cached view of fleet's keys, read once and then updated by a single watch. Engine, agent and API of a machine
  * share one. The view always shows one whole revision of the store; {@link sync} makes it include everything written
@@ -31,6 +41,10 @@ export class Registry {
   readonly #listeners = new Set<(topics: ReadonlySet<Topic>) => void>();
   readonly #waiters = new Set<() => void>();
   #revision: Revision = 0;
+  #reading: Promise<unknown> | undefined;
+  #nextRead: Promise<void> | undefined;
+  /** The duration of the last read of all keys. */
+  #readMs = 0;
 
   constructor(options: RegistryOptions) {
     this.store = options.store;
@@ -87,13 +101,48 @@ export class Registry {
   }
 
   /**
-   * Reads all keys. Afterwards the view includes all writes that completed before the call.
+   * Reads all keys. Afterwards the view includes all writes that completed before the call. Calls during a read share the next one.
    *
    * @throws StoreUnavailableError also when the store has lost all units, which is no reason to stop them
    */
-  async sync(): Promise<void> {
-    const known = this.#revision;
+  sync(): Promise<void> {
+    if (this.#reading === undefined) {
+      const read = this.#read().finally(() => (this.#reading = undefined));
+      this.#reading = read.catch(() => {});
+      return read;
+    }
+    this.#nextRead ??= this.#reading.then(() => {
+      this.#nextRead = undefined;
+      return this.sync();
+    });
+    return this.#nextRead;
+  }
+
+  /** Commits a transaction. If it has written, the view includes it afterwards. @throws StoreUnavailableError, LeaseGoneError */
+  async commit(conditions: readonly Condition[], writes: readonly Write[]): Promise<CommitResult> {
+    const startMs = this.#clock.monotonicMs();
+    const result = await this.store.commit(conditions, writes);
+    if (result.isCommitted && writes.length > 0)
+      await this.catchUp(result.revision, this.#clock.monotonicMs() - startMs);
+    return result;
+  }
+
+  /**
+   * Makes the view include a revision that a request of `requestMs` has returned. The watch normally delivers it. It does not if its member hangs, or if
+   * the revision has changed none of fleet's keys, and only then does reading all keys help. On an overloaded machine that read would add to the load,
+   * so the watch gets more time the slower the requests are.
+   */
+  async catchUp(revision: Revision, requestMs: number): Promise<void> {
+    const patienceMs = Math.min(WATCH_MS_MIN + PATIENCE * (requestMs + this.#readMs), WATCH_MS_MAX);
+    if (await this.waitFor(revision, patienceMs)) return;
+    // After a stall of this process, timers fire before the input that has arrived meanwhile is read.
+    if (!(await this.waitFor(revision, 0))) await this.sync();
+  }
+
+  async #read(): Promise<void> {
+    const [known, startMs] = [this.#revision, this.#clock.monotonicMs()];
     const snapshot = await this.store.read([{ prefix: this.keys.prefix }]);
+    this.#readMs = this.#clock.monotonicMs() - startMs;
     // Without a restore, a read includes every revision that was known before it.
     const isRestored = snapshot.revision < known && this.#revision >= known;
     if (!isRestored && snapshot.revision < this.#revision) return;
@@ -105,6 +154,7 @@ export class Registry {
 
   /** Waits until the view includes a revision, and returns true; returns false after `timeoutMs`. */
   async waitFor(revision: Revision, timeoutMs = 5_000): Promise<boolean> {
+    if (this.#revision >= revision) return true;
     const deadline = new AbortController();
     using _ = this.#clock.after(timeoutMs, () => deadline.abort());
     const wake = new Signal();

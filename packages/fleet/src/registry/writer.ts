@@ -154,11 +154,7 @@ export class RegistryWriter {
     for (let tries = 0; tries < TRIES_MAX; tries++) {
       const attempt = await prepare();
       if ("done" in attempt) return attempt.done;
-      const { isCommitted, revision } = await this.#registry.store.commit(attempt.conditions, attempt.writes);
-      if (isCommitted) {
-        if (attempt.writes.length > 0 && !(await this.#registry.waitFor(revision, 1_000))) await this.#registry.sync();
-        return attempt.then;
-      }
+      if ((await this.#registry.commit(attempt.conditions, attempt.writes)).isCommitted) return attempt.then;
       await this.#registry.sync();
     }
     throw new ContentionError(`others kept changing the same unit; gave up after ${TRIES_MAX} tries`);
