@@ -1,10 +1,10 @@
-import type { Session } from "@keelson/coordination";
 import { SystemRandom } from "@keelson/log/system";
 import type { TlsPolicy, TlsSettings } from "@keelson/tls";
 import { type Clock, type Logger, type Random, sleep } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
 import { Agent, type LeaveOptions, type MachineIdentity } from "./agent/agent.ts";
-import { Leases } from "./agent/leases.ts";
+import { LagClock } from "./agent/lag-clock.ts";
+import { DEFAULT_TTL_MS, Leases } from "./agent/leases.ts";
 import type { AgentMemoryStore } from "./agent/record.ts";
 import type { ApiAccess } from "./api/context.ts";
 import { ApiServer } from "./api/server.ts";
@@ -40,8 +40,10 @@ export interface FleetdOptions {
   readonly apiTls?: ApiTls;
   /** Decides who may make which call. Default: every client may make all. */
   readonly access?: ApiAccess | undefined;
-  /** Time to live of the machine's and the engine's lease. Default 4 s. */
+  /** Time to live of the machine's lease. Default 4 s. A slow machine extends it. */
   readonly ttlMs?: number;
+  /** The time that this process took to load. If that was half of `ttlMs` or more, the machine is slow and begins with an extended lease. */
+  readonly loadMs?: number;
   readonly keyPrefix?: string;
   /** Whether this machine may become the leader. Default true. */
   readonly hasEngine?: boolean;
@@ -72,6 +74,7 @@ type Settings = FleetdOptions & { readonly random: Random };
 interface Daemons {
   readonly agent: Agent;
   readonly engine: Engine;
+  readonly leases: Leases;
   readonly services: LazyServices | undefined;
   readonly conditions: ConditionMonitor;
   readonly stop: AbortController;
@@ -108,7 +111,7 @@ export class Fleetd {
     this.#fail = failure.reject;
     this.#following = registry.run(this.#stop.signal);
     this.#following.catch(this.#fail);
-    this.#daemons = this.#startDaemons(options);
+    this.#daemons = this.#startDaemons(options, (options.loadMs ?? 0) >= (options.ttlMs ?? DEFAULT_TTL_MS) / 2);
   }
 
   /**
@@ -168,9 +171,10 @@ export class Fleetd {
     // Sequentially: of two engines that are started at once, only one would be stopped later.
     const restarted = this.#restarting.then(() => this.#restart(changes));
     this.#restarting = restarted;
-    const session = await restarted;
-    if (session === undefined) return;
-    if (changes.standby !== undefined) return await session.close({ revoke: false });
+    const old = await restarted;
+    if (old === undefined) return;
+    if (old.agent.problem !== undefined) return await old.leases.close({ revoke: true });
+    if (changes.standby !== undefined) return await old.leases.close({ revoke: false });
     // Revoke the old lease only when all keys are attached to the new one: other machines would otherwise take this
     // one for dead.
     const { clock } = this.#options;
@@ -179,7 +183,7 @@ export class Fleetd {
     // The proxy and the other parts of the machine report their states shortly after the agent.
     await sleep(clock, 1_000, this.#stop.signal);
     await this.agent.untilPublished(this.#daemons.stop.signal);
-    await session.close({ revoke: true });
+    await old.leases.close({ revoke: true });
   }
 
   /** Stops everything. Units keep running unless `drain` is set; see {@link Agent.leave}. The store stays open. */
@@ -191,19 +195,22 @@ export class Fleetd {
     await this.agent.leave(options);
   }
 
-  /** Replaces engine and agent, unless fleetd is stopping. Returns the session of the old agent. */
-  async #restart(changes: Reconfiguration): Promise<Session | undefined> {
+  /** Replaces engine and agent, unless fleetd is stopping. Returns the old ones. */
+  async #restart(changes: Reconfiguration): Promise<Daemons | undefined> {
     const old = this.#daemons;
     old.stop.abort();
     await old.runs.catch(() => {});
     if (this.#stop.signal.aborted) return undefined;
     const machine = { ...changes.machine, id: this.#options.machine.id };
-    this.#daemons = this.#startDaemons({ ...this.#options, ...changes, machine });
-    return old.agent.session;
+    this.#daemons = this.#startDaemons({ ...this.#options, ...changes, machine }, old.leases.isExtended);
+    return old;
   }
 
-  #startDaemons(options: Settings): Daemons {
-    const { store, manager, memory, clock, random, logger, machine, ttlMs, launchProof } = options;
+  #startDaemons(options: Settings, isSlow: boolean): Daemons {
+    const { store, manager, memory, random, logger, machine, ttlMs = DEFAULT_TTL_MS, launchProof } = options;
+    const leases = new Leases(options.clock, ttlMs);
+    if (isSlow) leases.noteSlowness();
+    const clock = new LagClock(options.clock, ttlMs, () => leases.noteSlowness());
     const { registry } = this;
     // A socket is a valid address for other fleetds on the same host, as in tests and demonstrations.
     const ownUrl = this.urls.find((url) => /^https?:/.test(url)) ?? this.urls.find((url) => url.startsWith("unix:"));
@@ -211,10 +218,8 @@ export class Fleetd {
       ...(ownUrl === undefined ? {} : { apiUrl: reachableUrl(ownUrl, machine.publicIp) }),
       ...machine,
     };
-    const ttl = ttlMs === undefined ? {} : { ttlMs };
     const proof = launchProof === undefined ? {} : { launchProof };
-    const [leases, loops] = [new Leases(clock, ttlMs), new Loops(clock, logger)];
-    const shared = { store, registry, clock, random, logger, ...ttl, leases, loops };
+    const shared = { store, registry, clock, random, logger, ttlMs, leases, loops: new Loops(clock, logger) };
     const { standby, hasEngine = true, openServices } = options;
     const stop = new AbortController();
     const lastState =
@@ -257,7 +262,7 @@ export class Fleetd {
       parts.push(new EventRecorder({ ...shared, engine, services, conditions }).run(stop.signal));
     const runs = Promise.all(parts);
     runs.catch(this.#fail);
-    return { agent, engine, services, conditions, stop, runs, standby };
+    return { agent, engine, leases, services, conditions, stop, runs, standby };
   }
 }
 

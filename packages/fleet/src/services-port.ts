@@ -23,7 +23,7 @@ export interface ServicesContext {
   readonly agent: Pick<Agent, "republish" | "publishProxyState" | "publishState" | "refresh" | "listUnits" | "isReady">;
   readonly machineId: MachineId;
   readonly hasEngine: boolean;
-  /** Opens the lease for an election. */
+  /** The lease of this machine, for elections. */
   readonly leases: Leases;
   readonly loops: Loops;
   readonly clock: Clock;

@@ -31,6 +31,7 @@ export async function runFleetd(
   env: Record<string, string | undefined>,
   reload: () => Config,
 ): Promise<number> {
+  const loadMs = performance.now();
   const root = createLogger({
     component: "fleetd",
     level: given.verbosity > 0 ? "debug" : "info",
@@ -77,6 +78,7 @@ export async function runFleetd(
     ...(admin === undefined ? config.apiTls : { apiTls: admin.tls }),
     access: admin?.access ?? adoptable(config, client, restart.resolve),
     ttlMs: config.ttlMs,
+    loadMs,
     keyPrefix: config.etcd.keyPrefix,
     hasEngine,
     standby,

@@ -55,7 +55,7 @@ export interface AgentOptions {
   readonly machine: MachineIdentity;
   /** Time without a renewal after which the machine counts as dead. Default 4 s. */
   readonly ttlMs?: number;
-  /** Replaces `ttlMs`, so that the agent and the elections of a machine extend their leases together. */
+  /** Replaces `ttlMs`, so that the agent and the elections of a machine share one lease. */
   readonly leases?: Leases;
   /** Set if the machine runs the replicas of services. */
   readonly hooks?: UnitHooks;

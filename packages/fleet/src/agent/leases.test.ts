@@ -35,6 +35,7 @@ function startMachine(etcd: MemoryEtcd, clock: SimClock, instance = "first", pub
   for (const part of [registry, registration, publisher, engine]) void part.run(stop.signal);
   return {
     store,
+    leases: shared.leases,
     registration,
     engine,
     /** Cuts the machine off for a while, and reports whether the cluster has lost it. */
@@ -127,4 +128,42 @@ it("does not take its own extended lease for another machine after a power cut",
   expect(next.registration.problem).toMatch(/^waiting for the lease of an earlier run/);
   await pass(clock, 10_000);
   expect(next.registration.problem).toBeUndefined();
+});
+
+const listLeases = (etcd: MemoryEtcd) =>
+  etcd.read([{ prefix: keys.prefix }]).entries.flatMap(({ lease }) => (lease === 0n ? [] : lease));
+
+it("keeps the registration, the states and the election with one lease", async () => {
+  using world = await setUp();
+  const leases = listLeases(world.etcd);
+  expect([leases.length, new Set(leases).size]).toEqual([3, 1]);
+});
+
+it("extends the lease of a slow machine before it is lost, and keeps it for as long as the machine is slow", async () => {
+  using world = await setUp();
+  const { clock, etcd, machine } = world;
+  const counts = new Set<number>();
+  using _ = etcd.onChange(() => counts.add(etcd.read([{ key: keys.machine("m1") }, { key: STATE }]).entries.length));
+  for (let i = 0; i < 4; i++) {
+    machine.leases.noteSlowness();
+    await pass(clock, 400_000);
+    await machine.stall(6_000);
+  }
+  expect([[...counts], machine.engine.isLeader, new Set(listLeases(etcd)).size]).toEqual([[2], true, 1]);
+});
+
+it("gives up a place in an election although etcd is briefly away, and keeps the lease", async () => {
+  using world = await setUp();
+  const { clock, etcd, machine } = world;
+  const { store, leases } = machine;
+  const session = await leases.open(store);
+  void store.campaign(session, "election", "m1", new AbortController().signal);
+  await pass(clock, 100);
+  expect(etcd.read([{ prefix: "election/" }]).entries).toHaveLength(1);
+  store.setConnected(false);
+  void leases.resign(store, "election", session, AbortSignal.abort());
+  await pass(clock, 1_000);
+  store.setConnected(true);
+  await pass(clock, 10_000);
+  expect([etcd.read([{ prefix: "election/" }]).entries, session.lost.aborted]).toEqual([[], false]);
 });

@@ -4,7 +4,6 @@ import type { Keys } from "../registry/keys.ts";
 import { formatMachine, type MachineRecord, parseMachine } from "../registry/records.ts";
 import type { FleetStore } from "../store.ts";
 import { explainRefusal, NO_STORE, STORE_FULL } from "../store-problem.ts";
-import { aborted } from "../time.ts";
 import type { Leases } from "./leases.ts";
 
 /** The machine's registration, as of one write of its key. */
@@ -39,10 +38,10 @@ export class Registration {
   #session: Session | undefined;
   #problem: string | undefined = "not registered yet";
   #refusal: string | undefined;
-  /** Sessions of registrations whose outcome is unknown: the machine's key may be attached to one of them. */
-  readonly #doubtful: Session[] = [];
-  /** Extended sessions that are no longer needed. They are revoked when the machine and its states have moved to a new session. */
-  readonly #outdated: Session[] = [];
+  /** The time to live of the lease that the machine was last registered with. */
+  #ttlMs = 0;
+  /** The record of the last registration. */
+  #record: MachineRecord;
   /** The time to live of the lease with which another fleetd has registered this machine id, if that lease is extended. */
   #otherTtlMs = 0;
   /** Set from the loss of a session until the machine's key has been read again. */
@@ -50,6 +49,7 @@ export class Registration {
 
   constructor(options: RegistrationOptions) {
     this.#options = options;
+    this.#record = options.machine;
   }
 
   /** The session of the machine's key; undefined while it is not registered. */
@@ -68,7 +68,7 @@ export class Registration {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, random, logger, leases, onMembership } = this.#options;
+    const { clock, random, logger, onMembership } = this.#options;
     const unreachable = new Backoff({ clock, random, minMs: 100, maxMs: 2_000 });
     const duplicate = new Backoff({ clock, random, minMs: 1_000, maxMs: 60_000 });
     let takenSinceMs: number | undefined;
@@ -86,7 +86,7 @@ export class Registration {
         const { session } = membership;
         this.#session = session;
         this.#problem = undefined;
-        logger.info("machine registered", { machineId: this.#options.machine.id, ttlMs: leases.ttlMs });
+        logger.info("machine registered", { machineId: this.#options.machine.id, ttlMs: this.#ttlMs });
         onMembership(membership);
         await this.#hold(AbortSignal.any([signal, session.lost]));
         if (signal.aborted) break;
@@ -94,8 +94,7 @@ export class Registration {
           this.#hasLostSession = true;
           throw new LeaseGoneError("machine's lease has ended");
         }
-        // The machine's key stays under the extended lease until the next round has written it again.
-        this.#outdated.push(...leases.shorten());
+        // The machine's key stays under the outdated lease until the next round has written it again.
         this.#session = undefined;
         onMembership(undefined);
       } catch (error) {
@@ -105,7 +104,6 @@ export class Registration {
         this.#refusal = explainRefusal(error);
         if (this.#refusal === STORE_FULL) this.#options.onStoreFull?.();
         this.#problem = this.#refusal ?? NO_STORE;
-        await this.#session?.close({ revoke: false });
         this.#session = undefined;
         onMembership(undefined);
         await unreachable.wait(signal);
@@ -121,7 +119,7 @@ export class Registration {
     const session = this.#session;
     const old = await this.#read();
     if (session === undefined || session !== this.#session || this.#isTaken(old)) return undefined;
-    return await this.#write(session, old?.modRevision ?? 0, this.#describe());
+    return await this.#write(session, old?.modRevision ?? 0, this.#record);
   }
 
   /**
@@ -130,16 +128,16 @@ export class Registration {
    * receives the membership of that time, for the keys that are to stay with the machine's.
    */
   async leave(keepMs: number | undefined, onKept: (membership: Membership) => Promise<void>): Promise<void> {
-    const session = this.#session;
+    const [session, { leases }] = [this.#session, this.#options];
     this.#session = undefined;
     this.#problem = "shutting down";
-    if (session === undefined) return;
+    if (session === undefined) return await leases.close({ revoke: keepMs === undefined });
     if (keepMs === undefined) {
       // Others recognize by the empty instance that the machine was not lost.
       const old = await this.#read().catch(() => undefined);
       const left = { ...this.#options.machine, instance: "" };
       if (old !== undefined && !this.#isTaken(old)) await this.#write(session, old.modRevision, left).catch(() => {});
-      return await session.close({ revoke: true });
+      return await leases.close({ revoke: true });
     }
     try {
       const { store, machine } = this.#options;
@@ -153,20 +151,16 @@ export class Registration {
     } catch (error) {
       this.#options.logger.warn("machine's key may expire early", { error });
     }
-    await session.close({ revoke: false });
+    await leases.close({ revoke: false });
   }
 
-  /** Resolves when the signal aborts, or when an extended lease has lasted long enough to be shortened. */
+  /** Resolves when the signal aborts, or when the lease should be replaced by a longer or a shorter one. */
   async #hold(signal: AbortSignal): Promise<void> {
-    const { clock, leases, untilPublished } = this.#options;
-    if (this.#outdated.length > 0) await untilPublished(signal);
-    for (const session of this.#outdated.splice(0)) void session.close({ revoke: true });
-    await (leases.isExtended ? sleep(clock, leases.calmMs, signal) : aborted(signal));
-  }
-
-  #describe(): MachineRecord {
-    const { machine, leases } = this.#options;
-    return leases.isExtended ? { ...machine, extendedTtlMs: leases.ttlMs } : machine;
+    const { leases, untilPublished } = this.#options;
+    if (leases.hasReplaced) await untilPublished(signal);
+    // The time to live may have changed again, and then the current lease is among the replaced ones.
+    if (!signal.aborted && leases.ttlMs === this.#ttlMs) leases.revokeReplaced();
+    await leases.untilOutdated(this.#ttlMs, signal);
   }
 
   /**
@@ -188,26 +182,16 @@ export class Registration {
 
   /** Registers the machine. Returns undefined when another fleetd uses its id. */
   async #register(): Promise<Membership | undefined> {
-    const { store, leases } = this.#options;
+    const { store, leases, machine } = this.#options;
     const old = await this.#read();
     // The key outlasts an outage of etcd, because a new leader renews all leases. That is no sign of a slow machine.
     if (this.#hasLostSession && old === undefined) leases.noteLoss();
     this.#hasLostSession = false;
     this.#otherTtlMs = parseMachine(old?.value ?? "")?.extendedTtlMs ?? 0;
     if (this.#isTaken(old)) return undefined;
-    const session = await leases.open(store);
-    try {
-      const membership = await this.#write(session, old?.modRevision ?? 0, this.#describe());
-      if (membership !== undefined) {
-        for (const other of this.#doubtful.splice(0)) void other.close({ revoke: true });
-        return membership;
-      }
-    } catch (error) {
-      this.#doubtful.push(session);
-      throw error;
-    }
-    await session.close({ revoke: true });
-    return undefined;
+    this.#ttlMs = leases.ttlMs;
+    this.#record = leases.isExtended ? { ...machine, extendedTtlMs: leases.ttlMs } : machine;
+    return await this.#write(await leases.open(store), old?.modRevision ?? 0, this.#record);
   }
 
   /** Reads the machine's key. */

@@ -24,7 +24,7 @@ export interface EngineOptions {
    * Time until a dead leader is replaced, and for which absent machines count as alive after an outage. Default 4 s.
    */
   readonly ttlMs?: number;
-  /** Opens the lease for the election. Default: it always has the time to live `ttlMs`. */
+  /** The lease of the machine, which the election shares. Default: the engine has its own, with the time to live `ttlMs`. */
   readonly leases?: Leases;
   /** Maximum number of units in one transaction, up to 40, the default. */
   readonly unitsPerCommit?: number;
@@ -51,6 +51,7 @@ export class Engine {
   readonly #options: Required<EngineOptions>;
   readonly #planner: Planner;
   readonly #writer: PlanWriter;
+  readonly #hasOwnLease: boolean;
   #isLeader = false;
   #leaderSinceMs = 0;
   #waitingUnits = 0;
@@ -71,6 +72,7 @@ export class Engine {
       random: new SystemRandom(),
       ...options,
     };
+    this.#hasOwnLease = options.leases === undefined;
     this.#planner = new Planner(options.clock, options.logger);
     this.#writer = new PlanWriter(this.#options);
     this.#options.metrics.gauge(
@@ -96,7 +98,7 @@ export class Engine {
 
   /** Campaigns for the leadership, leads, and campaigns again, until the signal aborts; then resigns at once. */
   async run(signal: AbortSignal): Promise<void> {
-    const { store, clock, random, logger, ttlMs, leases } = this.#options;
+    const { store, registry, clock, random, logger, ttlMs, leases } = this.#options;
     const backoff = new Backoff({ clock, random, minMs: 200, maxMs: 2_000 });
     let contactMs = clock.monotonicMs();
     let session: Session | undefined;
@@ -123,12 +125,11 @@ export class Engine {
         await backoff.wait(signal);
       } finally {
         this.#isLeader = false;
-        if (session?.lost.aborted === true || signal.aborted) {
-          await session?.close({ revoke: true });
-          session = undefined;
-        }
+        if (session?.lost.aborted === true) session = undefined;
       }
     }
+    if (this.#hasOwnLease) await leases.close({ revoke: true });
+    else if (session !== undefined) await leases.resign(store, registry.keys.engineElection, session, signal);
   }
 
   async #stand(session: Session, signal: AbortSignal): Promise<void> {
@@ -201,13 +202,14 @@ export class Engine {
     metrics.count("fleet_engine_reconcile_count_total");
     this.#waitingUnits = plan.waiting.size;
     this.#countReasons(plan);
+    const writtenMs = clock.monotonicMs();
     const { isDone, lastRevision } = await this.#writer.write(
       mandate,
       changesOf(plan, units, view.machines, pinRevisions),
     );
     await this.#writer.collectGarbage(mandate);
     // The next round must see the writes of this one, or it would decide on them again.
-    if (!isDone || (lastRevision > 0 && !(await registry.waitFor(lastRevision, 1_000)))) await registry.sync();
+    await (isDone ? registry.catchUp(lastRevision, clock.monotonicMs() - writtenMs) : registry.sync());
     metrics.observe("fleet_engine_reconcile_duration_second", (clock.monotonicMs() - startMs) / 1_000);
     return isDone;
   }

@@ -19,7 +19,7 @@ export function* machineFacts(view: RegistryView): Iterable<Fact> {
         ...subject,
         id: "extended lease",
         reason: "LeaseExtended",
-        message: `has missed its heartbeats repeatedly, so it now counts as lost only after ${extendedTtlMs / 1_000} seconds`,
+        message: `is too slow for its usual heartbeats, so it now counts as lost only after ${extendedTtlMs / 1_000} seconds`,
         isWarning: true,
       };
     for (const [owner, cordon] of cordons)

@@ -19,24 +19,27 @@ export async function whileElected(
   const { registry, clock, random, logger, machineId, leases } = context;
   const { store, keys } = registry;
   const backoff = new Backoff({ clock, random, minMs: 200, maxMs: 2_000 });
+  const election = `${keys.prefix}lease/controller`;
   while (!stop.aborted) {
     let session: Session | undefined;
     try {
       session = await leases.open(store);
-      const mandate = await store.campaign(session, `${keys.prefix}lease/controller`, machineId, stop);
+      const mandate = await store.campaign(session, election, machineId, stop);
       await registry.sync();
       backoff.reset();
       logger.info("deployment controller became leader", { machineId });
       const commit: Term["commit"] = async (conditions, writes) => {
+        const startMs = clock.monotonicMs();
         const { isCommitted, revision } = await store.commit([mandate, ...conditions], writes);
-        if (!(await registry.waitFor(revision, 1_000))) await registry.sync();
+        // After a refusal, too: the next decision must see the change that has caused it.
+        await registry.catchUp(revision, clock.monotonicMs() - startMs);
         return isCommitted;
       };
       await lead({ signal: AbortSignal.any([stop, session.lost]), commit });
     } catch (error) {
       if (!stop.aborted && !(error instanceof StoreUnavailableError) && !(error instanceof LeaseGoneError)) throw error;
     } finally {
-      await session?.close({ revoke: true });
+      if (session !== undefined) await leases.resign(store, election, session, stop);
     }
     await backoff.wait(stop);
   }
