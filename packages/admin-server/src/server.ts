@@ -27,8 +27,8 @@ import type { Parts } from "./api/call.ts";
 import { MachineTls } from "./api-tls.ts";
 import { createSources } from "./conditions/membership.ts";
 import { Layout } from "./layout.ts";
-import { MemberMetrics } from "./member-metrics.ts";
 import { cloneProblem, MemberReconciler } from "./member-reconciler.ts";
+import { OwnMember } from "./own-member.ts";
 import { releaseAfterReboot } from "./reboot-lock.ts";
 import { Services } from "./services.ts";
 import { setClock } from "./system.ts";
@@ -62,7 +62,6 @@ export class AdminServer implements AsyncDisposable {
   readonly access: ApiAccess;
   /** Resolves with the reason when fleetd has to start again. */
   readonly restart: Promise<string>;
-  readonly metrics = new MemberMetrics();
   readonly #parts: Parts;
   readonly #events: EventTarget;
   readonly #stop = new AbortController();
@@ -139,6 +138,7 @@ export class AdminServer implements AsyncDisposable {
       etcd,
       layout,
       services,
+      member: new OwnMember(),
       reconciler,
       addresses,
       tokenProblem,
@@ -147,6 +147,11 @@ export class AdminServer implements AsyncDisposable {
       fleetSocket,
     };
     return new AdminServer(parts, events);
+  }
+
+  /** The size of its etcd member, in the text format of Prometheus. */
+  get metrics(): string {
+    return this.#parts.member.metrics;
   }
 
   /** What the machine knows of itself. It has private keys. */
@@ -176,7 +181,7 @@ export class AdminServer implements AsyncDisposable {
 
   /** Returns the checks of this machine's membership, and the list of the cluster's machines. */
   createConditionSources(): ReturnType<typeof createSources> {
-    return createSources(this.#parts, this.tls, this.metrics);
+    return createSources(this.#parts, this.tls);
   }
 
   /** Calls a listener whenever the state may have changed. */
@@ -192,7 +197,7 @@ export class AdminServer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
-    this.metrics[Symbol.dispose]();
+    await this.#parts.member[Symbol.asyncDispose]();
     await this.#parts.reconciler[Symbol.asyncDispose]();
     await this.#parts.agent[Symbol.asyncDispose]();
     this.etcd.close();

@@ -176,6 +176,7 @@ function toStatus(endpoint: string, r: StatusResponse): MemberStatus {
     version: r.version,
     dbSize: Number(r.dbSize),
     dbSizeInUse: Number(r.dbSizeInUse),
+    dbSizeQuota: Number(r.dbSizeQuota),
     leader: r.leader,
     revision: revisionOf(r.header),
     raftTerm: Number(r.raftTerm),

@@ -450,6 +450,8 @@ export interface MemberStatus {
   readonly dbSize: number;
   /** Size of the store in bytes, without free space. */
   readonly dbSizeInUse: number;
+  /** The size at which the member refuses writes, in bytes. Members before etcd 3.6 report 0. */
+  readonly dbSizeQuota?: number;
   /** 0n if there is no leader. */
   readonly leader: MemberId;
   /** Latest revision that this member has applied. */

@@ -86,7 +86,7 @@ export async function runFleetd(
     recordsEvents: true,
     conditionSources: gatherSources(machine.id, readService, client, admin),
     stateDirectory: config.stateDirectory,
-    extraMetrics: () => releaseMetrics() + (admin?.metrics.text ?? ""),
+    extraMetrics: () => releaseMetrics() + (admin?.metrics ?? ""),
     openServices: servicesOf(config, admin),
   });
   const settings = new LiveSettings(fleetd, config, reload, logger, admin);

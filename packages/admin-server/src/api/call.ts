@@ -8,6 +8,7 @@ import type { Clock, Logger } from "@keelson/types";
 import type { Addresses } from "../addresses.ts";
 import type { Layout } from "../layout.ts";
 import type { MemberReconciler } from "../member-reconciler.ts";
+import type { OwnMember } from "../own-member.ts";
 import type { Services } from "../services.ts";
 
 /** The parts of a machine that calls use. */
@@ -17,6 +18,7 @@ export interface Parts {
   readonly store: CoordinationStore;
   readonly signer: CertificateSigner;
   readonly services: Services;
+  readonly member: OwnMember;
   readonly reconciler: MemberReconciler;
   readonly addresses: Addresses;
   /** Why the machine's token is ignored. */

@@ -9,7 +9,7 @@ import { readKernelFile, readMountTable } from "@keelson/host/proc";
 import { phaseOf } from "@keelson/trust";
 import { VERSION } from "@keelson/types";
 import { START_ID } from "../addresses.ts";
-import { askMember, checkMembership } from "../conditions/membership.ts";
+import { checkMembership } from "../conditions/membership.ts";
 import { parseServices, parseStat, pickDisks, SERVICE_PROPERTIES, unitOfCgroup } from "../core/proc.ts";
 import { releaseStatus } from "../release.ts";
 import { BUILD, bootId, osVersion, systemctl } from "../system.ts";
@@ -134,6 +134,6 @@ function processes(): Map<number, ReturnType<typeof parseStat>> {
 }
 
 /** Returns the state of the machine's own member. */
-export async function memberState(call: Pick<Call, "signal">): Promise<Status["etcd"]> {
-  return (await askMember(call.signal)).state;
+export async function memberState(call: Pick<Call, "signal" | "member">): Promise<Status["etcd"]> {
+  return (await call.member.ask(call.signal)).state;
 }

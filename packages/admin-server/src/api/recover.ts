@@ -47,7 +47,7 @@ export const RECOVER: Handlers<"stand-alone" | "restore"> = {
       try {
         await services.runMember(state, settings.address.host, true);
         const signal = AbortSignal.timeout(START_MS);
-        while ((await memberState({ signal })) !== "leader") await setTimeout(POLL_MS, undefined, { signal });
+        while ((await memberState({ ...call, signal })) !== "leader") await setTimeout(POLL_MS, undefined, { signal });
       } finally {
         await services.runMember(state, settings.address.host);
       }
