@@ -1,4 +1,11 @@
-import { ProxyError, type ResponseCounts, type ResponsesBySlot, type Traffic } from "./port.ts";
+import {
+  type FailedCheck,
+  type FailedChecks,
+  ProxyError,
+  type ResponseCounts,
+  type ResponsesBySlot,
+  type Traffic,
+} from "./port.ts";
 
 /** Sums the statistics of the backends on the callers' side, by service. Source: HAProxy's management guide, "CSV format". */
 export function parseTraffic(csv: string): Map<string, Traffic> {
@@ -34,6 +41,23 @@ export function parseResponses(csv: string): ResponsesBySlot {
     const slots = found.getOrInsertComputed(service, () => new Map());
     const { responses = 0, errors = 0 } = slots.get(Number(slot)) ?? {};
     slots.set(Number(slot), { responses: responses + ok + redirected + refused + failed, errors: errors + failed });
+  }
+  return found;
+}
+
+/** Returns the replicas on this machine that are down in the statistics of their servers. */
+export function parseFailedChecks(csv: string): FailedChecks {
+  const rows = csv.split("\n").map((line) => line.split(","));
+  const head = rows.find((row) => row.includes("check_status"));
+  if (head === undefined && csv.trim() !== "") throw new ProxyError("HAProxy has no statistics");
+  const found = new Map<string, Map<number, FailedCheck>>();
+  for (const row of rows) {
+    const [, service, slot] = /^at-(.+)-\w+ r(\d+)$/.exec(`${row[0]} ${row[1]}`) ?? [];
+    const read = (name: string) => row[head?.indexOf(name) ?? -1] ?? "";
+    if (service === undefined || !read("status").startsWith("DOWN")) continue;
+    const result = read("check_status");
+    const kind = result.endsWith("TOUT") ? "timeout" : /L4CON|HANA/.test(result) ? "refused" : "error";
+    found.getOrInsertComputed(service, () => new Map()).set(Number(slot), kind);
   }
   return found;
 }

@@ -8,13 +8,20 @@ import { replaceFile } from "@keelson/host/files";
 import { pathExists, readOptional } from "@keelson/host/optional";
 import { listLocalBackends } from "./core/backends.ts";
 import { COMMAND_BYTES_MAX, type ConfirmedCommand, diffCertificates } from "./core/certificates.ts";
-import { ingressPorts } from "./core/frontends.ts";
+import { ALERTS, ingressPorts, WORKER_SOCKET } from "./core/frontends.ts";
 import { type HaproxyState, haproxyCommands, haproxyFiles, haproxyState } from "./core/haproxy-state.ts";
 import { MACHINE_SLOTS_FILE } from "./core/machine-checks.ts";
 import { hasLocalReplica, isHttp, PEER_PORT, type ProxyKeys, type RouteId, type Table } from "./core/table.ts";
 import { ConfigDirectory } from "./directory.ts";
-import { parseResponses, parseTraffic } from "./haproxy-stats.ts";
-import { type Proxy, ProxyError, type ProxyStatus, type ResponsesBySlot, type Traffic } from "./port.ts";
+import { parseFailedChecks, parseResponses, parseTraffic } from "./haproxy-stats.ts";
+import {
+  type Proxy,
+  type ProxyChecks,
+  ProxyError,
+  type ProxyStatus,
+  type ResponsesBySlot,
+  type Traffic,
+} from "./port.ts";
 import { listeningPorts } from "./proc-net.ts";
 
 export interface HaproxyOptions {
@@ -27,6 +34,7 @@ export interface HaproxyOptions {
   readonly procNet?: string;
 }
 
+const MASTER_SOCKET = "master.sock";
 const ANSWER_MS = 20_000;
 const RELOAD_MS = 60_000;
 const POLL_MS = 25;
@@ -36,14 +44,30 @@ const ADDRESS_CHANGED = /^(?:.*changed from|no need to change|nothing changed).*
 
 /** Runs HAProxy by its files and its master socket. Changes of replicas and certificates need no reload. */
 export class Haproxy implements Proxy {
+  readonly checks: ProxyChecks = {
+    watch: (fn, signal) => this.#watchAlerts(fn, signal),
+    readFailed: async () => {
+      const backends = this.#services
+        .filter(hasLocalReplica)
+        .flatMap(({ name, routes }) => routes.flatMap(({ id }) => (id === "all" ? [] : `at-${name}-${id}`)));
+      if (this.#applied === undefined) throw new ProxyError("HAProxy has no current table");
+      return parseFailedChecks(await this.#listServers(backends));
+    },
+  };
   readonly #options: HaproxyOptions;
   readonly #directory: ConfigDirectory;
   #applied: HaproxyState | undefined;
   #services: Table["services"] = [];
+  #isWatched = false;
 
   constructor(options: HaproxyOptions) {
     this.#options = options;
     this.#directory = new ConfigDirectory(options.directory, 0o700);
+  }
+
+  /** Whether the subscription to its alerts is open, which shows that HAProxy is still running. */
+  get isWatched(): boolean {
+    return this.#isWatched;
   }
 
   async apply(table: Table, keys: ProxyKeys): Promise<ProxyStatus> {
@@ -103,11 +127,34 @@ export class Haproxy implements Proxy {
     const backends = this.#services
       .filter((service) => expected?.has(service.name) === true || hasLocalReplica(service))
       .flatMap(({ name, routes }) => routes.flatMap(({ id }) => (isHttp(id) ? listLocalBackends(name, id) : [])));
-    return parseResponses(await this.#ask(backends.map((backend) => `@1 show stat ${backend} 4 -1`)));
+    return parseResponses(await this.#listServers(backends));
   }
 
   async traffic(): Promise<ReadonlyMap<string, Traffic>> {
-    return parseTraffic(await this.#ask(["@1 show stat -1 2 -1"]));
+    return parseTraffic(await this.#ask(["show stat -1 2 -1"], WORKER_SOCKET));
+  }
+
+  #listServers(backends: readonly string[]): Promise<string> {
+    return this.#ask(
+      backends.map((backend) => `show stat ${backend} 4 -1`),
+      WORKER_SOCKET,
+    );
+  }
+
+  async #watchAlerts(fn: () => void, signal: AbortSignal): Promise<void> {
+    const open = (name: string) => connect({ path: join(this.#options.directory, name), signal });
+    // After a reload, the old worker would keep its connection open. The master closes its own, and so reveals the reload.
+    const [master, worker] = [open(MASTER_SOCKET), open(WORKER_SOCKET)];
+    // The answer to the first command confirms the subscription. The second one prints the recent alerts, and then each new one.
+    worker.write(`show version; show events ${ALERTS} -w\n`);
+    worker.on("data", () => {
+      this.#isWatched = true;
+      fn();
+    });
+    const sockets = [master.resume(), worker];
+    await new Promise((resolve) => sockets.map((socket) => socket.on("error", () => {}).on("close", resolve)));
+    for (const socket of sockets) socket.destroy();
+    this.#isWatched = false;
   }
 
   async #send(commands: readonly string[]): Promise<void> {
@@ -155,15 +202,18 @@ export class Haproxy implements Proxy {
     return { workers, reloads: /^\d+ +master +(\d+)/m.exec(list)?.[1] };
   }
 
-  async #ask(commands: readonly string[]): Promise<string> {
+  async #ask(commands: readonly string[], socketName = MASTER_SOCKET): Promise<string> {
     let answers = "";
     for (let i = 0; i < commands.length; i += COMMANDS_PER_LINE)
-      answers += await this.#exchange(`${[...commands.slice(i, i + COMMANDS_PER_LINE), "quit"].join("; ")}\n`);
+      answers += await this.#exchange(
+        `${[...commands.slice(i, i + COMMANDS_PER_LINE), "quit"].join("; ")}\n`,
+        socketName,
+      );
     return answers;
   }
 
-  async #exchange(request: string): Promise<string> {
-    const socket = connect(join(this.#options.directory, "master.sock"));
+  async #exchange(request: string, socketName = MASTER_SOCKET): Promise<string> {
+    const socket = connect(join(this.#options.directory, socketName));
     socket.setTimeout(ANSWER_MS, () => socket.destroy(new Error("timeout")));
     socket.write(request);
     return await text(socket).catch((cause: unknown) => {

@@ -8,7 +8,16 @@ export {
   probeNameServers,
   probePort,
 } from "./path-probes.ts";
-export { type Proxy, ProxyError, type ProxyStatus, type ResponsesBySlot, type Traffic } from "./port.ts";
-export { countConnections, listeningPorts, listTcpPeers, machineRoutes } from "./proc-net.ts";
+export {
+  type FailedCheck,
+  type FailedChecks,
+  type Proxy,
+  type ProxyChecks,
+  ProxyError,
+  type ProxyStatus,
+  type ResponsesBySlot,
+  type Traffic,
+} from "./port.ts";
+export { countConnections, countSockets, listeningPorts, listTcpPeers, machineRoutes } from "./proc-net.ts";
 export { rangeProblem } from "./system-names.ts";
 export { SystemProxy } from "./system-proxy.ts";

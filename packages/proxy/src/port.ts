@@ -35,8 +35,24 @@ export interface ResponseCounts {
 /** Responses by service and slot. */
 export type ResponsesBySlot = ReadonlyMap<string, ReadonlyMap<number, ResponseCounts>>;
 
+/** How a replica has failed its health check. */
+export type FailedCheck = "refused" | "timeout" | "error";
+
+/** The replicas that the proxy has taken out of traffic, by service and slot. */
+export type FailedChecks = ReadonlyMap<string, ReadonlyMap<number, FailedCheck>>;
+
+/** The health checks that a proxy makes of the replicas on its machine. */
+export interface ProxyChecks {
+  /** Calls `fn` once it has subscribed, and then whenever a check may have failed. Resolves when the proxy stops or reloads, or when the signal aborts. */
+  watch(fn: () => void, signal: AbortSignal): Promise<void>;
+  /** @throws ProxyError */
+  readFailed(): Promise<FailedChecks>;
+}
+
 /** The proxy of a machine. It runs in another process, and keeps its last table while fleetd is down. */
 export interface Proxy {
+  /** Missing if the proxy makes no checks. */
+  readonly checks?: ProxyChecks;
   /** Starts the proxy if needed, and resolves when new requests follow the table. Calls must not overlap. @throws ProxyError */
   apply(table: Table, keys: ProxyKeys): Promise<ProxyStatus>;
   /** Returns the number of HTTP requests and TCP connections that a replica on this machine has on some routes. @throws ProxyError */

@@ -1,4 +1,5 @@
 import { readOptional } from "@keelson/host/optional";
+import { readKernelFile } from "@keelson/host/proc";
 
 /** 127.0.0.0/8, the same mapped into IPv6, and ::1, as the kernel prints them. */
 const LOOPBACK = /^(?:(?:0{16}FFFF0000)?\w{6}7F|0{24}01000000):/;
@@ -19,6 +20,12 @@ export async function listeningPorts(net: string, { hasLoopback = true } = {}): 
       .filter((row) => row[3] === "0A" && (hasLoopback || !LOOPBACK.test(row[1] ?? "")))
       .map((row) => Number.parseInt(row[1]?.slice(-4) ?? "", 16)),
   );
+}
+
+/** Returns the number of TCP sockets that listen or are connected. `net` is a directory such as /proc/net. */
+export function countSockets(net: string): number {
+  const counters = readKernelFile(`${net}/sockstat`) + readKernelFile(`${net}/sockstat6`);
+  return counters.matchAll(/^TCP6?: inuse (\d+)/gm).reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
 /** The states in which a server may still send: ESTABLISHED, SYN_RECV, FIN_WAIT1, CLOSE_WAIT and LAST_ACK. */

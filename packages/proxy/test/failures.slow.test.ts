@@ -85,6 +85,36 @@ for (const suite of ["bookworm", "trixie"] as const) {
       expect(await send(m1.connect(c.port, ADDRESS))).toBe("c");
     });
 
+    it("checks a healthy replica only once per interval, and logs nothing about it or about the other proxies", async () => {
+      const { a } = await deploy();
+      const readLogs = () => machines.map(({ readLog }) => readLog?.());
+      await expect.poll(() => a.state.checks).toBeGreaterThan(10);
+      const [logs, before] = [readLogs(), { ...a.state }];
+      // In this time, each proxy checks the other ones twice.
+      await expect.poll(() => a.state.checks).toBeGreaterThan(before.checks + 20);
+      expect(a.state.connections - before.connections).toBeLessThanOrEqual(a.state.checks - before.checks + 1);
+      expect(readLogs()).toEqual(logs);
+    });
+
+    it("announces a failed check to its subscriber, however long it has been quiet, and ends the subscription at a reload", async () => {
+      const { m1, a, b, c } = await deploy();
+      const { checks } = m1.proxy;
+      let alerts = 0;
+      const watching = checks?.watch(() => alerts++, new AbortController().signal);
+      await expect.poll(() => alerts).toBeGreaterThan(0);
+      // HAProxy closes other idle connections to its command line after ten seconds.
+      await expect.poll(() => a.state.checks).toBeGreaterThan(60);
+      expect(await checks?.readFailed()).toEqual(new Map());
+      alerts = 0;
+      a.state.healthStatus = 503;
+      await expect.poll(() => alerts).toBeGreaterThan(0);
+      expect(await checks?.readFailed()).toEqual(new Map([["web", new Map([[1, "error"]])]]));
+      a.stop();
+      await expect.poll(async () => (await checks?.readFailed())?.get("web")?.get(1)).toBe("refused");
+      await applyService(machines, [a, b, c], { ...FAIL_OPEN, maxConnections: 5 });
+      await watching;
+    });
+
     it("fails open with a single replica, unless the service opts out", async () => {
       const { m1, c } = await deploy();
       await applyService(machines, [c], FAIL_OPEN);

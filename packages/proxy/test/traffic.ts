@@ -12,7 +12,7 @@ export const ADDRESS = "240.1.1.0";
 /** Starts a replica that answers with its name. It keeps the responses to /slow, and echoes after an upgrade. */
 export async function startReplica(machine: LabMachine, name: string, port = 0) {
   const [held, seen, sockets] = [[] as ServerResponse[], [] as IncomingMessage[], new Set<Socket>()];
-  const state = { healthStatus: 200, checks: 0 };
+  const state = { healthStatus: 200, checks: 0, connections: 0 };
   const http = createServer((incoming, response) => {
     if (incoming.url === "/up") state.checks++;
     if (incoming.url === "/up") return void response.writeHead(state.healthStatus).end();
@@ -29,10 +29,11 @@ export async function startReplica(machine: LabMachine, name: string, port = 0) 
       .pipe(socket)
       .write("HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n"),
   );
-  const server = (await machine.listen(port)).on(
-    "connection",
-    (socket) => sockets.add(socket) && http.emit("connection", socket),
-  );
+  const server = (await machine.listen(port)).on("connection", (socket) => {
+    state.connections++;
+    sockets.add(socket);
+    http.emit("connection", socket);
+  });
   const stop = () => {
     server.close();
     for (const socket of sockets) socket.destroy();

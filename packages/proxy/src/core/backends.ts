@@ -185,11 +185,17 @@ function formatReplicaCheck({ intervalMs, retries }: HealthCheck = DEFAULT_HEALT
   return `check ${intervals} downinter 250ms fall ${fall} rise 1 observe layer4 error-limit 1 on-error mark-down`;
 }
 
+/**
+ * A replica gets only one regular check. Its other ports and its server in `open-` are checked only after they have refused a connection, until they
+ * accept one again.
+ */
+const PASSIVE_CHECK = formatReplicaCheck({ ...DEFAULT_HEALTH_CHECK, intervalMs: 86_400_000, retries: 1 });
+
 function replicas(service: ProxiedService, { id }: Route, kind: LocalKind): Server[] {
-  const { name, routes, slots, healthCheck, failsOpen, maxConnections } = service;
+  const { name, routes, slots, healthCheck, healthPath, failsOpen, maxConnections } = service;
   const first = routes[0]?.id ?? id;
-  // However strict the service's check is, it must not remove a fallback.
-  const check = formatReplicaCheck(kind === "at" ? healthCheck : DEFAULT_HEALTH_CHECK);
+  const isChecked = kind === "at" && id === (healthPath === undefined ? first : "h0");
+  const check = isChecked ? formatReplicaCheck(healthCheck) : PASSIVE_CHECK;
   const limit = formatQueue(maxConnections, isHttp(id)).options;
   return slots.map((slot, i) => {
     const local = kind === "at" ? slot.local : (slot.fallback?.local ?? (failsOpen ? slot.local : undefined));

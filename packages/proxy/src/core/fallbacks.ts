@@ -9,7 +9,7 @@ import { HOPS_MAX } from "./table.ts";
 export const MACHINES_MAX = HOPS_MAX + 3;
 
 const formatBackendName = (prefix: string) => `str(${prefix}-),concat(,sess.route)`;
-const HAS_FALLBACK = `{ ${formatBackendName("open")},nbsrv -m int gt 0 }`;
+const HAS_FALLBACK = `{ ${formatBackendName("open")},nbsrv -m int gt 0 } { var(sess.route),lua.has_fallback -m str true }`;
 
 /** Rules of the frontend for other proxies. */
 export const FALLBACK_RULES = `  use_backend open-%[var(sess.route)] if { ${formatBackendName("at")},nbsrv -m int eq 0 } ${HAS_FALLBACK}

@@ -16,7 +16,7 @@ import {
 import { CAPACITY, formatShare } from "./limits.ts";
 import { ACCEPT_RETRIES, formatLocalCheck, ROUTE_AS_ID } from "./local-hop.ts";
 import { LOGIN_SCRIPT } from "./logins.ts";
-import { MACHINE_SCRIPT } from "./machine-checks.ts";
+import { ANSWER_CHECK, MACHINE_SCRIPT } from "./machine-checks.ts";
 import { FINAL_STATUS_SETTINGS, IS_REPEATABLE, NAMELESS_RULES } from "./retries.ts";
 import {
   CHALLENGE_PATH,
@@ -46,6 +46,10 @@ const IS_REPLICA = "{ var(sess.route) -m reg .-r[0-9]+$ }";
 /** After a reload, an idle connection is closed by its next response, so that no request crosses the close. */
 const HTTP_OPTIONS = `  option idle-close-on-response\n  option http-ignore-probes\n${RELAXED_PARSER}`;
 const HTTPS_PORT = 443;
+/** The name of the ring buffer in which HAProxy notes each server that goes down. fleetd subscribes to it. */
+export const ALERTS = "alerts";
+/** The socket at which the current worker answers queries. Unlike the master, it can stream the alerts. */
+export const WORKER_SOCKET = "worker.sock";
 
 /** Returns the ports that the ingress needs. */
 export function ingressPorts({ ingress }: Table, keys: ProxyKeys): number[] {
@@ -102,7 +106,12 @@ ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directo
   lua-load ${directory}/${HOLD_SCRIPT}
   lua-load ${directory}/${MACHINE_SCRIPT}
   lua-load ${directory}/${LOGIN_SCRIPT}
+  stats socket ${directory}/${WORKER_SOCKET} mode 600 level operator
+  stats timeout 24d
   log stderr format short daemon info
+  log ring@${ALERTS} format raw daemon alert
+ring ${ALERTS}
+  size 16384
 defaults
   log global
   option dontlog-normal
@@ -158,12 +167,13 @@ backend replica-machines
 /**
  * The connection of a held request is closed after its response. If the replica has moved meanwhile, the caller's proxy would otherwise keep it
  * in its pool, and go on sending requests through this machine. The table `upgraded` counts the WebSockets of local replicas.
+ * With `defer-accept`, a check of the machine's kernel does not wake the proxy.
  */
 function peers(host: HaproxyHost): string {
   const { directory } = host;
   const container = `var(sess.route),map(${directory}/containers.map)`;
   return `frontend peers
-${HTTP_OPTIONS}${bind(host, PEER_PORT, `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required`)}\
+${HTTP_OPTIONS}${bind(host, PEER_PORT, `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required defer-accept`)}\
   tcp-request session set-var(sess.hops) ssl_fc_sni,field(1,-),add(1)
   tcp-request session set-var(sess.port) ssl_fc_sni,field(2,-)
   tcp-request session set-var(sess.route) ssl_fc_sni,field(1,.),field(3,-,0)
@@ -172,6 +182,7 @@ ${formatDeadlineLookup(directory)}\
   tcp-request content ${formatShare("peers")}
   tcp-request content switch-mode http if ${IS_HTTP}
 ${NAMELESS_RULES}\
+  ${ANSWER_CHECK}
   http-request ${formatShare("peers")}
 ${NOTE_REQUEST}${formatRequestHold(directory, "sess.route")}\
   http-response track-sc1 var(sess.route) table upgraded if { status 101 } { srv_name -m beg r }

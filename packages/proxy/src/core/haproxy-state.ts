@@ -8,6 +8,7 @@ import { listRuleFiles } from "./host-rules.ts";
 import { LOCAL_MAP, listLocalHops } from "./local-hop.ts";
 import {
   assignMachineSlots,
+  formatCheckTiming,
   listMachineChecks,
   MACHINE_SCRIPT,
   MACHINE_SCRIPT_TEXT,
@@ -37,7 +38,7 @@ export function haproxyState(table: Table, keys: ProxyKeys, host: HaproxyHost, p
   const machines = assignMachineSlots(table, previous);
   return {
     directory,
-    frontends: formatFrontends(table, keys, host),
+    frontends: formatCheckTiming(machines) + formatFrontends(table, keys, host),
     backends: [
       ...listChecks(machines, directory),
       ...table.services.flatMap((service) => listBackends(service, directory)),

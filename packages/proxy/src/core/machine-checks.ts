@@ -1,6 +1,6 @@
 // Finds machines that are dead, cut off or hung, without the help of fleetd.
 //
-// Each machine is checked twice: its kernel must accept a connection, and its proxy must complete a TLS handshake, which release 0.4.0 also does.
+// Each machine is checked twice: its kernel must accept a connection, and its proxy must answer a request. Earlier releases answer it with an error, which is enough.
 //
 // - A machine that fails one of the checks is *suspect*. It gets no new traffic if a better machine has a replica, and its connections stay open.
 //   A false alarm, as packet loss or a busy CPU can cause, therefore costs no request.
@@ -10,7 +10,7 @@
 // setting the weights of servers, while fleetd sets their addresses and states.
 import { memoize } from "@keelson/types";
 import type { Backend } from "./backends.ts";
-import type { Endpoint, ProxiedService, Table } from "./table.ts";
+import { DOMAIN, type Endpoint, type ProxiedService, type Table } from "./table.ts";
 
 export const MACHINE_SCRIPT = "machines.lua";
 /** The file that passes the {@link MachineSlots} to the next fleetd. */
@@ -18,6 +18,11 @@ export const MACHINE_SLOTS_FILE = "checked-machines";
 
 /** For each server of the checking backends, `ADDRESS PORT`, or an empty string if it is unused. */
 export type MachineSlots = readonly string[];
+
+/** The route of the request that checks a proxy. No service can have this name. */
+const CHECK_ROUTE = "_-h0";
+/** The rule with which the frontend for other proxies answers that request. */
+export const ANSWER_CHECK = `http-request return status 204 if { var(sess.route) -m str ${CHECK_ROUTE} }`;
 
 /** Slots are added in batches, because that needs a reload. */
 const SLOT_BATCH = 16;
@@ -48,7 +53,14 @@ function parseSlot(slot: string): Endpoint | undefined {
   return port === undefined ? undefined : { address, port: Number(port) };
 }
 
-/** Returns the backends that check machines. `inter` is also the timeout, so a silent kernel is found within 4 seconds, and a hung proxy within 6. */
+/**
+ * Returns a section that starts all checks at the same moment, if there are few machines. HAProxy also wakes up for the checks of unused slots, which
+ * costs little only if they coincide. In a large cluster, the handshakes must be spread instead.
+ */
+export const formatCheckTiming = (slots: MachineSlots): string =>
+  slots.length <= SLOT_BATCH ? "global\n  max-spread-checks 1\n" : "";
+
+/** Returns the backends that check machines. A silent kernel is found within 4 seconds, since `inter` is also the timeout, and a hung proxy within 6. */
 export function listMachineChecks(slots: MachineSlots, directory: string): Backend[] {
   const define = (name: string, settings: readonly string[], options: string): Backend => ({
     name,
@@ -66,10 +78,17 @@ export function listMachineChecks(slots: MachineSlots, directory: string): Backe
     define("machine-kernels", [], "inter 500ms downinter 250ms fall 7"),
     define(
       "machine-proxies",
-      // Without `linger`, the other proxy would log a failed handshake.
-      ["option tcp-check", "tcp-check connect default linger"],
-      // A proxy may be failing because it is overloaded, so it then gets fewer handshakes, not more.
-      `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required inter 1500ms downinter 3s fall 3`,
+      // A check that ended with the handshake would close the connection while the other proxy sends its session tickets. That proxy would log an error,
+      // and each check would need a full handshake.
+      [
+        "option tcp-check",
+        "timeout connect 1500ms",
+        `tcp-check connect default linger sni 0-0-${CHECK_ROUTE}.${DOMAIN}`,
+        'tcp-check send "GET / HTTP/1.0\\r\\n\\r\\n"',
+        "tcp-check expect string HTTP/1.",
+      ],
+      // Handshakes are the largest cost of an idle proxy. One that fails may be overloaded, so it gets no more of them.
+      `ssl crt ${directory}/proxy.pem ca-file ${directory}/trusted.pem verify required inter 3s downinter 3s fall 2`,
     ),
   ];
 }
@@ -167,6 +186,18 @@ end)
 
 local function has_healthy(name) return core.backends[name]:get_stats().act > 0 end
 core.register_converters("has_healthy", function(name) return tostring(has_healthy(name)) end)
+
+-- Reports whether a route has a fallback on this machine. The backend "open-" makes no regular checks, so a replica that has refused its check in "at-" does not count.
+core.register_converters("has_fallback", function(route)
+  local checked = core.backends["at-" .. route].servers
+  for id, server in pairs(core.backends["open-" .. route].servers) do
+    local stats = checked[id]:get_stats()
+    if stats.tracked then stats = core.backends[stats.tracked:match("^[^/]+")].servers[id]:get_stats() end
+    local is_refusing = stats.status:match("^DOWN") and (stats.check_status or ""):match("L4CON")
+    if not is_refusing and not server:get_stats().status:match("^[DM]") then return "true" end
+  end
+  return "false"
+end)
 
 -- Returns the name of a server if it gets new traffic. Otherwise, the load balancer chooses.
 core.register_converters("usable_peer", function(id, name)
