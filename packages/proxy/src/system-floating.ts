@@ -11,17 +11,21 @@ const [UNIT, FILE] = ["fleet-floating-address", "keepalived.conf"];
 export class SystemFloatingAddress {
   readonly #directory = new ConfigDirectory("/run/fleet/floating", 0o700);
   #chosen: (Devices & { readonly address: string }) | undefined;
+  /** Whether keepalived is known to be stopped. */
+  #isOff = false;
 
   /** Returns why this machine cannot hold the address, or undefined. @throws ProxyError */
   async apply({ floating, isReady = false }: Partial<Ingress> = {}): Promise<string | undefined> {
-    const isRunning = await pathExists(`/run/${UNIT}`);
     if (floating === undefined) {
-      if (await readOptional(`${this.#directory.path}/${FILE}`)) {
+      if (!this.#isOff && (await readOptional(`${this.#directory.path}/${FILE}`))) {
         await systemctl("stop", UNIT);
         await this.#directory.write(new Map([[FILE, ""]]));
       }
+      this.#isOff = true;
       return undefined;
     }
+    this.#isOff = false;
+    const isRunning = await pathExists(`/run/${UNIT}`);
     if (!(await pathExists("/usr/sbin/keepalived")))
       return "the floating address needs the package keepalived, which this machine does not have";
     const cidrs = Object.entries(networkInterfaces()).flatMap(([name, own = []]) =>

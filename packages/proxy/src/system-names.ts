@@ -26,11 +26,21 @@ export async function rangeProblem(range: string): Promise<string | undefined> {
 export class SystemNames {
   readonly #directory = new ConfigDirectory("/run/fleet/dns", 0o755);
   readonly #zones: ZoneCache = {};
+  /** The last table that was applied completely, with its part of /etc/hosts. */
+  #applied: { readonly table: Table; readonly hosts: string } | undefined;
   #checkedMs = Number.NEGATIVE_INFINITY;
 
   /** @throws ProxyError */
   async apply(table: Table): Promise<void> {
+    const last = this.#applied;
+    if (last?.table === table && (await this.#isIntact(table, last.hosts))) return;
+    this.#applied = undefined;
     const files = nameFiles(table, this.#directory.path, this.#zones);
+    await this.#install(table, files, last?.table === table);
+    this.#applied = { table, hosts: files.get("hosts") ?? "" };
+  }
+
+  async #install(table: Table, files: ReadonlyMap<string, string>, isDamaged: boolean): Promise<void> {
     const [address, settings, projects] = await Promise.all(
       ["address", "dnsmasq.conf", "projects"].map((name) => this.#read(name)),
     );
@@ -43,7 +53,7 @@ export class SystemNames {
     await systemctl("stop", ...[...new Set(projects?.match(/\S+/g)).difference(new Set(servers))].map(nameUnit));
     const wasPending = await this.#directory.isPending();
     const changed = await this.#directory.write(files);
-    const isIntact = !wasPending && (await this.#isIntact(table, files.get("hosts") ?? ""));
+    const isIntact = !isDamaged && !wasPending && (await this.#isIntact(table, files.get("hosts") ?? ""));
     if (isIntact && changed.length === 0) return;
     // A reload does not read the settings, which change only with an upgrade.
     if (settings !== undefined && settings !== files.get("dnsmasq.conf")) await systemctl("try-restart", "fleet-dns");

@@ -15,10 +15,17 @@ export class SystemProxy implements Proxy {
     user: "fleet-proxy",
     start: () => systemctl("start", "fleet-proxy"),
   });
+  readonly checks = this.#haproxy.checks;
+  /** The last table, if it was applied completely. */
+  #applied: { readonly table: Table; readonly keys: string; readonly status: ProxyStatus } | undefined;
 
   async apply(table: Table, keys: ProxyKeys): Promise<ProxyStatus> {
+    const [last, keyText] = [this.#applied, JSON.stringify(keys)];
+    this.#applied = undefined;
     await this.#names.apply(table);
-    const status = await this.#haproxy.apply(table, keys);
+    const isUnchanged = last?.table === table && last.keys === keyText && this.#haproxy.isWatched;
+    const status = isUnchanged ? last.status : await this.#haproxy.apply(table, keys);
+    if (status.takenPorts.length === 0) this.#applied = { table, keys: keyText, status };
     // A problem with the floating address must not keep replicas from getting traffic.
     return { ...status, problem: await this.#floating.apply(table.ingress).catch(formatErrorChain) };
   }
