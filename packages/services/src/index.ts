@@ -8,6 +8,7 @@ import { EmbeddedProxy, type Proxy, SystemProxy } from "@keelson/proxy";
 import type { OpenVolumeHost } from "@keelson/volumes";
 import { LastStateWriter } from "./agent/last-state.ts";
 import { MachineHost } from "./agent/machine-host.ts";
+import { ProxyChecks } from "./agent/proxy-checks.ts";
 import { proxyKeyReader } from "./agent/proxy-keys.ts";
 import { ProxySync } from "./agent/proxy-sync.ts";
 import { Replicas } from "./agent/replicas.ts";
@@ -84,6 +85,7 @@ export async function openServices(context: ServicesContext, options: ServicesOp
   });
   const contents = new Contents({ view, store: registry.store, writer, keyring, machineId, identity });
   const parts: Parts = { ...context, view, writer, keyring, contents, membership, membershipChanges, isEmbedded };
+  const proxyChecks = new ProxyChecks({ ...parts, host, proxy });
   const proxySync = new ProxySync({
     ...parts,
     host,
@@ -102,7 +104,8 @@ export async function openServices(context: ServicesContext, options: ServicesOp
       });
   const lastState = new LastStateWriter(parts);
   const saveLastState = () => lastState.flush();
-  const replicas = new Replicas({ ...parts, saveLastState, images, host, proxy, sync: () => proxySync.sync() });
+  const sync = () => proxySync.sync();
+  const replicas = new Replicas({ ...parts, saveLastState, images, host, proxy, proxyChecks, sync });
   const watchdog = new Watchdog({ ...parts, host, proxy });
   const traffic = new TrafficLog(proxy, context.clock);
   const guard = new MachineGuard(parts, host.state, stateDirectory);
@@ -133,6 +136,7 @@ export async function openServices(context: ServicesContext, options: ServicesOp
       }
       await Promise.all([
         proxySync.run(signal),
+        proxyChecks.run(signal),
         lastState.run(signal),
         watchdog.run(signal),
         reportResponses({ ...parts, host, proxy }, proxySync, signal),

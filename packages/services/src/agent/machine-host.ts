@@ -6,7 +6,7 @@ import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
 import { ignoreMissing, listOptional, readOptional } from "@keelson/host/optional";
-import { countConnections, listeningPorts, machineRoutes } from "@keelson/proxy";
+import { countConnections, countSockets, listeningPorts, machineRoutes } from "@keelson/proxy";
 import { addressAt, subnetsOverlap } from "@keelson/proxy/core";
 import { parseJsonObject, type UnitName } from "@keelson/types";
 import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
@@ -204,6 +204,10 @@ export class MachineHost implements ReplicaHost {
     );
     if (own === undefined || own.ino === ofMachine?.ino) return new Set();
     return await listeningPorts(`/proc/${pid}/net`, { hasLoopback });
+  }
+
+  countSockets(pid: number): number {
+    return countSockets(`/proc/${pid}/net`);
   }
 
   countConnections(pid: number, ports: readonly number[]): Promise<number> {

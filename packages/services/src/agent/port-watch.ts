@@ -1,13 +1,18 @@
 import type { ServicesContext } from "@keelson/fleet/internal";
-import { sleep, type UnitName } from "@keelson/types";
+import type { UnitName } from "@keelson/types";
 import type { UnitStatus } from "@keelson/unit";
 import { selectReportedPorts } from "../core/open-ports.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
 
 /** The limits of the time between two looks. Programs open their ports soon after their start, and reading them takes milliseconds. */
-const [INTERVAL_MS_MIN, INTERVAL_MS_MAX] = [100, 3_000];
+const [INTERVAL_MS_MIN, INTERVAL_MS_MAX] = [100, 2_000];
+/**
+ * Reading the ports makes the kernel walk the connections of the whole machine, so that happens when the replica's number of sockets has changed. A port
+ * that opens while another socket closes is found after at most a quarter of the replica's age, or this time.
+ */
+const FULL_LOOK_MS = 60_000;
 
-interface Options extends Pick<ServicesContext, "agent" | "clock" | "signal"> {
+interface Options extends Pick<ServicesContext, "agent" | "clock" | "loops" | "signal"> {
   readonly host: ReplicaHost;
   /** See `ProxySync.sync`. */
   readonly sync: () => Promise<void>;
@@ -46,12 +51,20 @@ export class PortWatch {
   }
 
   async #watch(name: UnitName, replica: Installed, pid: number): Promise<void> {
-    const { host, clock, signal } = this.#options;
-    const startMs = clock.monotonicMs();
-    while (!signal.aborted && host.state.replicas[name] === replica && this.#pids.get(replica) === pid) {
-      await this.look(name, replica);
-      const ageMs = clock.monotonicMs() - startMs;
-      await sleep(clock, Math.min(Math.max(ageMs / 20, INTERVAL_MS_MIN), INTERVAL_MS_MAX), signal);
-    }
+    const { host, clock, loops, signal } = this.#options;
+    const [startMs, end] = [clock.monotonicMs(), new AbortController()];
+    let last = { sockets: 0, atMs: startMs };
+    const round = async () => {
+      if (signal.aborted || host.state.replicas[name] !== replica || this.#pids.get(replica) !== pid) end.abort();
+      if (end.signal.aborted) return 0;
+      const now = { sockets: host.countSockets(pid), atMs: clock.monotonicMs() };
+      const ageMs = now.atMs - startMs;
+      if (now.sockets !== last.sockets || now.atMs - last.atMs >= Math.min(ageMs / 4, FULL_LOOK_MS)) {
+        last = now;
+        await this.look(name, replica);
+      }
+      return Math.min(Math.max(ageMs / 20, INTERVAL_MS_MIN), INTERVAL_MS_MAX);
+    };
+    await loops.run({ name: `reading of the ports of ${name}`, round }, end.signal);
   }
 }

@@ -124,7 +124,7 @@ export class ProxySync {
     const table = this.#table();
     const text = JSON.stringify(keys);
     const isUnchanged = table === host.state.table && text === this.#applied.text;
-    if (isUnchanged && clock.monotonicMs() - this.#applied.atMs < REPEAT_MS) return;
+    if (isUnchanged && clock.monotonicMs() - this.#applied.atMs < REPEAT_MS / 2) return;
     for (const { name, shortcut } of table.services) {
       const replica = shortcut && host.state.replicas[replicaUnit(name, 1)];
       if (replica !== undefined) replica.shortcutPorts = shortcut?.ports;

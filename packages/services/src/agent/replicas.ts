@@ -1,23 +1,19 @@
 import { StoreUnavailableError } from "@keelson/coordination";
-import type { HealthReport, Services, ServicesContext, WantedUnit } from "@keelson/fleet/internal";
+import {
+  type HealthReport,
+  type Services,
+  type ServicesContext,
+  Trigger,
+  type WantedUnit,
+} from "@keelson/fleet/internal";
 import type { Proxy } from "@keelson/proxy";
 import { HOLD_MS, isHttp } from "@keelson/proxy/core";
 import { formatErrorChain, sleep, type UnitName } from "@keelson/types";
 import { hashOptions, parseOptions, REPLICA_SECTION, type UnitFile, type UnitStatus } from "@keelson/unit";
 import { NoKeyError, NotYetError } from "../core/errors.ts";
-import { calculateCheckDelayMs, findHealthSettings, resolveHealthCheck } from "../core/health-check.ts";
 import { listOwnNames, parseReplicaUnit, routesOf } from "../core/names.ts";
-import {
-  canFailOpen,
-  isCrashLooping,
-  isInService,
-  noteCheck,
-  noteStatus,
-  type Readiness,
-  STOPPED,
-} from "../core/readiness.ts";
+import { canFailOpen, isCrashLooping, isInService, noteStatus, type Readiness, STOPPED } from "../core/readiness.ts";
 import { type ReplicaInfo, replicaInfo } from "../core/replica-unit.ts";
-import { explainWaitingSpare } from "../core/rollout/spares.ts";
 import { type FileEntries, REGISTRY_AUTH } from "../core/schemas.ts";
 import { secretFiles } from "../core/secret-files.ts";
 import type { ServiceView } from "../core/view.ts";
@@ -29,12 +25,14 @@ import { FailureLogs } from "./failure-logs.ts";
 import { requireFreeVolumes } from "./handover.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
 import { PortWatch } from "./port-watch.ts";
-import { checkAwaitedPorts, probeReplica } from "./probes.ts";
+import type { ProxyChecks } from "./proxy-checks.ts";
+import { ReplicaCheck } from "./replica-check.ts";
 
 export interface ReplicasOptions extends ServicesContext {
   readonly view: ServiceView;
   readonly host: ReplicaHost;
   readonly proxy: Proxy;
+  readonly proxyChecks: Pick<ProxyChecks, "judge" | "changes">;
   readonly contents: Pick<Contents, "read" | "readFiles">;
   readonly images?: Pick<ClusterImages, "publishSources">;
   /** See `ProxySync.sync`. */
@@ -43,8 +41,6 @@ export interface ReplicasOptions extends ServicesContext {
   readonly saveLastState?: () => Promise<void>;
 }
 
-/** Longest sleep between two health checks without a look at the replica and its settings. */
-const WAKE_MS = 1_000;
 const DRAIN_POLL_MS = 50;
 /** Time for open requests while new ones are held. The rest of the hold is needed to stop and start the replica. */
 const HELD_DRAIN_MS = HOLD_MS / 3;
@@ -62,7 +58,8 @@ export class Replicas implements Hooks {
   /** Decrypted files between `prepare` and the start. */
   readonly #prepared = new Map<UnitName, { readonly hash: string; readonly files: FileEntries }>();
   readonly #waiting = new Map<UnitName, string>();
-  readonly #checked = new WeakSet<Installed>();
+  /** The replicas whose check is running. Each trigger announces a new status of the unit. */
+  readonly #checked = new WeakMap<Installed, Trigger>();
   readonly #inspected = new WeakSet<Installed>();
   #removals: Promise<unknown> = Promise.resolve();
 
@@ -191,6 +188,7 @@ export class Replicas implements Hooks {
       this.#set(name, replica, noteStatus(replica.readiness, status));
       this.#ports.noteStatus(name, replica, status);
       if (status.mainPid !== undefined && !this.#inspected.has(replica)) void this.#inspect(name, replica);
+      this.#checked.get(replica)?.raise();
       if (replica.readiness.isUp && !this.#checked.has(replica)) void this.#check(name, replica);
     }
   }
@@ -294,47 +292,21 @@ export class Replicas implements Hooks {
 
   /** Checks a replica while it is up. */
   async #check(name: UnitName, replica: Installed): Promise<void> {
-    const { view, clock, agent, signal, sync } = this.#options;
-    const { healthPath } = replica.runtime;
-    const port = routesOf(replica.runtime, replica.autoPort).find(({ id }) =>
-      healthPath === undefined ? id !== "all" : id === "h0",
-    )?.port;
-    const isDue = () => this.#installed[name] === replica && replica.readiness.isUp && !signal.aborted;
-    const readSettings = () => findHealthSettings(view, name, replica.hash);
-    this.#checked.add(replica);
-    for (let count = 0; isDue(); count++) {
-      const { invocationId } = replica.readiness;
-      const { timeoutMs, retries } = resolveHealthCheck(readSettings());
-      const problem =
-        port === undefined
-          ? await checkAwaitedPorts(this.#options, name, replica)
-          : await probeReplica(this.#options, name, replica, port, timeoutMs);
-      // Services that wait for this one connect as soon as it is ready.
-      if (problem === undefined && replica.readiness.health !== "healthy") await this.#ports.look(name, replica);
-      if (!isDue() || invocationId !== replica.readiness.invocationId) continue;
-      const isFirstPass = problem === undefined && !isInService(replica.readiness);
-      const healthReason = isFirstPass ? explainWaitingSpare(view, name) : undefined;
-      if (healthReason !== undefined)
-        this.#set(name, replica, { ...replica.readiness, healthReason, isUnresponsive: false });
-      else this.#set(name, replica, noteCheck(replica.readiness, problem, clock.wallMs(), retries));
-      if (replica.unrouted !== undefined) {
-        try {
-          await sync();
-          replica.unrouted = undefined;
-          // Saves that, or the next fleetd would take the replica out of the other proxies.
-          await sync();
-        } catch (error) {
-          replica.unrouted = { ...replica.unrouted, reason: formatErrorChain(error) };
-        }
-        agent.republish(name);
-      }
-      // A restart or a changed setting shortens a long interval.
-      const calculateDelayMs = () =>
-        calculateCheckDelayMs(readSettings(), replica.readiness, { count, hasPath: healthPath !== undefined });
-      for (let sleptMs = 0; isDue() && sleptMs < calculateDelayMs(); sleptMs += WAKE_MS)
-        await sleep(clock, Math.min(WAKE_MS, calculateDelayMs() - sleptMs), signal);
-    }
-    this.#checked.delete(replica);
+    const { loops, proxyChecks } = this.#options;
+    const setReadiness = (readiness: Readiness) => this.#set(name, replica, readiness);
+    const check = new ReplicaCheck({ ...this.#options, ports: this.#ports, setReadiness }, name, replica);
+    const [statuses, end] = [new Trigger(), new AbortController()];
+    this.#checked.set(replica, statuses);
+    const round = async () => {
+      const pauseMs = check.isNeeded ? await check.round() : 0;
+      if (check.isNeeded) return pauseMs;
+      this.#checked.delete(replica);
+      end.abort();
+      return 0;
+    };
+    // The timeout of a check can be five minutes.
+    const options = { name: `health check of ${name}`, wakeOn: [statuses, proxyChecks.changes], hangMs: 900_000 };
+    await loops.run({ ...options, round }, end.signal);
   }
 
   /** Waits until a replica has no session. All its traffic passes this machine's proxy or packet filter, so no other machine has to know yet. */

@@ -1,6 +1,6 @@
 import type { ServicesContext } from "@keelson/fleet/internal";
 import type { Proxy } from "@keelson/proxy";
-import { sleep, type UnitName } from "@keelson/types";
+import type { UnitName } from "@keelson/types";
 import { parseReplicaUnit } from "../core/names.ts";
 import { canFailOpen } from "../core/readiness.ts";
 import { findRestartMs } from "../core/repair/policy.ts";
@@ -14,7 +14,7 @@ export interface WatchdogOptions extends ServicesContext {
 }
 
 /** The interval of the rounds, and the shorter one while a replica is being stopped. */
-const [ROUND_MS, STOPPING_MS] = [3_000, 100];
+const [ROUND_MS, STOPPING_MS] = [2_000, 100];
 
 /**
  * Reports the replicas of this machine that have stopped responding, and restarts them when the controller allows it. An overloaded replica also
@@ -35,25 +35,30 @@ export class Watchdog {
     return this.#stopping.has(name);
   }
 
-  async run(signal: AbortSignal): Promise<void> {
-    const { host, proxy, clock } = this.#options;
-    while (!signal.aborted) {
-      // Rounds are counted instead of the time, so that a stall of fleetd is not blamed on a replica.
-      const roundMs = this.#stopping.size > 0 ? STOPPING_MS : ROUND_MS;
-      await sleep(clock, roundMs, signal);
-      if (signal.aborted) return;
-      this.#resumeStopped();
-      // The loop of the proxy reports why it does not answer.
-      const hasSilent = Object.values(host.state.replicas).some(isSilent);
-      const counts = hasSilent ? await proxy.countResponses?.().catch(() => undefined) : undefined;
-      for (const [name, replica] of Object.entries(host.state.replicas)) {
-        const { service = "", index = 0 } = parseReplicaUnit(name) ?? {};
-        const mark = `${replica.readiness.invocationId} ${counts?.get(service)?.get(index)?.responses}`;
-        const known = this.#silences.get(replica);
-        const forMs = isSilent(replica) && known?.mark === mark ? known.forMs + roundMs : 0;
-        this.#silences.set(replica, { mark, forMs });
-        this.#judge(name, service, replica, forMs);
-      }
+  run(signal: AbortSignal): Promise<void> {
+    // Rounds are counted instead of the time, so that a stall of fleetd is not blamed on a replica.
+    let roundMs = 0;
+    const round = async () => {
+      await this.#look(roundMs);
+      roundMs = this.#stopping.size > 0 ? STOPPING_MS : ROUND_MS;
+      return roundMs;
+    };
+    return this.#options.loops.run({ name: "watchdog of the replicas", round }, signal);
+  }
+
+  async #look(elapsedMs: number): Promise<void> {
+    const { host, proxy } = this.#options;
+    this.#resumeStopped();
+    // The loop of the proxy reports why it does not answer.
+    const hasSilent = Object.values(host.state.replicas).some(isSilent);
+    const counts = hasSilent ? await proxy.countResponses?.().catch(() => undefined) : undefined;
+    for (const [name, replica] of Object.entries(host.state.replicas)) {
+      const { service = "", index = 0 } = parseReplicaUnit(name) ?? {};
+      const mark = `${replica.readiness.invocationId} ${counts?.get(service)?.get(index)?.responses}`;
+      const known = this.#silences.get(replica);
+      const forMs = isSilent(replica) && known?.mark === mark ? known.forMs + elapsedMs : 0;
+      this.#silences.set(replica, { mark, forMs });
+      this.#judge(name, service, replica, forMs);
     }
   }
 

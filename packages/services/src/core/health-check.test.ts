@@ -1,6 +1,13 @@
+import { DEFAULT_HEALTH_CHECK, type ProxiedService } from "@keelson/proxy/core";
 import { expect, it } from "vitest";
 import { propose, TestCluster } from "../testing/test-cluster.ts";
-import { calculateCheckDelayMs, failsOpen, findHealthSettings, mergeHealthChecks } from "./health-check.ts";
+import {
+  calculateCheckDelayMs,
+  failsOpen,
+  findHealthSettings,
+  judgeByProxy,
+  mergeHealthChecks,
+} from "./health-check.ts";
 import { specsOf } from "./names.ts";
 import { Settings, TUNING_LIMITS } from "./schemas.ts";
 
@@ -38,4 +45,38 @@ it.each(Object.entries(TUNING_LIMITS))("accepts %s only within %j", (field, { mi
 it("lets a service of 0.4.0 fail open only after its next deploy", () => {
   const record = new TestCluster().run().read();
   expect([record, { ...record, hasBackups: undefined }].map(failsOpen)).toEqual([true, false]);
+});
+
+it.each([
+  ["passes the same check", {}, undefined, { isPassing: true, failures: 0 }],
+  ["has answered three checks with errors", {}, "error", { isPassing: false, failures: 2 }],
+  ["has refused a connection", {}, "refused", { isPassing: false, failures: 0 }],
+  [
+    "has missed the only check",
+    { healthCheck: { ...DEFAULT_HEALTH_CHECK, retries: 1 } },
+    "timeout",
+    { isPassing: false, failures: 1 },
+  ],
+  ["is checked without its path", { healthPath: undefined }, undefined, undefined],
+  [
+    "gets more time from the proxy",
+    { healthCheck: { ...DEFAULT_HEALTH_CHECK, timeoutMs: 9_000 } },
+    undefined,
+    undefined,
+  ],
+  ["is not in the proxy's table", { slots: [] }, undefined, undefined],
+] as const)("uses the proxy's result for a replica that %s", (_, changes, failed, verdict) => {
+  const slots = [{ local: { address: "172.16.64.2", ports: { h0: 80 } } }];
+  const service: ProxiedService = {
+    name: "web",
+    address: "",
+    names: [],
+    callers: [],
+    routes: [],
+    healthPath: "/up",
+    slots,
+    ...changes,
+  };
+  const own = { index: 0, address: "172.16.64.2", healthPath: "/up", check: DEFAULT_HEALTH_CHECK };
+  expect(judgeByProxy(service, own, failed)).toEqual(verdict);
 });

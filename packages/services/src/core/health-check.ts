@@ -1,5 +1,7 @@
-// The timing of health checks. The agent and the proxy both check each replica, so that traffic does not depend on fleetd.
-import { DEFAULT_HEALTH_CHECK, type HealthCheck } from "@keelson/proxy/core";
+// The timing of health checks. The proxy checks each replica that has traffic, so that traffic does not depend on fleetd. The agent checks the others,
+// and those about which the proxy is in doubt.
+import type { FailedCheck } from "@keelson/proxy";
+import { DEFAULT_HEALTH_CHECK, type HealthCheck, type ProxiedService } from "@keelson/proxy/core";
 import type { UnitName } from "@keelson/types";
 import { parseReplicaUnit } from "./names.ts";
 import type { Readiness } from "./readiness.ts";
@@ -56,6 +58,30 @@ export function mergeHealthChecks(specs: readonly Spec[], isFailingOpen: boolean
     timeoutMs: findLargest("timeoutMs"),
     retries: findLargest("retries"),
   };
+}
+
+/** The result of the proxy's check of a replica. */
+export interface ProxyVerdict {
+  readonly isPassing: boolean;
+  /** The number of failed checks that the agent need not repeat. */
+  readonly failures: number;
+}
+
+export const PASSING: ProxyVerdict = { isPassing: true, failures: 0 };
+
+/** Returns the proxy's result for a replica, or undefined if the proxy does not check it, or is more tolerant than the agent. */
+export function judgeByProxy(
+  { slots, healthPath, healthCheck: ofProxy = DEFAULT_HEALTH_CHECK }: ProxiedService,
+  own: { readonly index: number; readonly address: string; readonly healthPath?: string; readonly check: HealthCheck },
+  failed: FailedCheck | undefined,
+): ProxyVerdict | undefined {
+  const isAsStrict = (["intervalMs", "timeoutMs", "retries"] as const).every((key) => ofProxy[key] <= own.check[key]);
+  if (slots[own.index]?.local?.address !== own.address || healthPath !== own.healthPath || !isAsStrict)
+    return undefined;
+  if (failed === undefined) return PASSING;
+  // The agent checks at once, which repeats the proxy's last check. After a timeout, however, it is already time for the next one.
+  const counted = { refused: 0, error: ofProxy.retries - 1, timeout: ofProxy.retries }[failed];
+  return { isPassing: false, failures: Math.min(counted, own.check.retries - 1) };
 }
 
 /** Returns the time until the agent's next check, after `count` earlier ones. A long interval never delays a replica that is not ready. */

@@ -6,6 +6,7 @@ import { Prng } from "@keelson/testkit";
 import { type Clock, sleep } from "@keelson/types";
 import { parseOptions, type UnitManager } from "@keelson/unit";
 import type { AgentState, ReplicaHost } from "../agent/host.ts";
+import { ProxyChecks } from "../agent/proxy-checks.ts";
 import { ProxySync } from "../agent/proxy-sync.ts";
 import { Replicas } from "../agent/replicas.ts";
 import { Watchdog } from "../agent/watchdog.ts";
@@ -25,6 +26,7 @@ import { VolumeAgent } from "../volumes/agent.ts";
 import { controlVolumes } from "../volumes/controller.ts";
 import type { SimDisks } from "./sim-disks.ts";
 import { SimFences } from "./sim-fences.ts";
+import type { SimProxyChecks } from "./sim-proxy-checks.ts";
 
 /** What a machine loses with its power, but not with its fleetd. */
 interface Boot {
@@ -135,6 +137,8 @@ export class SimServices implements AsyncDisposable {
   onStart: (machine: SimMachine, unit: string, content: string) => void = () => {};
   /** Returns the problem that a health check finds in a replica that listens. */
   onProbe: (unit: string, timeoutMs: number, machine: SimMachine) => string | undefined = () => undefined;
+  /** The checks of all proxies that start from now on. Default: they make none, like the embedded proxy. */
+  proxyChecks: SimProxyChecks | undefined;
   /** The number of requests that `web@1` has answered. */
   responses = 0;
   /** The number of connections that each replica has past the proxy. */
@@ -258,6 +262,7 @@ export class SimServices implements AsyncDisposable {
           path.includes("/.units/"),
         ),
       readOpenPorts: async () => new Set(),
+      countSockets: () => 0,
       countConnections: async () => this.directConnections,
       probe: async (unit, _port, _path, timeoutMs) =>
         machine.manager.pid(unit) === undefined ||
@@ -266,6 +271,7 @@ export class SimServices implements AsyncDisposable {
           : this.onProbe(unit, timeoutMs, machine),
     };
     const proxy: Proxy = {
+      checks: this.proxyChecks,
       apply: (table) =>
         effect("table", () => {
           this.onTable(machine, boot.table, table);
@@ -291,7 +297,8 @@ export class SimServices implements AsyncDisposable {
       isEmbedded: false,
     });
     const contents = { read: async () => Buffer.alloc(0), readFiles: async () => [] };
-    const replicas = new Replicas({ ...context, view, host, proxy, contents, sync: () => sync.sync() });
+    const proxyChecks = new ProxyChecks({ ...context, host, proxy });
+    const replicas = new Replicas({ ...context, view, host, proxy, proxyChecks, contents, sync: () => sync.sync() });
     const watchdog = new Watchdog({ ...context, view, host, proxy });
     const volumes = new VolumeAgent({ ...context, view, prefetch: (...args) => replicas.prefetch(...args) });
     const disk = this.disks?.open(machine.id, (name) => effect(name, () => {}));
@@ -330,6 +337,7 @@ export class SimServices implements AsyncDisposable {
       async run() {
         await Promise.all([
           sync.run(signal),
+          proxyChecks.run(signal),
           watchdog.run(signal),
           disk && volumes.run(disk, signal),
           hasEngine && control(),
