@@ -26,6 +26,7 @@ const COMPARED: Readonly<Record<string, readonly string[]>> = {
   volumes: ["e2e/bench/volumes.ts"],
   scheduling: ["e2e/bench/scheduling.ts", "packages/services/bench/scale.ts"],
   agents: ["packages/services/bench/agents.ts"],
+  idle: ["e2e/bench/idle.ts"],
   memory: ["e2e/bench/memory.ts"],
   tls: ["e2e/bench/tls.ts"],
   start: ["packages/etcd/bench/start.ts"],
