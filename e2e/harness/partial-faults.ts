@@ -1,3 +1,5 @@
+import type { ContainerMachine } from "@keelson/cluster/container";
+import { limitCpu } from "./cpu-limit.ts";
 import type { ServiceSite } from "./service-site.ts";
 
 /** Something that is slow, stuck or full on one machine, but not dead. */
@@ -55,6 +57,10 @@ export const PARTIAL_FAULTS = {
   "the processors are busy": {
     isOfControlPlane: false,
     inject: runHog("for i in 1 2 3 4 5 6 7 8; do while :; do :; done & done; wait"),
+  },
+  "it gets a tenth of a core": {
+    isOfControlPlane: false,
+    inject: ({ site }, machine) => limitCpu((site.machine(machine) as ContainerMachine).pid ?? 0, 0.1),
   },
   "the disk is full": {
     isOfControlPlane: false,

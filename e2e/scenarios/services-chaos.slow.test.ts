@@ -1,4 +1,5 @@
-// Injects partial failures one at a time, with the settings that users get. The group `chaos` draws them from SEED for 20 minutes.
+// Injects partial failures one at a time, with the settings that users get. The group `chaos` injects each of them, in an order that SEED decides.
+import { randomInt } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
 import { Prng } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -8,6 +9,7 @@ import { LoadProbe, type LoadResult } from "../harness/load-probe.ts";
 import { PARTIAL_FAULTS } from "../harness/partial-faults.ts";
 import { POST_PATH, webImage, whyNoRegistry } from "../harness/registry.ts";
 import { ServiceSite, webFile } from "../harness/service-site.ts";
+import { writeTenServices } from "../harness/ten-services.ts";
 
 const reason = whyNot("container") ?? whyNoRegistry();
 if (reason !== undefined) process.stdout.write(`skipped: partial failures: ${reason}\n`);
@@ -37,12 +39,13 @@ const SHORT: readonly Round[] = [
   { fault: "the proxy hangs", seconds: 15, near: "triple@2" },
 ];
 
-/** Returns the short rounds, the longest stalls, and then every fault in turn. */
+/** Returns the longest stalls, and then every fault once, or in turn for `KEELSON_CHAOS_MINUTES`. */
 function drawRounds(rng: Prng): Round[] {
-  const rounds = [...SHORT, ...SHORT.slice(0, 2).map((round) => ({ ...round, seconds: 60 }))];
-  const left: Round["fault"][] = [];
-  while (rounds.reduce((sum, { seconds }) => sum + seconds + AFTERMATH_S, 0) < 20 * 60) {
-    if (left.length === 0) left.push(...(Object.keys(PARTIAL_FAULTS) as Round["fault"][]));
+  const rounds = SHORT.slice(0, 2).map((round) => ({ ...round, seconds: 60 }));
+  const faults = Object.keys(PARTIAL_FAULTS) as Round["fault"][];
+  const [left, leastS] = [[...faults], 60 * Number(process.env["KEELSON_CHAOS_MINUTES"] ?? 0)];
+  while (left.length > 0 || rounds.reduce((sum, { seconds }) => sum + seconds + AFTERMATH_S, 0) < leastS) {
+    if (left.length === 0) left.push(...faults);
     const fault = rng.pick(left);
     left.splice(left.indexOf(fault), 1);
     const near = fault !== "a replica hangs" && rng.chance(0.5) ? "single@1" : `triple@${rng.between(1, 3)}`;
@@ -76,7 +79,6 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
   beforeAll(async () => {
     cluster = await ServiceSite.create(parts, NAMES);
     const { site, containers, registry } = cluster;
-    containers.files = "";
     if (IS_LONG) containers.diskSize = "2G";
     // A replica starts slowly, so that stopping the old one too early is noticed.
     const command = ["/bin/sh", "-c", "/bin/busybox sleep 8; exec /bin/busybox httpd -f -p 8080 -h /www"];
@@ -95,7 +97,10 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
   afterAll(() => parts.disposeAsync());
   keepEvidenceOfFailures("services-chaos", () => cluster.site);
 
-  const rounds = IS_LONG ? drawRounds(new Prng(Number(process.env["SEED"] ?? 1))) : SHORT;
+  // Each run tries other machines and durations.
+  const seed = Number(process.env["SEED"] ?? randomInt(1_000_000));
+  if (IS_LONG) process.stdout.write(`to repeat these faults: SEED=${seed} npm run test:long -- chaos\n`);
+  const rounds = IS_LONG ? drawRounds(new Prng(seed)) : SHORT;
   it.each(rounds)("%#: $fault for $seconds s, near $near", async ({ fault, seconds, near }) => {
     const { isOfControlPlane } = PARTIAL_FAULTS[fault];
     const machine = await locate(near);
@@ -139,6 +144,26 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
       });
       expect(failures).toEqual([]);
       expect(await cluster.invocations(NAMES)).toEqual(before);
+    });
+
+  if (IS_LONG)
+    it("deploys ten services to servers with a tenth of a core each, and loses no machine", async () => {
+      const { site } = cluster;
+      const countLosses = async () => (await site.sh("fleetctl events")).match(/is lost/g)?.length ?? 0;
+      const names = await writeTenServices(cluster);
+      // The earlier faults may have extended the leases. A new fleetd begins with the shipped one.
+      for (const name of NAMES) await site.on(name, "systemctl restart fleetd");
+      await awaitRecovery();
+      const losses = await countLosses();
+      {
+        await using limits = new AsyncDisposableStack();
+        for (const name of NAMES) limits.use(await PARTIAL_FAULTS["it gets a tenth of a core"].inject(cluster, name));
+        await site.sh("fleetctl deploy ten-*.container");
+      }
+      site.timeline.add("operator", `\n${await site.sh("fleetctl events | tail -n 40")}`);
+      expect(await countLosses()).toBe(losses);
+      await site.sh(`fleetctl destroy ${names.join(" ")}`);
+      await awaitRecovery();
     });
 
   if (IS_LONG)
