@@ -19,7 +19,7 @@ export async function whyNoLan(): Promise<string | undefined> {
  */
 export class Lan implements AsyncDisposable {
   readonly #parts: AsyncDisposableStack;
-  readonly #network: ClusterNetwork;
+  readonly network: ClusterNetwork;
   readonly #dnsmasq: ProcessHandle;
   readonly #services: Services;
 
@@ -30,16 +30,19 @@ export class Lan implements AsyncDisposable {
     services: Services,
   ) {
     this.#parts = parts;
-    this.#network = network;
+    this.network = network;
     this.#dnsmasq = dnsmasq;
     this.#services = services;
   }
 
-  static async create(names: readonly string[], services: Services): Promise<Lan> {
+  /** @param containers the machines that are containers instead of VMs */
+  static async create(names: readonly string[], services: Services, containers: readonly string[] = []): Promise<Lan> {
     const chrony = await upstreamPackage("chrony", "bookworm");
     if (!chrony.ok) throw new Error(chrony.reason);
     await using parts = new AsyncDisposableStack();
-    const network = parts.use(await ClusterNetwork.create(names, "tap"));
+    const network = parts.use(
+      await ClusterNetwork.create(names, (name) => (containers.includes(name) ? "veth" : "tap")),
+    );
     parts.use(await openServices(network, services));
     const { hub, hostAddress, machines } = network.plan;
     const gateway = hostAddress.replace(/\.1$/, ".2");
@@ -68,13 +71,13 @@ export class Lan implements AsyncDisposable {
 
   /** Network namespace in which QEMU must run. */
   get namespace(): string {
-    return this.#network.plan.hub;
+    return this.network.plan.hub;
   }
 
   /** Returns a machine's interface in the namespace, and its address, at which the host reaches it. */
   cardOf(name: string): { readonly tap: string; readonly address: string; readonly mac: string } {
-    const index = this.#network.plan.machines.findIndex((machine) => machine.name === name);
-    const machine = this.#network.plan.machines[index];
+    const index = this.network.plan.machines.findIndex((machine) => machine.name === name);
+    const machine = this.network.plan.machines[index];
     if (machine === undefined) throw new Error(`no machine ${name} in the network`);
     return { tap: machine.tap, address: machine.hostAddress, mac: macOf(index) };
   }

@@ -1,8 +1,16 @@
 import { randomBytes } from "node:crypto";
 import { chmod, copyFile, mkdir, symlink, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { findProgram } from "@keelson/image-builder";
-import { freePort, type ProcessHandle, runProcess, startProcess, type TempDir, tempDir } from "@keelson/testkit";
+import {
+  freePort,
+  type ProcessHandle,
+  runProcess,
+  startProcess,
+  type TempDir,
+  tempDir,
+  upstreamPackage,
+} from "@keelson/testkit";
 
 const NEEDED = ["docker-registry", "umoci", "skopeo", "busybox"] as const;
 
@@ -16,6 +24,8 @@ export function whyNoRegistry(): string | undefined {
 export interface ImageRecipe {
   /** Contents by path in the image. */
   readonly files?: Readonly<Record<string, string>>;
+  /** Programs of the host that the image has in /bin, with their libraries. */
+  readonly programs?: readonly string[];
   readonly command: readonly string[];
   /** Exposed ports, such as `8080/tcp`. */
   readonly ports?: readonly string[];
@@ -140,6 +150,23 @@ export function webImage(text: string, port = 8080): ImageRecipe {
   };
 }
 
+/** Describes nginx, which responds to any request with `text`. Unlike a {@link webImage}, it starts no process for a request, which an emulated machine cannot afford. */
+export async function nginxImage(text: string): Promise<ImageRecipe> {
+  const nginx = await upstreamPackage("nginx", "bookworm");
+  if (!nginx.ok) throw new Error(nginx.reason);
+  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path /tmp/${kind};`);
+  const http = `access_log off; ${paths.join(" ")} server { listen 8080; return 200 "${text}\\n"; }`;
+  return {
+    programs: [join(nginx.dir, "usr/sbin/nginx")],
+    files: {
+      "etc/group": "root:x:0:\n",
+      "etc/nginx.conf": `daemon off; master_process off; user root; pid /tmp/pid; events {} http { ${http} }\n`,
+    },
+    command: ["/bin/nginx", "-e", "stderr", "-c", "/etc/nginx.conf"],
+    ports: ["8080/tcp"],
+  };
+}
+
 async function writeRootfs(rootfs: string, recipe: ImageRecipe): Promise<void> {
   for (const directory of ["bin", "etc", "tmp", "proc", "sys", "dev"]) await mkdir(join(rootfs, directory));
   await copyFile(recipe.arm64Busybox ?? findProgram("busybox") ?? "busybox", join(rootfs, "bin/busybox"));
@@ -149,6 +176,13 @@ async function writeRootfs(rootfs: string, recipe: ImageRecipe): Promise<void> {
   for (const [path, content] of Object.entries(recipe.files ?? {})) {
     await mkdir(join(rootfs, path, ".."), { recursive: true });
     await writeFile(join(rootfs, path), content, { mode: content.startsWith("#!") ? 0o755 : 0o644 });
+  }
+  for (const program of recipe.programs ?? []) {
+    await copyFile(program, join(rootfs, "bin", basename(program)));
+    for (const library of (await runProcess("ldd", [program])).stdout.match(/\/\S+/g) ?? []) {
+      await mkdir(join(rootfs, dirname(library)), { recursive: true });
+      await copyFile(library, join(rootfs, library));
+    }
   }
   if (recipe.ballastBytes !== undefined) await writeFile(join(rootfs, "ballast"), randomBytes(recipe.ballastBytes));
 }

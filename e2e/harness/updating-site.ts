@@ -2,23 +2,28 @@ import { appendFile, writeFile } from "node:fs/promises";
 import { type Services, waitFor } from "@keelson/cluster";
 import type { StatusView } from "@keelson/update/client";
 import { fileEntry, Vms } from "./hypervisors.ts";
+import { whyNot } from "./kinds.ts";
+import { whyNoLan } from "./lan.ts";
 import { MtlsSite } from "./mtls-site.ts";
 import { kernelArguments } from "./named-cluster.ts";
-import { TestRegistry, webImage } from "./registry.ts";
+import { nginxImage, TestRegistry, whyNoRegistry } from "./registry.ts";
 import { Releases, type Variant } from "./releases.ts";
 import { webFile } from "./service-site.ts";
 import { UpdateServerProcess } from "./update-server.ts";
 
 export const NAMES = ["m1", "m2", "m3"] as const;
-/** Requests a second that the web server can answer on a slow host. Each one starts a CGI script, which takes half a second or more under emulation. */
-export const EMULATED_RATE = 0.25;
 const STATUS = "/run/keelson/update-status.json";
-const AGENT = [
-  "UPDATED_AGENT_TIMING_STEADY_INTERVAL_SECS=15",
-  "UPDATED_AGENT_TIMING_RETRY_MIN_SECS=5",
-  "UPDATED_UPDATES_VERIFY=sample",
-  "UPDATED_HEALTH_DEADLINE_SECS=900",
-];
+
+export async function whyNoUpdatingSite(): Promise<string | undefined> {
+  return whyNot("qemu") ?? whyNoRegistry() ?? (await whyNoLan());
+}
+
+/** Returns a time zone in which the default maintenance window has begun less than an hour ago. */
+function findNightZone(): string {
+  // The zones go from Etc/GMT-12 to Etc/GMT+11, and one with a plus is behind UTC.
+  const behind = ((new Date().getUTCHours() - 2 + 36) % 24) - 12;
+  return `Etc/GMT${behind < 0 ? "" : "+"}${behind}`;
+}
 
 /** Three VMs of a cluster with mTLS with version 1.0.0, an update server and a registry. */
 export class UpdatingSite implements AsyncDisposable {
@@ -42,14 +47,24 @@ export class UpdatingSite implements AsyncDisposable {
     this.#publish = publish;
   }
 
-  static async create(given: Variant = {}, services: Services = {}): Promise<UpdatingSite> {
+  /** @param containers the machines that are containers instead of VMs */
+  static async create(
+    given: Variant = {},
+    services: Services = {},
+    containers: readonly string[] = [],
+  ): Promise<UpdatingSite> {
     await using parts = new AsyncDisposableStack();
     const variant = { ...given, kernelArguments: kernelArguments() };
     const registry = parts.use(await TestRegistry.start());
     const releases = parts.use(await Releases.create());
     const { image } = await releases.publishWithImage("1.0.0", variant);
     const server = parts.use(await UpdateServerProcess.start(releases.root));
-    const vms = await Vms.create(NAMES, image, { ...services, updates: server.port, registry: registry.port });
+    const vms = await Vms.create(
+      NAMES,
+      image,
+      { ...services, updates: server.port, registry: registry.port },
+      containers,
+    );
     const site = parts.use(await MtlsSite.create(vms));
     const own = { site, vms, registry, image };
     return new UpdatingSite(parts.move(), own, (version, change) =>
@@ -68,19 +83,16 @@ export class UpdatingSite implements AsyncDisposable {
     );
   }
 
-  /** Deploys a web server with one replica, so that only the surge replica can bridge a drain. Returns its URLs. */
-  async deployWeb(): Promise<string[]> {
+  /** Deploys a web server with one replica, so that only the surge replica can bridge a drain. Then it runs `afterwards`, and returns the URLs. */
+  async deployWeb(afterwards = ":"): Promise<string[]> {
     const { site, vms } = this;
-    await this.registry.push("web:1", webImage("hello"));
+    await this.registry.push("web:1", await nginxImage("hello"));
     await writeFile(
       site.work.join("web.container"),
-      webFile(
-        "Exec=/bin/busybox httpd -f -p 8080 -h /www",
-        "Port=8080/http\nHost=shop.example.com",
-        `${this.registryName}/web:1`,
-      ),
+      webFile("", "Port=8080/http\nHost=shop.example.com", `${this.registryName}/web:1`),
     );
-    await site.sh("fleetctl --request-timeout 120 deploy --no-resolve-image web.container");
+    await site.sh("fleetctl deploy --no-resolve-image web.container");
+    await site.eventually(afterwards);
     const urls = this.names.map((name) => `http://${vms.addressOf(name)}`);
     for (const url of urls) await site.eventually(`curl -sf --noproxy '*' -H 'Host: shop.example.com' ${url}`);
     return urls;
@@ -88,7 +100,9 @@ export class UpdatingSite implements AsyncDisposable {
 
   /** Name and port of the registry, for machines. */
   get registryName(): string {
-    return this.vms.lan.serviceOf("registry");
+    const { lan, containerNames } = this.vms;
+    // Containers do not use the name server of the network.
+    return containerNames.length === 0 ? lan.serviceOf("registry") : lan.addressOf("registry");
   }
 
   /** Runs `osctl cluster create …`, and adds what leads machines to the servers. `files` returns further entries of `storage.files`. */
@@ -97,13 +111,14 @@ export class UpdatingSite implements AsyncDisposable {
     files: (name: string) => string,
     updates = `http://${this.vms.lan.serviceOf("updates")}`,
   ): Promise<void> {
-    await this.site.sh(`${create.trim()} --gateway 192.168.122.2 --update-server ${updates} --maintenance-window none`);
+    // The cluster gets the default maintenance window, in the time zone of its operator.
+    await this.site.sh(
+      `export TZ=${findNightZone()}; ${create.trim()} --gateway 192.168.122.2 --update-server ${updates}`,
+    );
     const insecure = ["[[registry]]", `location = "${this.registryName}"`, "insecure = true"];
-    const common =
-      fileEntry("/etc/containers/registries.conf", ...insecure) +
-      fileEntry("/etc/systemd/system/updated.service.d/timing.conf", "[Service]", `Environment=${AGENT.join(" ")}`);
+    const common = fileEntry("/etc/containers/registries.conf", ...insecure);
     for (const name of this.names) await appendFile(this.site.work.join("prod", `${name}.bu`), common + files(name));
-    await this.site.tune(this.names);
+    await this.site.sh("osctl cluster render");
   }
 
   async boot(): Promise<void> {
@@ -113,6 +128,8 @@ export class UpdatingSite implements AsyncDisposable {
   async publish(version: string, change: Variant = {}): Promise<void> {
     await this.#publish(version, change);
     this.site.timeline.add("operator", `has published ${version}`);
+    // This saves up to five minutes. A machine that does not answer finds the version at its next regular check.
+    if (this.site.machines.length > 0) await this.site.try(`osctl update check -n ${this.#listVms().join()}`);
   }
 
   /** Returns the ids of the machines' boots. */
@@ -120,7 +137,7 @@ export class UpdatingSite implements AsyncDisposable {
     return await Promise.all(this.names.map((name) => this.site.on(name, "cat /proc/sys/kernel/random/boot_id")));
   }
 
-  /** Waits until the status of each machine's update agent is as wanted, and notes each step in the timeline. */
+  /** Waits until the status of each VM's update agent is as wanted, and notes each step in the timeline. */
   async follow(what: string, isWanted: (status: string) => boolean, timeoutMs = this.vms.patienceMs): Promise<void> {
     const follow = async (name: string) => {
       let last = "";
@@ -134,7 +151,11 @@ export class UpdatingSite implements AsyncDisposable {
       // Looking more often takes so much of the emulated CPUs that members of etcd count as unhealthy.
       await waitFor(`${name}: ${what}`, look, { timeoutMs, everyMs: 10_000 });
     };
-    await Promise.all(this.names.map(follow));
+    await Promise.all(this.#listVms().map(follow));
+  }
+
+  #listVms(): string[] {
+    return this.names.filter((name) => !this.vms.containerNames.includes(name));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -10,9 +10,9 @@ import { whyNot } from "../harness/kinds.ts";
 import { type Lan, whyNoLan } from "../harness/lan.ts";
 import { LoadProbe } from "../harness/load-probe.ts";
 import { blockWith } from "../harness/manual.ts";
-import { POST_PATH } from "../harness/registry.ts";
+
 import { ROOT } from "../harness/tools.ts";
-import { EMULATED_RATE, NAMES, UpdatingSite } from "../harness/updating-site.ts";
+import { NAMES, UpdatingSite } from "../harness/updating-site.ts";
 
 // docs/guides/automatic-updates.md on a clean Debian, and a fix on its way to three VMs.
 const reason = whyNot("qemu") ?? whyNoServers() ?? (await whyNoLan());
@@ -62,7 +62,6 @@ it.skipIf(reason !== undefined)(
     const machines = parts.use(await UpdatingSite.following(disk.join("root/out/image"), { archive: archive.port }));
     const { site, vms } = machines;
     const { timeline } = site;
-    vms.useDefaultLease();
     const builder = await installBuilder(parts, disk, archive, vms.lan);
     const type = async (text: string) => timeline.add("builder", await builder.run(`cd; exec 2>&1\n${block(text)}`));
     for (const text of ["osctl key", "systemd-creds", "update-server"]) await type(text);
@@ -97,20 +96,17 @@ it.skipIf(reason !== undefined)(
     await waitForBuilder(/no news/);
 
     const probe = await LoadProbe.onHost(parts, timeline);
-    const { failures } = await probe.during(
-      { urls, rate: EMULATED_RATE, path: POST_PATH, isBalancer: true },
-      async () => {
-        await archive.upload("netbase", `Fix ${CVE}.`, addFile("usr/share/netbase/fixed", "yes"));
-        timeline.add("archive", `has the fix for ${CVE}`);
-        await waitForBuilder(/write the notes/);
-        await untilLacking("m1", "m2", "m3");
-        await waitForBuilder(/is in testing/);
-        await Promise.all([
-          machines.follow("runs the fix", (status) => /^1\.0\.0\+\S+ idle$/.test(status), STEP_MS),
-          waitForBuilder(/promote \S+ to stable/),
-        ]);
-      },
-    );
+    const { failures } = await probe.during({ urls, rate: 2, isBalancer: true }, async () => {
+      await archive.upload("netbase", `Fix ${CVE}.`, addFile("usr/share/netbase/fixed", "yes"));
+      timeline.add("archive", `has the fix for ${CVE}`);
+      await waitForBuilder(/write the notes/);
+      await untilLacking("m1", "m2", "m3");
+      await waitForBuilder(/is in testing/);
+      await Promise.all([
+        machines.follow("runs the fix", (status) => /^1\.0\.0\+\S+ idle$/.test(status), STEP_MS),
+        waitForBuilder(/promote \S+ to stable/),
+      ]);
+    });
 
     const first = (what: RegExp, who: string) => timeline.find(what, who)[0]?.s ?? Number.NaN;
     expect(first(/promote \S+ to stable/, "builder") - first(/^1\.0\.0\+/, "m3")).toBeGreaterThan(100);

@@ -21,6 +21,9 @@ export const SERVICE_ADDRESS = "10.77.1.2";
  */
 export type CardKind = "veth" | "tap";
 
+/** The interfaces of all machines, or a function that returns those of one. Machines with different kinds reach each other at their `hostAddress`. */
+type Cards = CardKind | ((name: string) => CardKind);
+
 /** Arguments of an `ip(8)` command. */
 type IpCommand = readonly string[];
 
@@ -70,8 +73,10 @@ export function planNetwork(pid: number, subnet: number, names: readonly string[
 }
 
 /** Returns the commands that create the network. All interfaces belong to namespaces, so deleting those removes everything. */
-export function setUpCommands(plan: NetworkPlan, cards: CardKind): IpCommand[] {
+export function setUpCommands(plan: NetworkPlan, cards: Cards): IpCommand[] {
   const { hub, hostInterface } = plan;
+  const listWith = (kind: CardKind) =>
+    plan.machines.filter(({ name }) => (typeof cards === "string" ? cards : cards(name)) === kind);
   return [
     ["netns", "add", hub],
     ["-n", hub, "link", "add", HOST_BRIDGE, "type", "bridge"],
@@ -81,25 +86,27 @@ export function setUpCommands(plan: NetworkPlan, cards: CardKind): IpCommand[] {
     ["-n", hub, "link", "set", "host", "master", HOST_BRIDGE, "up"],
     ["address", "add", `${plan.hostAddress}/24`, "dev", hostInterface],
     ["link", "set", hostInterface, "up"],
-    ...(cards === "veth" ? vethCommands(plan) : tapCommands(plan)),
+    ...vethCommands(plan, listWith("veth")),
+    ...tapCommands(hub, listWith("tap")),
   ];
 }
 
-function vethCommands({ hub, machines }: NetworkPlan): IpCommand[] {
+function vethCommands({ hub, machines: all }: NetworkPlan, machines: readonly MachineNetwork[]): IpCommand[] {
+  if (machines.length === 0) return [];
   return [
     ["-n", hub, "link", "add", PEER_BRIDGE, "type", "bridge"],
     ["-n", hub, "link", "set", PEER_BRIDGE, "up"],
-    ...machines.flatMap((machine, i) => [
+    ...machines.flatMap((machine) => [
       ["netns", "add", machine.netns],
       ["-n", machine.netns, "link", "set", "lo", "up"],
       ...cable(hub, machine.netns, "eth0", machine.port, PEER_BRIDGE, machine.peerAddress),
-      ...cable(hub, machine.netns, "eth1", `h${i}`, HOST_BRIDGE, machine.hostAddress),
+      ...cable(hub, machine.netns, "eth1", `h${all.indexOf(machine)}`, HOST_BRIDGE, machine.hostAddress),
       ["-n", machine.netns, "address", "add", `${machine.serviceSideAddress}/24`, "dev", "eth1"],
     ]),
   ];
 }
 
-function tapCommands({ hub, machines }: NetworkPlan): IpCommand[] {
+function tapCommands(hub: string, machines: readonly MachineNetwork[]): IpCommand[] {
   return machines.flatMap(({ tap }) => [
     ["-n", hub, "tuntap", "add", "dev", tap, "mode", "tap"],
     ["-n", hub, "link", "set", tap, "master", HOST_BRIDGE, "up"],
@@ -147,7 +154,7 @@ export class ClusterNetwork implements AsyncDisposable {
   }
 
   /** Creates the network. First removes networks of processes that have ended. */
-  static async create(names: readonly string[], cards: CardKind): Promise<ClusterNetwork> {
+  static async create(names: readonly string[], cards: Cards): Promise<ClusterNetwork> {
     await sweepNetworks();
     const network = new ClusterNetwork(planNetwork(process.pid, freeSubnet(), names));
     try {
