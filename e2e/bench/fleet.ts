@@ -4,7 +4,7 @@ import type { Scheduler } from "./nomad.ts";
 
 /** Starts three machines as processes of this host, with the default timeouts. */
 export async function startFleet(parts: AsyncDisposableStack): Promise<Scheduler> {
-  const provider = new ProcessProvider({ agentTtlMs: 4_000 });
+  const provider = new ProcessProvider();
   const cluster = parts.use(await TestCluster.of("process", provider, await provider.start(makeSpecs("bench", 3))));
   return {
     async deploy(names) {

@@ -33,7 +33,6 @@ if (reason === undefined) {
   await using parts = new AsyncDisposableStack();
   const cluster = await ServiceSite.create(parts, NAMES);
   // The timeouts that users get.
-  cluster.containers.files = "";
   await cluster.start(NAMES);
   finish([await measure(cluster)]);
 } else finish([notMeasured(part, what, "s", reason)]);

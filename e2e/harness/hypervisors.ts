@@ -13,8 +13,6 @@ import { ROOT } from "./tools.ts";
 
 /** Makes machines from the image and a configuration, in a network that the host reaches. */
 export interface Hypervisor extends AsyncDisposable {
-  /** Entries of `storage.files` in a Butane file, with which machines of this kind bear a busy host. */
-  readonly files: string;
   /** Time for a machine to do something. */
   readonly patienceMs: number;
   addressOf(name: string): string;
@@ -47,22 +45,11 @@ export function plainMachine(name: string, all: readonly string[], hypervisor: H
     fileEntry("/etc/keelson/etcd.env", ...etcd),
     fileEntry("/etc/keelson/fleet.env", ...fleet),
   ];
-  return `variant: keelson\nversion: 1.0.0\nstorage:\n  files:\n${files.join("")}${hypervisor.files}`;
-}
-
-function timing(heartbeatMs: number, ttlS?: number): string {
-  const dropIn = (unit: string, variables: string) =>
-    fileEntry(`/etc/systemd/system/${unit}.service.d/timing.conf`, "[Service]", `Environment=${variables}`);
-  return (
-    dropIn("etcd", `ETCD_HEARTBEAT_INTERVAL=${heartbeatMs} ETCD_ELECTION_TIMEOUT=${10 * heartbeatMs}`) +
-    (ttlS === undefined ? "" : dropIn("fleetd", `FLEET_AGENT_TTL=${ttlS}s`))
-  );
+  return `variant: keelson\nversion: 1.0.0\nstorage:\n  files:\n${files.join("")}`;
 }
 
 /** Machines as containers with the image's systemd. They have no first boot, so the files of their configuration are written before it. */
 export class Containers implements Hypervisor {
-  /** Longer timeouts, for a host that runs several tests at once. A test that has the host to itself empties this. */
-  files = timing(150, 10);
   readonly patienceMs = 120_000;
   readonly #parts: AsyncDisposableStack;
   readonly #network: ClusterNetwork;
@@ -87,6 +74,13 @@ export class Containers implements Hypervisor {
     const network = parts.use(await ClusterNetwork.create(names, "veth"));
     if (services !== undefined) parts.use(await openServices(network, services));
     return new Containers(parts.move(), network, join(image.directory, "rootfs"));
+  }
+
+  /** Makes containers in a network that belongs to somebody else. */
+  static async within(network: ClusterNetwork): Promise<Containers> {
+    const parts = new AsyncDisposableStack();
+    const image = parts.use(await ensureImage({ repository: ROOT }));
+    return new Containers(parts, network, join(image.directory, "rootfs"));
   }
 
   addressOf(name: string): string {
@@ -175,7 +169,6 @@ export class Containers implements Hypervisor {
 
 /** Virtual machines in a network with DHCP. Each finds its configuration on a disc called cidata. */
 export class Vms implements Hypervisor {
-  files = timing(600, 20);
   readonly patienceMs = 600_000;
   readonly lan: Lan;
   readonly #image: string;
@@ -187,26 +180,35 @@ export class Vms implements Hypervisor {
   /** Makes a machine that is switched off. */
   make: (options: LanMachineOptions) => Promise<Machine> = prepareLanMachine;
 
-  private constructor(lan: Lan, image: string) {
+  /** The machines that are containers, because the host cannot emulate them all. */
+  readonly containerNames: readonly string[];
+  #containers: Promise<Containers> | undefined;
+
+  private constructor(lan: Lan, image: string, containerNames: readonly string[]) {
+    this.containerNames = containerNames;
     this.lan = lan;
     this.#image = image;
   }
 
   /** @param image directory of `osctl build` */
-  static async create(names: readonly string[], image: string, services: Services): Promise<Vms> {
-    return new Vms(await Lan.create(names, services), image);
+  static async create(
+    names: readonly string[],
+    image: string,
+    services: Services,
+    containers: readonly string[] = [],
+  ): Promise<Vms> {
+    return new Vms(await Lan.create(names, services, containers), image, containers);
   }
 
   addressOf(name: string): string {
     return this.lan.cardOf(name).address;
   }
 
-  /** Gives new machines the lease that users get. etcd keeps the longer election timeout that emulation needs. */
-  useDefaultLease(): void {
-    this.files = timing(600);
-  }
-
   async prepare(name: string, directory: string, config: string): Promise<Machine> {
+    if (this.containerNames.includes(name)) {
+      this.#containers ??= Containers.within(this.lan.network);
+      return await (await this.#containers).prepare(name, directory, config);
+    }
     const acceleration = await probeAcceleration("qemu-system-x86_64", join(this.#image, "vmlinuz"));
     return await this.make({
       name,
@@ -221,6 +223,7 @@ export class Vms implements Hypervisor {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.lan[Symbol.asyncDispose]();
+    await using _ = this.lan;
+    await (await this.#containers)?.[Symbol.asyncDispose]();
   }
 }

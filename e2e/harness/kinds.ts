@@ -25,20 +25,17 @@ export function whyNotFull(): string | undefined {
   return process.env["KEELSON_E2E"] === "full" ? undefined : "its group in npm run test:long has it";
 }
 
-/** TTL of fleetd's lease. On a busy host a machine may get no CPU time for seconds, which must not count as its failure. */
-const AGENT_TTL_MS = 15_000;
-
 export async function makeProvider(kind: Kind): Promise<MachineProvider> {
   switch (kind) {
     case "process":
-      return new ProcessProvider({ agentTtlMs: AGENT_TTL_MS });
+      return new ProcessProvider();
     case "container": {
       const { createContainerProvider } = await import("@keelson/cluster/container");
-      return createContainerProvider({ timing: { heartbeatMs: 100, electionMs: 1000, agentTtlMs: AGENT_TTL_MS } });
+      return createContainerProvider();
     }
     case "qemu": {
-      const { createQemuProvider, PATIENT_TIMING } = await import("@keelson/cluster/qemu");
-      return createQemuProvider({ timing: PATIENT_TIMING });
+      const { createQemuProvider } = await import("@keelson/cluster/qemu");
+      return createQemuProvider();
     }
   }
 }

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { appendFile, mkdir, readFile } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Machine, waitFor } from "@keelson/cluster";
 import { type RunResult, runProcess, type TempDir, tempDir } from "@keelson/testkit";
@@ -81,12 +81,6 @@ export class MtlsSite extends ClusterFixture {
   async eventually(script: string, user?: string): Promise<string> {
     const options = { timeoutMs: this.hypervisor.patienceMs, everyMs: 500 };
     return (await waitFor(script, async () => ({ stdout: await this.sh(script, user) }), options)).stdout;
-  }
-
-  /** Adds to the Butane files of machines what they need on a busy host, and writes the files with which they boot. */
-  async tune(names: readonly string[]): Promise<void> {
-    for (const name of names) await appendFile(this.work.join("prod", `${name}.bu`), this.hypervisor.files);
-    await this.sh("osctl cluster render");
   }
 
   /** Boots a machine with a new disk. Its configuration is that of the site, unless one is given. */

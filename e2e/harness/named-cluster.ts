@@ -115,13 +115,10 @@ function configOf(name: string, all: readonly string[], lan: Lan, key: string): 
     ETCD_LISTEN_PEER_URLS: "http://0.0.0.0:2380",
     ETCD_LISTEN_CLIENT_URLS: "http://0.0.0.0:2379",
     ETCD_ADVERTISE_CLIENT_URLS: url(name, 2379),
-    ETCD_HEARTBEAT_INTERVAL: 600,
-    ETCD_ELECTION_TIMEOUT: 6000,
   };
   const fleet = {
     FLEET_LISTEN: "unix:///run/fleet.sock,http://0.0.0.0:49153",
     FLEET_ADVERTISE_URL: url(name, 49153),
-    FLEET_AGENT_TTL: "20s",
   };
   const update = {
     UPDATED_CINCINNATI_BASE_URL: `http://${lan.serviceOf("updates")}`,

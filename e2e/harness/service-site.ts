@@ -57,7 +57,7 @@ export class ServiceSite {
         site.work.join("prod", `${name}.bu`),
         fileEntry("/etc/containers/registries.conf", ...mirrorOf(`${host}:${port}`)),
       );
-    await site.tune(names);
+    await site.sh("osctl cluster render");
     await Promise.all(names.map((name) => site.boot(name)));
     await site.sh(bootstrap);
     await site.eventually(`test $(fleetctl list-machines --no-legend | wc -l) = ${names.length}`);

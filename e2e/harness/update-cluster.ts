@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { type Machine, makeSpecs, serviceAddress, waitFor } from "@keelson/cluster";
 import {
   followUpdates,
-  PATIENT_TIMING,
   probeAcceleration,
   type QemuMachine,
   QemuProvider,
@@ -85,8 +84,6 @@ export class UpdateCluster implements AsyncDisposable {
         image: first.image,
         firmware: options.firmware ?? "direct",
         acceleration,
-        // A single machine must not have a long lease: after a power cut it waits until its own old one ends.
-        ...(options.machines > 1 ? { timing: PATIENT_TIMING } : {}),
         ...(options.disk === undefined ? {} : { disk: options.disk }),
         ...(options.recordDisk === undefined ? {} : { recordDisk: options.recordDisk }),
         ...(options.random === undefined ? {} : { random: options.random }),

@@ -50,7 +50,7 @@ it.skipIf(reason !== undefined)(
       firmware: "arm64",
       acceleration: "tcg",
       serverPort: server.port,
-      settings: { "fleet.env": { FLEET_AGENT_TTL: "60s" }, "update.env": update },
+      settings: { "update.env": update },
       bootTimeoutMs: STEP_MS,
     });
     parts.defer(() => vm.kill());

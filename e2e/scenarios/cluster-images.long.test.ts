@@ -78,7 +78,7 @@ describe.skipIf(reason !== undefined)("the cluster's copies of images", { timeou
 
   it("scales onto a new worker, which can read only the images that are scheduled to it", async () => {
     await site.sh(`osctl cluster add m4 --worker --address ${cluster.containers.addressOf("m4")} --site prod`);
-    await site.tune(["m4"]);
+    await site.sh("osctl cluster render");
     await site.boot("m4");
     await site.eventually("fleetctl list-machines | grep -qw m4");
     const { tls } = JSON.parse(await site.eventuallyOn("m4", "cat /run/fleet/image-sources.json", 120_000));

@@ -46,7 +46,6 @@ describe.skipIf(reason !== undefined)("a cluster", { timeout: 600_000 }, () => {
     await webhook.listen(parts);
     cluster = await ServiceSite.create(parts, SERVERS, webhook.services);
     const { site, containers, registry } = cluster;
-    containers.files = "";
     containers.diskSize = "2G";
     await registry.push("web:1", { ...webImage(""), files: IMAGE_FILES });
     await cluster.start(SERVERS);

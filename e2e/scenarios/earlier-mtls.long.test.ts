@@ -50,7 +50,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release
     await withEarlierTools(async () => {
       const addresses = ALL.map((name) => containers.addressOf(name)).join();
       await site.sh(`osctl cluster create prod --machines 4 --addresses ${addresses}`);
-      await site.tune(ALL);
+      await site.sh("osctl cluster render");
       await Promise.all(ALL.map((name) => site.boot(name)));
       await site.sh("osctl cluster start; osctl trust rotate; etcdctl put kept yes");
       // Machines as containers have only the files of their configuration so far.

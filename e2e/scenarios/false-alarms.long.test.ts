@@ -49,7 +49,6 @@ describe.skipIf(reason !== undefined)("error rates with default settings", { tim
   beforeAll(async () => {
     cluster = await ServiceSite.create(parts, NAMES);
     site = cluster.site;
-    cluster.containers.files = "";
     await cluster.registry.push("web:1", { ...webImage(""), files: { "www/index.html": "ok", [`www${PATH}`]: APP } });
     await cluster.start(NAMES);
     await deployBoth(0);

@@ -54,7 +54,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
     containers = await Containers.create([...SERVERS, "m4"]);
     site = await MtlsSite.create(containers);
     await site.sh(blockWith("cluster create"));
-    await site.tune(SERVERS);
+    await site.sh("osctl cluster render");
     await Promise.all(SERVERS.map((name) => site.boot(name)));
     await site.sh(blockWith("export KEELSON_PROFILE"));
     await writeFile(site.work.join("web@.service"), WEB);
@@ -267,7 +267,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
 
   it("adds a worker, which stops its units when it is removed", async () => {
     await site.sh(blockWith("--worker --address"));
-    await site.tune(["m4"]);
+    await site.sh("osctl cluster render");
     await site.boot("m4");
     await site.eventually("osctl status -n m4 && fleetctl move web@1.service m4");
     expect(await portsOf(site, "m4", "tcp")).toEqual([49153]);
@@ -333,7 +333,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS", () => {
   it.skipIf(isShort)("begins again from a snapshot when all servers are lost", async () => {
     await site.sh("mv prod lost; mv home/operator lost/");
     await site.sh(blockWith("cluster create"));
-    await site.tune(SERVERS);
+    await site.sh("osctl cluster render");
     await Promise.all(SERVERS.map((name) => site.boot(name)));
     await site.sh(blockWith("bootstrap --snapshot"));
     await site.eventually("osctl status && fleetctl list-units | grep 'web@1.*running'");

@@ -56,7 +56,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS refuses", () => {
   beforeAll(async () => {
     site = await MtlsSite.create(await Containers.create(SERVERS));
     await site.sh("osctl cluster create prod --servers 2 --addresses 192.168.122.11,192.168.122.12");
-    await site.tune(SERVERS);
+    await site.sh("osctl cluster render");
     await Promise.all(SERVERS.map((name) => site.boot(name)));
   });
   afterAll(async () => await site?.[Symbol.asyncDispose]());

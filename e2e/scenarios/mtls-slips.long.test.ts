@@ -50,7 +50,7 @@ describe.skipIf(reason !== undefined)("after an operator's slip, a cluster with 
     containers = await Containers.create([...ALL, "unused"]);
     site = await MtlsSite.create(containers);
     await site.sh("osctl cluster create prod --machines 4");
-    await site.tune(ALL);
+    await site.sh("osctl cluster render");
     await Promise.all(ALL.map((name) => site.boot(name)));
   });
   afterAll(async () => await site?.[Symbol.asyncDispose]());

@@ -27,7 +27,7 @@ describe.skipIf(reason !== undefined)("under load, a cluster with mTLS", { timeo
     containers = await Containers.create(ALL);
     site = await MtlsSite.create(containers);
     await site.sh(`osctl cluster create prod --addresses ${ALL.map((name) => containers.addressOf(name)).join()}`);
-    await site.tune(ALL);
+    await site.sh("osctl cluster render");
     await Promise.all(ALL.map((name) => site.boot(name)));
     await site.sh("osctl cluster bootstrap");
     await addUser(site, "reader", "read");

@@ -59,7 +59,7 @@ describe.skipIf(reason !== undefined)(
       vms = await Vms.create(NAMES, image, {});
       site = await MtlsSite.create(vms);
       await site.sh("osctl cluster create prod --machines 3");
-      await site.tune(NAMES);
+      await site.sh("osctl cluster render");
       for (const name of NAMES) await appendFile(site.work.join("prod", `${name}.bu`), NO_TIME_SERVER);
       await site.sh("osctl cluster render");
       vms.clockOf = (name) => (name === "m2" ? new Date(DAY_MS) : new Date());

@@ -26,7 +26,6 @@ describe.skipIf(reason !== undefined)("a single server that can write nothing", 
   beforeAll(async () => {
     await webhook.listen(parts);
     cluster = await ServiceSite.create(parts, ["m1"], webhook.services);
-    cluster.containers.files = "";
     cluster.containers.diskSize = "1G";
     await cluster.start(["m1"]);
     await cluster.site.sh(`fleetctl notify add team ${webhook.url}; fleetctl secret rekey`);

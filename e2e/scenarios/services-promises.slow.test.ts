@@ -52,7 +52,6 @@ describe.skipIf(reason !== undefined)("a Compose project on three servers", { ti
   beforeAll(async () => {
     cluster = await ServiceSite.create(parts, NAMES);
     site = cluster.site;
-    cluster.containers.files = "";
     for (const version of ["1", "2"])
       await cluster.registry.push(`web:${version}`, {
         ...webImage(""),

@@ -43,7 +43,6 @@ describe.skipIf(reason !== undefined)("a TCP connection within one machine", { t
 
   beforeAll(async () => {
     cluster = await ServiceSite.create(parts, ["m1"]);
-    cluster.containers.files = "";
     await cluster.registry.push("lines:1", { files: SCRIPTS, command: ["/ask"] });
     await cluster.start(["m1"]);
     await cluster.write({ "compose.yaml": COMPOSE, "blog.yaml": OTHER_PROJECT });

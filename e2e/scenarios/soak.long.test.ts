@@ -87,8 +87,6 @@ it("nothing keeps growing during 20,000 job runs, 1,000 deploys and 500 projects
   const addProbe = (argv: readonly string[]) => argv.toSpliced(1, 0, `--require=${work.join("probe.cjs")}`);
   await using provider = new ProcessProvider({
     programs: { ...programs, etcd: addProbe(programs.etcd), fleetd: addProbe(programs.fleetd) },
-    // The test uses all of the host's processors, which must not count as a failure of the machine.
-    agentTtlMs: 30_000,
   });
   const [machine] = await provider.start(makeSpecs("soak", 1));
   assert(machine !== undefined, "one machine has started");

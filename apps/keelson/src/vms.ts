@@ -3,7 +3,6 @@ import { type MachineProvider, type MachineSpec, serviceAddress } from "@keelson
 import {
   createQemuProvider,
   followUpdates,
-  PATIENT_TIMING,
   probeAcceleration,
   type QemuMachine,
   QemuProvider,
@@ -72,7 +71,6 @@ export async function createVms(options: VmsOptions): Promise<MachineProvider> {
     mtls: options.mtls ? parts.use(await createMtlsCluster({ ...options, directory: dirname(directory) })) : undefined,
     image: image.directory,
     acceleration,
-    ...(acceleration === "tcg" ? { timing: PATIENT_TIMING } : {}),
     config: followUpdates(follow),
     services,
     ports: [WEB_PORT],

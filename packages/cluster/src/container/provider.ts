@@ -8,7 +8,7 @@ import { ClusterError, type MachineSpec, ProviderUnavailableError } from "@keels
 import { completeGroups } from "../groups.ts";
 import { directoryOf, type ImageOptions, takeImage } from "../image.ts";
 import { ClusterNetwork } from "../network/network.ts";
-import { ETCD_CLIENT_PORT, etcdEnv, FLEET_PORT, fleetEnv, NATIVE_TIMING, type Timing } from "../node-config.ts";
+import { ETCD_CLIENT_PORT, etcdEnv, FLEET_PORT, fleetEnv } from "../node-config.ts";
 import type { MachineProvider } from "../port.ts";
 import { checkServices, openServices, type ServiceAddress, type Services, serviceAddress } from "../services/open.ts";
 import { checkSpecs } from "../spec.ts";
@@ -20,7 +20,6 @@ export interface ContainerProviderOptions {
   readonly image: PinnedImage | string;
   /** Directory for the machines and their disks, which is kept. Default: a temporary directory that is removed at the end. */
   readonly directory?: string;
-  readonly timing?: Timing;
   /** Services of the host to offer to machines. */
   readonly services?: Services;
 }
@@ -72,7 +71,6 @@ export class ContainerProvider implements MachineProvider {
     );
     this.#network = network;
     this.#services = await openServices(network, this.#options.services ?? {});
-    const timing = this.#options.timing ?? NATIVE_TIMING;
     const nodes = specs.map((spec, i) => {
       const own = network.plan.machines[i];
       if (own === undefined) throw new ClusterError(`no network for ${spec.name}`);
@@ -91,8 +89,8 @@ export class ContainerProvider implements MachineProvider {
           fleetUrl: `http://${node.hostAddress}:${FLEET_PORT}`,
           urlOf: (port) => `http://${node.hostAddress}:${port}`,
           etc: {
-            "keelson/etcd.env": etcdEnv(node, nodes, timing),
-            "keelson/fleet.env": fleetEnv(node, nodes, timing),
+            "keelson/etcd.env": etcdEnv(node, nodes),
+            "keelson/fleet.env": fleetEnv(node, nodes),
           },
         }),
       );

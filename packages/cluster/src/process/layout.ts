@@ -35,9 +35,6 @@ export function layoutOf(root: string, spec: MachineSpec, ports: MachinePorts): 
   };
 }
 
-/** Default TTL of a machine's presence. Short enough that its units run elsewhere within 10 s after its failure. */
-export const AGENT_TTL_MS = 3_000;
-
 export const CLUSTER_TOKEN = "keelson";
 
 /** Returns the value of `--initial-cluster`. It must be the same on every machine, because etcd derives member ids from it. */
@@ -71,12 +68,7 @@ export function etcdArgv(programs: Programs, layout: MachineLayout, all: readonl
 }
 
 /** Returns the command line of the machine's fleetd. `etcdUrls` has its own etcd first, then proxies to the others. */
-export function fleetdArgv(
-  programs: Programs,
-  layout: MachineLayout,
-  etcdUrls: readonly string[],
-  agentTtlMs: number,
-): string[] {
+export function fleetdArgv(programs: Programs, layout: MachineLayout, etcdUrls: readonly string[]): string[] {
   const metadata = Object.entries(layout.spec.metadata)
     .map(([key, value]) => `${key}=${value}`)
     .join(",");
@@ -92,7 +84,6 @@ export function fleetdArgv(
     `--units-directory=${layout.unitsDirectory}`,
     // The socket is for clients, the port for other machines, which forward requests for journals.
     `--listen=unix://${layout.fleetSocket},http://127.0.0.1:${layout.fleetPort}`,
-    `--agent-ttl=${agentTtlMs}ms`,
   ];
 }
 

@@ -32,7 +32,6 @@ export interface ProcessMachineOptions {
   readonly all: readonly MachineLayout[];
   readonly etcdUrls: readonly string[];
   /** TTL of fleetd's lease. */
-  readonly agentTtlMs: number;
 }
 
 /** A machine made of processes: an embedded unit manager, etcd and fleetd. */
@@ -48,7 +47,7 @@ export class ProcessMachine implements Machine {
   #state: MachineState = "stopped";
   #bootId = "";
 
-  constructor({ programs, layout, all, etcdUrls, agentTtlMs }: ProcessMachineOptions) {
+  constructor({ programs, layout, all, etcdUrls }: ProcessMachineOptions) {
     this.spec = layout.spec;
     this.etcdUrl = clientUrl(layout);
     this.fleetUrl = `unix://${layout.fleetSocket}`;
@@ -72,7 +71,7 @@ export class ProcessMachine implements Machine {
     this.#services = {
       units: service("units", unitManagerArgv(programs, layout)),
       etcd: service("etcd", etcdArgv(programs, layout, all)),
-      fleetd: service("fleetd", fleetdArgv(programs, layout, etcdUrls, agentTtlMs), allocator),
+      fleetd: service("fleetd", fleetdArgv(programs, layout, etcdUrls), allocator),
     };
   }
 

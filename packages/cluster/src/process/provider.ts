@@ -7,15 +7,7 @@ import { completeGroups } from "../groups.ts";
 import type { MachineProvider } from "../port.ts";
 import { checkServices, type ServiceAddress, type Services, serviceAddress } from "../services/open.ts";
 import { checkSpecs, etcdMemberId } from "../spec.ts";
-import {
-  AGENT_TTL_MS,
-  CLUSTER_TOKEN,
-  clientUrl,
-  layoutOf,
-  type MachineLayout,
-  type MachinePorts,
-  peerUrl,
-} from "./layout.ts";
+import { CLUSTER_TOKEN, clientUrl, layoutOf, type MachineLayout, type MachinePorts, peerUrl } from "./layout.ts";
 import { headerOf, LinkProxy } from "./link-proxy.ts";
 import { ProcessMachine } from "./machine.ts";
 import { type Programs, programsOfRepository } from "./programs.ts";
@@ -28,8 +20,6 @@ export interface ProcessProviderOptions {
   readonly prefix?: string;
   /** Programs to run. Default: the bundled apps of this repository. */
   readonly programs?: Programs;
-  /** TTL of fleetd's lease. After a failure of a machine, its units run elsewhere when the lease has ended. Default 3 s. */
-  readonly agentTtlMs?: number;
   /** Services of the host, which these machines reach on loopback. */
   readonly services?: Services;
 }
@@ -65,12 +55,11 @@ export class ProcessProvider implements MachineProvider {
     this.#directory = this.#options.directory ?? (await mkdtemp(join(tmpdir(), this.#options.prefix ?? "keelson-")));
     await makeSocketDirectory(this.#directory);
     const layouts = await this.#layouts(specs);
-    const { agentTtlMs = AGENT_TTL_MS } = this.#options;
     const programs = this.#options.programs ?? (await programsOfRepository());
     for (const layout of layouts) {
       await mkdir(layout.unitsDirectory, { recursive: true });
       const etcdUrls = [clientUrl(layout), ...(await this.#clientLinks(layout, layouts))];
-      this.#machines.push(new ProcessMachine({ programs, layout, all: layouts, etcdUrls, agentTtlMs }));
+      this.#machines.push(new ProcessMachine({ programs, layout, all: layouts, etcdUrls }));
     }
     options.signal?.throwIfAborted();
     await Promise.all(this.#machines.map((machine) => machine.restart()));

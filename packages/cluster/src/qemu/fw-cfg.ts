@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { etcdEnv, fleetEnv, mtlsSettings, type NodeAddress, networkFile, type Timing } from "../node-config.ts";
+import { etcdEnv, fleetEnv, mtlsSettings, type NodeAddress, networkFile } from "../node-config.ts";
 import type { HostLink } from "./cards.ts";
 
 /** Machine to be configured. */
@@ -10,7 +10,6 @@ export interface ConfiguredMachine {
   /** MAC addresses of its two network interfaces. */
   readonly mac: { readonly peer: string; readonly host: string };
   readonly link: HostLink;
-  readonly timing: Timing;
   /** Further files by fw_cfg name. */
   readonly config: Readonly<Record<string, string>> | undefined;
   /** Whether the machine gets a configuration for its first boot, as people's own machines do, instead of settings of the harness. */
@@ -24,14 +23,14 @@ const NETWORK = "opt/io.systemd.credentials/network.network.";
 
 /** Writes the fw_cfg files of a machine (see image/README.md) and returns their paths by name. */
 export async function writeFwCfg(directory: string, machine: ConfiguredMachine): Promise<Record<string, string>> {
-  const { node, nodes, mac, link, timing } = machine;
+  const { node, nodes, mac, link } = machine;
   const hostSide = [node.hostAddress, ...(link.kind === "tap" ? [link.network.serviceSideAddress] : [])];
-  const { etcd, fleet, routes } =
+  const { etcd, fleet, routes }: { etcd?: string; fleet: string; routes: string } =
     machine.mtls === undefined
-      ? { etcd: etcdEnv(node, nodes, timing), fleet: fleetEnv(node, nodes, timing), routes: "" }
-      : mtlsSettings(node, nodes, timing);
+      ? { etcd: etcdEnv(node, nodes), fleet: fleetEnv(node, nodes), routes: "" }
+      : mtlsSettings(node, nodes);
   const own = {
-    "opt/keelson/etcd.env": etcd,
+    ...(etcd === undefined ? {} : { "opt/keelson/etcd.env": etcd }),
     "opt/keelson/fleet.env": fleet,
     ...machine.config,
     [`${NETWORK}10-peer`]: networkFile(mac.peer, [`${node.peerAddress}/24`]) + routes,

@@ -19,7 +19,6 @@ export {
   VolatileDisk,
   whyNotQemu,
 } from "@keelson/vm";
-export { PATIENT_TIMING, type Timing } from "../node-config.ts";
 export { type FollowOptions, followUpdates } from "./follow.ts";
 export { whyNotServices } from "./host-network.ts";
 export {

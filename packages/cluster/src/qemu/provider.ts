@@ -29,14 +29,7 @@ import {
 } from "@keelson/vm";
 import { completeGroups } from "../groups.ts";
 import { directoryOf, type ImageOptions, takeImage } from "../image.ts";
-import {
-  EMULATED_TIMING,
-  ETCD_CLIENT_PORT,
-  FLEET_PORT,
-  NATIVE_TIMING,
-  type NodeAddress,
-  type Timing,
-} from "../node-config.ts";
+import { ETCD_CLIENT_PORT, FLEET_PORT, type NodeAddress } from "../node-config.ts";
 import type { MachineProvider, MtlsCluster } from "../port.ts";
 import { checkServices, type ServiceAddress, type Services, serviceAddress } from "../services/open.ts";
 import { checkSpecs } from "../spec.ts";
@@ -59,7 +52,6 @@ export interface QemuProviderOptions {
   readonly memoryMiB?: number;
   /** Number of CPUs. Default: one under emulation if the host has fewer than two CPUs for each machine, else two. */
   readonly cpus?: number;
-  readonly timing?: Timing;
   /** Default: KVM if a test boot succeeds, else emulation. */
   readonly acceleration?: Acceleration;
   /** Boot method. Default `direct`, which is the fastest and selects the same entry as the boot loaders. */
@@ -200,7 +192,7 @@ export class QemuProvider implements MachineProvider {
     if (options.recordDisk === true) await volatile?.startRecording();
     await this.#hub.addPort(spec.name, files.hub);
     const inNamespace = network.namespace === undefined ? [] : ["nsenter", `--net=/run/netns/${network.namespace}`];
-    const timing = options.timing ?? (this.#acceleration === "kvm" ? NATIVE_TIMING : EMULATED_TIMING);
+
     const power = new QemuPower({
       firmware,
       program: [...inNamespace, ...dieWithParent(), qemu],
@@ -211,7 +203,6 @@ export class QemuProvider implements MachineProvider {
           nodes,
           mac,
           link,
-          timing,
           config: options.config,
           isConfigured: isNew && options.settings === "ignition",
           mtls: this.mtls?.configure.bind(this.mtls, spec.name),

@@ -8,7 +8,7 @@ import {
   type VmOptions,
 } from "@keelson/vm";
 import { describe, expect, it } from "vitest";
-import { etcdEnv, fleetEnv, NATIVE_TIMING, networkFile } from "../node-config.ts";
+import { etcdEnv, fleetEnv, networkFile } from "../node-config.ts";
 import { deviceArguments } from "./cards.ts";
 
 const nodes = ["m1", "m2"].map((name, i) => ({
@@ -20,14 +20,14 @@ const [m1] = nodes;
 
 describe("a machine's configuration", () => {
   it("lists all etcd members and the machine's own addresses", () => {
-    const env = etcdEnv(m1!, nodes, NATIVE_TIMING);
+    const env = etcdEnv(m1!, nodes);
     expect(env).toContain('ETCD_INITIAL_CLUSTER="m1=http://10.77.0.11:2380,m2=http://10.77.0.12:2380"\n');
     expect(env).toContain('ETCD_ADVERTISE_CLIENT_URLS="http://10.77.0.11:2379"\n');
-    expect(env).toContain('ETCD_ELECTION_TIMEOUT="1000"\n');
+    expect(env).not.toContain("ETCD_ELECTION_TIMEOUT");
   });
 
   it("lists the machine's own etcd first for fleet, and quotes values for systemd", () => {
-    const env = fleetEnv(m1!, nodes, NATIVE_TIMING);
+    const env = fleetEnv(m1!, nodes);
     expect(env).toContain('FLEET_ETCD_SERVERS="http://127.0.0.1:2379,http://10.77.0.12:2379"\n');
     expect(env).toContain('FLEET_METADATA="disk=ssd,quote=a\\"b"\n');
   });

@@ -101,8 +101,6 @@ export async function tryOnMachine(options: GateMachineOptions): Promise<string 
 
 function settingsOf({ firmware, acceleration, server }: GateMachineOptions) {
   return {
-    // The host may be busy.
-    "fleet.env": { FLEET_AGENT_TTL: "60s" },
     "update.env": {
       UPDATED_CINCINNATI_BASE_URL: ISOLATED_SERVER_URL,
       UPDATED_IDENTITY_STREAM: firmware,
