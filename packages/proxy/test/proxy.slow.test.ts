@@ -247,8 +247,9 @@ for (const suite of ["bookworm", "trixie"] as const) {
     it("does not wait for a long check interval after a refused connection", async () => {
       const { m1, a } = await deploy(lab());
       const healthCheck = { intervalMs: 300_000, timeoutMs: 5_000, retries: 3 };
-      await m1.proxy.apply({ ...tableOn(m1, [a]), services: [{ ...serviceOn(m1, [a]), healthCheck }] }, KEYS);
+      // The new worker makes its first check at once.
       a.state.checks = 0;
+      await m1.proxy.apply({ ...tableOn(m1, [a]), services: [{ ...serviceOn(m1, [a]), healthCheck }] }, KEYS);
       await expect.poll(() => a.state.checks).toBeGreaterThan(0);
       a.stop();
       await expect.poll(() => ask(m1, { method: "POST" })).toBe("503");
