@@ -77,6 +77,7 @@ const TABLE = {
   "services-operations": { files: e2e("services-operations.long") },
   "services-rolling-upgrade": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "84b5c568" } },
   "services-rolling-upgrade-0.5": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "d5316283" } },
+  "services-update": { files: e2e("services-update.long") },
   "services-vms": { files: e2e("services-vms.long") },
   shortcuts: { files: e2e("shortcuts.long") },
   soak: { files: e2e("soak.long") },

@@ -70,6 +70,7 @@ export const PARTS: readonly Part[] = [
   long("os-install", 14, ["installer", "image", "clouds"], "install ignition image-builder image/"),
   long("os-faults", 16, ["power-cuts", "one-vm", "memory-hog"], `${UPDATES} storage pods vm image/`),
   long("os-rollback", 16, ["rollback-bios", "rollback-uefi"], `${UPDATES} image/`),
+  long("os-update", 12, ["services-update"], `${UPDATES} ${SERVICES} locksmith proxy etcd image/`, ALONE),
   long("os-release", 16, ["release-gate", "release-faults"], "release image-builder apps/update-server/"),
   long("kubernetes", 14, ["kubernetes", "kubernetes-services"], "cri apps/crid/ pods", ALONE),
 ];
