@@ -33,7 +33,7 @@ async function start() {
 
 it("saves the replicas and the routes of a machine, but nothing that must run only once", async () => {
   const { sim, boot, directory } = await start();
-  await sim.complete({ version: 1 }, { name: "once", version: 1, fenceMs: 6_000 });
+  await sim.complete({ version: 1, replicas: 4 }, { name: "once", version: 1, fenceMs: 6_000 });
   await sim.fleet.submit("plain.service", "[X-Fleet]\nMachineID=m1");
   const saved = await boot();
   expect(
