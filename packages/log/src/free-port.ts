@@ -1,8 +1,9 @@
 import { randomInt } from "node:crypto";
 import { createServer, type Server } from "node:net";
 
+/** Above 10080, the highest port to which `fetch` refuses to connect. */
+const FIRST = 10_100;
 /** Below Linux' ephemeral ports (32768 and up), which any client could take at any time. */
-const FIRST = 10_000;
 const LAST = 32_000;
 const BLOCK = 100;
 
