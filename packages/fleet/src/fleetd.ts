@@ -42,7 +42,7 @@ export interface FleetdOptions {
   readonly access?: ApiAccess | undefined;
   /** Time to live of the machine's lease. Default 4 s. A slow machine extends it. */
   readonly ttlMs?: number;
-  /** The time that this process took to load. If that was half of `ttlMs` or more, the machine is slow and begins with an extended lease. */
+  /** The time that this process took to load. If a lease of `ttlMs` would not have outlasted that, the machine is slow and begins with an extended lease. */
   readonly loadMs?: number;
   readonly keyPrefix?: string;
   /** Whether this machine may become the leader. Default true. */
@@ -111,7 +111,7 @@ export class Fleetd {
     this.#fail = failure.reject;
     this.#following = registry.run(this.#stop.signal);
     this.#following.catch(this.#fail);
-    this.#daemons = this.#startDaemons(options, (options.loadMs ?? 0) >= (options.ttlMs ?? DEFAULT_TTL_MS) / 2);
+    this.#daemons = this.#startDaemons(options, (options.loadMs ?? 0) >= (options.ttlMs ?? DEFAULT_TTL_MS));
   }
 
   /**
