@@ -107,7 +107,7 @@ export async function openServices(context: ServicesContext, options: ServicesOp
   const sync = () => proxySync.sync();
   const replicas = new Replicas({ ...parts, saveLastState, images, host, proxy, proxyChecks, sync });
   const watchdog = new Watchdog({ ...parts, host, proxy });
-  const traffic = new TrafficLog(proxy, context.clock);
+  const traffic = new TrafficLog(proxy, context);
   const guard = new MachineGuard(parts, host.state, stateDirectory);
   const volumes = openVolumes(
     { ...parts, saveLastState, listImages: async () => await images?.listForBackup() },

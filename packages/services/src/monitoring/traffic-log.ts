@@ -1,6 +1,5 @@
-import { gauge } from "@keelson/fleet/internal";
+import { gauge, type ServicesContext } from "@keelson/fleet/internal";
 import type { Proxy, Traffic } from "@keelson/proxy";
-import { type Clock, sleep } from "@keelson/types";
 import { formatLabels, formatMetric } from "@keelson/types/metrics";
 import type { TrafficEntity } from "../api/entities.ts";
 import { TRAFFIC_STEP_MS } from "./traffic-step.ts";
@@ -10,40 +9,43 @@ const KEPT_MS = 600_000;
 /** Samples the counters of this machine's proxy. It keeps the last minutes in memory, for the graphs of the web page. */
 export class TrafficLog {
   readonly #proxy: Pick<Proxy, "traffic">;
-  readonly #clock: Clock;
+  readonly #context: Pick<ServicesContext, "clock" | "loops">;
   #samples: TrafficEntity["samples"] = [];
   #last: ReadonlyMap<string, Traffic> | undefined;
 
-  constructor(proxy: Pick<Proxy, "traffic">, clock: Clock) {
+  constructor(proxy: Pick<Proxy, "traffic">, context: Pick<ServicesContext, "clock" | "loops">) {
     this.#proxy = proxy;
-    this.#clock = clock;
+    this.#context = context;
   }
 
-  async run(signal: AbortSignal): Promise<void> {
-    // All machines sample at the same times. Each just after them, since a timer may fire early.
-    for (
-      ;
-      !signal.aborted;
-      await sleep(this.#clock, TRAFFIC_STEP_MS + 50 - (this.#clock.wallMs() % TRAFFIC_STEP_MS), signal)
-    ) {
-      const [before, atMs] = [this.#last, Math.floor(this.#clock.wallMs() / TRAFFIC_STEP_MS) * TRAFFIC_STEP_MS];
-      // The proxy's own loop reports why it does not answer.
-      this.#last = await this.#proxy.traffic().catch(() => undefined);
-      if (before === undefined) continue;
-      const services = [...(this.#last ?? [])].flatMap(([name, now]) => {
-        const old = before.get(name);
-        // A reload resets the counters.
-        const added =
-          old === undefined || now.requests < old.requests
-            ? now
-            : { ...now, requests: now.requests - old.requests, errors: Math.max(0, now.errors - old.errors) };
-        return added.requests + added.errors === 0 ? [] : [[name, added] as const];
-      });
-      this.#samples = [
-        ...this.#samples.filter((one) => Math.abs(atMs - one.atMs) <= KEPT_MS),
-        ...(services.length === 0 ? [] : [{ atMs, services: Object.fromEntries(services) }]),
-      ];
-    }
+  run(signal: AbortSignal): Promise<void> {
+    const { clock, loops } = this.#context;
+    const round = async () => {
+      await this.#sample(Math.floor(clock.wallMs() / TRAFFIC_STEP_MS) * TRAFFIC_STEP_MS);
+      // All machines sample at the same times. Each just after them, since a timer may fire early. The fraction keeps the runner from aligning the pause.
+      return TRAFFIC_STEP_MS + 50.5 - (clock.wallMs() % TRAFFIC_STEP_MS);
+    };
+    return loops.run({ name: "sampling of the traffic", round }, signal);
+  }
+
+  async #sample(atMs: number): Promise<void> {
+    const before = this.#last;
+    // The proxy's own loop reports why it does not answer.
+    this.#last = await this.#proxy.traffic().catch(() => undefined);
+    if (before === undefined) return;
+    const services = [...(this.#last ?? [])].flatMap(([name, now]) => {
+      const old = before.get(name);
+      // A reload resets the counters.
+      const added =
+        old === undefined || now.requests < old.requests
+          ? now
+          : { ...now, requests: now.requests - old.requests, errors: Math.max(0, now.errors - old.errors) };
+      return added.requests + added.errors === 0 ? [] : [[name, added] as const];
+    });
+    this.#samples = [
+      ...this.#samples.filter((one) => Math.abs(atMs - one.atMs) <= KEPT_MS),
+      ...(services.length === 0 ? [] : [{ atMs, services: Object.fromEntries(services) }]),
+    ];
   }
 
   after(afterMs: number): TrafficEntity {
