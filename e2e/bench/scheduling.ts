@@ -39,7 +39,7 @@ const nomad = await condaProgram("nomad");
 if (nomad.ok && process.getuid?.() === 0) {
   const cases = [
     ["200 services, from deploy to running", 200, false, 1 / 4],
-    ["a lost machine with 10 services is replaced", 30, true, 1 / 3],
+    ["a lost machine with 10 services is replaced", 30, true, 1 / 4],
   ] as const;
   finish(
     await Array.fromAsync(cases, async ([what, count, isLosing, share]) => {
