@@ -39,7 +39,8 @@ describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout:
     expect(await site.sh(block("--dry-run"))).toMatch(/shop-migrate: revision 1 has run on m1.*^shop-web\s+2\/2/ms);
     expect(await curl("first -d x")).toMatch(/^1 red /);
     await site.eventually("fleetctl exec shop-db -- psql shop -Atc 'SELECT id FROM posts WHERE sent' | grep /first");
-    await site.on("m1", "! grep -rs 'c0rr[e]ct' /var/lib/rkt/pods /var/lib/etcd /run/fleet/units");
+    // grep's exit status would hide a match if a file vanished meanwhile.
+    expect(await site.on("m1", "grep -rls 'c0rr[e]ct' /var/lib/rkt/pods /var/lib/etcd /run/fleet/units || :")).toBe("");
   });
 
   it("restarts nothing without a change, and nothing when the migration fails", async () => {
