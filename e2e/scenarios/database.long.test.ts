@@ -24,6 +24,9 @@ const WEB = `services:
     depends_on: [db]
     x-fleet: { Port: 8080/http, Host: shop.example.com }
 `;
+/** Copies the volume with plain rsync, as fast as this host can: compressed, through a pipe, and durably. */
+const COPY = `rsync -a --whole-file --compress-choice=zstd --compress-level=1 --rsh='sh -c "shift; exec $*" sh' /var/lib/rkt/volumes/shop_db/base/ here:/var/lib/rkt/copy
+  sync -f /var/lib/rkt/copy`;
 const block = (text: string) => blockWith(text, "guides/database");
 
 describe.skipIf(reason !== undefined)("a PostgreSQL of 1 GB with Migrate=true", { timeout: 1_200_000 }, () => {
@@ -59,15 +62,30 @@ describe.skipIf(reason !== undefined)("a PostgreSQL of 1 GB with Migrate=true", 
     expect(await query("SELECT 1")).toBe(1);
   });
 
-  it("loses no commit when its machine is drained and rebooted", async () => {
+  it("loses no commit when its machine is drained and rebooted, and pauses for a restart and a copy", async () => {
     await site.sh(`fleetctl exec shop-db -- pgbench -U postgres -i -q -s ${SCALE} shop`);
     expect(await query("CHECKPOINT; SELECT pg_database_size('shop')")).toBeGreaterThan(1e9);
     const home = await findHome();
     const urls = NAMES.map((name) => `http://${cluster.containers.addressOf(name)}`);
     const probe = await LoadProbe.onHost(parts, site.timeline);
-    const { answers, failures, longestGapMs } = await probe.during({ urls, rate: 100, isBalancer: true }, () =>
-      site.sh(`osctl reboot -n ${home}`),
-    );
+    const load = { urls, rate: 100, isBalancer: true };
+    /** Measures the two parts of the pause that the guide promises, under the same load. The load changes all files of the tables. */
+    const measurePromise = async () => {
+      const machine = await findHome();
+      let copyMs = 0;
+      await probe.during(load, async () => {
+        const startMs = performance.now();
+        await site.on(machine, COPY);
+        copyMs = Math.round(performance.now() - startMs);
+      });
+      await site.on(machine, "rm -r /var/lib/rkt/copy");
+      const restartMs = (await probe.during(load, () => site.sh("fleetctl restart shop-db"))).longestGapMs;
+      site.timeline.add("probe", `a restart pauses for ${restartMs} ms, and rsync copies the tables in ${copyMs} ms`);
+      return restartMs + copyMs;
+    };
+    const promisedBeforeMs = await measurePromise();
+    const committed = await countCommits();
+    const { answers, failures, longestGapMs } = await probe.during(load, () => site.sh(`osctl reboot -n ${home}`));
     site.timeline.add(
       "probe",
       `the longest pause was ${longestGapMs} ms\n${await site.sh("fleetctl volume operations")}`,
@@ -75,8 +93,10 @@ describe.skipIf(reason !== undefined)("a PostgreSQL of 1 GB with Migrate=true", 
     expect(await findHome()).not.toBe(home);
     // A query that is under way when PostgreSQL shuts down fails, and may or may not have been committed.
     expect(failures.filter(({ error }) => !/^500 .*(terminat|ECONNRESET|EPIPE)/.test(error)).slice(0, 5)).toEqual([]);
-    const unconfirmed = (await countCommits()) - Number(answers["stored"]);
+    const unconfirmed = (await countCommits()) - committed - Number(answers["stored"]);
     expect(unconfirmed).toBeGreaterThanOrEqual(0);
     expect(unconfirmed).toBeLessThanOrEqual(failures.length);
+    // The speed of a shared host varies, so the promise is measured on both sides of the move.
+    expect(longestGapMs).toBeLessThan(1.5 * Math.max(promisedBeforeMs, await measurePromise()));
   });
 });
