@@ -1,4 +1,5 @@
-import { type CoordinationStore, type Entry, type Snapshot, StoreCompactedError } from "@keelson/coordination";
+import type { CoordinationStore, Entry, Snapshot } from "@keelson/coordination";
+import { StoreCompactedError } from "@keelson/coordination/errors";
 import { type Clock, formatErrorChain, type Logger, type Random, sleep } from "@keelson/types";
 import type { Effect, Machine, MachineEvent, Moment, Settings, State, WorkEvent } from "./core/machine/model.ts";
 import { isSpent, learn, newState } from "./core/machine/state.ts";

@@ -1,5 +1,6 @@
 import type { KeyObject } from "node:crypto";
-import { type CoordinationStore, StoreUnavailableError } from "@keelson/coordination";
+import type { CoordinationStore } from "@keelson/coordination";
+import { StoreUnavailableError } from "@keelson/coordination/errors";
 import type { Clock } from "@keelson/types";
 import { admit, type CertificateRequest } from "./core/admit.ts";
 import { type Answer, grant, signerFor } from "./core/answer.ts";

@@ -1,4 +1,4 @@
-import { type Transaction, TXN_OPS_MAX, type Write } from "@keelson/coordination";
+import { type Transaction, TXN_OPS_MAX, type Write } from "@keelson/coordination/port";
 import type { Order } from "./commands.ts";
 import { TrustError } from "./errors.ts";
 import type { KeyId } from "./ids.ts";
