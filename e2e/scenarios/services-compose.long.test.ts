@@ -89,4 +89,23 @@ describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout:
     expect(flags).toContain("--forget-data /srv/new");
     expect(await site.sh(`fleetctl deploy --prune ${flags.join(" ")} compose.yaml`)).toContain("Destroyed shop-more");
   });
+
+  it("starts no service on a directory while the container of another engine writes to it", async () => {
+    // To the kernel, this is what Docker runs: a control group that is named after an id, with its own root and a bind mount.
+    const scope = `docker-${"d".repeat(64)}`;
+    await site.on(
+      "m1",
+      `mkdir -p /srv/taken /run/foreign; systemd-run --unit=${scope} --service-type=exec -p RootDirectory=/run/foreign \\
+        -p BindReadOnlyPaths='/usr /usr/lib:/lib -/usr/lib64:/lib64' -p BindPaths=/srv/taken:/data /usr/bin/sleep infinity`,
+    );
+    await cluster.write({
+      "taken.yaml":
+        "services: {db: {image: registry.example/web:1, stop_signal: SIGKILL, volumes: [/srv/taken:/data]}}",
+    });
+    const deploy = "fleetctl deploy -p taken taken.yaml";
+    expect(await cluster.failure(deploy)).toMatch(/^1: .*\/srv\/taken on m1, which the container d{12} /s);
+    expect(await site.sh("fleetctl list-services")).not.toContain("taken");
+    await site.on("m1", `systemctl stop ${scope}`);
+    await site.sh(deploy);
+  });
 });
