@@ -29,6 +29,7 @@ export interface LoadResult {
   /** `atMs` is the start of the request, since 1970. */
   readonly failures: readonly {
     readonly atMs: number;
+    readonly tookMs: number;
     readonly method: string;
     readonly url: string;
     readonly error: string;

@@ -10,6 +10,7 @@ import { UpdatingSite } from "../harness/updating-site.ts";
 const reason = whyNot("qemu") ?? whyNoRegistry() ?? (await whyNoLan());
 if (reason !== undefined) process.stdout.write(`skipped: a volume on a VM that updates itself: ${reason}\n`);
 
+const HOLD_MS = 30_000;
 const UPDATE_MS = 3_000_000;
 /** Adds a line to its volume for each POST. `webImage` explains the headers. */
 const COUNTER = `#!/bin/sh
@@ -58,8 +59,13 @@ it.skipIf(reason !== undefined)(
     const operations = await site.eventually("fleetctl volume operations");
     site.timeline.add("probe", `the longest pause was ${longestGapMs} ms\n${operations}`);
     expect(operations).toMatch(/move +posts +update +succeeded .* ready on m1/);
-    // An emulated machine needs longer to start a container than the proxy holds requests. The group `database` measures the pause.
-    expect(failures.filter(({ error }) => !error.startsWith("503"))).toEqual([]);
+    // The manual promises that the proxy holds requests for 30 s, and answers 503 only for the rest of that one pause.
+    // An emulated machine may need longer to start a container. The group `database` measures the pause.
+    const [first] = failures.toSorted((a, b) => a.atMs - b.atMs);
+    // The probe's first request of the pause begins up to a second late.
+    const wasHeld = first !== undefined && first.tookMs > HOLD_MS - 1_500;
+    const pauseEndMs = wasHeld ? first.atMs + longestGapMs : 0;
+    expect(failures.filter(({ error, atMs }) => !error.startsWith("503") || atMs > pauseEndMs)).toEqual([]);
     expect(
       Number(await site.sh("fleetctl --request-timeout 120 exec counter -- busybox cat /data/posts | wc -l")),
     ).toBe(answers["POST"]);

@@ -64,7 +64,7 @@ async function one(own, n) {
     own.answers[answer] = (own.answers[answer] ?? 0) + 1;
     if (own === round) noteGap(own);
   } catch (error) {
-    own.failures.push({ atMs, method, url, isKept, error: error.message });
+    own.failures.push({ atMs, tookMs: Date.now() - atMs, method, url, isKept, error: error.message });
   }
   own.slowestMs = Math.max(own.slowestMs, Date.now() - atMs);
 }
