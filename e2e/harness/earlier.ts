@@ -1,21 +1,24 @@
-import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { mkdir } from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
 import { run } from "@keelson/host/command";
-
+import { defaultCacheDir } from "@keelson/image-builder";
 import { ROOT } from "./tools.ts";
 
 /** A folder with a clone of an earlier release, or its commit. */
 export const EARLIER = process.env["KEELSON_EARLIER"];
 
-/** Returns a clone of an earlier release with its packages and its image. For a commit, makes one in `out/earlier`. */
+/** Clones the commit `$2` of the repository `$1` to `$0`. The clone gets its name when it is complete. */
+const CLONE = `[ ! -d "$0" ] || exit 0
+  rm -rf "$0.work"; git clone --quiet --no-checkout "$1" "$0.work"
+  git -C "$0.work" checkout --quiet --detach "$2"; mv "$0.work" "$0"`;
+
+/** Returns a clone of an earlier release with its packages and its image. The clone of a commit is in the cache, which other runs may be using. */
 export async function earlierClone(release: string): Promise<string> {
   const isCommit = /^[0-9a-f]{7,40}$/.test(release);
-  const clone = resolve(ROOT, isCommit ? join("out/earlier", release) : release);
-  if (isCommit) {
-    if (!existsSync(clone))
-      await run(["git", "clone", "--quiet", "--no-checkout", ROOT, clone], { cwd: ROOT, timeoutMs: 300_000 });
-    await run(["git", "checkout", "--quiet", "--detach", release], { cwd: clone, timeoutMs: 300_000 });
-  }
-  await run([join(clone, "bin/osctl"), "build"], { cwd: clone, timeoutMs: 1_200_000 });
+  const clone = isCommit ? join(defaultCacheDir(), "earlier", release) : resolve(ROOT, release);
+  const lock = join(defaultCacheDir(), "earlier", `${isCommit ? release : "folder"}.lock`);
+  await mkdir(dirname(lock), { recursive: true });
+  if (isCommit) await run(["flock", lock, "sh", "-ec", CLONE, clone, ROOT, release], { timeoutMs: 1_200_000 });
+  await run(["flock", lock, join(clone, "bin/osctl"), "build"], { cwd: clone, timeoutMs: 1_200_000 });
   return clone;
 }
