@@ -17,7 +17,7 @@ const TABLE = {
   conditions: { files: e2e("conditions.long") },
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
   database: { files: e2e("database.long") },
-  "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.slow") },
+  "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.long") },
   demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
   "disaster-drill": { files: e2e("disaster-drill.long") },
   distribution: { files: e2e("distribution.long", "manual-site.long") },

@@ -11,7 +11,8 @@ import { MemoryLimit } from "./memory-limit.ts";
 import { FETCH_BUSYBOX, whyNoRegistry, writeBusybox } from "./registry.ts";
 import { ROOT } from "./tools.ts";
 
-const PACKAGES = ["keelson-node", "keelson-etcd", "keelson-tools", "keelson-fleet", "keelson-rkt"];
+/** The packages of a server. */
+export const PACKAGES = ["keelson-node", "keelson-etcd", "keelson-tools", "keelson-fleet", "keelson-rkt"];
 /** What a shell keeps from one block to the next: directory, variables and functions. */
 const SHELL_STATE = "/run/shell-state";
 

@@ -1,18 +1,16 @@
 // From a release directory on a web server to a running application, with the commands that a new user types.
-import { cp, mkdir, mkdtemp, readFile, realpath, writeFile } from "node:fs/promises";
+import { cp, readFile, realpath, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ClusterNetwork, openServices, serviceAddress } from "@keelson/cluster";
 import { findProgram } from "@keelson/image-builder";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DebianMachine, type DebianSuite } from "../harness/debian-machine.ts";
-import { whyNoServers } from "../harness/debian-servers.ts";
+import type { DebianMachine } from "../harness/debian-machine.ts";
+import { PACKAGES, whyNoServers } from "../harness/debian-servers.ts";
 import { blockWith } from "../harness/manual.ts";
 import { MANAGERS } from "../harness/package-matrix.ts";
 import { succeed } from "../harness/package-project.ts";
-import { TestRegistry, webImage } from "../harness/registry.ts";
-import { ReleaseSite, whyNoRelease } from "../harness/release-site.ts";
+import { ReleaseServers } from "../harness/release-servers.ts";
+import { type ReleaseSite, whyNoRelease } from "../harness/release-site.ts";
 
-const PACKAGES = ["keelson-node", "keelson-etcd", "keelson-tools", "keelson-fleet", "keelson-rkt"];
 const BUILD_MS = 1_800_000;
 
 const problem = whyNoServers() ?? whyNoRelease();
@@ -21,26 +19,10 @@ if (problem !== undefined) process.stdout.write(`skipped: installing from a rele
 describe.skipIf(problem !== undefined)("a release on a web server", () => {
   const parts = new AsyncDisposableStack();
   let site: ReleaseSite;
-  let registry: TestRegistry;
-  let network: ClusterNetwork;
   let m1: DebianMachine;
   let m2: DebianMachine;
   let laptop: DebianMachine;
   let install: string;
-
-  /** Boots a clean Debian that has mirrors for Debian's packages and for container images. All machines share /disk. */
-  async function boot(name: string, suite: DebianSuite): Promise<DebianMachine> {
-    const netns = network.plan.machines.find((machine) => machine.name === name)?.netns ?? "";
-    const disk = site.work.join("disk");
-    const machine = parts.use(
-      await DebianMachine.boot(suite, disk, disk, { name, netns, containers: await mkdtemp(site.work.join(name)) }),
-    );
-    await machine.run(`mkdir -p /etc/containers
-      printf '[[registry]]\\nprefix = "docker.io"\\nlocation = "${site.host}:${registry.port}"\\ninsecure = true\\n' >/etc/containers/registries.conf
-      echo 'Acquire::http::Proxy "http://${site.host}:${site.port}"; Acquire::http::Proxy::${site.host} "DIRECT";' >/etc/apt/apt.conf.d/zz-proxy
-      echo 'Acquire::Languages "none";' >>/etc/apt/apt.conf.d/zz-proxy`);
-    return machine;
-  }
 
   /** Changes one byte of a published file until the result is disposed of. */
   async function tamper(file: string, text: string): Promise<AsyncDisposable> {
@@ -63,16 +45,12 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
       .toMatch(/hello/i);
 
   beforeAll(async () => {
-    site = parts.use(await ReleaseSite.start());
-    registry = parts.use(await TestRegistry.start());
-    await registry.push("library/busybox:1", webImage("the default command of the image"));
-    network = parts.use(await ClusterNetwork.create(["m1", "m2", "laptop"], "veth"));
-    const services = { release: site.port, registry: registry.port };
-    parts.use(await openServices(network, services));
-    site.host = serviceAddress(services, "release").host;
+    const servers = parts.use(await ReleaseServers.create(["m1", "m2", "laptop"]));
+    site = servers.site;
     install = `curl -fsSL ${site.url}/install.sh | sh`;
-    await mkdir(site.work.join("disk"));
-    [m1, m2, laptop] = [await boot("m1", "bookworm"), await boot("m2", "trixie"), await boot("laptop", "trixie")];
+    m1 = await servers.boot("m1", "bookworm");
+    m2 = await servers.boot("m2", "trixie");
+    laptop = await servers.boot("laptop", "trixie");
     await site.release(["--version=1.0.0", "client", "examples", ...PACKAGES]);
   }, BUILD_MS);
   afterAll(() => parts.disposeAsync());

@@ -1,15 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { DebianServers, SERVERS, whyNoServers } from "../harness/debian-servers.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
-import { whyNotFull } from "../harness/kinds.ts";
 import { blockWith, readBlocks } from "../harness/manual.ts";
 import { webFile } from "../harness/service-site.ts";
 
 const reason = whyNoServers();
 if (reason !== undefined) process.stdout.write(`skipped: Debian servers that join by token: ${reason}\n`);
-const isShort = whyNotFull() !== undefined;
-if (reason === undefined && isShort)
-  process.stdout.write("skipped: losses of Debian servers: its group in npm run test:long has it\n");
 
 const [, INIT = "", JOIN = "", ...REST] = readBlocks("start/debian");
 const VOLUMES = "/var/lib/rkt/volumes";
@@ -201,7 +197,7 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
     await on("m1", "osctl cluster remove m5");
   });
 
-  it.skipIf(isShort)("replace a lost server by a new one, on which init was run by mistake", async () => {
+  it("replace a lost server by a new one, on which init was run by mistake", async () => {
     await servers.install("m3", "trixie");
     expect(await refusal("m1", "osctl restart -n m2 keelson-etcd")).toContain("--force");
     await servers.type(blockWith("> m3.join"));
@@ -211,7 +207,7 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
     await eventually("m3", "osctl status").toContain("m3");
   });
 
-  it.skipIf(isShort)("start the admin API without a quorum, and recover on a server", async () => {
+  it("start the admin API without a quorum, and recover on a server", async () => {
     await on("m1", blockWith("snapshot status"));
     for (const name of ["m2", "m3"]) await servers.destroy(name);
     await on("m1", "systemctl restart etcd fleetd");
@@ -220,7 +216,7 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
     await eventually("m1", "osctl status").toContain("m4");
   });
 
-  it.skipIf(isShort)("restore a backup", async () => {
+  it("restore a backup", async () => {
     await on("m1", "etcdctl del kept");
     for (const name of ["m1", "m4"]) await on(name, "osctl leave --force");
     await on(

@@ -1,0 +1,99 @@
+// The life of an application on one server, with the commands of the README and the manual and no changed setting.
+import { copyFile } from "node:fs/promises";
+import { serviceAddress } from "@keelson/cluster";
+import { findProgram } from "@keelson/image-builder";
+import { startS3Server, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { PACKAGES, whyNoServers } from "../harness/debian-servers.ts";
+import { keepEvidenceOfFailures } from "../harness/evidence.ts";
+import { blockWith } from "../harness/manual.ts";
+import { ReleaseServers } from "../harness/release-servers.ts";
+import { whyNoRelease } from "../harness/release-site.ts";
+
+const reason = whyNoServers() ?? whyNoRelease() ?? (await whyNoStorageServers());
+if (reason !== undefined) process.stdout.write(`skipped: the life of one server: ${reason}\n`);
+
+const DOCKERFILE = `FROM scratch
+COPY busybox /bin/
+COPY index.html /www/
+STOPSIGNAL SIGKILL
+CMD ["/bin/busybox", "httpd", "-f", "-p", "80", "-h", "/www"]`;
+const COMPOSE = `services:
+  web:
+    build: .
+    ports: ["8000:80"]
+    volumes: [uploads:/www/uploads]
+    secrets: [{ source: motto, target: /www/motto }]
+volumes:
+  uploads:
+secrets:
+  motto: { external: true }`;
+/** Reads a file of the image, the secret, and a file of the volume. */
+const INSPECT = "curl -fsS -m 5 http://127.0.0.1:8000/{index.html,motto,uploads/photo}";
+const backups = (text: string) => blockWith(text, "guides/backups");
+
+// Each test continues where the previous one has ended.
+describe.skipIf(reason !== undefined)("one Debian server", () => {
+  const parts = new AsyncDisposableStack();
+  let servers: ReleaseServers;
+  let s3Address: string;
+  let fourCommands: string;
+  const photo = crypto.randomUUID();
+  const expected = `built\nsecret${photo}\n`;
+  const on = (name: string, script: string) => servers.on(name, `cd; exec 2>&1\n${script}`);
+  const poll = (name: string, script: string) => expect.poll(() => on(name, script), { interval: 1_000 });
+
+  beforeAll(async () => {
+    const storage = parts.use(await tempDir("storage"));
+    const ca = new TestCa(storage.path);
+    const { host } = serviceAddress({ s3: 443 }, "s3");
+    const s3 = parts.use(await startS3Server(storage.join("s3"), ca.issue("s3", { hosts: [host] })));
+    s3Address = `${host}:${s3.port}`;
+    servers = parts.use(await ReleaseServers.create(["old", "new"], { s3: s3.port }));
+    const { site } = servers;
+    await copyFile(ca.caFile, site.work.join("disk/s3-ca.crt"));
+    await copyFile(findProgram("busybox") ?? "busybox", site.work.join("disk/busybox"));
+    fourCommands = blockWith("install.sh", "../README").replaceAll("https://keelson.example.com", site.url);
+    await Promise.all([site.release(["--arch=amd64", "examples", ...PACKAGES]), servers.boot("old", "bookworm")]);
+  }, 1_200_000);
+  afterAll(() => parts.disposeAsync());
+  keepEvidenceOfFailures("one-server", () => servers);
+
+  it("runs an application after the four commands of the README", async () => {
+    await on("old", fourCommands);
+    await poll("old", "curl -fsS -m 5 http://127.0.0.1:8080/").toBe("Hello from Keelson\n");
+  });
+
+  it("builds and deploys an application from its source, without a registry", async () => {
+    await servers.registry.kill();
+    await on(
+      "old",
+      `fleetctl destroy hello; apt-get -o Dpkg::Options::=--force-confold install -y podman >/dev/null
+      # Debian 12's Podman cannot use its default storage driver in a test machine.
+      printf '[storage]\\ndriver = "vfs"\\nrunroot = "/run/containers"\\ngraphroot = "/var/lib/containers"\\n' >/etc/containers/storage.conf
+      mkdir shop; cd shop; cp /disk/busybox .; echo built >index.html; echo '${DOCKERFILE}' >Dockerfile; echo '${COMPOSE}' >compose.yaml
+      printf secret | fleetctl secret set motto
+      fleetctl deploy .
+      echo ${photo} | fleetctl exec shop-web -- /bin/busybox tee /www/uploads/photo`,
+    );
+    await poll("old", INSPECT).toBe(expected);
+  });
+
+  it("backs up to S3", async () => {
+    const configure = backups("--to s3:")
+      .replace("s3.example.com", s3Address)
+      .replace(" >", " --cacert /disk/s3-ca.crt >");
+    await on(
+      "old",
+      `echo '${backups("# s3.env")}' >s3.env\n${configure}${backups("backup run")}cp prod.backup-key /disk`,
+    );
+  });
+
+  it("is lost, and a new server brings back the image, the secret and the data with the key file", async () => {
+    await servers.destroy("old");
+    await servers.boot("new", "bookworm");
+    const [install] = fourCommands.split("\n");
+    await on("new", `${install}\ncp /disk/prod.backup-key .\n${backups("--single-server")}`);
+    await poll("new", INSPECT).toBe(expected);
+  });
+});
