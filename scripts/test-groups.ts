@@ -107,14 +107,18 @@ const FORMER: Readonly<Record<string, Group>> = {
 export const findGroup = (name: string): Group | undefined =>
   new Map(Object.entries({ ...FORMER, ...GROUPS })).get(name);
 
-/** Files that skip tests on a host that `npm run setup` has prepared, too. In CI any other skipped test is a failure. */
+/** Files that may skip all of their tests. */
+export const MAY_SKIP_ALL: readonly string[] = [
+  // CoreOS' locksmithctl is in no package.
+  "apps/locksmithctl/test/upstream.slow.test.ts",
+];
+
+/** Files that skip some tests on a host that `npm run setup` has prepared, too. In CI any other skipped test is a failure. */
 export const MAY_SKIP: readonly string[] = [
   // Some programs have no server that could be missing.
   "apps/keelson/test/programs.slow.test.ts",
   // A host may keep the memory controller in cgroup v1.
   "packages/pods/test/pods.slow.test.ts",
-  // CoreOS' locksmithctl is in no package.
-  "apps/locksmithctl/test/upstream.slow.test.ts",
   // Its test of one machine is not for the three of its group.
   "e2e/scenarios/named-cluster.slow.test.ts",
   // flanneld is in no package; KEELSON_FLANNEL names it.

@@ -11,7 +11,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { staticChecks } from "./check.ts";
 import { isDryRun, killPrograms, ROOT, report, run, stepsAtOnce } from "./lib.ts";
-import { findGroup, GROUPS, MAY_SKIP } from "./test-groups.ts";
+import { findGroup, GROUPS, MAY_SKIP, MAY_SKIP_ALL } from "./test-groups.ts";
 import {
   type FileResult,
   failedFile,
@@ -121,7 +121,7 @@ function unexpectedSkips(results: readonly FileResult[], tier: Tier): FileResult
   // A slow file leaves its long cases to its group.
   const partial = tier === "long" ? [] : Object.values(GROUPS).flatMap((group) => group.files);
   const isExcused = (result: FileResult) =>
-    MAY_SKIP.includes(nameOf(result)) || (partial.includes(nameOf(result)) && result.passed > 0);
+    (result.passed > 0 ? [...MAY_SKIP, ...partial] : MAY_SKIP_ALL).includes(nameOf(result));
   return results
     .filter((result) => result.skipped > 0 && !hasFailed(result) && !isExcused(result))
     .map(({ file, skipped }) => failedFile(file, `skipped ${skipped} tests, which CI must run: the reason is above`));

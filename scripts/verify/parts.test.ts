@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { ROOT } from "../lib.ts";
-import { findGroup, GROUPS, MAY_SKIP } from "../test-groups.ts";
+import { findGroup, GROUPS, MAY_SKIP, MAY_SKIP_ALL } from "../test-groups.ts";
 import { testFiles, tierOf } from "../test-suites.ts";
 import { OUTSIDE, PARTS } from "./parts.ts";
 
@@ -28,7 +28,7 @@ it("has every slow file in a part", () => {
 });
 
 it("names only files that exist", () => {
-  const paths = [...grouped, ...MAY_SKIP, ...longParts.flatMap((part) => part.paths)];
+  const paths = [...grouped, ...MAY_SKIP, ...MAY_SKIP_ALL, ...longParts.flatMap((part) => part.paths)];
   expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });
 
