@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { ROOT } from "../lib.ts";
@@ -30,6 +30,13 @@ it("has every slow file in a part", () => {
 it("names only files that exist", () => {
   const paths = [...grouped, ...MAY_SKIP, ...MAY_SKIP_ALL, ...longParts.flatMap((part) => part.paths)];
   expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+});
+
+it("documents only tests that exist, and every group that is outside", () => {
+  const page = readFileSync(join(ROOT, "docs/internals/testing.md"), "utf8");
+  const named = page.match(/(?<=`)\w[\w./-]*\.test\.ts(?=`)/g) ?? [];
+  expect(named.filter((name) => !files.some((file) => `/${file}`.endsWith(`/${name}`)))).toEqual([]);
+  expect(Object.keys(OUTSIDE).filter((group) => !page.includes(`\`${group}\``))).toEqual([]);
 });
 
 it("gives a part at most 25 minutes, and all of them four hours", () => {
