@@ -3,7 +3,7 @@ import { GROUPS, type GroupName } from "../test-groups.ts";
 
 interface Common {
   readonly name: string;
-  /** The time that the part should take on two idle cores. docs/internals/testing.md says which parts have been measured. */
+  /** The time that the part should take on two idle cores. It is an estimate, and the record has the real durations. */
   readonly minutes: number;
   /** Whether the part must pass on a host that `npm run setup` has not prepared. */
   readonly needsNoSetup?: boolean;
@@ -37,13 +37,14 @@ const SERVICES = "services fleet apps/fleetd/";
 const UPDATES = "update apps/updated/ boot ostree";
 
 export const PARTS: readonly Part[] = [
-  { name: "quick", minutes: 6, command: ["test"], needsNoSetup: true },
+  { name: "quick", minutes: 7, command: ["test"], needsNoSetup: true },
   { name: "coverage", minutes: 2, command: ["coverage"], needsNoSetup: true },
   { name: "slow-packages", minutes: 14, command: ["test", "slow", "packages"] },
   { name: "slow-apps", minutes: 8, command: ["test", "slow", "apps"] },
   { name: "slow-e2e", minutes: 20, command: ["test", "slow", "e2e"] },
 
-  long("chaos", 6, ["chaos"], `${SERVICES} proxy etcd raft coordination`, ALONE),
+  // The faults of chaos last for fixed times, which leaves a core for the tests of backups.
+  long("chaos", 15, ["chaos", "volume-copies", "restic"], `${SERVICES} proxy etcd raft coordination volumes`),
   long("deploys", 10, ["services-month", "real-clients", "shortcuts"], `${SERVICES} proxy deploy`),
   long(
     "compose",
@@ -51,11 +52,10 @@ export const PARTS: readonly Part[] = [
     ["from-source", "services-data", "services-compose"],
     "compose deploy apps/fleetctl/ quadlet pods",
   ),
-  long("operations", 7, ["services-keys", "services-operations"], `${SERVICES} apps/fleetctl/ proxy`),
+  long("operations", 6, ["services-keys", "services-operations"], `${SERVICES} apps/fleetctl/ proxy`),
   long("monitoring", 9, ["conditions", "false-alarms", "notifications"], `${SERVICES} admin-server console`),
   long("volumes", 8, ["volumes", "patroni", "cluster-images"], "volumes services images examples/patroni/"),
-  long("database", 5, ["database"], "volumes services", ALONE),
-  long("backups", 5, ["volume-copies", "restic"], "volumes"),
+  long("database", 4, ["database"], "volumes services", ALONE),
   long("upgrades", 8, ["services-rolling-upgrade", "services-rolling-upgrade-0.5"], `${SERVICES} etcd proxy trust`),
   long("debian", 10, ["debian-packages", "distribution"], "packaging/ scripts/packaging/ scripts/release/"),
   long(
@@ -68,10 +68,10 @@ export const PARTS: readonly Part[] = [
   long("mtls", 10, ["mtls", "mtls-slips", "mtls-timelines"], "trust tls admin-server admin-client apps/osctl/"),
 
   long("os-install", 14, ["installer", "image", "clouds"], "install ignition image-builder image/"),
-  long("os-faults", 16, ["power-cuts", "one-vm", "memory-hog"], `${UPDATES} storage pods vm image/`),
-  long("os-rollback", 16, ["rollback-bios", "rollback-uefi"], `${UPDATES} image/`),
+  long("os-faults", 15, ["power-cuts", "one-vm", "memory-hog"], `${UPDATES} storage pods vm image/`),
+  long("os-rollback", 15, ["rollback-bios", "rollback-uefi"], `${UPDATES} image/`),
   long("os-update", 12, ["services-update"], `${UPDATES} ${SERVICES} locksmith proxy etcd image/`, ALONE),
-  long("os-release", 16, ["release-gate", "release-faults"], "release image-builder apps/update-server/"),
+  long("os-release", 15, ["release-gate", "release-faults"], "release image-builder apps/update-server/"),
   long("kubernetes", 14, ["kubernetes", "kubernetes-services"], "cri apps/crid/ pods", ALONE),
 ];
 
