@@ -1,7 +1,7 @@
 // Probes of the proxy, the name server and the packet filter. None of them starts a process.
 import { NODATA, NOTFOUND, Resolver, TIMEOUT } from "node:dns/promises";
 import { once } from "node:events";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { addressAt, gatewayOf, SERVICE_SUBNETS, serviceAddress } from "./core/addresses.ts";
 import { listNameServers } from "./core/names.ts";
@@ -45,8 +45,8 @@ export async function probePort(host: string, port: number): Promise<ProbeResult
 }
 
 /** Asks for a name that the name server never forwards. */
-async function queryName(server: string): Promise<ProbeResult> {
-  const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
+async function queryName(server: string, timeoutMs = TIMEOUT_MS): Promise<ProbeResult> {
+  const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
   resolver.setServers([server]);
   try {
     await resolver.resolve4(`probe.${DOMAIN}`);
@@ -59,18 +59,24 @@ async function queryName(server: string): Promise<ProbeResult> {
 }
 
 /** Queries the name server over loopback. */
-const probeNameServer = (range: string): Promise<ProbeResult> => queryName(`${gatewayOf(range)}:${DNS_PORT}`);
+const probeNameServer = (range: string, timeoutMs?: number): Promise<ProbeResult> =>
+  queryName(`${gatewayOf(range)}:${DNS_PORT}`, timeoutMs);
 
 /** Queries all name servers of the machine, and reports whether any of them is silent. */
-export async function probeNameServers(table: Pick<Table, "range" | "subnets">): Promise<ProbeResult> {
-  const ofProjects = listNameServers(table).map((address) => queryName(`${address}:${DNS_PORT}`));
-  const [main, ...others] = await Promise.all([probeNameServer(table.range), ...ofProjects]);
+export async function probeNameServers(
+  table: Pick<Table, "range" | "subnets">,
+  timeoutMs: number,
+): Promise<ProbeResult> {
+  const ofProjects = listNameServers(table).map((address) => queryName(`${address}:${DNS_PORT}`, timeoutMs));
+  const [main, ...others] = await Promise.all([probeNameServer(table.range, timeoutMs), ...ofProjects]);
   return others.includes("silent") ? "silent" : main;
 }
 
 /** Sends a command through HAProxy's master to its worker. A TCP probe would not do, because the kernel answers it for a process that hangs. */
-export async function probeHaproxy(masterSocket: string): Promise<ProbeResult> {
-  const socket = connect({ path: masterSocket, signal: AbortSignal.timeout(TIMEOUT_MS) });
+export async function probeHaproxy(masterSocket: string, timeoutMs: number): Promise<ProbeResult> {
+  const socket: Socket = connect({ path: masterSocket }).setTimeout(timeoutMs, () =>
+    socket.destroy(new Error("timeout")),
+  );
   socket.write("@1 show info; quit\n");
   try {
     return (await text(socket)).includes("Uptime") ? "answered" : "silent";

@@ -1,22 +1,27 @@
 // Neither HAProxy nor dnsmasq supports systemd's WatchdogSec=.
 import type { MachineCondition } from "@keelson/fleet/internal";
 import { type ProbeResult, probeHaproxy, probeNameServers } from "@keelson/proxy";
+import type { Clock } from "@keelson/types";
 import { type Check, type CheckContext, killUnit } from "./check.ts";
 import { readActiveRange } from "./container-path.ts";
 
 /** Numbers of consecutive unanswered probes. Probes are counted instead of time, so that a stall of fleetd itself is no evidence. */
 const [REPORT_AFTER, RESTART_AFTER] = [5, 12];
+/** A probe counts as unanswered after the first time. An answer within the second one still shows that the program is only slow. */
+const [ANSWER_MS, LATE_MS] = [2_500, 20_000];
 
 /** Restarts a unit that runs but has not answered for a minute. */
 export class Watchdog implements Check {
   readonly name: string;
   readonly intervalMs = 5_000;
+  readonly #clock: Clock;
   readonly #probe: () => Promise<ProbeResult>;
   readonly #restart: (unit: string) => Promise<void>;
   #failures = 0;
 
-  constructor(unit: string, probe: () => Promise<ProbeResult>, restart: (unit: string) => Promise<void>) {
+  constructor(unit: string, clock: Clock, probe: () => Promise<ProbeResult>, restart: (unit: string) => Promise<void>) {
     this.name = unit;
+    this.#clock = clock;
     this.#probe = probe;
     this.#restart = restart;
   }
@@ -29,7 +34,14 @@ export class Watchdog implements Check {
   }
 
   async check(): Promise<void> {
-    this.#failures = (await this.#probe()) === "silent" ? this.#failures + 1 : 0;
+    const timeout = Promise.withResolvers<"silent">();
+    using _ = this.#clock.after(ANSWER_MS, () => timeout.resolve("silent"));
+    const answer = this.#probe().then((result) => {
+      if (result !== "silent") this.#failures = 0;
+      return result;
+    });
+    if ((await Promise.race([answer, timeout.promise])) !== "silent") return;
+    this.#failures++;
     // If a restart does not help, the next ones follow after 2, 4, 8 minutes, and so on.
     const minutes = this.#failures / RESTART_AFTER;
     if (minutes >= 1 && Number.isInteger(Math.log2(minutes + 1))) await this.#restart(this.name);
@@ -37,7 +49,7 @@ export class Watchdog implements Check {
 }
 
 /** Returns the watchdogs of the proxy and the name server. */
-export function createWatchdogs({ record, state }: CheckContext): Check[] {
+export function createWatchdogs({ record, state, clock }: CheckContext): Check[] {
   const restart = async (unit: string) => {
     // The instances are the name servers of the projects.
     if (unit === "fleet-dns") await killUnit("fleet-dns@*.service");
@@ -46,10 +58,10 @@ export function createWatchdogs({ record, state }: CheckContext): Check[] {
   };
   const probeNames = async () => {
     const range = await readActiveRange();
-    return range === undefined ? "refused" : await probeNameServers({ range, subnets: state.subnets });
+    return range === undefined ? "refused" : await probeNameServers({ range, subnets: state.subnets }, LATE_MS);
   };
   return [
-    new Watchdog("fleet-proxy", () => probeHaproxy("/run/fleet/proxy/master.sock"), restart),
-    new Watchdog("fleet-dns", probeNames, restart),
+    new Watchdog("fleet-proxy", clock, () => probeHaproxy("/run/fleet/proxy/master.sock", LATE_MS), restart),
+    new Watchdog("fleet-dns", clock, probeNames, restart),
   ];
 }
