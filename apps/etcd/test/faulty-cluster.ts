@@ -116,12 +116,14 @@ export class FaultyCluster implements AsyncDisposable {
     await this.startMember(i);
   }
 
-  /** Fills a member's disk, which stops it; runs `meanwhile`, then frees the disk and restarts the member. */
-  async withFullDisk(i: number, meanwhile: () => Promise<void>): Promise<void> {
+  /** Fills a member's disk, and repeats `write` until the member has stopped. Then frees the disk and restarts the member. */
+  async withFullDisk(i: number, write: () => Promise<void>): Promise<void> {
     if (this.#disks === undefined) return;
     const disk = this.#dir.join(`m${i}`);
     await this.#disks.fill(disk);
-    await meanwhile();
+    // The journal is preallocated, so the member needs new space only after some hundred writes.
+    while (this.#processes[i]?.exit === undefined) await write();
+    await write();
     expect(await this.#processes[i]?.waitForExit()).toMatchObject({ code: 1 });
     expect(this.#processes[i]?.output()).toMatch(/no space left/i);
     await this.#disks.free(disk);
