@@ -39,11 +39,12 @@ const SHORT: readonly Round[] = [
   { fault: "the proxy hangs", seconds: 15, near: "triple@2" },
 ];
 
-/** Returns the longest stalls, and then every fault once, or in turn for `KEELSON_CHAOS_MINUTES`. */
+/** Returns the longest stalls, and then every other fault once, or in turn for `KEELSON_CHAOS_MINUTES`. */
 function drawRounds(rng: Prng): Round[] {
   const rounds = SHORT.slice(0, 2).map((round) => ({ ...round, seconds: 60 }));
   const faults = Object.keys(PARTIAL_FAULTS) as Round["fault"][];
-  const [left, leastS] = [[...faults], 60 * Number(process.env["KEELSON_CHAOS_MINUTES"] ?? 0)];
+  const left = faults.filter((fault) => !rounds.some((round) => round.fault === fault));
+  const leastS = 60 * Number(process.env["KEELSON_CHAOS_MINUTES"] ?? 0);
   while (left.length > 0 || rounds.reduce((sum, { seconds }) => sum + seconds + AFTERMATH_S, 0) < leastS) {
     if (left.length === 0) left.push(...faults);
     const fault = rng.pick(left);
