@@ -11,7 +11,7 @@ function project(name: string, include: string, testTimeout: number, setup: stri
     // The default of one second is too short on a busy machine. Half, so that a failure still names what was expected.
     expect: { poll: { timeout: testTimeout / 2 } },
     hookTimeout: Math.max(testTimeout, 120_000),
-    setupFiles: ["seed", setup].map((file) => join(import.meta.dirname, `scripts/vitest-${file}.ts`)),
+    setupFiles: ["compile-cache", "seed", setup].map((file) => join(import.meta.dirname, `scripts/vitest-${file}.ts`)),
   };
 }
 

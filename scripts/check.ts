@@ -21,8 +21,12 @@ const STATIC_CHECKS: readonly Step[] = [
   ["tidy", [process.execPath, "scripts/tidy.ts"]],
 ];
 
-/** Runs every check that executes no code of the product. */
-export const staticChecks = (): Promise<boolean> => stepsAtOnce(STATIC_CHECKS, 2);
+/** Runs every check that executes no code of the product. They have no timeouts, so they take the CPU time that tests beside them leave. */
+export const staticChecks = (): Promise<boolean> =>
+  stepsAtOnce(
+    STATIC_CHECKS.map(([title, argv]) => [title, ["nice", ...argv]]),
+    1,
+  );
 
 if (import.meta.main) {
   const unitTests = ["vitest", "run", ...UNIT_OPTIONS, "--silent=passed-only", "--reporter=minimal"];

@@ -1,4 +1,4 @@
-import { existsSync, globSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { relative, resolve } from "node:path";
 import { ROOT } from "./lib.ts";
@@ -20,13 +20,11 @@ export class UsageError extends Error {}
 
 const CORES = Math.min(Math.max(availableParallelism(), 2), 8);
 
-/** Options of vitest for unit tests. Node loads the sources itself, as it does for the programs, which is faster. */
-export const UNIT_OPTIONS = [
-  "--project=unit",
-  `--maxWorkers=${CORES}`,
-  "--experimental.viteModuleRunner=false",
-  "--experimental.nodeLoader=false",
-];
+/** With these options of vitest, Node loads the sources itself, as it does for the programs. That takes a quarter less CPU time. */
+const NATIVE = ["--experimental.viteModuleRunner=false", "--experimental.nodeLoader=false"];
+
+/** Options of vitest for unit tests alone. */
+export const UNIT_OPTIONS = ["--project=unit", `--maxWorkers=${CORES}`, ...NATIVE];
 
 /** Files that need the whole host: they boot emulated VMs, or must lose no request with the timeouts that users get. */
 const ALONE = /[/-]vms\.|\/(?:named-cluster|services-chaos|services-promises|web-demo)\./;
@@ -56,19 +54,27 @@ export function filesAt(path: string): string[] {
   return short.length > 0 ? short : files;
 }
 
-/** Returns the runs for some files: unit tests, then tests of programs, then those that need the whole host. */
+/** Reports whether a file runs with the {@link NATIVE} options. Only Vite's loader can replace modules. */
+const isNative = (file: string): boolean =>
+  tierOf(file) === "quick" && !/\bvi\.(?:mock|doMock|resetModules)\(/.test(readFileSync(resolve(ROOT, file), "utf8"));
+
+/** Returns the runs for some files. Those that need the whole host come last. */
 export function suitesOf(files: readonly string[], options: readonly string[] = []): Suite[] {
-  const rest = [...new Set(files)].filter((file) => !isUnitTest(file));
-  const isAlone = (file: string) => tierOf(file) === "long" || ALONE.test(file);
+  const {
+    native = [],
+    vite = [],
+    alone = [],
+  } = Object.groupBy(new Set(files), (file) => {
+    if (isUnitTest(file)) return "native";
+    if (tierOf(file) === "long" || ALONE.test(file)) return "alone";
+    return isNative(file) ? "native" : "vite";
+  });
+  // More workers than cores, because many tests of programs wait for leases and elections. vitest starts the unit tests last, so they fill the gaps at the end.
+  const workers = `--maxWorkers=${CORES + 1}`;
   return [
-    { title: "unit tests", files: files.filter(isUnitTest), options: UNIT_OPTIONS },
-    // One more than there are cores, because many of these tests wait for leases and elections.
-    {
-      title: "tests of programs",
-      files: rest.filter((file) => !isAlone(file)),
-      options: [`--maxWorkers=${CORES + 1}`],
-    },
-    { title: "tests that need the whole host", files: rest.filter(isAlone), options: ["--maxWorkers=1"] },
+    { title: "quick tests", files: native, options: [workers, ...NATIVE] },
+    { title: "tests of programs", files: vite, options: [workers] },
+    { title: "tests that need the whole host", files: alone, options: ["--maxWorkers=1"] },
   ]
     .filter((suite) => suite.files.length > 0)
     .map((suite) => ({ ...suite, options: [...suite.options, ...options] }));

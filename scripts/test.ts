@@ -151,9 +151,10 @@ async function main(args: readonly string[]): Promise<boolean> {
   const image = isWhole
     ? stepsAtOnce([["image for VMs", [process.execPath, "e2e/harness/prepare-image.ts"]]], 1)
     : null;
-  if (isWhole && !(await staticChecks())) failures.push("static checks\n     npm run check repeats them");
+  const checks = isWhole ? staticChecks() : null;
   for (const suite of suites) if (stoppedBy === undefined) results.push(...(await runSuite(suite, env)));
   await image;
+  if ((await checks) === false) failures.push("static checks\n     npm run check repeats them");
   if (tier === "slow" || tier === "long") {
     const repeated = await repeatFailed(results, planned);
     results = [...repeated.results];

@@ -72,7 +72,9 @@ it("the timeline prints an event a line, and finds events", () => {
 it("npm test runs only the files that are named", async () => {
   const env = { ...process.env, KEELSON_DRY_RUN: "1" };
   const commandOf = async (...args: string[]) =>
-    (await runProcess(process.execPath, [join(ROOT, "scripts/test.ts"), ...args], { env })).stdout.split("\n")[0];
+    (await runProcess(process.execPath, [join(ROOT, "scripts/test.ts"), ...args], { env })).stdout
+      .replaceAll(/\n.* skipped\n$|\n/g, " ")
+      .trim();
   expect(await commandOf("packages/mvcc/src/store.test.ts", "-t", "compact")).toMatch(
     /^vitest run packages\/mvcc\/src\/store\.test\.ts -.* -t compact$/,
   );
@@ -85,7 +87,8 @@ it("npm test ends with each failure and its reason, also of files and runs that 
   await using dir = await tempDir("npm-test");
   const wait = "await new Promise(() => {});";
   const tests = {
-    "src/run.test.ts": `it("kills vitest", async () => { process.kill(process.ppid, "SIGKILL"); ${wait} });`,
+    // Slow files run in a vitest of their own, after the quick ones.
+    "test/run.slow.test.ts": `it("kills vitest", async () => { process.kill(process.ppid, "SIGKILL"); ${wait} });`,
     "test/bad.test.ts": `it("fails", () => { throw new Error("why\\nand more"); }); afterAll(async () => { ${wait} }, 1);`,
     "test/killed.test.ts": `it("is killed", async () => { process.kill(process.pid, "SIGKILL"); ${wait} });`,
     "test/later.test.ts": `it("rejects later", () => { void Promise.reject(new Error("nobody waits")); });`,
@@ -94,11 +97,11 @@ it("npm test ends with each failure and its reason, also of files and runs that 
   const { code, stdout, stderr } = await test(["packages/x"]);
   const failures = [...stderr.matchAll(/^FAIL packages\/x\/(.*)\n +(.*)$/gm)].map(([, what, why]) => `${what}: ${why}`);
   expect(failures.toSorted()).toEqual([
-    "src/run.test.ts: the file itself: the run was killed while this file ran",
     "test/bad.test.ts: fails: Error: why",
     "test/bad.test.ts: the file itself: HookTimeoutError: Hook timed out in 1ms.",
     expect.stringMatching(/^test\/killed\.test\.ts: the file itself: Worker exited unexpectedly with signal SIGKILL/),
     "test/later.test.ts: the file itself: Error: nobody waits",
+    "test/run.slow.test.ts: the file itself: the run was killed while this file ran",
   ]);
   expect([code, stdout.trimEnd().split("\n").at(-1)]).toEqual([1, "1 passed, 5 failed, 0 skipped"]);
 });
