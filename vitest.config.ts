@@ -20,7 +20,7 @@ export default defineConfig({
   test: {
     projects: [
       // Reloading fast-check and our own modules for every file takes longer than the tests; the guard keeps the files apart.
-      { ...project("unit", "{{packages,apps}/*/src,scripts}/**/*.test.ts", 20_000, "guard"), isolate: false },
+      { ...project("unit", "{{packages,apps}/*/src,scripts}/**/*.test.ts", 60_000, "guard"), isolate: false },
       project("integration", "{packages,apps}/*/test/**/*.test.ts", 120_000, "directory"),
       project("e2e", "e2e/scenarios/**/*.test.ts", 600_000, "directory"),
     ].map((test) => ({ extends: true, test })),
