@@ -14,10 +14,10 @@ afterEach(async () => {
   await rm(join(output, ".."), { recursive: true });
 });
 
-async function build(name: string): Promise<string> {
+async function build(name: string, key = name): Promise<string> {
   const image = join(storeOf(output), name);
   await mkdir(image, { recursive: true });
-  await writeFile(join(image, "manifest.json"), JSON.stringify({ inputs: { key: name } }));
+  await writeFile(join(image, "manifest.json"), JSON.stringify({ inputs: { key } }));
   await publish(image, output);
   return image;
 }
@@ -27,6 +27,14 @@ it("moves the output to the new image and removes the old one", async () => {
   expect(await builtKey(output)).toBe("one");
   await build("two");
   expect(await builtKey(output)).toBe("two");
+  expect(await readdir(storeOf(output))).toEqual(["two"]);
+});
+
+it("keeps an image that another process has built from the same inputs, until the inputs change", async () => {
+  await build("one-a", "one");
+  await build("one-b", "one");
+  expect((await readdir(storeOf(output))).toSorted()).toEqual(["one-a", "one-b"]);
+  await build("two");
   expect(await readdir(storeOf(output))).toEqual(["two"]);
 });
 

@@ -36,8 +36,11 @@ export async function publish(image: string, output: string): Promise<void> {
 async function removeUnused(output: string): Promise<void> {
   const store = storeOf(output);
   const current = basename(await readlink(output));
+  const key = await builtKey(output);
   for (const name of await readdir(store)) {
     const image = join(store, name);
+    // Another process has built the same image at the same time, and may be about to pin it.
+    if (key !== undefined && !name.includes(".work-") && (await builtKey(image)) === key) continue;
     if (name === current || (await usersOf(image)).some((pid) => isProcessAlive(pid))) continue;
     const builder = /\.work-(\d+)$/.exec(name)?.[1];
     if (builder !== undefined && isProcessAlive(Number(builder))) continue;
