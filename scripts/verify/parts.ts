@@ -44,7 +44,7 @@ export const PARTS: readonly Part[] = [
   { name: "slow-e2e", minutes: 20, command: ["test", "slow", "e2e"] },
 
   // The faults of chaos last for fixed times, which leaves a core for the tests of backups.
-  long("chaos", 15, ["chaos", "volume-copies", "restic"], `${SERVICES} proxy etcd raft coordination volumes`),
+  long("chaos", 16, ["chaos", "volume-copies", "restic"], `${SERVICES} proxy etcd raft coordination volumes`),
   long("deploys", 10, ["services-month", "real-clients", "shortcuts"], `${SERVICES} proxy deploy`),
   long(
     "compose",
@@ -52,10 +52,10 @@ export const PARTS: readonly Part[] = [
     ["from-source", "services-data", "services-compose"],
     "compose deploy apps/fleetctl/ quadlet pods",
   ),
-  long("operations", 6, ["services-keys", "services-operations"], `${SERVICES} apps/fleetctl/ proxy`),
+  long("operations", 8, ["services-keys", "services-operations"], `${SERVICES} apps/fleetctl/ proxy`),
   long("monitoring", 9, ["conditions", "false-alarms", "notifications"], `${SERVICES} admin-server console`),
   long("volumes", 8, ["volumes", "patroni", "cluster-images"], "volumes services images examples/patroni/"),
-  long("database", 4, ["database"], "volumes services", ALONE),
+  long("database", 6, ["database"], "volumes services", ALONE),
   long("upgrades", 8, ["services-rolling-upgrade", "services-rolling-upgrade-0.5"], `${SERVICES} etcd proxy trust`),
   long("debian", 10, ["debian-packages", "distribution"], "packaging/ scripts/packaging/ scripts/release/"),
   long(
@@ -70,7 +70,7 @@ export const PARTS: readonly Part[] = [
   long("os-install", 14, ["installer", "image", "clouds"], "install ignition image-builder image/"),
   long("os-faults", 15, ["power-cuts", "one-vm", "memory-hog"], `${UPDATES} storage pods vm image/`),
   long("os-rollback", 15, ["rollback-bios", "rollback-uefi"], `${UPDATES} image/`),
-  long("os-update", 12, ["services-update"], `${UPDATES} ${SERVICES} locksmith proxy etcd image/`, ALONE),
+  long("os-update", 7, ["services-update"], `${UPDATES} ${SERVICES} locksmith proxy etcd image/`, ALONE),
   long("os-release", 15, ["release-gate", "release-faults"], "release image-builder apps/update-server/"),
   long("kubernetes", 14, ["kubernetes", "kubernetes-services"], "cri apps/crid/ pods", ALONE),
 ];
