@@ -1,6 +1,6 @@
 // What a server with ten services costs while it has no traffic, next to an idle member of upstream's etcd in the same minute.
 //   npm run bench -- idle
-import { globSync, readFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ContainerMachine } from "@keelson/cluster/container";
 import { run } from "@keelson/host/command";
@@ -47,15 +47,22 @@ async function startUpstream(parts: AsyncDisposableStack, etcd: string): Promise
 const readProcessMs = (pid: number): number =>
   sum(globSync(`/proc/${pid}/task/*/schedstat`).map((path) => Number.parseInt(read(path), 10) / 1e6));
 
+/** The names of slices contain backslashes, which a glob would misread. */
+const findBelow = (directory: string, pattern: RegExp): string[] =>
+  readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .map((path) => `${directory}/${path}`)
+    .filter((path) => pattern.test(path))
+    .sort();
+
 /** Returns the CPU time of everything on a machine except its replicas, and the number of connections that each web replica has accepted. */
 function readMachine(pid: number | undefined): { cpuMs: number; accepted: number[] } {
   const root = `/proc/${pid}/root/sys/fs/cgroup`;
   const readMs = (group: string) => Number(/^usage_usec (\d+)/m.exec(read(`${group}/cpu.stat`))?.[1]) / 1_000;
-  const replicas = globSync(`${root}/**/ten-*.service`).sort();
+  const replicas = findBelow(root, /\/ten-[^/]+\.service$/);
   const accepted = replicas
     .filter((group) => group.includes("/ten-web"))
     .map((group) => {
-      const [main] = globSync(`${group}/**/cgroup.procs`).flatMap((path) => read(path).match(/\d+/g) ?? []);
+      const [main] = findBelow(group, /\/cgroup\.procs$/).flatMap((path) => read(path).match(/\d+/g) ?? []);
       const [names = [], values = []] = (read(`/proc/${main}/net/snmp`).match(/^Tcp:.*/gm) ?? []).map((line) =>
         line.split(" "),
       );
