@@ -1,6 +1,7 @@
 // npm run sim [-- NAME]: runs a simulation with new seeds until one fails. SEED=n runs that seed; SIM_SEEDS=n stops after n seeds.
 import { randomInt } from "node:crypto";
 import { run } from "./lib.ts";
+import { NATIVE } from "./test-suites.ts";
 
 const SIMULATIONS: Record<string, { folder: string; test: string }> = {
   etcd: { folder: "packages/etcd", test: "whole clusters" },
@@ -30,6 +31,6 @@ if (simulation === undefined) {
     process.stderr.write(`${name}: seeds from ${env["SIM_FIRST_SEED"]} on\n`);
   }
   const filter = simulation.test === "" ? [] : ["-t", simulation.test];
-  const argv = ["vitest", "run", `${simulation.folder}/test/sim/`, "--testTimeout", "2147483647", ...filter];
+  const argv = ["vitest", "run", `${simulation.folder}/test/sim/`, "--testTimeout", "2147483647", ...NATIVE, ...filter];
   process.exitCode = (await run(argv, { env })).exitCode;
 }

@@ -21,7 +21,7 @@ export class UsageError extends Error {}
 const CORES = Math.min(Math.max(availableParallelism(), 2), 8);
 
 /** With these options of vitest, Node loads the sources itself, as it does for the programs. That takes a quarter less CPU time. */
-const NATIVE = ["--experimental.viteModuleRunner=false", "--experimental.nodeLoader=false"];
+export const NATIVE = ["--experimental.viteModuleRunner=false", "--experimental.nodeLoader=false"];
 
 /** Options of vitest for unit tests alone. */
 export const UNIT_OPTIONS = ["--project=unit", `--maxWorkers=${CORES}`, ...NATIVE];
