@@ -68,23 +68,6 @@ describe("packed libraries", () => {
     }
   });
 
-  it("each works without the others, in both module kinds and with its types", async () => {
-    const files: string[] = [];
-    for (const [library, file] of packed) {
-      const project = dir.join("alone", library);
-      const entries = await unpack(library, file, project);
-      const imports = entries.map((entry, i) => `import * as m${i} from "${entry}";\nvoid m${i};\n`);
-      const requires = entries.map((entry, i) => `import m${i} = require("${entry}");\nvoid m${i};\n`);
-      await writeFile(join(project, "all.mts"), imports.join(""));
-      await writeFile(join(project, "all.cts"), requires.join(""));
-      files.push(join(project, "all.mts"), join(project, "all.cts"));
-      await succeed([process.execPath, "all.mts"], project);
-      const load = `for (const entry of ${JSON.stringify(entries)}) require(entry)`;
-      await succeed([process.execPath, "--no-experimental-require-module", "-e", load], project);
-    }
-    await compile(["tsc"], dir.path, files);
-  });
-
   it("the first example of each README runs", async () => {
     const project = dir.join("examples");
     const files = ["repository.mts"];

@@ -66,7 +66,8 @@ export class Heartbeat implements Disposable {
   /** Runs `task` about every `periodMs`, as part of a tick. The first run may come sooner. A pause of the process counts as one tick. */
   every(periodMs: number, task: () => void): Disposable {
     const period = Math.max(1, Math.round(periodMs / this.#deps.config.heartbeatMs));
-    const tasks = this.#tasks.getOrInsert(period, new Set()).add(task);
+    const tasks = this.#tasks.get(period) ?? new Set();
+    this.#tasks.set(period, tasks.add(task));
     return { [Symbol.dispose]: () => void tasks.delete(task) };
   }
 
