@@ -66,8 +66,18 @@ const TABLE = {
   "release-hold": { files: e2e("release-gate.long"), only: "package is held" },
   "release-story": { files: e2e("release-story.long") },
   restic: { files: ["packages/volumes/test/restic/tasks.long.test.ts"] },
-  "rollback-bios": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "bios" } },
-  "rollback-uefi": { files: e2e("update-rollback.long"), env: { KEELSON_E2E_FIRMWARE: "uefi" } },
+  "rollback-all": { files: e2e("update-rollback.long") },
+  // Each boot loader gets a release that does not boot. The health gate is the same with both.
+  "rollback-bios": {
+    files: e2e("update-rollback.long"),
+    env: { KEELSON_E2E_FIRMWARE: "bios" },
+    only: "initramfs hangs|fleetd never|next good",
+  },
+  "rollback-uefi": {
+    files: e2e("update-rollback.long"),
+    env: { KEELSON_E2E_FIRMWARE: "uefi" },
+    only: "kernel panics|next good",
+  },
   servers: { files: e2e("servers.long"), only: "BIOS and UEFI" },
   "servers-pxe": { files: e2e("servers.long"), only: "PXE and Secure Boot" },
   "services-compose": { files: e2e("services-compose.long") },

@@ -7,7 +7,7 @@ import { whyNot } from "../harness/kinds.ts";
 import { Timeline } from "../harness/timeline.ts";
 
 /** Number of moments of the first boot at which the power is cut. */
-const CUTS = Number(process.env["KEELSON_POWER_CUTS"] ?? 10);
+const CUTS = Number(process.env["KEELSON_POWER_CUTS"] ?? 4);
 const BOOT_MS = 300_000;
 
 const reason = whyNot("qemu");

@@ -100,6 +100,7 @@ export const OUTSIDE: Readonly<Partial<Record<GroupName, string>>> = {
   "release-canary": VARIANT,
   "release-gate-agent": VARIANT,
   "release-hold": VARIANT,
+  "rollback-all": VARIANT,
   servers: VARIANT,
   "servers-pxe": VARIANT,
   "volumes-vms": VARIANT,
