@@ -5,7 +5,8 @@ import { isDryRun, run } from "./lib.ts";
 import { UsageError } from "./test-suites.ts";
 import { type Attempt, describeVerification, latest } from "./verify/attempts.ts";
 import { type Candidate, fitting, rankParts } from "./verify/choice.ts";
-import { OUTSIDE, PARTS, type Part } from "./verify/parts.ts";
+import { runInPairs } from "./verify/pairs.ts";
+import { isTier, OUTSIDE, PARTS, type Part } from "./verify/parts.ts";
 import { changedSince, HOST, RECORD, readAttempts, readTree, readVerification } from "./verify/record.ts";
 import { runPart } from "./verify/run-part.ts";
 
@@ -16,7 +17,7 @@ Runs the named parts, or else all parts that this commit has not passed yet. "ti
   --minutes N  end within N minutes; without names, choose the long parts that fit
   --dry-run    print what would run
   --list       print the parts with their last results
-  --json       print the names of the parts, and of the groups that belong to none
+  --json       print the names of the parts, and of the groups that are left out
   --check      run nothing, and fail unless this commit has passed all parts
 `;
 
@@ -44,7 +45,7 @@ function parse(args: string[]) {
 }
 
 function partsNamed(name: string): Part[] {
-  const parts = PARTS.filter((part) => (name === "tiers" ? "command" in part : part.name === name));
+  const parts = PARTS.filter((part) => (name === "tiers" ? isTier(part) : part.name === name));
   if (parts.length > 0) return parts;
   throw new Error(`there is no part ${name}. The parts are ${PARTS.map((part) => part.name).join(", ")}`);
 }
@@ -59,7 +60,7 @@ function formatAttempt({ result, commit, isClean, startedAt, seconds, retries }:
 }
 
 function printParts(attempts: readonly Attempt[]): void {
-  const row = (name: string, budget: string, text: string) => print(`${name.padEnd(16)}${budget.padStart(7)}  ${text}`);
+  const row = (name: string, budget: string, text: string) => print(`${name.padEnd(29)}${budget.padStart(7)}  ${text}`);
   row("PART", "BUDGET", "LAST RESULT");
   for (const { name, minutes } of PARTS) {
     const last = latest(attempts.filter(({ part }) => part === name));
@@ -83,45 +84,41 @@ async function findCandidates(): Promise<Candidate[]> {
   return ranked.filter(({ part }) => !passed.includes(part.name));
 }
 
-/** Yields each candidate that fits into the time that is left when its turn comes. */
-function* whileTimeLasts(candidates: readonly Candidate[], minutesLeft: () => number): Generator<Part> {
-  for (const candidate of candidates) {
-    const isChosen = candidate.neededMinutes <= minutesLeft();
-    print(formatCandidate(candidate, isChosen));
-    if (isChosen) yield candidate.part;
-  }
-}
-
 const formatCandidate = ({ part, reason, neededMinutes }: Candidate, isChosen: boolean): string =>
   `${isChosen ? "chosen " : "no time"} ${part.name}: ${reason}, and it may need ${formatMinutes(neededMinutes)}`;
 
-/** Runs parts until a signal or the deadline stops them, and prints their results. Returns whether all have passed. */
-async function runParts(parts: Iterable<Part>, minutes: number | undefined): Promise<boolean> {
+/**
+ * Runs parts until a signal or the deadline stops them, and prints their results. Returns whether all have passed.
+ * @param fits reports whether there is still time for a part. One that is left out for this reason is no failure.
+ */
+async function runParts(
+  parts: readonly Part[],
+  minutes: number | undefined,
+  fits = (_part: Part) => true,
+): Promise<boolean> {
   const stop = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => stop.abort(signal));
   if (minutes !== undefined) setTimeout(() => stop.abort("the deadline"), minutes * 60_000).unref();
+  const attempts: Attempt[] = [];
+  let setup: Promise<unknown> | undefined;
+  const skipped = await runInPairs(parts, {
+    mayStart: (part) => !stop.signal.aborted && fits(part),
+    async run(part) {
+      // Without its programs a part skips tests, and so it fails even if a failure of the setup is ignored here.
+      if (part.needsNoSetup !== true) await (setup ??= run([process.execPath, "scripts/bootstrap.mjs", "setup"]));
+      print(`verify: starting ${part.name}, which has a budget of ${part.minutes} min`);
+      attempts.push(await runPart(part, stop.signal));
+    },
+  });
   // The output of the tests is long, so the results come at the end.
-  const lines: string[] = [];
-  let hasPassed = true;
-  let isSetUp = false;
-  for (const part of parts) {
-    // Without its programs a part skips tests, and so it fails even if a failure of the setup is ignored here.
-    if (!isSetUp && part.needsNoSetup !== true && !stop.signal.aborted) {
-      await run([process.execPath, "scripts/bootstrap.mjs", "setup"]);
-      isSetUp = true;
-    }
-    if (stop.signal.aborted) {
-      lines.push(`${part.name}: not started, because of ${stop.signal.reason}`);
-      hasPassed = false;
-      break;
-    }
-    print(`verify: starting ${part.name}, which has a budget of ${part.minutes} min`);
-    const attempt = await runPart(part, stop.signal);
-    lines.push(`${part.name}: ${formatAttempt(attempt)}`, ...attempt.failures.map((failure) => `FAIL ${failure}`));
-    hasPassed &&= attempt.result === "passed";
+  print(attempts.length === 0 ? "\nNo part has run." : "");
+  for (const attempt of attempts) {
+    print(`${attempt.part}: ${formatAttempt(attempt)}`);
+    for (const failure of attempt.failures) print(`FAIL ${failure}`);
   }
-  print(`\n${lines.length === 0 ? "No part has run." : lines.join("\n")}`);
-  return hasPassed;
+  const cause = stop.signal.aborted ? stop.signal.reason : "a lack of time";
+  if (skipped.length > 0) print(`Not started, because of ${cause}: ${skipped.map(({ name }) => name).join(", ")}.`);
+  return !stop.signal.aborted && attempts.every(({ result }) => result === "passed");
 }
 
 async function main({ named, ...options }: ReturnType<typeof parse>): Promise<boolean> {
@@ -135,8 +132,11 @@ async function main({ named, ...options }: ReturnType<typeof parse>): Promise<bo
     await printVerification();
   } else if (named.length === 0 && minutes !== undefined) {
     const candidates = await findCandidates();
-    const minutesLeft = () => (endMs - performance.now()) / 60_000;
-    if (!options["dry-run"]) return await runParts(whileTimeLasts(candidates, minutesLeft), minutes);
+    if (!options["dry-run"]) {
+      const needed = new Map(candidates.map(({ part, neededMinutes }) => [part, neededMinutes]));
+      const fits = (part: Part) => performance.now() + (needed.get(part) ?? 0) * 60_000 <= endMs;
+      return await runParts([...needed.keys()], minutes, fits);
+    }
     const chosen = fitting(candidates, minutes);
     for (const candidate of candidates) print(formatCandidate(candidate, chosen.includes(candidate)));
   } else {

@@ -14,7 +14,7 @@ it.skipIf(!actionlint.ok)("actionlint accepts the workflows", async () => {
 it("lists the parts and the other groups as JSON for the workflows", async () => {
   const { stdout } = await runProcess(process.execPath, ["scripts/verify.ts", "--json"], { cwd: ROOT });
   expect(JSON.parse(stdout)).toEqual({
-    parts: expect.arrayContaining(["quick", "debian"]),
+    parts: expect.arrayContaining(["quick", "tutorial"]),
     outside: expect.arrayContaining(["soak"]),
   });
 });

@@ -4,8 +4,14 @@ import { fitting, rankParts } from "./choice.ts";
 import type { Part } from "./parts.ts";
 import { attempt } from "./testing.ts";
 
-const long = (name: string, minutes: number): Part => ({ name, minutes, groups: [], paths: [`${name}/`] });
-const PARTS = [{ name: "quick", minutes: 5, command: [] }, long("a", 10), long("b", 4), long("c", 2)];
+const long = (name: string, minutes: number): Part => ({
+  name,
+  minutes,
+  command: [],
+  isAlone: name === "b",
+  paths: [`${name}/`],
+});
+const PARTS = [{ name: "quick", minutes: 5, command: [], isAlone: true }, long("a", 10), long("b", 4), long("c", 2)];
 
 /** @param changes the files that have changed since each commit, and `recently` */
 const rank = (attempts: readonly Attempt[], changes: Record<string, string[]> = {}) =>
@@ -50,7 +56,9 @@ describe("the time that a part needs", () => {
   it.each([
     [3, []],
     [12, ["b", "c"]],
-    [25, ["a", "c"]],
+    // The part b runs alone, and c fits next to a.
+    [20, ["a", "c"]],
+    [28, ["a", "b"]],
     [32, ["a", "b", "c"]],
   ])("lets %i minutes hold the parts %j", (minutes, names) => {
     expect(fitting(rank([]), minutes).map(({ part }) => part.name)).toEqual(names);

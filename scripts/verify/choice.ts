@@ -1,6 +1,6 @@
 // Chooses the long parts for a run that has only some minutes, as in CI. These functions are pure.
 import { type Attempt, latest } from "./attempts.ts";
-import type { Part } from "./parts.ts";
+import { isTier, type Part } from "./parts.ts";
 
 /** A part must fit even if it takes this many times as long as before on the same host. */
 const MEASURED_MARGIN = 1.5;
@@ -28,13 +28,13 @@ const REASONS = ["it failed last time", "its files have changed", "it is next in
 /** Returns the long parts in the order in which they should run. With the same reason, the oldest pass comes first. */
 export function rankParts(situation: Situation): Candidate[] {
   const ranked = situation.parts
-    .filter((part) => "groups" in part)
+    .filter((part) => !isTier(part))
     .map((part) => {
       const own = situation.attempts.filter((one) => one.part === part.name && one.isClean);
       const pass = latest(own.filter(({ result }) => result === "passed"));
       const changes = situation
         .changedSince(pass?.commit)
-        .filter((file) => part.paths.some((path) => file.startsWith(path))).length;
+        .filter((file) => part.paths?.some((path) => file.startsWith(path))).length;
       const reason = REASONS[latest(own)?.result === "failed" ? 0 : changes > 0 ? 1 : 2];
       return { part, reason, changes, passedMs: pass === undefined ? 0 : Date.parse(pass.startedAt) };
     })
@@ -46,11 +46,13 @@ export function rankParts(situation: Situation): Candidate[] {
 }
 
 /** Returns the candidates that run if each of them takes all the time that it may need. */
-export function fitting(candidates: readonly Candidate[], minutes: number): Candidate[] {
-  let left = minutes;
-  return candidates.filter((candidate) => {
-    if (candidate.neededMinutes > left) return false;
-    left -= candidate.neededMinutes;
+export function fitting<T extends Omit<Candidate, "reason">>(candidates: readonly T[], minutes: number): T[] {
+  // Parts start in order, so a core that waits for a part that runs alone stays idle.
+  let [firstFree, bothFree] = [0, 0];
+  return candidates.filter(({ part, neededMinutes: needed }) => {
+    const end = (part.isAlone ? bothFree : firstFree) + needed;
+    if (end > minutes) return false;
+    [firstFree, bothFree] = [part.isAlone ? end : Math.min(end, bothFree), Math.max(end, bothFree)];
     return true;
   });
 }
@@ -70,7 +72,7 @@ function measuredMinutes(part: Part, { attempts, host }: Situation): number | un
 function slowness(situation: Situation): number {
   let [took, budget] = [0, 0];
   for (const part of situation.parts) {
-    const measured = "groups" in part ? undefined : measuredMinutes(part, situation);
+    const measured = isTier(part) ? measuredMinutes(part, situation) : undefined;
     if (measured === undefined) continue;
     took += measured;
     budget += part.minutes;

@@ -4,31 +4,30 @@ import { expect, it } from "vitest";
 import { ROOT } from "../lib.ts";
 import { findGroup, GROUPS, MAY_SKIP, MAY_SKIP_ALL } from "../test-groups.ts";
 import { testFiles, tierOf } from "../test-suites.ts";
-import { OUTSIDE, PARTS } from "./parts.ts";
+import { fitting } from "./choice.ts";
+import { isTier, OUTSIDE, PARTS } from "./parts.ts";
 
 const files = testFiles();
 const grouped = Object.values(GROUPS).flatMap((group) => group.files);
-const longParts = PARTS.filter((part) => "groups" in part);
+const longParts = PARTS.filter((part) => !isTier(part));
 
 it("has every long file in a group", () => {
   expect(files.filter((file) => tierOf(file) === "long" && !grouped.includes(file))).toEqual([]);
 });
 
-it("has every group either in one part or in the list of those outside", () => {
-  const placed = [...longParts.flatMap((part) => part.groups), ...Object.keys(OUTSIDE)];
+it("has every group either as a part or in the list of those outside", () => {
+  const placed = [...longParts.map((part) => part.name), ...Object.keys(OUTSIDE)];
   expect(placed.toSorted()).toEqual(Object.keys(GROUPS).toSorted());
 });
 
 it("has every slow file in a part", () => {
-  const folders = PARTS.flatMap((part) =>
-    "command" in part && part.command[1] === "slow" ? part.command.slice(2) : [],
-  );
+  const folders = PARTS.flatMap((part) => (part.command[1] === "slow" ? part.command.slice(2) : []));
   const isInPart = (file: string) => folders.some((folder) => file.startsWith(`${folder}/`));
   expect(files.filter((file) => tierOf(file) === "slow" && !isInPart(file))).toEqual([]);
 });
 
 it("names only files that exist", () => {
-  const paths = [...grouped, ...MAY_SKIP, ...MAY_SKIP_ALL, ...longParts.flatMap((part) => part.paths)];
+  const paths = [...grouped, ...MAY_SKIP, ...MAY_SKIP_ALL, ...longParts.flatMap((part) => part.paths ?? [])];
   expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });
 
@@ -41,7 +40,8 @@ it("documents only tests that exist, and every group that is outside", () => {
 
 it("gives a part at most 25 minutes, and all of them four hours", () => {
   expect(PARTS.filter(({ minutes }) => minutes > 25)).toEqual([]);
-  expect(PARTS.reduce((sum, { minutes }) => sum + minutes, 0)).toBeLessThanOrEqual(240);
+  const planned = PARTS.map((part) => ({ part, neededMinutes: part.minutes }));
+  expect(fitting(planned, 240)).toHaveLength(PARTS.length);
 });
 
 it.each(["installer-2", "installer-3", "installer-4", "installer-short", "packages"])(

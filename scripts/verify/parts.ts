@@ -1,78 +1,81 @@
-// The parts of `npm run verify`, and the groups that belong to none.
+// The parts of `npm run verify`, which are the tiers and most long groups, and the groups that it leaves out.
 import { GROUPS, type GroupName } from "../test-groups.ts";
 
-interface Common {
+export interface Part {
   readonly name: string;
-  /** The time that the part should take on two idle cores. It is an estimate, and the record has the real durations. */
-  readonly minutes: number;
-  /** Whether the part must pass on a host that `npm run setup` has not prepared. */
-  readonly needsNoSetup?: boolean;
-}
-
-/** A part that every CI run includes. */
-interface TierPart extends Common {
   /** The arguments of scripts/bootstrap.mjs. */
   readonly command: readonly string[];
+  /** The time that the part should take on two cores, next to another part unless it runs alone. The record has the real durations. */
+  readonly minutes: number;
+  /** Whether the part needs both cores. Otherwise a second part runs at the same time. */
+  readonly isAlone: boolean;
+  /** Whether the part must pass on a host that `npm run setup` has not prepared. */
+  readonly needsNoSetup?: boolean;
+  /** CI prefers a long part after a change to a file whose path begins with one of these. A tier has none, since every CI run includes it. */
+  readonly paths?: readonly string[];
 }
 
-interface LongPart extends Common {
-  /** Two groups run at a time, so the longest should come first. */
-  readonly groups: readonly GroupName[];
-  /** Runs one group at a time, because it needs both cores. */
-  readonly isAlone?: boolean;
-  /** CI prefers the part after a change to a file whose path begins with one of these. */
-  readonly paths: readonly string[];
-}
+export const isTier = (part: Part): boolean => part.paths === undefined;
 
-export type Part = TierPart | LongPart;
+const TIERS: readonly Part[] = [
+  { name: "quick", minutes: 7, command: ["test"], isAlone: true, needsNoSetup: true },
+  { name: "coverage", minutes: 2, command: ["coverage"], isAlone: true, needsNoSetup: true },
+  { name: "slow-packages", minutes: 14, command: ["test", "slow", "packages"], isAlone: true },
+  { name: "slow-apps", minutes: 8, command: ["test", "slow", "apps"], isAlone: true },
+  { name: "slow-e2e", minutes: 20, command: ["test", "slow", "e2e"], isAlone: true },
+];
 
-/** Describes a long part. `subjects` are folders, or names of packages. The part's own test files are added to them. */
-function long(name: string, minutes: number, groups: readonly GroupName[], subjects: string, isAlone = false): Part {
+/** Returns a part for each group in `budgets`. `subjects` are the folders, or the names of the packages, that these groups test. */
+function testing(subjects: string, budgets: Partial<Record<GroupName, number>>, isAlone = false): Part[] {
   const folders = subjects.split(" ").map((path) => (path.includes("/") ? path : `packages/${path}/`));
-  return { name, minutes, groups, isAlone, paths: [...folders, ...groups.flatMap((group) => GROUPS[group].files)] };
+  return Object.entries(budgets).map(([name, minutes]) => ({
+    name,
+    command: ["test", "long", name],
+    minutes,
+    isAlone,
+    paths: [...folders, ...GROUPS[name as GroupName].files],
+  }));
 }
 
 const ALONE = true;
 const SERVICES = "services fleet apps/fleetd/";
 const UPDATES = "update apps/updated/ boot ostree";
 
+const LONG: readonly Part[] = [
+  testing(`${SERVICES} proxy etcd raft coordination`, { chaos: 16 }),
+  testing(`${SERVICES} proxy deploy`, { "services-month": 10, "real-clients": 3, shortcuts: 2 }),
+  testing("compose deploy apps/fleetctl/ quadlet pods", {
+    "from-source": 6,
+    "services-data": 4,
+    "services-compose": 3,
+  }),
+  testing(`${SERVICES} apps/fleetctl/ proxy`, { "services-keys": 7, "services-operations": 6 }),
+  testing(`${SERVICES} admin-server console`, { conditions: 16, "false-alarms": 5, notifications: 3 }),
+  testing("volumes services", { volumes: 7, "volume-copies": 3, restic: 4 }),
+  testing("volumes services", { database: 3 }, ALONE),
+  testing("volumes services examples/patroni/", { patroni: 5 }),
+  testing("services images", { "cluster-images": 3 }),
+  testing(`${SERVICES} etcd proxy trust`, { "services-rolling-upgrade": 8, "services-rolling-upgrade-0.5": 8 }),
+  testing("packaging/ scripts/packaging/ scripts/release/", { "debian-packages": 10, distribution: 10 }),
+  testing("volumes apps/osctl/ apps/fleetctl/ docs/start/ docs/guides/ examples/", {
+    "disaster-drill": 10,
+    tutorial: 10,
+  }),
+  testing("etcd raft mvcc storage grpc", { etcd: 8 }),
+  testing("etcd etcd-client scripts/pack/", { "npm-packages": 7 }),
+  testing("trust tls admin-server admin-client apps/osctl/", { mtls: 8, "mtls-slips": 5, "mtls-timelines": 5 }),
+  testing("install ignition image-builder image/", { installer: 14, image: 8, clouds: 6 }),
+  testing(`${UPDATES} storage pods vm image/`, { "power-cuts": 12, "one-vm": 7, "memory-hog": 7 }),
+  testing(`${UPDATES} image/`, { "rollback-bios": 12, "rollback-uefi": 10 }),
+  testing(`${UPDATES} ${SERVICES} locksmith proxy etcd image/`, { "services-update": 7 }, ALONE),
+  testing("release image-builder apps/update-server/", { "release-gate": 14, "release-faults": 14 }),
+  testing("cri apps/crid/ pods", { kubernetes: 9, "kubernetes-services": 5 }, ALONE),
+].flat();
+
+/** The parts in the order in which they start. Short ones come last, so that both cores are busy until the end. */
 export const PARTS: readonly Part[] = [
-  { name: "quick", minutes: 7, command: ["test"], needsNoSetup: true },
-  { name: "coverage", minutes: 2, command: ["coverage"], needsNoSetup: true },
-  { name: "slow-packages", minutes: 14, command: ["test", "slow", "packages"] },
-  { name: "slow-apps", minutes: 8, command: ["test", "slow", "apps"] },
-  { name: "slow-e2e", minutes: 20, command: ["test", "slow", "e2e"] },
-
-  // The faults of chaos last for fixed times, which leaves a core for the tests of backups.
-  long("chaos", 16, ["chaos", "volume-copies", "restic"], `${SERVICES} proxy etcd raft coordination volumes`),
-  long("deploys", 10, ["services-month", "real-clients", "shortcuts"], `${SERVICES} proxy deploy`),
-  long(
-    "compose",
-    7,
-    ["from-source", "services-data", "services-compose"],
-    "compose deploy apps/fleetctl/ quadlet pods",
-  ),
-  long("operations", 8, ["services-keys", "services-operations"], `${SERVICES} apps/fleetctl/ proxy`),
-  long("monitoring", 9, ["conditions", "false-alarms", "notifications"], `${SERVICES} admin-server console`),
-  long("volumes", 8, ["volumes", "patroni", "cluster-images"], "volumes services images examples/patroni/"),
-  long("database", 6, ["database"], "volumes services", ALONE),
-  long("upgrades", 8, ["services-rolling-upgrade", "services-rolling-upgrade-0.5"], `${SERVICES} etcd proxy trust`),
-  long("debian", 10, ["debian-packages", "distribution"], "packaging/ scripts/packaging/ scripts/release/"),
-  long(
-    "manual",
-    10,
-    ["disaster-drill", "tutorial"],
-    "volumes apps/osctl/ apps/fleetctl/ docs/start/ docs/guides/ examples/",
-  ),
-  long("libraries", 7, ["etcd", "npm-packages"], "etcd etcd-client raft mvcc storage grpc scripts/pack/"),
-  long("mtls", 10, ["mtls", "mtls-slips", "mtls-timelines"], "trust tls admin-server admin-client apps/osctl/"),
-
-  long("os-install", 14, ["installer", "image", "clouds"], "install ignition image-builder image/"),
-  long("os-faults", 15, ["power-cuts", "one-vm", "memory-hog"], `${UPDATES} storage pods vm image/`),
-  long("os-rollback", 15, ["rollback-bios", "rollback-uefi"], `${UPDATES} image/`),
-  long("os-update", 7, ["services-update"], `${UPDATES} ${SERVICES} locksmith proxy etcd image/`, ALONE),
-  long("os-release", 15, ["release-gate", "release-faults"], "release image-builder apps/update-server/"),
-  long("kubernetes", 14, ["kubernetes", "kubernetes-services"], "cri apps/crid/ pods", ALONE),
+  ...TIERS,
+  ...LONG.toSorted((a, b) => Number(b.isAlone) - Number(a.isAlone) || b.minutes - a.minutes),
 ];
 
 const SOAK = "It is a soak test.";

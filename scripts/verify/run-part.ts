@@ -33,16 +33,10 @@ export async function runPart(part: Part, signal: AbortSignal): Promise<Attempt>
     setTimeout(() => killPrograms("SIGKILL"), STOP_MS).unref();
   };
   signal.addEventListener("abort", stop);
-  const waiting = "groups" in part ? part.groups.map((group) => ["test", "long", group]) : [part.command];
-  const summaries: Summary[] = [];
-  const work = async () => {
-    for (let command = waiting.shift(); command !== undefined && !signal.aborted; command = waiting.shift())
-      summaries.push(await runCommand(command));
-  };
-  await Promise.all("groups" in part && part.isAlone !== true ? [work(), work()] : [work()]);
+  const summary = await runCommand(part.command, signal);
   signal.removeEventListener("abort", stop);
 
-  const failures = summaries.flatMap((summary) => summary.failures);
+  const failures = [...summary.failures];
   if (signal.aborted) failures.unshift(`it has not finished: it was stopped by ${signal.reason}`);
   const tree = readTree();
   const ended: Attempt = {
@@ -50,7 +44,7 @@ export async function runPart(part: Part, signal: AbortSignal): Promise<Attempt>
     isClean: started.isClean && tree.isClean && tree.commit === started.commit,
     result: failures.length === 0 ? "passed" : "failed",
     ...(signal.aborted ? {} : { seconds: Math.round((performance.now() - startedMs) / 1000) }),
-    retries: summaries.flatMap((summary) => summary.retries),
+    retries: summary.retries,
     failures,
   };
   await saveAttempt(ended);
@@ -58,12 +52,13 @@ export async function runPart(part: Part, signal: AbortSignal): Promise<Attempt>
 }
 
 /** Runs a script of package.json, as npm does. With `CI=true`, a skipped test is a failure. */
-async function runCommand(command: readonly string[]): Promise<Summary> {
+async function runCommand(command: readonly string[], signal: AbortSignal): Promise<Summary> {
   await using directory = await mkdtempDisposable(join(tmpdir(), "keelson-verify-"));
   const file = join(directory.path, "summary.json");
   await writeFile(file, JSON.stringify({ failures: [], retries: [] } satisfies Summary));
   const unset = Object.keys(process.env).filter((name) => TEST_VARIABLE.test(name) && !INHERITED.test(name));
   const env = { ...Object.fromEntries(unset.map((name) => [name, undefined])), CI: "true", [SUMMARY_VARIABLE]: file };
+  if (signal.aborted) return { failures: [], retries: [] };
   const { exitCode } = await run([process.execPath, "scripts/bootstrap.mjs", ...command], { env });
   const summary = JSON.parse(await readFile(file, "utf8")) as Summary;
   if (exitCode === 0 || summary.failures.length > 0) return summary;
