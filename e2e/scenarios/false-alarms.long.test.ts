@@ -83,10 +83,12 @@ describe.skipIf(reason !== undefined)("error rates with default settings", { tim
   it.each([true, false])("reverts a single replica that fails every request, with Surge=%s", async (surge) => {
     await site.sh("fleetctl scale busy=1");
     await cluster.write({ "busy.container": describeService(0, 100, `${PUBLIC}\nSurge=${surge}`) });
-    await underLoad(async () =>
-      expect(await cluster.failure("fleetctl deploy busy.container")).toMatch(
+    await underLoad(async () => {
+      const output = await cluster.failure("fleetctl deploy busy.container");
+      const reports = await site.sh(`etcdctl get --prefix /_coreos.com/ | grep -o '"responses":.*' || true`);
+      expect(output, reports).toMatch(
         new RegExp(`^1: .*answered \\d+ of \\d+ requests with a 5xx status.*revision ${DEPLOYS + 1} serves`, "s"),
-      ),
-    );
+      );
+    });
   });
 });

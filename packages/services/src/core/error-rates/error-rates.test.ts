@@ -118,3 +118,21 @@ it.each<[string, ServiceRecord, string, number, string]>([
   const next = stepService({ ...seen, errorRate }, { idleMs: 0, readyMs: 5_000, failingMs }).record;
   expect([next?.phase, next?.proven].join("")).toBe(outcome);
 });
+
+it.each([
+  [3, true],
+  [5, false],
+])(
+  "after %i errors in the last 5 responses of a stopped predecessor, a failing replica is blamed: %s",
+  (errors, isBlamed) => {
+    const [replica, failing] = [
+      { unit: "web@1.service", machineId: "m1" },
+      { responses: 50, errors: 50 },
+    ];
+    const reports = [
+      { ...replica, revision: 1, responses: 200, errors: 12, latest: { responses: 5, errors }, isAlarming: false },
+      { ...replica, revision: 2, ...failing, latest: failing, isAlarming: true },
+    ];
+    expect(compareRevisions(UPDATE, makeObservation(UPDATE, "- new").replicas, reports) !== undefined).toBe(isBlamed);
+  },
+);

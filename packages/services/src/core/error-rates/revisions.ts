@@ -18,7 +18,9 @@ export function compareRevisions(
   const witnesses = peers.filter((one) => running.includes(one));
   // A canary without a surge replica can only be compared with the past. After that, an outage of the database must not revert a proven revision.
   if (witnesses.length === 0 && isProven(record)) return undefined;
-  const excess = findExcess(suspects, peers, witnesses.length > 0 ? witnesses : peers);
+  // The last responses of a stopped replica never change, so a few errors among them would excuse the canary for good. Only an outage does that.
+  const failedAtEnd = peers.filter(({ latest }) => latest.errors === latest.responses);
+  const excess = findExcess(suspects, peers, witnesses.length > 0 ? witnesses : failedAtEnd);
   const [worst] = suspects.toSorted((a, b) => b.errors - a.errors);
   if (excess === undefined || worst === undefined) return undefined;
   const company = suspects.length > 1 ? "and the other new replicas " : "";
