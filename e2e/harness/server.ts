@@ -55,6 +55,10 @@ const KEYS: Readonly<Record<string, string>> = {
   "/": "slash",
 };
 
+/** QEMU's keyboard drops events when the guest has not read the last 16. A capital letter has four. */
+const KEYS_QUEUED = 4;
+const ECHO_MS = 120_000;
+
 /** A machine with emulated hardware, 1 GB of memory, a screen and a USB keyboard, which boots by its firmware. */
 export class Server extends QemuMachine implements AsyncDisposable {
   static async create(options: ServerOptions): Promise<Server> {
@@ -124,12 +128,31 @@ export class Server extends QemuMachine implements AsyncDisposable {
     return await waitFor(`${text} on the screen`, look, { timeoutMs: STEP_MS, everyMs: 2_000 });
   }
 
-  /** Types a line. */
+  /** Types a line, which must appear on the screen. */
   async type(line: string): Promise<void> {
-    for (const letter of `${line}\n`) {
-      const codes = /[A-Z]/.test(letter) ? ["shift", letter.toLowerCase()] : [KEYS[letter] ?? letter];
-      await this.monitor("send-key", { keys: codes.map((data) => ({ type: "qcode", data })), "hold-time": 40 });
+    const options = { timeoutMs: ECHO_MS, everyMs: 200 };
+    const read = async (file: string) => (await this.output(`cat ${file}`)).trimEnd();
+    // On a slow host, the prompt appears before the driver of the keyboard is loaded.
+    await waitFor(
+      "the keyboard",
+      async () => (await read("/proc/bus/input/devices")).includes("USB Keyboard"),
+      options,
+    );
+    for (let i = 0; i < line.length; i += KEYS_QUEUED) {
+      const typed = line.slice(0, i + KEYS_QUEUED);
+      for (const letter of typed.slice(i)) await this.#press(letter);
+      await waitFor(
+        `"${typed}" on the screen`,
+        async () => (await read("/dev/vcs1")).endsWith(typed.trimEnd()),
+        options,
+      );
     }
+    await this.#press("\n");
+  }
+
+  async #press(letter: string): Promise<void> {
+    const codes = /[A-Z]/.test(letter) ? ["shift", letter.toLowerCase()] : [KEYS[letter] ?? letter];
+    await this.monitor("send-key", { keys: codes.map((data) => ({ type: "qcode", data })), "hold-time": 40 });
   }
 
   /** Saves a picture of the screen in `out/e2e/screens`. */
