@@ -33,14 +33,14 @@ describe.skipIf(reason !== undefined)("an application on three machines with mTL
 
   const get = (path = "") => site.on(home, `curl -sf http://web:8080/${path}`);
   const posts = async () => JSON.parse(await get("posts")) as { all: number; distinct: number };
-  const loadOf = (machines: readonly string[]) => ({
-    rate: 200,
+  const loadOf = (machines: readonly string[], rate = 200) => ({
+    rate,
     urls: machines.flatMap((name) => [`http://${cluster.containers.addressOf(name)}`, "http://web:8080"]),
   });
   /** Returns the distinct answers. */
-  async function withoutLoss(work: () => Promise<unknown>): Promise<string[]> {
+  async function withoutLoss(work: () => Promise<unknown>, rate?: number): Promise<string[]> {
     const before = await posts();
-    const { failures, answers, sent } = await probe.during(loadOf(NAMES), work);
+    const { failures, answers, sent } = await probe.during(loadOf(NAMES, rate), work);
     expect(failures.slice(0, 10)).toEqual([]);
     const all = before.all + Math.floor(sent / 2);
     expect(await posts()).toEqual({ all, distinct: all });
@@ -162,8 +162,9 @@ describe.skipIf(reason !== undefined)("an application on three machines with mTL
     const everywhere = (script: string) =>
       Promise.all(NAMES.map((name) => site.on(name, script))).then(() => site.timeline.add("machines", script));
     const { unit, index } = (await cluster.status("web")).replicas.find(({ machine }) => machine === second) ?? {};
-    // The length of the outage is what is tested.
-    await withoutLoss(() => everywhere("systemctl stop fleetd etcd").then(() => delay(OUTAGE_MS)));
+    await withoutLoss(() => everywhere("systemctl stop fleetd etcd"));
+    // The length of the outage is what is tested. The full rate would keep both cores busy for that time.
+    await withoutLoss(() => delay(OUTAGE_MS), 20);
 
     const stat = `net.connect("/run/fleet/proxy/master.sock").end("@1 show stat at-web-h0 4 -1\\n").pipe(process.stdout)`;
     const responses = async () =>
