@@ -41,6 +41,14 @@ it("keeps a deadline that is not a whole number of seconds away", async () => {
   expect(loop.times).toEqual([0, 1_500, 3_000]);
 });
 
+it("keeps an exact pause of whole seconds", async () => {
+  using world = setUp();
+  await world.clock.runAsync(700);
+  const loop = world.start({ isExact: true, round: () => 2_000 });
+  await world.clock.runAsync(5_000);
+  expect(loop.times).toEqual([700, 2_700, 4_700]);
+});
+
 it("handles a burst of events in one round, and rests between rounds", async () => {
   using world = setUp();
   const loop = world.start({ restMs: 500, round: () => Number.POSITIVE_INFINITY });

@@ -15,6 +15,8 @@ export interface LoopOptions {
   round(): number | Promise<number>;
   /** The sources of events that start a round before its time. */
   readonly wakeOn?: readonly (EventSource | undefined)[];
+  /** Keeps each pause as the round has asked for it, instead of ending it early to wake up with other tasks. */
+  readonly isExact?: boolean;
   /** The shortest pause between two rounds. Default 0. */
   readonly restMs?: number;
   /** The pause after a round that has failed. Default 1 s. */
@@ -85,7 +87,8 @@ export class Loops {
       }
       const endMs = clock.monotonicMs();
       // A timer may fire a moment early, which must not lead to a second round for the same time.
-      const dueMs = Math.max(endMs + leastMs, align(Math.max(endMs, startMs), pauseMs));
+      const wantedMs = loop.isExact ? endMs + pauseMs : align(Math.max(endMs, startMs), pauseMs);
+      const dueMs = Math.max(endMs + leastMs, wantedMs);
       using _timer = Number.isFinite(dueMs) ? clock.after(Math.ceil(dueMs - endMs), () => woken.raise()) : undefined;
       await woken.wait(signal);
       if (hasEvent) await sleep(clock, Math.max(DEBOUNCE_MS, endMs + leastMs - clock.monotonicMs()), signal);

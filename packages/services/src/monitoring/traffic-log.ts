@@ -22,10 +22,10 @@ export class TrafficLog {
     const { clock, loops } = this.#context;
     const round = async () => {
       await this.#sample(Math.floor(clock.wallMs() / TRAFFIC_STEP_MS) * TRAFFIC_STEP_MS);
-      // All machines sample at the same times. Each just after them, since a timer may fire early. The fraction keeps the runner from aligning the pause.
-      return TRAFFIC_STEP_MS + 50.5 - (clock.wallMs() % TRAFFIC_STEP_MS);
+      // All machines sample at the same times. Each just after them, since a timer may fire early.
+      return TRAFFIC_STEP_MS + 50 - (clock.wallMs() % TRAFFIC_STEP_MS);
     };
-    return loops.run({ name: "sampling of the traffic", round }, signal);
+    return loops.run({ name: "sampling of the traffic", isExact: true, round }, signal);
   }
 
   async #sample(atMs: number): Promise<void> {
