@@ -60,7 +60,7 @@ export const PARTIAL_FAULTS = {
   },
   "it gets a tenth of a core": {
     isOfControlPlane: false,
-    inject: ({ site }, machine) => limitCpu((site.machine(machine) as ContainerMachine).pid ?? 0, 0.1),
+    inject: ({ site }, machine) => limitCpu(site.machine(machine) as ContainerMachine, 0.1),
   },
   "the disk is full": {
     isOfControlPlane: false,

@@ -162,7 +162,7 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
         await site.sh("fleetctl deploy ten-*.container");
       }
       site.timeline.add("operator", `\n${await site.sh("fleetctl events | tail -n 40")}`);
-      expect(await countLosses()).toBe(losses);
+      expect.soft(await countLosses()).toBe(losses);
       await site.sh(`fleetctl destroy ${names.join(" ")}`);
       await awaitRecovery();
     });
