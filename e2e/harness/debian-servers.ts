@@ -72,11 +72,13 @@ export class DebianServers extends ClusterFixture<DebianMachine> {
     this.byName.set(name, await DebianMachine.boot(suite, this.disk.join("packages"), this.disk.path, server));
     await this.on(name, `ln -s /packages/*.deb .; ${hasEtcd ? "" : "rm keelson-etcd*"}`);
     await this.on(name, blockWith("apt-get install", "start/debian"));
+    // Keelson OS may have run in this network namespace. The nft of Debian 12 crashes on the sets that the one of Debian 13 has made.
+    await this.machine(name).attempt("nft flush ruleset");
     await this.on(name, `${FETCH_BUSYBOX} /disk/busybox.tar`);
   }
 
   async destroy(name: string): Promise<void> {
-    // The network namespace outlives the machine, and the nft of Debian 12 crashes on sets that the one of Debian 13 has left there.
+    // The network namespace outlives the machine, but its rules must not.
     await Promise.allSettled([this.byName.get(name)?.attempt("nft flush ruleset", 10_000)]);
     await this.byName.get(name)?.[Symbol.asyncDispose]();
     this.byName.delete(name);
