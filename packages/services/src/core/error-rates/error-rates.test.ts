@@ -120,19 +120,18 @@ it.each<[string, ServiceRecord, string, number, string]>([
 });
 
 it.each([
-  [3, true],
-  [5, false],
-])(
-  "after %i errors in the last 5 responses of a stopped predecessor, a failing replica is blamed: %s",
-  (errors, isBlamed) => {
-    const [replica, failing] = [
-      { unit: "web@1.service", machineId: "m1" },
-      { responses: 50, errors: 50 },
-    ];
-    const reports = [
-      { ...replica, revision: 1, responses: 200, errors: 12, latest: { responses: 5, errors }, isAlarming: false },
-      { ...replica, revision: 2, ...failing, latest: failing, isAlarming: true },
-    ];
-    expect(compareRevisions(UPDATE, makeObservation(UPDATE, "- new").replicas, reports) !== undefined).toBe(isBlamed);
-  },
-);
+  ["the replica that it replaces", 1, false],
+  ["another replica that has stopped", 2, true],
+])("a failing canary without a surge replica, after errors of %s (web@%i), is blamed: %s", (_, broken, isBlamed) => {
+  const stopped = [1, 2].map((index) => ({
+    unit: `web@${index}.service`,
+    revision: 1,
+    responses: 200,
+    errors: 20,
+    latest: index === broken ? { responses: 20, errors: 20 } : { responses: 5, errors: 0 },
+  }));
+  const failing = { responses: 50, errors: 50 };
+  const canary = { unit: "web@1.service", revision: 2, ...failing, latest: failing };
+  const reports = [...stopped, canary].map((one) => ({ ...one, machineId: "m1", isAlarming: one === canary }));
+  expect(compareRevisions(UPDATE, makeObservation(UPDATE, "- new").replicas, reports) !== undefined).toBe(isBlamed);
+});

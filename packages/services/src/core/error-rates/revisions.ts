@@ -18,9 +18,9 @@ export function compareRevisions(
   const witnesses = peers.filter((one) => running.includes(one));
   // A canary without a surge replica can only be compared with the past. After that, an outage of the database must not revert a proven revision.
   if (witnesses.length === 0 && isProven(record)) return undefined;
-  // The last responses of a stopped replica never change, so a few errors among them would excuse the canary for good. Only an outage does that.
-  const failedAtEnd = peers.filter(({ latest }) => latest.errors === latest.responses);
-  const excess = findExcess(suspects, peers, witnesses.length > 0 ? witnesses : failedAtEnd);
+  // Other replicas that have stopped may have done so minutes ago, perhaps because they were broken. Their last responses say nothing about now.
+  const replaced = peers.filter(({ unit }) => suspects.some((one) => one.unit === unit));
+  const excess = findExcess(suspects, peers, witnesses.length > 0 ? witnesses : replaced);
   const [worst] = suspects.toSorted((a, b) => b.errors - a.errors);
   if (excess === undefined || worst === undefined) return undefined;
   const company = suspects.length > 1 ? "and the other new replicas " : "";
