@@ -38,7 +38,11 @@ const TABLE = {
   "floating-address": { files: e2e("floating-address.long") },
   "from-source": { files: e2e("from-source.long") },
   image: { files: e2e("first-boot-network.long", "kernel-features.long", "rebuild.long") },
-  installer: { files: e2e("installer.long") },
+  installer: { files: e2e("installer.long"), only: "live system that|refuses (?!a damaged)|after a plan|power cuts" },
+  "installer-media": {
+    files: e2e("installer.long"),
+    only: "reinstallation|damaged medium|stick with FAT|not configured itself|compressed",
+  },
   kubernetes: { files: e2e("kubernetes-vms.long") },
   "kubernetes-services": { files: e2e("kubernetes-services.long") },
   "memory-hog": { files: e2e("memory-hog.long") },

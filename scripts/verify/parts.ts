@@ -42,34 +42,34 @@ const SERVICES = "services fleet apps/fleetd/";
 const UPDATES = "update apps/updated/ boot ostree";
 
 const LONG: readonly Part[] = [
-  testing(`${SERVICES} proxy etcd raft coordination`, { chaos: 16 }),
-  testing(`${SERVICES} proxy deploy`, { "services-month": 10, "real-clients": 3, shortcuts: 2 }),
+  testing(`${SERVICES} proxy etcd raft coordination`, { chaos: 20 }),
+  testing(`${SERVICES} proxy deploy`, { "services-month": 13, "real-clients": 4, shortcuts: 3 }),
   testing("compose deploy apps/fleetctl/ quadlet pods", {
     "from-source": 6,
-    "services-data": 4,
+    "services-data": 5,
     "services-compose": 3,
   }),
   testing(`${SERVICES} apps/fleetctl/ proxy`, { "services-keys": 7, "services-operations": 6 }),
-  testing(`${SERVICES} admin-server console`, { conditions: 16, "false-alarms": 5, notifications: 3 }),
-  testing("volumes services", { volumes: 7, "volume-copies": 3, restic: 4 }),
+  testing(`${SERVICES} admin-server console`, { conditions: 20, "false-alarms": 6, notifications: 3 }),
+  testing("volumes services", { volumes: 10, "volume-copies": 4, restic: 5 }),
   testing("volumes services", { database: 3 }, ALONE),
-  testing("volumes services examples/patroni/", { patroni: 5 }),
-  testing("services images", { "cluster-images": 3 }),
-  testing(`${SERVICES} etcd proxy trust`, { "services-rolling-upgrade": 8, "services-rolling-upgrade-0.5": 8 }),
-  testing("packaging/ scripts/packaging/ scripts/release/", { "debian-packages": 10, distribution: 10 }),
+  testing("volumes services examples/patroni/", { patroni: 7 }),
+  testing("services images", { "cluster-images": 4 }),
+  testing(`${SERVICES} etcd proxy trust`, { "services-rolling-upgrade": 9, "services-rolling-upgrade-0.5": 9 }),
+  testing("packaging/ scripts/packaging/ scripts/release/", { "debian-packages": 12, distribution: 7 }),
   testing("volumes apps/osctl/ apps/fleetctl/ docs/start/ docs/guides/ examples/", {
-    "disaster-drill": 10,
-    tutorial: 10,
+    "disaster-drill": 19,
+    tutorial: 12,
   }),
-  testing("etcd raft mvcc storage grpc", { etcd: 8 }),
-  testing("etcd etcd-client scripts/pack/", { "npm-packages": 7 }),
-  testing("trust tls admin-server admin-client apps/osctl/", { mtls: 8, "mtls-slips": 5, "mtls-timelines": 5 }),
-  testing("install ignition image-builder image/", { installer: 14, image: 8, clouds: 6 }),
-  testing(`${UPDATES} storage pods vm image/`, { "power-cuts": 12, "one-vm": 7, "memory-hog": 7 }),
-  testing(`${UPDATES} image/`, { "rollback-bios": 12, "rollback-uefi": 10 }),
+  testing("etcd raft mvcc storage grpc", { etcd: 10 }),
+  testing("etcd etcd-client scripts/pack/", { "npm-packages": 9 }),
+  testing("trust tls admin-server admin-client apps/osctl/", { mtls: 9, "mtls-slips": 6, "mtls-timelines": 6 }),
+  testing("install ignition image-builder image/", { installer: 22 }),
+  testing(`${UPDATES} storage pods vm image/`, { "power-cuts": 18 }),
+  testing(`${UPDATES} image/`, { "rollback-bios": 18, "rollback-uefi": 14 }),
   testing(`${UPDATES} ${SERVICES} locksmith proxy etcd image/`, { "services-update": 7 }, ALONE),
-  testing("release image-builder apps/update-server/", { "release-gate": 14, "release-faults": 14 }),
-  testing("cri apps/crid/ pods", { kubernetes: 9, "kubernetes-services": 5 }, ALONE),
+  testing("release image-builder apps/update-server/", { "release-gate": 24 }),
+  testing("cri apps/crid/ pods", { kubernetes: 12 }, ALONE),
 ].flat();
 
 /** The parts in the order in which they start. Short ones come last, so that both cores are busy until the end. */
@@ -81,6 +81,7 @@ export const PARTS: readonly Part[] = [
 const SOAK = "It is a soak test.";
 const OLD = "It upgrades from a release before 0.4.0.";
 const THREE_VMS = "It needs three VMs.";
+const EMULATION = "Emulated machines take too long for it, and it tests details rather than a promise of the README.";
 const VARIANT = "It is a further variant of a story that a part tells.";
 
 /** The groups that a release need not pass, with the reasons. The nightly workflow runs them. */
@@ -99,6 +100,13 @@ export const OUTSIDE: Readonly<Partial<Record<GroupName, string>>> = {
   "release-story": THREE_VMS,
   "services-vms": THREE_VMS,
   update: THREE_VMS,
+  clouds: EMULATION,
+  image: EMULATION,
+  "installer-media": EMULATION,
+  "kubernetes-services": EMULATION,
+  "memory-hog": EMULATION,
+  "one-vm": EMULATION,
+  "release-faults": EMULATION,
   "floating-address": VARIANT,
   "release-canary": VARIANT,
   "release-gate-agent": VARIANT,
