@@ -86,7 +86,7 @@ describe.skipIf(reason !== undefined)("error rates with default settings", { tim
     await underLoad(async () => {
       const output = await cluster.failure("fleetctl deploy busy.container");
       const reports = await site.sh(`etcdctl get --prefix /_coreos.com/ | grep -o '"responses":.*' || true`);
-      expect(output, reports).toMatch(
+      expect(output, `the machines report ${reports}`).toMatch(
         new RegExp(`^1: .*answered \\d+ of \\d+ requests with a 5xx status.*revision ${DEPLOYS + 1} serves`, "s"),
       );
     });
