@@ -13,6 +13,8 @@ export interface Suite {
   readonly files: readonly string[];
   /** Options of vitest. */
   readonly options: readonly string[];
+  /** Whether nothing else may run at the same time. */
+  readonly isAlone?: boolean;
 }
 
 /** The arguments name nothing that can be tested. */
@@ -74,7 +76,7 @@ export function suitesOf(files: readonly string[], options: readonly string[] = 
   return [
     { title: "quick tests", files: native, options: [workers, ...NATIVE] },
     { title: "tests of programs", files: vite, options: [workers] },
-    { title: "tests that need the whole host", files: alone, options: ["--maxWorkers=1"] },
+    { title: "tests that need the whole host", files: alone, options: ["--maxWorkers=1"], isAlone: true },
   ]
     .filter((suite) => suite.files.length > 0)
     .map((suite) => ({ ...suite, options: [...suite.options, ...options] }));

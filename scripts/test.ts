@@ -152,7 +152,10 @@ async function main(args: readonly string[]): Promise<boolean> {
     ? stepsAtOnce([["image for VMs", [process.execPath, "e2e/harness/prepare-image.ts"]]], 1)
     : null;
   const checks = isWhole ? staticChecks() : null;
-  for (const suite of suites) if (stoppedBy === undefined) results.push(...(await runSuite(suite, env)));
+  for (const suite of suites) {
+    if (suite.isAlone) await checks;
+    if (stoppedBy === undefined) results.push(...(await runSuite(suite, env)));
+  }
   await image;
   if ((await checks) === false) failures.push("static checks\n     npm run check repeats them");
   if (tier === "slow" || tier === "long") {
