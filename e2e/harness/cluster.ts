@@ -51,7 +51,11 @@ export class TestCluster extends ClusterFixture {
   /** Returns a cluster of running machines. Waits as {@link start} does. */
   static async of(kind: Kind, provider: MachineProvider, machines: readonly Machine[]): Promise<TestCluster> {
     const cluster = new TestCluster(kind, provider, machines, await mkdtemp(join(tmpdir(), "keelson-e2e-")));
-    await cluster.waitForMachines(machines.map((m) => m.spec.name));
+    // Three emulated machines can need three minutes from their boot until fleetd answers.
+    await cluster.waitForMachines(
+      machines.map((m) => m.spec.name),
+      kind === "qemu" ? 540_000 : undefined,
+    );
     return cluster;
   }
 
