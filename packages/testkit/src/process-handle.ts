@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { connect } from "node:net";
 import { ProgramError, TimeoutError } from "./errors.ts";
 import { eventually } from "./eventually.ts";
+import { addGroup, removeGroup } from "./process-groups.ts";
 
 /** Options of {@link startProcess}. */
 export interface ProcessOptions {
@@ -26,32 +27,6 @@ export interface ProcessExit {
 export interface OutputLine {
   readonly stream: "stdout" | "stderr";
   readonly text: string;
-}
-
-/** Process groups to kill when the test process exits, also by a signal. */
-const groups = new Set<number>();
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-
-function killGroups(): void {
-  for (const pid of groups) killGroup(pid, "SIGKILL");
-}
-process.on("exit", killGroups);
-
-/** Ends this process as the signal does without a handler, which emits no `exit`. Another handler decides for itself when to end. */
-function endBySignal(signal: NodeJS.Signals): void {
-  if (process.listenerCount(signal) > 1) return;
-  killGroups();
-  process.off(signal, endBySignal);
-  process.kill(process.pid, signal);
-}
-
-function addGroup(pid: number): void {
-  if (groups.size === 0) for (const signal of SIGNALS) process.on(signal, endBySignal);
-  groups.add(pid);
-}
-
-function removeGroup(pid: number): void {
-  if (groups.delete(pid) && groups.size === 0) for (const signal of SIGNALS) process.off(signal, endBySignal);
 }
 
 /** Starts a program in its own process group. If it cannot be started, `exited` rejects. */

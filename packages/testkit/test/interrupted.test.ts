@@ -8,16 +8,16 @@ const START = `
   console.log("started", child.pid);
   await child.exited;`;
 
-it("programs of a test end when a signal ends the test", async () => {
+it.each(["SIGINT", "SIGKILL"] as const)("programs of a test end when %s ends the test", async (signal) => {
   await using test = startProcess(process.execPath, ["--input-type=module", "--eval", START]);
   const pid = Number((await test.waitForLine(/^started (\d+)/))[1]);
-  test.kill("SIGINT");
+  test.kill(signal);
   try {
     await eventually(() => !isRunning(pid), { what: `the end of ${pid}` });
   } finally {
     if (isRunning(pid)) process.kill(pid, "SIGKILL");
   }
-  expect(await test.waitForExit()).toEqual({ code: null, signal: "SIGINT" });
+  expect(await test.waitForExit()).toEqual({ code: null, signal });
 });
 
 function isRunning(pid: number): boolean {
