@@ -51,11 +51,7 @@ export class TestCluster extends ClusterFixture {
   /** Returns a cluster of running machines. Waits as {@link start} does. */
   static async of(kind: Kind, provider: MachineProvider, machines: readonly Machine[]): Promise<TestCluster> {
     const cluster = new TestCluster(kind, provider, machines, await mkdtemp(join(tmpdir(), "keelson-e2e-")));
-    // Three emulated machines can need three minutes from their boot until fleetd answers.
-    await cluster.waitForMachines(
-      machines.map((m) => m.spec.name),
-      kind === "qemu" ? 540_000 : undefined,
-    );
+    await cluster.waitForMachines(machines.map((m) => m.spec.name));
     return cluster;
   }
 
@@ -106,7 +102,7 @@ export class TestCluster extends ClusterFixture {
   }
 
   /** Waits until every running machine's fleetd lists exactly these machines. */
-  async waitForMachines(names: readonly string[], timeoutMs = 180_000): Promise<void> {
+  async waitForMachines(names: readonly string[], timeoutMs = 90_000): Promise<void> {
     const want = [...names].sort().join(",");
     const seenBy = async (machine: Machine) => {
       const machines = await new FleetClient({ endpoint: machine.fleetUrl }).machines();
@@ -118,7 +114,7 @@ export class TestCluster extends ClusterFixture {
     await waitFor(
       `every fleetd lists ${want}`,
       async () => (await Promise.all(this.running.map(seenBy))).every((seen) => seen === want),
-      { timeoutMs, everyMs: this.#pollMs },
+      { timeoutMs: timeoutMs * this.provider.slowness, everyMs: this.#pollMs },
     );
   }
 
