@@ -1,5 +1,6 @@
 import { mkdtemp } from "node:fs/promises";
 import type { Services } from "@keelson/cluster";
+import { clearPacketFilter } from "@keelson/cluster/container";
 import { run } from "@keelson/host/command";
 import { findProgram } from "@keelson/image-builder";
 import { type TempDir, tempDir } from "@keelson/testkit";
@@ -69,17 +70,14 @@ export class DebianServers extends ClusterFixture<DebianMachine> {
       netns: this.containers.netnsOf(name),
       containers: await mkdtemp(this.disk.join(name)),
     };
+    await clearPacketFilter(server.netns, this.containers.rootfs);
     this.byName.set(name, await DebianMachine.boot(suite, this.disk.join("packages"), this.disk.path, server));
     await this.on(name, `ln -s /packages/*.deb .; ${hasEtcd ? "" : "rm keelson-etcd*"}`);
     await this.on(name, blockWith("apt-get install", "start/debian"));
-    // Keelson OS may have run in this network namespace. The nft of Debian 12 crashes on the sets that the one of Debian 13 has made.
-    await this.machine(name).attempt("nft flush ruleset");
     await this.on(name, `${FETCH_BUSYBOX} /disk/busybox.tar`);
   }
 
   async destroy(name: string): Promise<void> {
-    // The network namespace outlives the machine, but its rules must not.
-    await Promise.allSettled([this.byName.get(name)?.attempt("nft flush ruleset", 10_000)]);
     await this.byName.get(name)?.[Symbol.asyncDispose]();
     this.byName.delete(name);
   }

@@ -1,5 +1,5 @@
 export { ClusterNetwork } from "../network/network.ts";
-export { ContainerMachine } from "./machine.ts";
+export { ContainerMachine, clearPacketFilter } from "./machine.ts";
 export {
   ContainerProvider,
   type ContainerProviderOptions,

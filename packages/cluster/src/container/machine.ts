@@ -43,6 +43,14 @@ export interface ContainerMachineOptions extends Omit<OsMachineOptions, "bootTim
   readonly etc: Readonly<Record<string, string>>;
 }
 
+/**
+ * Removes the rules that an earlier boot has left in a network namespace, as a real machine loses them with its power.
+ * It uses the `nft` in the image's `rootfs`, because the host may have none, and an older version crashes on the sets of a newer one.
+ */
+export async function clearPacketFilter(netns: string, rootfs: string): Promise<void> {
+  await run(["nsenter", `--net=/run/netns/${netns}`, "chroot", rootfs, "/usr/sbin/nft", "flush", "ruleset"]);
+}
+
 /** A machine in a container, with systemd from the OS image as PID 1. */
 export class ContainerMachine extends OsMachine {
   readonly #options: ContainerMachineOptions;
@@ -111,8 +119,7 @@ export class ContainerMachine extends OsMachine {
     await mkdir(hostDirectory, { recursive: true });
     await mkdir(podDirectory, { recursive: true });
     await this.#writeEtc();
-    // The network namespace outlives the machine, but its packet filter must not: it forwards ports to pods of the last boot.
-    await run(["nsenter", `--net=/run/netns/${network.netns}`, "chroot", rootfs, "/usr/sbin/nft", "flush", "ruleset"]);
+    await clearPacketFilter(network.netns, rootfs);
     this.#paused = false;
     const container = await SystemdContainer.start({
       lowerdirs: [rootfs],
