@@ -9,6 +9,14 @@ export interface Group {
 
 const e2e = (...names: string[]) => names.map((name) => `e2e/scenarios/${name}.test.ts`);
 
+/** Returns a pattern for all other tests. When two groups divide a file in this way, a new or renamed test is still in one of them. */
+const allBut = (pattern: string) => `^(?!.*(?:${pattern}))`;
+
+const INSTALLER_MEDIA = "reinstallation|damaged medium|stick with FAT|not configured itself|compressed";
+const ROLLBACK_UEFI = "kernel panics";
+const GATE_AGENT = "can never update again";
+const GATE_HOLD = "package is held";
+
 const TABLE = {
   arm64: { files: e2e("arm64.long") },
   chaos: { files: e2e("services-chaos.slow") },
@@ -38,11 +46,8 @@ const TABLE = {
   "floating-address": { files: e2e("floating-address.long") },
   "from-source": { files: e2e("from-source.long") },
   image: { files: e2e("first-boot-network.long", "kernel-features.long", "rebuild.long") },
-  installer: { files: e2e("installer.long"), only: "live system that|refuses (?!a damaged)|after a plan|power cuts" },
-  "installer-media": {
-    files: e2e("installer.long"),
-    only: "reinstallation|damaged medium|stick with FAT|not configured itself|compressed",
-  },
+  installer: { files: e2e("installer.long"), only: allBut(INSTALLER_MEDIA) },
+  "installer-media": { files: e2e("installer.long"), only: INSTALLER_MEDIA },
   kubernetes: { files: e2e("kubernetes-vms.long") },
   "kubernetes-services": { files: e2e("kubernetes-services.long") },
   "memory-hog": { files: e2e("memory-hog.long") },
@@ -65,9 +70,9 @@ const TABLE = {
   "real-clients": { files: e2e("real-clients.long") },
   "release-canary": { files: e2e("release-canary.long") },
   "release-faults": { files: e2e("release-faults.long") },
-  "release-gate": { files: e2e("release-gate.long"), only: "breaks the boot|next good input" },
-  "release-gate-agent": { files: e2e("release-gate.long"), only: "can never update again" },
-  "release-hold": { files: e2e("release-gate.long"), only: "package is held" },
+  "release-gate": { files: e2e("release-gate.long"), only: allBut(`${GATE_AGENT}|${GATE_HOLD}`) },
+  "release-gate-agent": { files: e2e("release-gate.long"), only: GATE_AGENT },
+  "release-hold": { files: e2e("release-gate.long"), only: GATE_HOLD },
   "release-story": { files: e2e("release-story.long") },
   restic: { files: ["packages/volumes/test/restic/tasks.long.test.ts"] },
   "rollback-all": { files: e2e("update-rollback.long") },
@@ -75,12 +80,12 @@ const TABLE = {
   "rollback-bios": {
     files: e2e("update-rollback.long"),
     env: { KEELSON_E2E_FIRMWARE: "bios" },
-    only: "initramfs hangs|fleetd never|next good",
+    only: allBut(ROLLBACK_UEFI),
   },
   "rollback-uefi": {
     files: e2e("update-rollback.long"),
     env: { KEELSON_E2E_FIRMWARE: "uefi" },
-    only: "kernel panics|next good",
+    only: `${ROLLBACK_UEFI}|next good`,
   },
   servers: { files: e2e("servers.long"), only: "BIOS and UEFI" },
   "servers-pxe": { files: e2e("servers.long"), only: "PXE and Secure Boot" },
