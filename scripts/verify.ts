@@ -132,13 +132,14 @@ async function main({ named, ...options }: ReturnType<typeof parse>): Promise<bo
     await printVerification();
   } else if (named.length === 0 && minutes !== undefined) {
     const candidates = await findCandidates();
+    const chosen = fitting(candidates, minutes);
+    for (const candidate of candidates) print(formatCandidate(candidate, chosen.includes(candidate)));
     if (!options["dry-run"]) {
+      // A part that was not chosen can still run, if the earlier ones end sooner than expected.
       const needed = new Map(candidates.map(({ part, neededMinutes }) => [part, neededMinutes]));
       const fits = (part: Part) => performance.now() + (needed.get(part) ?? 0) * 60_000 <= endMs;
       return await runParts([...needed.keys()], minutes, fits);
     }
-    const chosen = fitting(candidates, minutes);
-    for (const candidate of candidates) print(formatCandidate(candidate, chosen.includes(candidate)));
   } else {
     const { passed } = await readVerification();
     const parts = named.length > 0 ? named : PARTS.filter(({ name }) => !passed.includes(name));
