@@ -121,7 +121,8 @@ export class UpdateCluster implements AsyncDisposable {
         const status = await readStatus(machine, "cat /run/keelson/update-status.json");
         return status !== undefined && want(status) ? status : undefined;
       },
-      { timeoutMs, everyMs: 1_000 },
+      // Even this command starts about ten processes, which slow down the update of an emulated machine.
+      { timeoutMs, everyMs: 400 * this.provider.slowness },
     );
   }
 
