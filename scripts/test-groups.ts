@@ -13,7 +13,7 @@ const e2e = (...names: string[]) => names.map((name) => `e2e/scenarios/${name}.t
 const allBut = (pattern: string) => `^(?!.*(?:${pattern}))`;
 
 const INSTALLER_MEDIA = "reinstallation|damaged medium|stick with FAT|not configured itself|compressed";
-const ROLLBACK_UEFI = "kernel panics";
+const ROLLBACK_BIOS = "fleetd never";
 const GATE_AGENT = "can never update again";
 const GATE_HOLD = "package is held";
 
@@ -76,16 +76,16 @@ const TABLE = {
   "release-story": { files: e2e("release-story.long") },
   restic: { files: ["packages/volumes/test/restic/tasks.long.test.ts"] },
   "rollback-all": { files: e2e("update-rollback.long") },
-  // Each boot loader gets a release that does not boot. The health gate is the same with both.
+  // Each bad release is tried once. With BIOS, the group release-gate has a kernel that panics, and then a good update.
   "rollback-bios": {
     files: e2e("update-rollback.long"),
     env: { KEELSON_E2E_FIRMWARE: "bios" },
-    only: allBut(ROLLBACK_UEFI),
+    only: ROLLBACK_BIOS,
   },
   "rollback-uefi": {
     files: e2e("update-rollback.long"),
     env: { KEELSON_E2E_FIRMWARE: "uefi" },
-    only: `${ROLLBACK_UEFI}|next good`,
+    only: allBut(`${ROLLBACK_BIOS}|kernel panics`),
   },
   servers: { files: e2e("servers.long"), only: "BIOS and UEFI" },
   "servers-pxe": { files: e2e("servers.long"), only: "PXE and Secure Boot" },

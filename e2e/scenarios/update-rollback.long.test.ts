@@ -62,7 +62,8 @@ describe.skipIf(reason !== undefined).each(firmwares)("bad releases (%s)", (firm
 
   beforeAll(async () => {
     updates = await UpdateCluster.start({
-      machines: 2,
+      // How a second machine learns of a bad release does not depend on the firmware.
+      machines: firmware === "uefi" ? 1 : 2,
       firmware,
       timeline,
       settings: { UPDATED_HEALTH_DEADLINE_SECS: "90", UPDATED_LOCK_MAY_LOSE_QUORUM: "true" },
@@ -72,7 +73,7 @@ describe.skipIf(reason !== undefined).each(firmwares)("bad releases (%s)", (firm
   keepEvidenceOfFailures(`update-rollback-${firmware}`, () => updates);
 
   it.each(BAD_RELEASES.map((bad, i) => ({ ...bad, version: `${i + 2}.0.0` })))(
-    "$version: $name: one machine returns to 1.0.0 and reports the reason, the other does not install it",
+    "$version: $name: one machine returns to 1.0.0 and reports the reason, and no other installs it",
     async (bad) => {
       const boots = new Map(await Promise.all(updates.machines.map(async (m) => [m, await m.bootId()] as const)));
       await updates.releases.publish(bad.version, bad.variant);
