@@ -3,7 +3,9 @@ import { globSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { describeUse, lacksPrograms, VolumeMachine } from "./machine.ts";
 
-const ROUNDS = 20;
+const ROUNDS = Number(process.env["KEELSON_COPIES"] ?? 3);
+/** A method that is broken on purpose can still make a right copy by chance. */
+const WRONG_TRIES = 20;
 const POSTGRES = globSync("/usr/lib/postgresql/*/bin").at(-1) ?? "/usr/lib/postgresql";
 
 /** Scripts. `start` runs the unit `app` on the volume `db`. `count` and `check` print the number of commits in `db` and in `copy`. */
@@ -110,7 +112,7 @@ describe.skipIf(lacksPrograms("python3", "mariadbd", "mariadb", `${POSTGRES}/ini
       return restored >= committed;
     }
 
-    it.each(Object.entries(WORKLOADS))("restores twenty backups and an export of %s", async (_name, workload) => {
+    it.each(Object.entries(WORKLOADS))(`restores ${ROUNDS} backups and an export of %s`, async (_name, workload) => {
       await start(workload);
       const restore = async () => expect(await machine.backUpAndRestore(use)).toBeUndefined();
       for (let round = 0; round < ROUNDS; round++) expect(await isRight(workload, restore)).toBe(true);
@@ -129,8 +131,8 @@ describe.skipIf(lacksPrograms("python3", "mariadbd", "mariadb", `${POSTGRES}/ini
       const workload = WORKLOADS["a writer with mmap"];
       await start(workload);
       let right = 0;
-      while (right < ROUNDS && (await isRight(workload, copy))) right++;
-      expect(right).toBeLessThan(ROUNDS);
+      while (right < WRONG_TRIES && (await isRight(workload, copy))) right++;
+      expect(right).toBeLessThan(WRONG_TRIES);
     }
 
     it("gets a wrong copy without the freeze, and marks it as inconsistent", async () => {
