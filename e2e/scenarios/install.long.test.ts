@@ -76,6 +76,7 @@ describe.skipIf(problem !== undefined).each(suites)("on %s", (suite) => {
     expect(await machine.run(pid)).not.toBe(old);
 
     expect(await machine.run(`${PURGE} 'keelson-*'`)).toContain("The data of etcd is kept");
+    expect(await machine.run("stat -c '%U %a' /var/lib/keelson/etcd")).toBe("root 700\n");
     await machine.run(`cd /var/lib/keelson/etcd; mv member.before-* member; ${install("new")}`);
     expect(await machine.run("etcdctl get kept --print-value-only")).toBe("yes\n");
     await machine.run(`${PURGE} --autoremove 'keelson-*'; ${DELETE_DATA}`);
