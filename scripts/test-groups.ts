@@ -25,7 +25,8 @@ const TABLE = {
   conditions: { files: e2e("conditions.long") },
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
   database: { files: e2e("database.long") },
-  "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.long") },
+  "debian-cluster": { files: e2e("installed-containers.long", "debian-cluster.long") },
+  "debian-install": { files: e2e("install.long") },
   demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
   "disaster-drill": { files: e2e("disaster-drill.long") },
   distribution: { files: e2e("distribution.long", "manual-site.long") },
@@ -66,7 +67,9 @@ const TABLE = {
     ],
   },
   patroni: { files: e2e("patroni.long") },
-  "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
+  "power-cut-etcd": { files: e2e("etcd-power-cut.long") },
+  "power-cut-first-boot": { files: e2e("first-boot-power-cut.long") },
+  "power-cut-update": { files: e2e("update-power-cut.long") },
   "real-clients": { files: e2e("real-clients.long") },
   "release-canary": { files: e2e("release-canary.long") },
   "release-faults": { files: e2e("release-faults.long") },
@@ -115,11 +118,13 @@ export const GROUPS: Readonly<Record<GroupName, Group>> = TABLE;
 
 /** Names of former groups, with the tests that have replaced them. */
 const FORMER: Readonly<Record<string, Group>> = {
+  "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.long") },
   "installer-2": GROUPS.installer,
   "installer-3": GROUPS.installer,
   "installer-4": GROUPS.installer,
   "installer-short": GROUPS.installer,
   packages: { files: e2e("install.long", "installed-containers.long", "packages.long", "repository-package.long") },
+  "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
 };
 
 /** Returns the group that has this name, or once had it. */

@@ -44,7 +44,7 @@ it("gives a part at most 25 minutes, and all of them four hours", () => {
   expect(fitting(planned, 240)).toHaveLength(PARTS.length);
 });
 
-it.each(["installer-2", "installer-3", "installer-4", "installer-short", "packages"])(
+it.each(["installer-2", "installer-3", "installer-4", "installer-short", "packages", "debian-packages", "power-cuts"])(
   "still knows the group %s",
   (name) => {
     expect(findGroup(name)?.files.length).toBeGreaterThan(0);

@@ -56,7 +56,11 @@ const LONG: readonly Part[] = [
   testing("volumes services examples/patroni/", { patroni: 7 }),
   testing("services images", { "cluster-images": 4 }),
   testing(`${SERVICES} etcd proxy trust`, { "services-rolling-upgrade": 9, "services-rolling-upgrade-0.5": 9 }),
-  testing("packaging/ scripts/packaging/ scripts/release/", { "debian-packages": 12, distribution: 7 }),
+  testing("packaging/ scripts/packaging/ scripts/release/", {
+    "debian-cluster": 8,
+    "debian-install": 4,
+    distribution: 7,
+  }),
   testing("volumes apps/osctl/ apps/fleetctl/ docs/start/ docs/guides/ examples/", {
     "disaster-drill": 19,
     tutorial: 12,
@@ -65,7 +69,9 @@ const LONG: readonly Part[] = [
   testing("etcd etcd-client scripts/pack/", { "npm-packages": 9 }),
   testing("trust tls admin-server admin-client apps/osctl/", { mtls: 9, "mtls-slips": 6, "mtls-timelines": 6 }),
   testing("install ignition image-builder image/", { installer: 22 }),
-  testing(`${UPDATES} storage pods vm image/`, { "power-cuts": 18 }),
+  testing(`${UPDATES} vm image/`, { "power-cut-update": 9 }),
+  testing("ignition vm image/", { "power-cut-first-boot": 4 }),
+  testing("etcd storage vm", { "power-cut-etcd": 5 }),
   testing(`${UPDATES} image/`, { "rollback-bios": 18, "rollback-uefi": 14 }),
   testing(`${UPDATES} ${SERVICES} locksmith proxy etcd image/`, { "services-update": 7 }, ALONE),
   testing("release image-builder apps/update-server/", { "release-gate": 24 }),
