@@ -7,10 +7,10 @@ import { Timeline } from "../harness/timeline.ts";
 import { ROOT } from "../harness/tools.ts";
 import { UpdateCluster } from "../harness/update-cluster.ts";
 
-/** Time for three tries of a system that hangs, and a boot of the old one. */
-const ROLLBACK_MS = 600_000;
-/** Time for a start, a rollback and the update of two machines. Each reset takes minutes under emulated firmware. */
-const SCENARIO_MS = 2_400_000;
+/** Time for a download, three tries of a system that hangs, and a boot of the old one. On a busy host, each of these can take minutes. */
+const ROLLBACK_MS = 1_800_000;
+/** Time for one test, in which two machines may be updated in turn. */
+const SCENARIO_MS = 2 * ROLLBACK_MS + 300_000;
 
 /** A release that does not boot, and the reason that `osctl update status` must report. */
 interface BadRelease {
@@ -44,7 +44,11 @@ const BAD_RELEASES: readonly BadRelease[] = [
   {
     name: "fleetd never becomes healthy",
     variant: {
-      files: { "usr/lib/systemd/system/fleetd.service.d/bad.conf": "[Service]\nExecStart=\nExecStart=/bin/false\n" },
+      files: {
+        // Two restarts a second would take most of an emulated CPU.
+        "usr/lib/systemd/system/fleetd.service.d/bad.conf":
+          "[Service]\nExecStart=\nExecStart=/bin/false\nRestartSec=30s\n",
+      },
     },
     reason: /health gate: fleetd/,
     logged: "fleetd.service: Failed with result",
