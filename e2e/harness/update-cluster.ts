@@ -102,7 +102,7 @@ export class UpdateCluster implements AsyncDisposable {
 
   /** Returns the status of the update agent by `osctl`, or undefined while the machine cannot be reached. */
   status(machine: Machine): Promise<UpdateStatus | undefined> {
-    return readStatus(machine, "osctl update status -o json");
+    return readStatus(machine, "osctl update status -o json", 30_000 * this.provider.slowness);
   }
 
   /**
@@ -118,7 +118,7 @@ export class UpdateCluster implements AsyncDisposable {
     return await waitFor(
       `${machine.spec.name}: ${what}`,
       async () => {
-        const status = await readStatus(machine, "cat /run/keelson/update-status.json");
+        const status = await readStatus(machine, "cat /run/keelson/update-status.json", 20_000);
         return status !== undefined && want(status) ? status : undefined;
       },
       // Even this command starts about ten processes, which slow down the update of an emulated machine.
@@ -151,7 +151,7 @@ export class UpdateCluster implements AsyncDisposable {
   }
 }
 
-async function readStatus(machine: Machine, command: string): Promise<UpdateStatus | undefined> {
-  const result = await machine.exec(command, { timeoutMs: 20_000 }).catch(() => undefined);
+async function readStatus(machine: Machine, command: string, timeoutMs: number): Promise<UpdateStatus | undefined> {
+  const result = await machine.exec(command, { timeoutMs }).catch(() => undefined);
   return result?.exitCode === 0 ? (JSON.parse(result.stdout) as UpdateStatus) : undefined;
 }
