@@ -106,11 +106,15 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS refuses", () => {
         );
       return kinds;
     };
+    const startedMs = performance.now();
     const before = await linesOf(/refused a call/);
     const guesses = Promise.all(Array.from({ length: 20 }, guess));
     expect(await ask("m2", { name: "w8", isMachine: true, token })).toMatchObject({ kind: "certificate" });
     expect((await guesses).flat()).not.toContain("certificate");
-    expect((await linesOf(/refused a call/)).length - before.length).toBeLessThan(8);
+    const logged = (await linesOf(/refused a call/)).length - before.length;
+    // Each further minute adds two lines: its first refusal, and the number of the others.
+    const minutes = Math.floor((performance.now() - startedMs) / 60_000);
+    expect(logged).toBeLessThan(8 + 2 * minutes);
   });
 
   it("a user of a machine itself, on loopback", async () => {
