@@ -27,12 +27,18 @@ it("does not fail a deploy whose spares wait for longer than the timeout", () =>
 it.for<[string, Partial<SimService>, (cluster: TestCluster) => unknown, number]>([
   ["three machines", {}, () => {}, 2],
   ["one machine", {}, (cluster) => cluster.loseMachine("m2").loseMachine("m3"), 0],
+  [
+    "one machine that has room for the reservations",
+    { text: "[X-Fleet]\nReserve=memory=20M" },
+    (cluster) => cluster.loseMachine("m2").loseMachine("m3"),
+    2,
+  ],
   ["a machine with 0.4.0", {}, (cluster) => cluster.setMachine("m3", { version: "0.4.0" }), 0],
   ["two replicas", { replicas: 2 }, () => {}, 1],
   ["Parallelism=1", { parallelism: 1 }, () => {}, 0],
   ["MinReadySec=60", { minReadyMs: 60_000 }, () => {}, 0],
   ["Surge=false", { surge: false }, () => {}, 0],
-  ["a machine that is more than half full", { text: "[X-Fleet]\nReserve=memory=200M" }, () => {}, 1],
+  ["a machine that is more than half full", { text: "[X-Fleet]\nReserve=memory=300M" }, () => {}, 1],
 ])("counts the room for spares with %s", ([, service, change, count]) => {
   const cluster = new TestCluster().setMachine("m3").run(propose(service));
   cluster.deploy(propose({ ...service, version: 2 }));
