@@ -31,6 +31,8 @@ export interface Context {
   readonly client: FleetClient;
   readonly services: ServicesClient;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The project that `-p` names. */
+  readonly projectName?: string | undefined;
 }
 
 /** Stops a command with a line on standard error. */

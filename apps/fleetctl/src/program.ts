@@ -5,9 +5,11 @@ import { CoreError, formatErrorChain } from "@keelson/types";
 import { Command, Option } from "commander";
 import { modernize } from "./argv.ts";
 import { type Add, addCommands, type Flags } from "./commands.ts";
+import { text } from "./flags.ts";
 import { GROUPS } from "./help/groups.ts";
 import { addImageCommands } from "./image-commands.ts";
 import { CommandError, type Context, type Io } from "./io.ts";
+import { COMPLETE_COMMAND, printNames, takesNames } from "./name-list.ts";
 import { addNotifyCommands } from "./notify-commands.ts";
 import { addServiceCommands } from "./service-commands.ts";
 import { addVolumeCommands } from "./volume-commands.ts";
@@ -30,8 +32,8 @@ const GONE: Readonly<Record<string, string>> = {
 /** fleet's exit code for an invalid command line. */
 const USAGE_EXIT = 1;
 const COMMANDS_OF_UNITS = "submit load start stop unload destroy restart move cat status journal why".split(" ");
-/** Prints the units of the cluster, to complete their names. */
-const UNIT_NAMES = "fleetctl list-unit-files --no-legend --fields unit 2>/dev/null";
+/** The shell waits for the names, so a cluster that does not answer must not hold it up. */
+const COMPLETION_TIMEOUT_SEC = 1.5;
 
 /** Runs a command line and resolves with its exit code. */
 export async function runProgram(
@@ -128,7 +130,9 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
     if (args !== "") command.argument(args);
     return describeCommand(command, help).action(async (...params: unknown[]) => {
       const given = args === "" ? [] : [params[0] ?? []].flat();
-      result.exitCode = await action({ ...connect(program.opts(), io), env }, given.map(String), command.opts());
+      const flags: Flags = command.opts();
+      const context = { ...connect(program.opts(), io), env, projectName: text(flags["projectName"]) };
+      result.exitCode = await action(context, given.map(String), flags);
     });
   };
   addServiceCommands(add, program);
@@ -139,8 +143,12 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
   program.commandsGroup(GROUPS.other).helpCommand("help [command]", "show the help for a command");
   // With their arguments, the names would leave no room for the summaries.
   program.configureHelp({ subcommandTerm: (command) => command.name() });
-  const queries = Object.fromEntries(COMMANDS_OF_UNITS.map((name) => [name, UNIT_NAMES]));
-  addStandardCommands(program, { versionFlags: "-v, --version", queries });
+  for (const command of program.commands) if (COMMANDS_OF_UNITS.includes(command.name())) takesNames(command);
+  program.command(`${COMPLETE_COMMAND} [kinds...]`, { hidden: true }).action(async (kinds: string[]) => {
+    const flags = { ...program.opts(), requestTimeout: String(COMPLETION_TIMEOUT_SEC) };
+    await printNames({ ...connect(flags, io), env }, kinds);
+  });
+  addStandardCommands(program, { versionFlags: "-v, --version" });
   return program;
 }
 

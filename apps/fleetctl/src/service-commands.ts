@@ -12,6 +12,7 @@ import type { Add, Flags } from "./commands.ts";
 import { prints, repeated, text } from "./flags.ts";
 import { SERVICE_HELP } from "./help/services.ts";
 import { SINCE_HELP } from "./help/since.ts";
+import { takesNames } from "./name-list.ts";
 
 const blocking = (flags: Flags) => ({ isBlocking: flags["block"] !== false });
 const blocks = (command: Command) =>
@@ -140,12 +141,15 @@ export function addServiceCommands(add: Add, program: Command): void {
     .option("-t, --tty", "give the command a terminal (default: only if standard input and output are terminals)")
     .option("-T, --no-tty", "do not give the command a terminal")
     .option("--no-block", "request the run and return without waiting for it");
-  add("exec <service-and-command...>", SERVICE_HELP.exec, (c, a, f) =>
-    exec(c, a, {
-      user: text(f["user"]),
-      machine: text(f["machine"]),
-      hasTerminal: f["tty"] === undefined ? undefined : f["tty"] === true,
-    }),
+  takesNames(
+    add("exec <service-and-command...>", SERVICE_HELP.exec, (c, a, f) =>
+      exec(c, a, {
+        user: text(f["user"]),
+        machine: text(f["machine"]),
+        hasTerminal: f["tty"] === undefined ? undefined : f["tty"] === true,
+      }),
+    ),
+    ["service", "replica", "unit"],
   )
     .option("-u, --user <user>", "run the command as this user in the container")
     .option("--machine <id>", "use the replica on this machine (name, ID or ID prefix)")

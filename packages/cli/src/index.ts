@@ -32,6 +32,7 @@ export { filePath, processArguments, processEnvironment } from "./process-text.t
 export {
   addSettingOptions,
   addStandardCommands,
+  completeWith,
   completionOf,
   EXIT,
   runCommander,

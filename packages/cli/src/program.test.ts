@@ -1,7 +1,7 @@
 import { VERSION } from "@keelson/types";
 import { Command } from "commander";
 import { describe, expect, it } from "vitest";
-import { addStandardCommands, runCommander } from "./program.ts";
+import { addStandardCommands, completeWith, runCommander } from "./program.ts";
 
 /** Runs a program that is a daemon with one command, and returns its exit code and output. */
 async function run(line: string): Promise<[code: number, out: string, err: string]> {
@@ -14,7 +14,8 @@ async function run(line: string): Promise<[code: number, out: string, err: strin
     .option("--debug [bool]")
     .action(() => void (text.out += "runs\n"));
   program.command("job").option("--wait").argument("[name]");
-  addStandardCommands(program, { queries: { job: "toold jobs" } });
+  for (const job of program.commands.filter((one) => one.name() === "job")) completeWith(job, "toold jobs");
+  addStandardCommands(program);
   const code = await runCommander(program, line.split(" ").filter(Boolean));
   return [code, text.out, text.err];
 }

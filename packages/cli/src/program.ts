@@ -13,14 +13,20 @@ export interface StandardOptions {
   readonly version?: string;
   /** Flags of `--version`, where `-V` means something else. */
   readonly versionFlags?: string;
-  /** Shell commands that print further words of a completion, by the command's path. */
-  readonly queries?: Readonly<Record<string, string>>;
+}
+
+const QUERIES = new WeakMap<Command, string>();
+
+/** Makes the shell complete the arguments of a command with the lines that a shell command prints. Returns the command. */
+export function completeWith(command: Command, query: string): Command {
+  QUERIES.set(command, query);
+  return command;
 }
 
 /** Adds `--version` and the commands `version` and `completion`, which every program has. */
 export function addStandardCommands(program: Command, options: StandardOptions = {}): Command {
   const name = program.name();
-  const { version = `${name} version ${VERSION}`, versionFlags = "-V, --version", queries = {} } = options;
+  const { version = `${name} version ${VERSION}`, versionFlags = "-V, --version" } = options;
   const write = (text: string) => program.configureOutput().writeOut?.(text);
   program.version(version, versionFlags, "print the version");
   program.configureHelp({ ...program.configureHelp(), formatHelp: commandsFirst });
@@ -33,7 +39,7 @@ export function addStandardCommands(program: Command, options: StandardOptions =
     .summary(`print a completion script for ${listOf(COMPLETION_SHELLS)}`)
     .argument("[shell]", COMPLETION_SHELLS.join(", "))
     .addHelpText("after", `\nExample:\n  source <(${name} completion bash)`)
-    .action((shell = "") => write(completionOf(shell, completionModel(program, queries))));
+    .action((shell = "") => write(completionOf(shell, completionModel(program))));
   return program;
 }
 
@@ -97,7 +103,7 @@ export async function runCommander(
   }
 }
 
-function completionModel(program: Command, queries: Readonly<Record<string, string>>): CompletionModel {
+function completionModel(program: Command): CompletionModel {
   const help = program.createHelp();
   const commands = new Map<string, Completion>();
   const valueFlags = new Set<string>();
@@ -108,7 +114,7 @@ function completionModel(program: Command, queries: Readonly<Record<string, stri
     }
     const children = help.visibleCommands(command).filter((child) => command.commands.includes(child));
     const flags = options.flatMap(({ long }) => long ?? []);
-    const query = queries[path];
+    const query = QUERIES.get(command);
     commands.set(path, {
       words: [...children.map((child) => child.name()), ...new Set(flags), "--help"],
       query,

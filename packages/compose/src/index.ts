@@ -1,5 +1,12 @@
 export { formatServices } from "./print.ts";
-export { type ComposeHost, listChosenBeside, loadProject, type Project, type ProjectOptions } from "./read/project.ts";
+export {
+  type ComposeHost,
+  listChosenBeside,
+  loadProject,
+  loadProjectName,
+  type Project,
+  type ProjectOptions,
+} from "./read/project.ts";
 export { ComposeError } from "./report.ts";
 export { nameAnonymousVolume } from "./translate/mount.ts";
 export type { Build } from "./translate/output.ts";

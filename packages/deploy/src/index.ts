@@ -2,5 +2,5 @@ export { type ReadOptions, readDefinitions } from "./definitions.ts";
 export type { DeployHost } from "./host.ts";
 export { ImagePusher } from "./image-pusher.ts";
 export type { FirstContent, Uploads } from "./large-files.ts";
-export { isProjectPath, printProject, readComposeSpecs, readProject } from "./read-compose.ts";
+export { isProjectPath, printProject, readComposeSpecs, readProject, readProjectName } from "./read-compose.ts";
 export { selectServices } from "./select-services.ts";

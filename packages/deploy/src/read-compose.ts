@@ -7,6 +7,7 @@ import {
   leaveOutDockerTools,
   listChosenBeside,
   loadProject,
+  loadProjectName,
   type Project,
   type ProjectOptions,
   type TranslatedService,
@@ -71,6 +72,15 @@ export function readProject(
       `${JSON.stringify(project.name)} cannot be the name of a project, which has ${NAME_RULE}: choose one with -p`,
     );
   return options.skipsDockerTools === true ? leaveOutDockerTools(project) : project;
+}
+
+/** Returns the name that {@link readProject} would give a project, or undefined for a directory without one. @throws DeployError, ComposeError */
+export function readProjectName(env: ComposeHost["env"], path: string): string | undefined {
+  const name = loadProjectName(
+    { stat: statOf, readText, env },
+    { paths: [path], defaultName: env["FLEETCTL_PROJECT"] },
+  );
+  return name && shortenName(name);
 }
 
 /** Asks the cluster for its machines. It is called only if a file names a machine, so `--print` usually needs no cluster. */

@@ -13,6 +13,7 @@ import type {
 } from "./api/entities.ts";
 import type { CallInput, CallResponse } from "./api/validation.ts";
 
+export { nameInProject, parseReplicaUnit, replicaUnit, serviceName } from "@keelson/service-records/names";
 export type * from "./api/entities.ts";
 export type { CallInput, CallResponse };
 

@@ -12,6 +12,8 @@ const OVERRIDES = [
   "docker-compose.override.yaml",
 ];
 
+export class NoComposeFileError extends ComposeError {}
+
 /** Returns a path that a variable names for a command in a directory. */
 export const locate = (directory: string, path: string): string => (isAbsolute(path) ? path : join(directory, path));
 
@@ -26,6 +28,6 @@ export function chooseFiles(directory: string, lookup: Lookup, isFile: (path: st
       );
     });
   const [usual, override] = [USUAL, OVERRIDES].map((names) => names.map((name) => join(directory, name)).find(isFile));
-  if (usual === undefined) throw new ComposeError(`${directory} has no compose.yaml`);
+  if (usual === undefined) throw new NoComposeFileError(`${directory} has no compose.yaml`);
   return override === undefined ? [usual] : [usual, override];
 }

@@ -1,7 +1,7 @@
 import { basename, dirname, join, resolve } from "node:path";
 import { Node } from "../node.ts";
 import { ComposeError, Report } from "../report.ts";
-import { chooseFiles, locate } from "./choose-files.ts";
+import { chooseFiles, locate, NoComposeFileError } from "./choose-files.ts";
 import { inLongSyntax } from "./long-syntax.ts";
 import { merge } from "./merge.ts";
 import { interpolate, type Lookup, parseDotEnv } from "./variables.ts";
@@ -58,20 +58,7 @@ const NESTING_MAX = 20;
 export function loadProject(host: ComposeHost, options: ProjectOptions): Project {
   const files = new Files(host);
   const { paths, directory, given } = files.choose(options);
-  const named = paths
-    .flatMap((path) => files.documents(path, directory))
-    .flatMap((document) => document.peek("name") ?? [])
-    .at(-1);
-  const chosen =
-    options.name ||
-    given("COMPOSE_PROJECT_NAME") ||
-    (named && interpolate(named.text, given, named.origin, files.report)) ||
-    options.defaultName ||
-    basename(resolve(directory));
-  const name = chosen
-    .toLowerCase()
-    .replaceAll(/[^a-z0-9_-]/g, "")
-    .replace(/^[_-]+/, "");
+  const name = chooseName(files, { paths, directory, given }, options);
   const lookup: Lookup = (variable) => (variable === "COMPOSE_PROJECT_NAME" ? name : given(variable));
   const root = files.load(paths, directory, lookup, 0);
   const profiles = options.profiles ?? lookup("COMPOSE_PROFILES")?.split(/\s*,\s*/) ?? [];
@@ -93,6 +80,38 @@ export function loadProject(host: ComposeHost, options: ProjectOptions): Project
     );
   for (const service of services.values()) files.resolveEnvironment(service, lookup);
   return { name, paths, directory, root, services, leftOut: new Set(), lookup, host, report: files.report };
+}
+
+function chooseName(
+  files: Files,
+  { paths, directory, given }: ReturnType<Files["choose"]>,
+  options: ProjectOptions,
+): string {
+  const named = paths
+    .flatMap((path) => files.documents(path, directory))
+    .flatMap((document) => document.peek("name") ?? [])
+    .at(-1);
+  const chosen =
+    options.name ||
+    given("COMPOSE_PROJECT_NAME") ||
+    (named && interpolate(named.text, given, named.origin, files.report)) ||
+    options.defaultName ||
+    basename(resolve(directory));
+  return chosen
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9_-]/g, "")
+    .replace(/^[_-]+/, "");
+}
+
+/** Returns the name of a project without reading its services, or undefined if a directory has no Compose file. @throws ComposeError */
+export function loadProjectName(host: ComposeHost, options: ProjectOptions): string | undefined {
+  const files = new Files(host);
+  try {
+    return chooseName(files, files.choose(options), options);
+  } catch (error) {
+    if (error instanceof NoComposeFileError) return undefined;
+    throw error;
+  }
 }
 
 /** Returns the files that Compose would choose in the directory of a file, or none if it would fail. */
