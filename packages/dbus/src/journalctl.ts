@@ -30,7 +30,7 @@ export async function* readJournal(
 /** See `UnitManager.search`. */
 export async function searchJournal(
   journalctl: readonly [string, ...string[]],
-  { units, lines, sinceMs, grep }: JournalQuery,
+  { units, lines, sinceMs, untilMs, grep }: JournalQuery,
   signal?: AbortSignal,
 ): Promise<JournalEntry[]> {
   const args = [
@@ -42,6 +42,7 @@ export async function searchJournal(
     "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,UNIT,_SYSTEMD_UNIT,_PID,_HOSTNAME",
     ...units.map((unit) => `--unit=${unit}`),
     ...(sinceMs === undefined ? [] : [`--since=@${Math.max(0, Math.floor(sinceMs / 1_000))}`]),
+    ...(untilMs === undefined ? [] : [`--until=@${Math.max(1, Math.ceil(untilMs / 1_000))}`]),
     ...(grep === undefined ? [] : [`--grep=${grep}`]),
   ];
   const entries: JournalEntry[] = [];
@@ -52,7 +53,7 @@ export async function searchJournal(
       // A text with control characters is a list of bytes.
       const field = (name: string) => Buffer.from((fields[name] ?? "") as string).toString();
       const atMs = Number(fields["__REALTIME_TIMESTAMP"]) / 1_000;
-      if (!(atMs >= (sinceMs ?? 0))) continue;
+      if (!(atMs >= (sinceMs ?? 0) && atMs <= (untilMs ?? atMs))) continue;
       const [isManager, source] = [
         field("_PID") === "1",
         `${field("_HOSTNAME")} ${field("SYSLOG_IDENTIFIER")}[${field("_PID")}]`,

@@ -82,6 +82,8 @@ export interface JournalQuery {
   readonly lines: number;
   /** Leaves out earlier entries. In milliseconds since 1970. */
   readonly sinceMs?: number;
+  /** Leaves out later entries. A fleetd of version 0.5.0 ignores it. */
+  readonly untilMs?: number;
   /** A regular expression for the text. Without capitals it ignores case, as in journalctl. */
   readonly grep?: string;
 }

@@ -31,7 +31,7 @@ export async function unitStatus(context: ApiContext, request: ApiRequest, name:
 /** `GET /units/<n>/journal?lines=&follow=&sinceMs=`: the unit's output as text, from its machine. */
 export async function unitJournal(context: ApiContext, request: ApiRequest, name: string): Promise<void> {
   limitJournal(context.registry.view, request, [name]);
-  const [lines, sinceMs] = [lineCount(request), readSince(request)];
+  const [lines, sinceMs] = [lineCount(request), readTime(request, "sinceMs")];
   const follow = ["1", "true"].includes(request.query.get("follow") ?? "");
   const machineId = ownerOf(context, request, name);
   if (machineId !== context.machineId) return await forward(context, request, machineId);
@@ -55,7 +55,7 @@ export async function unitJournal(context: ApiContext, request: ApiRequest, name
   response.end();
 }
 
-/** `GET /journal?unit=&machineID=&lines=&sinceMs=&grep=`: entries of one machine's journal, also of units that have left it. `NAME@*.service` is all replicas of a service. */
+/** `GET /journal?unit=&machineID=&lines=&sinceMs=&untilMs=&grep=`: entries of one machine's journal, also of units that have left it. `NAME@*.service` is all replicas of a service. */
 export async function searchJournal(context: ApiContext, request: ApiRequest): Promise<void> {
   const {
     registry: { view },
@@ -69,24 +69,25 @@ export async function searchJournal(context: ApiContext, request: ApiRequest): P
   const isKnown = (unit: string) =>
     view.unit(unit) !== undefined || view.serviceEntries("service").has(findServiceOf(unit));
   if (units.length === 0 || !units.every(isKnown)) throw new ApiError(404, "unit does not exist");
-  const sinceMs = readSince(request);
+  const [sinceMs, untilMs] = [readTime(request, "sinceMs"), readTime(request, "untilMs")];
   const machineId = query.get("machineID") ?? context.machineId;
   if (machineId !== context.machineId) return await forward(context, request, machineId);
   if (manager.search === undefined) throw new ApiError(501, "this unit manager cannot search its journal");
   // A search may take longer than a client waits for the headers.
   response.writeHead(200, { "Content-Type": "application/json" }).flushHeaders();
   const nowMs = clock.wallMs();
-  const found = await manager.search({ units, lines, sinceMs, grep: query.get("grep") ?? undefined }, signal).then(
+  const grep = query.get("grep") ?? undefined;
+  const found = await manager.search({ units, lines, sinceMs, untilMs, grep }, signal).then(
     (entries) => ({ nowMs, entries }),
     (error: unknown) => ({ error: { code: 400, message: formatErrorChain(error) } }),
   );
   response.end(`${JSON.stringify(found)}\n`);
 }
 
-function readSince({ query }: ApiRequest): number | undefined {
-  const sinceMs = Number(query.get("sinceMs"));
-  if (Number.isFinite(sinceMs)) return sinceMs || undefined;
-  throw new ApiError(400, "sinceMs must be a number");
+function readTime({ query }: ApiRequest, name: "sinceMs" | "untilMs"): number | undefined {
+  const ms = Number(query.get(name));
+  if (Number.isFinite(ms)) return ms || undefined;
+  throw new ApiError(400, `${name} must be a number`);
 }
 
 function lineCount({ query }: ApiRequest): number {

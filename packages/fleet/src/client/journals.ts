@@ -27,12 +27,13 @@ export interface JournalPage {
 /** Reads the journals of some units from their present and former machines. */
 export class ClusterJournal {
   readonly #client: FleetClient;
-  readonly #query: JournalQuery;
+  #query: JournalQuery;
   readonly #only: string | undefined;
   readonly #cursors = new Map<string, Cursor>();
   /** The machines that are known to have had one of the units, and the events that were read for that. */
   readonly #homes = new Set<string>();
   #eventsAfter = 0;
+  #knowsPresent = false;
   #firstMs: number | undefined;
 
   /** @param machineID the only machine to ask */
@@ -40,6 +41,12 @@ export class ClusterJournal {
     this.#client = client;
     this.#query = query;
     this.#only = machineID;
+  }
+
+  /** Continues with other units, for example because a deploy has added a service. */
+  setUnits(units: readonly string[]): void {
+    if (units.join() !== this.#query.units.join()) this.#knowsPresent = false;
+    this.#query = { ...this.#query, units };
   }
 
   /** Returns the last `lines` entries at first, and then those that are new. */
@@ -86,8 +93,9 @@ export class ClusterJournal {
         if (machineId !== undefined && isOurs(kind === "service" ? `${name}@1.service` : name))
           this.#homes.add(machineId);
       const filter = units.length === 1 && !units[0]?.includes("*") ? { unitName: units[0] } : {};
-      if (this.#firstMs === undefined || !found?.after)
+      if (!this.#knowsPresent || !found?.after)
         present = (await this.#client.states(filter)).flatMap(({ name, machineID }) => (isOurs(name) ? machineID : []));
+      this.#knowsPresent = true;
       this.#eventsAfter = found?.after ?? this.#eventsAfter;
     }
     for (const id of present) this.#homes.add(id);

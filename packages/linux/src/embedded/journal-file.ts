@@ -151,14 +151,14 @@ export function pruneJournals(directory: string, loaded: readonly string[]): voi
 export function searchJournals(
   directory: string,
   hostname: string,
-  { units, lines, sinceMs = 0, grep = "" }: JournalQuery,
+  { units, lines, sinceMs = 0, untilMs = Number.POSITIVE_INFINITY, grep = "" }: JournalQuery,
 ): JournalEntry[] {
   const pattern = new RegExp(grep, /[A-Z]/.test(grep) ? "" : "i");
   const entries = readdirSync(directory).flatMap((file) => {
     const stem = /^(.*)\.log$/.exec(file)?.[1] ?? "";
     if (!units.some((unit) => fileStem(unit) === stem || globMatches(unit, stem))) return [];
     return readLines(join(directory, file))
-      .filter(({ time, text }) => time >= sinceMs && pattern.test(text))
+      .filter(({ time, text }) => time >= sinceMs && time <= untilMs && pattern.test(text))
       .map(({ time, ident, pid, stream, text }) => ({
         atMs: time,
         unit: stem,
