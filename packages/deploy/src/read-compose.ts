@@ -86,7 +86,7 @@ export function readProjectName(env: ComposeHost["env"], path: string): string |
 /** Asks the cluster for its machines. It is called only if a file names a machine, so `--print` usually needs no cluster. */
 type ListMachines = () => Promise<readonly { readonly id: string; readonly name?: string }[]>;
 
-type Placed = Pick<ServiceEntity, "name" | "replicas" | "volumes" | "wanted">;
+type Placed = Pick<ServiceEntity, "name" | "replicas" | "volumes" | "wanted" | "stopped">;
 
 async function translate(
   project: Project,
@@ -103,7 +103,7 @@ async function translate(
   return translateProject(project, new Map(machines.map(({ id, name = id }) => [name, id])), homes, {
     canWriteFiles: features?.has("writableFiles") ?? true,
     volumes: existing.flatMap(({ volumes = [] }) => volumes.map(({ path }) => path)),
-    countReplicas: (own) => find(own)?.wanted,
+    countReplicas: (own) => find(own)?.stopped?.replicas ?? find(own)?.wanted,
   });
 }
 

@@ -7,11 +7,11 @@ import type { ServiceSpec } from "./spec.ts";
 const nameInCluster = (spec: ServiceSpec): string =>
   serviceName(spec.values(FLEET_SECTION, "Project").at(-1)?.value ?? "", spec.stem);
 
-/** Returns some services of a project, together with the dependencies that the cluster does not have yet. Running ones stay as they are. @throws DeployError */
+/** Returns some services of a project, together with the dependencies that the cluster does not have yet or has stopped. Running ones stay as they are. @throws DeployError */
 export function selectServices(
   specs: readonly ServiceSpec[],
   names: readonly string[],
-  existing: readonly { readonly name: string }[],
+  existing: readonly { readonly name: string; readonly stopped?: object }[],
 ): ServiceSpec[] {
   const find = (name: string) => specs.find((spec) => [spec.stem, nameInCluster(spec)].includes(nameOf(name)));
   const chosen = new Set(
@@ -24,7 +24,8 @@ export function selectServices(
   for (const spec of chosen)
     for (const { value } of spec.values("Unit", "After")) {
       const other = find(value.replace(/\.service$/, ""));
-      if (other !== undefined && !existing.some(({ name }) => name === nameInCluster(other))) chosen.add(other);
+      if (other !== undefined && !existing.some(({ name, stopped }) => name === nameInCluster(other) && !stopped))
+        chosen.add(other);
     }
   const selected = specs.filter((spec) => chosen.has(spec));
   // The first specification carries the problems of the whole project.

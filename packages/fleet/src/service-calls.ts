@@ -54,6 +54,9 @@ export const SERVICE_CALLS = {
   localPath: define("GET", "/local-path", "unit-write", "PathQuery", "LocalPathEntity", { isPerMachine: true }),
   runCommand: define("POST", "/services/:name/commands", "unit-write", "CommandRequest", "ChangesEntity"),
   rollbackProject: define("POST", "/projects/:name/rollback", "unit-run", "ProjectRollbackRequest", "ChangesEntity"),
+  stopProject: define("POST", "/projects/:name/stop", "unit-run", "MembersRequest", "NoContent"),
+  startProject: define("POST", "/projects/:name/start", "unit-run", "MembersRequest", "ChangesEntity"),
+  restartProject: define("POST", "/projects/:name/restart", "unit-run", "RestartRequest", "ChangesEntity"),
   listReleases: define("GET", "/projects/:name/releases", "status", "Empty", "ReleasesEntity", {
     ifNoServices: { releases: [] },
   }),

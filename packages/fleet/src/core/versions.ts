@@ -48,6 +48,7 @@ export const FEATURES = {
   restartLimits: onMachines("0.6.0", "counting the restarts of a container"),
   backupLogs: onMachines("0.6.0", "BackupLog="),
   networks: onMachines("0.6.0", "separating or sharing networks"),
+  stoppedServices: onMachines("0.6.0", "stopping a service"),
   nearestAccess: onMachines("0.6.0", "an access list that a path inherits or replaces"),
 } as const satisfies Record<string, Requirement>;
 export type Feature = keyof typeof FEATURES;

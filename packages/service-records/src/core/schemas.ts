@@ -357,6 +357,8 @@ export const ServiceRecord = z.object({
   isOneOff: z.boolean().optional(),
   /** Set by `fleetctl maintenance on`. It outlasts deploys. */
   maintenance: Maintenance.optional(),
+  /** Set by `fleetctl stop`, until a start, a restart or a deploy. */
+  isStopped: z.literal(true).optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 

@@ -64,6 +64,7 @@ export function createDescriber(
       isUnderway: phase === "deploying" || phase === "reverting" || atomic.isUnderway === true,
       isOneOff: record.isOneOff,
       isInMaintenance: record.maintenance && true,
+      stopped: record.isStopped && { replicas: positionsOf(seen).length },
       project: wanted.runtime.project,
       isGlobal: wanted.runtime.isGlobal,
       job: wanted.runtime.isJob && jobEntity(view, record),
@@ -118,7 +119,8 @@ const isSurge = (record: ServiceRecord, replica: Pick<Replica, "index" | "revisi
   replica.index === SURGE || isSpare(record, replica);
 
 function countReplicas(seen: Observation): Pick<ServiceEntity, "wanted" | "ready"> {
-  if (seen.record.wanted.runtime.isJob || specsOf(seen.record).length === 0) return { wanted: 0, ready: 0 };
+  const { wanted, isStopped } = seen.record;
+  if (wanted.runtime.isJob || isStopped || specsOf(seen.record).length === 0) return { wanted: 0, ready: 0 };
   return {
     wanted: positionsOf(seen).length,
     ready: seen.replicas.filter((one) => !isSurge(seen.record, one) && one.condition === "ready").length,

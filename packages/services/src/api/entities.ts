@@ -30,6 +30,8 @@ export { MaintenanceRequest } from "@keelson/service-records/schemas";
 export const ScaleRequest = Settings.pick({ replicas: true });
 /** A fleetd of 0.5.0 ignores `isRecreating`, and always discards the files of the containers. */
 export const RestartRequest = z.object({ isRecreating: z.boolean().optional() });
+/** Some services of a project, by their full names. Default: all. */
+export const MembersRequest = z.object({ services: z.array(text).min(1).max(1_000).optional() });
 export const RollbackRequest = DeployRequest.pick({ forgetData: true, skipsBackup: true }).extend({
   /** Default: the last successful state that differs from the present one. A fleetd of 0.5.0 requires it. */
   revision: z.int().min(1).optional(),
@@ -108,7 +110,7 @@ export type RunEntity = z.infer<typeof RunEntity>;
 export const JobEntity = z.object({
   /** Such as `0 3 * * * UTC`. */
   schedule: text.optional(),
-  /** Undefined while the job is scaled to 0. */
+  /** Undefined while the job is stopped or scaled to 0. */
   nextMs: number.optional(),
   /** The oldest first. */
   runs: list(RunEntity),
@@ -202,6 +204,8 @@ export const ServiceEntity = z.object({
   /** Set for the job of `fleetctl run SERVICE -- COMMAND`. */
   isOneOff: z.boolean().optional(),
   isInMaintenance: z.boolean().optional(),
+  /** Set after `fleetctl stop`. `wanted` is then 0, and `replicas` is the number that a start brings back. */
+  stopped: z.object({ replicas: number }).optional(),
   /** Set for a job, of which no replica is wanted or ready. */
   job: JobEntity.optional(),
   /** The revision that the replicas are to have. */

@@ -36,6 +36,16 @@ export function* serviceFacts(view: ServiceView): Iterable<Fact> {
       "Deploying",
       `deploys revision ${requested}: ${history.find(({ revision }) => revision === requested)?.cause}`,
     );
+    if (record.isStopped)
+      yield {
+        ...fact("stopped", "Stopped", "was stopped"),
+        end: { reason: "Started", message: "is no longer stopped", isWarning: false },
+      };
+    if (record.maintenance !== undefined)
+      yield {
+        ...fact("maintenance", "MaintenanceOn", "shows the maintenance page"),
+        end: { reason: "MaintenanceOff", message: "no longer shows the maintenance page", isWarning: false },
+      };
     for (const { number, claim, cause, end } of runs.slice(-3)) {
       if (claim !== undefined)
         yield {

@@ -7,6 +7,7 @@ import { runCommand } from "../jobs/api.ts";
 import { listSecrets, removeSecret, setSecret } from "../secrets/api.ts";
 import { deploy, destroy, existing, restart, scale, startRun } from "./changes.ts";
 import { describeReleases } from "./describe.ts";
+import { restartProject, startProject, stopProject } from "./lifecycle.ts";
 import { rollBackProject, rollBackService } from "./rollbacks.ts";
 
 export function createDeployHandlers(parts: Parts) {
@@ -24,6 +25,9 @@ export function createDeployHandlers(parts: Parts) {
     restart: ({ isRecreating }, name) => restart(parts, name, isRecreating),
     rollback: (request, name) => rollBackService(parts, name, request),
     rollbackProject: (request, name) => rollBackProject(parts, name, request),
+    stopProject: (request, name) => stopProject(parts, name, request),
+    startProject: (request, name) => startProject(parts, name, request),
+    restartProject: (request, name) => restartProject(parts, name, request),
     listReleases: (_, project) => ({ releases: describeReleases(view, project) }),
     runCommand: (request, name) => runCommand(parts, name, request),
     startRun: (_, name) => startRun(parts, name),

@@ -109,7 +109,10 @@ async function describePlan({ view, registry }: Parts, change: Change): Promise<
   const old = change.kind === "revision" ? view.get("service", name)?.wanted.revision : undefined;
   const before = old === undefined ? undefined : await readRevision(registry.store, view, name, old);
   const differences = before === undefined ? [] : listDifferences(before, change.proposal);
-  return [differences.length === 0 ? [] : `changes ${differences.join(", ")}`, describeEffect(change) ?? []].flat();
+  return [
+    differences.length === 0 ? [] : `changes ${differences.join(", ")}`,
+    describeEffect(change, view.get("service", name)?.isStopped) ?? [],
+  ].flat();
 }
 
 function changeEntity({ view, isEmbedded, membership }: Parts, change: Change, isAtomic: boolean): ChangeEntity {

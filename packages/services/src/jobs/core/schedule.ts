@@ -57,8 +57,8 @@ function findInstant(zone: TimeZone, localMs: number): number {
   return highMs;
 }
 
-/** Returns when a job's schedule is due next; undefined without one, and while the job is scaled to 0 or not deployed. */
-export function dueMsOf({ tick, wanted, phase }: ServiceRecord): number | undefined {
+/** Returns when a job's schedule is due next; undefined without one, and while the job is stopped, scaled to 0 or not deployed. */
+export function dueMsOf({ tick, wanted, phase, isStopped }: ServiceRecord): number | undefined {
   const isOn = wanted.settings.schedule !== undefined && wanted.settings.replicas > 0 && isSettled(phase);
-  return isOn ? tick?.dueMs : undefined;
+  return isOn && !isStopped ? tick?.dueMs : undefined;
 }

@@ -1,6 +1,7 @@
 import type { Run, ServiceRecord } from "@keelson/service-records/schemas";
 import { RUN, replicaUnit } from "@keelson/service-records/schemas";
 import { formatDuration } from "@keelson/types";
+import { settleStopped } from "../../releases/core/stopping.ts";
 import type { Observation, Step, Timers } from "../../replicas/core/rollout/model.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
 import { act, destroy, hasWaitedEnough } from "../../replicas/core/rollout/step.ts";
@@ -56,6 +57,7 @@ export function stepJob(
       ...advance(record, "complete"),
       tick: nextTick(record.wanted.settings.schedule, Math.max(nowMs, record.tick?.fromMs ?? 0), findZone),
     });
+  if (record.isStopped) return act(settleStopped(record));
   if (hasWaitedEnough(seen, { idleMs })) return act({ ...record, after: [] });
   return act(record.phase === "deploying" ? deployJob(seen, nowMs) : takeTick(record, nowMs, copyEndMs, findZone));
 }

@@ -14,6 +14,7 @@ import { listBarredFindings } from "../../machines/core/members.ts";
 import { addDependencies } from "../../releases/core/catalog.ts";
 import { listNetworkFindings } from "../../releases/core/networks.ts";
 import { conditionOf, instancesOf } from "../../replicas/core/rollout/observe.ts";
+import { listMaintenanceFindings } from "../maintenance.ts";
 import type { CrashLog } from "./crash-log.ts";
 import { assessReplicas } from "./replicas.ts";
 
@@ -23,7 +24,9 @@ const ORDER_MS = 600_000;
 export function listClusterFindings(situation: Situation, crashes: CrashLog): Finding[] {
   const { view, nowMs } = situation;
   crashes.prune();
-  const services = [...view.all("service").values()].filter(({ phase }) => phase !== "destroying");
+  const services = [...view.all("service").values()].filter(
+    ({ phase, isStopped }) => phase !== "destroying" && !isStopped,
+  );
   const ofReplicas = services.flatMap((record) => assessReplicas(view, record, crashes));
   const dependents = findDependents(view, ofReplicas);
   return [
@@ -32,6 +35,7 @@ export function listClusterFindings(situation: Situation, crashes: CrashLog): Fi
     ...certificateEntities(view).flatMap((certificate) => assessCertificate(certificate, nowMs)),
     ...assessBackups(situation),
     ...listReceiverConditions(view),
+    ...listMaintenanceFindings(view),
     ...listBarredFindings(view),
     ...listNetworkFindings(view),
   ];

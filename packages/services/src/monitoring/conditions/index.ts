@@ -27,9 +27,9 @@ export class ServiceConditions {
     this.#excusedMs = new Map([...this.#excusedMs].filter(([, atMs]) => Math.abs(nowMs - atMs) < ERROR_WINDOW_MS));
     const ailing = findings.filter(({ group }) => group === "replicas");
     const explained = new Set([...ailing.map(({ name }) => name), ...findDependents(view, ailing)]);
-    for (const [name, { phase, wanted }] of view.all("service")) {
+    for (const [name, { phase, wanted, isStopped }] of view.all("service")) {
       const isPlanned = phase === "deploying" || phase === "reverting" || wanted.settings.replicas === 0;
-      if (isPlanned || explained.has(name)) this.#excusedMs.set(name, nowMs);
+      if (isPlanned || isStopped || explained.has(name)) this.#excusedMs.set(name, nowMs);
     }
     return findings;
   }

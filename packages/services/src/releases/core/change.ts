@@ -82,7 +82,7 @@ export function freeAddress(name: string, range: string, taken: ReadonlySet<stri
 }
 
 /** A change that makes no release. It continues the deploy that is under way, with the options of that deploy. */
-export type Adjustment = "scale" | "restart" | "secret";
+export type Adjustment = "scale" | "start" | "restart" | "secret";
 
 export interface ChangeOptions {
   readonly address: string;
@@ -92,6 +92,8 @@ export interface ChangeOptions {
   readonly adjustment?: Adjustment;
   /** Set if the data has been replaced. No earlier revision is known to fit it, and its migrations have already run on it. */
   readonly isRestore?: boolean;
+  /** Set for a rollback. */
+  readonly isRollback?: boolean;
   /** The number of the release that a deploy or a rollback makes. */
   readonly release?: number;
   /** The revisions that must stay in the history. */
@@ -100,8 +102,29 @@ export interface ChangeOptions {
   readonly history?: readonly HistoryEntry[];
 }
 
-/** Returns the record after a change by a user. */
+/** Returns the record after a change by a user. Only a deploy, a start or a restart lets a stopped service run again. */
 export function changeOf(old: ServiceRecord | undefined, proposal: Proposal, given: ChangeOptions): Change {
+  if (old?.isStopped !== true || old.phase === "destroying") return applyChange(old, proposal, given);
+  const { adjustment, isRestore, isRollback } = given;
+  if (isRestore || isRollback || adjustment === "scale" || adjustment === "secret") {
+    const change = applyChange(old, proposal, given);
+    // Without replicas the change would count as a success, and the file that has failed would replace the good one.
+    const isUnproven = adjustment !== undefined && old.failure !== undefined && !old.isReverted;
+    const kept = isUnproven ? { phase: old.phase, failure: old.failure } : {};
+    return { ...change, record: { ...change.record, ...kept, isStopped: true } };
+  }
+  // As under Docker, containers that had ended run again. The ticks that a schedule has missed are dropped.
+  const change = applyChange({ ...old, ended: undefined, tick: undefined }, proposal, given, "start");
+  return { ...change, record: { ...change.record, isStopped: undefined } };
+}
+
+/** @param reason makes it a change even if the file and the settings stay the same */
+function applyChange(
+  old: ServiceRecord | undefined,
+  proposal: Proposal,
+  given: ChangeOptions,
+  reason?: string,
+): Change {
   const { name, options, runtime, settings, image, imageConfig } = proposal;
   const { adjustment, release = old?.wanted.release } = given;
   const hash = hashOptions(replicaOptions({ options: [...options], runtime: { ...runtime, compose: undefined } }, 0));
@@ -111,9 +134,9 @@ export function changeOf(old: ServiceRecord | undefined, proposal: Proposal, giv
     old !== undefined && (old.phase === "deploying" || isStarting || old.wanted.revision === old.good?.revision);
   const isSameFile = last?.hash === hash && isSameCompose(old?.wanted.runtime, runtime) && !given.isRestore;
   // Like `docker compose up`, a deploy starts a container again that has failed and was not restarted.
-  const isRetry = adjustment === undefined && hasFailedForGood(old);
+  const isRetry = (adjustment === undefined || adjustment === "start") && hasFailedForGood(old);
   const isSame = isUsable && isSameFile && adjustment !== "restart" && !isRetry;
-  const changed = old === undefined ? [] : changedSettings(old.wanted.settings, settings);
+  const changed = old === undefined ? [] : changedSettings(old.wanted.settings, settings).concat(reason ?? []);
   if (old?.isOneOff === true) {
     // The client may repeat its request. Any other change could run the command a second time.
     if (last?.hash !== hash || changed.length > 0 || adjustment !== undefined || old.phase === "destroying")
@@ -155,7 +178,7 @@ export function changeOf(old: ServiceRecord | undefined, proposal: Proposal, giv
     archives: listArchives(runtime),
     entrypointWords: proposal.entrypointWords,
     release: release ?? last?.release,
-    origin: adjustment ?? "deploy",
+    origin: adjustment === "start" ? "restart" : (adjustment ?? "deploy"),
     layer: chooseLayer(proposal, isSameFile && old?.phase !== "destroying" ? last : undefined, revision, given.nowMs),
     hash,
     contents: contentsOf(runtime),

@@ -27,7 +27,9 @@ it.for<[effect: string | undefined, before: Service | undefined, change: Service
 ])("announces the effect: %s", ([effect, before, change]) => {
   const cluster = new TestCluster();
   if (before !== undefined) cluster.run(propose(before));
-  expect(cluster.deploy(propose({ ...before, ...change })).changes.map(describeEffect)).toEqual([effect]);
+  expect(cluster.deploy(propose({ ...before, ...change })).changes.map((change) => describeEffect(change))).toEqual([
+    effect,
+  ]);
 });
 
 it("names the settings that differ, without their values", () => {

@@ -5,14 +5,14 @@ import type { Change, Proposal } from "./change.ts";
 import { explainIrreversible } from "./undo.ts";
 
 /** Describes what a change does to the running replicas and their traffic. */
-export function describeEffect({ kind, record: { wanted, good } }: Change): string | undefined {
+export function describeEffect({ kind, record: { wanted, good } }: Change, isStopped = false): string | undefined {
   if (kind === "unchanged" || kind === "underway") return undefined;
   const { runtime, settings, noSurge, hasVolumes } = wanted;
   if (runtime.isJob) return settings.schedule === undefined && kind === "revision" ? "runs once" : "does not run now";
-  if (kind === "settings") return "no replica restarts";
+  if (kind === "settings" && !isStopped) return "no replica restarts";
   const count = settings.replicas === 1 ? "1 replica" : `${settings.replicas} replicas`;
   const replicas = runtime.isGlobal ? "a replica on each machine" : count;
-  if (good === undefined) return `starts ${replicas}`;
+  if (good === undefined || isStopped) return `starts ${replicas}`;
   if (settings.replicas === 0) return "no replica restarts, since it has none";
   if (noSurge === undefined) return `restarts ${replicas} without a pause`;
   if (runtime.isGlobal || settings.replicas > 1) return `restarts ${replicas} in turn, while the others keep running`;

@@ -35,5 +35,5 @@ export function mayReturn(view: ServiceView, name: UnitName, machineId: MachineI
   const record = view.listedService(service);
   if (record === undefined || record.phase === "destroying" || index === SURGE) return false;
   // When a stopped service is scaled up, its units follow a moment later.
-  return record.wanted.settings.replicas === 0 || index <= record.wanted.settings.replicas;
+  return record.isStopped === true || record.wanted.settings.replicas === 0 || index <= record.wanted.settings.replicas;
 }

@@ -62,10 +62,14 @@ export interface Observation {
   readonly predecessors: readonly { readonly unit: UnitName; readonly desired: string; readonly isStopped: boolean }[];
   /** Live machines with the required metadata. Only for a global service and during a drain. */
   readonly machines: readonly MachineId[];
+  /** For a global service: the number of the replica whose volumes are on a machine. */
+  readonly pinnedIndexes?: ReadonlyMap<MachineId, number>;
   /** Whether a machine has just fallen silent or returned, so that a surge replica without a machine may soon get one. */
   readonly areMachinesUnsettled?: boolean;
   /** In a restored cluster, the scheduled runs until this time belong to the original one. */
   readonly copyEndMs?: number | undefined;
+  /** Set for a stopped service while a stopped one that needs it still has replicas. */
+  readonly isStillNeeded?: boolean;
   /** False while a surge replica would take the place to which another replica is to move. */
   readonly maySurge: boolean;
   /** The number of spares that may start. See spares.ts. Default: 0. */

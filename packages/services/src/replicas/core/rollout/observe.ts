@@ -6,6 +6,7 @@ import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, SURGE } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
 import { listVolumes } from "../../../data/core/volumes.ts";
+import { listStoppedDependents } from "../../../releases/core/stopping.ts";
 import { readReports } from "../../../traffic/core/error-rates/reports.ts";
 import { compareRevisions, isCanaryDoubtful } from "../../../traffic/core/error-rates/revisions.ts";
 import { failsOpen } from "../health-check.ts";
@@ -69,10 +70,15 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
       !replicas.some(
         ({ unit, index, endStatus }) => hasUnnamedVolumes(fleet.unit(unit)) || (endStatus === 0 && index !== SURGE),
       ),
+    isStillNeeded:
+      record.isStopped &&
+      replicas.length > 0 &&
+      listStoppedDependents(view, record).some((one) => hasReplicas(view, one)),
     spares: countRoomForSpares(view, record),
     isDoubtful: record.phase === "deploying" && isCanaryDoubtful(record, readReports(view).get(name)),
     errorRate:
       record.phase === "deploying" ? compareRevisions(record, replicas, readReports(view).get(name)) : undefined,
+    pinnedIndexes: wanted.runtime.isGlobal && wanted.hasVolumes ? findPinnedIndexes(view, name) : undefined,
     stopping,
     predecessors,
     machines:
@@ -84,6 +90,21 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
       dependencies.find(({ hasStarted }) => !hasStarted) ??
       dependencies[0],
   };
+}
+
+function findPinnedIndexes({ fleet }: ServiceView, service: string): Map<string, number> {
+  return new Map(
+    [...fleet.pins()].flatMap(([unit, { machineId }]) => {
+      const replica = parseReplicaUnit(unit);
+      return replica?.service === service ? [[machineId, replica.index] as const] : [];
+    }),
+  );
+}
+
+/** Also counts replicas that have been removed, until their machines have stopped them. */
+function hasReplicas(view: ServiceView, service: string): boolean {
+  const [[unit], [state]] = [instancesOf(view, service), view.fleet.statesAfter(`${service}@`)];
+  return unit !== undefined || state?.name.startsWith(`${service}@`) === true;
 }
 
 /** Reports whether the program of a service runs, whether it is ready or not. */

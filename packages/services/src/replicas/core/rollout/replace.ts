@@ -13,7 +13,7 @@ export interface Position {
 }
 
 /** Returns the replicas that a service should have, without the surge replica. */
-export function positionsOf({ record, replicas, machines }: Observation): Position[] {
+export function positionsOf({ record, replicas, machines, pinnedIndexes }: Observation): Position[] {
   if (!record.wanted.runtime.isGlobal) {
     const byIndex = new Map(replicas.map((replica) => [replica.index, replica]));
     return Array.from({ length: record.wanted.settings.replicas }, (_, i) => ({
@@ -28,11 +28,16 @@ export function positionsOf({ record, replicas, machines }: Observation): Positi
   );
   const positions: Position[] = kept.map((replica) => ({ index: replica.index, boundTo: replica.boundTo, replica }));
   const used = new Set(replicas.map(({ index }) => index));
-  let index = 0;
-  for (const boundTo of machines.filter((id) => !kept.some((replica) => replica.boundTo === id))) {
-    do index++;
-    while (used.has(index));
-    positions.push({ index, boundTo, replica: undefined });
+  const vacant = machines.filter((id) => !kept.some((replica) => replica.boundTo === id));
+  // After a stop, a replica must get the number under which its volumes are pinned to its machine.
+  const returning = new Map(
+    [...(pinnedIndexes ?? [])].filter(([id, pinned]) => vacant.includes(id) && !used.has(pinned)),
+  );
+  for (const pinned of returning.values()) used.add(pinned);
+  let index = 1;
+  for (const boundTo of vacant) {
+    while (used.has(index)) index++;
+    positions.push({ index: returning.get(boundTo) ?? index++, boundTo, replica: undefined });
   }
   return positions;
 }

@@ -1,4 +1,5 @@
 import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { settleStopped } from "../../../releases/core/stopping.ts";
 import { CONFIRM_MS } from "../../../traffic/core/error-rates/compare.ts";
 import { noteEnds } from "./ends.ts";
 import { findFailure, findStarting } from "./failure.ts";
@@ -35,7 +36,13 @@ const ACTIVITIES: Readonly<Record<RolloutState, (seen: Observation, timers: Time
 
 /** The deployment controller: returns the next writes for one service. A pure function. */
 export function stepService(seen: Observation, timers: Timers): Step {
+  if (seen.record.isStopped && seen.record.phase !== "destroying") return stayStopped(seen);
   return ACTIVITIES[readState(seen.record)](seen, timers);
+}
+
+function stayStopped({ record, replicas, isStillNeeded }: Observation): Step {
+  const removals = replicas.map(({ unit }): Action => ({ do: "remove", unit }));
+  return act(settleStopped(record), isStillNeeded ? [] : removals);
 }
 
 /** Moves the replicas towards the wanted revision. The first stage that has something to do or to wait for decides the step. */

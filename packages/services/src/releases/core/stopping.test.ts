@@ -1,0 +1,67 @@
+import { expect, it } from "vitest";
+import { stepJob } from "../../jobs/core/step.ts";
+import { findBuiltInZone } from "../../jobs/core/time-zone.ts";
+import { observe } from "../../replicas/core/rollout/observe.ts";
+import { positionsOf } from "../../replicas/core/rollout/replace.ts";
+import { stepService } from "../../replicas/core/rollout/step.ts";
+import { propose, TestCluster } from "../../testing/test-cluster.ts";
+import type { PlanOptions } from "./plan.ts";
+import { markStopped, sortForStart } from "./stopping.ts";
+
+const TIMERS = { idleMs: 0, readyMs: 0 };
+const stop = (cluster: TestCluster, name = "web") => cluster.put("service", name, markStopped(cluster.read(name), 5));
+const step = (cluster: TestCluster, name: string) => stepService(observe(cluster.view, cluster.read(name)), TIMERS);
+
+it("keeps a database until the replicas of the stopped service that needs it have ended", () => {
+  const cluster = new TestCluster().run(propose({ name: "db", replicas: 1 }));
+  cluster.run({ ...propose({ replicas: 1 }), dependsOn: ["db"] });
+  expect(sortForStart(cluster.view, ["web", "db"])).toEqual(["db", "web"]);
+  const removal = [{ do: "remove", unit: "db@1.service" }];
+  expect(step(stop(cluster, "db"), "db").actions).toEqual(removal);
+  expect(step(stop(cluster), "db").actions).toEqual([]);
+  expect(step(cluster, "web").actions).toEqual([{ do: "remove", unit: "web@1.service" }]);
+});
+
+it("does not let services that need each other wait for each other", () => {
+  const cluster = new TestCluster().run({ ...propose({ name: "db", replicas: 1 }), dependsOn: ["web"] });
+  stop(stop(cluster.run({ ...propose({ replicas: 1 }), dependsOn: ["db"] })), "db");
+  expect([step(cluster, "db").actions.length, step(cluster, "web").actions.length]).toEqual([1, 1]);
+});
+
+it.each<[string, Partial<PlanOptions>, true | undefined]>([
+  ["a deploy", {}, undefined],
+  ["a start", { adjustment: "start" }, undefined],
+  ["a restart", { adjustment: "restart" }, undefined],
+  ["scaling", { adjustment: "scale" }, true],
+  ["a secret", { adjustment: "secret" }, true],
+  ["a rollback", { command: { id: "a", cause: "rollback" } }, true],
+  ["a restore", { isRestore: true }, true],
+])("after %s with %j, isStopped is %s", (_, options, isStopped) => {
+  const cluster = stop(new TestCluster().run());
+  cluster.deploy(propose({ replicas: 2 }), options);
+  expect(cluster.read()).toMatchObject({ phase: "deploying" });
+  expect(cluster.read().isStopped).toBe(isStopped);
+  expect(step(cluster, "web").record?.phase).toBe(isStopped ? "deployed" : "deploying");
+});
+
+it("refuses while a new revision is on trial", () => {
+  const cluster = new TestCluster().run();
+  cluster.deploy(propose({ version: 2 }));
+  expect(() => stop(cluster)).toThrow("web is in the middle of a deploy");
+});
+
+it("ends the run of a job, and starts none for a new secret", () => {
+  const cluster = new TestCluster().run(propose({ isJob: true, replicas: 0 }));
+  stop(cluster.update({ runs: [{ number: 1, revision: 1, cause: "manual", createdMs: 0 }] }));
+  cluster.deploy(propose({ isJob: true, replicas: 1, version: 2 }), { adjustment: "secret" });
+  const { record } = stepJob(observe(cluster.view, cluster.read()), undefined, TIMERS, 9, findBuiltInZone);
+  expect(record).toMatchObject({ phase: "deployed", runs: [{ end: { atMs: 5, failure: "was stopped" } }] });
+});
+
+it("gives the replicas of a global service the numbers under which their volumes are pinned", () => {
+  const cluster = new TestCluster().setMachine("m2").setMachine("m3");
+  cluster.deploy(propose({ isGlobal: true, replicas: 1, text: "StateDirectory=web" }));
+  cluster.pin("web@1.service", ["/var/lib/web"], "m3").pin("web@3.service", ["/var/lib/web"], "m1");
+  const positions = positionsOf(observe(cluster.view, cluster.read()));
+  expect(positions.map(({ boundTo, index }) => `${boundTo} ${index}`).sort()).toEqual(["m1 3", "m2 2", "m3 1"]);
+});
