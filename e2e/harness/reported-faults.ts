@@ -152,6 +152,11 @@ export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
       'policy drop; ct state established,related accept; iif lo accept; iifname "eth*" accept',
     ),
   },
+  "a firewall that blocks visitors": {
+    type: "IngressBlocked",
+    cause: /the firewall lets no visitor reach port 80/,
+    ...filter("input", ["m1"], "iif != lo tcp dport { 80, 443 } reject"),
+  },
   "a firewall that forwards nothing": {
     type: "ContainerNetworkBlocked",
     cause: /keeps containers from reaching other hosts/,

@@ -13,7 +13,7 @@ export interface LocalState {
   /** Projects by the subnets of their bridges. */
   readonly subnets: Readonly<Record<string, string>>;
   /** What the proxy and the name servers have last received. */
-  readonly table?: Pick<Table, "groups">;
+  readonly table?: Pick<Table, "groups" | "ingress">;
 }
 
 export interface CheckContext extends Pick<ServicesContext, "agent" | "clock" | "machineId" | "signal"> {

@@ -6,13 +6,13 @@ import { asRoot } from "@keelson/host/stream-command";
 import { isContainerPathBlocked, isForwardingBlocked, listProbeArguments } from "@keelson/proxy";
 import { addressAt } from "@keelson/proxy/core";
 import type { Check, CheckContext } from "./check.ts";
+import { StandIn } from "./stand-in.ts";
 
 /** `fleet-network` creates this file when it finds that its rules have been removed. */
 const FLUSHED = "/run/fleet/dns/flushed";
 const RELOAD_PODS = "/usr/lib/rkt/rt-reload";
 /** Numbers of consecutive failed probes. */
 const [REPAIR_AFTER, REPORT_AFTER] = [2, 4];
-const RETRY_MS = 60_000;
 
 const BLOCKED: MachineCondition = {
   type: "ContainerNetworkBlocked",
@@ -47,12 +47,13 @@ export class ContainerPath implements Check {
   readonly name = "the containers' network";
   readonly intervalMs = 4_000;
   readonly #context: CheckContext;
+  readonly #standIn: StandIn;
   #failures = 0;
   #obstacle = BLOCKED;
-  #nextSetupMs = 0;
 
   constructor(context: CheckContext) {
     this.#context = context;
+    this.#standIn = new StandIn(context, { unit: "fleet-probe", link: "rkt-probe", role: "container" });
   }
 
   listConditions(): MachineCondition[] {
@@ -95,22 +96,7 @@ export class ContainerPath implements Check {
     this.#context.record({ reason: "RulesRestored", message });
   }
 
-  /** Starts the unit that holds the network namespace of the probes, and reports whether it is there. */
-  async #ensureStandIn(range: string): Promise<boolean> {
-    const { clock, signal } = this.#context;
-    if (await pathExists("/sys/class/net/rkt-probe")) return true;
-    if (clock.monotonicMs() < this.#nextSetupMs) return false;
-    this.#nextSetupMs = clock.monotonicMs() + RETRY_MS;
-    await run(["systemctl", "stop", "fleet-probe.service"], { check: false, signal });
-    const settings = [
-      "Description=Stand-in for a container, through which fleetd tests the firewall",
-      "Type=oneshot",
-      "RemainAfterExit=yes",
-      "PrivateNetwork=yes",
-      "PartOf=fleet-network.service",
-    ].map((setting) => `--property=${setting}`);
-    const command = ["/usr/lib/rkt/rt-probe", ...listProbeArguments(range)];
-    await run(["systemd-run", "--quiet", "--collect", "--unit=fleet-probe", ...settings, ...command], { signal });
-    return true;
+  #ensureStandIn(range: string): Promise<boolean> {
+    return this.#standIn.ensure(["/usr/lib/rkt/rt-probe", ...listProbeArguments(range)]);
   }
 }

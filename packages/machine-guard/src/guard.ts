@@ -6,6 +6,7 @@ import type { Action, Check, LocalState } from "./check.ts";
 import { ContainerPath } from "./container-path.ts";
 import { EtcdReserve } from "./etcd-reserve.ts";
 import { GarbageCollection } from "./garbage.ts";
+import { IngressPath } from "./ingress-path.ts";
 import { LayerLimits } from "./layers.ts";
 import { MemoryWatch } from "./memory.ts";
 import { PeerPaths } from "./peers.ts";
@@ -37,6 +38,7 @@ export class MachineGuard {
       new MemoryWatch(context),
       ...createWatchdogs(context),
       new ContainerPath(context),
+      new IngressPath(context),
       new PeerPaths(context),
       { name: "published actions", intervalMs: PUBLISHED_MS / 4, check: async () => this.#expire() },
     );
