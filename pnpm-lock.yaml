@@ -302,6 +302,9 @@ importers:
       '@keelson/host':
         specifier: workspace:*
         version: link:../../packages/host
+      '@keelson/pods':
+        specifier: workspace:*
+        version: link:../../packages/pods
       '@keelson/quadlet':
         specifier: workspace:*
         version: link:../../packages/quadlet
@@ -330,9 +333,6 @@ importers:
       '@keelson/log':
         specifier: workspace:*
         version: link:../../packages/log
-      '@keelson/pods':
-        specifier: workspace:*
-        version: link:../../packages/pods
       '@keelson/proxy':
         specifier: workspace:*
         version: link:../../packages/proxy

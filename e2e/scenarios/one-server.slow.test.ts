@@ -31,6 +31,7 @@ secrets:
 /** Reads a file of the image, the secret, and a file of the volume. */
 const INSPECT = "curl -fsS -m 5 http://127.0.0.1:8000/{index.html,motto,uploads/photo}";
 const AS_NOBODY = "setpriv --reuid=65534 --regid=65534 --clear-groups env -C / HOME=/tmp";
+const AS_ANN = `${AS_NOBODY} KEELSON_PROFILE=default env -C /tmp`;
 /** Prints the commands with which a user without root reaches etcd or fleetd, and then the TCP ports of both. */
 const LIST_WAYS_IN = `etcdctl endpoint health >/dev/null; until fleetctl list-machines --no-legend 2>/dev/null | grep -q .; do sleep 0.2; done
   for command in 'etcdctl --command-timeout=2s get a' 'fleetctl list-units' \
@@ -131,6 +132,30 @@ describe.skipIf(reason !== undefined)("one Debian server", () => {
       echo ${photo} | fleetctl exec shop-web -- /bin/busybox tee /www/uploads/photo`,
     );
     await poll("old", INSPECT).toBe(expected);
+  });
+
+  it("lets a user without root copy a directory in both directions, although the image has no shell", async () => {
+    await on(
+      "old",
+      `osctl user add ann --role admin >/tmp/ann.token; chmod 644 /tmp/ann.token; echo of-the-server >/etc/marker
+      ${AS_ANN} sh -ec 'osctl login ann.token; mkdir -p site/deep; head -c 20M /dev/urandom >site/deep/large; ln -s /etc/marker site/link
+        fleetctl cp site shop-web:/www; fleetctl cp shop-web:/www/site/. back; diff -r --no-dereference site back'`,
+    );
+    expect(await on("old", `! ${AS_ANN} fleetctl cp -L shop-web:/www/site/link stolen`)).toContain("no such file");
+  });
+
+  it("forwards a port on loopback for that user, even through a restart", async () => {
+    const fetchThrough = "curl -fsS -m 60 http://localhost:18080";
+    const output = await on(
+      "old",
+      `systemd-run -q --unit=forward --property=KillSignal=SIGINT ${AS_ANN} fleetctl port-forward shop-web 18080:80
+      until ss -Hltn | grep -q :18080; do systemctl -q is-active forward; sleep 0.2; done
+      seq 8 | xargs -P 8 -I N sh -c '${fetchThrough}/site/deep/large | cmp - /tmp/site/deep/large'
+      fleetctl restart --recreate shop-web >/dev/null 2>&1
+      ${fetchThrough}/index.html
+      ss -Hltn sport = :18080 | awk '{ print $4 }' | sort; systemctl stop forward`,
+    );
+    expect(output).toMatch(/^built\n127.0.0.1:18080\n(?:\[::1\]:18080\n)?$/);
   });
 
   it("backs up to S3", async () => {

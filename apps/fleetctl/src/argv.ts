@@ -1,5 +1,5 @@
 /** Short flags. */
-const SHORT = new Set(["-l", "-f", "-o", "-h", "-v", "-p", "-n", "-g", "-u", "-i", "-t", "-it", "-ti"]);
+const SHORT = new Set(["-a", "-l", "-f", "-o", "-h", "-v", "-p", "-n", "-g", "-u", "-i", "-t", "-it", "-ti"]);
 
 /**
  * Rewrites flags of older scripts: `-no-legend` and `-fields=x` as Go's flag package accepts them, `--l` and `--f` as fleet 1.0 does. Leaves

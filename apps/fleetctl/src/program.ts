@@ -12,6 +12,7 @@ import { CommandError, type Context, type Io } from "./io.ts";
 import { COMPLETE_COMMAND, printNames, takesNames } from "./name-list.ts";
 import { addNotifyCommands } from "./notify-commands.ts";
 import { addServiceCommands } from "./service-commands.ts";
+import { addStreamCommands } from "./stream-commands.ts";
 import { addVolumeCommands } from "./volume-commands.ts";
 
 /** Flags of fleet's SSH tunnels and etcd driver, accepted for older scripts and ignored. */
@@ -125,17 +126,18 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
   for (const flag of IGNORED) program.addOption(new Option(`--${flag}`).hideHelp());
 
   const add: Add = (usage, help, action, parent = program) => {
-    const [name = "", args = ""] = usage.split(/ (.*)/s);
+    const [name = "", ...args] = usage.split(" ");
     const command = parent.command(name).exitOverride();
-    if (args !== "") command.argument(args);
+    for (const arg of args) command.argument(arg);
     return describeCommand(command, help).action(async (...params: unknown[]) => {
-      const given = args === "" ? [] : [params[0] ?? []].flat();
+      const given = params.slice(0, args.length).flatMap((param) => param ?? []);
       const flags: Flags = command.opts();
       const context = { ...connect(program.opts(), io), env, projectName: text(flags["projectName"]) };
       result.exitCode = await action(context, given.map(String), flags);
     });
   };
   addServiceCommands(add, program);
+  addStreamCommands(add);
   addImageCommands(add, program);
   addVolumeCommands(add, program);
   addNotifyCommands(add, program);

@@ -14,6 +14,7 @@ import { catManifest, list, status } from "./commands/inspect.ts";
 import { collect, enter, hooks, logs, remove, stop } from "./commands/lifecycle.ts";
 import { prepare, run, runFlags, runPrepared } from "./commands/run.ts";
 import { SECRET_COMMANDS } from "./commands/secret-specs.ts";
+import { STREAM_COMMANDS } from "./commands/stream-specs.ts";
 import { CommandError, type CommandSpec } from "./io.ts";
 
 const LISTS: FlagTable = {
@@ -181,6 +182,7 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
       return await (io.isTerminal ? io.onTerminal(argv) : io.become(argv));
     },
   },
+  ...STREAM_COMMANDS,
   hooks: {
     usage: "hooks [--privileged] UUID FILE",
     summary: "run the hooks of a Compose service",

@@ -64,4 +64,4 @@ export { formatReference, type ImageReference, isRegistryHost, parseReference, s
 export { parseSignal } from "./signal.ts";
 export type { EntryKind } from "./tar/header.ts";
 export { type TarEntry, type TarHandler, TarScanner } from "./tar/scanner.ts";
-export { encodeTar, type WrittenEntry } from "./tar/writer.ts";
+export { encodeTar, encodeTarHeader, type TarHeader, type WrittenEntry } from "./tar/writer.ts";

@@ -19,7 +19,7 @@ export async function exec(
   if (argv.length === 0 || io.streams === undefined)
     throw new CommandError(`a command must be provided, such as: fleetctl exec ${target} -- sh`);
   const { unit, machineID } = await resolveReplica(context, target, { machine: flags.machine });
-  const options = { hasTerminal: flags.hasTerminal, term: env["TERM"] };
+  const options = { hasTerminal: flags.hasTerminal, term: env["TERM"] || undefined };
   const exitCode = await attachSession(io.streams, options, (terminal, input) => {
     async function* request() {
       yield { argv, user: flags.user, ...terminal };

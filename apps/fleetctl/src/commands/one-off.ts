@@ -137,7 +137,7 @@ async function carryStreams(
         yield { token, ...terminal };
         yield* input;
       }
-      return client.exec(unitOf(name), request(), { signal, isAttaching: true });
+      return client.exec(unitOf(name), request(), { signal, call: "attach" });
     });
     if (exitCode !== 0) throw new ApiError(0, "its machine has closed the connection");
     await new Promise<void>((resolve) =>

@@ -151,6 +151,14 @@ export interface ExecInput {
   readonly user?: string;
   /** For `attach`: the secret of the client that has started the command. */
   readonly token?: string;
+  /** For `files`. The archive that is written may only contain `name`, if that is set. With `isForUser`, the container's user owns the files. */
+  readonly files?: {
+    readonly direction: "read" | "write";
+    readonly path: string;
+    readonly name?: string;
+    readonly followsLink?: boolean;
+    readonly isForUser?: boolean;
+  };
   /** `$TERM`. With it the command gets a terminal. */
   readonly term?: string;
   readonly size?: readonly [rows: number, columns: number];

@@ -23,7 +23,7 @@ interface Command {
   readonly lines: AsyncIterable<string>;
 }
 
-const isWord = (word: unknown): boolean => typeof word === "string" && !word.includes("\0");
+export const isWord = (word: unknown): boolean => typeof word === "string" && !word.includes("\0");
 
 /** `POST /units/<n>/exec`: runs a command in the container of a unit, or beside its main process. */
 export function execInUnit(context: ApiContext, request: ApiRequest, name: string): Promise<void> {
@@ -71,22 +71,30 @@ export async function serveCommand(
   await aborted(signal);
 }
 
-/** Returns the words that run a command as a part of a unit. @throws ApiError */
-async function enteringCommand(
+/** Returns the main process of a unit on this machine, and the name of its pod if it is a container. @throws ApiError */
+export async function findRunning(
   { manager }: ApiContext,
   name: string,
-  user: string | undefined,
-): Promise<[string, ...string[]]> {
+): Promise<{ readonly mainPid: number; readonly pod: string | undefined }> {
   const { mainPid } = await manager.status(name);
   if (mainPid === undefined) throw new ApiError(409, `${name} is not running (see: fleetctl status ${name})`);
   const isContainer = startCommands(parseOptions((await manager.content(name)) ?? "")).some(
     ({ program }) => program === "rt-exec" || program === "rt-attach",
   );
-  if (isContainer)
-    return ["rkt", "exec", ...(user === undefined ? [] : [`--user=${user}`]), name.replace(/\.service$/, "")];
+  return { mainPid, pod: isContainer ? name.replace(/\.service$/, "") : undefined };
+}
+
+/** Returns the words that run a command as a part of a unit. @throws ApiError */
+async function enteringCommand(
+  context: ApiContext,
+  name: string,
+  user: string | undefined,
+): Promise<[string, ...string[]]> {
+  const { mainPid, pod } = await findRunning(context, name);
+  if (pod !== undefined) return ["rkt", "exec", ...(user === undefined ? [] : [`--user=${user}`]), pod];
   if (user !== undefined) throw new ApiError(400, `${name} has no container, so a command runs as its user`);
   const like = ["bash", "--norc", "-c", LIKE_PROCESS, String(mainPid)] as const;
-  if (manager.isSystem !== true) return [...like];
+  if (context.manager.isSystem !== true) return [...like];
   const [, uid, gid] = /^Uid:\s+(\d+).*\nGid:\s+(\d+)/m.exec(await readFile(`/proc/${mainPid}/status`, "utf8")) ?? [];
   // As the unit's user first, since the unit controls its variables.
   return [

@@ -120,6 +120,8 @@ it("lists what the credential of a project may do with every call of the API", (
         "POST /notifications/resume",
         "POST /receivers/:name/test",
         "POST /units/:name/exec",
+        "POST /units/:name/files",
+        "POST /units/:name/tunnel",
         "POST /volumes/export",
         "POST /volumes/import",
         "POST /volumes/move",

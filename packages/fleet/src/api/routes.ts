@@ -15,6 +15,7 @@ import { placeUnit } from "./place.ts";
 import { authorizeProject } from "./project-access.ts";
 import { serviceHandler } from "./services.ts";
 import { getState, listStates } from "./states.ts";
+import { copyFiles, openTunnel } from "./streams.ts";
 import { deleteUnit, getUnit, listUnits, putUnit, whyUnit } from "./units.ts";
 import { serveVolumeData, VOLUME_DATA } from "./volume-data.ts";
 import { unitVolumes } from "./volumes.ts";
@@ -72,6 +73,8 @@ export const ROUTES: readonly Route[] = [
   { path: "/units/:name/status", methods: { GET: ["status", unitStatus] }, refusal: only("GET") },
   { path: "/units/:name/journal", methods: { GET: ["logs", unitJournal] }, refusal: only("GET") },
   { path: "/units/:name/exec", methods: { POST: ["machine-write", execInUnit] }, refusal: only("POST") },
+  { path: "/units/:name/files", methods: { POST: ["machine-write", copyFiles] }, refusal: only("POST") },
+  { path: "/units/:name/tunnel", methods: { POST: ["machine-write", openTunnel] }, refusal: only("POST") },
   { path: "/units/:name/attach", methods: { POST: ["unit-write", attachToUnit] }, refusal: only("POST") },
   { path: "/features", methods: { GET: ["status", listFeatures] }, refusal: only("GET") },
   { path: "/journal", methods: { GET: ["logs", searchJournal] }, refusal: only("GET") },

@@ -195,16 +195,16 @@ export class FleetClient {
     return new Set(isJsonObject(answer) && Array.isArray(answer["features"]) ? (answer["features"] as Feature[]) : []);
   }
 
-  /** Runs a command in a unit, or attaches to the unit's own. Yields the output, and at last an exit code. */
+  /** Runs a command in a unit, or makes another call with the same streams. Yields the output, and at last an exit code. */
   async *exec(
     name: string,
     input: AsyncIterable<ExecInput>,
-    options: { machineID?: string; signal?: AbortSignal; isAttaching?: boolean } = {},
+    options: { machineID?: string; signal?: AbortSignal; call?: "exec" | "attach" | "files" | "tunnel" } = {},
   ): AsyncIterable<ExecOutput> {
     const body = Readable.from(input)
       .map((line) => `${JSON.stringify(line)}\n`)
       .on("error", () => {});
-    const path = `${unitPath(name)}/${options.isAttaching ? "attach" : "exec"}${onMachine(options.machineID)}`;
+    const path = `${unitPath(name)}/${options.call ?? "exec"}${onMachine(options.machineID)}`;
     for await (const line of this.#lines({
       method: "POST",
       path,

@@ -18,6 +18,7 @@ import type { RunRecord } from "../core/state.ts";
 import { containerId, serviceName } from "../core/unit-names.ts";
 import { PodError } from "../errors.ts";
 import type { ImageSource } from "./images.ts";
+import { addTerm, type LiveContainer, readLiveContainer } from "./live-container.ts";
 import { type GcSettings, isGarbage, PodCollector, runCrun } from "./pod-collector.ts";
 import { PodReader, type PodStatus } from "./pod-reader.ts";
 import { type PodPlace, PodStore } from "./pod-store.ts";
@@ -247,8 +248,15 @@ export class PodRuntime {
     return resolveUser(user, readUserFiles(layers.map(({ path }) => path)));
   }
 
+  /** Returns the first process of a pod's only app, and the user as which it was started. @throws PodError when it is not running */
+  async findProcess(text: string): Promise<Pick<LiveContainer, "pid" | "user">> {
+    return await readLiveContainer(this.#runDirectory, (await this.runningApp(text)).containerId);
+  }
+
   /** Writes the file for `crun exec --process` of a command in an app, and returns its path. `rt-enter` removes it. */
-  async writeExecFile(uuid: string, appName: string, request: ExecRequest): Promise<string> {
+  async writeExecFile(uuid: string, appName: string, given: ExecRequest): Promise<string> {
+    const env = given.isTerminal ? await addTerm(this.#runDirectory, containerId(uuid, appName), given.env) : given.env;
+    const request = { ...given, env };
     const plan = await this.plan(uuid);
     const app = plan.apps.find(({ name }) => name === appName);
     if (app === undefined) throw new PodError(`pod ${uuid} has no app ${appName}`);
