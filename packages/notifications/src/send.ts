@@ -1,4 +1,5 @@
 import { HttpClient } from "@keelson/host/http";
+import { readAll } from "@keelson/host/read-all";
 import type { Keyring } from "@keelson/service-records";
 import { decrypt } from "@keelson/service-records";
 import { Address, type Receiver } from "@keelson/service-records/schemas";
@@ -8,6 +9,7 @@ import { formatCall, type Item } from "./formats.ts";
 
 /** Shorter than the time for which `fleetctl notify test` waits. */
 const TIMEOUT_MS = 8_000;
+const ANSWER_BYTES_MAX = 100;
 
 /** Returns the URL and the token of a receiver, or undefined if this machine lacks their key. */
 export async function readAddress(keyring: Keyring, { sealed }: Receiver): Promise<Address | undefined> {
@@ -28,13 +30,13 @@ export async function callReceiver(
     if (address === undefined) return { error: "its URL is encrypted with a lost cluster key" };
     const call = formatCall(receiver, items);
     using client = new HttpClient({ keepAlive: false });
-    const { status, headers } = await client.send({
+    const { status, headers, body } = await client.send({
       ...call,
       url: new URL(address.url),
       headers: { ...call.headers, ...(address.token && { Authorization: `Bearer ${address.token}` }) },
       signal: AbortSignal.any([stop, late]),
     });
-    if (status >= 200 && status < 300) return undefined;
+    if (status >= 200 && status < 300) return receiver.type === "heartbeat" ? await checkPing(body) : undefined;
     // A redirect could take the token to another host, and the body of an error often quotes the URL.
     const error = `it answers with status ${status}${status < 400 ? ", and redirects are not followed" : ""}`;
     return { error, retryAfterMs: parseRetryAfter(headers["retry-after"] ?? "", Date.now()) };
@@ -42,6 +44,14 @@ export async function callReceiver(
     if (late.aborted) return { error: `it does not answer within ${TIMEOUT_MS / 1_000} seconds` };
     return { error: `the connection fails with ${findCode(error) ?? "an unknown error"}` };
   }
+}
+
+/** Healthchecks.io answers with status 200 even if it has not counted a ping. */
+async function checkPing(body: AsyncIterable<Uint8Array>): Promise<Failure | undefined> {
+  const answer = (await readAll(body, ANSWER_BYTES_MAX))?.toString().trim();
+  if (answer === "OK (not found)") return { error: "it answers that it does not know this check" };
+  if (answer === "OK (rate limited)") return { error: "it ignores the ping, because it gets too many" };
+  return undefined;
 }
 
 /** Returns the code of the innermost cause. Its message would name the host, which is the secret part of some URLs. */

@@ -11,11 +11,11 @@ import { requireSettings } from "../src/backups/keys.ts";
 import { importKey } from "../src/backups/recover.ts";
 import { startServer } from "./receiver-harness.ts";
 
-async function listen(status = 200, headers = {}) {
+async function listen(status = 200, headers = {}, body?: string) {
   const requests: IncomingMessage[] = [];
   const server = createServer((request, response) => {
     requests.push(request);
-    response.writeHead(status, headers).end(request.url);
+    response.writeHead(status, headers).end(body ?? request.url);
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   onTestFinished(() => void server.close());
@@ -45,6 +45,17 @@ it("explains a failure without the address, and follows no redirect", async () =
   expect(requests.map(({ method }) => method)).toEqual(["GET"]);
   await server.add({ type: "json", url: `http://127.0.0.1:${await freePort()}/s3cret` });
   expect(await server.call()).toEqual({ error: "the connection fails with ECONNREFUSED" });
+});
+
+it.each([
+  ["OK", undefined],
+  ["a page ".repeat(10_000), undefined],
+  ["OK (not found)", { error: "it answers that it does not know this check" }],
+  ["OK (rate limited)", { error: "it ignores the ping, because it gets too many" }],
+])("reads the answer to a heartbeat (%#)", async (body, failure) => {
+  const server = await startServer();
+  await server.add({ type: "heartbeat", url: (await listen(200, {}, body)).url });
+  expect(await server.call()).toEqual(failure);
 });
 
 const RECEIVER = { type: "json", url: "http://127.0.0.1/a" } as const;
