@@ -29,6 +29,7 @@ it.each([
   "ports: ['5353:53/udp'], hostname: a, container_name: b, extra_hosts: ['c:10.0.0.1'], dns: 10.0.0.2",
   "cap_drop: [ALL], cap_add: [CHOWN], security_opt: [no-new-privileges], ulimits: { nofile: 1000 }, sysctls: [net.core.somaxconn=1024]",
   "mem_limit: 1g, mem_reservation: 100m, cpus: 0.5, pids_limit: 100, stop_signal: SIGINT, stop_grace_period: 1m, restart: on-failure",
+  "cpu_shares: 1024",
   "deploy: { mode: replicated-job }",
   "network_mode: bridge",
   "post_start: [{ command: a, user: root }], pre_stop: [command: b], tty: true, logging: { driver: none }, restart: 'no'",
@@ -54,6 +55,16 @@ it.each([
   "ports: ['22:22/udp']",
 ])("refuses %s", async (keys) => {
   expect(await explainCompose(keys)).toBeDefined();
+});
+
+it.each([
+  ["cpu_shares: 100000", "cpu_shares"],
+  ["cpuset: '0'", "cpuset"],
+  ["oom_score_adj: -1000", "oom_score_adj"],
+  ["volumes: ['/srv/data:/data']", '"/srv/data"'],
+  ["devices: [/dev/sda]", "device"],
+])("refuses %s in the words of the file", async (keys, words) => {
+  expect(await explainCompose(keys)).toContain(words);
 });
 
 it.each([

@@ -70,6 +70,8 @@ it.for([
   ["StateDirectory=rkt/projects/.pins/shop.web", undefined],
   ["StateDirectory=rkt/projects/.pins/blog.web", "StateDirectory= in [Service]"],
   ["MemoryMax=1G", undefined],
+  ["CPUWeight=101", "more than the usual share of the CPU (lower cpu_shares)"],
+  ["[Unit]\nRequiresMountsFor=/var/lib/rkt/volumes/a /srv", 'the path "/srv" of the machine'],
   [
     `ExecStart=/usr/lib/rkt/rt-attach serve %N ${"0".repeat(64)} /usr/lib/rkt/rt-exec /var/lib/rkt/pods/named/%N web`,
     undefined,

@@ -43,6 +43,8 @@ export const UNIT_KEYS: Readonly<Record<string, Readonly<Record<string, RegExp>>
     MemoryLow: SIZE,
     OOMPolicy: /^stop$/,
     CPUQuota: SIZE,
+    // At most the default, so that a project cannot take the CPU from the others.
+    CPUWeight: /^(?:[1-9]\d?|100)$/,
     TasksMax: SIZE,
     RuntimeDirectory: /^rkt\/attach\/%N$/,
     ExecStart: new RegExp(
@@ -62,6 +64,14 @@ export const UNIT_KEYS: Readonly<Record<string, Readonly<Record<string, RegExp>>
     Reserve: /^[^\\%]*$/,
   },
 };
+
+/** What users have asked for, if fleetctl has written one of these keys for them. */
+const MEANINGS = new Map([
+  ["CPUWeight", "more than the usual share of the CPU (lower cpu_shares)"],
+  ["AllowedCPUs", "a choice of CPUs (cpuset)"],
+  ["OOMScoreAdjust", "its own priority when memory runs out (oom_score_adj)"],
+  ["DeviceAllow", "a device of the machine"],
+]);
 
 /** Without these, a container would share the machine's mounts, network or devices. */
 const REQUIRED = ["PrivateMounts", "PrivateNetwork", "DevicePolicy"];
@@ -109,6 +119,13 @@ function explainCommand(value: string, container: Container): string | undefined
   return container.isOwnDirectory(path) && /^\d+:\d+$/.test(owner) ? undefined : `the path ${path} of the machine`;
 }
 
+function describeKey(section: string, name: string, line: string): string {
+  const isOwn = (path: string) => UNIT_KEYS["Unit"]?.["RequiresMountsFor"]?.test(path);
+  const path = name === "RequiresMountsFor" ? line.split(" ").find((one) => !isOwn(one)) : undefined;
+  if (path !== undefined) return `the path ${JSON.stringify(path)} of the machine`;
+  return MEANINGS.get(name) ?? `${name}= in [${section}]`;
+}
+
 /** Returns what a unit has that a plain container of its project does not, or undefined. */
 export function explainUnit(
   options: readonly UnitOption[],
@@ -130,7 +147,7 @@ export function explainUnit(
     const keys = Object.hasOwn(UNIT_KEYS, section) ? UNIT_KEYS[section] : undefined;
     const pattern = keys !== undefined && Object.hasOwn(keys, name) ? keys[name] : undefined;
     const line = unfoldValue(value).replaceAll(/ +/g, " ");
-    if (pattern?.test(line) !== true || /\p{Cc}/u.test(line)) return `${name}= in [${section}]`;
+    if (pattern?.test(line) !== true || /\p{Cc}/u.test(line)) return describeKey(section, name, line);
   }
   const missing = REQUIRED.find((key) => !options.some(({ section, name }) => section === "Service" && name === key));
   return missing && `a container without ${missing}=`;
