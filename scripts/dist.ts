@@ -1,7 +1,7 @@
 // npm run dist [-- [--version VERSION] [--output DIRECTORY] [--arch amd64,arm64] [--update-node] [deb | archive | image | keelson-etcd | ...]]
 //
 // Makes the packages of the programs in dist/: all, or those of a kind, or single Debian packages.
-import { glob, mkdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { copyFile, glob, mkdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { findProgram } from "../packages/image-builder/src/host.ts";
@@ -44,7 +44,7 @@ async function build(
   wanted: ReadonlySet<string>,
   output: string,
   sources: Sources,
-  architectures: readonly Architecture[],
+  { architectures, aptKeys }: { readonly architectures: readonly Architecture[]; readonly aptKeys: string | undefined },
 ): Promise<void> {
   await mkdir(output, { recursive: true });
   for await (const name of glob("{,builder/,sbom/}*", { cwd: output }))
@@ -83,6 +83,8 @@ async function build(
         await componentsOfArchive(sources, join(work, "debs"), PROGRAMS),
       );
     // The last, since this adds files to the trees.
+    if (aptKeys !== undefined && wanted.has(NODE_PACKAGE))
+      await copyFile(aptKeys, join(trees, NODE_PACKAGE, "usr/share/keelson/apt-keys.asc"));
     for (const pkg of debs)
       for (const architecture of architectures) {
         // The builder runs on amd64 only.
@@ -106,7 +108,7 @@ const KINDS: Readonly<Record<string, readonly string[]>> = {
   image: ["image"],
   deb: PACKAGE_NAMES,
 };
-const USAGE = `usage: npm run dist [-- [--version VERSION] [--output DIRECTORY] [--arch amd64,arm64] [--update-node] [NAME...]]
+const USAGE = `usage: npm run dist [-- [--version VERSION] [--output DIRECTORY] [--arch amd64,arm64] [--update-node] [--apt-keys FILE] [NAME...]]
 names: ${[...Object.keys(KINDS), ...PACKAGE_NAMES].join(", ")}
 `;
 
@@ -117,6 +119,7 @@ function parse(argv: readonly string[]) {
       output: { type: "string" },
       arch: { type: "string", default: "amd64" },
       "update-node": { type: "boolean" },
+      "apt-keys": { type: "string" },
     } as const;
     const { values, positionals } = parseArgs({ args: [...argv], options, allowPositionals: true });
     const names = positionals.length > 0 ? positionals : Object.keys(KINDS);
@@ -143,6 +146,6 @@ if (wanted === undefined) {
     files,
     resolve(wanted.output ?? join(ROOT, "dist")),
     await prepareSources(wanted.version, wanted["update-node"]),
-    wanted.architectures,
+    { architectures: wanted.architectures, aptKeys: wanted["apt-keys"] },
   );
 }

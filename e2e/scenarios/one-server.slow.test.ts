@@ -72,6 +72,11 @@ describe.skipIf(reason !== undefined)("one Debian server", () => {
     const [install = ""] = fourCommands.split("\n");
     expect(await on("old", install)).not.toContain("local user");
     expect(await on("old", LIST_WAYS_IN)).toBe("");
+    await on(
+      "old",
+      `key=/etc/apt/keyrings/keelson.asc; cp $key installed.asc; echo outdated >$key
+      dpkg-reconfigure keelson-node; cmp $key installed.asc`,
+    );
     expect(await on("old", "etcdctl endpoint health --cluster; locksmithctl status")).toContain("Available: 1");
     expect(await on("old", "etcdctl put mine 1; ! osctl cluster init; etcdctl del mine")).toContain("has keys");
   });

@@ -119,4 +119,16 @@ describe.skipIf(problem !== undefined)("npm run release", () => {
       "added or changed after the last release",
     );
   });
+
+  it("changes to another key, and publishes both keys in between", async () => {
+    const [old, key] = [site.work.join("old.asc"), `--key=${site.work.join("other.key")}`];
+    const options = { env: { KEELSON_RELEASE_PASSPHRASE: "a passphrase" } };
+    const countKeys = () => sh(`gpg --homedir ${site.work.path} --show-keys --with-colons keelson.asc | grep -c ^pub`);
+    await sh(`cp keelson.asc ${old}`);
+    await site.release(["--version=2.0.0", key, `--other-key=${old}`, "examples"], options);
+    expect(await countKeys()).toBe("2\n");
+    await site.release(["--version=2.0.1", key, "examples"], options);
+    expect(await countKeys()).toBe("1\n");
+    await site.verify();
+  });
 });

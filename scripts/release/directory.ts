@@ -120,7 +120,7 @@ export class ReleaseDirectory implements AsyncDisposable {
     if (!existsSync(join(this.path, SIGNATURE))) return;
     await this.#key.verify(join(this.path, SUMS), join(this.path, SIGNATURE)).catch((cause: unknown) => {
       throw new Error(
-        `${join(this.path, SUMS)} was changed, or signed with another key. Servers trust only the key of the earlier releases`,
+        `${join(this.path, SUMS)} was changed, or signed with another key. Servers trust only the keys of the earlier releases (see --other-key)`,
         { cause },
       );
     });

@@ -13,6 +13,7 @@ export const USAGE = `Usage: npm run release -- --url URL --key FILE [OPTION...]
 
   --url URL          the address at which you will serve the directory
   --key FILE         the secret OpenPGP key that signs the release (default: the text in KEELSON_RELEASE_KEY)
+  --other-key FILE   a public OpenPGP key that servers trust as well, while you replace the key
   --output DIR       a new directory, or one with earlier releases (default: dist/release)
   --version VERSION  the version of the packages and images (default: from package.json and git)
   --arch LIST        the architectures of the Debian packages (default: amd64,arm64)
@@ -33,6 +34,7 @@ export interface ReleaseOptions {
   readonly url: string;
   readonly output: string;
   readonly keyFile: string | undefined;
+  readonly otherKeyFile: string | undefined;
   readonly version: string | undefined;
   readonly architectures: readonly Architecture[];
   readonly parts: ReadonlySet<(typeof PARTS)[number]>;
@@ -62,6 +64,7 @@ export function parseOptions(args: string[]): ReleaseOptions {
     url: parseUrl(values.url),
     output: locate(values.output),
     keyFile: values.key === undefined ? undefined : locate(values.key),
+    otherKeyFile: values["other-key"] === undefined ? undefined : locate(values["other-key"]),
     version: values.version,
     architectures,
     parts: new Set(PARTS.filter((part) => names.includes(part))),
@@ -76,6 +79,7 @@ function parseFlags(args: string[]) {
   const options = {
     url: { type: "string", default: "" },
     key: { type: "string" },
+    "other-key": { type: "string" },
     output: { type: "string", default: join(ROOT, "dist/release") },
     version: { type: "string" },
     arch: { type: "string", default: "amd64,arm64" },

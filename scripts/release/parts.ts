@@ -92,6 +92,7 @@ async function buildPackages(build: Build): Promise<void> {
     "scripts/dist.ts",
     ...formatFlags(build, built),
     `--arch=${architectures.join()}`,
+    `--apt-keys=${join(stage, "keelson.asc")}`,
     ...names,
   ]);
   for (const file of await listFiles(built)) {

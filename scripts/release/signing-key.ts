@@ -18,7 +18,7 @@ interface Secret {
 /** The OpenPGP key of a release. gpg has a copy only while it runs, in a private temporary directory. */
 export class SigningKey {
   readonly fingerprint: string;
-  /** The public key in ASCII armor. */
+  /** The public key in ASCII armor, together with that of `--other-key`. */
   readonly publicKey: string;
   readonly #secret: Secret;
 
@@ -29,7 +29,7 @@ export class SigningKey {
   }
 
   /** Reads the key, and checks that it can sign before anything is built. */
-  static async load({ keyFile, output }: ReleaseOptions): Promise<SigningKey> {
+  static async load({ keyFile, otherKeyFile, output }: ReleaseOptions): Promise<SigningKey> {
     const text = takeVariable("KEELSON_RELEASE_KEY");
     const passphrase = takeVariable("KEELSON_RELEASE_PASSPHRASE");
     if (keyFile === undefined && text === "") throw new FlagError("name the signing key with --key");
@@ -40,6 +40,7 @@ export class SigningKey {
         const [fingerprint, ...others] = Array.from(listing.matchAll(/^sec:.*\nfpr:+(\w+)/gm), (match) => match[1]);
         if (fingerprint === undefined || others.length > 0) throw new Error("it must contain exactly one secret key");
         await gpg("--detach-sign", "/dev/null");
+        if (otherKeyFile !== undefined) await gpg("--import", otherKeyFile);
         return new SigningKey(secret, fingerprint, await gpg("--export"));
       });
     } catch (cause) {
@@ -54,7 +55,7 @@ export class SigningKey {
     await writeFile(target, await withGpg(this.#secret, (gpg) => gpg("--digest-algo=SHA512", `--${form}`, file)));
   }
 
-  /** Rejects unless this key has made the detached signature of a file. */
+  /** Rejects unless one of the public keys has made the detached signature of a file. */
   async verify(file: string, signature: string): Promise<void> {
     await withGpg({ key: this.publicKey, passphrase: "" }, (gpg) => gpg("--verify", signature, file));
   }
