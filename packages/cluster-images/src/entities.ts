@@ -14,11 +14,20 @@ const blobs = z.array(z.object({ mediaType: z.string().regex(/^[\w.+-]+\/[\w.+-]
 const contents = z.object({ root: digest, blobs, architectures: z.array(z.string().max(20)).min(1).max(10) });
 
 export const ImageQuery = z.object({ project, name: z.string().max(300) });
-export const PushPlanRequest = z.object({ project, blobs });
-/** For each blob the offset from which to send it, or null if the server has all of it. */
-export const PushPlanEntity = z.object({ offsets: list(number.nullable()) });
-export const BlobQuery = z.object({ project, digest, size, offset: size });
-export const PushRequest = ImageQuery.extend({ contents, imageConfig });
+/** The ID of the machine to which the server passes a call on, if its plan has named one. */
+const server = z.string().max(100).optional();
+/** With `mayRelay`, the server may choose another one. */
+export const PushPlanRequest = z.object({ project, blobs, server, mayRelay: z.boolean().optional() });
+export const PushPlanEntity = z.object({
+  /** For each blob the offset from which to send it, or null if the server has all of it. */
+  offsets: list(number.nullable()),
+  /** Why the rest does not fit on its disk, or null. Missing in 0.5.0. */
+  shortage: text.nullable().optional(),
+  server,
+});
+export const BlobQuery = z.object({ project, digest, size, offset: size, server });
+/** `isConfined` is set by a server that passes on the call of a project's credential. */
+export const PushRequest = ImageQuery.extend({ contents, imageConfig, server, isConfined: z.boolean().optional() });
 export const RestoreImageRequest = z.object({ image: text, contents });
 
 export const PushedImageEntity = z.object({

@@ -1,2 +1,3 @@
 export { ClusterImages } from "./open.ts";
+export { PushRelay } from "./push-relay.ts";
 export { ImageReceiver } from "./receiver.ts";

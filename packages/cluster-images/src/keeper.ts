@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { dirname, join } from "node:path";
 import { IMAGES_STATE } from "@keelson/fleet/internal";
-import { isUnderPressure, measureDisk } from "@keelson/host/disk-pressure";
+import { describeShortage, measureDisk } from "@keelson/host/disk-pressure";
 import { pathExists } from "@keelson/host/optional";
 import { BlobStore, copyImage, serveDistribution } from "@keelson/images/cluster";
 import { type ClusterTls, isPushed } from "@keelson/images/cluster-sources";
@@ -37,9 +37,10 @@ const BACKGROUND_MAX = 3;
 const MESSAGES_MAX = 20;
 /**
  * Free space, in multiples of the amount at which disk pressure begins. A download must leave `needed` free, or `older` for the image of an older
- * revision. Those images are evicted below `evict`, so they make room for needed ones, and are not downloaded again right away.
+ * revision. Those images are evicted below `evict`, so they make room for needed ones, and are not downloaded again right away. A pushed image
+ * has no other source, and may be the fix for a full disk, so it is only refused well after the pressure has been reported.
  */
-const HEADROOM = { needed: 1.5, evict: 2, older: 3 } as const;
+const HEADROOM = { pushed: 0.5, needed: 1, evict: 2, older: 3 } as const;
 
 interface Failure {
   readonly message: string;
@@ -78,7 +79,7 @@ export class ImageKeeper {
     this.#options = options;
     this.#store = store;
     this.receiver = new ImageReceiver(store, join(options.directory, "uploads"), {
-      hasRoom: (bytes) => this.#hasRoom(HEADROOM.needed, bytes),
+      findShortage: (bytes) => this.#findShortage(HEADROOM.pushed, bytes),
       add: (name, work) => this.#addPushed(name, work),
     });
     this.#sweepMs = options.clock.monotonicMs() + GRACE_MS;
@@ -220,6 +221,7 @@ export class ImageKeeper {
     }
     await this.#sweeping;
     const { servers, architectures } = this.#readCluster();
+    const kind = !isNeeded(retained) ? "older" : isPushed(name) ? "pushed" : "needed";
     await copyImage(this.#store, {
       image,
       deployedMs,
@@ -234,7 +236,7 @@ export class ImageKeeper {
         const secret = view.get("secret", REGISTRY_AUTH);
         return secret && (await contents.read(secret.content));
       },
-      hasRoom: (bytes) => this.#hasRoom(isNeeded(retained) ? HEADROOM.needed : HEADROOM.older, bytes),
+      hasRoom: async (bytes) => (await this.#findShortage(HEADROOM[kind], bytes)) === undefined,
       onWarning: (text) => logger.warn(text, { image: name }),
     });
     this.#failures.delete(name);
@@ -255,16 +257,16 @@ export class ImageKeeper {
     this.#failures.set(name, { message: isSame ? last.message : message, count, retryMs, inputs });
   }
 
-  async #hasRoom(headroom: number, bytes = 0): Promise<boolean> {
-    const { directory } = this.#options;
+  async #findShortage(headroom: number, bytes = 0): Promise<string | undefined> {
+    const { directory, view, machineId } = this.#options;
     const usage = await measureDisk((await pathExists(directory)) ? directory : dirname(directory));
-    return !isUnderPressure({ ...usage, freeBytes: (usage.freeBytes - bytes) / headroom });
+    return describeShortage(view.nameOf(machineId), usage, headroom, bytes);
   }
 
   /** Deletes the copies that are unused or surplus. While space is short, each call also evicts one image of an older revision. */
   async #collect(): Promise<void> {
     const { view, clock } = this.#options;
-    const isShort = !(await this.#hasRoom(HEADROOM.evict));
+    const isShort = (await this.#findShortage(HEADROOM.evict)) !== undefined;
     const { retained } = this.#readCluster();
     const nowMs = clock.monotonicMs();
     // A record of a later version may refer to any image.

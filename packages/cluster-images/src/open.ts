@@ -10,6 +10,7 @@ import type { BackedUpImages } from "@keelson/volumes";
 import { listImageServers, listPullSources } from "./core/placement.ts";
 import { listRetainedImages, listScheduledImages } from "./core/retained.ts";
 import type { ImageKeeper, KeeperOptions } from "./keeper.ts";
+import type { PushRelay } from "./push-relay.ts";
 import type { ImageReceiver } from "./receiver.ts";
 
 /** Minimum time between two rounds, which a busy cluster would otherwise cause a hundred times a second. */
@@ -59,6 +60,11 @@ export class ClusterImages {
   async openReceiver(): Promise<ImageReceiver> {
     if (!this.#options.hasEngine) throw new ServiceError("only servers store images: connect to a server");
     return (await this.#openKeeper()).receiver;
+  }
+
+  /** Returns the part that passes a push on to another server. */
+  async openRelay(): Promise<PushRelay> {
+    return new (await import("./push-relay.ts")).PushRelay(this.#options);
   }
 
   /** Returns this server's copies of the pushed images. */

@@ -8,10 +8,12 @@ import { ServiceError } from "@keelson/service-records/schemas";
 import { formatErrorChain } from "@keelson/types";
 import type { BackedUpImages } from "@keelson/volumes";
 import type * as z from "zod";
-import type { BlobQuery, PushPlanRequest, RestoreImageRequest } from "./entities.ts";
+import type { BlobQuery, PushPlanEntity, PushPlanRequest, RestoreImageRequest } from "./entities.ts";
+import { countMissingBytes, explainShortage } from "./push-relay.ts";
 
 interface Keeper {
-  hasRoom(bytes: number): Promise<boolean>;
+  /** Returns why some more bytes of a pushed image do not fit, or undefined if they do. */
+  findShortage(bytes: number): Promise<string | undefined>;
   /** Runs the work that adds an image, while nothing is deleted from the store. */
   add(name: string, work: () => Promise<void>): Promise<void>;
 }
@@ -43,14 +45,21 @@ export class ImageReceiver {
     return offsets;
   }
 
+  /** Returns the same offsets, and whether the rest fits on the disk. */
+  async planRoom(request: z.infer<typeof PushPlanRequest>): Promise<z.infer<typeof PushPlanEntity>> {
+    const offsets = await this.plan(request);
+    const bytes = countMissingBytes(request, offsets);
+    return { offsets, shortage: (bytes === 0 ? undefined : await this.#keeper.findShortage(bytes)) ?? null };
+  }
+
   /** Stores the body of a request as the rest of a blob. @throws ServiceError */
   async receive({ project, offset, ...blob }: z.infer<typeof BlobQuery>, request: IncomingMessage): Promise<void> {
     const input = request.headers["content-encoding"] === "zstd" ? createZstdDecompress() : new PassThrough();
     // Unlike `pipeline`, this leaves the connection open for an error message.
     request.on("error", (error) => input.destroy(error)).pipe(input.on("error", () => {}));
     const checkRoom = async (bytes: number) => {
-      if (!(await this.#keeper.hasRoom(bytes)))
-        throw new ServiceError("the server's disk has too little free space for the image (see: fleetctl image ls)");
+      const shortage = await this.#keeper.findShortage(bytes);
+      if (shortage !== undefined) throw explainShortage(shortage);
     };
     try {
       await this.#uploads.append(project, blob, offset, input, checkRoom);

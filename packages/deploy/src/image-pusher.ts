@@ -129,9 +129,9 @@ export class ImagePusher {
     const blobs = [...images.flatMap((image) => [...image.blobs, image.manifest]), root];
     const onProgress = (sent: number, total: number) =>
       showProgress(`${label}: uploading ${formatBytes(sent)} of ${formatBytes(total)}`);
-    const sent = await uploadBlobs(services, blobs, { project, signal, onProgress });
+    const sent = await uploadBlobs(services, blobs, { project, signal, mayRelay: true, onProgress });
     const contents = { root: root.digest, blobs, architectures: images.map(({ architecture }) => architecture) };
-    const pushed = await services.call("pushImage", { project, name, contents, imageConfig });
+    const pushed = await services.call("pushImage", { project, name, contents, imageConfig, server: sent.server });
     const copies = await this.#awaitCopies(pushed);
     const layers = new Set(images.flatMap((image) => image.blobs.slice(1).map(({ digest }) => digest)));
     const count = sent.blobs.filter(({ digest }) => layers.has(digest)).length;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isUnderPressure, measureDisk } from "./disk-pressure.ts";
+import { describeShortage, isUnderPressure, measureDisk } from "./disk-pressure.ts";
 
 const GIB = 2 ** 30;
 
@@ -17,4 +17,19 @@ test.each([
 test("measures the file system of a directory", async () => {
   const { totalBytes, freeBytes } = await measureDisk(import.meta.dirname);
   expect(totalBytes).toBeGreaterThan(freeBytes);
+});
+
+const createDisk = (freeBytes: number, freeInodes = 100) => ({
+  totalBytes: 1e10,
+  freeBytes,
+  totalInodes: 100,
+  freeInodes,
+});
+
+test("explains a shortage with the machine and the amounts", () => {
+  expect(describeShortage("m1", createDisk(1.4e9), 0.5, 106e6)).toBeUndefined();
+  expect(describeShortage("m1", createDisk(6e8), 0.5, 106e6)).toBe(
+    "m1 needs 106 MB and must keep 500 MB, but has only 600 MB free",
+  );
+  expect(describeShortage("m1", createDisk(5e9, 4), 0.5, 1)).toBe("m1 is running out of inodes");
 });

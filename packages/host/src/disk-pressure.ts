@@ -33,3 +33,18 @@ export const isShortOfInodes = ({ totalInodes, freeInodes }: DiskUsage): boolean
 
 /** Reports whether a file system is short of space or of inodes. */
 export const isUnderPressure = (usage: DiskUsage): boolean => isShortOfSpace(usage) || isShortOfInodes(usage);
+
+const formatMegabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6).toLocaleString("en")} MB`;
+
+/** Returns why a machine cannot store some bytes and keep `headroom` times the space at which disk pressure begins, or undefined if it can. */
+export function describeShortage(
+  machine: string,
+  usage: DiskUsage,
+  headroom: number,
+  bytes: number,
+): string | undefined {
+  if (isShortOfInodes(usage)) return `${machine} is running out of inodes`;
+  const kept = headroom * findFreeBytesMin(usage);
+  if (usage.freeBytes - bytes >= kept) return undefined;
+  return `${machine} needs ${formatMegabytes(bytes)} and must keep ${formatMegabytes(kept)}, but has only ${formatMegabytes(usage.freeBytes)} free`;
+}

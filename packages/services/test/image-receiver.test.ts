@@ -27,7 +27,10 @@ const commit = (project: string) =>
 beforeEach(async () => {
   const work = await tempDir("receiver");
   store = await BlobStore.open(work.path);
-  receiver = new ImageReceiver(store, work.join("uploads"), { hasRoom: async () => true, add: (_, add) => add() });
+  receiver = new ImageReceiver(store, work.join("uploads"), {
+    findShortage: async () => undefined,
+    add: (_, add) => add(),
+  });
   return () => work[Symbol.asyncDispose]();
 });
 

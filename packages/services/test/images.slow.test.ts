@@ -171,7 +171,7 @@ it("stores the architectures that the cluster has, and adds a new machine's", as
 it("evicts old revisions when the disk fills up, and then leaves new images to the registry", async () => {
   const [oldest, previous, current, next] = [push("1"), push("2"), push("3"), push("4")];
   for (const { name } of [oldest, previous, current]) await deploy(name);
-  setFreePercent(12);
+  setFreePercent(8);
   await soon(() => cluster.listHolders(oldest.name)).toEqual([]);
   expect([listReasons(), listNotices()]).toEqual([["m1 ImageEvicted", "m2 ImageEvicted"], []]);
   cluster.deploy(next.name, "next");

@@ -5,6 +5,8 @@ import { type CheckedMount, IGNORED, NETWORK_TYPES, parseMounts } from "./mounts
 
 /** The directories that etcd, fleetd and containers write to. */
 const DATA_PATHS = ["", "/etcd", "/keelson/etcd", "/fleet", "/rkt"].map((name) => `/var/lib${name}`);
+/** The notice begins at this many times the free space at which the pressure does. */
+const EARLY = 1.5;
 const DISK_TYPES = /^(?:ext[234]|xfs|btrfs|f2fs|zfs)$/;
 
 interface Disk extends CheckedMount {
@@ -49,6 +51,12 @@ function describeFull({ mount, hasData }: Disk, usage: DiskUsage): MachineFindin
   };
 }
 
+/** Backups keep clear of the pressure, so they run out of room before it begins. */
+function describeFilling({ mount }: Disk): MachineFinding {
+  const message = `the disk at ${mount} is filling up, and backups and new images may soon not fit (see: osctl disks)`;
+  return { type: "DiskFillingUp", detail: mount, severity: "notice", message, afterMs: 5_000 };
+}
+
 function describeReadOnly({ mount }: Disk): MachineFinding {
   const message = `the file system at ${mount} is read-only; look for disk errors with osctl logs kernel, repair the disk, and reboot`;
   return { type: "ReadOnlyFilesystem", detail: mount, severity: "problem", message };
@@ -65,10 +73,13 @@ export function createDiskProbe(readMounts = () => readKernelFile("/proc/1/mount
     for (const disk of disks.filter(({ isReadOnly }) => !isReadOnly)) {
       const found = await measure(disk.path).catch(ignoreHidden);
       if (found === undefined) continue;
-      const margin = last.some(({ detail }) => detail === disk.mount) ? RELIEF : 1;
-      const usage = { ...found, freeBytes: found.freeBytes / margin, freeInodes: found.freeInodes / margin };
-      if (isUnderPressure(usage))
-        full.getOrInsert(`${usage.totalBytes} ${usage.totalInodes}`, describeFull(disk, usage));
+      const earlier = last.find(({ detail }) => detail === disk.mount);
+      const shrink = (by: number) => ({ ...found, freeBytes: found.freeBytes / by, freeInodes: found.freeInodes / by });
+      const usage = shrink(earlier?.severity === "problem" ? RELIEF : 1);
+      const size = `${usage.totalBytes} ${usage.totalInodes}`;
+      if (isUnderPressure(usage)) full.getOrInsert(size, describeFull(disk, usage));
+      else if (disk.hasData && isShortOfSpace(shrink(earlier === undefined ? EARLY : EARLY * RELIEF)))
+        full.getOrInsert(size, describeFilling(disk));
     }
     last = [...full.values()];
     return [...disks.filter(({ isReadOnly }) => isReadOnly).map(describeReadOnly), ...last];

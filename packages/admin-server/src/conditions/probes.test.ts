@@ -31,11 +31,13 @@ it("measures each writable local disk once, and ends pressure only with some roo
     },
   );
   const seen: string[][] = [];
-  for (freeBytes of [105, 99, 105, 120]) seen.push((await probe.look(empty)).map((one) => `${one.type} ${one.detail}`));
+  for (freeBytes of [155, 105, 99, 105, 120, 155, 170])
+    seen.push((await probe.look(empty)).map((one) => `${one.type} ${one.detail}`));
   const broken = ["ReadOnlyFilesystem /var/broken"];
+  const filling = [...broken, "DiskFillingUp /var"];
   const full = [...broken, "DiskPressure /var", "DiskAlmostFull /var/data"];
   expect([seen, [...measured]]).toEqual([
-    [broken, full, full, broken],
+    [broken, filling, full, full, filling, filling, broken],
     ["/var/lib", "/var/data"],
   ]);
 });

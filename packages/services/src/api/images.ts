@@ -54,24 +54,38 @@ const findKey = ({ project, name }: CallRequest<"removeImage">): string =>
 
 export function createImageHandlers(parts: Parts, images: ClusterImages | undefined): Pick<Handlers, ImageCall> {
   const { view, writer, clock, registry } = parts;
-  const openReceiver = async () => {
+  const requireImages = () => {
     if (images === undefined)
       throw new ServiceError("images need machines with systemd: keelson cluster up --container");
     requireFeature(view, "imageStore");
-    return await images.openReceiver();
+    return images;
   };
+  const openReceiver = () => requireImages().openReceiver();
+  const openRelay = () => requireImages().openRelay();
   return {
     listImages: () => ({
       images: [...view.all("pushed").values()].map((pushed) => describeImage(view, pushed)),
       architectures: listArchitectures(view),
       servers: listImageServers(view).length,
     }),
-    planPush: async (request) => ({ offsets: await (await openReceiver()).plan(request) }),
-    async pushBlob(query, _, { raw }) {
-      await (await openReceiver()).receive(query, raw);
+    async planPush({ server, mayRelay, ...request }) {
+      if (server !== undefined) return await (await openRelay()).plan(server, request);
+      const own = await (await openReceiver()).planRoom(request);
+      return mayRelay === true ? await (await openRelay()).choose(request, own) : own;
+    },
+    async pushBlob({ server, ...query }, _, { raw }) {
+      if (server === undefined) await (await openReceiver()).receive(query, raw);
+      else await (await openRelay()).sendBlob(server, query, raw);
       return {};
     },
-    async pushImage({ contents, ...request }, _, { project: limit }) {
+    async pushImage({ contents, server, ...request }, _, { project: limit }) {
+      const isConfined = limit !== undefined || request.isConfined === true;
+      if (server !== undefined) {
+        const pushed = await (await openRelay()).commit(server, { ...request, contents, isConfined });
+        // The client's next call expects this server to know the image.
+        await registry.sync();
+        return pushed;
+      }
       const [key, pushedMs] = [findKey(request), clock.wallMs()];
       const image = parsing(() => namePushedImage(request.project, request.name, contents.root));
       const { architectures, blobs } = contents;
@@ -88,7 +102,7 @@ export function createImageHandlers(parts: Parts, images: ClusterImages | undefi
         architectures,
         sizeBytes,
         pushedMs,
-        isConfined: limit !== undefined,
+        isConfined,
       };
       await writer.attempt(() => {
         const displaced = listDisplaced(view.all("pushed"), record).slice(0, 100);
