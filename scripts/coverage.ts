@@ -10,7 +10,7 @@ const CORES = new Map([
     "services",
     globSync(
       [
-        "packages/services/src/{,*/}core",
+        "packages/services/src/{,*/,monitoring/history/}core",
         "packages/{service-records,cluster-images,notifications,machine-guard}/src/core",
       ],
       { cwd: ROOT },

@@ -56,6 +56,41 @@ describe.skipIf(reason !== undefined)(
     }, 2 * TIMEOUT_MS);
     afterAll(() => parts.disposeAsync());
 
+    it("while fleetctl stats and the history show what the control groups have counted", async () => {
+      // The cache of the file is no part of the memory in use, but that of the shell's variable is.
+      await runInHog(`busybox dd if=/dev/zero of=/data/cached bs=1M count=60 conv=fsync
+      kept=$(busybox head -c 20000000 /dev/zero | busybox tr '\\0' x)
+      : >/data/busy; while [ -e /data/busy ]; do :; done; busybox rm /data/cached; exec /hog`);
+      await poll(`ls ${VOLUME}`).toContain("busy");
+      const readGroup = async () => {
+        const text = await on(`cd /sys/fs/cgroup$(systemctl show -P ControlGroup hog@1)
+          echo uptime $(cat /proc/uptime); cat cpu.stat memory.stat /proc/meminfo; grep -H . memory.current pids.current`);
+        return (name: string) => Number(new RegExp(`^${name}:? *([\\d.]+)`, "m").exec(text)?.[1]);
+      };
+      const before = await readGroup();
+      const [hog, web] = JSON.parse(await machines.site.sh("fleetctl --request-timeout 120 stats -o json"));
+      const after = await readGroup();
+      const memoryBytes = after("memory.current") - after("inactive_file");
+      const cpuPercent = (after("usage_usec") - before("usage_usec")) / (after("uptime") - before("uptime")) / 10_000;
+      machines.site.timeline.add("m1", JSON.stringify({ hog, web, memoryBytes, cpuPercent }));
+      expect(after("inactive_file")).toBeGreaterThan(30e6);
+      expect(memoryBytes).toBeGreaterThan(20e6);
+      expect(Math.abs(hog.memoryBytes - memoryBytes)).toBeLessThan(1e6);
+      expect(hog).toMatchObject({ pids: after("pids.current"), memoryLimitBytes: 1_024 * after("MemTotal") });
+      // The two periods differ, and so does the share of the CPU that other programs take in them.
+      expect(hog.cpuPercent).toBeGreaterThan(cpuPercent / 3);
+      expect(hog.cpuPercent).toBeLessThan(Math.min(3 * cpuPercent, 110));
+      expect(web.cpuPercent).toBeLessThan(cpuPercent / 2);
+      expect(web.sentBytes).toBeGreaterThan(0);
+      const readPeak = async () => {
+        const { steps } = JSON.parse(await on("curl -sf --unix-socket /run/fleet.sock http://m1/fleet/v1/history"));
+        const rows: { service: string; memoryBytes?: number }[] = steps.flatMap((step: { rows: [] }) => step.rows);
+        return Math.max(...rows.map((row) => (row.service === "hog" ? (row.memoryBytes ?? 0) : 0)));
+      };
+      await expect.poll(readPeak, { interval: 3_000, timeout: 240_000 }).toBeGreaterThan(memoryBytes - 1e6);
+      await on(`rm ${VOLUME}/busy`);
+    });
+
     it.each([
       ["at once", ""],
       ["by a leak", 'if (i > 250) system("busybox usleep 100000")'],

@@ -12,6 +12,7 @@ import { CommandError, type Context, type Io } from "./io.ts";
 import { COMPLETE_COMMAND, printNames, takesNames } from "./name-list.ts";
 import { addNotifyCommands } from "./notify-commands.ts";
 import { addServiceCommands } from "./service-commands.ts";
+import { addStatsCommand } from "./stats-command.ts";
 import { addStreamCommands } from "./stream-commands.ts";
 import { addVolumeCommands } from "./volume-commands.ts";
 
@@ -138,6 +139,7 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
   };
   addServiceCommands(add, program);
   addStreamCommands(add);
+  addStatsCommand(add);
   addImageCommands(add, program);
   addVolumeCommands(add, program);
   addNotifyCommands(add, program);

@@ -61,6 +61,8 @@ export const SERVICE_CALLS = {
     ifNoServices: { releases: [] },
   }),
   traffic: define("GET", "/traffic", "status", "TrafficQuery", "TrafficEntity", { isPerMachine: true }),
+  getHistory: define("GET", "/history", "status", "HistoryQuery", "HistoryEntity", { isPerMachine: true }),
+  getStats: define("GET", "/stats", "status", "StatsQuery", "StatsEntity", { isPerMachine: true }),
   replicaTargets: define("GET", "/prometheus", "status", "TargetsQuery", "TargetsEntity", { ifNoServices: [] }),
   listSecrets: define("GET", "/secrets", "status", "Empty", "SecretsEntity"),
   setSecret: define("PUT", "/secrets/:name", "unit-write", "SecretRequest", "ChangesEntity"),

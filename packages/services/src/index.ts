@@ -35,6 +35,7 @@ import { trackOwners } from "./credentials/controller.ts";
 import { trackMembers } from "./machines/controller.ts";
 import { ServiceConditions } from "./monitoring/conditions/index.ts";
 import { serviceFacts } from "./monitoring/facts.ts";
+import { openHistory } from "./monitoring/history/index.ts";
 import { serviceMetrics } from "./monitoring/metrics.ts";
 import { TrafficLog } from "./monitoring/traffic-log.ts";
 import { Deployments } from "./releases/controller.ts";
@@ -126,13 +127,14 @@ export async function openServices(context: ServicesContext, options: ServicesOp
     openVolumeHost,
   );
   const conditions = new ServiceConditions(parts, traffic);
+  const history = openHistory(parts, host.state, traffic, stateDirectory);
   const notifications = openNotifications(parts, stateDirectory);
   return {
     hooks: replicas,
     isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
     serveData: (request, path) => volumes.serve(request, path),
     serveImages: images && ((request) => images.serve(request)),
-    call: serviceApi(parts, { replicas, host, traffic }, notifications, images),
+    call: serviceApi(parts, { replicas, host, traffic }, notifications, history, images),
     sealKeys: (caKey) => keyring.seal(caKey),
     facts: () => [...serviceFacts(view), ...listVolumeFacts(view), ...listGuardFacts(view), ...listImageFacts(view)],
     listClusterConditions: () => [...conditions.listOfCluster(), ...listImageConditions(view)],
@@ -155,6 +157,7 @@ export async function openServices(context: ServicesContext, options: ServicesOp
         guard.run(signal),
         images?.run(signal),
         traffic.run(signal),
+        history.run(signal),
         notifications.run(signal),
         logUnreadable(parts, signal),
         pruneHost(parts, host, signal),

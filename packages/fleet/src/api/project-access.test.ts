@@ -45,12 +45,14 @@ it("lists what the credential of a project may do with every call of the API", (
         "DELETE /secrets/:name",
         "GET /conditions",
         "GET /features",
+        "GET /history",
         "GET /images",
         "GET /journal",
         "GET /machines",
         "GET /secrets",
         "GET /services",
         "GET /state",
+        "GET /stats",
         "GET /units",
         "POST /images",
         "POST /images/blob",
@@ -157,4 +159,10 @@ it.for([
   limitJournal(view, { project: "shop", query }, ["shop-web@*.service"]);
   limitJournal(view, { project: undefined, query: ofAdmin }, ["shop-web@*.service"]);
   expect([query.get("sinceMs"), ofAdmin.toString()]).toEqual([expected, given]);
+});
+
+it.each(["/history", "/stats"])("replaces the project that a credential asks for in GET %s", (path) => {
+  const query = new URLSearchParams("project=blog&machineID=m2&project=shop");
+  authorizeProject(view, { method: "GET", query, project: "shop" }, path, "");
+  expect(query.toString()).toBe("project=shop&machineID=m2");
 });

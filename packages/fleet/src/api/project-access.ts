@@ -9,9 +9,10 @@ import type { ApiRequest } from "./http.ts";
  * What a call is limited to:
  *
  * - `service`, `replica` and `project`: the name in its path must be one of the project's, and so must each `unit` of its query.
+ * - `query`: fleetd sets `project` in its query, by which the handler filters. That also holds on a machine to which the call is forwarded.
  * - `handler`: its handler filters the response or checks the request.
  */
-type Scope = "service" | "replica" | "project" | "handler";
+type Scope = "service" | "replica" | "project" | "query" | "handler";
 
 export const PROJECT_SERVICE_CALLS = {
   listServices: "handler",
@@ -31,6 +32,8 @@ export const PROJECT_SERVICE_CALLS = {
   startProject: "project",
   restartProject: "project",
   listReleases: "project",
+  getHistory: "query",
+  getStats: "query",
   listSecrets: "handler",
   setSecret: "handler",
   removeSecret: "handler",
@@ -114,6 +117,7 @@ export function authorizeProject(
   const scope = SCOPES.get(`${method} ${path}`);
   if (scope === undefined || (scope === "project" && name !== project))
     throw new ApiError(403, `this credential is limited to the project ${project}, and may not call ${method} ${path}`);
+  if (scope === "query") query.set("project", project ?? "");
   if (scope === "service" && findProjectOf(view, name) !== project)
     throw new ApiError(404, `service ${name} does not exist`);
   const isOwn = (unit: string) => isVisible(view, { project }, unit);

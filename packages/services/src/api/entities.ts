@@ -20,6 +20,7 @@ export * from "@keelson/cluster-images/entities";
 export * from "@keelson/notifications/entities";
 export { DeployRequest, IngressRequest } from "@keelson/service-records/schemas";
 export * from "../backups/entities.ts";
+export { HistoryEntity, HistoryQuery, ReplicaStats, StatsEntity, StatsQuery } from "../monitoring/history/entities.ts";
 
 export const Empty = z.object({});
 /** Today's server sends no body. The client ignores one. */

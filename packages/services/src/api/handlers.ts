@@ -10,6 +10,7 @@ import { createVolumeHandlers } from "../backups/api.ts";
 import { importKey } from "../backups/recover.ts";
 import { confineHandlers } from "../credentials/api.ts";
 import { listOffline } from "../machines/core/members.ts";
+import type { History } from "../monitoring/history/index.ts";
 import { replicaTargets } from "../monitoring/targets.ts";
 import type { TrafficLog } from "../monitoring/traffic-log.ts";
 import { createDeployHandlers } from "../releases/api.ts";
@@ -35,6 +36,7 @@ export function serviceApi(
   parts: Parts,
   { replicas, host, traffic }: { replicas: Pick<Replicas, "failureLog">; host: ReplicaHost; traffic: TrafficLog },
   notifications: Notifications,
+  history: History,
   images?: ClusterImages,
 ): Services["call"] {
   const { keyring } = parts;
@@ -42,6 +44,7 @@ export function serviceApi(
     ...createVolumeHandlers(parts),
     ...createImageHandlers(parts, images),
     ...notifications.handlers,
+    ...history.handlers,
     ...createDeployHandlers(parts),
     setMaintenance: ({ maintenance }, name) => setMaintenance(parts, name, maintenance),
     failureLog: async ({ unit, revision }) => ({ lines: await replicas.failureLog(unit, revision) }),
