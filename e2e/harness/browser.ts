@@ -142,8 +142,8 @@ export class Tab {
   }
 
   /** Presses a key as on a keyboard. */
-  async press(key: "Tab" | "Enter" | "Escape"): Promise<void> {
-    const code = { Tab: 9, Enter: 13, Escape: 27 }[key];
+  async press(key: "Tab" | "Enter" | "Escape" | "PageUp" | "ArrowRight"): Promise<void> {
+    const code = { Tab: 9, Enter: 13, Escape: 27, PageUp: 33, ArrowRight: 39 }[key];
     const event = { key, code: key, windowsVirtualKeyCode: code, ...(key === "Enter" ? { text: "\r" } : {}) };
     await this.call("Input.dispatchKeyEvent", { type: "keyDown", ...event });
     await this.call("Input.dispatchKeyEvent", { type: "keyUp", ...event });

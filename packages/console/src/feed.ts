@@ -1,6 +1,7 @@
 import { type Clock, formatErrorChain, sleep } from "@keelson/types";
 import { changesOf, type Seen } from "./core/activity.ts";
 import { addMachineProblems, presentConditions } from "./core/conditions.ts";
+import { presentAbsences } from "./core/history.ts";
 import { pageOf } from "./core/page.ts";
 import { pageServices } from "./core/services.ts";
 import { presentStorage } from "./core/volumes.ts";
@@ -112,6 +113,7 @@ export class Feed implements Disposable {
       ...page,
       labels: [...labels, ...storage.labels, ...page.labels],
       services,
+      absences: presentAbsences(this.#services.absences ?? []),
       storage,
       conditions: presentConditions(conditions),
       changes: changes.sort((a, b) => b.atMs - a.atMs).slice(0, CHANGES_MAX),

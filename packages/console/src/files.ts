@@ -13,6 +13,9 @@ const SERVICES = readFileSync(new URL("./page/services.mjs", import.meta.url), "
 const SERVICES_CSS = readFileSync(new URL("./page/services.css", import.meta.url), "utf8");
 const VOLUMES = readFileSync(new URL("./page/volumes.mjs", import.meta.url), "utf8");
 const GRAPH = readFileSync(new URL("./page/graph.mjs", import.meta.url), "utf8");
+const TIMELINE = readFileSync(new URL("./page/timeline.mjs", import.meta.url), "utf8");
+const TIMELINE_CSS = readFileSync(new URL("./page/timeline.css", import.meta.url), "utf8");
+const TIMES = readFileSync(new URL("./page/times.mjs", import.meta.url), "utf8");
 const LOG = readFileSync(new URL("./page/log.mjs", import.meta.url), "utf8");
 const SERVER = readFileSync(new URL("./page/server.mjs", import.meta.url), "utf8");
 
@@ -37,6 +40,9 @@ export const FILES: ReadonlyMap<string, StaticFile> = new Map([
   ["/services.css", { type: "text/css", text: SERVICES_CSS }],
   ["/volumes.mjs", script(VOLUMES)],
   ["/graph.mjs", script(GRAPH)],
+  ["/timeline.mjs", script(TIMELINE)],
+  ["/timeline.css", { type: "text/css", text: TIMELINE_CSS }],
+  ["/times.mjs", script(TIMES)],
   ["/log.mjs", script(LOG)],
   ["/server.mjs", script(SERVER)],
 ]);

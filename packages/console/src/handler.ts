@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, formatErrorChain, sleep } from "@keelson/types";
+import { presentHistory } from "./core/history.ts";
 import type { ServiceAction } from "./core/services.ts";
 import type { Action, UnitAction } from "./core/state.ts";
 import { Feed } from "./feed.ts";
@@ -31,7 +32,7 @@ const ACTIONS: readonly Action[] = ["kill", "cut-off", "restore"];
 const SERVICE_ACTIONS: readonly ServiceAction[] = ["scale", "rollback", "run"];
 const UNIT_ACTIONS: readonly UnitAction[] = ["start", "stop", "restart", "move"];
 
-/** Answers the requests of the page: its files, its content as a stream, logs as streams, and actions. */
+/** Answers the requests of the page: its files, its content and logs as streams, the graphs of a service, and actions. */
 export class Handler implements Disposable {
   readonly #options: HandlerOptions;
   readonly #feed: Feed;
@@ -63,6 +64,8 @@ export class Handler implements Disposable {
     switch (`${request.method} ${path}`) {
       case "GET /events":
         return await this.#sendPage(response);
+      case "GET /history":
+        return this.#sendHistory(response, query.get("service") ?? "");
       case "GET /log":
         return await this.#sendLog(response, query);
       case "POST /act":
@@ -80,6 +83,12 @@ export class Handler implements Disposable {
     const stream = new EventStream(response);
     using _ = this.#feed.watch((text) => stream.send(text));
     await once(response, "close");
+  }
+
+  #sendHistory(response: ServerResponse, service: string): void {
+    const history = this.#options.source.services?.readHistory(service);
+    if (history === undefined) return reply(response, 404, `there is no service ${service}`);
+    reply(response, 200, JSON.stringify(presentHistory(history)), "application/json");
   }
 
   /** Sends the newest lines of a log as JSON, and sends them again after each change. */

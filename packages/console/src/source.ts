@@ -1,4 +1,5 @@
 import type { ConditionState } from "./core/conditions.ts";
+import type { Absence, ServiceHistory } from "./core/history.ts";
 import type { ServiceAction, ServiceState } from "./core/services.ts";
 import type { Action, ClusterState, UnitAction } from "./core/state.ts";
 import type { StorageState } from "./core/volumes.ts";
@@ -10,6 +11,8 @@ export interface ServiceSource {
     readonly services: readonly ServiceState[];
     /** What is wrong in the cluster. Undefined if the server is older than 0.5.0. */
     readonly conditions?: readonly ConditionState[];
+    /** The machines whose history is missing. */
+    readonly absences?: readonly Absence[];
     /** Default: the page shows no volumes. */
     readonly storage?: StorageState;
     readonly events: readonly {
@@ -22,6 +25,8 @@ export interface ServiceSource {
       readonly machineId?: string;
     }[];
   }>;
+  /** Returns the graphs of a service from what earlier looks have found, or undefined if there is no such service. */
+  readHistory(service: string): ServiceHistory | undefined;
   /** Returns the function that reads the newest lines of all replicas. */
   openLog(service: string): () => Promise<string>;
   /** `number` is that of the replicas, or the revision. Only called if the {@link ConsoleSource} has `act` or `control`. */

@@ -67,7 +67,7 @@ describe("a page with a token and buttons", () => {
     expect([page.status, page.headers["content-type"]]).toEqual([200, "text/html; charset=utf-8"]);
     expect(page.headers["content-security-policy"]).toContain("script-src 'self'");
     const scripts = [...page.body.matchAll(/(?:src|href)="([a-z.]+)"/g)].map(([, path = ""]) => path);
-    expect(scripts).toEqual(["style.css", "services.css", "main.mjs"]);
+    expect(scripts).toEqual(["style.css", "services.css", "timeline.css", "main.mjs"]);
     for (const path of scripts) expect((await send(server.url, path)).status).toBe(200);
     expect((await send(server.url, "/../package.json")).status).toBe(401);
     const head = await send(server.url, "/", { method: "HEAD" });

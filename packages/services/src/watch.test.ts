@@ -1,5 +1,7 @@
 import { ApiError, FleetClient } from "@keelson/fleet/client";
 import { expect, it, vi } from "vitest";
+// Otherwise a test loads it, with the globals of zod.
+import "./api/validation.ts";
 import { ServiceWatch } from "./watch.ts";
 
 const VOLUME = {

@@ -1,6 +1,7 @@
 import { type ClusterEvent, ClusterJournal, type FleetClient, formatEntry } from "@keelson/fleet/client";
 import { forEachParallel, formatErrorChain } from "@keelson/types";
-import { type BackupStatusEntity, ServicesClient, type VolumesEntity } from "./client.ts";
+import { type BackupStatusEntity, type ServiceEntity, ServicesClient, type VolumesEntity } from "./client.ts";
+import { HistoryWatch } from "./monitoring/history/watch.ts";
 import { TRAFFIC_STEP_MS } from "./monitoring/traffic-step.ts";
 
 const POINTS = 120;
@@ -12,6 +13,9 @@ const REQUESTS_MAX = 8;
 /** Pause between two reads of the volumes. */
 const STORAGE_PAUSE_MS = 2_000;
 
+/** Returns the time of the newest sample that all machines have. */
+const findEndMs = () => Math.floor((Date.now() - LAG_MS) / TRAFFIC_STEP_MS) * TRAFFIC_STEP_MS;
+
 /** The traffic of a service in one step, over all machines. */
 interface Sum {
   requests: number;
@@ -21,9 +25,11 @@ interface Sum {
   totalMs: number;
 }
 
-/** Follows the services of a cluster, with their traffic, volumes and events. It is the `ServiceSource` of the web page. */
+/** Follows the services of a cluster, with their traffic, history, volumes and events. It is the `ServiceSource` of the web page. */
 export class ServiceWatch {
   readonly #client: () => FleetClient;
+  readonly #history: HistoryWatch;
+  #services: readonly ServiceEntity[] = [];
   /** By service and time. */
   readonly #sums = new Map<string, Map<number, Sum>>();
   /** By machine: the time of its last sample. */
@@ -39,25 +45,41 @@ export class ServiceWatch {
   /** @param client returns the client of a fleetd that answers */
   constructor(client: () => FleetClient) {
     this.#client = client;
+    this.#history = new HistoryWatch(client);
   }
 
-  /** Waits neither for other machines nor for etcd: traffic, volumes and events come from earlier calls. Only with `isWatched` are all machines asked. */
+  /** Waits neither for other machines nor for etcd: traffic, history, volumes and events come from earlier calls. Only with `isWatched` are all machines asked. */
   async look(isWatched: boolean) {
     const client = this.#client();
     const [services, conditions] = await Promise.all([
       new ServicesClient(client).services(),
       isWatched ? client.conditions() : undefined,
     ]);
+    this.#services = services;
     // A failure is repaired by a later call.
-    if (isWatched && services.length > 0) this.#gatherTraffic().catch(() => {});
+    if (isWatched && services.length > 0) void Promise.allSettled([this.#gatherTraffic(), this.#history.gather()]);
     this.#readEvents().catch(() => {});
     if (isWatched && performance.now() >= this.#storageDueMs) void this.#readStorage();
     return {
-      services: services.map((service) => ({ ...service, traffic: this.#seriesOf(service.name) })),
+      services: services.map((service) => ({
+        ...service,
+        traffic: this.#seriesOf(service.name),
+        day: isWatched ? this.#history.summarize(service) : undefined,
+      })),
+      absences: this.#history.absences,
       events: this.#events.events,
       storage: this.#storage,
       conditions,
     };
+  }
+
+  readHistory(name: string) {
+    const service = this.#services.find((one) => one.name === name);
+    if (service === undefined) return undefined;
+    const none = Array.from({ length: POINTS }, () => null);
+    const { requests = none, errors = none, latencyMs = none } = this.#seriesOf(name) ?? {};
+    const startMs = (this.#endMs || findEndMs()) - POINTS * TRAFFIC_STEP_MS;
+    return this.#history.describe(service, { startMs, stepMs: TRAFFIC_STEP_MS, requests, errors, latencyMs });
   }
 
   /** Returns the function that reads the newest lines of all replicas. */
@@ -116,7 +138,7 @@ export class ServiceWatch {
   }
 
   async #gatherTraffic(): Promise<void> {
-    const endMs = Math.floor((Date.now() - LAG_MS) / TRAFFIC_STEP_MS) * TRAFFIC_STEP_MS;
+    const endMs = findEndMs();
     if (this.#isGathering || endMs === this.#endMs) return;
     this.#isGathering = true;
     using _ = { [Symbol.dispose]: () => (this.#isGathering = false) };
@@ -146,9 +168,7 @@ export class ServiceWatch {
   #seriesOf(service: string) {
     const sums = this.#sums.get(service);
     if (sums === undefined) return undefined;
-    // From the first traffic on, but at least a minute, so that a new service does not have a graph that is nearly empty.
-    const length = Math.max(12, Math.min(POINTS, 2 + (this.#endMs - Math.min(...sums.keys())) / TRAFFIC_STEP_MS));
-    const points = Array.from({ length }, (_, i) => sums.get(this.#endMs - (length - 1 - i) * TRAFFIC_STEP_MS));
+    const points = Array.from({ length: POINTS }, (_, i) => sums.get(this.#endMs - (POINTS - 1 - i) * TRAFFIC_STEP_MS));
     const rate = (field: "requests" | "errors") => points.map((sum) => (1_000 * (sum?.[field] ?? 0)) / TRAFFIC_STEP_MS);
     const latencyMs = points.map((sum) => (sum?.timed ? Math.round((10 * sum.totalMs) / sum.timed) / 10 : null));
     return { stepMs: TRAFFIC_STEP_MS, requests: rate("requests"), errors: rate("errors"), latencyMs };

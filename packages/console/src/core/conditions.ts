@@ -12,7 +12,7 @@ export interface ConditionState {
 }
 
 /** Returns the messages of one subject's problems, or undefined if it has none. */
-export function findProblem(conditions: readonly ConditionState[], kind: string, name: string): string | undefined {
+function findProblem(conditions: readonly ConditionState[], kind: string, name: string): string | undefined {
   const own = conditions.filter((one) => one.severity === "problem" && one.kind === kind && one.name === name);
   return own.map(({ message }) => message).join("; ") || undefined;
 }

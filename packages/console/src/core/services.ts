@@ -1,9 +1,11 @@
-import { type ConditionState, findProblem } from "./conditions.ts";
+import type { ConditionState } from "./conditions.ts";
+import { type DaySummary, presentDay } from "./history.ts";
 import type { Label, Tone } from "./page.ts";
 
 /** A service, as fleet's API describes it. */
 export interface ServiceState {
   readonly name: string;
+  readonly project: string;
   /** Such as `deploying` or `deployed`. A later release may add phases. */
   readonly phase: string;
   /** The revisions that the last deploy asked for, that the replicas are to have, and that was last deployed completely. */
@@ -12,6 +14,9 @@ export interface ServiceState {
   readonly goodRevision?: number;
   readonly image?: string;
   readonly isGlobal: boolean;
+  readonly isInMaintenance?: boolean;
+  /** Set after `fleetctl stop`, with the number of replicas that a start brings back. */
+  readonly stopped?: { readonly replicas: number };
   readonly wanted: number;
   readonly ready: number;
   /** Replica 0 is the surge replica. */
@@ -51,6 +56,7 @@ export interface ServiceState {
     readonly errors: readonly number[];
     readonly latencyMs: readonly (number | null)[];
   };
+  readonly day?: DaySummary;
 }
 
 export type ServiceAction = "scale" | "rollback" | "run";
@@ -65,8 +71,12 @@ export interface PageRow {
   readonly rollback?: number;
 }
 
-export interface PageService extends Pick<ServiceState, "name" | "wanted" | "traffic"> {
+export interface PageService extends Pick<ServiceState, "name" | "project" | "wanted"> {
   readonly status: Label;
+  /** The requests per second of the last minutes. Undefined without any. */
+  readonly requests: readonly number[] | undefined;
+  /** What has happened in the last 24 hours. */
+  readonly day: string;
   /** Such as `2 of 3 ready`. */
   readonly count: string;
   readonly version: string;
@@ -86,15 +96,18 @@ export interface PageService extends Pick<ServiceState, "name" | "wanted" | "tra
 /** In the order of the list. */
 const STATUSES = {
   down: "bad",
+  errors: "bad",
+  "not ready": "bad",
   "deploy failed": "bad",
   "run failed": "bad",
-  errors: "bad",
-  failing: "bad",
+  "has a problem": "bad",
   "no certificate": "bad",
   degraded: "busy",
   reverting: "busy",
   deploying: "busy",
   destroying: "busy",
+  maintenance: "busy",
+  warning: "busy",
   healthy: "good",
   running: "good",
   succeeded: "good",
@@ -103,8 +116,10 @@ const STATUSES = {
   stopped: "off",
 } as const satisfies Record<string, Tone>;
 
-/** Share of failed requests in the last steps from which a service has a problem. */
-const [ERRORS_MAX, ERROR_STEPS] = [0.05, 6];
+type Status = keyof typeof STATUSES;
+
+/** The number of steps of the traffic that show whether a service answers now. */
+const RECENT_STEPS = 6;
 const byName = new Intl.Collator("en", { numeric: true });
 
 /** Returns the services with problems first, and a label for each kind of problem. */
@@ -115,8 +130,12 @@ export function pageServices(
 ): { services: PageService[]; labels: Label[] } {
   const order = Object.keys(STATUSES);
   const rank = ({ status }: PageService) => Math.min(order.indexOf(status.text), order.indexOf("healthy"));
+  const byService = Map.groupBy(
+    conditions.filter(({ kind }) => kind === "service"),
+    ({ name }) => name,
+  );
   const services = states
-    .map((state) => pageService(state, canChange, findProblem(conditions, "service", state.name)))
+    .map((state) => pageService(state, canChange, byService.get(state.name) ?? []))
     .sort((a, b) => rank(a) - rank(b) || byName.compare(a.name, b.name));
   const kinds = Map.groupBy(
     services.filter(({ status }) => status.tone === "bad" || status.tone === "busy"),
@@ -131,24 +150,26 @@ export function pageServices(
   return { services, labels };
 }
 
-function pageService(state: ServiceState, canChange: boolean, problem: string | undefined): PageService {
-  const { name, wanted, ready, revision, goodRevision, image, job, phase, traffic } = state;
+function pageService(state: ServiceState, canChange: boolean, conditions: readonly ConditionState[]): PageService {
+  const { name, project, wanted, ready, revision, goodRevision, image, job, phase, traffic, day, stopped } = state;
   const momentary = statusOf(state);
-  // A replica in a crash loop looks healthy between two crashes.
-  const text = momentary === "healthy" && problem !== undefined ? "failing" : momentary;
+  const text = judge(momentary, conditions);
+  const reasons = text === momentary ? [] : conditions.map(({ message }) => `${capitalize(message)}.`);
   const isUrl = (endpoint: string) => Number(endpoint.includes("://"));
   return {
     name,
+    project,
     wanted,
-    traffic,
+    requests: traffic?.requests,
+    day: day === undefined ? "" : presentDay(day),
     status: { text, tone: STATUSES[text] },
-    count: job === undefined ? `${ready} of ${wanted} ready` : "job",
+    count: job === undefined ? `${ready} of ${stopped?.replicas ?? wanted} ready` : "job",
     version: `revision ${revision}${image === undefined ? "" : ` · ${image.replace(/(@sha256:\w{8})\w+/, "$1")}`}`,
     endpoints:
       job === undefined
         ? state.endpoints.toSorted((a, b) => isUrl(b) - isUrl(a))
         : [job.schedule ?? "once for each revision"],
-    note: noteOf(state),
+    note: [...reasons, noteOf(state)].join(" ").trim(),
     progress: phase === "deploying" && wanted > 0 ? updatedOf(state) / wanted : undefined,
     isJob: job !== undefined,
     rows: rowsOf(state),
@@ -169,7 +190,7 @@ function pageService(state: ServiceState, canChange: boolean, problem: string | 
         rollback,
       };
     }),
-    action: !canChange || state.isGlobal ? undefined : job === undefined ? "scale" : "run",
+    action: !canChange || state.isGlobal || stopped !== undefined ? undefined : job === undefined ? "scale" : "run",
   };
 }
 
@@ -181,19 +202,36 @@ const updatedOf = ({ replicas, revision, wanted }: ServiceState): number =>
   );
 const lastEnded = ({ job }: ServiceState) => job?.runs.findLast(({ end }) => end !== undefined);
 
-function statusOf(state: ServiceState): keyof typeof STATUSES {
+const capitalize = (text: string) =>
+  text.replace(/^\p{Ll}+(?= )/u, (word) => word.charAt(0).toUpperCase() + word.slice(1));
+
+/** Only the cluster's conditions judge a service's errors and crashes, so that the page agrees with `fleetctl status` and the notifications. */
+function judge(momentary: Status, conditions: readonly ConditionState[]): Status {
+  const problems = conditions.filter(({ severity }) => severity === "problem");
+  const tone = STATUSES[momentary];
+  if (momentary !== "down" && problems.some(({ type }) => type === "ServiceErrors")) return "errors";
+  if (tone === "bad" || tone === "busy") return momentary;
+  if (problems.length > 0) return "has a problem";
+  return conditions.length > 0 && tone === "good" ? "warning" : momentary;
+}
+
+/** Returns what the record and the replicas of a service show at this moment. */
+function statusOf(state: ServiceState): Status {
   const { phase, wanted, ready, replicas, failure, job, traffic, certificates } = state;
-  const recent = (values: readonly number[] = []) => values.slice(-ERROR_STEPS).reduce((sum, value) => sum + value, 0);
+  const recent = (values: readonly number[] = []) => values.slice(-RECENT_STEPS).reduce((sum, value) => sum + value, 0);
   if (phase === "destroying" || (phase === "deploying" && state.goodRevision === undefined)) return phase;
-  if (wanted > 0 && !replicas.some(({ condition }) => condition === "ready")) return "down";
+  if (state.stopped !== undefined) return "stopped";
+  // The last replica keeps its traffic when it fails its check, and may well answer it.
+  if (wanted > 0 && !replicas.some(({ condition }) => condition === "ready"))
+    return recent(traffic?.requests) > 2 * recent(traffic?.errors) && !state.isInMaintenance ? "not ready" : "down";
   if (phase === "deploying" || phase === "reverting") return phase;
   if (ready < wanted) return "degraded";
   if (failure !== undefined) return "deploy failed";
   if (lastEnded(state)?.end?.failure !== undefined) return "run failed";
   if (job !== undefined)
     return job.runs.length === 0 ? "scheduled" : job.runs.at(-1)?.end === undefined ? "running" : "succeeded";
-  if (recent(traffic?.errors) > ERRORS_MAX * recent(traffic?.requests)) return "errors";
   if (certificates.some(({ error }) => error !== undefined)) return "no certificate";
+  if (state.isInMaintenance === true) return "maintenance";
   if (replicas.some(({ isCompleted }) => isCompleted)) return "completed";
   return wanted === 0 ? "stopped" : "healthy";
 }

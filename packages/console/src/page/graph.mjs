@@ -1,56 +1,59 @@
-/** @import { PageService } from "../core/services.ts" */
-import { each, find, fromTemplate, setText } from "./dom.mjs";
+/** @import { Series } from "../core/history.ts" */
 
-const GRAPHS = /** @type {const} */ ([
-  { field: "requests", title: "Requests", unit: "/s" },
-  { field: "errors", title: "Errors", unit: "/s" },
-  { field: "latencyMs", title: "Latency", unit: " ms" },
-]);
 const numbers = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
 
 /**
- * Draws requests, errors and latency, each with its last and its highest value.
- * @param {HTMLElement} parent
- * @param {PageService["traffic"]} traffic
+ * Formats a figure with three digits. Smaller ones than a thousandth would only be noise.
+ * @param {number} value
  */
-export function drawGraphs(parent, traffic) {
-  parent.hidden = traffic === undefined;
-  if (traffic === undefined) return;
-  const minutes = Math.round((traffic.requests.length * traffic.stepMs) / 60_000);
-  each(
-    parent,
-    GRAPHS.filter(({ field }) => traffic[field].some((value) => value !== null)),
-    ({ field }) => field,
-    () => fromTemplate("graph-template"),
-    (figure, { field, title, unit }) => {
-      const highest = drawLine(figure, traffic[field], unit);
-      figure.classList.toggle("alarming", field === "errors" && highest > 0);
-      setText(find(figure, ".title"), title);
-      setText(find(figure, ".scale"), `peak ${numbers.format(highest)}${unit} in ${minutes} min`);
-    },
+export const formatNumber = (value) => (value > 0 && value < 0.001 ? "<0.001" : numbers.format(value));
+
+/** @param {number} bytes */
+export function formatBytes(bytes) {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const exponent = Math.max(
+    0,
+    units.findLastIndex((_, i) => bytes >= 1_024 ** i),
   );
+  return `${numbers.format(bytes / 1_024 ** exponent)} ${units[exponent]}`;
+}
+
+/** @param {Series} values */
+export const findHighest = (values) => Math.max(0, ...values.map(Number));
+
+/**
+ * Returns the distance of a value from the top of a graph, in percent.
+ * @param {number} value
+ * @param {number} top the value at the top
+ */
+export const placeValue = (value, top) => (100 - (95 * value) / (top || 1)).toFixed(1);
+
+/**
+ * @param {Element} parent
+ * @param {string} selector
+ * @param {string} path
+ */
+export function setPath(parent, selector, path) {
+  parent.querySelector(selector)?.setAttribute("d", path);
 }
 
 /**
- * Draws values from 0 to the highest one, which it returns. The line has a gap where a value is missing.
+ * Draws each value in the middle of its step. The line has a gap where a value is missing.
  * @param {HTMLElement} parent
- * @param {readonly (number | null)[]} values
- * @param {string} unit
+ * @param {Series} values
+ * @param {number} top the value at the top
  */
-export function drawLine(parent, values, unit) {
-  const highest = Math.max(0, ...values.map(Number));
+export function drawLine(parent, values, top = findHighest(values)) {
+  const x = (/** @type {number} */ i) => ((100 * i) / values.length).toFixed(2);
   let [line, area] = ["", ""];
   for (const [i, value] of values.entries()) {
     if (value === null) continue;
-    const x = ((100 * i) / (values.length - 1)).toFixed(1);
-    const point = `${x},${(100 - (95 * value) / (highest || 1)).toFixed(1)}`;
+    const y = placeValue(value, top);
     const [isFirst, isLast] = [values[i - 1], values[i + 1]].map((other) => typeof other !== "number");
-    line += `${isFirst ? `M${point}` : ""}L${point}`;
-    area += `${isFirst ? `M${x},100` : ""}L${point}${isLast ? "V100Z" : ""}`;
+    const rest = `L${x(i + 0.5)},${y}${isLast ? `H${x(i + 1)}` : ""}`;
+    line += `${isFirst ? `M${x(i)},${y}` : ""}${rest}`;
+    area += `${isFirst ? `M${x(i)},100V${y}` : ""}${rest}${isLast ? "V100Z" : ""}`;
   }
-  parent.querySelector(".line")?.setAttribute("d", line);
-  parent.querySelector(".area")?.setAttribute("d", area);
-  const last = values.at(-1);
-  setText(find(parent, ".value"), typeof last === "number" ? numbers.format(last) + unit : "");
-  return highest;
+  setPath(parent, ".line", line);
+  setPath(parent, ".area", area);
 }

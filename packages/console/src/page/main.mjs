@@ -10,7 +10,7 @@ import { drawVolumes } from "./volumes.mjs";
 
 /** @import { PageService } from "../core/services.ts" */
 /** @import { PageStorage } from "../core/volumes.ts" */
-/** @typedef {{ readonly services: readonly PageService[], readonly storage: PageStorage, readonly conditions: readonly Label[], readonly changes: readonly { readonly atMs: number, readonly text: string }[] }} Changes */
+/** @typedef {{ readonly services: readonly PageService[], readonly storage: PageStorage, readonly conditions: readonly Label[], readonly absences: readonly Label[], readonly changes: readonly { readonly atMs: number, readonly text: string }[] }} Changes */
 
 /** @type {(Page & Changes) | { readonly problem: string } | undefined} */
 let last;
@@ -36,13 +36,14 @@ function draw(page) {
     },
   );
   byId("conditions-section").hidden = page.conditions.length === 0;
-  each(
-    byId("conditions"),
-    page.conditions,
-    (_, i) => String(i),
-    () => document.createElement("li"),
-    setLabel,
-  );
+  for (const id of /** @type {const} */ (["conditions", "absences"]))
+    each(
+      byId(id),
+      page[id],
+      (_, i) => String(i),
+      () => document.createElement("li"),
+      setLabel,
+    );
   drawServices(shown.services);
   drawVolumes(page.storage);
   drawMap(shown);

@@ -2,6 +2,7 @@ import { byId, setText } from "./dom.mjs";
 
 /** The printed URL carries the token after "#", which browsers send to no server by themselves. */
 const token = new URLSearchParams(location.hash.slice(1)).get("token") ?? "";
+const headers = { Authorization: `Bearer ${token}` };
 
 /**
  * Problems by their subjects, so that the success of one does not hide the problem of another.
@@ -53,12 +54,27 @@ async function explain(source, path, url) {
 }
 
 /**
+ * Fetches one JSON value. Returns undefined after a failure, which the stream of events reports if it lasts.
+ * @template Value
+ * @param {"history"} path
+ * @param {Record<string, string>} query
+ * @returns {Promise<Value | undefined>}
+ */
+export async function read(path, query) {
+  try {
+    const response = await fetch(`${path}?${new URLSearchParams(query)}`, { headers });
+    return response.ok ? await response.json() : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
  * Controls a machine, a unit or a service.
  * @param {"act" | "control" | "service"} path
  * @param {Record<string, string>} query
  */
 export async function act(path, query) {
-  const headers = { Authorization: `Bearer ${token}` };
   notice("act", await answerOf(`${path}?${new URLSearchParams(query)}`, { method: "POST", headers }));
 }
 

@@ -1,8 +1,9 @@
 /** @import { PageRow, PageService } from "../core/services.ts" */
 import { byId, each, find, fromTemplate, setLabel, setText } from "./dom.mjs";
-import { drawGraphs, drawLine } from "./graph.mjs";
+import { drawLine, formatNumber } from "./graph.mjs";
 import { openLog } from "./log.mjs";
 import { act } from "./server.mjs";
+import { TimelineView } from "./timeline.mjs";
 
 /** A longer list is cut, so that the machines stay within reach. Problems come first, so they are seen. */
 const LISTED_MAX = 12;
@@ -19,6 +20,8 @@ const search = /** @type {HTMLInputElement} */ (byId("services-search"));
  * @type {Map<string, boolean>}
  */
 const opened = new Map();
+/** @type {WeakMap<HTMLElement, TimelineView>} */
+const timelines = new WeakMap();
 /** @type {readonly PageService[]} */
 let last = [];
 let showsAll = false;
@@ -33,8 +36,8 @@ byId("services-more").addEventListener("click", () => {
 export function drawServices(services) {
   last = services;
   const wanted = search.value.trim().toLowerCase();
-  const found = services.filter(({ name, status, version, endpoints }) =>
-    [name, status.text, version, ...endpoints].join(" ").toLowerCase().includes(wanted),
+  const found = services.filter(({ name, project, status, version, day, endpoints }) =>
+    [name, project, status.text, version, day, ...endpoints].join(" ").toLowerCase().includes(wanted),
   );
   for (const { name } of services) if (!opened.has(name)) opened.set(name, services.length === 1);
   byId("services-section").hidden = services.length === 0;
@@ -42,12 +45,21 @@ export function drawServices(services) {
   setText(byId("services-title"), wanted === "" ? "Services" : `Services: ${found.length} of ${services.length}`);
   byId("services-more").hidden = found.length <= LISTED_MAX;
   setText(byId("services-more"), showsAll ? "Show fewer" : `Show all ${found.length}`);
+  const listed = found.filter(({ name }, i) => showsAll || i < LISTED_MAX || opened.get(name));
+  const sizes = Map.groupBy(services, ({ project }) => project);
+  // The project with the worst service comes first.
   each(
     byId("services"),
-    found.filter(({ name }, i) => showsAll || i < LISTED_MAX || opened.get(name)),
-    ({ name }) => name,
-    createService,
-    drawService,
+    [...Map.groupBy(listed, ({ project }) => project)],
+    ([project]) => project,
+    () => fromTemplate("project-template"),
+    (item, [project, members]) => {
+      const size = sizes.get(project)?.length ?? 0;
+      setText(find(item, ".project-name"), project);
+      const share = members.length === size ? "" : `${members.length} of `;
+      setText(find(item, ".project-size"), `${share}${size} ${size === 1 ? "service" : "services"}`);
+      each(find(item, "ul"), members, ({ name }) => name, createService, drawService);
+    },
   );
 }
 
@@ -59,6 +71,7 @@ function createService({ name }) {
     opened.set(name, !opened.get(name));
     drawServices(last);
   });
+  timelines.set(item, new TimelineView(find(item, ".timeline"), name));
   log.addEventListener("click", () => openLog(`Logs of ${name}`, { service: name }, log));
   form.addEventListener("submit", (event) => {
     event.preventDefault();
@@ -72,7 +85,7 @@ function createService({ name }) {
  * @param {HTMLElement} item
  * @param {PageService} service
  */
-function drawService(item, { name, status, count, version, endpoints, traffic, note, progress, ...details }) {
+function drawService(item, { name, status, count, version, endpoints, requests, day, note, progress, ...details }) {
   const isOpen = opened.get(name) === true;
   item.dataset["tone"] = status.tone;
   setText(find(item, ".service-name"), name);
@@ -87,15 +100,17 @@ function drawService(item, { name, status, count, version, endpoints, traffic, n
     createEndpoint,
     () => {},
   );
-  find(item, ".sparkline").hidden = isOpen || traffic === undefined;
-  drawLine(find(item, ".sparkline"), traffic?.requests ?? [], "/s");
+  find(item, ".sparkline").hidden = isOpen || requests === undefined;
+  drawLine(find(item, ".sparkline"), requests ?? []);
+  setText(find(item, ".sparkline .value"), `${formatNumber(requests?.at(-1) ?? 0)}/s`);
+  setText(find(item, ".day"), day);
   find(item, ".note").hidden = note === "";
   setText(find(item, ".note span"), note);
   Object.assign(find(item, "progress"), { hidden: progress === undefined, value: progress ?? 0 });
   find(item, ".details").hidden = !isOpen;
   if (!isOpen) return;
   const { action, wanted, isJob, rows, history } = details;
-  drawGraphs(find(item, ".graphs"), traffic);
+  void timelines.get(item)?.show();
   setText(find(item, ".rows-title"), isJob ? "Runs" : "Replicas");
   drawRows(find(item, ".replicas"), name, rows);
   drawRows(find(item, ".history"), name, history);
