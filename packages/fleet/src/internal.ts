@@ -1,7 +1,7 @@
 // For `@keelson/services` and fleetd. These names may change with the code that uses them.
 export type { UnitHooks } from "./agent/hooks.ts";
 export { Leases } from "./agent/leases.ts";
-export { containerHealth } from "./agent/state.ts";
+export { containerHealth, hasCheckTimedOut } from "./agent/state.ts";
 export { shownMetadata } from "./api/entities.ts";
 export { requireJson } from "./api/http.ts";
 export type { CheckedCall } from "./api/project-access.ts";

@@ -4,14 +4,20 @@ import type { Unit } from "../core/agent/model.ts";
 import { hasStarted } from "../core/agent/step.ts";
 import type { Health, HealthReport, StateRecord } from "../registry/records.ts";
 
+const CHECK_STATUS = /^(starting|healthy|unhealthy)(?:, \d+ failed health checks)?(, the last one timed out)?$/;
+
 /** State of a unit that the unit manager does not hold. */
 const NOT_LOADED = { loadState: "not-found", activeState: "inactive", subState: "dead", isLaunched: false } as const;
 
 /** Returns the result of a container's health checks, which its service reports as its status text. */
 export function containerHealth({ activeState, statusText = "" }: UnitStatus): Health | undefined {
   if (activeState !== "active" && activeState !== "activating") return undefined;
-  return /^(starting|healthy|unhealthy)(?:, \d+ failed health checks)?$/.exec(statusText)?.[1] as Health | undefined;
+  return CHECK_STATUS.exec(statusText)?.[1] as Health | undefined;
 }
+
+/** Reports whether the last health check of an unhealthy container has run into its timeout, as opposed to ending with an error. */
+export const hasCheckTimedOut = ({ statusText = "" }: UnitStatus): boolean =>
+  CHECK_STATUS.exec(statusText)?.[2] !== undefined;
 
 /** Returns the state to publish; undefined if there is none. `report` is that of a replica. */
 export function stateOf(unit: Unit, machineId: MachineId, report: HealthReport | undefined): StateRecord | undefined {
