@@ -47,6 +47,8 @@ const chain =
     for (const step of steps) await step(cluster);
   };
 const repeat = (command: string) => `systemd-run -q --collect -u fault sh -c 'while sleep 0.5; do ${command}; done'`;
+const visitFrom = (address: string) =>
+  `curl -so /dev/null --interface ${address} -H Host:web.test 127.0.0.1/cgi-bin/app`;
 const filter = (hook: "input" | "forward", names: readonly string[], rules: string) => ({
   inject: on(names, `nft 'table inet fault { chain ${hook} { type filter hook ${hook} priority 0; ${rules}; }; }'`),
   repair: on(names, "nft delete table inet fault"),
@@ -108,8 +110,12 @@ export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
   "an application that answers with 500": {
     type: "ServiceErrors",
     cause: /most of its requests fail/,
-    inject: operate("fleetctl exec web -- busybox touch /tmp/broken"),
-    repair: operate("fleetctl exec web -- busybox rm /tmp/broken"),
+    // The errors of a single client would count only after three minutes.
+    inject: chain(
+      operate("fleetctl exec web -- busybox touch /tmp/broken"),
+      on(["m1"], repeat(["127.0.0.2", "127.0.0.3"].map(visitFrom).join("; "))),
+    ),
+    repair: chain(on(["m1"], "systemctl stop fault"), operate("fleetctl exec web -- busybox rm /tmp/broken")),
   },
   "a hung proxy": { type: "AgentDown", cause: /fleet-proxy hangs/, ...stall("m2", "fleet-proxy") },
   "a hung etcd member": { type: "AgentDown", cause: /its etcd member is down/, ...stall("m3", "etcd") },

@@ -1,48 +1,93 @@
-import {
-  type FailedCheck,
-  type FailedChecks,
-  ProxyError,
-  type ResponseCounts,
-  type ResponsesBySlot,
-  type Traffic,
-} from "./port.ts";
+import { type Outcomes, sumOutcomes } from "./core/outcomes.ts";
+import type { FailureLog, Incident } from "./failure-log.ts";
+import { type FailedCheck, type FailedChecks, type OutcomesBySlot, ProxyError, type Traffic } from "./port.ts";
 
-/** Sums the statistics of the backends on the callers' side, by service. Source: HAProxy's management guide, "CSV format". */
-export function parseTraffic(csv: string): Map<string, Traffic> {
-  const [head = [], ...rows] = csv.split("\n").map((line) => line.split(","));
-  if (!head.includes("stot")) throw new ProxyError("HAProxy has no statistics");
-  const field = (row: readonly string[], name: string) => Number(row[head.indexOf(name)]) || 0;
-  const sum = (some: readonly string[][], valueOf: (row: string[]) => number) =>
-    some.reduce((total, row) => total + valueOf(row), 0);
+/** The backends through which requests enter the cluster, and those that contain the replicas on this machine. */
+const [ENTRY, LOCAL] = [/^(?:to|get|here)-(.+)-\w+$/, /^(?:at|open|here)-(.+)-\w+$/];
+
+interface Row {
+  readonly backend: string;
+  readonly server: string;
+  readonly isHttp: boolean;
+  readonly count: (column: string) => number;
+}
+
+/** Source: HAProxy's management guide, "CSV format". The answers to several commands repeat the header. */
+function parseRows(csv: string): Row[] {
+  const rows = csv.split("\n").map((line) => line.split(","));
+  const head = rows.find((row) => row.includes("stot")) ?? [];
+  const columns = new Map(head.map((name, i) => [name, i]));
+  return rows.map((row) => ({
+    backend: row[0] ?? "",
+    server: row[1] ?? "",
+    isHttp: row[columns.get("mode") ?? -1] === "http",
+    count: (column) => Number(row[columns.get(column) ?? -1]) || 0,
+  }));
+}
+
+function readOutcomes({ server, isHttp, count }: Row): Partial<Outcomes> {
+  const common = { requests: count("stot"), open: count("scur"), bytes: count("bout") };
+  if (!isHttp) return { ...common, answered: count("stot") - count("econ"), failed: count("econ") };
+  // A backend counts a request whose client has left as one with status 400, while a server counts only what it has received.
+  // `cli_abrt` also includes the responses that a client has cut short, so a backend may have answered more than this.
+  const refused = Math.max(0, count("hrsp_4xx") - (server === "BACKEND" ? count("cli_abrt") : 0));
+  // Interim responses are left out, because a final one follows.
+  return { ...common, answered: count("hrsp_2xx") + count("hrsp_3xx") + refused, failed: count("hrsp_5xx") };
+}
+
+/** Sums the statistics of the backends on the callers' side, by service. */
+export function parseTraffic(csv: string, log: FailureLog): Map<string, Traffic> {
+  if (!csv.includes(",stot,")) throw new ProxyError("HAProxy has no statistics");
   const found = new Map<string, Traffic>();
-  for (const [service, own] of Map.groupBy(rows, ([backend = ""]) => /^(?:to|get|here)-(.+)-\w+$/.exec(backend)?.[1])) {
+  for (const [service, own] of Map.groupBy(parseRows(csv), ({ backend }) => ENTRY.exec(backend)?.[1])) {
     if (service === undefined) continue;
-    const http = own.filter((row) => row[head.indexOf("mode")] === "http");
-    const count = sum(http, (row) => field(row, "stot"));
-    found.set(service, {
-      requests: sum(own, (row) => field(row, "stot")),
-      errors: sum(own, (row) => field(row, http.includes(row) ? "hrsp_5xx" : "econ")),
-      latencyMs: count === 0 ? undefined : sum(http, (row) => field(row, "rtime") * field(row, "stot")) / count,
-    });
+    const http = own.filter(({ isHttp }) => isHttp);
+    const requests = http.reduce((sum, { count }) => sum + count("stot"), 0);
+    const totalMs = http.reduce((sum, { count }) => sum + count("rtime") * count("stot"), 0);
+    const latencyMs = requests === 0 ? undefined : totalMs / requests;
+    found.set(service, { ...sumOutcomes(own.map(readOutcomes)), ...log.read(service), latencyMs });
   }
   return found;
 }
 
-/** Sums the responses in the statistics of the servers that are replicas on this machine. */
-export function parseResponses(csv: string): ResponsesBySlot {
-  const rows = csv.split("\n").map((line) => line.split(","));
-  const first = rows.find((row) => row.includes("hrsp_1xx"))?.indexOf("hrsp_1xx") ?? 0;
-  const found = new Map<string, Map<number, ResponseCounts>>();
-  for (const row of rows) {
-    const [, service, slot] = /^(?:at|open|here)-(.+)-h\d+ r(\d+)$/.exec(`${row[0]} ${row[1]}`) ?? [];
-    if (service === undefined) continue;
-    // Interim responses are left out, because a final one follows.
-    const [ok = 0, redirected = 0, refused = 0, failed = 0] = row.slice(first + 1, first + 5).map(Number);
+/** Sums the statistics of the servers that are replicas on this machine. */
+export function parseOutcomes(csv: string, log: FailureLog): OutcomesBySlot {
+  const found = new Map<string, Map<number, Outcomes>>();
+  for (const row of parseRows(csv)) {
+    const [service, slot] = [LOCAL.exec(row.backend)?.[1], parseSlot(row.server)];
+    if (service === undefined || slot === undefined) continue;
     const slots = found.getOrInsertComputed(service, () => new Map());
-    const { responses = 0, errors = 0 } = slots.get(Number(slot)) ?? {};
-    slots.set(Number(slot), { responses: responses + ok + redirected + refused + failed, errors: errors + failed });
+    slots.set(
+      slot,
+      sumOutcomes([slots.get(slot) ?? { abandoned: log.countAbandoned(service, slot) }, readOutcomes(row)]),
+    );
   }
   return found;
+}
+
+const parseSlot = (server: string): number | undefined => (/^r\d+$/.test(server) ? Number(server.slice(1)) : undefined);
+
+/** Parses a line with `INCIDENT_FORMAT`. HAProxy also logs a request that it has retried with success, for which this returns undefined. */
+export function parseIncident(line: string): Incident | undefined {
+  const fields = /\[incident (\S+(?: \S+){8})\]/.exec(line)?.[1]?.split(" ") ?? [];
+  const [atMs, backend = "", server = "", state = "", status, tookMs, peer = "", client, target] = fields.map(
+    (field) => (field === "-" ? undefined : field),
+  );
+  const [entered, reached] = [ENTRY.exec(backend)?.[1], LOCAL.exec(backend)?.[1]];
+  const service = entered ?? reached;
+  // The first letter of the state says who has ended the request, and the second one in which phase.
+  const hasLeft = state.startsWith("C") && tookMs !== undefined && (status ?? "400") === "400";
+  const hasFailed = tookMs === undefined ? /^[Ss]C/.test(state) : Number(status) >= 500;
+  if (service === undefined || !(hasLeft || hasFailed)) return undefined;
+  return {
+    atMs: Number(atMs),
+    service,
+    isEntry: entered !== undefined,
+    slot: reached === undefined ? undefined : parseSlot(server),
+    client: client ?? peer,
+    target,
+    waitedMs: hasLeft ? Number(tookMs) : undefined,
+  };
 }
 
 /** Returns the replicas on this machine that are down in the statistics of their servers. */

@@ -1,5 +1,5 @@
 import { mkdir } from "node:fs/promises";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -8,18 +8,19 @@ import { replaceFile } from "@keelson/host/files";
 import { pathExists, readOptional } from "@keelson/host/optional";
 import { listLocalBackends } from "./core/backends.ts";
 import { COMMAND_BYTES_MAX, type ConfirmedCommand, diffCertificates } from "./core/certificates.ts";
-import { ALERTS, ingressPorts, WORKER_SOCKET } from "./core/frontends.ts";
+import { ALERTS, INCIDENTS, ingressPorts, WORKER_SOCKET } from "./core/frontends.ts";
 import { type HaproxyState, haproxyCommands, haproxyFiles, haproxyState } from "./core/haproxy-state.ts";
 import { MACHINE_SLOTS_FILE } from "./core/machine-checks.ts";
-import { hasLocalReplica, isHttp, PEER_PORT, type ProxyKeys, type RouteId, type Table } from "./core/table.ts";
+import { hasLocalReplica, PEER_PORT, type ProxyKeys, type RouteId, type Table } from "./core/table.ts";
 import { ConfigDirectory } from "./directory.ts";
-import { parseFailedChecks, parseResponses, parseTraffic } from "./haproxy-stats.ts";
+import { FailureLog } from "./failure-log.ts";
+import { parseFailedChecks, parseIncident, parseOutcomes, parseTraffic } from "./haproxy-stats.ts";
 import {
+  type OutcomesBySlot,
   type Proxy,
   type ProxyChecks,
   ProxyError,
   type ProxyStatus,
-  type ResponsesBySlot,
   type Traffic,
 } from "./port.ts";
 import { listeningPorts } from "./proc-net.ts";
@@ -38,6 +39,8 @@ const MASTER_SOCKET = "master.sock";
 const ANSWER_MS = 20_000;
 const RELOAD_MS = 60_000;
 const POLL_MS = 25;
+/** The pause after each chunk of incidents. During a flood of them, HAProxy drops what fleetd has no time for. */
+const INCIDENTS_REST_MS = 50;
 const COMMANDS_PER_LINE = 20;
 /** What `set server addr` answers. All other commands answer only with errors. */
 const ADDRESS_CHANGED = /^(?:.*changed from|no need to change|nothing changed).*$/gm;
@@ -59,6 +62,9 @@ export class Haproxy implements Proxy {
   #applied: HaproxyState | undefined;
   #services: Table["services"] = [];
   #isWatched = false;
+  readonly #failures = new FailureLog();
+  /** Up to this time, the incidents have been counted. */
+  #countedMs = Date.now();
 
   constructor(options: HaproxyOptions) {
     this.#options = options;
@@ -84,6 +90,7 @@ export class Haproxy implements Proxy {
     const machines = this.#applied?.machines ?? (await readOptional(join(directory, MACHINE_SLOTS_FILE)))?.split("\n");
     const state = haproxyState(table, keys, host, machines);
     this.#services = table.services;
+    this.#failures.keep(new Set(table.services.map(({ name }) => name)));
     const commands = this.#applied && haproxyCommands(this.#applied, state);
     const renewals = diffCertificates((this.#applied ?? state).certificates, state.certificates, directory);
     if (commands?.length === 0 && renewals.length === 0 && isRunning) return { peerPort: PEER_PORT, takenPorts };
@@ -122,16 +129,14 @@ export class Haproxy implements Proxy {
     return (await this.#ask(commands)).matchAll(/ conn_cur=(\d+)/g).reduce((sum, [, count]) => sum + Number(count), 0);
   }
 
-  async countResponses(expected?: ReadonlySet<string>): Promise<ResponsesBySlot> {
+  async countOutcomes(routes: ReadonlyMap<string, readonly RouteId[]>): Promise<OutcomesBySlot> {
     // The statistics of all backends would be megabytes in a large cluster.
-    const backends = this.#services
-      .filter((service) => expected?.has(service.name) === true || hasLocalReplica(service))
-      .flatMap(({ name, routes }) => routes.flatMap(({ id }) => (isHttp(id) ? listLocalBackends(name, id) : [])));
-    return parseResponses(await this.#listServers(backends));
+    const backends = [...routes].flatMap(([name, ids]) => ids.flatMap((id) => listLocalBackends(name, id)));
+    return parseOutcomes(await this.#listServers(backends), this.#failures);
   }
 
   async traffic(): Promise<ReadonlyMap<string, Traffic>> {
-    return parseTraffic(await this.#ask(["show stat -1 2 -1"], WORKER_SOCKET));
+    return parseTraffic(await this.#ask(["show stat -1 2 -1"], WORKER_SOCKET), this.#failures);
   }
 
   #listServers(backends: readonly string[]): Promise<string> {
@@ -151,10 +156,30 @@ export class Haproxy implements Proxy {
       this.#isWatched = true;
       fn();
     });
+    const incidents = open(WORKER_SOCKET);
+    // The other two sockets notice when the proxy has gone.
+    this.#countIncidents(incidents).catch(() => {});
     const sockets = [master.resume(), worker];
     await new Promise((resolve) => sockets.map((socket) => socket.on("error", () => {}).on("close", resolve)));
-    for (const socket of sockets) socket.destroy();
+    for (const socket of [...sockets, incidents]) socket.destroy();
     this.#isWatched = false;
+  }
+
+  async #countIncidents(socket: Socket): Promise<void> {
+    // HAProxy first repeats what it has noted before this subscription.
+    const afterMs = Math.min(this.#countedMs, Date.now());
+    let rest = "";
+    socket.setEncoding("latin1").write(`show events ${INCIDENTS} -w\n`);
+    for await (const chunk of socket) {
+      const lines = `${rest}${chunk}`.split("\n");
+      rest = lines.pop() ?? "";
+      for (const incident of lines.map(parseIncident)) {
+        if (incident === undefined || incident.atMs <= afterMs) continue;
+        this.#failures.add(incident);
+        this.#countedMs = incident.atMs;
+      }
+      await delay(INCIDENTS_REST_MS);
+    }
   }
 
   async #send(commands: readonly string[]): Promise<void> {

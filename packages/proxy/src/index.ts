@@ -11,11 +11,12 @@ export {
 export {
   type FailedCheck,
   type FailedChecks,
+  type Failure,
+  type OutcomesBySlot,
   type Proxy,
   type ProxyChecks,
   ProxyError,
   type ProxyStatus,
-  type ResponsesBySlot,
   type Traffic,
 } from "./port.ts";
 export {

@@ -1,4 +1,5 @@
 import { CoreError } from "@keelson/types";
+import type { Outcomes } from "./core/outcomes.ts";
 import type { ProxyKeys, RouteId, Table } from "./core/table.ts";
 
 /** The proxy does not run, or has not taken a table. */
@@ -15,25 +16,27 @@ export interface ProxyStatus {
   readonly problem?: string;
 }
 
-/** What callers on one machine, and clients of its ingress, have sent to a service. */
-export interface Traffic {
-  /** HTTP requests and TCP connections. */
-  readonly requests: number;
-  /** Those with a status of 500 or more, or that reached no replica. */
-  readonly errors: number;
+/** A request that has failed or was abandoned. */
+export interface Failure {
+  /** By the wall clock. */
+  readonly atMs: number;
+  readonly client: string;
+  /** See `generalizePath`. Undefined for a TCP connection. */
+  readonly path?: string;
+}
+
+/** What callers on one machine, and clients of its ingress, have sent to a service. A request is answered only when its response has ended. */
+export interface Traffic extends Outcomes {
   /** Moving average of the time until the headers of a response. Undefined without HTTP. */
   readonly latencyMs?: number;
+  /** The total time for which the clients of the abandoned requests have waited. */
+  readonly waitedMs: number;
+  /** The latest failure for each of some combinations of a client and a path. */
+  readonly failures: readonly Failure[];
 }
 
-/** The HTTP responses that one replica has sent. */
-export interface ResponseCounts {
-  readonly responses: number;
-  /** The number of them with a status of 500 or more. */
-  readonly errors: number;
-}
-
-/** Responses by service and slot. */
-export type ResponsesBySlot = ReadonlyMap<string, ReadonlyMap<number, ResponseCounts>>;
+/** The outcomes of replicas, by service and slot. */
+export type OutcomesBySlot = ReadonlyMap<string, ReadonlyMap<number, Outcomes>>;
 
 /** How a replica has failed its health check. */
 export type FailedCheck = "refused" | "timeout" | "error";
@@ -43,7 +46,7 @@ export type FailedChecks = ReadonlyMap<string, ReadonlyMap<number, FailedCheck>>
 
 /** The health checks that a proxy makes of the replicas on its machine. */
 export interface ProxyChecks {
-  /** Calls `fn` once it has subscribed, and then whenever a check may have failed. Resolves when the proxy stops or reloads, or when the signal aborts. */
+  /** Calls `fn` once it has subscribed, and then whenever a check may have failed. Resolves when the proxy stops or reloads, or when the signal aborts. Abandoned requests are counted only meanwhile. */
   watch(fn: () => void, signal: AbortSignal): Promise<void>;
   /** @throws ProxyError */
   readFailed(): Promise<FailedChecks>;
@@ -60,12 +63,11 @@ export interface Proxy {
   /** Returns how many sessions of a service's replicas on this machine are upgraded connections, such as WebSockets. Missing if the proxy supports none. @throws ProxyError */
   countUpgraded?(service: string, routes: readonly RouteId[]): Promise<number>;
   /**
-   * Returns the responses of this machine's replicas since the last start or reload. A slot keeps counting when its replica is replaced.
+   * Returns the outcomes of this machine's replicas on some routes of some services. A slot keeps counting when its replica is replaced.
    *
-   * @param expected services to include even if none of their replicas on this machine gets traffic at the moment
    * @throws ProxyError
    */
-  countResponses?(expected?: ReadonlySet<string>): Promise<ResponsesBySlot>;
+  countOutcomes?(routes: ReadonlyMap<string, readonly RouteId[]>): Promise<OutcomesBySlot>;
   /** Returns the IPv4 addresses that the machine has, without the floating address. Missing if the proxy cannot hold one. */
   listOwnAddresses?(): Promise<string[]>;
   /** Returns the traffic since the last start or reload, by service. @throws ProxyError */

@@ -1,7 +1,7 @@
 import { formatErrorChain } from "@keelson/types";
 import type { ProxyKeys, RouteId, Table } from "./core/table.ts";
 import { Haproxy } from "./haproxy.ts";
-import type { Proxy, ProxyStatus, ResponsesBySlot, Traffic } from "./port.ts";
+import type { OutcomesBySlot, Proxy, ProxyStatus, Traffic } from "./port.ts";
 import { listOwnAddresses, SystemFloatingAddress } from "./system-floating.ts";
 import { SystemNames } from "./system-names.ts";
 import { systemctl } from "./systemctl.ts";
@@ -38,8 +38,8 @@ export class SystemProxy implements Proxy {
     return this.#haproxy.countUpgraded(service, routes);
   }
 
-  countResponses(expected?: ReadonlySet<string>): Promise<ResponsesBySlot> {
-    return this.#haproxy.countResponses(expected);
+  countOutcomes(routes: ReadonlyMap<string, readonly RouteId[]>): Promise<OutcomesBySlot> {
+    return this.#haproxy.countOutcomes(routes);
   }
 
   listOwnAddresses(): Promise<string[]> {

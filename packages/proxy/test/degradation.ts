@@ -1,9 +1,12 @@
 // The tests of unhealthy and overloaded replicas that every proxy must pass. They share the proxies of proxy.slow.test.ts.
-import { expect, it } from "vitest";
+import { setTimeout as delay } from "node:timers/promises";
+import { expect, it, onTestFinished } from "vitest";
 import { calculateQueueLength } from "../src/core/limits.ts";
+import { ABANDONED_MS, NO_OUTCOMES, subtractOutcomes } from "../src/core/outcomes.ts";
 import type { Lab } from "./lab.ts";
 import { answers, applyService, ask, startReplica } from "./traffic.ts";
 
+const ROUTES = new Map([["web", ["h0"] as const]]);
 const POST = { method: "POST" };
 
 export function describeDegradation(lab: () => Lab): void {
@@ -27,19 +30,59 @@ export function describeDegradation(lab: () => Lab): void {
 
   it("counts the responses and open requests of a replica, also as a fallback", async () => {
     const { m1, m2, b } = await start();
-    const count = async () => (await m2.proxy.countResponses?.())?.get("web")?.get(1);
+    const count = async () => (await m2.proxy.countOutcomes?.(ROUTES))?.get("web")?.get(1);
     await applyService(lab(), [b]);
-    const { responses = 0, errors = 0 } = (await count()) ?? {};
+    const { answered = 0, failed = 0 } = (await count()) ?? {};
     for (const fallbacks of [[], [b]]) {
       await applyService(lab(), [b], {}, fallbacks);
       for (const status of [200, 404, 500, 503]) await ask(m1, { path: `/status-${status}` });
     }
-    expect(await count()).toEqual({ responses: responses + 8, errors: errors + 4 });
+    expect(await count()).toMatchObject({ answered: answered + 4, failed: failed + 4 });
     const slow = ask(m1, { path: "/slow" });
     await expect.poll(() => b.held.length).toBe(1);
     expect(await m2.proxy.sessions("web", 1, ["h0"])).toBe(1);
     b.held[0]?.end("late");
     expect(await slow).toBe("late");
+  });
+
+  it.each([
+    ["on the same machine", 1],
+    ["on another machine", 0],
+  ] as const)("tells an abandoned request from a stream that its client ends, %s", async (_, entry) => {
+    const { m2, b } = await start();
+    const [caller, end] = [lab()[entry], new AbortController()];
+    onTestFinished(() => end.abort());
+    await applyService(lab(), [b]);
+    for (const { proxy } of lab()) void proxy.checks?.watch(() => {}, end.signal);
+    const read = async () =>
+      [
+        (await caller.proxy.traffic()).get("web") ?? NO_OUTCOMES,
+        (await m2.proxy.countOutcomes?.(ROUTES))?.get("web")?.get(1) ?? NO_OUTCOMES,
+      ] as const;
+    /** Sends a request, and gives it up after some time. Returns a function that reads what has been counted since. */
+    const giveUp = async (meanwhile: () => Promise<unknown>) => {
+      const [before, leave] = [await read(), new AbortController()];
+      const sent = ask(caller, { path: "/slow", signal: leave.signal });
+      await expect.poll(() => b.held.length).toBe(1);
+      await Promise.all([delay(ABANDONED_MS + 100), meanwhile()]);
+      leave.abort();
+      await sent;
+      b.held.length = 0;
+      return async () => (await read()).map((now, i) => subtractOutcomes(now, before[i] ?? now));
+    };
+    const abandoned = { requests: 1, answered: 0, failed: 0, abandoned: 1, open: 0, bytes: 0 };
+    await expect.poll(await giveUp(async () => {})).toEqual([abandoned, abandoned]);
+    const { failures, waitedMs } = (await caller.proxy.traffic()).get("web") ?? {};
+    expect(failures?.at(-1)).toMatchObject({ client: "127.0.0.1", path: "/slow" });
+    expect(waitedMs).toBeGreaterThanOrEqual(ABANDONED_MS);
+
+    const stream = async () => {
+      const [, { bytes }] = await read();
+      using _ = setInterval(() => b.held[0]?.write("event\n"), 100);
+      await expect.poll(async () => (await read())[1].bytes, { timeout: 30_000 }).toBeGreaterThan(bytes + 100);
+    };
+    const answered = { requests: 1, answered: 1, abandoned: 0, open: 0 };
+    await expect.poll(await giveUp(stream)).toMatchObject([{ abandoned: 0, open: 0 }, answered]);
   });
 
   it("queues requests beyond the connection limit, refuses the excess, and loses none in a drain", async () => {

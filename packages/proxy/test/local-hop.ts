@@ -15,8 +15,8 @@ export function describeLocalHop(lab: () => Lab): void {
   it("reaches local replicas without its port for peers, and counts their responses", async () => {
     const { m1, all } = await deploy();
     const count = async () => [
-      (await m1.proxy.traffic()).get("web")?.errors ?? 0,
-      (await m1.proxy.countResponses?.())?.get("web")?.get(1)?.errors ?? 0,
+      (await m1.proxy.traffic()).get("web")?.failed ?? 0,
+      (await m1.proxy.countOutcomes?.(new Map([["web", ["h0"]]])))?.get("web")?.get(1)?.failed ?? 0,
     ];
     await using parts = new AsyncDisposableStack();
     await m1.nft?.(

@@ -39,10 +39,10 @@ import { openHistory } from "./monitoring/history/index.ts";
 import { serviceMetrics } from "./monitoring/metrics.ts";
 import { TrafficLog } from "./monitoring/traffic-log.ts";
 import { Deployments } from "./releases/controller.ts";
+import { HealthWatch } from "./replicas/agent/health-watch.ts";
 import { LastStateWriter } from "./replicas/agent/last-state.ts";
 import { MachineHost } from "./replicas/agent/machine-host.ts";
 import { Replicas } from "./replicas/agent/replicas.ts";
-import { Watchdog } from "./replicas/agent/watchdog.ts";
 import { completeHandovers } from "./replicas/controller/handovers.ts";
 import { expirePermits } from "./replicas/controller/permits.ts";
 import { repairReplicas } from "./replicas/controller/repairs.ts";
@@ -52,7 +52,6 @@ import { maintainKeys } from "./secrets/controller.ts";
 import { ProxyChecks } from "./traffic/agent/proxy-checks.ts";
 import { proxyKeyReader } from "./traffic/agent/proxy-keys.ts";
 import { ProxySync } from "./traffic/agent/proxy-sync.ts";
-import { reportResponses } from "./traffic/agent/response-reporter.ts";
 import { maintainCertificates } from "./traffic/certificates/controller.ts";
 import { ejectOutliers } from "./traffic/ejections.ts";
 
@@ -118,7 +117,7 @@ export async function openServices(context: ServicesContext, options: ServicesOp
   const saveLastState = () => lastState.flush();
   const sync = () => proxySync.sync();
   const replicas = new Replicas({ ...parts, saveLastState, images, host, proxy, proxyChecks, sync });
-  const watchdog = new Watchdog({ ...parts, host, proxy });
+  const health = new HealthWatch({ ...parts, host, proxy, publishResponses: (all) => proxySync.publishResponses(all) });
   const traffic = new TrafficLog(proxy, context);
   const guard = new MachineGuard(parts, host.state, stateDirectory);
   const volumes = openVolumes(
@@ -126,12 +125,12 @@ export async function openServices(context: ServicesContext, options: ServicesOp
     replicas,
     openVolumeHost,
   );
-  const conditions = new ServiceConditions(parts, traffic);
   const history = openHistory(parts, host.state, traffic, stateDirectory);
+  const conditions = new ServiceConditions(parts, traffic, health);
   const notifications = openNotifications(parts, stateDirectory);
   return {
     hooks: replicas,
-    isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
+    isPaused: (name) => volumes.isPaused(name) || health.isPaused(name),
     serveData: (request, path) => volumes.serve(request, path),
     serveImages: images && ((request) => images.serve(request)),
     call: serviceApi(parts, { replicas, host, traffic }, notifications, history, images),
@@ -151,8 +150,7 @@ export async function openServices(context: ServicesContext, options: ServicesOp
         proxySync.run(signal),
         proxyChecks.run(signal),
         lastState.run(signal),
-        watchdog.run(signal),
-        reportResponses({ ...parts, host, proxy }, proxySync, signal),
+        health.run(signal),
         volumes.run(signal),
         guard.run(signal),
         images?.run(signal),

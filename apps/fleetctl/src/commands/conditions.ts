@@ -22,6 +22,6 @@ export async function findHiddenProblems({ client }: Context, service: ServiceEn
   return conditions.filter(isProblem).filter(({ kind, name, type }) => {
     if (type === "NoQuorum" || type === "PeerUnreachable") return true;
     if (kind === "machine") return service.replicas.some(({ machine }) => machine === name);
-    return name === service.name && (type === "ServiceErrors" || type === "CrashLooping");
+    return name === service.name && ["ServiceErrors", "CrashLooping", "RepeatedCrashes"].includes(type);
   });
 }

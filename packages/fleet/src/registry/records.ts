@@ -73,8 +73,14 @@ export interface HealthReport {
   readonly exitCode?: number;
   /** Set if the container of a Compose service has ended by itself, and will not be restarted. One that has `completed` is also `healthy`. */
   readonly end?: (typeof ENDS)[number];
-  /** Set if it has restarted several times without staying ready in between. */
+  /** Set if it has crashed several times without staying ready in between. */
   readonly isCrashLooping?: true;
+  /** How a replica crashed last, while its crashes keep coming back. Unlike `lastExit`, it stays while the replica is ready between them. */
+  readonly recurringExit?: string;
+  /** Set while its checks get no answer, but it seems to be working, and none of its clients has given up. */
+  readonly isBusy?: true;
+  /** Set if it has stopped responding, and its agent asks for a fresh copy beside it. */
+  readonly needsCopy?: true;
   /** The invocation of a replica that has stopped responding, and that its agent asks to restart. */
   readonly hungId?: string;
   /** Whether a replica that is not ready can take traffic if its service fails open. */
@@ -204,6 +210,9 @@ export function formatState(state: StateRecord): string {
     exitCode: state.exitCode,
     end: state.end,
     crashLooping: state.isCrashLooping,
+    recurringExit: state.recurringExit,
+    busy: state.isBusy,
+    needsCopy: state.needsCopy,
     hungId: state.hungId,
     isFallback: state.isFallback,
     autoPort: state.autoPort,
@@ -233,6 +242,9 @@ export function parseState(text: string): StateRecord | undefined {
     end: ENDS.find((end) => end === json["end"]),
     isCrashLooping: json["crashLooping"] === true || undefined,
     isFallback: json["isFallback"] === true || undefined,
+    recurringExit: textOf(json["recurringExit"]).slice(0, 200) || undefined,
+    isBusy: json["busy"] === true || undefined,
+    needsCopy: json["needsCopy"] === true || undefined,
     hungId: textOf(json["hungId"]).slice(0, 64) || undefined,
     autoPort: Number(json["autoPort"]) || undefined,
     unnamedVolumes: Array.isArray(json["unnamedVolumes"]) ? json["unnamedVolumes"].map(textOf) : undefined,

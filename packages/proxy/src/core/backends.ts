@@ -40,6 +40,8 @@ export interface Server {
 
 /** Without `http-no-delay`, each proxy holds back a server-sent event for 200 ms. */
 const HTTP_SETTINGS = ["mode http", "option http-no-delay", "http-reuse always"];
+/** HAProxy would answer a client that has left with status 400, and count these bytes as the replica's. */
+const NO_FAREWELL = "errorfile 400 /dev/null";
 /**
  * `abortonclose` ends a request when its client leaves, and in HAProxy 2.6 it works only from the `defaults` section. A TCP client, however, may close
  * its half of the connection and still wait for the response.
@@ -102,7 +104,10 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
           afterChange: `fleet-balance ${kind}-${own}`,
         };
       });
-    const mode = [...(isHttp(route.id) ? HTTP_SETTINGS : [TCP_SETTING]), formatLimit(isHttp(route.id))];
+    const mode = [
+      ...(isHttp(route.id) ? [...HTTP_SETTINGS, NO_FAREWELL] : [TCP_SETTING]),
+      formatLimit(isHttp(route.id)),
+    ];
     const retries = [formatRouteHeader(own), ...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
     const choose = (kind: "to" | "get") =>
       service.isSticky === true && route.id === "h0" ? [formatMachineChoice(name, `${kind}-${own}`)] : [];

@@ -8,6 +8,7 @@ import { formatHostRules, formatPrefixBoundary, formatRuleSections } from "./hos
 import {
   ACCESS_LOG,
   formatForwardingRules,
+  INCIDENT_FORMAT,
   LOG_FORMAT,
   NOTE_REQUEST,
   RELAXED_PARSER,
@@ -50,6 +51,8 @@ const REFUSE_AMBIGUOUS_HOST = String.raw`http-request deny status 400 if { req.f
 const HTTPS_PORT = 443;
 /** The name of the ring buffer in which HAProxy notes each server that goes down. fleetd subscribes to it. */
 export const ALERTS = "alerts";
+/** The name of the ring buffer in which it notes each request that has not ended well. */
+export const INCIDENTS = "incidents";
 /** The socket at which the current worker answers queries. Unlike the master, it can stream the alerts. */
 export const WORKER_SOCKET = "worker.sock";
 
@@ -93,6 +96,8 @@ export function formatFrontends(table: Table, keys: ProxyKeys, host: HaproxyHost
  * The connect timeout includes the TLS handshake, and must be long. After a reload each request needs a handshake until the pools have filled. If
  * a busy proxy gave those up and retried them, its pools would never fill. Checks, not this timeout, end connections to a dead machine.
  *
+ * `log-separate-errors` raises the level of failed requests, so that fleetd gets only those. With `contstats`, the bytes of a connection count before it ends.
+ *
  * Scripts are never interrupted, because HAProxy 2.6.12 can corrupt the stack of Lua 5.4 when it resumes them. They yield by themselves.
  */
 function defaults({ directory, user, threads }: HaproxyHost): string {
@@ -112,15 +117,23 @@ ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directo
   lua-load ${directory}/${GUARD_SCRIPT}
   stats socket ${directory}/${WORKER_SOCKET} mode 600 level operator
   stats timeout 24d
-  log stderr format short daemon info
+  log stderr format short daemon info warning
   log ring@${ALERTS} format raw daemon alert
+  log ring@${INCIDENTS} format rfc5424 daemon err
 ring ${ALERTS}
   size 16384
+ring ${INCIDENTS}
+  format rfc5424
+  maxlen 512
+  size 262144
 defaults
   log global
   option dontlog-normal
   option dontlognull
+  option log-separate-errors
+  option contstats
   log-format "${LOG_FORMAT}"
+  log-format-sd "${INCIDENT_FORMAT}"
   timeout connect 30s
   timeout check 5s
   timeout client 24d

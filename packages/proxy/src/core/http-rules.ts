@@ -19,9 +19,10 @@ export const SYNTAX_RULES = String.raw`  http-request set-var(txn.authority) req
   http-request deny status 400 if !{ url -m beg / * } !{ url,field(3,/),field(1,?),lower,strcmp(txn.authority) eq 0 }
 `;
 
-/** Notes a request for {@link LOG_FORMAT}. The query is left out, because it often contains tokens. */
+/** Notes a request for {@link LOG_FORMAT} and {@link INCIDENT_FORMAT}. The query is left out, because it often contains tokens. */
 export const NOTE_REQUEST = `  http-request set-var(txn.method) method
   http-request set-var(txn.target) base
+  http-request set-var(txn.arrived) date(0,ms)
   http-after-response set-var(txn.status) status
   http-after-response set-var(txn.status) var(txn.final)
 `;
@@ -31,6 +32,9 @@ export const LOG_FORMAT =
   "request failed: client %ci status %[var(txn.status)] %ft %b/%s state %ts retries %rc times %Tw/%Tc/%Tt %[var(txn.method)] %[var(txn.target),bytes(0,500),regsub('[^!-~]',?,g)]";
 
 const printable = (variable: string, bytes: number) => `%[var(txn.${variable}),bytes(0,${bytes}),regsub('[^!-~]',?,g)]`;
+
+/** The same for fleetd. It is the structured data of RFC 5424, which the journal does not get, and which the access log leaves alone. */
+export const INCIDENT_FORMAT = `[incident %[date(0,ms)] %b %s %ts %[var(txn.status)] %[date(0,ms),sub(txn.arrived)] %ci %[var(txn.client)] ${printable("target", 200)}]`;
 
 /** Settings with which a frontend logs every request. The line contains the status, the size of the response, and its time in milliseconds. */
 export const ACCESS_LOG = `  no option dontlog-normal

@@ -4,12 +4,16 @@ import { connect, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
 import type { Endpoint } from "../core/table.ts";
 
+/** One attempt of a request. It is disposed of when the attempt has ended. */
+export interface Attempt extends Disposable {
+  noteAnswer(answer: IncomingMessage): void;
+}
+
 /** A server that may get a request. */
 export interface Upstream extends Endpoint {
   readonly headers?: Readonly<Record<string, string>>;
-  /** Called before the connection is opened. The result is disposed of when the request has ended; undefined skips the server. */
-  readonly acquire?: () => Disposable | undefined;
-  readonly onResponse?: (status: number) => void;
+  /** Called before the connection is opened. Undefined skips the server. */
+  readonly acquire?: () => Attempt | undefined;
 }
 
 const REPEATABLE = ["GET", "HEAD"];
@@ -56,7 +60,7 @@ export async function forward(
         statusCode = 502,
         headers: { connection: _, [FROM_PROXY]: fromProxy, ...rest },
       } = answer;
-      upstream.onResponse?.(statusCode);
+      lease?.noteAnswer(answer);
       const mayRetry = isRepeatable && fromProxy !== undefined && i < upstreams.length - 1;
       if (mayRetry && (statusCode === 503 || breaksLeft-- > 0)) continue;
       return await pipeline(

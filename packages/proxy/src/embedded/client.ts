@@ -1,13 +1,7 @@
 import { requestText } from "@keelson/host/http";
+import type { Outcomes } from "../core/outcomes.ts";
 import type { Table } from "../core/table.ts";
-import {
-  type Proxy,
-  ProxyError,
-  type ProxyStatus,
-  type ResponseCounts,
-  type ResponsesBySlot,
-  type Traffic,
-} from "../port.ts";
+import { type OutcomesBySlot, type Proxy, ProxyError, type ProxyStatus, type Traffic } from "../port.ts";
 
 /** fleetd's side of an `EmbeddedProxyServer`. */
 export class EmbeddedProxy implements Proxy {
@@ -25,8 +19,8 @@ export class EmbeddedProxy implements Proxy {
     return Number(await this.#call(`/sessions/${service}/${slot}`));
   }
 
-  async countResponses(): Promise<ResponsesBySlot> {
-    const services = (await this.#call("/responses")) as [string, ResponseCounts[]][];
+  async countOutcomes(): Promise<OutcomesBySlot> {
+    const services = (await this.#call("/outcomes")) as [string, Outcomes[]][];
     return new Map(services.map(([name, slots]) => [name, new Map(slots.entries())]));
   }
 

@@ -15,8 +15,8 @@ import {
   type Slot,
   type Table,
 } from "../core/table.ts";
-import type { ResponseCounts, Traffic } from "../port.ts";
 import { forward, rotated, type Upstream } from "./balancer.ts";
+import { Counters } from "./counters.ts";
 import { RequestQueue } from "./queue.ts";
 
 export { forward, rotated } from "./balancer.ts";
@@ -43,14 +43,10 @@ export class EmbeddedProxyServer implements Disposable {
   readonly #traffic = createServer({ keepAliveTimeout: 900_000 }, (request, response) =>
     this.#serve(request, response),
   );
-  /** Requests under way, by `SERVICE/SLOT`. */
-  readonly #sessions = new Map<string, number>();
+  readonly #counters = new Counters();
   /** Number of waiting requests, by service. */
   readonly #held = new Map<string, number>();
   readonly #turns = new Map<string, number>();
-  readonly #counted = new Map<string, Traffic>();
-  /** By `SERVICE SLOT`. */
-  readonly #responses = new Map<string, ResponseCounts>();
   readonly #queues = new Map<string, RequestQueue>();
   #table: Table | undefined;
   /** The services with rules that only HAProxy carries out, including access lists that they inherit from other services. */
@@ -73,13 +69,16 @@ export class EmbeddedProxyServer implements Disposable {
 
   async #answer(request: IncomingMessage): Promise<unknown> {
     if (request.url === "/directory") return this.#runtimeDirectory;
-    if (request.url === "/traffic") return [...this.#counted];
-    if (request.url === "/responses")
+    if (request.url === "/traffic") return this.#counters.listTraffic();
+    if (request.url === "/outcomes")
       return (this.#table?.services ?? []).map(({ name, slots }) => [
         name,
-        slots.map((_, i) => this.#readResponses(name, i)),
+        slots.map((_, i) => this.#counters.readReplica(name, i)),
       ]);
-    if (request.method === "GET") return this.#sessions.get(request.url?.slice("/sessions/".length) ?? "") ?? 0;
+    if (request.method === "GET") {
+      const [service = "", slot] = request.url?.split("/").slice(2) ?? [];
+      return this.#counters.readReplica(service, Number(slot)).open;
+    }
     this.#table = (await json(request)) as Table;
     const rules = this.#table.ingress?.hosts ?? [];
     const restricted = [...listSites(rules).values()].flat().filter(isRestricted);
@@ -92,8 +91,8 @@ export class EmbeddedProxyServer implements Disposable {
 
   /** Deletes the counters of services that no longer exist. */
   #dropCounters(services: ReadonlySet<string>): void {
-    for (const [key, count] of this.#sessions) if (count === 0) this.#sessions.delete(key);
-    for (const counters of [this.#turns, this.#counted, this.#responses, this.#queues])
+    this.#counters.keep(services);
+    for (const counters of [this.#turns, this.#queues])
       for (const key of counters.keys()) if (!services.has(key.replace(/ .*/, ""))) counters.delete(key);
   }
 
@@ -113,7 +112,7 @@ export class EmbeddedProxyServer implements Disposable {
       return void response
         .writeHead(501)
         .end("Redirect=, StripPrefix=, BasicAuth= and AllowIP= need machines with HAProxy\n");
-    if (hops === 0) this.#count(service.name, response);
+    if (hops === 0) this.#counters.countEntry(service.name, response);
     if (service.holdUntilMs === undefined) this.#admit(service, hops, request, response);
     else void this.#hold(service, response).then((current) => this.#admit(current, hops, request, response));
   }
@@ -149,15 +148,11 @@ export class EmbeddedProxyServer implements Disposable {
   }
 
   #isFull({ name, maxConnections = Number.POSITIVE_INFINITY }: ProxiedService, slot: number): boolean {
-    return (this.#sessions.get(`${name}/${slot}`) ?? 0) >= maxConnections;
+    return this.#counters.readReplica(name, slot).open >= maxConnections;
   }
 
   #findService(name: string): ProxiedService | undefined {
     return this.#table?.services.find((one) => one.name === name);
-  }
-
-  #readResponses(service: string, slot: number): ResponseCounts {
-    return this.#responses.get(`${service} ${slot}`) ?? { responses: 0, errors: 0 };
   }
 
   #forward(service: ProxiedService, hops: number, request: IncomingMessage, response: ServerResponse): void {
@@ -171,46 +166,26 @@ export class EmbeddedProxyServer implements Disposable {
         peer === undefined || hops > HOPS_MAX || (hops > 0 && local !== undefined) ? [] : { ...peer, headers },
       );
     const tiers: Upstream[][] = [
-      hops === 0 ? [] : this.#replicas(service, pickReady),
+      hops === 0 ? [] : this.#replicas(service, pickReady, response),
       listPeers(service.slots),
-      hops === 0 ? [] : this.#replicas(service, pickFallback),
+      hops === 0 ? [] : this.#replicas(service, pickFallback, response),
       listPeers(service.slots.flatMap(({ fallback }) => fallback ?? [])),
     ];
     const upstreams = tiers.flatMap((tier) => rotated(tier, turn));
     void forward(request, response, upstreams, hops === 0).then(() => this.#queues.get(service.name)?.advance());
   }
 
-  #count(service: string, response: ServerResponse): void {
-    const startMs = performance.now();
-    response.once("finish", () => {
-      const tookMs = performance.now() - startMs;
-      const { requests = 0, errors = 0, latencyMs = tookMs } = this.#counted.get(service) ?? {};
-      this.#counted.set(service, {
-        requests: requests + 1,
-        errors: errors + Number(response.statusCode >= 500),
-        latencyMs: 0.9 * latencyMs + 0.1 * tookMs,
-      });
-    });
-  }
-
-  #replicas(service: ProxiedService, pick: typeof pickReady): Upstream[] {
+  #replicas(service: ProxiedService, pick: typeof pickReady, response: ServerResponse): Upstream[] {
     const { name, slots } = service;
     return slots.flatMap((slot, i) => {
       const local = pick(slot);
       const port = local?.ports["h0"];
-      const count = (change: number) =>
-        void this.#sessions.set(`${name}/${i}`, (this.#sessions.get(`${name}/${i}`) ?? 0) + change);
       const acquire = () => {
         // It may have been drained while the request tried others.
         if (pick(this.#findService(name)?.slots[i]) === undefined || this.#isFull(service, i)) return undefined;
-        count(1);
-        return { [Symbol.dispose]: () => count(-1) };
+        return this.#counters.countAttempt(name, i, response);
       };
-      const onResponse = (status: number) => {
-        const { responses, errors } = this.#readResponses(name, i);
-        this.#responses.set(`${name} ${i}`, { responses: responses + 1, errors: errors + Number(status >= 500) });
-      };
-      return local === undefined || port === undefined ? [] : { address: local.address, port, acquire, onResponse };
+      return local === undefined || port === undefined ? [] : { address: local.address, port, acquire };
     });
   }
 

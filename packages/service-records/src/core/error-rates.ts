@@ -1,7 +1,7 @@
 import * as z from "zod";
 
 const Counts = z.object({ responses: z.int().min(0), errors: z.int().min(0) });
-/** Numbers of HTTP responses, and of those with a status of 500 or more. */
+/** Numbers of HTTP requests that have ended, and of those that got a status of 500 or more or were abandoned. */
 export type Counts = z.infer<typeof Counts>;
 
 /** What a replica has answered lately. Its machine keeps reporting this for a while after the replica has been replaced. */
@@ -12,6 +12,8 @@ export const ResponseReport = Counts.extend({
   latest: Counts,
   /** Whether it has lately failed a fifth of its requests. All machines then report on its service. */
   isAlarming: z.boolean(),
+  /** Set while requests wait for it, and it has not sent anything yet. */
+  isStalled: z.boolean().optional(),
 });
 export type ResponseReport = z.infer<typeof ResponseReport>;
 

@@ -13,7 +13,7 @@ import { hostNames, routesOf } from "../core/names.ts";
 import { isWithin, listStoredVolumes, nameVolume, type StoredVolume } from "../data/core/volumes.ts";
 import { dueMsOf } from "../jobs/core/schedule.ts";
 import { describeAtomicDeploy } from "../releases/describe.ts";
-import { CLEAN_EXIT } from "../replicas/core/readiness.ts";
+import { CLEAN_EXIT } from "../replicas/core/health/readiness.ts";
 import type { Observation, Replica } from "../replicas/core/rollout/model.ts";
 import { observe } from "../replicas/core/rollout/observe.ts";
 import { positionsOf } from "../replicas/core/rollout/replace.ts";

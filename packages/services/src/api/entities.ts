@@ -291,7 +291,12 @@ export const LocalRunEntity = z.object({ number, createdMs: number, startedMs: n
 /** The format of Prometheus' `http_sd_configs`. */
 export const TargetsEntity = list(z.object({ targets: texts, labels: z.record(text, text) }));
 
-const Traffic = z.object({ requests: number, errors: number, latencyMs: number.optional() });
+const Traffic = z.object({
+  requests: number,
+  errors: number,
+  answered: number.optional(),
+  latencyMs: number.optional(),
+});
 
 /** What the proxy of one machine has counted, in intervals of `stepMs`. Intervals and services without traffic are left out. */
 export const TrafficEntity = z.object({

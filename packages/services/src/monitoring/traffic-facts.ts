@@ -1,6 +1,7 @@
 import type { Fact } from "@keelson/fleet/internal";
 import type { ServiceView } from "@keelson/service-records/core";
 import { formatDuration } from "@keelson/types";
+import { isReady } from "../replicas/core/health/report.ts";
 import { failsOpen } from "../replicas/core/health-check.ts";
 import { instancesOf } from "../replicas/core/rollout/observe.ts";
 
@@ -21,7 +22,7 @@ export function* listTrafficFacts(view: ServiceView): Iterable<Fact> {
   for (const [name, record] of view.all("service")) {
     const states = [...instancesOf(view, name)].flatMap((unit) => [...view.fleet.states(unit.name).values()]);
     const fallback = states.find(({ isFallback }) => isFallback === true);
-    if (fallback === undefined || !failsOpen(record) || states.some(({ health }) => health === "healthy")) continue;
+    if (fallback === undefined || !failsOpen(record) || states.some(isReady)) continue;
     yield {
       id: "fail-open",
       kind: "service",

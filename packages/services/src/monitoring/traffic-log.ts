@@ -1,10 +1,19 @@
 import { gauge, type ServicesContext } from "@keelson/fleet/internal";
-import type { Proxy, Traffic } from "@keelson/proxy";
+import type { Failure, Proxy, Traffic } from "@keelson/proxy";
+import { NO_OUTCOMES, subtractOutcomes } from "@keelson/proxy/core";
 import { formatLabels, formatMetric } from "@keelson/types/metrics";
 import type { TrafficEntity } from "../api/entities.ts";
 import { TRAFFIC_STEP_MS } from "./traffic-step.ts";
 
 const KEPT_MS = 600_000;
+
+/** Returns what has happened to a service between two readings. An abandoned request is an error, and has taken as long as its client waited. */
+function compare(now: Traffic, before: Traffic | undefined): TrafficEntity["samples"][number]["services"][string] {
+  const { requests, answered, failed, abandoned } = subtractOutcomes(now, before ?? NO_OUTCOMES);
+  const totalMs = (now.latencyMs ?? 0) * (answered + failed) + now.waitedMs - (before?.waitedMs ?? 0);
+  const latencyMs = abandoned === 0 ? now.latencyMs : totalMs / (answered + failed + abandoned);
+  return { requests, answered, errors: failed + abandoned, latencyMs };
+}
 
 /** Samples the counters of this machine's proxy. It keeps the last minutes in memory, for the graphs of the web page. */
 export class TrafficLog {
@@ -34,13 +43,8 @@ export class TrafficLog {
     this.#last = await this.#proxy.traffic().catch(() => undefined);
     if (before === undefined) return;
     const services = [...(this.#last ?? [])].flatMap(([name, now]) => {
-      const old = before.get(name);
-      // A reload resets the counters.
-      const added =
-        old === undefined || now.requests < old.requests
-          ? now
-          : { ...now, requests: now.requests - old.requests, errors: Math.max(0, now.errors - old.errors) };
-      return added.requests + added.errors === 0 ? [] : [[name, added] as const];
+      const sample = compare(now, before.get(name));
+      return sample.requests + sample.errors + (sample.answered ?? 0) === 0 ? [] : [[name, sample] as const];
     });
     this.#samples = [
       ...this.#samples.filter((one) => Math.abs(atMs - one.atMs) <= KEPT_MS),
@@ -52,19 +56,32 @@ export class TrafficLog {
     return { stepMs: TRAFFIC_STEP_MS, samples: this.#samples.filter(({ atMs }) => atMs > afterMs) };
   }
 
+  /** Returns the clients and paths of a service's latest failures. */
+  listFailures(service: string): readonly Failure[] {
+    return this.#last?.get(service)?.failures ?? [];
+  }
+
   /** Returns the last sample in the text format of Prometheus. */
   metrics(): string {
     const used = [...(this.#last ?? [])].filter(([, { requests }]) => requests > 0);
-    const counter = (field: "requests" | "errors", help: string) =>
+    const counter = (name: string, help: string, count: (traffic: Traffic) => number) =>
       formatMetric(
-        `fleet_service_${field}_total`,
+        `fleet_service_${name}_total`,
         "counter",
         help,
-        used.map(([service, traffic]) => ["", formatLabels({ service }), traffic[field]]),
+        used.map(([service, traffic]) => ["", formatLabels({ service }), count(traffic)]),
       );
     return [
-      counter("requests", "HTTP requests and TCP connections that entered the proxy of this machine."),
-      counter("errors", "Those with a status of 500 or more, or that reached no replica."),
+      counter(
+        "requests",
+        "HTTP requests and TCP connections that entered the proxy of this machine.",
+        (one) => one.requests,
+      ),
+      counter(
+        "errors",
+        "Those with a status of 500 or more, that reached no replica, or whose clients gave up after waiting.",
+        ({ failed, abandoned }) => failed + abandoned,
+      ),
       gauge(
         "fleet_service_response_time_seconds",
         "Moving average of the time until the headers of a response.",

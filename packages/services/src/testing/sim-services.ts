@@ -1,7 +1,7 @@
 import type { Services, ServicesContext } from "@keelson/fleet/internal";
 import { SimFleet, type SimMachine } from "@keelson/fleet/sim";
 import type { Proxy } from "@keelson/proxy";
-import type { Table } from "@keelson/proxy/core";
+import type { Outcomes, Table } from "@keelson/proxy/core";
 import { type Term, whileElected } from "@keelson/service-records";
 import { readContainerFacts, ServiceView } from "@keelson/service-records/core";
 import type { Runtime, ServiceRecord, Settings } from "@keelson/service-records/schemas";
@@ -16,9 +16,9 @@ import { serviceFacts } from "../monitoring/facts.ts";
 import { Deployments } from "../releases/controller.ts";
 import type { Proposal } from "../releases/core/change.ts";
 import { type PlanOptions, planDeploy } from "../releases/core/plan.ts";
+import { HealthWatch } from "../replicas/agent/health-watch.ts";
 import type { AgentState, ReplicaHost } from "../replicas/agent/host.ts";
 import { Replicas } from "../replicas/agent/replicas.ts";
-import { Watchdog } from "../replicas/agent/watchdog.ts";
 import { completeHandovers } from "../replicas/controller/handovers.ts";
 import { expirePermits } from "../replicas/controller/permits.ts";
 import { repairReplicas } from "../replicas/controller/repairs.ts";
@@ -145,8 +145,8 @@ export class SimServices implements AsyncDisposable {
   onProbe: (unit: string, timeoutMs: number, machine: SimMachine) => string | undefined = () => undefined;
   /** The checks of all proxies that start from now on. Default: they make none, like the embedded proxy. */
   proxyChecks: SimProxyChecks | undefined;
-  /** The number of requests that `web@1` has answered. */
-  responses = 0;
+  /** What the proxies have counted for the replicas of `web`, by number. The others have a few sessions at random. */
+  readonly outcomes = new Map<number, Outcomes>();
   /** The number of connections that each replica has past the proxy. */
   directConnections = 0;
   /** How far the wall clock of a machine's controller is ahead. */
@@ -297,8 +297,8 @@ export class SimServices implements AsyncDisposable {
           return { peerPort: 49154, takenPorts: [] };
         }),
       traffic: async () => new Map(),
-      countResponses: async () => new Map([["web", new Map([[1, { responses: this.responses, errors: 0 }]])]]),
-      sessions: async () => this.#rng.below(3),
+      countOutcomes: async () => new Map([["web", this.outcomes]]),
+      sessions: async (_, slot) => this.outcomes.get(slot)?.open ?? this.#rng.below(3),
     };
     const view = new ServiceView(registry);
     const keys = async () => {
@@ -317,7 +317,8 @@ export class SimServices implements AsyncDisposable {
     const contents = { read: async () => Buffer.alloc(0), readFiles: async () => [] };
     const proxyChecks = new ProxyChecks({ ...context, host, proxy });
     const replicas = new Replicas({ ...context, view, host, proxy, proxyChecks, contents, sync: () => sync.sync() });
-    const watchdog = new Watchdog({ ...context, view, host, proxy });
+    const publishResponses = sync.publishResponses.bind(sync);
+    const health = new HealthWatch({ ...context, view, host, proxy, publishResponses });
     const volumes = new VolumeAgent({ ...context, view, replicas });
     const disk = this.disks?.open(machine.id, (name) => effect(name, () => {}));
     const crashAfterCommits = (term: Term): Term => ({
@@ -351,12 +352,12 @@ export class SimServices implements AsyncDisposable {
         listExtraUnits: () => replicas.listExtraUnits(),
         healthOf: (name) => replicas.healthOf(name),
       },
-      isPaused: (name) => volumes.isPaused(name) || watchdog.isPaused(name),
+      isPaused: (name) => volumes.isPaused(name) || health.isPaused(name),
       async run() {
         await Promise.all([
           sync.run(signal),
           proxyChecks.run(signal),
-          watchdog.run(signal),
+          health.run(signal),
           disk && volumes.run(disk, signal),
           hasEngine && control(),
           hasEngine && whileElected(context, signal, leadProjects, "projects"),

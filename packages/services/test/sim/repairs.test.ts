@@ -1,4 +1,5 @@
 import type { SimMachine } from "@keelson/fleet/sim";
+import { NO_OUTCOMES } from "@keelson/proxy/core";
 import { assert } from "@keelson/types";
 import { describe, expect, it } from "vitest";
 import { listRepairFacts } from "../../src/monitoring/repair-facts.ts";
@@ -23,15 +24,21 @@ function findHome({ fleet, view }: SimServices): SimMachine {
   return home;
 }
 
-const listRepairs = ({ view }: SimServices): string[] => [...listRepairFacts(view)].map(({ reason }) => reason);
+const listRepairs = ({ view }: SimServices): string[] =>
+  [...listRepairFacts(view)].flatMap(({ reason }) => (reason === "StartingCopy" ? [] : reason));
 
 const countFallbacks = (sim: SimServices): number =>
   sim.fleet.machines
     .flatMap((one) => sim.tableOf(one)?.services[0]?.slots ?? [])
     .filter(({ fallback }) => fallback?.local).length;
 
+/** Lets a replica have served one request, and have some more open. */
+const setOpen = (sim: SimServices, index: number, open: number) =>
+  sim.outcomes.set(index, { ...NO_OUTCOMES, requests: 1, open });
+
 /** Makes the running processes hang. New ones work. */
 function hang(sim: SimServices): void {
+  for (const index of [1, 2, 3]) setOpen(sim, index, 0);
   const restarted = new Set<string>();
   sim.onStart = (_machine, unit) => restarted.add(unit);
   sim.onProbe = (unit) => (restarted.has(unit) ? undefined : "no response");
@@ -128,16 +135,60 @@ describe("a machine that misses its heartbeats", () => {
 });
 
 describe("a replica that does not respond", () => {
-  it("is restarted after a minute, one replica at a time", async () => {
+  it("is restarted after a minute, one replica at a time, next to a ready copy", async () => {
     await using sim = await start({ replicas: 3 });
     hang(sim);
     await sim.fleet.run(MINUTE_MS);
     expect(listRepairs(sim)).toEqual([]);
     for (const count of [1, 2, 3]) {
       await sim.fleet.until("the next restart", () => listRepairs(sim).length === count);
-      expect(sim.view.fleet.allStates().filter(({ state }) => state.health === "healthy")).toHaveLength(count - 1);
+      expect(sim.view.fleet.allStates().filter(({ state }) => state.health === "healthy")).toHaveLength(count);
     }
     await sim.fleet.until("all are ready", () => hasSettled(sim));
+  });
+
+  it("finishes a long request, while a copy serves the others and finishes its own", async () => {
+    await using sim = await start({}, 1);
+    const { manager } = findHome(sim);
+    const pid = manager.pid(UNIT);
+    hang(sim);
+    setOpen(sim, 1, 1);
+    await sim.fleet.run(10 * MINUTE_MS);
+    expect([listRepairs(sim), sim.serving()]).toEqual([[], ["web@0 on m1"]]);
+    expect([...listRepairFacts(sim.view)]).toMatchObject([{ name: UNIT, reason: "StartingCopy" }]);
+    sim.onProbe = () => undefined;
+    setOpen(sim, 0, 1);
+    await sim.fleet.run(10 * MINUTE_MS);
+    expect([sim.serving(), manager.running().length]).toEqual([["web@1 on m1"], 2]);
+    setOpen(sim, 0, 0);
+    await sim.fleet.run(5_000);
+    expect([manager.running(), manager.pid(UNIT)]).toEqual([[UNIT], pid]);
+  });
+
+  it("is restarted once its last client has given up", async () => {
+    await using sim = await start();
+    hang(sim);
+    setOpen(sim, 1, 1);
+    await sim.fleet.run(3 * MINUTE_MS);
+    setOpen(sim, 1, 0);
+    await sim.fleet.run(30_000);
+    expect([listRepairs(sim), hasSettled(sim)]).toEqual([["Restarting"], true]);
+  });
+
+  it("does not hold up a deploy, although its copy has a long request", async () => {
+    await using sim = await start();
+    hang(sim);
+    for (const index of [0, 1]) setOpen(sim, index, 1);
+    await sim.fleet.run(2 * MINUTE_MS);
+    expect((await sim.complete({ version: 2, replicas: 1 }))?.phase).toBe("deployed");
+  });
+
+  it("is left alone if its copy does not become ready either", async () => {
+    await using sim = await start({ replicas: 3 });
+    hang(sim);
+    sim.onProbe = () => "no response";
+    await sim.fleet.run(8 * MINUTE_MS);
+    expect([listRepairs(sim), countFallbacks(sim)]).toEqual([[], 3]);
   });
 
   it.each([
@@ -152,7 +203,7 @@ describe("a replica that does not respond", () => {
   });
 
   it("keeps failing open after a restart that has not helped, and the others are left alone", async () => {
-    await using sim = await start({ replicas: 3 });
+    await using sim = await start({ replicas: 3, surge: false, healthRestartMs: MINUTE_MS });
     sim.onProbe = () => "no response";
     await sim.fleet.run(8 * MINUTE_MS);
     expect([listRepairs(sim), countFallbacks(sim)]).toEqual([["Restarting"], 3]);
@@ -161,7 +212,10 @@ describe("a replica that does not respond", () => {
   it("is left alone while it answers some requests", async () => {
     await using sim = await start();
     hang(sim);
-    using _ = sim.fleet.clock.every(20_000, () => sim.responses++);
+    let answered = 1;
+    using _ = sim.fleet.clock.every(20_000, () =>
+      sim.outcomes.set(1, { ...NO_OUTCOMES, requests: ++answered, answered }),
+    );
     await sim.fleet.run(5 * MINUTE_MS);
     expect(listRepairs(sim)).toEqual([]);
   });

@@ -3,13 +3,12 @@ import { expect, it } from "vitest";
 import { readSituation } from "../../backups/situation.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
 import { assessCertificate, listClusterFindings } from "./cluster.ts";
-import { CrashLog } from "./crash-log.ts";
 
 const UNIT = "web@1.service";
 const CRASH = { health: "unhealthy", lastExit: "exited with status 1" } as const;
 const clock = new SimClock();
-const find = ({ view }: TestCluster, crashes = new CrashLog(clock)) =>
-  listClusterFindings(readSituation({ view, clock, random: new Prng(1), membership: () => undefined }), crashes);
+const find = ({ view }: TestCluster) =>
+  listClusterFindings(readSituation({ view, clock, random: new Prng(1), membership: () => undefined }));
 const failure = { reason: "exited" };
 const failedRun = {
   number: 1,
@@ -32,6 +31,18 @@ it.each<[string, (cluster: TestCluster) => unknown, object[]]>([
     (c) => c.report(UNIT, CRASH),
     [{ type: "CrashLooping", message: expect.stringContaining("web@1 on m1 exited") }],
   ],
+  ["a replica between two crashes", (c) => c.report(UNIT, { recurringExit: "died" }), [{ type: "RepeatedCrashes" }]],
+  ["a busy replica", (c) => c.report(UNIT, { health: "unhealthy", isBusy: true }), [{ graceMs: 900_000 }]],
+  [
+    "a crash after a failed first deploy",
+    (c) => c.update({ phase: "failed", failure, good: undefined }).report(UNIT, CRASH),
+    [{ type: "DeployFailed" }, { severity: "notice" }],
+  ],
+  [
+    "a crash while a deploy is paused",
+    (c) => c.update({ phase: "paused", failure }).report(UNIT, CRASH),
+    [{ type: "DeployPaused" }, { severity: "problem" }],
+  ],
   ["a lost machine", (c) => c.loseMachine("m1"), [{ type: "ServiceDown", machineId: "m1" }]],
   ["a replica without a machine", unschedule, [{ type: "Unschedulable", graceMs: 0 }]],
   ["a drain", (c) => unschedule(c).set(c.keys.machineCordon("m1", "update"), "drain"), [{ graceMs: 900_000 }]],
@@ -43,14 +54,6 @@ it.each<[string, (cluster: TestCluster) => unknown, object[]]>([
   const cluster = new TestCluster().run();
   change(cluster);
   expect(find(cluster)).toMatchObject(expected);
-});
-
-it("reports a replica that recovers between its crashes, until it has been calm", () => {
-  let nowMs = 0;
-  const [cluster, crashes] = [new TestCluster().run(), new CrashLog({ monotonicMs: () => nowMs })];
-  const counts = [CRASH, {}, CRASH, {}, CRASH, {}].map((state) => find(cluster.report(UNIT, state), crashes).length);
-  nowMs += 121_000;
-  expect([counts, find(cluster, crashes)]).toEqual([[1, 0, 1, 0, 1, 1], []]);
 });
 
 it.each([
@@ -67,13 +70,14 @@ it.each([
 });
 
 it.each([
-  ["is down", ["shop-db"], 1, "notice"],
-  ["has lost one of three replicas", ["shop-db"], 3, "problem"],
-  ["is down, but the application does not need it", [], 1, "problem"],
-])("judges a failing application whose database %s", (_, after, replicas, severity) => {
+  ["is down", ["shop-db"], 1, true],
+  ["has lost one of three replicas", ["shop-db"], 3, false],
+  ["is down, but the application does not need it", [], 1, false],
+])("reports a failing application whose database %s", (_, after, replicas, isCause) => {
   const cluster = new TestCluster()
     .run(propose({ name: "shop-db", replicas }, { project: "shop" }))
     .run(propose({ name: "shop-web", after }, { project: "shop" }));
   for (const name of ["shop-db", "shop-web"]) cluster.report(`${name}@1.service`, CRASH);
-  expect(find(cluster).map((finding) => finding.severity)).toEqual(["problem", severity]);
+  expect(find(cluster).map((finding) => finding.severity)).toEqual(["problem", "problem"]);
+  expect(find(cluster)[1]?.message.endsWith("Likely cause: it needs shop-db, which is down")).toBe(isCause);
 });

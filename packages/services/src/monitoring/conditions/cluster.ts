@@ -13,25 +13,22 @@ import { formatName } from "../../backups/core/usage.ts";
 import { listBarredFindings } from "../../machines/core/members.ts";
 import { addDependencies } from "../../releases/core/catalog.ts";
 import { listNetworkFindings } from "../../releases/core/networks.ts";
-import { conditionOf, instancesOf } from "../../replicas/core/rollout/observe.ts";
 import { listMaintenanceFindings } from "../maintenance.ts";
-import type { CrashLog } from "./crash-log.ts";
-import { assessReplicas } from "./replicas.ts";
+import { assessReplicas, isDown } from "./replicas.ts";
 
 /** Time for the first order of a certificate. */
 const ORDER_MS = 600_000;
 
-export function listClusterFindings(situation: Situation, crashes: CrashLog): Finding[] {
+export function listClusterFindings(situation: Situation): Finding[] {
   const { view, nowMs } = situation;
-  crashes.prune();
   const services = [...view.all("service").values()].filter(
     ({ phase, isStopped }) => phase !== "destroying" && !isStopped,
   );
-  const ofReplicas = services.flatMap((record) => assessReplicas(view, record, crashes));
-  const dependents = findDependents(view, ofReplicas);
+  const ofReplicas = services.flatMap((record) => assessReplicas(view, record));
+  const down = ofReplicas.map(({ name }) => name).filter((name) => isDown(view, name));
   return [
     ...services.flatMap((record) => assessOutcome(view, record)),
-    ...ofReplicas.map((one): Finding => (dependents.has(one.name) ? { ...one, severity: "notice" } : one)),
+    ...ofReplicas.map((one) => nameDependencies(view, one, down)),
     ...certificateEntities(view).flatMap((certificate) => assessCertificate(certificate, nowMs)),
     ...assessBackups(situation),
     ...listReceiverConditions(view),
@@ -41,16 +38,13 @@ export function listClusterFindings(situation: Situation, crashes: CrashLog): Fi
   ];
 }
 
-/** Returns the services that need one which has no ready replica, directly or through others. A dependency that still answers excuses nothing. */
-export function findDependents(view: ServiceView, ailing: readonly Finding[]): Set<string> {
-  const isDown = (name: string) =>
-    ![...instancesOf(view, name)].some(
-      (unit) => conditionOf(unit, view.fleet.states(unit.name).get(unit.target ?? "")) === "ready",
-    );
-  const down = ailing.map(({ name }) => name).filter(isDown);
-  const needsOne = (name: string) =>
-    down.some((other) => addDependencies(view, [name]).has(other) && !addDependencies(view, [other]).has(name));
-  return new Set(down.length === 0 ? [] : view.all("service").keys().filter(needsOne));
+/** Adds a likely cause to the finding of a service: those of the services that are `down` which it needs, directly or through others. */
+function nameDependencies(view: ServiceView, finding: Finding, down: readonly string[]): Finding {
+  const needed = addDependencies(view, [finding.name]);
+  const causes = down.filter((name) => name !== finding.name && needed.has(name));
+  if (causes.length === 0) return finding;
+  const cause = `it needs ${causes.join(" and ")}, which ${causes.length === 1 ? "is" : "are"} down`;
+  return { ...finding, message: `${finding.message}. Likely cause: ${cause}` };
 }
 
 /** Returns the finding of a service whose last deploy or run has failed. */

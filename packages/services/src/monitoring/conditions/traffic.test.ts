@@ -1,13 +1,42 @@
 import { expect, it } from "vitest";
 import { findFailingServices } from "./traffic.ts";
 
+/** Returns the finding for some samples of five seconds, each with the same number of requests. */
+function judge(requests: number, counts: readonly number[], clients: string, paths = "/feed") {
+  const samples = counts.map((errors, i) => ({
+    atMs: 5_000 * i,
+    services: { web: { requests, errors, answered: requests - errors } },
+  }));
+  const failures = clients
+    .split(" ")
+    .flatMap((client) => paths.split(" ").map((path) => ({ atMs: 5_000 * counts.length, client, path })));
+  return findFailingServices(
+    { stepMs: 5_000, samples },
+    () => failures,
+    () => true,
+  )[0];
+}
+
 it.each([
-  ["lasting errors", 100, [0, 0, 90, 90, 90], 1],
-  ["a few errors", 100, [5, 5, 5, 5, 5], 0],
-  ["a short burst", 100, [0, 0, 0, 100, 100], 0],
-  ["a repaired service", 100, [100, 100, 100, 100, 0], 0],
-  ["too little traffic", 1, [1, 1, 1, 1, 1], 0],
-])("judges %s", (_, requests, counts, expected) => {
-  const samples = counts.map((errors, i) => ({ atMs: 5_000 * i, services: { web: { requests, errors } } }));
-  expect(findFailingServices({ stepMs: 5_000, samples }, () => true)).toHaveLength(expected);
+  ["lasting errors", 100, [0, 0, 90, 90, 90], "problem"],
+  ["a few errors", 100, [5, 5, 5, 5, 5], undefined],
+  ["a short burst", 100, [0, 0, 0, 100, 100], undefined],
+  ["a repaired service", 100, [100, 100, 100, 100, 0], undefined],
+  ["too little traffic", 1, [1, 1, 1, 1, 1], undefined],
+])("judges %s of several clients", (_, requests, counts, expected) => {
+  expect(judge(requests, counts, "a b c")?.severity).toBe(expected);
+});
+
+it.each([
+  ["one broken page, while others work", 9, 36, "/feed", "notice"],
+  ["several broken pages for a minute", 9, 12, "/a /b /c", "notice"],
+  ["several broken pages for three minutes", 9, 36, "/a /b /c", "problem"],
+  ["no answer at all for a minute", 10, 12, "/feed", "notice"],
+  ["no answer at all for two minutes", 10, 24, "/feed", "problem"],
+])("judges a single client that gets %s", (_, errors, length, paths, expected) => {
+  expect(judge(10, Array(length).fill(errors), "crawler", paths)?.severity).toBe(expected);
+});
+
+it("names the paths that fail", () => {
+  expect(judge(10, [9, 9, 9, 9], "a b c", "/cart /orders/*")?.message).toContain("for /orders/*, /cart;");
 });

@@ -1,39 +1,68 @@
+// Decides whether a service fails its users. Anybody can ask for a broken page again and again, so the number of errors alone proves little.
 import type { MachineFinding } from "@keelson/fleet/internal";
+import type { Failure } from "@keelson/proxy";
 import type { TrafficEntity } from "../../api/entities.ts";
 
 /** A service is judged by its latest samples that contain this many requests. Fewer requests are no evidence. */
 const REQUESTS_MIN = 10;
 /** Older samples are ignored. */
-export const ERROR_WINDOW_MS = 120_000;
-/** The errors must span this time, so that a short burst is not a problem. */
-const SPAN_MIN_MS = 15_000;
+export const ERROR_WINDOW_MS = 180_000;
+/** The time that the errors must span: if several clients are affected, if the service answers nobody, and if one client gets them on several paths. */
+const SPANS_MS = { clients: 15_000, total: 90_000, paths: 150_000 };
+const SEVERAL = 3;
+
+type Sample = TrafficEntity["samples"][number]["services"][string] & { readonly atMs: number };
 
 /** Returns a finding for each service that fails most of the requests which enter through this machine. */
 export function findFailingServices(
   { samples }: TrafficEntity,
+  listFailures: (service: string) => readonly Failure[],
   isRelevant: (service: string, atMs: number) => boolean,
 ): MachineFinding[] {
   const rows = samples
     .toReversed()
     .flatMap(({ atMs, services }) => Object.entries(services).map(([name, counts]) => ({ name, atMs, ...counts })));
-  return [...Map.groupBy(rows, ({ name }) => name)].flatMap(([name, own]) => {
-    if (!isFailing(own.filter(({ atMs }) => isRelevant(name, atMs)))) return [];
-    const message = `most of its requests fail with a 5xx status or reach no replica; read fleetctl journal ${name}, and check what it depends on`;
-    return { type: "ServiceErrors", detail: name, severity: "problem", message, afterMs: 10_000 };
+  return [...Map.groupBy(rows, ({ name }) => name)].flatMap(([name, all]) => {
+    const own = all.filter(({ atMs, errors, answered = 0 }) => errors + answered > 0 && isRelevant(name, atMs));
+    const sinceMs = findFailingSince(own, SPANS_MS.clients);
+    if (sinceMs === undefined) return [];
+    const failures = listFailures(name).filter(({ atMs }) => isRelevant(name, atMs));
+    const clients = new Set(failures.flatMap(({ atMs, client }) => (atMs >= sinceMs ? client : [])));
+    const paths = new Set(failures.toReversed().flatMap(({ path }) => path ?? []));
+    const hasLasted = (spanMs: number) => findFailingSince(own, spanMs) !== undefined;
+    const isOutage =
+      clients.size >= SEVERAL ||
+      (own.every(({ answered = 0 }) => answered === 0) && hasLasted(SPANS_MS.total)) ||
+      (paths.size >= SEVERAL && hasLasted(SPANS_MS.paths));
+    const places = paths.size === 0 ? "" : `, for example for ${[...paths].slice(0, SEVERAL).join(", ")}`;
+    const problem = `most of its requests fail with a 5xx status or get no answer${places}`;
+    return describeErrors(name, problem, isOutage ? "problem" : "notice");
   });
 }
 
-/** Takes the samples of one service, the newest first. */
-function isFailing(samples: readonly { atMs: number; requests: number; errors: number }[]): boolean {
+export const describeErrors = (
+  service: string,
+  problem: string,
+  severity: MachineFinding["severity"] = "problem",
+): MachineFinding => ({
+  type: "ServiceErrors",
+  detail: service,
+  severity,
+  message: `${problem}; read fleetctl journal ${service}, and check what it depends on`,
+  afterMs: 10_000,
+});
+
+/** Takes the samples of one service, the newest first. If most requests have failed for some time, it returns the time of the first sample that it needed. */
+function findFailingSince(samples: readonly Sample[], spanMs: number): number | undefined {
   const [newest] = samples;
-  if (newest === undefined || newest.errors === 0) return false;
+  if (newest === undefined || newest.errors === 0) return undefined;
   let [requests, errors, failing] = [0, 0, 0];
   for (const [i, sample] of samples.entries()) {
-    requests += sample.requests;
+    requests += sample.errors + (sample.answered ?? 0);
     errors += sample.errors;
     failing += Number(sample.errors > 0);
-    if (requests >= REQUESTS_MIN && newest.atMs - sample.atMs >= SPAN_MIN_MS)
-      return 2 * errors > requests && 2 * failing > i + 1;
+    if (requests >= REQUESTS_MIN && newest.atMs - sample.atMs >= spanMs)
+      return 2 * errors > requests && 2 * failing > i + 1 ? sample.atMs : undefined;
   }
-  return false;
+  return undefined;
 }

@@ -3,7 +3,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/schemas";
-import { CLEAN_EXIT } from "../../replicas/core/readiness.ts";
+import { CLEAN_EXIT } from "../../replicas/core/health/readiness.ts";
 import { instancesOf } from "../../replicas/core/rollout/observe.ts";
 import { OBSERVE_MS } from "./record.ts";
 

@@ -2,7 +2,7 @@ import type { WantedUnit } from "@keelson/fleet/internal";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { MachineId, UnitName } from "@keelson/types";
 import { listArrivals } from "../../backups/core/queue.ts";
-import { isInService } from "../core/readiness.ts";
+import { isInService } from "../core/health/readiness.ts";
 import type { AgentState } from "./host.ts";
 
 /** Returns the replicas that keep running here until their replacements are ready. See `decideHandover`. */

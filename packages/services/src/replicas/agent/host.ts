@@ -2,7 +2,8 @@ import type { Table } from "@keelson/proxy/core";
 import type { FileEntries, Runtime } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
 import type { LocalReplica } from "../../traffic/core/table.ts";
-import type { Readiness } from "../core/readiness.ts";
+import type { Readiness } from "../core/health/readiness.ts";
+import type { Suspicion } from "../core/health/suspicion.ts";
 
 export type Address = Pick<LocalReplica, "address" | "autoPort">;
 
@@ -31,8 +32,9 @@ export interface Installed extends Address {
   usesUdp?: boolean;
   /** The ports on which it may have connections that do not pass the proxy. See `findShortcut`. */
   shortcutPorts?: readonly number[];
-  /** See `HealthReport.hungId`. */
-  hungId?: string;
+  suspicion?: Suspicion;
+  /** Set on a surge replica that has stood in for a replica which did not respond. */
+  isCopy?: true;
   /** Set while it is healthy but the proxy may not have it yet. Other machines must not hear of it before. */
   unrouted?: { readonly reason?: string; readonly wasFallback?: boolean };
 }

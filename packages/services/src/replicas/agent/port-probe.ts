@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { formatDuration } from "@keelson/types";
-import { describeAnswer, NOTHING_LISTENS } from "../core/readiness.ts";
+import { describeAnswer, NOTHING_LISTENS } from "../core/health/readiness.ts";
 import type { ReplicaHost } from "./host.ts";
 
 /** Implements {@link ReplicaHost.probe}. */

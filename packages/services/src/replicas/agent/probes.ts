@@ -3,6 +3,7 @@ import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import { formatErrorChain, type UnitName } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
 import { explainClosedPorts } from "../core/awaited-ports.ts";
+import { isReady } from "../core/health/report.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
 
 interface Machine {
@@ -25,7 +26,7 @@ export async function probeReplica(
   const { healthPath } = replica.runtime;
   const problem = await host.probe(replica.address, port, healthPath, timeoutMs, replica.healthHost);
   // Only a client error can be about the host name.
-  if (!/answers 4\d\d$/.test(problem ?? "") || replica.readiness.health === "healthy") return problem;
+  if (!/answers 4\d\d$/.test(problem ?? "") || isReady(replica.readiness)) return problem;
   const other = view
     .get("service", parseReplicaUnit(name)?.service ?? "")
     ?.wanted.settings.hosts[0]?.host.replace("*", "www");
@@ -41,7 +42,7 @@ export async function checkAwaitedPorts(
   name: UnitName,
   { awaitedPorts = [], loopbackPorts = [], readiness }: Installed,
 ): Promise<string | undefined> {
-  if (awaitedPorts.length === 0 || readiness.health === "healthy") return undefined;
+  if (awaitedPorts.length === 0 || isReady(readiness)) return undefined;
   try {
     const { mainPid } = await manager.status(name);
     const read = async (hasLoopback: boolean) =>

@@ -3,8 +3,9 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { formatErrorChain, type UnitName } from "@keelson/types";
 import { routesOf } from "../../core/names.ts";
 import type { ProxyChecks } from "../../traffic/agent/proxy-checks.ts";
+import { isInService, noteCheck, type Readiness } from "../core/health/readiness.ts";
+import { isReady } from "../core/health/report.ts";
 import { calculateCheckDelayMs, findHealthSettings, PASSING, resolveHealthCheck } from "../core/health-check.ts";
-import { isInService, noteCheck, type Readiness } from "../core/readiness.ts";
 import { explainWaitingSpare } from "../core/rollout/spares.ts";
 import type { Installed, ReplicaHost } from "./host.ts";
 import type { PortWatch } from "./port-watch.ts";
@@ -60,7 +61,7 @@ export class ReplicaCheck {
       this.#port === undefined || readiness.end === "completed"
         ? PASSING
         : proxyChecks.judge(this.#name, replica, check);
-    const isWell = readiness.health === "healthy" && readiness.failures === 0 && replica.unrouted === undefined;
+    const isWell = isReady(readiness) && readiness.failures === 0 && replica.unrouted === undefined;
     if (this.#isLeftToProxy && isWell && verdict?.isPassing === false) {
       // The check of fleetd continues where the proxy's has failed, and finds the reason.
       setReadiness({ ...readiness, failures: verdict.failures });
@@ -92,7 +93,7 @@ export class ReplicaCheck {
     const problem = replica.readiness.end === "completed" ? undefined : found;
     this.#count++;
     // Services that wait for this one connect as soon as it is ready.
-    if (problem === undefined && replica.readiness.health !== "healthy") await ports.look(name, replica);
+    if (problem === undefined && !isReady(replica.readiness)) await ports.look(name, replica);
     if (!this.isNeeded || invocationId !== replica.readiness.invocationId) return;
     const isFirstPass = problem === undefined && !isInService(replica.readiness);
     const healthReason = isFirstPass ? explainWaitingSpare(view, name) : undefined;

@@ -27,13 +27,14 @@ import { secretFiles } from "../../secrets/core/secret-files.ts";
 import type { ProxyChecks } from "../../traffic/agent/proxy-checks.ts";
 import {
   canFailOpen,
-  isCrashLooping,
   isInService,
   noteComposeStatus,
   noteStatus,
   type Readiness,
   STOPPED,
-} from "../core/readiness.ts";
+} from "../core/health/readiness.ts";
+import { isReady, reportHealth } from "../core/health/report.ts";
+import { mayRepair } from "../core/repair/policy.ts";
 import { Admission } from "./admission.ts";
 import { listPreloaded, listStandIns } from "./extra-units.ts";
 import { FailureLogs } from "./failure-logs.ts";
@@ -59,6 +60,8 @@ export interface ReplicasOptions extends ServicesContext {
 const DRAIN_POLL_MS = 50;
 /** Time for open requests while new ones are held. The rest of the hold is needed to stop and start the replica. */
 const HELD_DRAIN_MS = HOLD_MS / 3;
+/** The copy of a busy replica may have taken on a long request itself. Nobody has asked for its end, so it gets this much longer. */
+const [COPY_DRAIN_MS, COPY_POLL_MS] = [3_600_000, 1_000];
 const KEY_POLL_MS = 200;
 /** For `Port=auto` in a copy, which has a network of its own. */
 const COPY_PORT = 20_000;
@@ -220,7 +223,7 @@ export class Replicas implements Hooks {
         .catch((error: unknown) => logger.error("files of a replica were not deleted", { unit: name, error }));
     } else if (replica !== undefined) {
       const note = replica.runtime.compose === undefined || replica.runtime.isJob ? noteStatus : noteComposeStatus;
-      this.#set(name, replica, note(replica.readiness, status));
+      this.#set(name, replica, note(replica.readiness, status, this.#options.clock.wallMs()));
       this.#ports.noteStatus(name, replica, status);
       if (status.mainPid !== undefined && !this.#inspected.has(replica)) void this.#inspect(name, replica);
       this.#checked.get(replica)?.raise();
@@ -236,26 +239,22 @@ export class Replicas implements Hooks {
   healthOf(name: UnitName): HealthReport | undefined {
     const [replica, waiting] = [this.#installed[name], this.#waiting.get(name)];
     if (replica === undefined) return waiting === undefined ? undefined : { health: "starting", healthReason: waiting };
-    const { health, healthReason, lastExit, exitCode, end } = replica.readiness;
-    if (health === "healthy" && replica.unrouted !== undefined)
+    const { readiness, suspicion, unrouted, autoPort, unnamedVolumes, openPorts } = replica;
+    const report = reportHealth(readiness, suspicion);
+    if (isReady(report) && unrouted !== undefined)
       return {
         health: "starting",
-        healthReason: replica.unrouted.reason,
-        lastExit,
-        isFallback: replica.unrouted.wasFallback || undefined,
+        healthReason: unrouted.reason,
+        lastExit: report.lastExit,
+        recurringExit: report.recurringExit,
+        isFallback: unrouted.wasFallback || undefined,
       };
-    const { autoPort, unnamedVolumes, openPorts } = replica;
     // Between the load of a new unit file and its installation, these are still the volumes of the old one.
     const isCurrent = replica.hash === this.#options.view.fleet.unit(name)?.hash;
     return {
-      health,
-      healthReason: waiting ?? healthReason,
-      lastExit,
-      exitCode,
-      end: isCurrent ? end : undefined,
-      isCrashLooping: isCrashLooping(replica.readiness) || undefined,
-      isFallback: canFailOpen(replica.readiness) || undefined,
-      hungId: health === "healthy" ? undefined : replica.hungId,
+      ...report,
+      healthReason: waiting ?? report.healthReason,
+      end: isCurrent ? report.end : undefined,
       autoPort,
       openPorts,
       unnamedVolumes: isCurrent ? unnamedVolumes : undefined,
@@ -296,17 +295,15 @@ export class Replicas implements Hooks {
   #set(name: UnitName, replica: Installed, readiness: Readiness): void {
     const before = replica.readiness;
     replica.readiness = readiness;
-    if (before.health !== "healthy" && readiness.health === "healthy")
-      replica.unrouted = { wasFallback: canFailOpen(before) };
+    if (!isReady(before) && isReady(readiness)) replica.unrouted = { wasFallback: canFailOpen(before) };
     // The loop of the proxy reports an error, and repeats the update.
     if (
       before.end !== readiness.end ||
-      (readiness.health !== "healthy" &&
-        (before.health === "healthy" || canFailOpen(before) !== canFailOpen(readiness)))
+      (!isReady(readiness) && (isReady(before) || canFailOpen(before) !== canFailOpen(readiness)))
     )
       this.#options.sync().catch(() => {});
     if (
-      (["health", "healthReason", "lastExit", "restarts", "wasReady", "end"] as const).some(
+      (["health", "healthReason", "lastExit", "crashes", "wasReady", "end"] as const).some(
         (key) => before[key] !== readiness[key],
       )
     )
@@ -348,7 +345,11 @@ export class Replicas implements Hooks {
   }
 
   /** Waits until a replica has no session. All its traffic passes this machine's proxy or packet filter, so no other machine has to know yet. */
-  async #drain(name: UnitName, { runtime, shortcutPorts }: Installed, signal: AbortSignal | undefined): Promise<void> {
+  async #drain(
+    name: UnitName,
+    { runtime, shortcutPorts, isCopy }: Installed,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const { host, manager, proxy, clock, sync } = this.#options;
     const { service = "", index = 0 } = parseReplicaUnit(name) ?? {};
     await sync();
@@ -361,18 +362,29 @@ export class Replicas implements Hooks {
     const isShortened = isHeld && runtime.drainMs <= HOLD_MS;
     const endMs = clock.monotonicMs() + (isShortened ? Math.min(runtime.drainMs, HELD_DRAIN_MS) : runtime.drainMs);
     const pid = hasOthers && shortcutPorts !== undefined ? (await manager.status(name)).mainPid : undefined;
-    while (routes.length > 0 && clock.monotonicMs() < endMs && signal?.aborted !== true) {
-      await sleep(clock, DRAIN_POLL_MS, signal);
+    const isPatient = () => isCopy === true && clock.monotonicMs() < endMs + COPY_DRAIN_MS && this.#mayLinger(name);
+    while (routes.length > 0 && (clock.monotonicMs() < endMs || isPatient()) && signal?.aborted !== true) {
+      await sleep(clock, clock.monotonicMs() < endMs ? DRAIN_POLL_MS : COPY_POLL_MS, signal);
       if (pid !== undefined && (await host.countConnections(pid, shortcutPorts ?? [])) > 0) continue;
       const sessions = await proxy.sessions(service, index, routes);
       // WebSockets do not end by themselves, so waiting for them would only prolong the pause.
       if (sessions === 0 || (isHeld && sessions === (await proxy.countUpgraded?.(service, routes)))) return;
     }
   }
+
+  /** Reports whether a replica has been removed, and no deploy, drain or other command waits for its end. */
+  #mayLinger(name: UnitName): boolean {
+    const { view, machineId } = this.#options;
+    const record = view.get("service", parseReplicaUnit(name)?.service ?? "");
+    const isDrained = Object.values(view.fleet.cordonsOf(machineId)).includes("drain");
+    const isRunning =
+      record !== undefined && mayRepair(record) && !record.isStopped && record.wanted.settings.replicas > 0;
+    return isRunning && view.fleet.unit(name) === undefined && !isDrained;
+  }
 }
 
 const hasFailed = ({ readiness }: Installed): boolean =>
-  readiness.isStarted && (readiness.health !== "healthy" || readiness.lastExit !== undefined);
+  readiness.isStarted && (!isReady(readiness) || readiness.lastExit !== undefined);
 
 function parse({ content }: UnitFile): { readonly hash: string } & Partial<ReplicaInfo> {
   const options = content.includes(`[${REPLICA_SECTION}]`) ? parseOptions(content) : [];

@@ -7,7 +7,7 @@ import { hasCurrentDefaults, replicaInfo } from "@keelson/service-records/core";
 import type { ServiceRecord, Settings, Spec } from "@keelson/service-records/schemas";
 import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
-import type { Readiness } from "./readiness.ts";
+import type { Readiness } from "./health/readiness.ts";
 
 /** The interval of the first checks after a start, and their number. */
 const [STARTING_MS, STARTING_CHECKS] = [200, 50];

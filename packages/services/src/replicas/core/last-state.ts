@@ -7,6 +7,7 @@ import { type MachineId, memoize } from "@keelson/types";
 import { listPauses } from "../../backups/core/queue.ts";
 import { readVolumes, touches } from "../../backups/core/usage.ts";
 import { listNeededContents } from "../../secrets/core/grants.ts";
+import { isReady } from "./health/report.ts";
 
 /** The operations after which the data on a machine may no longer be the data that counts. */
 const REPLACING: readonly string[] = ["move", "restore", "import", "undo", "remove"];
@@ -72,5 +73,5 @@ function* formatUnit({ fleet, keys }: ServiceView, unit: UnitRecord, self: Machi
   yield [keys.targetState(name), desired];
   yield [keys.target(name), target];
   const state = fleet.states(name).get(target);
-  if (target !== self && state?.health === "healthy") yield [keys.state(name, target), formatState(state)];
+  if (target !== self && state !== undefined && isReady(state)) yield [keys.state(name, target), formatState(state)];
 }

@@ -4,8 +4,8 @@ import { expect, it } from "vitest";
 import { chooseSafeguards } from "../../releases/core/safeguards.ts";
 import { makeRecord } from "../../testing/observations.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
+import { noteComposeStatus, STOPPED } from "./health/readiness.ts";
 import { formatPolicy, mayReturn } from "./policy.ts";
-import { noteComposeStatus, STOPPED } from "./readiness.ts";
 
 it.each<[Runtime["compose"], Partial<ServiceRecord>, string]>([
   [{ restart: "once-ready" }, {}, "RKT_RESTARTS=0"],
@@ -64,6 +64,6 @@ it.each<[Partial<UnitStatus>, object]>([
 ])("reads the status %j of a Compose service as %j", (changes, expected) => {
   const failed = { loadState: "loaded", activeState: "failed", subState: "failed", result: "exit-code" } as const;
   const status = { ...failed, name: "web@1.service", invocationId: "a", execMainStatus: 3, ...changes };
-  expect(noteComposeStatus({ ...STOPPED, isStarted: true }, status)).toMatchObject(expected);
-  expect(noteComposeStatus(STOPPED, status)).toBe(STOPPED);
+  expect(noteComposeStatus({ ...STOPPED, isStarted: true }, status, 0)).toMatchObject(expected);
+  expect(noteComposeStatus(STOPPED, status, 0)).toBe(STOPPED);
 });

@@ -7,7 +7,8 @@ import type { Collections, ResponseReport } from "@keelson/service-records/schem
 import { NoKeyError, replicaUnit } from "@keelson/service-records/schemas";
 import { formatErrorChain } from "@keelson/types";
 import type { ReplicaHost } from "../../replicas/agent/host.ts";
-import { canFailOpen } from "../../replicas/core/readiness.ts";
+import { canFailOpen } from "../../replicas/core/health/readiness.ts";
+import { isFaulty, isReady } from "../../replicas/core/health/report.ts";
 import { tableOf } from "../core/table.ts";
 import { isSameTable, TableCache } from "../core/table-cache.ts";
 
@@ -176,8 +177,8 @@ export class ProxySync {
           unit,
           {
             ...one,
-            isReady: one.readiness.health === "healthy" && one.readiness.end === undefined,
-            isUnhealthy: one.readiness.health === "unhealthy",
+            isReady: isReady(one.readiness) && one.readiness.end === undefined,
+            isUnhealthy: isFaulty(one.readiness),
             isFallback: canFailOpen(one.readiness),
           },
         ] as const,

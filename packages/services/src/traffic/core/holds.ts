@@ -3,6 +3,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { replicaUnit, specsOf } from "@keelson/service-records/schemas";
 import type { MachineId, UnitName } from "@keelson/types";
+import { isFaulty } from "../../replicas/core/health/report.ts";
 
 /** The part of this machine's state that decides about a hold. */
 interface Observer {
@@ -49,5 +50,5 @@ function isExpected({ fleet }: ServiceView, record: ServiceRecord, name: UnitNam
 
 function isUnhealthy({ fleet }: ServiceView, name: UnitName, local: Observer): boolean {
   const reported = fleet.states(name).get(fleet.unit(name)?.target ?? "");
-  return local.replicas.get(name)?.isUnhealthy ?? reported?.health === "unhealthy";
+  return local.replicas.get(name)?.isUnhealthy ?? isFaulty(reported);
 }

@@ -4,6 +4,7 @@ import type { Runtime, ServiceRecord } from "@keelson/service-records/schemas";
 import { listNetworks, parseReplicaUnit, replicaUnit, specsOf } from "@keelson/service-records/schemas";
 import { type MachineId, memoize, type UnitName } from "@keelson/types";
 import { hostNames, routesOf } from "../../core/names.ts";
+import { isReady, mayHaveTraffic } from "../../replicas/core/health/report.ts";
 import { failsOpen, mergeHealthChecks } from "../../replicas/core/health-check.ts";
 import { listReadyStandIns } from "../../replicas/core/repair/handover.ts";
 import { hasEnded } from "../../replicas/core/rollout/ends.ts";
@@ -216,7 +217,7 @@ function findFallback(view: ServiceView, name: UnitName, local: LocalState, prev
     if (state?.isFallback === true && address !== undefined && port !== undefined)
       return { peer: { machineId, address, port } };
     // A machine that returns publishes its units first, and the port of its proxy last.
-    const mayServe = state === undefined || state.isFallback === true || state.health === "healthy";
+    const mayServe = state === undefined || mayHaveTraffic(state);
     if (port === undefined && mayServe && machineId === previous?.machineId) return { peer: previous };
   }
   return undefined;
@@ -232,15 +233,15 @@ function remotePeer(view: ServiceView, name: UnitName, self: MachineId, previous
   const { target = "" } = unit;
   const states = view.fleet.states(name);
   if (states.get(target)?.end !== undefined) return undefined;
-  const isReady = states.get(target)?.health === "healthy" || isNeededEarly(view, name);
-  const machineId = isReady ? target : listReadyStandIns(view.fleet, unit)[0];
+  const isServing = isReady(states.get(target)) || isNeededEarly(view, name);
+  const machineId = isServing ? target : listReadyStandIns(view.fleet, unit)[0];
   if (machineId !== undefined && machineId !== self) {
     const [address, port] = [addressOf(view, machineId), view.get("proxy", machineId)?.peerPort];
     if (address !== undefined && port !== undefined) return { machineId, address, port };
   }
   if (previous === undefined || previous.machineId === self) return undefined;
   const state = states.get(previous.machineId);
-  if (state !== undefined) return state.health === "healthy" ? previous : undefined;
+  if (state !== undefined) return isReady(state) ? previous : undefined;
   const hasLeft = target !== previous.machineId && view.get("proxy", previous.machineId) !== undefined;
   return hasLeft ? undefined : previous;
 }

@@ -1,11 +1,12 @@
 // Make before break. When the engine replaces the replica of a silent machine, the old copy keeps serving as a stand-in.
 import type { Write } from "@keelson/coordination";
-import type { RegistryView, StateRecord, UnitRecord } from "@keelson/fleet";
+import type { RegistryView, UnitRecord } from "@keelson/fleet";
 import { explain, lastChangeOf } from "@keelson/fleet/internal";
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaInfo } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import type { MachineId, UnitName } from "@keelson/types";
+import { isReady, mayHaveTraffic } from "../health/report.ts";
 
 /** A replica of a global service gets no replacement. It is deleted if its machine has not returned within this time. */
 const GLOBAL_WAIT_MS = 90_000;
@@ -13,17 +14,14 @@ const GLOBAL_WAIT_MS = 90_000;
 /** `finish` stops the stand-ins. `return` cancels the replacement, and gives the replica back to a machine. */
 export type Handover = { readonly do: "finish" } | { readonly do: "return"; readonly machineId: MachineId };
 
-const hasTraffic = (state: StateRecord | undefined): boolean =>
-  state?.health === "healthy" || state?.isFallback === true;
-
 /** Returns the machines that report a ready stand-in for a replica. */
 export const listReadyStandIns = (fleet: RegistryView, { name, displacedFrom = [] }: UnitRecord): MachineId[] =>
-  displacedFrom.filter((id) => fleet.states(name).get(id)?.health === "healthy");
+  displacedFrom.filter((id) => isReady(fleet.states(name).get(id)));
 
 /** Reports whether a stand-in may be serving. A machine publishes the state of its proxy only together with the states of its units. */
 export function mayHaveStandIn(fleet: RegistryView, unit: UnitRecord): boolean {
   const isSilent = (id: MachineId) => !fleet.serviceEntries("proxy").has(id);
-  return unit.displacedFrom?.some((id) => isSilent(id) || hasTraffic(fleet.states(unit.name).get(id))) === true;
+  return unit.displacedFrom?.some((id) => isSilent(id) || mayHaveTraffic(fleet.states(unit.name).get(id))) === true;
 }
 
 /** Decides between a displaced replica's replacement and its stand-in: the first to be reported ready stays. Returns undefined while neither is. */
@@ -31,7 +29,7 @@ export function decideHandover(fleet: RegistryView, unit: UnitRecord, displacedM
   const { name, hash, target, desired, displacedFrom = [] } = unit;
   const states = fleet.states(name);
   const own = states.get(target ?? "");
-  const isReplaced = own?.health === "healthy" && own.observedRevision === lastChangeOf(unit);
+  const isReplaced = isReady(own) && own?.observedRevision === lastChangeOf(unit);
   const isAbandoned = displacedMs >= GLOBAL_WAIT_MS && replicaInfo(unit.options)?.runtime.isGlobal === true;
   const hasNoCopy = (id: MachineId) => id === target || (fleet.serviceEntries("proxy").has(id) && !states.has(id));
   if (isReplaced || isAbandoned || desired !== "launched" || displacedFrom.every(hasNoCopy)) return { do: "finish" };
@@ -57,7 +55,7 @@ function blocksPort(fleet: RegistryView, unit: UnitRecord, machineId: MachineId)
 export function planEviction(view: ServiceView, { wanted }: ServiceRecord, name: UnitName): Write[] {
   const { target = "", displacedFrom } = view.fleet.unit(name) ?? {};
   const unschedule: Write = { type: "delete", key: view.keys.target(name) };
-  if (wanted.noSurge !== undefined || !hasTraffic(view.fleet.states(name).get(target))) return [unschedule];
+  if (wanted.noSurge !== undefined || !mayHaveTraffic(view.fleet.states(name).get(target))) return [unschedule];
   const value = [...new Set(displacedFrom).add(target)].join("/");
   return [unschedule, { type: "put", key: view.keys.displacedFrom(name), value }];
 }

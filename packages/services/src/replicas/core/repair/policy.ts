@@ -1,10 +1,9 @@
 import type { UnitRecord } from "@keelson/fleet";
+import { explain, isMovableReplica } from "@keelson/fleet/internal";
+import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listVolumes } from "../../../data/core/volumes.ts";
-import type { Readiness } from "../readiness.ts";
 import { isSettled } from "../rollout/model.ts";
-
-const RESTART_MS = 60_000;
 
 /** Reports whether a replica writes to a volume, even one that does not pin it. */
 export const hasData = ({ name, options, requirements }: UnitRecord): boolean =>
@@ -14,12 +13,10 @@ export const hasData = ({ name, options, requirements }: UnitRecord): boolean =>
 export const mayRepair = ({ phase, isReverted, wanted }: ServiceRecord): boolean =>
   !wanted.runtime.isJob && (isSettled(phase) || (phase === "failed" && isReverted));
 
-/** Returns the time for which a replica may give no response before it is restarted. Returns undefined if it never is. */
-export function findRestartMs(record: ServiceRecord, unit: UnitRecord, readiness: Readiness): number | undefined {
-  const { healthRestartMs = hasData(unit) ? 0 : RESTART_MS, timeoutMs } = record.wanted.settings;
-  if (healthRestartMs === 0 || !mayRepair(record)) return undefined;
-  const isStarting = readiness.health === "starting" || readiness.lastExit !== undefined;
-  if (!isStarting) return healthRestartMs;
-  // A database that is starting may be replaying its log, and a restart would only begin that again.
-  return hasData(unit) ? undefined : Math.max(healthRestartMs, timeoutMs);
+/** Reports whether a replica has no data, and another machine would take it. This is expensive. */
+export function canMove({ fleet }: ServiceView, unit: UnitRecord | undefined): boolean {
+  // An engine of 0.4.0 would put it on the same machine again.
+  if (unit === undefined || !fleet.supports("avoidedMachines")) return false;
+  if (!isMovableReplica(unit.requirements) || hasData(unit)) return false;
+  return explain(fleet.cluster(), unit.name)?.some(({ isHere, refusal }) => !isHere && refusal === undefined) === true;
 }

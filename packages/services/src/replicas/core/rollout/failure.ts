@@ -1,7 +1,7 @@
 import type { Failure } from "@keelson/service-records/schemas";
 import { SURGE } from "@keelson/service-records/schemas";
 import { formatDuration } from "@keelson/types";
-import { CLEAN_EXIT } from "../readiness.ts";
+import { CLEAN_EXIT } from "../health/readiness.ts";
 import { isEarlyExit } from "./ends.ts";
 import { isProven, type Observation, type Replica, readMinReadyMs, type Timers } from "./model.ts";
 import { isSuspended, type Position } from "./replace.ts";

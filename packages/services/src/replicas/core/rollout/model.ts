@@ -1,3 +1,4 @@
+import type { HealthReport } from "@keelson/fleet/internal";
 import type { Failure, ServiceRecord } from "@keelson/service-records/schemas";
 import type { MachineId, Revision, UnitName } from "@keelson/types";
 
@@ -32,6 +33,8 @@ export interface Replica {
   readonly hasStandIn?: boolean;
   /** Set if it is not ready, but gets traffic because its service fails open. */
   readonly isFailingOpen?: boolean;
+  /** What its machine reports about its present unit file. */
+  readonly report?: HealthReport;
   /** Why it is not ready. */
   readonly reason: string | undefined;
   /** Set if it has exited, or its machine refuses it. */

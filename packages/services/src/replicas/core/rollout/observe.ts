@@ -9,6 +9,7 @@ import { listVolumes } from "../../../data/core/volumes.ts";
 import { listStoppedDependents } from "../../../releases/core/stopping.ts";
 import { readReports } from "../../../traffic/core/error-rates/reports.ts";
 import { compareRevisions, isCanaryDoubtful } from "../../../traffic/core/error-rates/revisions.ts";
+import { isReady } from "../health/report.ts";
 import { failsOpen } from "../health-check.ts";
 import { mayHaveStandIn } from "../repair/handover.ts";
 import type { Observation, Replica } from "./model.ts";
@@ -21,6 +22,12 @@ export function* instancesOf({ fleet }: ServiceView, prefix: string): Iterable<U
     if (!unit.name.startsWith(`${prefix}@`)) return;
     if (unit.name.endsWith(".service")) yield unit;
   }
+}
+
+/** Returns what the machine of a unit reports about its present unit file. A worker may write a state for any unit, so no other machine counts. */
+export function readCurrentState({ fleet }: ServiceView, unit: UnitRecord | undefined): StateRecord | undefined {
+  const state = unit && fleet.states(unit.name).get(unit.target ?? "");
+  return state?.hash === unit?.hash && state?.machineId === unit?.target ? state : undefined;
 }
 
 /** Reads the state of a service. A `misplaced` replica moves only while all are ready. */
@@ -155,11 +162,10 @@ function isProjectStarting(view: ServiceView, own: ServiceRecord): boolean {
 function replicaOf(view: ServiceView, unit: UnitRecord, index: number, wanted: Spec): Replica {
   const { fleet } = view;
   const { name, target, requirements } = unit;
-  // A worker may write a state for any unit, so only that of the unit's machine counts.
   const state = target === undefined ? undefined : fleet.states(name).get(target);
   const problem = (state?.refusedHash ?? state?.hash) === unit.hash ? state?.problem : undefined;
-  const failure =
-    problem === undefined ? (state?.hash === unit.hash ? state.lastExit : undefined) : `was refused: ${problem}`;
+  const current = readCurrentState(view, unit);
+  const failure = problem === undefined ? current?.lastExit : `was refused: ${problem}`;
   const condition = conditionOf(unit, state);
   const stopped = unit.desired === "launched" ? undefined : `it is stopped (see: fleetctl start ${name})`;
   return {
@@ -172,13 +178,11 @@ function replicaOf(view: ServiceView, unit: UnitRecord, index: number, wanted: S
     // Without a surge replica, protecting the stand-in could block the deploy that repairs the service.
     hasStandIn: (wanted.noSurge === undefined || wanted.runtime.isGlobal) && mayHaveStandIn(fleet, unit),
     isFailingOpen:
-      wanted.noSurge === undefined &&
-      failsOpen(view.get("service", requirements.service ?? "")) &&
-      state?.hash === unit.hash &&
-      state.isFallback,
+      wanted.noSurge === undefined && failsOpen(view.get("service", requirements.service ?? "")) && current?.isFallback,
     reason: condition === "ready" ? undefined : (stopped ?? unit.why ?? failure ?? state?.healthReason),
     failure,
-    endStatus: state?.hash === unit.hash ? readEndStatus(state) : undefined,
+    report: current,
+    endStatus: current && readEndStatus(current),
     publishesPorts: requirements.ports !== undefined,
     mustMove:
       target !== undefined &&
@@ -230,7 +234,7 @@ export function conditionOf(unit: UnitRecord, state: StateRecord | undefined): R
   if (state === undefined) return "unknown";
   if (state.hash !== unit.hash || unit.desired !== "launched") return "down";
   if (unit.requirements.service === undefined) return state.activeState === "active" ? "ready" : "down";
-  if (state.health !== "healthy") return "down";
+  if (!isReady(state)) return "down";
   // After a revert the unit file may be the old one again, while the agent still acts on the new one.
   return state.observedRevision === lastChangeOf(unit) ? "ready" : "unknown";
 }

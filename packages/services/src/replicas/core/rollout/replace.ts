@@ -1,6 +1,7 @@
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { replicaUnit, SURGE } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
+import { mayRepair } from "../repair/policy.ts";
 import { calculateMinAvailable, mayServe, mayStop } from "./budget.ts";
 import { type Action, isProven, type Observation, type Replica } from "./model.ts";
 import { isSpare } from "./spares.ts";
@@ -87,7 +88,9 @@ function prepareRound(seen: Observation, positions: readonly Position[]): Round 
   // If the surge replica fits no machine, the rollout continues without it.
   const hasSurge = maySurge && (surge?.condition !== "unschedulable" || isDue(record, surge));
   const minAvailable = calculateMinAvailable(size, hasSurge, record.wanted.settings.parallelism);
-  const needsSurge = maySurge && due.some(({ replica }) => mayServe(replica));
+  // The surge replica is also the fresh copy beside a replica that does not respond.
+  const hasSuspect = mayRepair(record) && positions.some(({ replica }) => replica?.report?.needsCopy === true);
+  const needsSurge = maySurge && (hasSuspect || due.some(({ replica }) => mayServe(replica)));
   return { ...seen, positions, due, size, minAvailable, surge, needsSurge };
 }
 

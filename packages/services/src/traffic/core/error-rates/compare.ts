@@ -66,4 +66,4 @@ export function findExcess(
 
 /** Returns the part of a sentence that follows the name of the suspect. */
 export const describeExcess = ({ own, others }: Excess, peers: string): string =>
-  `answered ${own.errors} of ${own.responses} requests with a 5xx status, compared with ${others.errors} of ${others.responses} for ${peers}`;
+  `answered ${own.errors} of ${own.responses} requests with a 5xx status or not at all, compared with ${others.errors} of ${others.responses} for ${peers}`;

@@ -1,16 +1,17 @@
 // The way from the counters of the proxies to an ejection or a failed deploy, on simulated time.
 
+import { NO_OUTCOMES } from "@keelson/proxy/core";
 import type { ServiceRecord, Settings } from "@keelson/service-records/schemas";
 import { Prng } from "@keelson/testkit";
 import { expect, it } from "vitest";
+import { OutcomeLog, type Reading } from "../../../replicas/core/health/outcomes.ts";
 import { observe } from "../../../replicas/core/rollout/observe.ts";
 import { stepService } from "../../../replicas/core/rollout/step.ts";
 import { makeObservation, makeRecord } from "../../../testing/observations.ts";
 import { propose, TestCluster } from "../../../testing/test-cluster.ts";
 import { isEjected, OutlierDetector } from "./ejections.ts";
 import { ReportThrottle, readReports } from "./reports.ts";
-import { type Reading, ResponseLog } from "./response-log.ts";
-import { compareRevisions } from "./revisions.ts";
+import { compareRevisions, isCanaryDoubtful } from "./revisions.ts";
 
 const READING: Reading = {
   unit: "web@1.service",
@@ -18,6 +19,7 @@ const READING: Reading = {
   revision: 1,
   invocationId: "i",
   isEjected: false,
+  isUnresponsive: false,
   totals: undefined,
 };
 
@@ -25,19 +27,26 @@ const READING: Reading = {
 function simulate(rates: readonly number[], seconds: number, settings: Partial<Settings> = {}) {
   const cluster = new TestCluster().run(propose({ replicas: rates.length, ...settings }));
   const [{ view }, rng] = [cluster, new Prng(1)];
-  const [log, throttle, detector] = [new ResponseLog(), new ReportThrottle("m1"), new OutlierDetector()];
+  const [log, throttle, detector] = [new OutcomeLog(), new ReportThrottle("m1"), new OutlierDetector()];
   const replicas = rates.map((rate, i) => ({ rate, unit: `web@${i + 1}.service`, responses: 0, errors: 0 }));
   const [publications, changes] = [new Set(["[]"]), [""]];
   for (let nowMs = 0; nowMs < 1_000 * seconds; nowMs += 1_000) {
     for (const replica of replicas.filter(({ unit }) => !isEjected(view, unit)))
       for (let i = 0; i < 10; i++, replica.responses++) replica.errors += Number(rng.chance(replica.rate));
-    const readings = replicas.map(({ unit, ...totals }) => ({
+    const readings = replicas.map(({ unit, responses, errors }) => ({
       ...READING,
       unit,
-      totals,
+      // Half of the errors are requests that got no answer.
+      totals: {
+        ...NO_OUTCOMES,
+        requests: responses,
+        answered: responses - errors,
+        failed: errors >> 1,
+        abandoned: errors - (errors >> 1),
+      },
       isEjected: isEjected(view, unit),
     }));
-    const responses = throttle.select(log.add(readings, nowMs), readReports(view), nowMs);
+    const responses = throttle.select(log.add(readings, nowMs, 1_000), readReports(view), nowMs);
     publications.add(JSON.stringify(responses));
     cluster.setMachine("m1", {}, { responses });
     const stored = view.get("ejection", "web")?.replicas ?? [];
@@ -73,10 +82,14 @@ it.each([
 );
 
 it("counts through a reload, keeps a replaced revision apart, and forgets it in the end", () => {
-  const log = new ResponseLog();
+  const log = new OutcomeLog();
   const add = (responses: number, changes: Partial<Reading> = {}, nowMs = 0) =>
     log
-      .add([{ ...READING, totals: { responses, errors: 0 }, ...changes }], nowMs)
+      .add(
+        [{ ...READING, totals: { ...NO_OUTCOMES, requests: responses, answered: responses }, ...changes }],
+        nowMs,
+        1_000,
+      )
       .map((one) => `${one.revision}:${one.responses}`)
       .join();
   const next = { hash: "b", revision: 2 };
@@ -94,7 +107,27 @@ it("counts through a reload, keeps a replaced revision apart, and forgets it in 
   ]);
 });
 
+it("does not subtract the totals of different routes", () => {
+  const log = new OutcomeLog();
+  const add = (requests: number, routes: string) =>
+    log.add([{ ...READING, routes, totals: { ...NO_OUTCOMES, requests, failed: requests } }], 0, 1_000);
+  expect([add(50, "h0"), add(90, "h0,all"), add(50, "h0")]).toEqual([[], [], []]);
+});
+
 const UPDATE = makeRecord({ replicas: 1 });
+
+it("doubts a canary that keeps its first requests waiting, until it answers", () => {
+  const log = new OutcomeLog();
+  const waiting = { requests: 1, open: 1 };
+  const doubts = [{}, waiting, waiting, waiting, { requests: 1, answered: 1 }].map((totals, i) => {
+    const reports = log.add([{ ...READING, revision: 2, totals: { ...NO_OUTCOMES, ...totals } }], 1_000 * i, 1_000);
+    return isCanaryDoubtful(
+      UPDATE,
+      reports.map((one) => ({ ...one, machineId: "m1" })),
+    );
+  });
+  expect(doubts).toEqual([false, false, false, true, false]);
+});
 
 it.each<[string, ServiceRecord, string, number, string]>([
   ["holds the rollout until the difference is confirmed", UPDATE, "new old", 0, "deploying"],

@@ -29,11 +29,13 @@ export function compareRevisions(
   return { failure: { unit: worst.unit, machineId: worst.machineId, reason, data }, isOngoing: excess.isOngoing };
 }
 
-/** Reports whether the canary has failed most of its requests so far, and the good revision has not. */
+/** Reports whether the canary has failed most of its requests so far or keeps them waiting, and the good revision does not. */
 export function isCanaryDoubtful(record: ServiceRecord, reports: readonly PublishedReport[] = []): boolean {
   const { wanted, good } = record;
   if (good === undefined || isProven(record) || wanted.settings.checkErrorRate === false) return false;
-  const isFailing = (number: number) =>
-    isMostlyFailing(sumCounts(reports.filter(({ revision }) => revision === number)));
+  const isFailing = (number: number) => {
+    const own = reports.filter(({ revision }) => revision === number);
+    return isMostlyFailing(sumCounts(own)) || own.some(({ isStalled }) => isStalled);
+  };
   return isFailing(wanted.revision) && !isFailing(good.revision);
 }

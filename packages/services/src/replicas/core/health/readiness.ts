@@ -1,16 +1,17 @@
-import { containerHealth, type HealthReport } from "@keelson/fleet/internal";
+import { containerHealth, type HealthReport, hasCheckTimedOut } from "@keelson/fleet/internal";
 import { signalName, type UnitStatus } from "@keelson/unit";
+import { addCrash, ageCrashes, type Crashes } from "./crashes.ts";
 
 /** Time for which a replica must be ready until its last exit is forgotten. */
 const RECOVERED_MS = 10_000;
-/** The same for its number of restarts. */
-const STABLE_MS = 120_000;
+/** Many workers exit with status 0 after a batch, and rely on their restart. As under Docker, a run of this length counts as a success. */
+const BATCH_MS = 10_000;
 
 /** How agents of all versions report an exit with status 0. It is stored in records, so the text must not change. */
 export const CLEAN_EXIT = "exited with status 0";
 
-/** The health of a replica on its machine. */
-export interface Readiness extends HealthReport {
+/** What the unit manager and the checks say about a replica on this machine. */
+export interface Readiness extends Pick<HealthReport, "health" | "healthReason" | "lastExit" | "exitCode" | "end"> {
   /** Whether the unit is active, and the health checks of its container pass. Only then is its port checked. */
   readonly isUp: boolean;
   /** Whether the agent has started the unit and not stopped it since. */
@@ -19,11 +20,15 @@ export interface Readiness extends HealthReport {
   /** The invocation before the agent's start, whose end is no failure. */
   readonly earlierId?: string;
   readonly failures: number;
-  /** Number of restarts since it last stayed ready. */
-  readonly restarts?: number;
+  /** When the agent first saw the present invocation, and when it saw its end. */
+  readonly startedMs?: number;
+  readonly exitedMs?: number;
+  readonly crashes?: Crashes;
   readonly readySinceMs?: number;
-  /** True while the last check got no answer at all, as opposed to an error status, or the container's own check reports it as unhealthy. */
+  /** True while the last check got no answer at all. A check that ends with an error is an answer. */
   readonly isUnresponsive?: boolean;
+  /** True while the container's own check reports it as unhealthy, for whichever reason. */
+  readonly failsOwnCheck?: boolean;
   /** Whether the process of an unhealthy replica has been ready before. */
   readonly wasReady?: boolean;
   /** Set from an automatic restart until it is ready. If the restart does not help, it must still fail open as it did before. */
@@ -50,16 +55,13 @@ export const isInService = (state: Readiness): boolean => state.health === "heal
 
 export const STOPPED: Readiness = { health: "starting", isUp: false, isStarted: false, failures: 0 };
 
-/** Reports whether a replica keeps exiting, as opposed to starting slowly after one crash. */
-export const isCrashLooping = ({ restarts = 0 }: Readiness): boolean => restarts >= 3;
-
 /** Handles a status of a Compose service's replica, which can end for good. `rt-policy` and `rt-hooks` write the texts. */
-export function noteComposeStatus(state: Readiness, status: UnitStatus): Readiness {
+export function noteComposeStatus(state: Readiness, status: UnitStatus, nowMs: number): Readiness {
   const isCompleted = status.subState === "exited";
   // The last result of its health check no longer matters.
-  const next = noteStatus(state, isCompleted ? { ...status, statusText: undefined } : status);
+  const next = noteStatus(state, isCompleted ? { ...status, statusText: undefined } : status, nowMs);
   if (next === state) return state;
-  if (isCompleted) return { ...next, isUp: true, end: "completed", lastExit: undefined, restarts: 0 };
+  if (isCompleted) return { ...next, isUp: true, end: "completed", lastExit: undefined, crashes: undefined };
   const { statusText = "", activeState } = status;
   return {
     ...next,
@@ -69,32 +71,63 @@ export function noteComposeStatus(state: Readiness, status: UnitStatus): Readine
 }
 
 /** Handles a status of the unit manager. */
-export function noteStatus(state: Readiness, status: UnitStatus): Readiness {
+export function noteStatus(state: Readiness, status: UnitStatus, nowMs: number): Readiness {
   if (!state.isStarted || state.health === "draining") return state;
-  const { activeState, subState, invocationId } = status;
+  const { activeState, invocationId } = status;
   const isActive = activeState === "active" || activeState === "reloading";
   if (!isActive && state.invocationId === undefined && (invocationId ?? state.earlierId) === state.earlierId)
     return state;
-  const hasEnded = activeState === "failed" || activeState === "inactive" || subState.startsWith("auto-restart");
   const isRestarted = state.invocationId !== undefined && invocationId !== state.invocationId;
-  const isNewProcess = isRestarted && invocationId !== undefined;
   const ofContainer = containerHealth(status) ?? "healthy";
   const isUp = isActive && ofContainer === "healthy";
-  const lastExit = hasEnded ? describeExit(status) : isRestarted ? (state.lastExit ?? "has restarted") : state.lastExit;
+  const failsOwnCheck = ofContainer === "unhealthy";
   const next = {
-    ...state,
+    ...noteExit(noteInvocation(state, invocationId, nowMs), status, nowMs),
     isUp,
-    isUnresponsive: ofContainer === "unhealthy" || (isUp && state.isUp && !isRestarted && state.isUnresponsive),
-    lastExit,
-    restarts: (state.restarts ?? 0) + Number(isNewProcess),
-    exitCode: hasEnded ? exitCodeOf(status) : undefined,
-    invocationId: invocationId ?? state.invocationId,
+    failsOwnCheck,
+    isUnresponsive: failsOwnCheck
+      ? hasCheckTimedOut(status)
+      : isUp && state.isUp && !isRestarted && state.isUnresponsive,
   };
   if (isUp && !isRestarted) return next;
-  const health = lastExit === undefined && state.health === "starting" ? "starting" : "unhealthy";
+  const isStarting = state.health === "starting" || hasFinishedBatch(next, status, nowMs);
+  const health = next.lastExit === undefined && isStarting ? "starting" : "unhealthy";
   const healthReason = ofContainer === "healthy" ? undefined : "the health check of its container has not passed";
   const wasReady = hasBeenReady(state) && isActive && !isRestarted && ofContainer !== "starting";
   return { ...next, health, healthReason, wasReady, readySinceMs: undefined };
+}
+
+/** The clock may have been set back. An earlier release has not noted the start. */
+const measureRunMs = ({ startedMs = 0, exitedMs }: Readiness, nowMs: number): number =>
+  Math.abs((exitedMs ?? nowMs) - startedMs);
+
+/** Reports whether a replica is ending with status 0 after a run of a reasonable length, and has not been left stopped. */
+function hasFinishedBatch(state: Readiness, status: UnitStatus, nowMs: number): boolean {
+  const { activeState, subState, result = "success", execMainStatus } = status;
+  const isLeaving = activeState === "deactivating" || subState.startsWith("auto-restart");
+  return isLeaving && result === "success" && execMainStatus === 0 && measureRunMs(state, nowMs) >= BATCH_MS;
+}
+
+/** Notes a new process. A quick restart can fall between two statuses, so that the end of the previous one was never seen. */
+function noteInvocation(state: Readiness, invocationId: string | undefined, nowMs: number): Readiness {
+  if (invocationId === undefined || invocationId === state.invocationId) return state;
+  const next = { ...state, invocationId, startedMs: nowMs, exitedMs: undefined };
+  if (state.invocationId === undefined || state.exitedMs !== undefined) return next;
+  const crashes = addCrash(state.crashes, undefined, measureRunMs(state, nowMs));
+  return { ...next, crashes, lastExit: state.lastExit ?? "has restarted" };
+}
+
+/** Notes the end of the present process. Several statuses can tell of the same end. */
+function noteExit(state: Readiness, status: UnitStatus, nowMs: number): Readiness {
+  const { activeState, subState } = status;
+  if (activeState !== "failed" && activeState !== "inactive" && !subState.startsWith("auto-restart"))
+    return { ...state, exitCode: undefined };
+  const ended = { ...state, exitedMs: state.exitedMs ?? nowMs, exitCode: exitCodeOf(status) };
+  // A batch that went well ends a series of crashes. A worker may never run for long enough to end it otherwise.
+  if (hasFinishedBatch(state, status, nowMs)) return { ...ended, lastExit: undefined, crashes: undefined };
+  const lastExit = describeExit(status);
+  if (state.exitedMs !== undefined) return { ...ended, lastExit };
+  return { ...ended, lastExit, crashes: addCrash(state.crashes, lastExit, measureRunMs(state, nowMs)) };
 }
 
 /** Handles the result of a check of the replica's port. `problem` is undefined if it passed. `retries` failures in a row take the replica out of traffic. */
@@ -110,7 +143,7 @@ export function noteCheck(state: Readiness, problem: string | undefined, nowMs: 
       failures: 0,
       readySinceMs,
       lastExit,
-      restarts: Math.abs(nowMs - readySinceMs) < STABLE_MS ? state.restarts : 0,
+      crashes: ageCrashes(state.crashes, Math.abs(nowMs - readySinceMs)),
       isUnresponsive: false,
       keepsFailingOpen: undefined,
     };
