@@ -1,6 +1,7 @@
 import { type ClusterEvent, ClusterJournal, type FleetClient, formatEntry } from "@keelson/fleet/client";
 import { forEachParallel, formatErrorChain } from "@keelson/types";
 import { type BackupStatusEntity, type ServiceEntity, ServicesClient, type VolumesEntity } from "./client.ts";
+import { countTimed } from "./monitoring/history/core/steps.ts";
 import { HistoryWatch } from "./monitoring/history/watch.ts";
 import { TRAFFIC_STEP_MS } from "./monitoring/traffic-step.ts";
 
@@ -153,8 +154,9 @@ export class ServiceWatch {
             .getOrInsert(atMs, { requests: 0, errors: 0, timed: 0, totalMs: 0 });
           sum.requests += requests;
           sum.errors += errors;
-          sum.timed += latencyMs === undefined ? 0 : requests;
-          sum.totalMs += requests * (latencyMs ?? 0);
+          const timed = latencyMs === undefined ? 0 : countTimed({ requests, errors });
+          sum.timed += timed;
+          sum.totalMs += timed * (latencyMs ?? 0);
         }
       }
     });

@@ -48,3 +48,9 @@ it("weighs latency by requests, and leaves out a service that has no project", (
     { ...WEB, requests: 4, errors: 1, timed: 4, latencySumMs: 10 },
   ]);
 });
+
+it("keeps the latency of a sample in which clients have only given up", () => {
+  const services = { "shop-web": { requests: 0, errors: 2, latencyMs: 30_000 } };
+  const rows = new TrafficCursor().take([{ atMs: 5, services }], () => "shop");
+  expect(rows).toMatchObject([{ timed: 2, latencySumMs: 60_000 }]);
+});

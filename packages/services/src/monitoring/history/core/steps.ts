@@ -64,6 +64,10 @@ export function extendStep(step: HistoryStep, round: HistoryStep): HistoryStep {
 
 type Sample = TrafficEntity["samples"][number];
 
+/** Returns the weight of a sample's latency. A request that its client gives up may have begun in an earlier sample. */
+export const countTimed = ({ requests, errors }: { requests: number; errors: number }): number =>
+  Math.max(requests, errors);
+
 /** Hands out each sample of the traffic once. It does not rely on their order in time, because the clock may have been set back. */
 export class TrafficCursor {
   /** The number of samples with each time in the last call. */
@@ -79,8 +83,8 @@ export class TrafficCursor {
       .flatMap(({ services }) => Object.entries(services))
       .flatMap(([service, { requests, errors, latencyMs }]) => {
         const project = findProject(service);
-        const latency =
-          latencyMs === undefined ? {} : { timed: requests, latencySumMs: Math.round(requests * latencyMs) };
+        const timed = countTimed({ requests, errors });
+        const latency = latencyMs === undefined ? {} : { timed, latencySumMs: Math.round(timed * latencyMs) };
         return project === undefined ? [] : { project, service, requests, errors, ...latency };
       });
   }
