@@ -120,7 +120,7 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
         export PATH=/disk/node_modules/node${major}/bin:$PATH npm_config_audit=false npm_config_update_notifier=false
         node --version
         ${blockWith("--prefix", "start/client").replace("https://keelson.example.com", site.url)}
-        ${blockWith("osctl login ann.token", "start/client")}
+        ${blockWith("fleetctl login ann.token", "start/client")}
         mkdir site; echo "from ${user}" >site/index.html
         echo '${JSON.stringify(compose)}' >compose.yaml
         ${blockWith("fleetctl list-services", "start/client")}

@@ -12,6 +12,8 @@ it.each([
   ["list-units -ojson", "list-units -ojson"],
   ["journal -output=cat x", "journal --output=cat x"],
   ["cat -- -no-legend", "cat -- -no-legend"],
+  ["logs -ft -n 5", "logs -ft -n 5"],
+  ["ps -q", "ps -q"],
   ["--version", "--version"],
 ])("%s -> %s", (given, want) => {
   expect(modernize(given.split(" ")).join(" ")).toBe(want);

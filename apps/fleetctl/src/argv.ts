@@ -1,5 +1,5 @@
-/** Short flags. */
-const SHORT = new Set(["-a", "-l", "-f", "-o", "-h", "-v", "-p", "-n", "-g", "-u", "-i", "-t", "-it", "-ti"]);
+/** Short flags, and the combinations of them that users of Docker type. */
+const SHORT = /^-(?:[a-z]|it|ti|ft|tf|aq|qa)(?:=|$)/;
 
 /**
  * Rewrites flags of older scripts: `-no-legend` and `-fields=x` as Go's flag package accepts them, `--l` and `--f` as fleet 1.0 does. Leaves
@@ -13,7 +13,7 @@ export function modernize(given: readonly string[]): string[] {
   const modern = own.map((word) => {
     if (/^--[a-z]$/.test(word)) return word.slice(1);
     if (/^-o(?!utput(=|$))/.test(word)) return word; // -ojson
-    if (SHORT.has(word.replace(/=.*/s, "")) || !/^-[a-z][a-z-]*(=|$)/.test(word)) return word;
+    if (SHORT.test(word) || !/^-[a-z][a-z-]*(=|$)/.test(word)) return word;
     return `-${word}`;
   });
   return [...modern, ...rest];

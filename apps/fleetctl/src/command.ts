@@ -2,7 +2,10 @@ import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { withCluster } from "@keelson/admin-client/variables";
 import { decodeText } from "@keelson/cli";
+import { COMPLETE_COMMAND } from "./name-list.ts";
 import { runProgram } from "./program.ts";
+
+const COMPLETION_MS = 2_000;
 
 const interrupted = new AbortController();
 process.once("SIGINT", () => interrupted.abort());
@@ -14,6 +17,8 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 });
 
 const argv = process.argv.slice(2);
+// The shell waits for the names, so a cluster that does not answer must not hold it up.
+if (argv[0] === COMPLETE_COMMAND) setTimeout(() => process.exit(), COMPLETION_MS).unref();
 process.exitCode = await runProgram(argv, await withCluster("fleetctl", process.env, argv), {
   out: (text) => void process.stdout.write(text),
   err: (line) => void process.stderr.write(`${line}\n`),

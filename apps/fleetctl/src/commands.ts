@@ -6,7 +6,7 @@ import { showConditions } from "./commands/conditions.ts";
 import { drain } from "./commands/drain.ts";
 import { cat, status, why } from "./commands/inspect.ts";
 import { journal } from "./commands/journal.ts";
-import { destroy, load, restart, start, stop, submit, unload } from "./commands/lifecycle.ts";
+import { destroy, load, submit, unload } from "./commands/lifecycle.ts";
 import {
   list,
   listMachines,
@@ -21,15 +21,19 @@ import {
 } from "./commands/lists.ts";
 import { cordon, uncordon } from "./commands/machines.ts";
 import { move } from "./commands/move.ts";
-import { findProject, refuseProject, showProject } from "./commands/projects.ts";
-import { destroyService, refuseService, serviceStatus, unitsOrServices } from "./commands/services.ts";
-import { follow } from "./deploy/follow.ts";
+import { showProject } from "./commands/projects.ts";
+import { destroyService, requireService, serviceStatus } from "./commands/services.ts";
+import { restartNamed, startNamed, stopNamed } from "./commands/stop-start.ts";
 import { MACHINE_HELP } from "./help/machines.ts";
 import { SERVICE_HELP } from "./help/services.ts";
 import { SINCE_HELP } from "./help/since.ts";
 import { UNIT_HELP } from "./help/units.ts";
 import { CommandError, type Context } from "./io.ts";
+import { takesNames, takesProjectFlag } from "./name-list.ts";
 import { namesProject } from "./names.ts";
+import { listServicesOf } from "./resolve.ts";
+import { type Group, runForEach, sortNames } from "./sort-names.ts";
+import type { Blocking } from "./wait.ts";
 
 /** Values of flags by the names that commander gives them. */
 export type Flags = Readonly<Record<string, string | boolean | undefined>>;
@@ -42,10 +46,11 @@ export type Add = (usage: string, help: CommandHelp, action: Action, parent?: Co
 
 /** Adds the commands that work with units and machines, with their flags and help. */
 export function addCommands(add: Add): void {
+  const addWithNames: Add = (...args) => takesNames(add(...args));
   addLists(add);
-  addLifecycle(add);
+  addLifecycle(addWithNames);
   addMaintenance(add);
-  addInspection(add);
+  addInspection(addWithNames);
 }
 
 function addLists(add: Add): void {
@@ -104,16 +109,25 @@ function addLifecycle(add: Add): void {
       );
   creates(add(`submit ${UNITS}`, UNIT_HELP.submit, (c, a, f) => submit(c, a, creation(f))));
   blocks(creates(add(`load ${UNITS}`, UNIT_HELP.load, (c, a, f) => load(c, a, { ...creation(f), ...blocking(f) }))));
-  blocks(creates(add(`start ${UNITS}`, UNIT_HELP.start, (c, a, f) => start(c, a, { ...creation(f), ...blocking(f) }))));
-  blocks(
-    add(`stop ${UNITS}`, UNIT_HELP.stop, (c, a, f) =>
-      unitsOrServices(c, a, (units) => stop(c, units, blocking(f)), refuseService),
+  takesProjectFlag(
+    blocks(
+      creates(
+        add("start [names...]", UNIT_HELP.start, (c, a, f) => startNamed(c, a, { ...creation(f), ...blocking(f) })),
+      ),
     ),
-  );
+  )
+    // Docker's flag asks for what happens here anyway.
+    .addOption(new Option("--wait").hideHelp());
+  takesProjectFlag(blocks(add("stop [names...]", UNIT_HELP.stop, (c, a, f) => stopNamed(c, a, blocking(f)))));
   blocks(
-    add(`unload ${UNITS}`, UNIT_HELP.unload, (c, a, f) =>
-      unitsOrServices(c, a, (units) => unload(c, units, blocking(f)), refuseService),
-    ),
+    add(`unload ${UNITS}`, UNIT_HELP.unload, async (c, a, f) => {
+      const {
+        units,
+        groups: [group],
+      } = await sortNames(c, a, { isChanging: true });
+      if (group === undefined) return await unload(c, units, blocking(f));
+      throw new CommandError(`${group.name} is a ${group.kind}: use fleetctl stop or fleetctl destroy`);
+    }),
   );
   blocks(
     add("destroy [names...]", UNIT_HELP.destroy, async (c, a, f) =>
@@ -123,15 +137,7 @@ function addLifecycle(add: Add): void {
             { paths: a, name: f["projectName"]?.toString() },
             { ...blocking(f), isToDocker: f["toDocker"] === true, ssh: f["ssh"]?.toString() },
           )
-        : await unitsOrServices(
-            c,
-            a,
-            async (units) => {
-              if (units.length === 1) await refuseProject(c, units[0]);
-              return await destroy(c, units, blocking(f));
-            },
-            (one) => destroyService(c, one, blocking(f)),
-          ),
+        : await destroyNamed(c, a, blocking(f)),
     )
       .option("-p, --project-name <name>", "name of the Compose project, if you deployed it with -p")
       .option("--to-docker", "give the project's current data back to Docker Compose; needs root")
@@ -140,19 +146,18 @@ function addLifecycle(add: Add): void {
         "with --to-docker: the server on which Docker runs (default: where the project came from)",
       ),
   );
-  blocks(
-    add("restart [names...]", UNIT_HELP.restart, (c, a, f) =>
-      unitsOrServices(
-        c,
-        a,
-        (units) => restart(c, units, blocking(f)),
-        async ({ name }) => await follow(c, await c.services.restart(name, f["recreate"] === true), blocking(f)),
+  takesProjectFlag(
+    blocks(
+      add("restart [names...]", UNIT_HELP.restart, (c, a, f) =>
+        restartNamed(c, a, { ...blocking(f), isRecreating: f["recreate"] === true }),
       ),
-    ).option(
+    ),
+  )
+    .option(
       "--recreate",
       "discard the files that the containers of a Compose service have written outside their volumes",
-    ),
-  );
+    )
+    .addOption(new Option("--no-deps").hideHelp());
   blocks(
     add("move [unit-and-machine...]", UNIT_HELP.move, (c, a, f) =>
       move(c, a, { ...blocking(f), forgetData: f["forgetData"] === true, maxPauseMs: parseMaxPause(f["maxPause"]) }),
@@ -162,6 +167,19 @@ function addLifecycle(add: Add): void {
         "--max-pause <duration>",
         "give up and restart the unit where it was if copying keeps it stopped for this long (default: 25s)",
       ),
+  );
+}
+
+/** Scripts destroy names that may not exist, and repeat that. A short name would then hit a service that they have never meant. */
+async function destroyNamed(context: Context, args: readonly string[], blocking: Blocking): Promise<number> {
+  const names = await sortNames({ ...context, projectName: undefined }, args, { isChanging: true });
+  if (names.expanded.length > 0)
+    throw new CommandError(`nothing was destroyed, because destroy needs full names: ${names.expanded.join(" ")}`);
+  for (const group of names.groups) requireService(group);
+  return await runForEach(
+    names,
+    (units) => destroy(context, units, blocking),
+    (group) => destroyService(context, requireService(group), blocking),
   );
 }
 
@@ -203,16 +221,17 @@ function parseMaxPause(text: Flags[string]): number | undefined {
 function addInspection(add: Add): void {
   const machine = (f: Flags) => (f["machine"] === undefined ? {} : { machine: String(f["machine"]) });
   const output = (f: Flags) => ({ output: String(f["output"] ?? "text") });
-  add(`cat ${UNITS}`, UNIT_HELP.cat, cat);
+  const showGroup = (c: Context, one: Group, f: Flags) =>
+    one.kind === "project" ? showProject(c, one, f["output"] === "json") : serviceStatus(c, one.service, output(f));
+  add(`cat ${UNITS}`, UNIT_HELP.cat, async (c, a) =>
+    cat(c, (await sortNames(c, a, { kinds: ["replica", "unit"] })).units),
+  );
   add("status [names...]", UNIT_HELP.status, async (c, a, f) => {
     if (a.length === 0) return await showConditions(c, f["output"] === "json");
-    const project = a.length === 1 ? await findProject(c, a[0]) : undefined;
-    if (project !== undefined) return await showProject(c, project, f["output"] === "json");
-    return await unitsOrServices(
-      c,
-      a,
+    return await runForEach(
+      await sortNames(c, a),
       (units) => status(c, units, { ...output(f), ...machine(f) }),
-      (one) => serviceStatus(c, one, output(f)),
+      (one) => showGroup(c, one, f),
     );
   })
     .option("--machine <id>", "show a unit only on this machine (name, ID or ID prefix)")
@@ -236,19 +255,14 @@ function addInspection(add: Add): void {
     .addOption(new Option("--ssh-port <n>").hideHelp())
     .addOption(new Option("--sudo").hideHelp())
     .option("--output <form>", "output format: short, or cat to omit the time and host", "short");
-  add("why [names...]", UNIT_HELP.why, (c, a, f) =>
-    unitsOrServices(
-      c,
-      a,
+  add("why [names...]", UNIT_HELP.why, async (c, a, f) =>
+    runForEach(
+      await sortNames(c, a),
       (units) => why(c, units, output(f)),
-      (one) =>
-        one.replicas.length === 0
-          ? serviceStatus(c, one, output(f))
-          : why(
-              c,
-              one.replicas.map(({ unit }) => unit),
-              output(f),
-            ),
+      (one) => {
+        const units = listServicesOf(one).flatMap(({ replicas }) => replicas.map(({ unit }) => unit));
+        return units.length > 0 ? why(c, units, output(f)) : showGroup(c, one, f);
+      },
     ),
   ).option("-o, --output <form>", "output format: text or json", "text");
 }

@@ -62,7 +62,9 @@ export async function createUnits(
       const unit = await context.client.unit(name);
       const service = name.replace(/(?:@.*)?\.service$/, "");
       if (unit === undefined && service !== name && (await isDeployed(service)))
-        throw new CommandError(`${service} is a service: use fleetctl deploy or scale`);
+        throw new CommandError(
+          `${service} is a service: use fleetctl deploy or scale, or fleetctl start ${service} after a stop`,
+        );
       const template = sources.get(parseUnitName(name).template ?? "");
       const source =
         unit === undefined

@@ -25,6 +25,10 @@ export async function findLocalProject(
   }
 }
 
+/** Reports whether `-p` or the current directory names a project. @throws CoreError for a file that cannot be read */
+export const hasLocalProject = async (context: Context): Promise<boolean> =>
+  (await readName(context, undefined)) !== undefined;
+
 /** Returns the project of a Compose file or directory, by default that of the current directory. @throws CommandError, CoreError */
 export async function requireLocalProject(context: Context, path: string | undefined): Promise<string> {
   const name = await readName(context, path);

@@ -7,7 +7,7 @@ import type { Context } from "./io.ts";
 import { findLocalProject } from "./local-project.ts";
 
 const KINDS = ["project", "service", "replica", "unit"] as const;
-type NameKind = (typeof KINDS)[number];
+export type NameKind = (typeof KINDS)[number];
 
 /** The hidden command that prints names for the shell. */
 export const COMPLETE_COMMAND = "__complete";

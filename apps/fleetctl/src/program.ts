@@ -9,8 +9,10 @@ import { text } from "./flags.ts";
 import { GROUPS } from "./help/groups.ts";
 import { addImageCommands } from "./image-commands.ts";
 import { CommandError, type Context, type Io } from "./io.ts";
-import { COMPLETE_COMMAND, printNames, takesNames } from "./name-list.ts";
+import { addLoginCommand } from "./login-command.ts";
+import { COMPLETE_COMMAND, printNames } from "./name-list.ts";
 import { addNotifyCommands } from "./notify-commands.ts";
+import { addProjectCommands } from "./project-commands.ts";
 import { addServiceCommands } from "./service-commands.ts";
 import { addStatsCommand } from "./stats-command.ts";
 import { addStreamCommands } from "./stream-commands.ts";
@@ -33,9 +35,6 @@ const GONE: Readonly<Record<string, string>> = {
 
 /** fleet's exit code for an invalid command line. */
 const USAGE_EXIT = 1;
-const COMMANDS_OF_UNITS = "submit load start stop unload destroy restart move cat status journal why".split(" ");
-/** The shell waits for the names, so a cluster that does not answer must not hold it up. */
-const COMPLETION_TIMEOUT_SEC = 1.5;
 
 /** Runs a command line and resolves with its exit code. */
 export async function runProgram(
@@ -85,7 +84,7 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
   const from = (variable: string, fallback: string) => env[variable] || fallback;
   const program = new Command("fleetctl")
     .description(
-      "Deploys and manages applications on a Keelson cluster.\n\nA service is an application that you deploy with fleetctl deploy. The cluster runs copies of it, called replicas, and routes requests to them. A unit is a single systemd unit that you run with fleetctl start. Replicas are units too, with names such as web@1.\n\nOn a workstation, run osctl login first and set KEELSON_PROFILE to the name that it prints.",
+      "Deploys and manages applications on a Keelson cluster.\n\nA service is an application that you deploy with fleetctl deploy. The cluster runs copies of it, called replicas, and routes requests to them. A unit is a single systemd unit that you run with fleetctl start. Replicas are units too, with names such as web@1.\n\nIn the directory of a Compose file, you can name a service as that file does.\n\nOn a workstation, run fleetctl login first.",
     )
     .addOption(
       new Option(
@@ -140,17 +139,17 @@ function makeProgram(env: Readonly<Record<string, string | undefined>>, io: Io, 
   addServiceCommands(add, program);
   addStreamCommands(add);
   addStatsCommand(add);
+  addProjectCommands(add);
   addImageCommands(add, program);
   addVolumeCommands(add, program);
   addNotifyCommands(add, program);
   addCommands(add);
+  addLoginCommand(program, env, io);
   program.commandsGroup(GROUPS.other).helpCommand("help [command]", "show the help for a command");
   // With their arguments, the names would leave no room for the summaries.
   program.configureHelp({ subcommandTerm: (command) => command.name() });
-  for (const command of program.commands) if (COMMANDS_OF_UNITS.includes(command.name())) takesNames(command);
   program.command(`${COMPLETE_COMMAND} [kinds...]`, { hidden: true }).action(async (kinds: string[]) => {
-    const flags = { ...program.opts(), requestTimeout: String(COMPLETION_TIMEOUT_SEC) };
-    await printNames({ ...connect(flags, io), env }, kinds);
+    await printNames({ ...connect(program.opts(), io), env }, kinds);
   });
   addStandardCommands(program, { versionFlags: "-v, --version" });
   return program;

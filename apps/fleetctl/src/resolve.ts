@@ -116,6 +116,8 @@ export async function resolveReplica(
     reasons.push(reason);
   }
   const name = service?.name ?? target.name;
+  if (service?.stopped !== undefined && reasons.length === 0)
+    throw new CommandError(`${name} is stopped. To start it, run: fleetctl start ${name}`);
   const [reason = `${name} has no replica on ${machine?.name ?? wanted ?? "any machine"}`] = reasons;
   throw new CommandError(`${reason} (see: fleetctl status ${name})`);
 }
@@ -146,6 +148,7 @@ export class Resolver<K extends Kind = Kind> {
   readonly #context: Context;
   readonly #kinds: readonly Kind[];
   readonly #isChanging: boolean;
+  readonly #short = new WeakSet<Target>();
   #services: Promise<readonly ServiceEntity[]> | undefined;
   #local: Promise<string | undefined> | undefined;
 
@@ -161,6 +164,11 @@ export class Resolver<K extends Kind = Kind> {
       throw error;
     });
     return this.#services;
+  }
+
+  /** Reports whether a target of this resolver was named as in its Compose file. */
+  isShort(target: Target): boolean {
+    return this.#short.has(target);
   }
 
   /** Returns what an argument means. @throws CommandError if it means nothing, or nothing that the command can work with */
@@ -184,8 +192,12 @@ export class Resolver<K extends Kind = Kind> {
     if (short === undefined || isOverridden) return (short ?? (exact?.kind === "unit" ? undefined : exact)) as never;
     const other = exact ?? (await this.#findUnit(arg));
     if (other === undefined) return short as never;
-    const isSame = other.kind === "project" && other.services.every(({ name }) => name === short.name);
-    if (!isSame) this.#reportAmbiguity(arg, other, short);
+    // Many projects are named after their main service. Reading about the whole project does no harm.
+    const isHarmless =
+      other.kind === "project" &&
+      other.name === short.service.project &&
+      (!this.#isChanging || other.services.length === 1);
+    if (!isHarmless) this.#reportAmbiguity(arg, other, short);
     return (other.kind === "unit" ? undefined : other) as never;
   }
 
@@ -223,7 +235,9 @@ export class Resolver<K extends Kind = Kind> {
     const local = await this.#local;
     const service = candidates.find(({ project }) => project === local);
     const found = service && this.#accept(findMember([service], service.name + instance));
-    return found?.name === unitName(arg) || found?.name === arg ? undefined : found;
+    if (found === undefined || found.name === unitName(arg) || found.name === arg) return undefined;
+    this.#short.add(found);
+    return found;
   }
 
   #accept<T extends Target>(target: T | undefined): T | undefined {

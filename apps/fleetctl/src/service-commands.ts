@@ -12,7 +12,7 @@ import type { Add, Flags } from "./commands.ts";
 import { prints, repeated, text } from "./flags.ts";
 import { SERVICE_HELP } from "./help/services.ts";
 import { SINCE_HELP } from "./help/since.ts";
-import { takesNames } from "./name-list.ts";
+import { type NameKind, takesNames } from "./name-list.ts";
 
 const blocking = (flags: Flags) => ({ isBlocking: flags["block"] !== false });
 const blocks = (command: Command) =>
@@ -30,6 +30,10 @@ const START_EMPTY = ["--start-empty", "start with empty volumes even though Dock
 
 /** Adds the commands for services, secrets and the ingress, with their flags and help. */
 export function addServiceCommands(add: Add, program: Command): void {
+  const addFor =
+    (...kinds: NameKind[]): Add =>
+    (...args) =>
+      takesNames(add(...args), kinds);
   blocks(
     add(
       "deploy <files...>",
@@ -98,10 +102,12 @@ export function addServiceCommands(add: Add, program: Command): void {
       ),
   );
   prints(
-    add("history <service>", SERVICE_HELP.history, (c, [name = ""], f) => history(c, name, f["output"] === "json")),
+    addFor("project", "service")("history <service>", SERVICE_HELP.history, (c, [name = ""], f) =>
+      history(c, name, f["output"] === "json"),
+    ),
   );
   blocks(
-    add("rollback <service-and-revision...>", SERVICE_HELP.rollback, (c, a, f) =>
+    addFor("project", "service")("rollback <service-and-revision...>", SERVICE_HELP.rollback, (c, a, f) =>
       rollback(c, a, {
         ...blocking(f),
         forgetData: text(f["forgetData"])?.split(","),
@@ -111,8 +117,8 @@ export function addServiceCommands(add: Add, program: Command): void {
       .addOption(forgetData())
       .option(...NO_BACKUP),
   );
-  blocks(add("scale <service=replicas...>", SERVICE_HELP.scale, (c, a, f) => scale(c, a, blocking(f))));
-  add("run <service-and-command...>", SERVICE_HELP.run, async (c, a, f) => {
+  blocks(addFor("service")("scale <service=replicas...>", SERVICE_HELP.scale, (c, a, f) => scale(c, a, blocking(f))));
+  addFor("service")("run <service-and-command...>", SERVICE_HELP.run, async (c, a, f) => {
     const [paths, envFiles] = [text(f["file"])?.split(","), text(f["envFile"])?.split(",")];
     const name = text(f["projectName"]);
     const flags = { ...blocking(f), hasTerminal: f["tty"] === undefined ? undefined : f["tty"] === true };
@@ -157,7 +163,12 @@ export function addServiceCommands(add: Add, program: Command): void {
     .option("-T, --no-tty", "do not allocate a terminal")
     .addOption(new Option("-i, --interactive").hideHelp());
   prints(
-    add("events [names...]", SERVICE_HELP.events, (c, a, f) =>
+    addFor(
+      "project",
+      "service",
+      "replica",
+      "unit",
+    )("events [names...]", SERVICE_HELP.events, (c, a, f) =>
       events(c, a, { since: text(f["since"]), isFollowing: f["follow"] === true, isJson: f["output"] === "json" }),
     )
       .option("-f, --follow", "print new events as they happen")
@@ -168,11 +179,14 @@ export function addServiceCommands(add: Add, program: Command): void {
 }
 
 function addNetworking(add: Add): void {
-  add("maintenance <state> <services...>", SERVICE_HELP.maintenance, async (c, args, f) =>
-    (await import("./commands/maintenance.ts")).setMaintenance(c, args, {
-      page: text(f["page"]),
-      allow: text(f["allow"]),
-    }),
+  takesNames(
+    add("maintenance <state> <services...>", SERVICE_HELP.maintenance, async (c, args, f) =>
+      (await import("./commands/maintenance.ts")).setMaintenance(c, args, {
+        page: text(f["page"]),
+        allow: text(f["allow"]),
+      }),
+    ),
+    ["project", "service"],
   )
     .option("--page <file>", "HTML file to show in place of the default page")
     .option("--allow <cidrs>", "comma-separated networks of clients that still reach the service");

@@ -11,7 +11,9 @@ import type { Action, Add, Flags } from "./commands.ts";
 import { prints, repeated, text } from "./flags.ts";
 import { BACKUP_HELP, VOLUME_HELP } from "./help/volumes.ts";
 import { CommandError, type Context } from "./io.ts";
+import { takesNames } from "./name-list.ts";
 import { cancelOperation, followOperations } from "./operations.ts";
+import { expandVolumeName } from "./sort-names.ts";
 
 const NO_BLOCK = ["--no-block", "return without waiting; the cluster completes the operation"] as const;
 const FORCE = [
@@ -62,6 +64,21 @@ function operate(
   };
 }
 
+/**
+ * Returns a way to add commands whose first argument, or with `isList` each, may also name a service. Commands that delete something do not use
+ * it, and so need full names.
+ */
+function acceptServices(add: Add, { isList = false, isChanging = false } = {}): Add {
+  return (usage, help, action, parent) => {
+    const expanding: Action = async (context, args, flags) => {
+      const expand = async (arg: string, i: number) =>
+        isList || i === 0 ? await expandVolumeName(context, arg, isChanging) : arg;
+      return await action(context, await Promise.all(args.map(expand)), flags);
+    };
+    return takesNames(add(usage, help, expanding, parent), ["project", "service"]);
+  };
+}
+
 /** Adds the commands for volumes and backups, with their flags and help. */
 export function addVolumeCommands(add: Add, program: Command): void {
   addVolumes(add, describeCommand(program.command("volume"), VOLUME_HELP.volume));
@@ -95,12 +112,12 @@ function addVolumes(add: Add, parent: Command): void {
     .option("--backups", "also delete all backups of the volume")
     .addOption(new Option("--old-copies", "keep the volume, and delete only its old copies").conflicts("backups"))
     .option(...NO_BLOCK);
-  add("export <volume-and-file...>", VOLUME_HELP.export, download, parent);
-  add("import <volume-and-file...>", VOLUME_HELP.import, upload, parent).option(
+  acceptServices(add)("export <volume-and-file...>", VOLUME_HELP.export, download, parent);
+  acceptServices(add, { isChanging: true })("import <volume-and-file...>", VOLUME_HELP.import, upload, parent).option(
     "--machine <id>",
     "put the volume on this machine (name, ID or ID prefix)",
   );
-  add("undo <volume>", VOLUME_HELP.undo, undo, parent)
+  acceptServices(add, { isChanging: true })("undo <volume>", VOLUME_HELP.undo, undo, parent)
     .option(...FORCE)
     .option(...NO_BLOCK);
   addListFlags(add("operations", VOLUME_HELP.operations, (c, _, f) => listOperations(c, readListFlags(f)), parent));
@@ -130,13 +147,13 @@ function addBackups(add: Add, parent: Command): void {
     await showPlan(c, request, f["dryRun"] === true);
     return f["dryRun"] === true ? 0 : await operate(() => c.services.call("restoreBackup", request))(c, a, f);
   };
-  add("run [volumes...]", BACKUP_HELP.run, run, parent).option(...NO_BLOCK);
-  addListFlags(add("list [volume]", BACKUP_HELP.list, list, parent)).alias("ls");
-  add("test [volumes...]", BACKUP_HELP.test, testRestore, parent)
+  acceptServices(add, { isList: true })("run [volumes...]", BACKUP_HELP.run, run, parent).option(...NO_BLOCK);
+  addListFlags(acceptServices(add)("list [volume]", BACKUP_HELP.list, list, parent)).alias("ls");
+  acceptServices(add, { isList: true })("test [volumes...]", BACKUP_HELP.test, testRestore, parent)
     .option("--at <time>", AT_HELP)
     .option(...NO_BLOCK);
   prints(add("status", BACKUP_HELP.status, (c, _, f) => showBackupStatus(c, f["output"] === "json"), parent));
-  add("restore <volume>", BACKUP_HELP.restore, restore, parent)
+  acceptServices(add, { isChanging: true })("restore <volume>", BACKUP_HELP.restore, restore, parent)
     .option(
       "--at <time>",
       "return to this local time or the last backup before it, such as '2026-12-28 03:00' or '2h ago'; a date means the end of that day",
@@ -173,7 +190,7 @@ function addSessions(add: Add, parent: Command): void {
     const hasTerminal = f["tty"] === undefined ? undefined : f["tty"] === true;
     return await (await load()).execInBackup(c, a, request, { user: text(f["user"]), hasTerminal });
   };
-  addChoiceFlags(add("exec <service-and-command...>", BACKUP_HELP.exec, exec, parent))
+  addChoiceFlags(acceptServices(add)("exec <service-and-command...>", BACKUP_HELP.exec, exec, parent))
     .option("-u, --user <user>", "run the command as this user in the container")
     .option("--machine <id>", "run the copy on this machine (default: the machine of the volumes)")
     .option("--wait <duration>", "run the command after this time even if the copy is not ready")
@@ -182,7 +199,7 @@ function addSessions(add: Add, parent: Command): void {
     .addOption(new Option("-i, --interactive").hideHelp());
   for (const name of ["files", "cat"] as const) {
     const read: Action = async (c, a, f) => await (await load()).readFromBackup(c, name, a, readChoiceFlags(f));
-    addChoiceFlags(add(`${name} <volume-and-path...>`, BACKUP_HELP[name], read, parent));
+    addChoiceFlags(acceptServices(add)(`${name} <volume-and-path...>`, BACKUP_HELP[name], read, parent));
   }
 }
 

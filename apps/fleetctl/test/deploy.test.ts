@@ -266,6 +266,86 @@ it("destroys a project by the path of its directory, but not by its name", async
   expect(await fleetctl("destroy ./blog")).toBe("0: Destroyed blog-idle\n");
 });
 
+describe("in the directory of a project", () => {
+  const talker = (text: string, more = "") =>
+    `[Service]\nExecStart=/bin/sh -c 'echo ${text} one; echo ${text} two; exec sleep 600'\n[X-Fleet]\nMinReadySec=0\n${more}`;
+  const atTerminal = async (line: string) => {
+    const output: string[] = [];
+    const code = await runProgram(
+      line.split(" "),
+      { FLEETCTL_ENDPOINT: endpoint },
+      { ...ioOf(output), isWatched: true },
+    );
+    return `${code}: ${output.join("")}`;
+  };
+  beforeAll(async () => {
+    await write({
+      "zoo/db.service": talker("db", "Project=zoo"),
+      "zoo/web.service": talker("web", "Project=zoo\nReplicas=2\n[Unit]\nAfter=db.service"),
+      "zoo/new.service": talker("new", "Project=zoo"),
+      "other/db.service": talker("other"),
+      "checkout/compose.yaml": "name: $NAME\nservices: {web: {imagee: a}}",
+      "checkout/.env": "NAME=zoo",
+    });
+    process.chdir("checkout");
+    await fleetctl("deploy ../zoo/db.service ../zoo/web.service");
+  }, 30_000);
+  afterAll(async () => {
+    process.chdir("..");
+    await fleetctl("destroy zoo-db zoo-web zoo-new db");
+  }, 30_000);
+
+  it("lists, completes and suggests names", async () => {
+    expect(await fleetctl("ps -q")).toBe("0: zoo-db@1\nzoo-web@1\nzoo-web@2\n");
+    expect(await fleetctl("ps web@2")).toMatch(/^0: NAME.*\nzoo-web@2 +- +web +m1 +ready +-\n$/);
+    expect(await fleetctl("__complete project service")).toBe("0: zoo\ndb\nzoo-db\nweb\nzoo-web\n");
+    for (const command of ["restart", "logs", "ps", "history", "events", "status", "journal", "why", "run"])
+      expect(await fleetctl(`${command} wep`)).toMatch(/^1: .*did you mean web\?/is);
+    expect(await fleetctl("stop wep")).toBe("0: Units not found in registry\n(Did you mean web?)\n");
+    expect(await fleetctl("destroy web")).toBe("1: nothing was destroyed, because destroy needs full names: zoo-web\n");
+  });
+
+  it("prints the logs of all replicas", async () => {
+    await expect
+      .poll(() => fleetctl("logs"))
+      .toMatch(/^0: db@1 {3}\| db one\ndb@1 {3}\| db two\n(?:web@\d {2}\| web \w+\n){4}$/);
+    expect(await fleetctl("logs --tail 1 --no-log-prefix")).toBe("0: db two\nweb two\nweb two\n");
+    expect(await fleetctl("logs -t -n 1 --index 2 web")).toMatch(/^0: web@2 {2}\| 20[\d-]+T[\d:]+\.\d{9}Z web two\n$/);
+    expect(await fleetctl("logs --until 1h")).toBe("0: ");
+    expect(await fleetctl("journal --output cat --grep db.two zoo")).toBe("0: zoo-db@1 | db two\n");
+  });
+
+  it("stops and starts the project, and follows its logs through that and into a new service", async () => {
+    const [output, interrupted] = [[] as string[], new AbortController()];
+    const io = { ...ioOf(output), signal: interrupted.signal };
+    const following = runProgram(["logs", "-f", "--no-log-prefix"], { FLEETCTL_ENDPOINT: endpoint }, io);
+    await expect.poll(() => output.length).toBe(6);
+    expect(await fleetctl("stop")).toMatch(/^0: (?:zoo-\w+: stopped .*\n){2}$/);
+    expect(await fleetctl("list-services --no-legend --fields state")).toBe("0: stopped\nstopped\n");
+    expect(await fleetctl("status web")).toMatch(/^0: .*stopped, revision 1.*brings back 2/s);
+    expect(await fleetctl("ps --services")).toBe("0: ");
+    expect(await fleetctl("scale web=1")).toContain("zoo-web: stays stopped");
+    expect(await fleetctl("start web")).toMatch(/^0: (?=.*zoo-db: 1 of 1 ready).*zoo-web: 1 of 1 ready/s);
+    expect(await fleetctl("deploy ../zoo/new.service")).toMatch(/^0: /);
+    await expect.poll(() => output.slice(6).join("")).toBe("db one\ndb two\nweb one\nweb two\nnew one\nnew two\n");
+    interrupted.abort();
+    expect(await following).toBe(0);
+  }, 30_000);
+
+  it("keeps the meaning of a full name in a script, and lets a person choose", async () => {
+    expect(await fleetctl("deploy ../other/db.service")).toMatch(/^0: /);
+    expect(await fleetctl("ps -q db")).toMatch(/^0: WARNING: db means the service db.*write zoo-db.\ndb@1\n$/);
+    expect(await atTerminal("stop db")).toMatch(/^1: db has two meanings here.*write zoo-db.*write db.service/);
+    expect(await fleetctl("ps -q -p zoo db")).toBe("0: zoo-db@1\n");
+  });
+
+  it("needs a readable Compose file only for short names", async () => {
+    await write({ "compose.yaml": "services: [" });
+    expect(await fleetctl("ps -q zoo-web db")).toBe("0: zoo-web@1\ndb@1\n");
+    expect(await fleetctl("logs web")).toMatch(/^1: .*did you mean zoo-web.*\n.*directory is unknown: compose.yaml:1/);
+  });
+});
+
 it("runs a job at its deploy and by hand, and keeps its lines and results", async () => {
   await write({
     "count.service": `[Service]\nType=oneshot\nWorkingDirectory=${directory.path}\nExecStart=/bin/sh -c 'echo >>runs; n=$$(wc -l <runs); echo Run $$n; test $$n -lt 3 || exit 9'`,
@@ -302,7 +382,7 @@ describe("a service with a secret", () => {
 
   it.each([
     "secret rm token",
-    "stop show",
+    "unload show",
     "stop show@1",
     "destroy show@1",
     "start show.service",

@@ -1,5 +1,4 @@
 import { createInterface } from "node:readline/promises";
-import { Writable } from "node:stream";
 import type { Io } from "./io.ts";
 
 /** Reports whether an operator can be asked. */
@@ -14,16 +13,6 @@ export async function isConfirmed(io: Io, question: string, signal = io.signal):
   const answer = await terminal.question(`\n${question} Only 'yes' is accepted: `, { signal });
   if (answer.trim() !== "yes") io.out("Cancelled.\n");
   return answer.trim() === "yes";
-}
-
-/** Reads a line from the terminal without showing it. */
-export async function askSecret(io: Io, question: string): Promise<string> {
-  const output = new Writable({ write: (_text, _encoding, done) => done() });
-  using terminal = createInterface({ input: process.stdin, output, terminal: true });
-  io.err(question);
-  const answer = await terminal.question("", { signal: io.signal });
-  io.err("\n");
-  return answer;
 }
 
 /** Returns text of a machine without the characters by which it could control the terminal. */

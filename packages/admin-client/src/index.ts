@@ -4,6 +4,7 @@ export { Connection, ignoreUnreachable, isTransient, isUnknownCall, parseRespons
 export { AdminError } from "./errors.ts";
 export { type Greeted, greet } from "./greet.ts";
 export { logInByRecovery, logInByToken, redeemToken, signAdmin } from "./login.ts";
+export { ownName, runLogin } from "./login-command.ts";
 export type { Environment } from "./places.ts";
 export { Profile } from "./profile.ts";
 export { isSameAddress, serverEndpoints, withGiven } from "./routes.ts";

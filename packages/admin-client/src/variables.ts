@@ -1,11 +1,13 @@
 // For fleetctl, etcdctl and locksmithctl. Without a cluster nothing else is loaded, so that they start as fast as before.
-import { readFileSync } from "node:fs";
+import { accessSync, constants, existsSync, readFileSync } from "node:fs";
 import { parseEnv } from "node:util";
 import { formatErrorChain } from "@keelson/types";
-import { type Environment, MACHINE_VARIABLES, PRIVATE_ETCD, TOOLS, type Tool } from "./places.ts";
+import { clusterNames, type Environment, MACHINE_VARIABLES, PRIVATE_ETCD, TOOLS, type Tool } from "./places.ts";
+
+const FLEET_SOCKET = "/var/run/fleet.sock";
 
 /** Words of command lines that need no connection. */
-const OFFLINE = /^(?:help|version|completion|--?help|--?version|-h)$/;
+const OFFLINE = /^(?:help|version|completion|login|--?help|--?version|-h)$/;
 
 /**
  * Returns the environment of a tool with the connection to the cluster that `KEELSON_PROFILE` or `KEELSON_CREDENTIAL` names. For root on a machine that is the
@@ -19,7 +21,9 @@ export async function withCluster(
   const tool = TOOLS[name];
   if (argv.length === 0 || OFFLINE.test(argv[0] ?? "")) return env;
   if (!env["KEELSON_PROFILE"] && !env["KEELSON_CREDENTIAL"]) {
-    return isGiven(tool, tool.endpoint, env, argv) ? env : completed(tool, ofMachine(tool, env, argv), env, argv);
+    if (isGiven(tool, tool.endpoint, env, argv)) return env;
+    const own = completed(tool, ofMachine(tool, env, argv), env, argv);
+    if (name !== "fleetctl" || isGiven(tool, tool.endpoint, own, []) || !prefersProfile(env, argv)) return own;
   }
   try {
     const { AdminClient } = await import("./client.ts");
@@ -32,6 +36,19 @@ export async function withCluster(
   } catch (error) {
     process.stderr.write(`Error: ${formatErrorChain(error)}\n`);
     process.exit(1);
+  }
+}
+
+/** Without a fleetd on this computer that it may use, fleetctl takes the user's only profile, as osctl does. Several profiles are an error. */
+function prefersProfile(env: Environment, argv: readonly string[]): boolean {
+  const flags = argv.includes("--") ? argv.slice(0, argv.indexOf("--")) : argv;
+  if (clusterNames(env).length === 0 || flags.some((word) => /^(?:--help|-h|--print)$/.test(word))) return false;
+  try {
+    accessSync(FLEET_SOCKET, constants.W_OK);
+    return false;
+  } catch {
+    // Root on a server whose fleetd is stopped must not end up in another cluster.
+    return (!existsSync(PRIVATE_ETCD) && !existsSync(MACHINE_VARIABLES)) || process.getuid?.() !== 0;
   }
 }
 

@@ -28,6 +28,7 @@ export { parseStringSlice } from "./core/string-slice.ts";
 export { didYouMean, similarNames } from "./core/suggest.ts";
 export { alignTabs, borderedTable, spacedTable, tabTable } from "./core/tables.ts";
 export { runEtcdTool } from "./etcd-tool.ts";
+export { addLoginFlags, type LoginFlags, readLogin } from "./login.ts";
 export { filePath, processArguments, processEnvironment } from "./process-text.ts";
 export {
   addSettingOptions,

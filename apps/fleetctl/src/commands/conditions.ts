@@ -10,7 +10,10 @@ export async function showConditions({ io, client, env }: Context, isJson: boole
   if (conditions === undefined) throw new CommandError("One unit file must be provided.");
   const lines = conditions.map((one) => `${isProblem(one) ? "Error" : "Warning"}: ${plainText(formatCondition(one))}`);
   const hasProblem = conditions.some(isProblem);
-  if (!hasProblem)
+  // A service that is down after a reboot is only a warning at first.
+  const isUnwell = conditions.some(({ kind }) => kind === "service" || kind === "machine");
+  if (!hasProblem && isUnwell) lines.push("There are warnings, but none of them counts as a problem at the moment.");
+  else if (!hasProblem)
     lines.push(`The ${env["KEELSON_CREDENTIAL"] && env["FLEETCTL_PROJECT"] ? "project" : "cluster"} has no problems.`);
   io.out(`${isJson ? JSON.stringify({ conditions }, null, 2) : lines.join("\n")}\n`);
   return hasProblem ? EXIT_NOT_ACTIVE : 0;

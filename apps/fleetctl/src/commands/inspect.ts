@@ -6,6 +6,7 @@ import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { machineLegend, namedLegend } from "../legend.ts";
 import { descriptionOf, isGlobal, unitName } from "../names.ts";
+import { reportMissing } from "../sort-names.ts";
 import { describeUnset } from "../warn-unset.ts";
 
 /**
@@ -19,12 +20,13 @@ export const EXIT_WAITING = 4;
 const JOURNAL_PREFIX = /^[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d \S+ [^\s:]+: /;
 
 /** Runs `fleetctl cat`. */
-export async function cat({ io, client }: Context, args: readonly string[]): Promise<number> {
+export async function cat(context: Context, args: readonly string[]): Promise<number> {
+  const { io, client } = context;
   const [arg] = args;
   if (arg === undefined || args.length !== 1) throw new CommandError("One unit file must be provided");
   const name = unitName(arg);
   const unit = await client.unit(name);
-  if (unit === undefined) throw new CommandError(`Unit ${name} not found`);
+  if (unit === undefined) throw await reportMissing(context, name, `Unit ${name} not found`);
   if (unit.hiddenHash !== undefined) throw new CommandError(`Unable to print unit ${name}: this needs the role admin`);
   io.out(formatOptions(unit.options));
   return 0;
@@ -118,7 +120,7 @@ export async function why(
   for (const arg of args) {
     const name = unitName(arg);
     const answer = await context.client.why(name);
-    if (answer === undefined) throw new CommandError(`Unit ${name} does not exist.`);
+    if (answer === undefined) throw await reportMissing(context, name, `Unit ${name} does not exist.`);
     const failures = await failuresOf(context, answer);
     if (flags.output === "json") context.io.out(`${JSON.stringify(answer, null, 2)}\n`);
     else context.io.out(explainWhy(answer, failures, await context.client.machines().catch(ifUnanswered([]))));
@@ -172,11 +174,11 @@ function explainWhy(
   return `${lines.join("\n")}\n`;
 }
 
-async function existing({ client }: Context, name: string): Promise<UnitEntity> {
-  const unit = await client.unit(name).catch((error: unknown) => {
+async function existing(context: Context, name: string): Promise<UnitEntity> {
+  const unit = await context.client.unit(name).catch((error: unknown) => {
     throw new CommandError(`Error retrieving unit ${name}: ${formatErrorChain(error)}`);
   });
-  if (unit === undefined) throw new CommandError(`Unit ${name} does not exist.`);
+  if (unit === undefined) throw await reportMissing(context, name, `Unit ${name} does not exist.`);
   return unit;
 }
 

@@ -2,15 +2,15 @@ import { ApiError, ClusterJournal, JOURNAL_LINES_MAX } from "@keelson/fleet/clie
 import type { RunEntity } from "@keelson/services/client";
 import { describeFailure, type Following } from "../deploy/follow.ts";
 import { CommandError, type Context } from "../io.ts";
+import { resolveName } from "../resolve.ts";
 import { patiently } from "../wait.ts";
-import { existingService } from "./services.ts";
 
 const POLL_MS = 400;
 
 /** Runs `fleetctl run` for a deployed job. */
 export async function runJob(context: Context, arg: string, { isBlocking }: Following): Promise<number> {
   const { io, services } = context;
-  const { name } = await existingService(context, arg);
+  const { name } = await resolveName(context, arg, { kinds: ["service"], isChanging: true });
   const number = await services.run(name);
   if (isBlocking) return await followRun(context, name, number);
   io.out(`${name}: run ${number} is requested\n`);

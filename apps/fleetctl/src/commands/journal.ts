@@ -4,6 +4,8 @@ import { globMatches } from "@keelson/unit";
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { unitName } from "../names.ts";
+import { listServicesOf, Resolver, type Target } from "../resolve.ts";
+import { reportMissing } from "../sort-names.ts";
 import { patiently } from "../wait.ts";
 import { presentJournal } from "./inspect.ts";
 import { findMachine } from "./machines.ts";
@@ -17,7 +19,7 @@ export interface JournalFlags {
   readonly grep?: string;
 }
 
-const POLL_MS = 500;
+export const JOURNAL_POLL_MS = 500;
 /** Their names must fit into a URL. */
 const UNITS_MAX = 200;
 
@@ -28,9 +30,8 @@ export async function journal(context: Context, args: readonly string[], flags: 
     throw new CommandError(`unknown output ${JSON.stringify(flags.output)}: short or cat`);
   if (args.length === 0) throw new CommandError("One unit file must be provided.");
   const sinceMs = flags.since === undefined ? undefined : parseSince(flags.since);
-  const units = [...new Set((await Promise.all(args.map((arg) => unitsOf(context, arg)))).flat())];
-  if (units.length > UNITS_MAX)
-    throw new CommandError(`cannot read the logs of ${units.length} units at once. Select at most ${UNITS_MAX}.`);
+  const resolver = new Resolver(context);
+  const units = checkUnitCount((await Promise.all(args.map((arg) => unitsOf(context, resolver, arg)))).flat());
   const [first = ""] = units;
   const isSingle = units.length === 1 && !first.includes("*");
   const machineID = flags.machine === undefined ? undefined : findMachine(await client.machines(), flags.machine).id;
@@ -53,7 +54,7 @@ export async function journal(context: Context, args: readonly string[], flags: 
         reported.add(machine);
       }
       if (!flags.follow) return page.entries.length === 0 && reported.size > 0 ? 1 : 0;
-      await io.sleep(POLL_MS);
+      await io.sleep(JOURNAL_POLL_MS);
       io.signal.throwIfAborted();
       page = await patiently(io, Number.POSITIVE_INFINITY, () => reader.next(io.signal));
     }
@@ -63,20 +64,36 @@ export async function journal(context: Context, args: readonly string[], flags: 
   }
 }
 
-/** Returns the units that a name or a pattern stands for. A unit comes before a service of the same name. */
-async function unitsOf({ client, services }: Context, arg: string): Promise<string[]> {
+/** Returns some units without duplicates. @throws CommandError if they are too many for one request */
+export function checkUnitCount(given: readonly string[]): string[] {
+  const units = [...new Set(given)];
+  if (units.length <= UNITS_MAX) return units;
+  throw new CommandError(`cannot read the logs of ${units.length} units at once. Select at most ${UNITS_MAX}.`);
+}
+
+/** Returns the units of a target as the journal takes them. The pattern for a service includes its former and future replicas. */
+export const listJournalUnits = (target: Target): string[] =>
+  target.kind === "unit" || target.kind === "replica"
+    ? [target.name]
+    : listServicesOf(target).map(({ name }) => `${name}@*.service`);
+
+/** Returns the units that a name or a pattern stands for. */
+async function unitsOf(context: Context, resolver: Resolver, arg: string): Promise<string[]> {
+  const { client } = context;
   const name = unitName(arg);
-  const isPattern = /[*?[]/.test(name);
-  if (!isPattern && (await client.unit(name)) !== undefined) return [name];
-  const [, prefix = "", instance] = /^(.*?)(?:@(\d*|\*))?\.service$/.exec(name) ?? [];
-  const found = (await services.services().catch(ifUnanswered([]))).flatMap((one) =>
-    globMatches(prefix, one.name) ? `${one.name}@${instance || "*"}.service` : [],
-  );
-  const others = (isPattern ? await client.units() : []).flatMap((unit) =>
-    globMatches(name, unit.name) && !found.some((glob) => globMatches(glob, unit.name)) && !unit.name.includes("@.")
-      ? unit.name
-      : [],
-  );
-  if (found.length + others.length === 0) throw new CommandError(`Unit ${name} does not exist.`);
-  return [...found, ...others];
+  let found: string[];
+  if (/[*?[]/.test(name)) {
+    const [, prefix = "", instance] = /^(.*?)(?:@(\d*|\*))?\.service$/.exec(name) ?? [];
+    const globs = (await resolver.services().catch(ifUnanswered([]))).flatMap((one) =>
+      globMatches(prefix, one.name) ? `${one.name}@${instance || "*"}.service` : [],
+    );
+    const isOther = (unit: string) => !globs.some((glob) => globMatches(glob, unit)) && !unit.includes("@.");
+    const units = (await client.units()).map((unit) => unit.name);
+    found = [...globs, ...units.filter((unit) => globMatches(name, unit) && isOther(unit))];
+  } else {
+    const target = await resolver.find(arg).catch(ifUnanswered(undefined));
+    found = target ? listJournalUnits(target) : (await client.unit(name)) === undefined ? [] : [name];
+  }
+  if (found.length === 0) throw await reportMissing(context, name, `Unit ${name} does not exist.`);
+  return found;
 }

@@ -5,6 +5,7 @@ import { type CreateOptions, createUnits } from "../create.ts";
 import { CommandError, type Context } from "../io.ts";
 import { isGlobal, unitName } from "../names.ts";
 import { replaceInTurn } from "../rolling-replace.ts";
+import { reportMissing } from "../sort-names.ts";
 import { type Blocking, waitForActive, waitForGone, waitForState } from "../wait.ts";
 import { waitForGlobal, waitForGlobalStop } from "../wait-global.ts";
 import { warnOfUnsetVariables } from "../warn-unset.ts";
@@ -171,7 +172,9 @@ function refuseReplicas(units: readonly UnitEntity[]): void {
   for (const { name, options } of units) {
     const { service, volumes } = parseRequirements(options, parseUnitName(name)).requirements;
     if (service !== undefined && volumes === undefined)
-      throw new CommandError(`${name} is a replica of the service ${service}: use fleetctl scale or destroy`);
+      throw new CommandError(
+        `${name} is a replica of the service ${service}: use fleetctl stop ${service}, scale or destroy`,
+      );
   }
 }
 
@@ -191,7 +194,7 @@ async function findUnits(context: Context, args: readonly string[]): Promise<Uni
   const units = new Map(all.map((unit) => [unit.name, unit]));
   const found = names.flatMap((name) => units.get(name) ?? []);
   if (found.length > 0) return found;
-  context.io.err("Units not found in registry");
+  context.io.err((await reportMissing(context, names[0] ?? "", "Units not found in registry")).message);
   return undefined;
 }
 

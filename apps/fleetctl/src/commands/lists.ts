@@ -7,6 +7,7 @@ import { CommandError, type Context } from "../io.ts";
 import { hasLastRunFailed } from "../job-text.ts";
 import { formatMetadata, machineIdLegend, machineLegend } from "../legend.ts";
 import { descriptionOf, isGlobal } from "../names.ts";
+import { describePhase } from "../service-text.ts";
 
 /** Flags of the list commands. */
 export interface ListFlags {
@@ -66,7 +67,8 @@ export const SERVICE_FIELDS: Fields<ServiceEntity> = {
   service: ({ name }) => name,
   ready: ({ ready, wanted, job }) => (job === undefined ? `${ready}/${wanted}` : "job"),
   revision: ({ revision }) => String(revision),
-  state: ({ phase, job, replicas }) => {
+  state: (service) => {
+    const [phase, { job, replicas }] = [describePhase(service), service];
     if (phase !== "deployed") return phase;
     return hasLastRunFailed(job) ? "run-failed" : replicas.some(({ isCompleted }) => isCompleted) ? "completed" : phase;
   },

@@ -1,5 +1,6 @@
 import { PAGE_BYTES_MAX } from "@keelson/services/definition";
 import { CommandError, type Context } from "../io.ts";
+import { resolveNames } from "../resolve.ts";
 
 const DEFAULT_PAGE = `<!doctype html>
 <html lang="en">
@@ -35,15 +36,12 @@ export async function setMaintenance(
   if (state !== "on" && state !== "off") throw new CommandError("the first argument must be on or off");
   const exempt = flags.allow?.match(/[^\s,]+/g) ?? [];
   const maintenance = state === "on" ? { page: await readPage(context, flags.page), exempt } : undefined;
-  const all = await services.services();
-  const chosen = names.flatMap((name) => {
-    if (all.some((service) => service.name === name)) return name;
-    const ofProject = all.filter(
-      ({ project, endpoints }) => project === name && endpoints.some((one) => /^https?:\/\//.test(one)),
-    );
-    if (ofProject.length === 0)
-      throw new CommandError(`${name} is neither a service nor a project with a host (see: fleetctl list-services)`);
-    return ofProject.map((service) => service.name);
+  const targets = await resolveNames(context, names, { kinds: ["project", "service"], isChanging: true });
+  const chosen = targets.flatMap((target) => {
+    if (target.kind === "service") return target.name;
+    const hosted = target.services.filter(({ endpoints }) => endpoints.some((one) => /^https?:\/\//.test(one)));
+    if (hosted.length === 0) throw new CommandError(`no service of the project ${target.name} has a host`);
+    return hosted.map(({ name }) => name);
   });
   for (const name of new Set(chosen)) {
     await services.call("setMaintenance", { maintenance }, name);

@@ -4,6 +4,7 @@ import { ifUnanswered, isUnsupported } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
 import { unitName } from "../names.ts";
 import { followOperations } from "../operations.ts";
+import { resolveName } from "../resolve.ts";
 import { type Blocking, waitForActive, waitForState } from "../wait.ts";
 import { findMachine } from "./machines.ts";
 
@@ -83,13 +84,12 @@ async function needsCopying(
 }
 
 /** Returns the named unit, or the only replica of the service with that name. */
-async function findUnitToMove({ client, services }: Context, given: string): Promise<string> {
-  const name = unitName(given);
-  if ((await client.unit(name)) !== undefined) return name;
-  const replicas = (await services.service(name.replace(/\.service$/, "")))?.replicas.map(({ unit }) => unit) ?? [];
+async function findUnitToMove(context: Context, given: string): Promise<string> {
+  const target = await resolveName(context, given, { kinds: ["service", "replica", "unit"], isChanging: true });
+  const replicas = target.kind === "service" ? target.service.replicas.map(({ unit }) => unit) : [];
   if (replicas.length > 1)
     throw new CommandError(`the service ${given} has several replicas: name one of ${replicas.join(", ")}`);
-  return replicas[0] ?? name;
+  return replicas[0] ?? unitName(target.name);
 }
 
 /** Returns the service to which a name refers if it has no unit, like a job between its runs or a service that is scaled to 0. */

@@ -6,9 +6,9 @@ import type { RunEntity } from "@keelson/services/client";
 import { describeFailure, type Following } from "../deploy/follow.ts";
 import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context } from "../io.ts";
+import { findByShortName, Resolver } from "../resolve.ts";
 import { patiently } from "../wait.ts";
 import { followRun } from "./jobs.ts";
-import { existingService } from "./services.ts";
 
 const POLL_MS = 200;
 /** As for a program that SIGINT or SIGPIPE has ended. */
@@ -42,10 +42,10 @@ export async function drawTicket({ io, client }: Context, { isBlocking }: Follow
 /** Runs a command in a new container of a service. Its name in the project is enough if only one project has such a service. */
 export async function runCommand(context: Context, [arg = "", ...command]: readonly string[], flags: RunFlags) {
   const { services } = context;
-  const all = await services.services();
-  const [only, other] = all.filter(({ name, project }) => name === `${project}-${arg}`);
-  const isShort = only !== undefined && other === undefined && !all.some(({ name }) => name === arg);
-  const source = isShort ? only : await existingService(context, arg);
+  const resolver = new Resolver(context, { kinds: ["service"], isChanging: true });
+  const [only, other] = findByShortName(await resolver.services(), arg);
+  const source =
+    (await resolver.find(arg)) ?? (other === undefined ? only : undefined) ?? (await resolver.resolve(arg));
   const ticket = await drawTicket(context, flags);
   const { changes } = await services.call("runCommand", { command, clientKey: ticket?.key }, source.name);
   return await followCommand(context, changes[0]?.name ?? "", { ...flags, ticket });

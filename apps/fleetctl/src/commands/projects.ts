@@ -4,45 +4,28 @@ import { formatCondition, plainText } from "@keelson/fleet/client";
 import type { ReleaseEntity, ServiceEntity } from "@keelson/services/client";
 import { formatAccess } from "../access-text.ts";
 import { describeFailure, type Following, follow } from "../deploy/follow.ts";
-import { ifUnanswered } from "../if-unanswered.ts";
-import { CommandError, type Context } from "../io.ts";
+import type { Context } from "../io.ts";
 import { hasLastRunFailed } from "../job-text.ts";
-import { unitName } from "../names.ts";
+import type { ProjectTarget } from "../resolve.ts";
+import { describePhase } from "../service-text.ts";
 import { findHiddenProblems } from "./conditions.ts";
 import { EXIT_NOT_ACTIVE } from "./inspect.ts";
-
-export interface Project {
-  readonly name: string;
-  readonly services: readonly ServiceEntity[];
-}
-
-/** Returns the project that an argument names. A service or unit of the same name comes first. */
-export async function findProject({ client, services }: Context, name = ""): Promise<Project | undefined> {
-  if (!/^[\w-]+$/.test(name)) return undefined;
-  const all = await services.services().catch(ifUnanswered([]));
-  const members = all.filter(({ project, isOneOff }) => project === name && isOneOff !== true);
-  if (members.length === 0 || all.some((one) => one.name === name)) return undefined;
-  return (await client.unit(unitName(name))) === undefined ? { name, services: members } : undefined;
-}
-
-/** Keeps `fleetctl destroy` from taking a project for a unit that is already gone. @throws CommandError */
-export async function refuseProject(context: Context, name: string | undefined): Promise<void> {
-  const names = (await findProject(context, name))?.services.map((service) => service.name);
-  if (names !== undefined)
-    throw new CommandError(`${name} is a project: name its Compose file, or run fleetctl destroy ${names.join(" ")}`);
-}
 
 const findRelease = ({ release, history, revision }: ServiceEntity): number =>
   release ?? history.find((entry) => entry.revision === revision)?.release ?? 0;
 
 /** Runs `fleetctl status` for a project. */
-export async function showProject(context: Context, { name, services }: Project, isJson: boolean): Promise<number> {
+export async function showProject(
+  context: Context,
+  { name, services }: ProjectTarget,
+  isJson: boolean,
+): Promise<number> {
   const found = await Promise.all(services.map((service) => findHiddenProblems(context, service)));
   const release = Math.max(...services.map(findRelease));
   const rows = services.map((one) => [
     one.name,
     one.job === undefined ? `${one.ready} of ${one.wanted}` : hasLastRunFailed(one.job) ? "run failed" : "job",
-    `${one.phase}, revision ${one.revision}`,
+    `${describePhase(one)}, revision ${one.revision}`,
     String(findRelease(one)),
     one.endpoints.join(", ") || "-",
   ]);
@@ -85,7 +68,11 @@ function listOlderRows({ name: service, history, goodRevision, requested, phase 
 }
 
 /** Runs `fleetctl history` for a project. Release 0 stands for everything that Keelson 0.4.0 has deployed. */
-export async function showReleases({ io, services }: Context, project: Project, isJson: boolean): Promise<number> {
+export async function showReleases(
+  { io, services }: Context,
+  project: ProjectTarget,
+  isJson: boolean,
+): Promise<number> {
   const releases = await services.releases(project.name);
   const entries =
     releases?.flatMap(listRows) ?? project.services.flatMap(listOlderRows).sort((a, b) => a.release - b.release);
@@ -104,7 +91,7 @@ export async function showReleases({ io, services }: Context, project: Project, 
 /** Runs `fleetctl rollback` for a project. */
 export async function rollBackProject(
   context: Context,
-  { name }: Project,
+  { name }: ProjectTarget,
   release: number | undefined,
   { forgetData, skipsBackup, ...following }: Following & { forgetData?: readonly string[]; skipsBackup?: boolean },
 ): Promise<number> {

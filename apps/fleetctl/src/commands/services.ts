@@ -3,63 +3,23 @@ import { ApiError, formatCondition, plainText } from "@keelson/fleet/client";
 import type { ServiceEntity } from "@keelson/services/client";
 import { formatAccess } from "../access-text.ts";
 import { describeFailure, type Following, follow } from "../deploy/follow.ts";
-import { ifUnanswered } from "../if-unanswered.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { describeSchedule, hasLastRunFailed, runsTable } from "../job-text.ts";
-import { unitName } from "../names.ts";
+import { Resolver, resolveName } from "../resolve.ts";
+import { describePhase } from "../service-text.ts";
+import type { Group } from "../sort-names.ts";
 import { formatFacts, listVolumeFacts } from "../volume-text.ts";
 import { POLL_MAX_MS, patiently } from "../wait.ts";
 import { findHiddenProblems } from "./conditions.ts";
 import { describeCertificate } from "./ingress.ts";
 import { EXIT_NOT_ACTIVE } from "./inspect.ts";
-import { findProject, rollBackProject, showReleases } from "./projects.ts";
-
-/** Returns the name of the service that an argument such as `web` or `app/web@.container` may mean. */
-const serviceOf = (arg: string): string => unitName(arg).replace(/@?\.service$/, "");
-
-/** Runs a command that takes units and services. A unit of the same name comes first. Returns the highest exit code. */
-export async function unitsOrServices(
-  { client, services }: Context,
-  args: readonly string[],
-  ofUnits: (args: readonly string[]) => Promise<number>,
-  ofService: (service: ServiceEntity) => Promise<number> | number,
-): Promise<number> {
-  const units: string[] = [];
-  const found: ServiceEntity[] = [];
-  // The command for units reports a fleetd that does not answer.
-  const all = args.some((arg) => !/[@.]/.test(serviceOf(arg))) ? await services.services().catch(ifUnanswered([])) : [];
-  for (const arg of args) {
-    const service = all.find(({ name }) => name === serviceOf(arg));
-    if (service === undefined || (await client.unit(unitName(arg))) !== undefined) units.push(arg);
-    else found.push(service);
-  }
-  const codes = found.length === 0 || units.length > 0 ? [await ofUnits(units)] : [];
-  for (const service of found) codes.push(await ofService(service));
-  return Math.max(...codes);
-}
-
-export function refuseService({ name }: ServiceEntity): never {
-  throw new CommandError(
-    `${name} is a service: use fleetctl scale ${name}=0 to stop it, or fleetctl destroy ${name} to remove it`,
-  );
-}
-
-export async function existingService({ services }: Context, arg: string): Promise<ServiceEntity> {
-  const service = await services.service(serviceOf(arg));
-  if (service !== undefined) return service;
-  const inProjects = (await services.services()).flatMap(({ name, project }) =>
-    name === `${project}-${serviceOf(arg)}` ? name : [],
-  );
-  throw new CommandError(
-    `there is no service ${serviceOf(arg)}${inProjects.length === 0 ? " (see: fleetctl list-services)" : `: did you mean ${inProjects.join(" or ")}?`}`,
-  );
-}
+import { rollBackProject, showReleases } from "./projects.ts";
 
 /** Runs `fleetctl history`. */
 export async function history(context: Context, name: string, isJson: boolean): Promise<number> {
-  const project = await findProject(context, name);
-  if (project !== undefined) return await showReleases(context, project, isJson);
-  const { history: entries, goodRevision, requested, phase, job } = await existingService(context, name);
+  const target = await resolveName(context, name, { kinds: ["project", "service"] });
+  if (target.kind === "project") return await showReleases(context, target, isJson);
+  const { history: entries, goodRevision, requested, phase, job } = target.service;
   const rows = entries.map(({ revision, createdMs, cause, outcome }) => {
     const state = revision === goodRevision ? "current" : (outcome ?? (revision === requested ? phase : "superseded"));
     return [String(revision), formatAgo(Date.now() - createdMs), state, cause];
@@ -87,10 +47,10 @@ export async function rollback(
     throw new CommandError(
       "Name one service or project and, optionally, a number from its history. For example: fleetctl rollback web 5",
     );
-  const project = await findProject(context, arg);
-  if (project !== undefined)
-    return await rollBackProject(context, project, given === undefined ? undefined : Number(given), following);
-  const { name, history: entries, revision: current } = await existingService(context, arg);
+  const target = await resolveName(context, arg, { kinds: ["project", "service"], isChanging: true });
+  if (target.kind === "project")
+    return await rollBackProject(context, target, given === undefined ? undefined : Number(given), following);
+  const { name, history: entries, revision: current } = target.service;
   const request = (revision: number | undefined) =>
     context.services.rollback(name, revision, following.forgetData, following.skipsBackup);
   const started = await request(given === undefined ? undefined : Number(given)).catch((error: unknown) => {
@@ -105,16 +65,24 @@ export async function rollback(
 
 /** Runs `fleetctl scale`. */
 export async function scale(context: Context, args: readonly string[], following: Following): Promise<number> {
+  const resolver = new Resolver(context, { kinds: ["service"], isChanging: true });
   const wanted = new Map<string, number>();
   for (const arg of args) {
     const [, name, count] = /^(.+)=(\d+)$/.exec(arg) ?? [];
     if (name === undefined || Number(count) > 255)
       throw new CommandError(`${arg} is not SERVICE=REPLICAS with 0 to 255 replicas, such as web=3`);
-    wanted.set((await existingService(context, name)).name, Number(count));
+    wanted.set((await resolver.resolve(name)).name, Number(count));
   }
   const changes = [];
   for (const [name, count] of wanted) changes.push(...(await context.services.scale(name, count)).changes);
   return await follow(context, { changes, warnings: [] }, following);
+}
+
+/** Returns the service that `fleetctl destroy` removes for a name. A whole project has to be named by its file. @throws CommandError */
+export function requireService(group: Group): ServiceEntity {
+  if (group.kind === "service") return group.service;
+  const names = group.services.map(({ name }) => name).join(" ");
+  throw new CommandError(`${group.name} is a project: name its Compose file, or run fleetctl destroy ${names}`);
 }
 
 /** Runs `fleetctl destroy` for a service. */
@@ -150,14 +118,19 @@ export async function serviceStatus(
 ): Promise<number> {
   const { io } = context;
   const problems = await findHiddenProblems(context, service);
-  const { name, ready, wanted, revision, phase, image, endpoints, waitsFor, replicas, job } = service;
+  const { name, ready, wanted, revision, image, endpoints, waitsFor, replicas, job, stopped } = service;
   // Replicas that share a volume each list it.
   const volumes = new Map(
     service.volumes?.map(({ path, machine, details }) => [`${path}@${machine}`, details] as const),
   );
   const facts = [
-    ["State", `${phase}, revision ${revision}${waitsFor === undefined ? "" : `, waiting for ${waitsFor}`}`],
-    job === undefined ? ["Ready", `${ready} of ${wanted}`] : ["Schedule", describeSchedule(job)],
+    [
+      "State",
+      `${describePhase(service)}, revision ${revision}${waitsFor === undefined ? "" : `, waiting for ${waitsFor}`}`,
+    ],
+    job === undefined
+      ? ["Ready", stopped ? `0; fleetctl start ${name} brings back ${stopped.replicas}` : `${ready} of ${wanted}`]
+      : ["Schedule", describeSchedule(job)],
     ["Image", image],
     ["Endpoints", endpoints.join(", ")],
     [

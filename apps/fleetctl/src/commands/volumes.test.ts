@@ -74,6 +74,7 @@ it("move copies the volumes of a running unit, and uses existing copies only for
 it("move takes the volumes of a service that has no unit", async () => {
   const volumes = [VOLUME];
   const requests = answerCalls({
+    listServices: () => ({ services: [{ name: "job", project: "default", replicas: [] }] }),
     getService: () => ({ replicas: [], volumes }),
     moveVolume: () => ({ operations: [SUCCEEDED] }),
   });

@@ -95,6 +95,10 @@ async function followOne(
       io.err(`${name}: revision ${revision} was superseded by another command`);
       return 1;
     }
+    if (service.stopped !== undefined && service.generation >= generation && service.isUnderway !== true) {
+      io.out(`${name}: stays stopped until you run: fleetctl start ${name}\n`);
+      return 0;
+    }
     backup?.update(service);
     const lines = service.backup?.isPending ? [] : progressOf(service);
     sinceMs = new Map(lines.map(({ text }) => [text, sinceMs.get(text) ?? io.nowMs()]));

@@ -69,8 +69,8 @@ export const SERVICE_HELP = {
   scale: {
     summary: "change the number of replicas",
     group: GROUPS.services,
-    description: `Sets the number of replicas of one or more services. Scale a service to 0 to stop it without
-      removing it. The number stays in effect until you deploy a file that sets the number of replicas itself.`,
+    description: `Sets the number of replicas of one or more services. The number stays in effect until you
+      deploy a file that sets the number of replicas itself. To stop a service for a while, use fleetctl stop.`,
     args: ["name of a service and a number from 0 to 255, such as web=3"],
     examples: ["fleetctl scale web=5 worker=0"],
   },
@@ -108,7 +108,7 @@ export const SERVICE_HELP = {
     description: `Lists what has happened in the cluster: deploys, job runs, units that moved or failed, and machines
       that joined or left. Use it to find out what changed when a problem began. The cluster keeps the last 1,000
       events.`,
-    args: ["services, units or machines whose events to show; wildcards are allowed (default: all)"],
+    args: ["projects, services, units or machines whose events to show; wildcards are allowed (default: all)"],
     examples: ["fleetctl events --since 8h", "fleetctl events -f web"],
   },
   secret: {

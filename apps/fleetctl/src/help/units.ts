@@ -12,7 +12,7 @@ export const UNIT_HELP = {
 
       The exit code is 3 if a service has too few ready replicas, keeps crashing or fails most of its requests, if the
       last run of a job failed, or if a unit is not active. Without a name, it is 3 if the cluster has a problem.`,
-    args: ["services, replicas or units"],
+    args: ["projects, services, replicas or units"],
     examples: ["fleetctl status", "fleetctl status web", "fleetctl status web@1.service"],
   },
   journal: {
@@ -20,7 +20,7 @@ export const UNIT_HELP = {
     group: GROUPS.both,
     description: `Prints the logs of all replicas of a service, or of individual units, in chronological order. This
       includes lines from machines on which they ran earlier.`,
-    args: ["services, replicas or units; wildcards are allowed"],
+    args: ["projects, services, replicas or units; wildcards are allowed"],
     examples: ["fleetctl journal -f --lines 100 web", "fleetctl journal --since 2h --grep error 'shop-*'"],
   },
   why: {
@@ -30,7 +30,7 @@ export const UNIT_HELP = {
       chosen. Use it when something keeps waiting for a machine.
 
       The exit code is 4 if a unit is waiting for a machine or its machine refuses it, and 3 if the unit has failed.`,
-    args: ["services, replicas or units"],
+    args: ["projects, services, replicas or units"],
     examples: ["fleetctl why web"],
   },
   destroy: {
@@ -42,18 +42,19 @@ export const UNIT_HELP = {
 
       With --to-docker, the data of a Compose project is also copied to Docker's volumes and directories, so that
       docker compose up continues with it. Run that as root, on the machine that has the data.`,
-    args: ["services or units, or the Compose files of one project"],
+    args: ["full names of services or units, or the Compose files of one project"],
     examples: ["fleetctl destroy web", "fleetctl destroy compose.yaml", "fleetctl destroy hello@1.service"],
   },
   restart: {
-    summary: "restart services or units",
+    summary: "restart a project, services or units",
     group: GROUPS.both,
     description: `Restarts a service by replacing its replicas gradually, as a deploy does. The containers of a
-      Compose service keep their files, and a task that has completed runs again.
+      Compose service keep their files, and a task that has completed runs again. In a project, each service waits for
+      those that it depends on, and jobs do not run. A stopped service is started.
 
       Units are stopped and started one at a time. To restart a global unit, use fleetctl stop and fleetctl start instead.`,
-    args: ["services, replicas or units"],
-    examples: ["fleetctl restart web", "fleetctl restart --recreate shop-web", "fleetctl restart hello@1.service"],
+    args: ["projects, services, replicas or units (default: the project in the current directory)"],
+    examples: ["fleetctl restart shop", "fleetctl restart --recreate shop-web", "fleetctl restart hello@1.service"],
   },
   move: {
     summary: "move a replica or unit to another machine",
@@ -110,29 +111,34 @@ export const UNIT_HELP = {
     examples: ["fleetctl load db.service"],
   },
   start: {
-    summary: "start units",
-    group: GROUPS.units,
-    description: `Starts systemd units in the cluster and waits until they are active. Units are submitted and
+    summary: "start a stopped project or service, or units",
+    group: GROUPS.both,
+    description: `Starts a project or service after fleetctl stop, together with the services that it depends on, and
+      waits until the replicas are ready.
+
+      Also starts systemd units in the cluster, and waits until they are active. Units are submitted and
       scheduled first if necessary.
 
       If you have changed a file, add --replace. The instances of a template are then replaced one at a time, or all
       at once with --no-block. For load balancing and automatic rollbacks, use fleetctl deploy instead.`,
-    args: ["names of units, unit files or .container files"],
+    args: ["projects, services, units, or unit or .container files (default: the project in the current directory)"],
     examples: [
+      "fleetctl start shop",
       "fleetctl start web@{1..3}.service",
       "fleetctl start --replace --block-attempts 10 web.service",
       "fleetctl start web@{1..3}.container",
     ],
   },
   stop: {
-    summary: "stop units, but keep them on their machines",
-    group: GROUPS.units,
-    description: `Stops units. They stay loaded, so fleetctl start starts them again on the same machines.
+    summary: "stop a project, services or units",
+    group: GROUPS.both,
+    description: `Stops services, each before those that it depends on. They keep their data and their number of
+      replicas, and stay stopped until you start, restart or deploy them. Scheduled jobs do not run meanwhile.
 
-      To stop a deployed service, use fleetctl scale SERVICE=0 instead. You can, however, stop a running job, or stop
-      a replica that has volumes in order to copy its data.`,
-    args: ["names of units"],
-    examples: ["fleetctl stop hello@1.service"],
+      Units stay loaded, so fleetctl start starts them again on the same machines. You can also name the replica of a
+      running job to end that run, or a replica that has volumes in order to copy its data.`,
+    args: ["projects, services or units (default: the project in the current directory)"],
+    examples: ["fleetctl stop shop", "fleetctl stop shop-worker", "fleetctl stop hello@1.service"],
   },
   unload: {
     summary: "stop units and take them off their machines",

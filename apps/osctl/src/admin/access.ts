@@ -1,40 +1,20 @@
-import { X509Certificate } from "node:crypto";
 import { fchmodSync, fstatSync } from "node:fs";
-import { readFile } from "node:fs/promises";
-import { userInfo } from "node:os";
-import { basename } from "node:path";
-import { buffer } from "node:stream/consumers";
-import {
-  AdminClient,
-  isTransient,
-  logInByRecovery,
-  logInByToken,
-  Profile,
-  redeemToken,
-  serverEndpoints,
-  type TokenRequest,
-  withGiven,
-} from "@keelson/admin-client";
-import { decodeText, FlagError, formatAge } from "@keelson/cli";
+import { type AdminClient, redeemToken, runLogin, serverEndpoints, type TokenRequest } from "@keelson/admin-client";
+import { addLoginFlags, FlagError, formatAge, type LoginFlags, readLogin } from "@keelson/cli";
 import {
   checkName,
-  decodeRecovery,
   formatToken,
   hashOf,
-  identityOf,
   isMachineRole,
   keyIdOf,
   newSecret,
-  parseAddresses,
   parseToken,
   type Role,
   toReleased,
 } from "@keelson/trust";
-import { formatErrorChain } from "@keelson/types";
 import { type Command, Option } from "commander";
 import { ACCESS_HELP } from "../help/access.ts";
 import type { Io } from "../io.ts";
-import { askSecret } from "../terminal.ts";
 import {
   command,
   durationMs,
@@ -72,26 +52,6 @@ export function printToken(io: Io, token: string, prefix = "KEELSON_JOIN="): voi
   const output = fstatSync(process.stdout.fd);
   if (output.isFile() && [0, output.uid].includes(process.getuid?.() ?? -1)) fchmodSync(process.stdout.fd, 0o600);
   io.out(`${prefix}${token}\n`);
-}
-
-/** @throws FlagError if a token was given in place of its file */
-export function refuseTokenArgument(file: string, name: string): void {
-  if (/(?:^|=)keelson\d+\.\w+\./.test(file))
-    throw new FlagError(`other users can see a command line: put the token into a file, or pipe it to osctl ${name} -`);
-}
-
-/** Returns the name under which this computer's user acts, by default. */
-export function ownName(): string {
-  try {
-    return checkName(process.env["SUDO_USER"] ?? userInfo().username);
-  } catch {
-    return "admin";
-  }
-}
-
-/** Reads a file as people save it, or the standard input for `-`. */
-export async function readText(file: string): Promise<string> {
-  return decodeText(file === "-" ? await buffer(process.stdin) : await readFile(file), file);
 }
 
 /** Creates the commands that admit and remove people, and admit machines that have files of their own. */
@@ -195,75 +155,11 @@ function userCommand(io: Io): Command {
   return command("user", ACCESS_HELP.user).addCommand(add).addCommand(remove).addCommand(list);
 }
 
-interface LoginFlags {
-  readonly recovery?: string;
-  readonly server?: string;
-  readonly passphraseFile?: string;
-  readonly user: string;
-}
-
 function loginCommand(io: Io): Command {
-  return command("login [file]", ACCESS_HELP.login)
-    .option("--recovery <file>", "log in as an admin with this recovery file instead of a token")
-    .option("--server <addresses>", "comma-separated addresses at which this computer reaches the servers")
-    .option(
-      "--passphrase-file <file>",
-      "with --recovery: read the passphrase from this file (default: prompt, or read standard input)",
-    )
-    .addOption(
-      new Option("--user <name>", "with --recovery: your user name in the cluster").default(
-        ownName(),
-        "your login name",
-      ),
-    )
-    .action(async (file: string | undefined, flags: LoginFlags) => {
-      if (file === undefined ? (flags.recovery ?? flags.server) === undefined : flags.recovery !== undefined)
-        throw new FlagError("specify either the file that contains your token or --recovery FILE");
-      refuseTokenArgument(file ?? "", "login");
-      const profile = await logIn(io, file, flags);
-      const who = identityOf(new X509Certificate(profile.certificate));
-      await completeLogin(io, profile, who?.name);
-      io.out(
-        `You are ${who?.name}, with the role ${who?.role}. For fleetctl, etcdctl and locksmithctl:\n  export KEELSON_PROFILE=${basename(profile.directory)}\n`,
-      );
-    });
-}
-
-async function logIn(io: Io, file: string | undefined, flags: LoginFlags): Promise<Profile> {
-  if (flags.recovery !== undefined) return await recover(io, flags);
-  const given = parseAddresses(flags.server ?? "");
-  if (file === undefined) {
-    const profile = await Profile.open(process.env);
-    await profile.update({ endpoints: withGiven(profile.known, given) });
-    return profile;
-  }
-  const token = parseToken(await readText(file));
-  return await logInByToken(process.env, { ...token, servers: [...given, ...token.servers] }, io.signal);
-}
-
-/** Makes the given addresses usable for all tools, and tells the user of other keys with the same name, one of which may be lost. */
-async function completeLogin(io: Io, profile: Profile, name: string | undefined): Promise<void> {
-  const client = new AdminClient(profile, io.signal);
-  const info = await client.cluster().catch((error: unknown) => {
-    if (!isTransient(error)) io.err(`osctl: ${formatErrorChain(error)}\n`);
-  });
-  if (info !== undefined) await client.addAliases();
-  for (const { key } of info?.users.filter((one) => one.name === name && one.key !== keyIdOf(profile.key)) ?? [])
-    io.err(
-      `${name} has another key. If that key is lost, revoke it with: osctl user remove ${name} --key=${key.slice(0, 8)}\n`,
-    );
-}
-
-async function recover(io: Io, { recovery = "", server = "", passphraseFile, user }: LoginFlags) {
-  const file = await readText(recovery);
-  const passphrase =
-    passphraseFile === undefined && process.stdin.isTTY
-      ? await askSecret(io, "Passphrase: ")
-      : await readText(passphraseFile ?? "-");
-  return await logInByRecovery(
-    process.env,
-    decodeRecovery(file, passphrase),
-    { user: checkName(user), servers: parseAddresses(server) },
-    io.signal,
+  return addLoginFlags(command("login [file]", ACCESS_HELP.login)).action(
+    async (file: string | undefined, flags: LoginFlags) => {
+      const named = { ...io, program: "osctl" };
+      await runLogin(named, process.env, await readLogin(named, file, flags));
+    },
   );
 }

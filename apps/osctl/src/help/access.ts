@@ -57,8 +57,8 @@ export const ACCESS_HELP = {
   login: {
     summary: "log in to a cluster from this computer",
     description: `Creates a key on this computer and registers it with a cluster, using a token from osctl user add.
-      You only need to log in once, because your certificate is renewed automatically. The command prints the
-      KEELSON_PROFILE setting that points fleetctl, etcdctl and locksmithctl at the cluster.
+      You only need to log in once, because your certificate is renewed automatically. If this is your only
+      cluster, fleetctl uses it too. The command prints the KEELSON_PROFILE setting that chooses it for all tools.
 
       If all admin keys are lost, use --recovery to log in with the cluster's recovery file.`,
     args: ["file that contains your token, or - for standard input"],

@@ -1,12 +1,12 @@
 import { isIPv4 } from "node:net";
 import { basename, join, resolve } from "node:path";
-import { Profile, signAdmin } from "@keelson/admin-client";
+import { ownName, Profile, signAdmin } from "@keelson/admin-client";
 import { clusterNames } from "@keelson/admin-client/places";
 import { FlagError } from "@keelson/cli";
+import { readText } from "@keelson/cli/input";
 import { replaceFile } from "@keelson/host/files";
 import * as trust from "@keelson/trust";
 import { type Command, Option } from "commander";
-import { ownName, readText } from "../admin/access.ts";
 import type { Io } from "../io.ts";
 import { checkGateway, hostOf, type SiteMachine } from "./butane.ts";
 import { describeWindow, normalizeWindow } from "./maintenance-window.ts";

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import type { AdminClient } from "@keelson/admin-client";
 import { formatAge } from "@keelson/cli";
+import { readText } from "@keelson/cli/input";
 import { parseAt, type WantedTime } from "@keelson/cli/times";
 import { replaceFile } from "@keelson/host/files";
 import { ignoreMissing, readOptional } from "@keelson/host/optional";
@@ -18,7 +19,6 @@ import {
   readNewestState,
 } from "@keelson/volumes/recovery";
 import * as z from "zod";
-import { readText } from "../admin/access.ts";
 import { patiently, say, untilReady } from "../admin/common.ts";
 import { fleetOf } from "../admin/fleet.ts";
 import type { Io } from "../io.ts";

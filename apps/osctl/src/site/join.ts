@@ -1,14 +1,14 @@
 import { AdminClient, Profile } from "@keelson/admin-client";
 import type { EnrollOptions, LocalMachine } from "@keelson/admin-server/enroll";
 import { FlagError } from "@keelson/cli";
+import { askSecret, readText, refuseTokenArgument } from "@keelson/cli/input";
 import { findToken } from "@keelson/trust";
 import type { Command } from "commander";
-import { makeToken, printToken, readText, refuseTokenArgument, TOKEN_MS } from "../admin/access.ts";
+import { makeToken, printToken, TOKEN_MS } from "../admin/access.ts";
 import { command, until, untilReady, wholeNumber } from "../admin/common.ts";
 import { isApproved, type RemovalFlags, withRemovalFlags } from "../admin/removal.ts";
 import { CLUSTER_HELP } from "../help/cluster.ts";
 import type { Io } from "../io.ts";
-import { askSecret } from "../terminal.ts";
 import { addBackupFlags, downloadBackup } from "./backup-flags.ts";
 import { SERVERS_MAX } from "./create.ts";
 import type { BackupFlags } from "./from-backup.ts";
@@ -67,7 +67,7 @@ export function joinCommand(io: Io): Command {
   const join = command("join [file]", CLUSTER_HELP.join);
   return withEnrollFlags(join, "the address from which it connects to the servers").action(
     async (file: string = "-", options: EnrollOptions) => {
-      refuseTokenArgument(file, "join");
+      refuseTokenArgument(file, "osctl join");
       const { LocalMachine, joinCluster } = await loadEnroll();
       await using machine = await LocalMachine.open();
       const text = file === "-" && process.stdin.isTTY ? await askSecret(io, "Token: ") : await readText(file);

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import { gzipSync } from "node:zlib";
-import { readText } from "../admin/access.ts";
+import { readText } from "@keelson/cli/input";
 import type { Io } from "../io.ts";
 
 /** Returns a configuration as Ignition JSON with its local files, and optionally with one more file that only root can read. Prints its warnings. */

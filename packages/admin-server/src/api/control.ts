@@ -70,8 +70,10 @@ function updateAgent(): AgentClient {
   return new AgentClient();
 }
 
-/** @throws ApiError if etcd needs this machine's member for its quorum */
-async function checkQuorum(call: Call): Promise<void> {
+const OF_TWO = "etcd would lose its quorum, because a cluster of two servers needs both. Add a third server first";
+
+/** With `mayWait`, it accepts an obstacle that can pass. @throws ApiError if etcd needs this machine's member for its quorum */
+async function checkQuorum(call: Call, mayWait = false): Promise<void> {
   if (call.services.start === undefined) return;
   const { semaphore, quorum } = await rebootLock(call);
   const verdict = await semaphore
@@ -80,7 +82,9 @@ async function checkQuorum(call: Call): Promise<void> {
       ok: false,
       reason: `cannot confirm that etcd has a quorum: ${formatErrorChain(error)}`,
     }));
-  if (!verdict.ok) throw new ApiError(409, `${verdict.reason}; --force does it all the same`);
+  if (verdict.ok) return;
+  const reason = "isOfTwo" in verdict && verdict.isOfTwo ? OF_TWO : verdict.reason;
+  if (reason === OF_TWO || !mayWait) throw new ApiError(409, `${reason}; --force does it all the same`);
 }
 
 /** Takes the reboot lock, drains the machine and reboots. The next boot ends the drain and releases the lock. */
@@ -95,6 +99,7 @@ async function reboot(call: Call, force: boolean, report: (item: CallResponse<"r
     signal: AbortSignal.any([call.signal, AbortSignal.timeout(LOCK_MS)]),
     onWait: (waiting: string) => report({ waiting }),
   };
+  if (!force) await checkQuorum(call, true);
   const hold = force ? undefined : await semaphore.lock(machineId, options);
   const goDown = async () => {
     if (hold !== undefined) await replaceFile(layout.rebooting, bootId());

@@ -18,5 +18,5 @@ export type { Feature } from "../core/versions.ts";
 export { ApiError, ConfigError } from "../errors.ts";
 export { SERVICE_CALLS, type ServiceCall } from "../service-calls.ts";
 export { DEFAULT_ENDPOINT, FleetClient, type FleetClientOptions, parseEndpoint } from "./client.ts";
-export { ClusterJournal, formatEntry, JOURNAL_LINES_MAX, plainText } from "./journals.ts";
+export { ClusterJournal, formatEntry, JOURNAL_LINES_MAX, type JournalPage, plainText } from "./journals.ts";
 export { hashOfUnit, moveUnit, restartUnit } from "./units.ts";

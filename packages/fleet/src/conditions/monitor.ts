@@ -11,6 +11,7 @@ import { describeAbsence } from "../core/health/absences.ts";
 import { markConsequences } from "../core/health/consequences.ts";
 import { Debouncer } from "../core/health/debouncer.ts";
 import { addSubject, formatReport } from "../core/health/report.ts";
+import { assessServerCount } from "../core/health/servers.ts";
 import type { Loops } from "../loops.ts";
 import { CONDITIONS_STATE } from "../registry/keys.ts";
 import type { Registry } from "../registry/registry.ts";
@@ -162,6 +163,7 @@ export class ConditionMonitor {
       ...absences
         .filter(({ machineId, name }) => (machineId === undefined ? name !== machine.name : machineId !== machine.id))
         .map(describeAbsence),
+      ...assessServerCount(listMembers?.() ?? []),
       ...(services?.opened?.listClusterConditions?.() ?? []),
     ];
     // Without etcd the view is out of date, and is no evidence of a new problem.

@@ -7,6 +7,8 @@ import type { Registry } from "../registry/registry.ts";
 export interface Member {
   readonly name: string;
   readonly machineId?: MachineId;
+  /** A `server` is a member of etcd. */
+  readonly role?: string;
   /** The time of its admission. */
   readonly sinceMs: number;
 }

@@ -30,7 +30,14 @@ export interface QuorumView {
 }
 
 /** Whether the machine may reboot, and if not, the reason for operators. */
-export type QuorumVerdict = { readonly ok: true } | { readonly ok: false; readonly reason: string };
+export type QuorumVerdict =
+  | { readonly ok: true }
+  | {
+      readonly ok: false;
+      readonly reason: string;
+      /** Set if the cluster has two voters, so that waiting does not help. */
+      readonly isOfTwo?: true;
+    };
 
 /**
  * Reports whether etcd keeps its quorum while this machine reboots. Members whose machines hold a slot may leave at
@@ -48,7 +55,8 @@ export function mayGoDown(view: QuorumView): QuorumVerdict {
   if (left >= quorum) return { ok: true };
   const isWhole = others.every((member) => member.isHealthy && !view.leaving.has(member.id));
   if (view.mayLoseQuorum === true && voters.length === 2 && isWhole) return { ok: true };
-  return { ok: false, reason: explain(view, others, { quorum, voters: voters.length, left }) };
+  const reason = explain(view, others, { quorum, voters: voters.length, left });
+  return { ok: false, reason, ...(voters.length === 2 ? { isOfTwo: true } : {}) };
 }
 
 /** Without this setting, a member of a cluster of two is never updated. */
