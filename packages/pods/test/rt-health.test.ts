@@ -29,7 +29,7 @@ for last; do :; done
 read -r count <"$T/count"
 echo "$((count + 1))" >"$T/count"
 echo "$last" >>"$T/log"
-[ -e "$T/results/$count+" ]`,
+[ -e "$T/results/$count+" ] || exit "\${FAILURE:-1}"`,
   sleep: `echo "sleep $1" >>"$T/log"
 read -r now _ <"$T/uptime"
 case $1 in *.*) tenths=\${1#*.} ;; *) tenths=0 ;; esac
@@ -37,13 +37,17 @@ now=$((\${now%.*}\${now#*.} + \${1%.*} * 100 + tenths * 10))
 printf '%d.%02d 0\n' "$((now / 100))" "$((now % 100))" >"$T/uptime"
 read -r count <"$T/count"
 [ -e "$T/results/$count+" ] || [ -e "$T/results/$count-" ] || kill "$PPID"`,
-  "systemd-notify": 'case $1 in --ready) echo ready >>"$T/log" ;; esac',
+  "systemd-notify": 'echo "$*" >"$T/notified"; case $1 in --ready) echo ready >>"$T/log" ;; esac',
   systemctl: 'echo "$1" >>"$T/log"',
   setsid: 'echo stop >>"$T/log"',
 };
 
 /** Runs rt-health with results such as `+-+`. Returns its steps and what `rkt status` reads. */
-async function runScript(argv: readonly string[], results: string): Promise<{ steps: string[]; state: string }> {
+async function runScript(
+  argv: readonly string[],
+  results: string,
+  env = {},
+): Promise<{ steps: string[]; state: string }> {
   const plan = planOf(["web", ...argv]);
   const id = containerId(plan.uuid, "web");
   for (const directory of ["bin", "results", "run/mnt", "pod/apps/web", `run/crun/${id}`])
@@ -69,6 +73,7 @@ async function runScript(argv: readonly string[], results: string): Promise<{ st
       RKT_UPTIME: join(root, "uptime"),
       NOTIFY_SOCKET: "x",
       INVOCATION_ID: "own",
+      ...env,
     },
   });
   const steps = (await readFile(join(root, "log"), "utf8")).trimEnd().split("\n");
@@ -121,5 +126,19 @@ it.each([
     await writeFile(join(root, "run/thawed"), `${thaw}\n`);
     const { state } = await runScript([COMMAND, "--health-retries=1", "--health-on-failure=kill"], "-+");
     expect(state).toContain(`status=${status}\n`);
+  },
+);
+
+it.each([
+  ["1", "unhealthy, 1 failed health checks"],
+  ["124", "unhealthy, 1 failed health checks, the last one timed out"],
+])(
+  "rt-health ends the start period of a Compose service with its first success, and reports status %s",
+  async (code, text) => {
+    await runScript([COMMAND, "--health-start-period=1h", "--health-retries=1"], "+-", {
+      RKT_COMPOSE: "1",
+      FAILURE: code,
+    });
+    expect(await readFile(join(root, "notified"), "utf8")).toBe(`--status=${text}\n`);
   },
 );
