@@ -27,6 +27,8 @@ function parseRows(csv: string): Row[] {
 
 function readOutcomes({ server, isHttp, count }: Row): Partial<Outcomes> {
   const common = { requests: count("stot"), open: count("scur"), bytes: count("bout") };
+  // The kernel also accepts connections for a replica that hangs.
+  if (!isHttp && server !== "BACKEND") return common;
   if (!isHttp) return { ...common, answered: count("stot") - count("econ"), failed: count("econ") };
   // A backend counts a request whose client has left as one with status 400, while a server counts only what it has received.
   // `cli_abrt` also includes the responses that a client has cut short, so a backend may have answered more than this.

@@ -7,7 +7,7 @@ export const ABANDONED_MS = 2_000;
 export interface Outcomes {
   /** The HTTP requests and TCP connections that have begun. */
   readonly requests: number;
-  /** Those that got a status below 500. A TCP connection counts once it is accepted. */
+  /** Those that got a status below 500. A TCP connection counts for its service once it is accepted, but never for a replica. */
   readonly answered: number;
   /** Those that got a status of 500 or more, or that reached no replica. */
   readonly failed: number;
