@@ -20,6 +20,7 @@ const GATE_HOLD = "package is held";
 
 const TABLE = {
   arm64: { files: e2e("arm64.long") },
+  "awkward-applications": { files: e2e("awkward-applications.long") },
   "backup-year": { files: ["packages/services/test/sim/backup-year.long.test.ts"] },
   chaos: { files: e2e("services-chaos.slow") },
   clouds: { files: e2e("clouds.long") },

@@ -4,7 +4,7 @@ import { copyFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { serviceAddress } from "@keelson/cluster";
+import { type Services, serviceAddress } from "@keelson/cluster";
 import { condaProgram } from "@keelson/testkit";
 import { DebianServers, whyNoServers } from "./debian-servers.ts";
 
@@ -33,10 +33,10 @@ export interface DockerServers {
 }
 
 /** Starts m1 as a cluster of one server with default settings. Docker and the cluster both have the image `box`. */
-export async function startDockerServers(parts: AsyncDisposableStack): Promise<DockerServers> {
+export async function startDockerServers(parts: AsyncDisposableStack, others: Services = {}): Promise<DockerServers> {
   const web = parts.use(createServer((_request, response) => response.end("outside\n")).listen(0, "127.0.0.1"));
   await once(web, "listening");
-  const services = { outside: (web.address() as AddressInfo).port };
+  const services = { ...others, outside: (web.address() as AddressInfo).port };
   const servers = parts.use(await DebianServers.create(services));
   const compose = await condaProgram("docker-compose");
   if (compose.ok) await copyFile(join(compose.bin, "docker-compose"), servers.disk.join("docker-compose"));

@@ -7,6 +7,7 @@ import { serviceAddress } from "@keelson/cluster";
 interface Problem {
   readonly id: string;
   readonly status: string;
+  readonly name: string;
   readonly type: string;
   readonly message: string;
 }
@@ -15,6 +16,8 @@ interface Problem {
 export class Webhook {
   /** One text for each call, such as `firing DiskPressure`. */
   readonly calls: string[] = [];
+  /** The problems that have begun, in order. */
+  readonly fired: Problem[] = [];
   /** The ids of the problems that have begun and not ended. */
   readonly open = new Set<string>();
   /** The machines need this to reach it. */
@@ -41,6 +44,7 @@ export class Webhook {
 
   #note(problems: readonly Problem[]): void {
     if (problems.length > 0) this.calls.push(problems.map(({ status, type }) => `${status} ${type}`).join());
+    this.fired.push(...problems.filter(({ status }) => status === "firing"));
     for (const { id, status, type, message } of problems) {
       this.open[status === "firing" ? "add" : "delete"](id);
       process.stdout.write(`  webhook: ${status} ${type}: ${message}\n`);

@@ -92,6 +92,14 @@ const IMAGES = {
     ],
     addFiles: (root) => writeFiles(root, { "etc/rabbitmq/enabled_plugins": "[rabbitmq_management].\n" }),
   },
+  // For e2e/awkward-applications.
+  servers: {
+    packages: [
+      ...BASE,
+      ..."curl nginx node-ws nodejs php-cli php-fpm python3-gunicorn python3-redis redis-server".split(" "),
+    ],
+    changes: ["ENV NODE_PATH=/usr/share/nodejs"],
+  },
 } satisfies Record<string, Image>;
 
 export type ImageName = keyof typeof IMAGES;

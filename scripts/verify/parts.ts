@@ -102,6 +102,7 @@ export const OUTSIDE: Readonly<Partial<Record<GroupName, string>>> = {
   arm64: "It emulates another CPU.",
   soak: SOAK,
   "soak-machines": SOAK,
+  "awkward-applications": SOAK,
   earlier: OLD,
   "earlier-mtls": OLD,
   contract: THREE_VMS,
