@@ -36,7 +36,9 @@ const EXAMPLES = new Map([
       "image-retained",
       "kept-images",
       "last-state",
-    ].map((name) => `packages/services/test/${name}.test.ts`),
+    ]
+      .map((name) => `packages/services/test/${name}.test.ts`)
+      .concat("packages/machine-guard/test/admission.test.ts"),
   ],
 ]);
 
