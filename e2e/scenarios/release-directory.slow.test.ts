@@ -124,11 +124,12 @@ describe.skipIf(problem !== undefined)("npm run release", () => {
     const [old, key] = [site.work.join("old.asc"), `--key=${site.work.join("other.key")}`];
     const options = { env: { KEELSON_RELEASE_PASSPHRASE: "a passphrase" } };
     const countKeys = () => sh(`gpg --homedir ${site.work.path} --show-keys --with-colons keelson.asc | grep -c ^pub`);
-    await sh(`cp keelson.asc ${old}`);
+    await sh(`rm apt/pool/other_1_amd64.deb; cp keelson.asc ${old}`);
     await site.release(["--version=2.0.0", key, `--other-key=${old}`, "examples"], options);
     expect(await countKeys()).toBe("2\n");
     await site.release(["--version=2.0.1", key, "examples"], options);
     expect(await countKeys()).toBe("1\n");
-    await site.verify();
+    // The signature is valid, and only the file that the previous test has changed differs.
+    await expect(site.verify()).rejects.toThrow(/Good signature.*1 computed checksum did NOT match/s);
   });
 });
