@@ -134,7 +134,7 @@ async function explainNotRunning(
   if (replica?.condition === "ready") return undefined;
   if (service !== undefined && replica === undefined && (await client.unit(unit)) === undefined)
     return `${service.name} has no replica ${unit}`;
-  const states = await client.states({ unitName: unit, machineID });
+  const states = await client.states({ unitName: unit, ...(machineID === undefined ? {} : { machineID }) });
   const [first] = states;
   const isDown = ({ systemdActiveState: active = "", systemdSubState: sub = "" }) =>
     ["failed", "inactive"].includes(active) || sub.startsWith("auto-restart");

@@ -1,0 +1,39 @@
+import { FleetClient } from "@keelson/fleet/client";
+import { ServicesClient } from "@keelson/services/client";
+import { expect, it } from "vitest";
+import type { Context, Io } from "./io.ts";
+import { resolveReplica } from "./resolve.ts";
+import { answerCalls, HELLO, TestFleet } from "./testing.ts";
+
+const fleet = new TestFleet();
+
+function connect(): Context {
+  const client = new FleetClient({ endpoint: fleet.fleets[0]?.urls[0] ?? "" });
+  return { client, services: new ServicesClient(client), env: {}, io: {} as Io };
+}
+
+it("says why a unit has no process", async () => {
+  fleet.files["hello.service"] = HELLO;
+  await fleet.fleetctl("start hello.service");
+  expect(await resolveReplica(connect(), "hello")).toMatchObject({ unit: "hello.service" });
+  await fleet.fleetctl("stop hello.service");
+  const explain = () => resolveReplica(connect(), "hello").catch((error: Error) => error.message);
+  await expect.poll(explain).toContain("hello.service is not running: it is inactive");
+});
+
+it("prefers a ready replica that outlasts a deploy, and says that a service is stopped", async () => {
+  const replicas = ["ready", "down", "ready"].map((condition, index) => ({
+    unit: `web@${index}.service`,
+    index,
+    condition,
+    machine: "m1",
+  }));
+  const services = [
+    { name: "web", project: "default", replicas },
+    { name: "db", project: "default", replicas: [], stopped: { replicas: 1 } },
+  ];
+  answerCalls({ listServices: () => ({ services }) });
+  expect(await resolveReplica(connect(), "web")).toMatchObject({ unit: "web@2.service" });
+  await expect(resolveReplica(connect(), "web", { index: 7 })).rejects.toThrow("web has no replica web@7.service");
+  await expect(resolveReplica(connect(), "db")).rejects.toThrow("db is stopped");
+});
