@@ -40,6 +40,7 @@ interface Watched {
 const [CALM_MS, ALERT_MS] = [5_000, 1_000];
 /** The interval of the rounds while a replica is being stopped. */
 const STOPPING_MS = 100;
+const EARLY_MS = 10;
 
 /** Keeps the record of outcomes of this machine's replicas, and publishes what follows from it. It restarts a suspect when the controller allows that. */
 export class HealthWatch {
@@ -82,10 +83,14 @@ export class HealthWatch {
           view.get("service", parseReplicaUnit(unit)?.service ?? "")?.phase === "deploying",
       );
     const intervalMs = isAlert ? ALERT_MS : CALM_MS;
+    // The loop ends a pause at a multiple of its length, or a moment earlier.
+    const countIntervals = (atMs: number) => Math.floor((atMs + EARLY_MS) / intervalMs);
+    const nowMs = clock.monotonicMs();
     // More than the interval does not count, so that a stall of the whole machine is not blamed on a replica.
-    if (clock.monotonicMs() - this.#sampledMs >= intervalMs) await this.#sample(intervalMs);
+    if (countIntervals(nowMs) > countIntervals(this.#sampledMs))
+      await this.#sample(Math.min(intervalMs, nowMs - this.#sampledMs));
     publishResponses(this.#throttle.select(this.#reports, readReports(view), this.#sampledMs));
-    return this.#stopping.size > 0 ? STOPPING_MS : Math.max(0, this.#sampledMs + intervalMs - clock.monotonicMs());
+    return this.#stopping.size > 0 ? STOPPING_MS : intervalMs;
   }
 
   async #sample(elapsedMs: number): Promise<void> {
