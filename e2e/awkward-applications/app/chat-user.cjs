@@ -1,3 +1,4 @@
+// @boundaries-ignore The image of this application has the package.
 const WebSocket = require("ws");
 
 function connect() {

@@ -1,5 +1,6 @@
 const { existsSync } = require("node:fs");
 const { createServer } = require("node:http");
+// @boundaries-ignore The image of this application has the package.
 const { WebSocketServer } = require("ws");
 
 const server = createServer(({ url }, response) => {
