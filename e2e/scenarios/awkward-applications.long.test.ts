@@ -44,7 +44,12 @@ const FIRST_FAULTS: readonly Fault[] = [
   { name: "a deadlock", script: freeze("python3 .*reports:application"), problem: /^zoo-reports ServiceDown/ },
   { name: "a store that hangs", script: freeze("redis-server"), problem: /^zoo-redis ServiceDown/ },
   { name: "a check that ends with an error", script: breakService("slow"), problem: /^zoo-slow ServiceDown/ },
-  { name: "a crash loop", script: breakService("batch"), problem: /^zoo-batch CrashLooping .*status 1/ },
+  {
+    name: "a crash loop",
+    // Its container can end in the middle of the command.
+    script: `until journalctl -u zoo-batch@1 | grep status=1/; do ${breakService("batch")} || true; sleep 2; done`,
+    problem: /^zoo-batch CrashLooping .*status 1/,
+  },
 ];
 
 /** These begin while the others last. */
