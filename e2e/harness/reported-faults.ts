@@ -149,6 +149,12 @@ export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
     inject: on(["m3"], "mkdir /var/hog; cd /var/hog; seq 3000 $(df --output=iavail . | tail -n 1) | xargs touch"),
     repair: on(["m3"], "rm -r /var/hog"),
   },
+  // This one comes first. After the next, which still admits visitors, fleetd looks at the rules only every three minutes.
+  "a firewall that blocks visitors": {
+    type: "IngressBlocked",
+    cause: /the firewall lets no visitor reach port 80/,
+    ...filter("input", ["m1"], "iif != lo tcp dport { 80, 443 } reject"),
+  },
   "a firewall that blocks containers": {
     type: "ContainerNetworkBlocked",
     cause: /the firewall keeps containers/,
@@ -157,11 +163,6 @@ export const REPORTED_FAULTS: Readonly<Record<string, ReportedFault>> = {
       ["m1"],
       'policy drop; ct state established,related accept; iif lo accept; iifname "eth*" accept',
     ),
-  },
-  "a firewall that blocks visitors": {
-    type: "IngressBlocked",
-    cause: /the firewall lets no visitor reach port 80/,
-    ...filter("input", ["m1"], "iif != lo tcp dport { 80, 443 } reject"),
   },
   "a firewall that forwards nothing": {
     type: "ContainerNetworkBlocked",
