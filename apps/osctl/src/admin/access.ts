@@ -158,7 +158,8 @@ function userCommand(io: Io): Command {
 function loginCommand(io: Io): Command {
   return addLoginFlags(command("login [file]", ACCESS_HELP.login)).action(
     async (file: string | undefined, flags: LoginFlags) => {
-      const named = { ...io, program: "osctl" };
+      // A copy of all of `io` would look for the repository, which an installed osctl does not have.
+      const named = { out: io.out.bind(io), err: io.err.bind(io), signal: io.signal, program: "osctl" };
       await runLogin(named, process.env, await readLogin(named, file, flags));
     },
   );
