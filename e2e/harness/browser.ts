@@ -73,13 +73,14 @@ export class Browser implements AsyncDisposable {
     return new Browser(child, profile);
   }
 
-  async open(url: string): Promise<Tab> {
+  async open(url: string, prepare?: (tab: Tab) => Promise<unknown>): Promise<Tab> {
     const { targetId } = (await this.call("Target.createTarget", { url: "about:blank" })) as { targetId: string };
     const attach = await this.call("Target.attachToTarget", { targetId, flatten: true });
     const { sessionId } = attach as { sessionId: string };
     const tab = new Tab(this, sessionId);
     await tab.resize(1280, 900);
     await tab.call("Network.enable");
+    await prepare?.(tab);
     for (;;) {
       await tab.call("Page.navigate", { url });
       await eventually(() => tab.evaluate<boolean>(LOADED), { what: "the page has loaded" });

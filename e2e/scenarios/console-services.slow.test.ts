@@ -146,11 +146,10 @@ describe.skipIf(!found.ok)("services on the web page in Chromium", { timeout: 60
       },
     };
     await using server = await ConsoleServer.start({ source, clock: new SystemClock(), token: "secret" });
-    const tab = await browser.open(server.url);
-    await tab.call("Emulation.setTimezoneOverride", { timezoneId: "Europe/Berlin" });
-    await tab.call("Emulation.setLocaleOverride", { locale: "en-GB" });
-    await tab.evaluate("document.body.replaceChildren()");
-    await tab.call("Page.reload");
+    const tab = await browser.open(server.url, async (blank) => {
+      await blank.call("Emulation.setTimezoneOverride", { timezoneId: "Europe/Berlin" });
+      await blank.call("Emulation.setLocaleOverride", { locale: "en-GB" });
+    });
     await textOf(tab, "body").toMatch(
       /shop 2 services .*1 restart, 1,380 failed requests.*wiki 1 service wiki-app stopped/,
     );
