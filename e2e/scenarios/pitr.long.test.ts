@@ -112,7 +112,8 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: 900_0
       return await sh(command);
     });
     const wanted = (await sh("cat before")).trim();
-    const earlyMs = Date.parse(wanted) - restored.lastMs;
+    // The restore includes the whole millisecond of the wanted time.
+    const earlyMs = Date.parse(wanted) - Math.floor(restored.lastMs);
     process.stdout.write(`the last restored commit is from ${Math.round(earlyMs)} ms before the wanted time\n`);
     expect(restored.orders).toBe("1000");
     expect(earlyMs).toBeGreaterThanOrEqual(0);
