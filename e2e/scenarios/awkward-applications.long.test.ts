@@ -121,8 +121,9 @@ describe.skipIf(reason !== undefined)("awkward applications", { timeout: (HEALTH
     const [runs, connections] = [await readRuns(LASTING), await countLines("chat-user", "connected")];
     await redis("set treasure gold");
     const end = AbortSignal.timeout(HEALTHY_MINUTES * MINUTE_MS);
-    // The second export of each pair begins when the first one has kept the replica silent for so long that it has a copy.
+    // The last long requests and jobs must have the time to finish.
     const early = AbortSignal.timeout((HEALTHY_MINUTES - 4) * MINUTE_MS);
+    // When the second export begins, Keelson has started a copy of the busy replica. That copy must finish its export too.
     const exportTwice = () =>
       Promise.all([ask("reports.test/export"), delay(110_000).then(() => ask("reports.test/export"))]);
     const [jobs, crawled, ...visits] = await Promise.all([
