@@ -89,9 +89,10 @@ export async function installDebian(options: DebianOptions): Promise<DebianLayer
   return await read(directory);
 }
 
-/** Returns the packages with files for the ESP and the initramfs. */
+/** Returns the packages with files for the ESP and the initramfs, and with programs for the build. */
 function toolsOf({ settings }: ImageDefinition): string[] {
-  return [settings.initramfsTools, settings.uefiShim, settings.uefiLoader];
+  const { initramfsTools, uefiShim, uefiLoader, apparmorParser } = settings;
+  return [initramfsTools, uefiShim, uefiLoader, apparmorParser].filter((name) => name !== undefined);
 }
 
 /** Returns the directory of the layer into which a package is unpacked, or undefined for one that is installed. */

@@ -19,6 +19,8 @@ const settingsSchema = z.strictObject({
   kernel: word,
   /** Package with a static busybox for the initramfs. */
   initramfsTools: word,
+  /** Package with the compiler for AppArmor profiles, which only the build runs. The source of 0.5.0 names none. */
+  apparmorParser: word.optional(),
   /** Packages with the signed shim and the signed GRUB for the ESP. */
   uefiShim: word,
   uefiLoader: word,
