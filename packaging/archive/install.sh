@@ -108,6 +108,7 @@ for file in etc/keelson/*; do [ -e "/$file" ] || cp "$file" "/$file"; done
 systemd-sysusers "$here"/usr/lib/sysusers.d/*.conf
 if [ -d /run/systemd/system ]; then
   systemd-tmpfiles --create "$here"/usr/lib/tmpfiles.d/*.conf || true
+  /usr/lib/rkt/rt-apparmor reload || true
   systemctl daemon-reload
   on_units try-restart
   ! systemctl --quiet is-enabled fleetd.service || "$here/usr/lib/keelson/warn-of-open-etcd" $private

@@ -48,6 +48,7 @@ it.each([
   "ipc: host",
   "network_mode: host",
   "security_opt: ['seccomp:unconfined']",
+  "security_opt: ['apparmor:unconfined']",
   "oom_score_adj: -1000",
   "volumes: ['/etc:/host:ro']",
   "volumes: ['../../other:/x']",

@@ -2,6 +2,7 @@ import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@keelson/host/files";
 import { readOptional } from "@keelson/host/optional";
+import { APPARMOR_FILES, keepAppArmorParser } from "./apparmor.ts";
 import { keyOf } from "./cache-key.ts";
 import { hasAccountsOf } from "./create-accounts.ts";
 import { type DebianOptions, installDebian, LAYER_VERSION, type PackageSource } from "./debian.ts";
@@ -167,7 +168,7 @@ async function reducedLayer(options: DebianOptions): Promise<BaseLayer> {
   const directoryFor = (wanted: PackageLock) =>
     join(
       cacheDir,
-      `base-${keyOf(LAYER_VERSION, d.settings, d.packages, d.unpack, d.drop, d.excludes, keptModules(d), wanted)}`,
+      `base-${keyOf(LAYER_VERSION, d.settings, d.packages, d.unpack, d.drop, d.excludes, keptModules(d), APPARMOR_FILES, wanted)}`,
     );
   const findLayer = async (wanted: PackageLock, fromCache: boolean) => {
     const found = await readLayer(directoryFor(wanted), fromCache).catch(() => undefined);
@@ -192,6 +193,7 @@ async function reducedLayer(options: DebianOptions): Promise<BaseLayer> {
     await rm(at("kernel-tree"), { recursive: true });
     const tools = join(debian.directory, "tools-tree");
     await runTool(["cp", await findTool(tools, "*/bin/busybox"), at("busybox")]);
+    await keepAppArmorParser(tools, work);
     for (const name of ["shim", "grub"])
       await runTool([
         "cp",

@@ -16,6 +16,7 @@ import {
 import { basename, dirname, join, relative } from "node:path";
 import { UEFI_LOADERS_PATH } from "@keelson/boot";
 import { ignoreMissing } from "@keelson/host/optional";
+import { compileAppArmorProfile } from "./apparmor.ts";
 import { BUILD_INFO_FILE, FACTS_DIRECTORY } from "./build-info.ts";
 import { createAccounts } from "./create-accounts.ts";
 import { entriesBelow } from "./entries.ts";
@@ -41,6 +42,7 @@ export async function makeRootfs(parts: Parts, target: string, how: "copy" | "li
   await runTool(["mv", "-T", generators, join(target, "usr/lib/systemd/optional-generators")]);
   await keepOnly(join(target, "usr/lib/udev/rules.d"), d.udevRules);
   for (const overlay of d.overlays) await copyOverlay(overlay.source, join(target, overlay.target));
+  await compileAppArmorProfile(base.directory, target);
   await installNode(target, parts.node.path);
   await installPrograms(target, parts.programs);
   await writeReplacing(join(target, "usr/lib/os-release"), osRelease(d.settings.name, parts.version, parts.epoch));

@@ -1,4 +1,5 @@
 // For packages that write the arguments and services of pods, such as quadlet. It does not load the code that runs pods.
+export { APPARMOR_ANNOTATION, DEFAULT_PROFILE, hasRestrictedGrant } from "./core/apparmor.ts";
 export { AUTO_UPDATE_LABEL, parsePolicy } from "./core/auto-update.ts";
 export { NAMES_PLUGIN } from "./core/cni.ts";
 export { DEVICES, limitSettings, SHARING_MOUNTS } from "./core/container-settings.ts";

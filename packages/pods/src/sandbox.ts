@@ -1,4 +1,5 @@
 // For packages with sandboxes of their own, such as cri: the parts from which pods are made, without the code that keeps rkt's.
+export { DEFAULT_PROFILE, isProfileName, UNCONFINED } from "./core/apparmor.ts";
 export { CAPABILITIES, capabilityName, DEFAULT_CAPABILITIES, parseBoundingSet } from "./core/capabilities.ts";
 export { addressesOf, cniChains } from "./core/cni.ts";
 export type { ContainerPlan, Namespaces } from "./core/container.ts";

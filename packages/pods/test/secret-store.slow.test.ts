@@ -100,7 +100,7 @@ describe.skipIf(!isRoot)("rt-secrets", () => {
     await mkdir(join(root, "mnt"));
     await writeFile(join(root, "config.json"), `${JSON.stringify(config)}\n`);
     const script = `. ${SCRIPTS}/rt-lib; . ${SCRIPTS}/rt-secrets; RKT_MNT=$0/mnt RKT_SECRETS=$0 variables=; deliver_secrets "$@"
-      [ -z "$variables" ] || add_variables "$variables" $0/mnt/secrets/config.json
+      [ -z "$variables" ] || complete_config "$variables" $0/mnt/secrets/config.json
       stat -f -c %T $0/mnt/secrets >$0/type; cp -a $0/mnt/secrets $0/seen`;
     return await run(["unshare", "--mount", "--propagation=private", "--", "sh", "-euc", script, root, ...words], {
       check: false,

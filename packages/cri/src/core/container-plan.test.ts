@@ -3,6 +3,7 @@ import {
   type LinuxContainerSecurityContextSchema,
   MountPropagation,
   NamespaceMode,
+  SecurityProfile_ProfileType as Profile,
   Signal,
   SupplementalGroupsPolicy,
 } from "@keelson/proto/cri";
@@ -50,6 +51,21 @@ describe("the plan of a container", () => {
       containerPlan({ ...input, machine: { ...MACHINE, capabilities: ["CAP_NET_ADMIN"] } }).process.capabilities,
     ).toEqual(["CAP_NET_ADMIN"]);
     expect(() => secured({ capabilities: { dropCapabilities: ["NET_RAWW"] } })).toThrow("is not a capability");
+  });
+
+  it.each([
+    [{}, "keelson-container"],
+    [{ apparmor: { profileType: Profile.RuntimeDefault } }, "keelson-container"],
+    [{ apparmor: { profileType: Profile.Unconfined } }, "unconfined"],
+    [{ apparmor: { profileType: Profile.Localhost, localhostRef: "web" } }, "web"],
+    [{ apparmorProfile: "unconfined" }, "unconfined"],
+    [{ apparmorProfile: "localhost/web" }, "web"],
+  ])("with %j asks for the AppArmor profile %s", (context, profile) => expect(secured(context).apparmor).toBe(profile));
+
+  it("has no AppArmor profile if it is privileged, and refuses a name that is none", () => {
+    const linux = { securityContext: { privileged: true } };
+    expect(planOf({ linux }, { linux }).apparmor).toBe("unconfined");
+    expect(() => secured({ apparmorProfile: 'localhost/a"b' })).toThrow("is not the name of an AppArmor profile");
   });
 
   it("joins the namespaces that its sandbox has", () => {

@@ -5,6 +5,9 @@ import {
   capabilityName,
   convertProfile,
   DEFAULT_CAPABILITIES,
+  DEFAULT_PROFILE,
+  isProfileName,
+  UNCONFINED,
 } from "@keelson/pods/sandbox";
 import {
   type LinuxContainerSecurityContext,
@@ -70,20 +73,28 @@ export function seccompFile(context: Context): string | undefined {
   return type === Profile.Localhost && context?.privileged !== true ? name : undefined;
 }
 
+/** Unlike with seccomp, a container that names no AppArmor profile gets the default one. @throws ConfigError */
+function chooseAppArmor(context: Context): string {
+  const { type, name } = profileOf(context?.apparmor, context?.apparmorProfile || "runtime/default");
+  if (type !== Profile.Localhost) return type === Profile.Unconfined ? UNCONFINED : DEFAULT_PROFILE;
+  if (!isProfileName(name)) throw new ConfigError(`${JSON.stringify(name)} is not the name of an AppArmor profile`);
+  return name;
+}
+
 /** Returns what confines a container besides its capabilities. `seccompText` is the content of {@link seccompFile}. */
 export function confinementOf(
   context: Context,
   container: { readonly capabilities: readonly string[]; readonly architecture: string },
   seccompText: string,
-): Pick<ContainerPlan, "seccomp" | "seccompProfile" | "apparmorProfile" | "protectPaths" | "paths" | "isSysWritable"> {
-  if (context?.privileged === true) return { seccomp: "none", protectPaths: false, isSysWritable: true };
+): Pick<ContainerPlan, "seccomp" | "seccompProfile" | "apparmor" | "protectPaths" | "paths" | "isSysWritable"> {
+  if (context?.privileged === true)
+    return { seccomp: "none", apparmor: UNCONFINED, protectPaths: false, isSysWritable: true };
   const file = seccompFile(context);
-  const apparmor = profileOf(context?.apparmor, context?.apparmorProfile);
   const { maskedPaths = [], readonlyPaths = [] } = context ?? {};
   return {
     seccomp: profileOf(context?.seccomp, context?.seccompProfilePath).type === Profile.Unconfined ? "none" : "default",
     ...(file === undefined ? {} : { seccompProfile: convertProfile(seccompText, file, container) }),
-    ...(apparmor.type === Profile.Localhost ? { apparmorProfile: apparmor.name } : {}),
+    apparmor: chooseAppArmor(context),
     protectPaths: true,
     // kubelet sends complete lists, and empty ones for `procMount: Unmasked`, which needs a user namespace.
     ...(maskedPaths.length + readonlyPaths.length > 0 || context?.namespaceOptions?.usernsOptions?.uids.length

@@ -44,6 +44,7 @@ export const FEATURES = {
   attachedCommands: onMachines("0.6.0", "a one-off command with input and output"),
   largeFiles: onMachines("0.6.0", "mounting more than 1 MiB or 1,000 files"),
   writableFiles: onMachines("0.6.0", "a writable file"),
+  apparmorProfiles: onMachines("0.6.0", "an AppArmor profile of your own"),
   hooks: onMachines("0.6.0", "post_start or pre_stop"),
   restartLimits: onMachines("0.6.0", "counting the restarts of a container"),
   backupLogs: onMachines("0.6.0", "BackupLog="),

@@ -1,6 +1,7 @@
 import { parseSignal } from "@keelson/oci";
 import { RequestError } from "../errors.ts";
 import { parseAccess } from "./access.ts";
+import { APPARMOR_ANNOTATION, parseProfile, UNCONFINED } from "./apparmor.ts";
 import { CAPABILITIES, DEFAULT_CAPABILITIES, parseCapabilities } from "./capabilities.ts";
 import { flagsOf, type ParsedFlags } from "./flags.ts";
 import { parseHealth } from "./health-flags.ts";
@@ -67,7 +68,7 @@ export function parseApp(
     ...access,
     ...parseInit(flags),
     environment: flags.all("environment").map((text) => parseVariable("--environment", text)),
-    annotations: Object.fromEntries(flags.all("annotation").map(parseAnnotation)),
+    annotations: parseAnnotations(flags, isAllRun),
     ...parseCapabilityFlags(flags, isAllRun || insecure.has("capabilities")),
     seccomp: isAllRun || insecure.has("seccomp") ? "none" : seccomp,
     isNewPrivilegesAllowed: flags.has("no-new-privileges") && !flags.is("no-new-privileges"),
@@ -136,6 +137,13 @@ function parsePlain(flag: string, text: string): string {
 
 function parseDirectory(flag: string, text: string): string {
   return text === "/" ? text : parsePath(flag, text);
+}
+
+/** A privileged app is unconfined unless it names a profile, as with Docker. */
+function parseAnnotations(flags: ParsedFlags, isPrivileged: boolean): AppRequest["annotations"] {
+  const all = Object.fromEntries(flags.all("annotation").map(parseAnnotation));
+  const profile = flags.one("apparmor") ?? all[APPARMOR_ANNOTATION] ?? (isPrivileged ? UNCONFINED : undefined);
+  return profile === undefined ? all : { ...all, [APPARMOR_ANNOTATION]: parseProfile("--apparmor", profile) };
 }
 
 function parseAnnotation(text: string): readonly [string, string] {

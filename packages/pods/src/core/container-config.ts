@@ -40,7 +40,6 @@ export function containerConfig(container: ContainerPlan, isTerminal = false): O
       capabilities: capabilitySets(process),
       noNewPrivileges: process.noNewPrivileges,
       oomScoreAdj: limits.oomScoreAdjust,
-      apparmorProfile: container.apparmorProfile,
       ...(process.rlimits.length === 0 ? {} : { rlimits: process.rlimits }),
     },
     mounts: [

@@ -1,3 +1,4 @@
+import { UNCONFINED } from "./apparmor.ts";
 import type { ContainerPlan } from "./container.ts";
 import { containerConfig, execFile, formatConfig } from "./container-config.ts";
 import { healthFile } from "./health-file.ts";
@@ -54,6 +55,7 @@ function appVariables(container: ContainerPlan, isFresh: boolean): string {
     APP_STOP_MS: String(container.stop.timeoutMs),
     ...(container.mountDirectory === undefined ? {} : { RKT_MNT: container.mountDirectory }),
     ...(container.localtime === undefined ? {} : { APP_LOCALTIME: container.localtime }),
+    ...(container.apparmor === UNCONFINED ? {} : { APP_APPARMOR: container.apparmor }),
     ...(health === undefined ? {} : { APP_HEALTH: health.isNotifying ? "ready" : "status" }),
     ...(secrets === undefined ? {} : { APP_SECRETS: secretWords(secrets, users) }),
     ...(users === undefined

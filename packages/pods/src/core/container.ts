@@ -46,6 +46,6 @@ export interface ContainerPlan extends Omit<AppPlan, "mounts"> {
   readonly mountDirectory?: string;
   /** Target of the link /etc/localtime, which `rt-exec` makes. */
   readonly localtime?: string;
-  /** Name of a loaded profile of AppArmor. */
-  readonly apparmorProfile?: string;
+  /** The AppArmor profile that it asks for, or `unconfined`. */
+  readonly apparmor: string;
 }

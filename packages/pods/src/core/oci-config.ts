@@ -35,7 +35,6 @@ export interface OciConfig {
     >;
     readonly noNewPrivileges: boolean;
     readonly oomScoreAdj?: number;
-    readonly apparmorProfile?: string;
     readonly rlimits?: readonly { readonly type: string; readonly soft: number; readonly hard: number }[];
   };
   readonly mounts: readonly OciMount[];

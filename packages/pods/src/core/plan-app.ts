@@ -1,6 +1,7 @@
 import { type ImageConfig, processDefaults, type UserFiles } from "@keelson/oci";
 import { accessPlan, groupIds } from "./access.ts";
 import type { AppPlan } from "./app-plan.ts";
+import { APPARMOR_ANNOTATION } from "./apparmor.ts";
 import { CAPABILITIES } from "./capabilities.ts";
 import { makeHealth } from "./health.ts";
 import { initPlan, SYSTEMD_STOP_SIGNAL } from "./init-process.ts";
@@ -56,8 +57,8 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
   const own = defaults.user.uid === 0 ? [] : capabilities.filter((name) => app.addedCapabilities?.includes(name));
   const groups = [...defaults.user.additionalGids, ...(app.isInOwnGroup === true ? [defaults.user.gid] : [])];
   const health = makeHealth(app.health, image.config.run.healthcheck);
-  // An image must not take the name of another container.
-  const { [NAME_ANNOTATION]: _name, ...labels } = defaults.annotations;
+  // An image must not take the name of another container, or choose its own profile.
+  const { [NAME_ANNOTATION]: _name, [APPARMOR_ANNOTATION]: _profile, ...labels } = defaults.annotations;
   return {
     name: context.name,
     image: { id: image.id, name: image.name, architecture: image.config.architecture },

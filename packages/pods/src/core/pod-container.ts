@@ -1,4 +1,5 @@
 import type { AppPlan } from "./app-plan.ts";
+import { APPARMOR_ANNOTATION, DEFAULT_PROFILE } from "./apparmor.ts";
 import type { ContainerPlan, Namespaces } from "./container.ts";
 import { containerConfig } from "./container-config.ts";
 import type { OciConfig, OciMount } from "./oci-config.ts";
@@ -28,6 +29,7 @@ export function podContainer(plan: PodPlan, app: AppPlan, podDirectory: string):
     namespaces: podNamespaces(plan),
     users: plan.users,
     sysctls: plan.sysctls,
+    apparmor: app.annotations[APPARMOR_ANNOTATION] ?? DEFAULT_PROFILE,
   };
 }
 

@@ -105,6 +105,11 @@ export const APP_FLAGS: FlagTable = {
   ...ACCESS_FLAGS,
   ...INIT_FLAGS,
   seccomp: { kind: "value", hint: "default|none|FILE", help: "seccomp filter, or the path of a profile as for podman" },
+  apparmor: {
+    kind: "value",
+    hint: "PROFILE|unconfined",
+    help: "AppArmor profile, which must be loaded (default: keelson-container)",
+  },
   "no-new-privileges": { kind: "switch", help: "setuid programs have no effect (default: true)" },
   restart: { kind: "value", hint: "no|on-failure|always", help: "when to restart the app (default: no)" },
   "restart-delay": { kind: "value", hint: "TIME", help: "delay before a restart (default: 1s)" },

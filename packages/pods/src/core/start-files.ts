@@ -90,6 +90,7 @@ export const APP_VARIABLES = [
   "APP_STOP_SIGNAL",
   "APP_STOP_MS",
   // Absent when the app has none, or uses the IDs of the machine.
+  "APP_APPARMOR",
   "APP_HEALTH",
   "APP_SECRETS",
   "APP_IDMAP",

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { readBootId } from "@keelson/host/proc";
+import { keepEarlierUnit } from "../core/apparmor.ts";
 import { canPublish } from "../core/cni.ts";
 import type { PodFile } from "../core/container-files.ts";
 import { coveredVolumes, makePlan } from "../core/make-plan.ts";
@@ -56,7 +57,7 @@ export async function preparePod(
   else if (given.networkOf !== undefined)
     throw new RequestError("--network-of is for units: give several images to rkt run instead");
   // As podman, containers of units know the names of the machine's /etc/hosts.
-  const asked = unit === undefined ? given : { ...given, hasHostsOfMachine: true };
+  const asked = unit === undefined ? given : { ...keepEarlierUnit(given), hasHostsOfMachine: true };
   const inputs = unit && (await readInputs(asked, context.networkDirectories, pods.root));
   const warn = (message: string) => context.logger?.warn(message);
   const onWarning = unit && warn;

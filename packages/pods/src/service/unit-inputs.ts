@@ -100,7 +100,7 @@ export async function imageInputs(
  * Version of what follows from a plan, such as config.json. rt-prepare has the same number, and prepares pods of other versions again. Increase both when
  * a corrected file must reach the containers of existing units.
  */
-export const LAYOUT_VERSION = 3;
+export const LAYOUT_VERSION = 4;
 
 /** Returns the files of a unit's pod that rt-prepare reads. */
 export function unitFiles(unitArguments: readonly string[], inputs: UnitInputs, images: readonly string[]): PodFile[] {

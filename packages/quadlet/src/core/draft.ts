@@ -143,9 +143,9 @@ export function flagOf(name: string, value: string): string {
 }
 
 /** Checks arguments as `rkt prepare` does, with samples for specifiers and variables. */
-export function checkArguments(argv: readonly string[]): void {
+export function checkArguments(argv: readonly string[]): ReturnType<typeof parseRunArguments>["request"] {
   const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
-  parseRunArguments([...argv.slice(0, end).map(sampleOf), ...argv.slice(end)]);
+  return parseRunArguments([...argv.slice(0, end).map(sampleOf), ...argv.slice(end)]).request;
 }
 
 /** Runs a check of an entry and adds the entry's position to its errors. */

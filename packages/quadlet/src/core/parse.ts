@@ -13,7 +13,7 @@ import { translatePodmanArgs } from "./podman-args.ts";
 import { readPorts } from "./ports.ts";
 import { readCommand, readEnvironment, readImage, readLabels, readReload, readUser } from "./process.ts";
 import { ContainerSection, listEntries } from "./section.ts";
-import { readDevices, readSecurity } from "./security.ts";
+import { readAppArmor, readDevices, readSecurity } from "./security.ts";
 import { checkType, restartWarnings, variableWarnings } from "./service-section.ts";
 import { readSettings } from "./settings.ts";
 
@@ -121,7 +121,7 @@ function readContainer(draft: Draft, name: string, file: string): Omit<QuadletCo
   readHealth(draft);
   readAutoUpdate(draft);
   readReload(draft);
-  const args = [
+  const listArguments = () => [
     ...draft.pod,
     image,
     `--name=${app}`,
@@ -131,10 +131,11 @@ function readContainer(draft: Draft, name: string, file: string): Omit<QuadletCo
     ...draft.app,
     ...(command.length === 0 ? [] : ["--", ...command]),
   ];
-  draft.check(args, file);
+  draft.check(listArguments(), file);
+  readAppArmor(draft);
   const recentFlags = [...draft.recent, ...(draft.paths.some(hasVariable) ? ["--await-mounts"] : [])];
   return {
-    arguments: args,
+    arguments: listArguments(),
     app,
     hasOwnNetwork: network === "own",
     ...(recentFlags.length === 0 ? {} : { recentFlags }),

@@ -63,12 +63,11 @@ function securityOption(line: Entry, text: string): Entry[] {
     case "unmask":
       return entry("Unmask", value);
     case "apparmor":
-      if (value === "unconfined") return [];
-      return refuseEntry(line, `--security-opt=apparmor=${value} is not supported: this OS has no AppArmor profiles`);
+      return entry("AppArmor", value);
     default:
       return refuseEntry(
         line,
-        `--security-opt=${name} is not supported; known are no-new-privileges, seccomp, label and unmask`,
+        `--security-opt=${name} is not supported; known are no-new-privileges, seccomp, apparmor, label and unmask`,
       );
   }
 }

@@ -1,5 +1,13 @@
-import { deviceSettings, parseDevice, parseDeviceRule } from "@keelson/pods/internal";
-import { atEntry, type Draft } from "./draft.ts";
+import {
+  APPARMOR_ANNOTATION,
+  DEFAULT_PROFILE,
+  deviceSettings,
+  hasRestrictedGrant,
+  parseDevice,
+  parseDeviceRule,
+} from "@keelson/pods/internal";
+import { atEntry, checkArguments, type Draft } from "./draft.ts";
+import { hasVariable } from "./machine-paths.ts";
 import { sampleOf } from "./sample.ts";
 import { refuseEntry } from "./section.ts";
 import { readUserNamespace } from "./user-namespace.ts";
@@ -20,9 +28,6 @@ export function readSecurity(draft: Draft): void {
     const filter = seccomp.value === "unconfined" ? "none" : draft.machinePath(seccomp.value);
     draft.add(seccomp, { app: [`--seccomp=${filter}`] });
   }
-  const profile = section.last("AppArmor");
-  if (profile !== undefined && profile.value !== "unconfined")
-    refuseEntry(profile, `${profile.value} is not supported: this OS has no AppArmor profiles`);
   readPrivileged(draft);
   readFileSystem(draft);
   readUserNamespace(draft);
@@ -36,6 +41,24 @@ export function readSecurity(draft: Draft): void {
     const isPrivate = entry === undefined || /^(private|shareable|none)?$/.test(entry.value);
     if (!isPrivate) draft.add(entry, { pod: [`--${flag}=${entry.value}`] });
   }
+}
+
+/**
+ * Reads `AppArmor=`, after all other keys. The unit also names the default profile if that may restrict something that the file has granted, because rkt
+ * would otherwise take it for a unit of an earlier release.
+ */
+export function readAppArmor(draft: Draft): void {
+  const flagFor = (profile: string) => `--annotation=${APPARMOR_ANNOTATION}=${profile}`;
+  const entry = draft.section.last("AppArmor");
+  if (entry !== undefined && entry.value !== "") return draft.add(entry, { app: [flagFor(entry.value)] });
+  const request = checkArguments([
+    ...draft.pod.map((flag) => flag.replace("source=%t/", "source=/run/")),
+    "image",
+    ...draft.app,
+  ]);
+  const [app] = request.apps;
+  if (app === undefined || APPARMOR_ANNOTATION in app.annotations) return;
+  if (hasRestrictedGrant(request, app) || draft.paths.some(hasVariable)) draft.app.push(flagFor(DEFAULT_PROFILE));
 }
 
 /** Reads `PodmanArgs=--privileged`: no protection within the container's namespaces. */

@@ -34,6 +34,13 @@ function listMounts(result: ReturnType<typeof plan>): string[] {
   return typeof result === "string" ? [result] : result.prepare.filter((flag) => /^--(?:volume|mount)=/.test(flag));
 }
 
+it("keeps the AppArmor profile, but no other annotation", () => {
+  const result = plan("--annotation=rkt.container-name=db --annotation=rkt.apparmor=own");
+  expect(typeof result !== "string" && result.prepare.filter((flag) => flag.startsWith("--annotation"))).toEqual([
+    "--annotation=rkt.apparmor=own",
+  ]);
+});
+
 it("keeps the container's own settings, but not its network, host commands or dependencies", () => {
   const lines = 'ExecStartPre=/bin/rm /srv/lock\nRestart=always\nStateDirectory=db\nMemoryMax=1G\nEnvironment="A=%n b"';
   expect(

@@ -35,7 +35,7 @@ export interface TrialPlan {
 
 const KEPT_SETTING = /^(?:Type|Environment|EnvironmentFile|Memory(?:Max|High|SwapMax)|CPUQuota|TasksMax|Limit[A-Z]+)$/;
 const DROPPED_FLAG =
-  /^--(?:net|network-of|port|dns[\w-]*|pod-name|annotation|pull-policy|volume-propagation|await-mounts|oom-score-adj|health-on-failure|health-startup-retries)(?:=|$)|^--health-(?:startup-)?interval=(?!disable$)/;
+  /^--(?:net|network-of|port|dns[\w-]*|pod-name|annotation(?!=rkt\.apparmor=)|pull-policy|volume-propagation|await-mounts|oom-score-adj|health-on-failure|health-startup-retries)(?:=|$)|^--health-(?:startup-)?interval=(?!disable$)/;
 /** With these, a container can act on its machine even without a network. */
 const PRIVILEGED_FLAG =
   /^--(?:device=|(?:pid|ipc)=host|insecure-options=.*\b(?:all(?!-fetch)|paths|capabilities)|caps-(?:add|retain)=.*(?:\bALL\b|SYS_(?:ADMIN|MODULE|RAWIO|TIME|BOOT)|DAC_READ_SEARCH))/i;

@@ -21,6 +21,8 @@ type Claimant = Pick<Spec, "runtime" | "settings">;
 
 /** The first of fleet's own ports. */
 const API_PORT = 49153;
+/** The flag with which a unit asks rkt for an AppArmor profile of the operator. An earlier rkt would run the container without it. */
+const OWN_PROFILE = /--annotation=rkt\.apparmor=(?!(?:unconfined|keelson-container|docker-default)(?:\s|$))/;
 
 /** An engine of an earlier version knows no pins, and its etcd lets no worker read files. @throws ServiceError */
 export function checkServers(view: ServiceView): void {
@@ -86,6 +88,9 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
   if (ofArchives) refuse("", ofArchives);
   const ofHooks = runtime.compose?.hasHooks && explainOutdated(view, "hooks");
   if (ofHooks) refuse("", ofHooks);
+  const ofProfile =
+    proposal.options.some(({ value }) => OWN_PROFILE.test(value)) && explainOutdated(view, "apparmorProfiles");
+  if (ofProfile) refuse("", ofProfile);
   checkJob(proposal, record);
   const routes = routesOf(runtime);
   if (!routes.some(({ id }) => id === "h0")) {
