@@ -92,7 +92,7 @@ async function forModprobe(
 }
 
 /** Returns a module decompressed. Its signature is at the end of that content. */
-async function readModule(path: string): Promise<Uint8Array> {
+export async function readModule(path: string): Promise<Uint8Array> {
   if (!path.endsWith(".xz")) return await readFile(path);
   const { stdout } = await promisify(execFile)("xz", ["-dc", path], { encoding: "buffer", maxBuffer: 64 << 20 });
   return stdout;

@@ -3,7 +3,6 @@
 export { type BuildInfo, buildInfoOf } from "./build-info.ts";
 export { keyOf } from "./cache-key.ts";
 export { parseControls } from "./control.ts";
-export { encodeCpio } from "./cpio.ts";
 export { KEYRING } from "./debian.ts";
 export { compareVersions } from "./debian-version.ts";
 export { keepDebs } from "./debs.ts";
@@ -12,7 +11,8 @@ export { readEarlier } from "./earlier.ts";
 export { GRUB_DIRECTORY, GRUB_MODULES } from "./grub.ts";
 export { applyHeld, selectHeld } from "./held.ts";
 export { compressInitrd } from "./initramfs.ts";
-export { trustedKeysOf } from "./keys.ts";
+export { KEYS_DIRECTORY, trustedKeysOf } from "./keys.ts";
+export { readLiveParts } from "./live.ts";
 export { byStableName, isKernel, type LockedPackage, olderPackages, type PackageLock, toStableName } from "./lock.ts";
 export { debianSources, hostSources, type MirrorOptions } from "./mirror.ts";
 export { makeDurably } from "./move-durably.ts";

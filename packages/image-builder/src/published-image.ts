@@ -9,6 +9,8 @@ import { lockOf } from "./debs.ts";
 import { ImageBuildError } from "./errors.ts";
 import { FLAVORS } from "./flavor.ts";
 import { requireBuildHost } from "./host.ts";
+import { KEYS_DIRECTORY } from "./keys.ts";
+import { LIVE_PARTS_DIRECTORY } from "./live.ts";
 import { imagePaths, MANIFEST_VERSION } from "./manifest.ts";
 import type { SourceOptions } from "./prepare.ts";
 import { extractFiles, extractNode, makeDiskOf } from "./recipe.ts";
@@ -48,10 +50,11 @@ export async function unpackPublishedImage(root: string, directory: string, opti
         };
   const { bootOptions } = await makeDiskOf([repo, commit], directory, { ...options, ...inputs });
 
-  // An ISO needs only the loaders from the root file system.
+  // A live system needs only these from the root file system.
   const { rootfs } = imagePaths(directory);
   await rm(rootfs);
-  await extractFiles([repo, commit], UEFI_LOADERS_PATH, join(rootfs, UEFI_LOADERS_PATH));
+  for (const path of [UEFI_LOADERS_PATH, LIVE_PARTS_DIRECTORY, KEYS_DIRECTORY])
+    await extractFiles([repo, commit], path, join(rootfs, path));
   const manifest = { manifestVersion: MANIFEST_VERSION, version, flavor, commit, options: bootOptions };
   await writeFile(join(directory, "manifest.json"), JSON.stringify(manifest));
 }

@@ -24,6 +24,7 @@ import { ImageBuildError } from "./errors.ts";
 import { uefiLoaders } from "./esp.ts";
 import { EXTENSIONS_DIRECTORY } from "./extension.ts";
 import { KEYS_DIRECTORY, type TrustedKey } from "./keys.ts";
+import { installLiveParts } from "./live.ts";
 import type { Parts } from "./prepare.ts";
 import type { Programs } from "./programs.ts";
 import { runTool } from "./run-tool.ts";
@@ -50,6 +51,7 @@ export async function makeRootfs(parts: Parts, target: string, how: "copy" | "li
   await mkdir(join(target, UEFI_LOADERS_PATH));
   for (const [name, file] of uefiLoaders(base, d.settings.architecture))
     await copyFile(file, join(target, UEFI_LOADERS_PATH, name));
+  await installLiveParts(target, base, d);
   await installExtensions(target, parts.extensions);
   await maskUnits(target, d.masks);
   // Enables units at build time instead of at boot.

@@ -4,20 +4,21 @@ import { crc32 } from "node:zlib";
 import { PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
 import { pathExists } from "@keelson/host/optional";
 import { imagePaths, readManifest } from "@keelson/image-builder";
-import { compressInitrd, encodeCpio, keyOf, makeDurably } from "@keelson/image-builder/internal";
+import { encodeCpio } from "@keelson/image-builder/cpio";
+import { compressInitrd, keyOf, makeDurably, readLiveParts } from "@keelson/image-builder/internal";
 import { InstallError } from "../core/errors.ts";
 import { readPartitions } from "../table.ts";
 import { hostTool, type MediumOptions } from "./options.ts";
 
 const FILE = 0o100600;
 
-/** The parts of a live system, as `image/flavors/metal/initramfs/hooks` expects them. */
+/** The parts of a live system, as `image/live/live.sh` expects them. */
 export interface LiveSystem {
   readonly version: string;
   /** An EROFS with the disk. Its root partition is also the root of the live system, so a medium has one copy of it. */
   readonly payload: Buffer;
   readonly checksum: string;
-  /** The initramfs of the image, with the configuration and the arguments of the installer. */
+  /** The initramfs of the image, with the parts of a live system, the configuration and the arguments of the installer. */
   readonly initrd: Buffer;
   readonly kernelArguments: readonly string[];
   /** Id of the ESP that it installs without a question, by which it knows that it has. */
@@ -27,8 +28,10 @@ export interface LiveSystem {
 export async function prepareLive(options: MediumOptions): Promise<LiveSystem> {
   const { image, config, disk, keep } = options;
   const manifest = await readManifest(image);
-  if (manifest.flavor !== "metal")
-    throw new InstallError("a live system needs the image of osctl build --flavor metal");
+  const parts = await readLiveParts(imagePaths(image).rootfs);
+  // Only that flavor finds a disc or a stick. Up to 0.5.0, its own initramfs had the parts of a live system.
+  if (manifest.flavor !== "metal" && (options.format === "iso" || parts === undefined))
+    throw new InstallError("this live system needs the image of osctl build --flavor metal");
   const payload = await payloadOf(options);
   const checksum = crc32(payload).toString(16).padStart(8, "0");
   // Without the version: a medium that is made again for a newer one must not erase the machines of the first.
@@ -48,7 +51,7 @@ export async function prepareLive(options: MediumOptions): Promise<LiveSystem> {
     payload,
     checksum,
     volumeId,
-    initrd: Buffer.concat([await readFile(imagePaths(image).initramfs), own]),
+    initrd: Buffer.concat([await readFile(imagePaths(image).initramfs), parts?.initrd ?? Buffer.of(), own]),
     kernelArguments: [
       ...manifest.options.split(" ").filter((word) => !word.startsWith("keelson.entry=")),
       `keelson.live=${checksum}`,
