@@ -28,6 +28,8 @@ export class Attachments {
   readonly files: Definition["runtime"]["files"] = [];
   readonly secrets = new Set<string>();
   readonly archives: NonNullable<Definition["runtime"]["archives"]> = [];
+  /** The sent paths on the machines in which owners matter. A user namespace must mount them with its own IDs. */
+  readonly ownedPaths = new Set<string>();
   readonly #spec: ServiceSpec;
   readonly #recipient: Recipient;
   readonly #uploads: Uploads;
@@ -102,6 +104,7 @@ export class Attachments {
         ? this.#tree(this.locate(path), root)
         : [{ path: root, data: Buffer.from(text).toString("base64") }];
     this.add(path, entries);
+    if (this.#private.length > 0) this.ownedPaths.add(`${REPLICA_DIRECTORY}/${root}`);
     this.#protect(path);
     return `${REPLICA_DIRECTORY}/${root}`;
   }
@@ -128,6 +131,7 @@ export class Attachments {
         const { image, upload, isExposed } = packArchive(this.locate(path), root, this.#recipient);
         this.add(path, [found?.isDirectory() === true ? { path: root } : { path: root, data: "" }]);
         this.archives.push({ path: root, image });
+        this.ownedPaths.add(`${REPLICA_DIRECTORY}/${root}`);
         if (upload !== undefined)
           this.#uploads.archives.push({ ...upload, label: `${formatPosition(entry)}: ${path}` });
         if (isExposed) this.#warnExposed(path);
@@ -186,11 +190,8 @@ export class Attachments {
   #protect(source: string): void {
     const [spec, sent] = [this.#spec, this.#private.splice(0)];
     if (!spec.isContainer) return;
-    const hasOtherIds = spec
-      .entries("Container", "UserNS", "UIDMap", "SubUIDMap")
-      .some(({ value }) => value !== "host");
     const groups = Map.groupBy(sent, ({ found }) => {
-      const owner = hasOtherIds ? undefined : chooseOwner(found, this.#user);
+      const owner = chooseOwner(found, this.#user);
       return owner && `${owner} ${(found.mode & 0o777).toString(8)}`;
     });
     for (const [key, files] of groups) {

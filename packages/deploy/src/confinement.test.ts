@@ -30,6 +30,7 @@ it.each([
   "cap_drop: [ALL], cap_add: [CHOWN], security_opt: [no-new-privileges], ulimits: { nofile: 1000 }, sysctls: [net.core.somaxconn=1024]",
   "mem_limit: 1g, mem_reservation: 100m, cpus: 0.5, pids_limit: 100, stop_signal: SIGINT, stop_grace_period: 1m, restart: on-failure",
   "cpu_shares: 1024",
+  "userns_mode: auto, volumes: [data:/data]",
   "deploy: { mode: replicated-job }",
   "network_mode: bridge",
   "post_start: [{ command: a, user: root }], pre_stop: [command: b], tty: true, logging: { driver: none }, restart: 'no'",

@@ -1,7 +1,7 @@
 import { statSync } from "node:fs";
 import { extname, resolve } from "node:path";
 import { parseSecret, parseVariablesFile } from "@keelson/pods/internal";
-import { ContainerSection, type Entry, splitEntry } from "@keelson/quadlet/internal";
+import { ContainerSection, type Entry, hasOtherIds, splitEntry } from "@keelson/quadlet/internal";
 import { secretFiles } from "@keelson/services/definition";
 import { quoteWord } from "@keelson/unit";
 import { type Attachments, isRelative, whyNotSent } from "./attachments.ts";
@@ -130,12 +130,17 @@ export function attachMounts(
     provideDirectory(spec, attachments, { destination: { volume }, seed: found && path, position: entry });
     return { source: volume, isVolume: true };
   };
+  const isMapped = hasOtherIds(new ContainerSection(spec.entries("Container")));
+  const listMapping = (source: string) => (isMapped && attachments.ownedPaths.has(source) ? ["idmap"] : []);
   for (const entry of spec.values("Container", "Volume")) {
     const [path = "", target, text = ""] = entry.value.split(":");
     if (!path.startsWith(".") || target === undefined) continue;
     const options = text.split(",").filter((option) => option !== "" && option !== "rw");
     const { source, isVolume } = attach(entry, path, options.includes("ro"));
-    spec.edit(entry, `${source}:${target}:${[...new Set([...options, isVolume ? "rw" : "ro"])].join(",")}`);
+    spec.edit(
+      entry,
+      `${source}:${target}:${[...new Set([...options, isVolume ? "rw" : "ro", ...listMapping(source)])].join(",")}`,
+    );
   }
   for (const entry of spec.values("Container", "Mount")) {
     const fields = entry.value.split(",");
@@ -147,7 +152,10 @@ export function attachMounts(
       fields.some((field) => /^(?:ro|readonly)(?:=true)?$/.test(field)),
     );
     const rest = fields.filter((field) => !/^(?:type|source|src|ro|readonly|rw)(?:=|$)/.test(field));
-    spec.edit(entry, [isVolume ? "type=volume" : "type=bind,ro=true", `source=${source}`, ...rest].join(","));
+    spec.edit(
+      entry,
+      [isVolume ? "type=volume" : "type=bind,ro=true", `source=${source}`, ...rest, ...listMapping(source)].join(","),
+    );
   }
   for (const entry of spec.values("Container", "SeccompProfile"))
     if (isRelative(entry.value) && entry.value !== "unconfined") spec.edit(entry, attachments.send(entry, entry.value));

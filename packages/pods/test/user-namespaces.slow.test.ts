@@ -9,6 +9,7 @@ describe.skipIf(problem !== undefined)("pods with a user namespace", () => {
     machine = await PodMachine.boot({
       box: {},
       web: { run: { user: "web", volumes: ["/data"] }, files: { "data/seed": "seed\n" }, owner: "1000:1001" },
+      large: { run: { user: "100000" } },
     });
   });
   afterAll(async () => {
@@ -76,6 +77,29 @@ describe.skipIf(problem !== undefined)("pods with a user namespace", () => {
     const mapped = volumes.map((volume) => `${volume},idmap=true`);
     expect(await output([...flags, ...mapped], "web", "cat /root/file", mounts)).toBe("secret");
   }, 60_000);
+
+  it("maps a directory behind a link, and lets root append to /etc/hosts", async () => {
+    await machine.sh("mkdir -p /run/real; echo secret >/run/real/file; chmod 600 /run/real/file; ln -s real /run/link");
+    const flags = ["--net=none", "--private-users", "--volume=a,kind=host,source=/run/link,idmap=true"];
+    const script = "cat /a/file; echo 10.0.0.1 added >>/etc/hosts; tail -1 /etc/hosts";
+    expect(await output(flags, "box", script, ["--mount=volume=a,target=/a"])).toBe("secret\n10.0.0.1 added");
+  }, 60_000);
+
+  it("only reads a file system without idmapped mounts", async () => {
+    // Like NFS, ramfs has none.
+    await machine.sh("mkdir /run/share; mount -t ramfs share /run/share; echo public >/run/share/file");
+    const flags = ["--net=none", "--private-users", "--volume=a,kind=host,source=/run/share,idmap=true"];
+    const mount = "--mount=volume=a,target=/a";
+    expect((await machine.do("prepare", ...flags, "box", mount)).error).toMatch(
+      /\/run\/share .*\(ramfs\).*mount it read-only/,
+    );
+    expect(await output(flags, "box", "cat /a/file", [`${mount},readOnly=true`])).toBe("public");
+  }, 60_000);
+
+  it("refuses an image whose user has no ID in the namespace", async () => {
+    const { error } = await machine.do("prepare", "--net=none", "--private-users", "large");
+    expect(error).toContain("the user 100000 is not in the container's user namespace");
+  });
 
   it("keeps the IDs with keep-id, without privileges on the machine", async () => {
     const flags = ["--net=none", "--uidmap=0:0:4294967295", "--volume=host,kind=host,source=/run"];

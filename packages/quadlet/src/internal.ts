@@ -5,3 +5,4 @@ export { type Assignment, type ParsedFile, parseQuadletFile, parseUnitFile } fro
 export { ContainerSection, type Entry, entryOf, splitEntry } from "./core/section.ts";
 export { parseQuadletFiles } from "./core/sources.ts";
 export { overlaps, parseSubnet } from "./core/subnet.ts";
+export { hasOtherIds } from "./core/user-namespace.ts";

@@ -10,6 +10,10 @@ import { identityOf } from "./secrets.ts";
 export const OF_MACHINE =
   /^\/(?:$|(?:dev|proc|sys|run|usr|lib|var\/run)(?:\/|$)|etc\/(?:localtime|hosts|passwd|group|machine-id|resolv\.conf)$)/;
 
+/** With such a user namespace, no owner on the machine would fit the container's users, so its paths are mounted with their IDs. */
+const hasAutomaticIds = ({ service }: Output): boolean =>
+  /^auto(?::size=\d+)?$/.test(service.peek("userns_mode")?.text ?? "");
+
 interface MountFields {
   readonly out: Output;
   readonly node: Node;
@@ -56,7 +60,9 @@ export class Mount implements MountFields {
 
   /** Adds its `Volume=`, optionally with another source. */
   add(quotedSource = this.quotedSource): void {
-    const options = [this.isReadOnly ? "ro" : "rw", ...this.options].join();
+    // Named volumes are always mapped, and a deploy decides about the files that it sends.
+    const isMapped = hasAutomaticIds(this.out) && quotedSource.startsWith("/") && !OF_MACHINE.test(quotedSource);
+    const options = [this.isReadOnly ? "ro" : "rw", ...this.options, ...(isMapped ? ["idmap"] : [])].join();
     this.out.add("Container", "Volume", `${quotedSource}:${literal(`${this.target}:${options}`)}`, this.node);
   }
 
@@ -97,6 +103,8 @@ export function readMount(out: Output, node: Node): Mount | undefined {
   node.get("volume", "subpath")?.refuse("is not supported: use a volume for each directory");
   if (recursive === "writable") node.refuse("cannot have recursive: writable; mount the inner directories separately");
   if (path === "") return node.refuse("needs a target");
+  if (hasAutomaticIds(out) && !isReadOnly && /^(?:nfs4?|cifs|smb3)$/.test(ofDriver?.peek("type")?.text ?? ""))
+    return node.refuse("is on a file server, to which a user namespace cannot write: add :ro, or remove userns_mode");
   if (given === "/etc/localtime" && target === given) {
     // A machine in UTC may lack the file.
     out.text("Timezone", node, "local");

@@ -23,6 +23,7 @@ it.each<[string, Partial<Deployed>, string]>([
   ["volumes: [./conf/b.conf:/a]", {}, "/var/lib/rkt/projects/shop/conf_b.conf."],
   ["volumes: [./conf/b.conf:/a, ./conf:/conf]", {}, "./conf/b.conf:/a:ro"],
   ["volumes: [./gone.db:/a]", { volumes: ["/var/lib/rkt/projects/shop/gone.db"] }, "/shop/gone.db:/a:rw"],
+  ["volumes: [./a.conf:/a]\nuserns_mode: auto", {}, `${KEPT}:/a:rw,idmap`],
   ["volumes: [./gone:/a:ro]", {}, "./gone/:/a:ro"],
   ["volumes: [{type: bind, source: /srv, target: /a, bind: {recursive: disabled}}]", {}, "/srv:/a:rw,bind"],
 ])("mounts %j in a cluster with %j as %s", (keys, deployed, volume) => {
@@ -77,4 +78,19 @@ it.each([
   ["v:/v", "driver_opts: {device: /srv, o: 'bind,ro'}", "Volume=/srv:/v:ro"],
 ])("keeps the options of %s with {%s}", (mount, definition, line) => {
   expect(translate(`${web(`volumes: [${mount}]`)}volumes: {v: {${definition}}}`).units[0]).toContain(line);
+});
+
+it.each([
+  ["auto", ["/srv:/a:ro,idmap", "/proc:/b:ro", "/var/lib/rkt/projects/shop/data:/c:rw,idmap"]],
+  ["host", ["/srv:/a:ro", "/proc:/b:ro", "/var/lib/rkt/projects/shop/data:/c:rw"]],
+])("mounts the paths of a service with userns_mode: %s", (mode, volumes) => {
+  const { units } = translate(web(`userns_mode: ${mode}\nvolumes: [/srv:/a:ro, /proc:/b:ro, ./data:/c]`));
+  expect(listVolumes(units[0])).toEqual(volumes);
+});
+
+it("refuses a user namespace that would write to a file server", () => {
+  const volumes = "volumes: {v: {driver_opts: {type: nfs, device: 'nas:/v'}}}";
+  const listErrors = (mount: string) => translate(web(`userns_mode: auto\nvolumes: [${mount}]`) + volumes).errors;
+  expect(listErrors("v:/v")).toEqual([expect.stringContaining("add :ro, or remove userns_mode")]);
+  expect(listErrors("v:/v:ro")).toEqual([]);
 });

@@ -7,7 +7,7 @@ import type { NetworkConfig } from "./network-config.ts";
 import { checkPlan, type NetworkPlan, PLAN_VERSION, type PodPlan, type VolumePlan } from "./plan.ts";
 import { type PlanImage, planApp } from "./plan-app.ts";
 import type { AppRequest, DnsRequest, InsecureOption, PodRequest } from "./request.ts";
-import { makeUserNamespace } from "./user-namespace.ts";
+import { checkProcessIds, makeUserNamespace } from "./user-namespace.ts";
 import { sanitizeName } from "./values.ts";
 import { VOLUME_DIRECTORY } from "./volumes.ts";
 
@@ -56,6 +56,8 @@ export function makePlan(request: PodRequest, input: PlanInput): PodPlan {
     const ofImage = image.config.run.volumes.filter((path) => !covered.includes(trimSlashes(path)));
     return { ...planApp(app, image, { name, ...context }), mounts: makeMounts(app, name, ofImage, volumes) };
   });
+  const users = request.users && makeUserNamespace(request.users, input.firstId ?? 0);
+  if (users !== undefined) for (const { process } of apps) checkProcessIds(users, process.user);
   return checkPlan({
     version: PLAN_VERSION,
     uuid: input.uuid,
@@ -68,7 +70,7 @@ export function makePlan(request: PodRequest, input: PlanInput): PodPlan {
     ...(request.hasHostsOfMachine === true ? { hasHostsOfMachine: true } : {}),
     sysctls: { ...request.sysctls },
     ...(request.sharedNamespaces === undefined ? {} : { sharedNamespaces: [...request.sharedNamespaces] }),
-    ...(request.users === undefined ? {} : { users: makeUserNamespace(request.users, input.firstId ?? 0) }),
+    ...(users === undefined ? {} : { users }),
   } satisfies PodPlan);
 }
 

@@ -7,7 +7,7 @@ import type { PodPlan, VolumePlan } from "./plan.ts";
 import { timezoneOf } from "./timezone.ts";
 import { containerId, netServiceName } from "./unit-names.ts";
 import { hasOtherIds } from "./user-namespace.ts";
-import { VOLUME_DIRECTORY } from "./volumes.ts";
+import { isMappedVolume } from "./volumes.ts";
 
 /** Returns the container of an app. `podDirectory` has the pod's volumes, resolv.conf and hosts. */
 export function podContainer(plan: PodPlan, app: AppPlan, podDirectory: string): ContainerPlan {
@@ -80,8 +80,7 @@ function volumeMounts(plan: PodPlan, app: AppPlan, podDirectory: string): OciMou
     if (volume?.kind === "tmpfs") return tmpfsMount(volume, app, path, isReadOnly);
     const bind = volume?.kind === "host" && !volume.recursive ? "bind" : "rbind";
     const source = volume?.kind === "host" ? volume.source : `${podDirectory}/volumes/${name}`;
-    // Volumes of rkt have the IDs of the container's users, so that they do not depend on the range that a pod has on the machine.
-    const isMapped = volume?.kind !== "host" || volume.isMapped === true || source.startsWith(`${VOLUME_DIRECTORY}/`);
+    const isMapped = volume?.kind !== "host" || isMappedVolume(volume);
     const idmap = isMapped && hasOtherIds(plan.users) ? ["idmap"] : [];
     const isLocked = isReadOnly && volume?.kind === "host" && volume.isLockable === true && !hasMountsBelow(app, path);
     const tree = isLocked ? ["rro"] : [];

@@ -5,6 +5,7 @@ import { refuseForeignFlag } from "./foreign-flags.ts";
 import { parsePodFlags } from "./pod-flags.ts";
 import { type PodRequest, parseInsecure } from "./request.ts";
 import { APP_FLAGS, POD_FLAGS } from "./run-flags.ts";
+import { checkProcessIds, FIRST_AUTOMATIC_ID, makeUserNamespace } from "./user-namespace.ts";
 import { hasControl, refuse, refuseFlag } from "./values.ts";
 
 /** Maximum number of apps in a pod. */
@@ -75,6 +76,7 @@ function checkRequest(request: PodRequest): void {
     const doubled = targets.find((target, i) => targets.indexOf(target) !== i);
     if (doubled !== undefined) refuse("--mount", doubled, "has two volumes");
   }
+  checkAutomaticIds(request);
   if (request.net.kind !== "cni" && request.ports.length > 0)
     refuseFlag(
       "--port",
@@ -85,4 +87,14 @@ function checkRequest(request: PodRequest): void {
   if (doubled !== undefined) refuse("--port", String(doubled.hostPort), "is published twice");
   if (request.net.kind === "host" && Object.keys(request.sysctls).some((key) => key.startsWith("net.")))
     refuseFlag("--sysctl", "net.* with --net=host would change the machine's own settings");
+}
+
+/** Checks the IDs that are known without the image, so that a file with them is refused before it is deployed. */
+function checkAutomaticIds({ users, apps }: PodRequest): void {
+  if (users?.isAutomatic !== true) return;
+  const toId = (text = "") => (/^\d+$/.test(text) ? Number(text) : undefined);
+  for (const { user = "", group, additionalGids } of apps) {
+    const [uid, gid = group] = user.split(":");
+    checkProcessIds(makeUserNamespace(users, FIRST_AUTOMATIC_ID), { uid: toId(uid), gid: toId(gid), additionalGids });
+  }
 }

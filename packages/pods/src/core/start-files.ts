@@ -12,6 +12,7 @@ export const SCRIPT_NAMES = [
   "rt-exec",
   "rt-foreground",
   "rt-hooks",
+  "rt-idmap",
   "rt-kill",
   "rt-net",
   "rt-prepare",

@@ -36,6 +36,15 @@ describe("the IDs of a user namespace", () => {
     expect([0, 5, 9, 10].map((id) => hostId(uids, id))).toEqual([1000, 7, 1009, undefined]);
   });
 
+  it.each(["--user=65536", "--user=1:65536", "--group=65536", "--supplementary-gids=65536"])(
+    "has no room for %s",
+    (flag) => {
+      const parse = (...flags: string[]) => parseRunArguments(["--private-users", ...flags, "image", flag]);
+      expect(() => parse()).toThrow("65536 is not in the container's user namespace, which has the IDs 0 to 65535");
+      expect(() => parse("--uidmap=65536:7")).not.toThrow();
+    },
+  );
+
   it.each(["0", "0:-1", "a:0:1", "0:0:0", "0:4294967295", "0:0:4294967296"])("refuses %j", (text) => {
     expect(() => usersOf(`--uidmap=${text}`)).toThrow("--uidmap: ");
   });

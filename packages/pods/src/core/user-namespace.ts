@@ -59,6 +59,8 @@ export interface UserNamespaceRequest {
 
 /** Number of IDs of an automatic range. */
 export const AUTOMATIC_SIZE = 65_536;
+/** The IDs that systemd reserves for containers. Source: systemd, docs/UIDS-GIDS.md, "Container UID ranges". */
+export const [FIRST_AUTOMATIC_ID, LAST_AUTOMATIC_ID] = [0x0008_0000, 0x6fff_ffff];
 
 /** Parses the flags of {@link USER_NAMESPACE_FLAGS}. Returns undefined when the pod uses the IDs of the machine. @throws RequestError */
 export function parseUserNamespace(flags: ParsedFlags): UserNamespaceRequest | undefined {
@@ -138,6 +140,28 @@ function without(ranges: readonly IdRange[], cut: IdRange, key: "containerID" | 
 export function hostId(ranges: readonly IdRange[], containerId: number): number | undefined {
   const range = ranges.find(({ containerID, size }) => containerId >= containerID && containerId < containerID + size);
   return range === undefined ? undefined : range.hostID + containerId - range.containerID;
+}
+
+/** Refuses a process whose user or groups do not exist in its user namespace. crun would only report an invalid argument. @throws RequestError */
+export function checkProcessIds(
+  { uids, gids }: UserNamespace,
+  {
+    uid,
+    gid,
+    additionalGids,
+  }: { readonly uid: number | undefined; readonly gid: number | undefined; readonly additionalGids: readonly number[] },
+): void {
+  const check = (flag: string, kind: string, ranges: readonly IdRange[], wanted: number | undefined) => {
+    if (wanted === undefined || hostId(ranges, wanted) !== undefined) return;
+    const known = ranges.map(({ containerID, size }) => `${containerID} to ${containerID + size - 1}`).join(", ");
+    refuseFlag(
+      flag,
+      `the ${kind} ${wanted} is not in the container's user namespace, which has the IDs ${known}: choose one of these, or run the container without a user namespace`,
+    );
+  };
+  check("--user", "user", uids, uid);
+  check("--group", "group", gids, gid);
+  for (const each of additionalGids) check("--supplementary-gids", "group", gids, each);
 }
 
 /** Reports whether the users of a pod have other IDs on the machine than in their containers. */

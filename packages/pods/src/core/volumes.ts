@@ -117,3 +117,14 @@ function parseTmpfs(flag: string, text: string): TmpfsRequest {
     readOnly,
   };
 }
+
+/** Reports whether a directory of the machine has the IDs that the users of a user namespace see. Volumes of rkt do, so that they do not depend on a pod's range. */
+export function isMappedVolume({
+  source,
+  isMapped,
+}: {
+  readonly source: string;
+  readonly isMapped?: boolean | undefined;
+}): boolean {
+  return isMapped ?? source.startsWith(`${VOLUME_DIRECTORY}/`);
+}

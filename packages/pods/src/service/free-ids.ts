@@ -1,12 +1,10 @@
 import { createHash } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { AUTOMATIC_SIZE } from "../core/user-namespace.ts";
+import { AUTOMATIC_SIZE, FIRST_AUTOMATIC_ID as FIRST, LAST_AUTOMATIC_ID as LAST } from "../core/user-namespace.ts";
 import { isThere } from "./files.ts";
 import type { PodStore } from "./pod-store.ts";
 
-/** IDs that systemd reserves for containers. Source: systemd, docs/UIDS-GIDS.md, "Container UID ranges". */
-const [FIRST, LAST] = [0x0008_0000, 0x6fff_ffff];
 const RANGES = (LAST + 1 - FIRST) / AUTOMATIC_SIZE;
 
 /** A range of IDs that is reserved until the pod's plan, which then shows who uses it, is written. */

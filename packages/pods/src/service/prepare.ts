@@ -15,6 +15,7 @@ import { NetworkError, PodError, RequestError } from "../errors.ts";
 import { type IdReservation, reserveIds } from "./free-ids.ts";
 import { withGrantedLimits } from "./granted-limits.ts";
 import { findTimezone, withLocalFiles } from "./local-files.ts";
+import { fitMappedFiles } from "./mapped-files.ts";
 import { adoptVolumes, fillVolumes, makeNullDevices } from "./new-volumes.ts";
 import { findImages, type InputContext, planImage, readMachine } from "./pod-inputs.ts";
 import type { PodStore } from "./pod-store.ts";
@@ -25,7 +26,7 @@ import { guardCoveredVolumes, listUnitVolumes } from "./unit-volumes.ts";
 export interface PrepareContext extends InputContext {
   /** Directory of files that end with the boot. */
   readonly runDirectory: string;
-  /** Directory of `rt-volumes`. */
+  /** Directory of `rt-volumes` and `rt-idmap`. */
   readonly scripts: string;
   /** Calls `start`, after which the pod of a unit counts as running, if no other pod publishes its ports. */
   readonly claimPorts: (plan: PodPlan, unit: string, start: () => Promise<void>) => Promise<void>;
@@ -73,7 +74,8 @@ export async function preparePod(
   await using ids = await reservePodIds(context, request, unit?.name, uuid);
   const volumeDirectory = unit && pods.unitVolumes(unit.name);
   const existingVolumes = unit && (await listUnitVolumes(pods, unit.name));
-  const plan = makePlan(request, { uuid, images, ...machine, volumeDirectory, existingVolumes, firstId: ids?.firstId });
+  const input = { uuid, images, ...machine, volumeDirectory, existingVolumes, firstId: ids?.firstId };
+  const plan = await fitMappedFiles(makePlan(request, input), context.scripts, warn);
   if (plan.network.kind === "cni" && plan.network.ports.length > 0 && !canPublish(plan.network))
     throw new NetworkError(
       "--port: none of the pod's networks can publish ports (a plugin with the capability portMappings does that)",

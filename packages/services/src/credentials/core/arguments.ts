@@ -27,11 +27,11 @@ const HARMLESS =
 const CAPABILITY =
   /^(?:CAP_)?(?:CHOWN|DAC_OVERRIDE|FOWNER|FSETID|KILL|SETGID|SETUID|SETPCAP|SETFCAP|NET_BIND_SERVICE|SYS_CHROOT|AUDIT_WRITE|IPC_LOCK)$/i;
 /** The flags without a value. Any other flag would take the next word. */
-const SWITCH = /^--(?:init|readonly-rootfs|health-notify)$/;
+const SWITCH = /^--(?:init|readonly-rootfs|health-notify|private-users)$/;
 
 function isOwnVolume(value: string, container: Container): boolean {
   if (/^\w+,kind=(?:tmpfs|empty)(?:,(?:size|mode|uid|gid)=\w+|,readOnly=true)*$/.test(value)) return true;
-  const [, source = "", readOnly] = /^\w+,kind=host,source=([^,]+)(,readOnly=true)?$/.exec(value) ?? [];
+  const [, source = "", readOnly] = /^\w+,kind=host,source=([^,]+)(,readOnly=true)?(?:,idmap=true)?$/.exec(value) ?? [];
   const sent = container.files.filter(({ path }) => path === SENT_FILE.exec(source)?.[1]);
   // In a writable directory the container could replace a file with a link, which the unit's `chown` would follow.
   if (sent.length > 0) return readOnly !== undefined || sent.every(({ data }) => data !== undefined);
