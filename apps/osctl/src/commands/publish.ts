@@ -74,6 +74,7 @@ export function changeOffer(
   return {
     rollout,
     barrier,
+    former_barrier: flags.barrier === undefined ? before.former_barrier : undefined,
     deadend,
   };
 }

@@ -1,6 +1,7 @@
-import { addRelease, emptyStream } from "@keelson/update/release";
+import { addRelease, emptyStream, type StreamReleases } from "@keelson/update/release";
 import { expect, it } from "vitest";
-import { hastenRollout, promoted } from "./streams.ts";
+import { State } from "./state.ts";
+import { hastenRollout, offered, promoted, reconcile } from "./streams.ts";
 
 const makeRelease = (version: string) => ({ version, commit: version.repeat(64), timestamp: 0 });
 
@@ -26,4 +27,45 @@ it("does not credit a promoted version with a skipped fix that it has taken back
     fixes: ["CVE-1"],
     reopens: ["CVE-2"],
   });
+});
+
+const barrier = { reason: "keys" };
+const withBarrier = addRelease(addRelease(emptyStream("stable"), makeRelease("1")), makeRelease("2"), {
+  version: "2",
+  rollout: {},
+  barrier,
+});
+const without = (stable: StreamReleases, ...versions: string[]) =>
+  reconcile(
+    "stable",
+    { stable, testing: stable },
+    { ...State.parse({ version: 1 }), withdrawn: Object.fromEntries(versions.map((one) => [one, "bad"])) },
+  );
+/** Returns the offered versions, with `!` after a barrier. */
+const describeOffers = (stream: StreamReleases) =>
+  offered(stream)
+    .map(({ version }) => version + (stream.updates.find((one) => one.version === version)?.barrier ? "!" : ""))
+    .join(" ");
+
+it("offers a withdrawn barrier to nobody, and makes the next version the barrier, whenever that comes", () => {
+  const withdrawn = without(withBarrier, "2");
+  expect(describeOffers(withdrawn)).toBe("1");
+  expect(without(withdrawn, "2")).toBe(withdrawn);
+  const add = (stream: StreamReleases) => addRelease(addRelease(stream, makeRelease("3")), makeRelease("4"));
+  expect(describeOffers(add(withdrawn))).toBe("1 3! 4");
+  expect(describeOffers(without(add(withBarrier), "2"))).toBe("1 3! 4");
+  expect(describeOffers(without(add(withdrawn), "2", "3"))).toBe("1 4!");
+});
+
+it("passes a withdrawn barrier on for each flavor", () => {
+  const metal = (version: string, digit: string) => ({ ...makeRelease(digit), version, architecture: "x86_64-metal" });
+  const both = addRelease(withBarrier, metal("2", "a"), { version: "2", rollout: {}, barrier });
+  const later = addRelease(addRelease(without(both, "2"), makeRelease("3")), metal("4", "b"));
+  expect(describeOffers(addRelease(later, makeRelease("5")))).toBe("1 3! 4! 5");
+});
+
+it("does not promote a withdrawn barrier on the way to a later version", () => {
+  const testing = without(addRelease(addRelease(withBarrier, makeRelease("3")), makeRelease("4")), "2");
+  const stable = addRelease(emptyStream("stable"), makeRelease("1"));
+  expect(describeOffers(promoted({ stable, testing }, "4", {}))).toBe("1 3! 4");
 });

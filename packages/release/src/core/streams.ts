@@ -6,6 +6,7 @@ import {
   type Release,
   type Rollout,
   type StreamReleases,
+  withdrawReleases,
 } from "@keelson/update/release";
 import type { State } from "./state.ts";
 
@@ -57,13 +58,9 @@ export function reconcile(
   // Only while the archives can be read, so that machines report a stale mirror, too.
   const isDue = lookedAt !== undefined && (stream.expires ?? 0) <= lookedAt + VALIDITY_S - DAY_S;
   const after = {
-    ...stream,
+    ...withdrawReleases(stream, Object.keys(withdrawn)),
     expires: isDue ? lookedAt + VALIDITY_S : stream.expires,
     pending: [...new Set([...waiting, ...pending, ...held.flatMap(({ openCves }) => openCves)])].toSorted(),
-    // Without its barrier, machines would skip a step that later versions need.
-    updates: stream.updates.map((update) =>
-      Object.hasOwn(withdrawn, update.version) ? { ...update, rollout: undefined } : update,
-    ),
   };
   return encodeReleases(after) === encodeReleases(before) ? before : after;
 }

@@ -49,6 +49,8 @@ export interface ReleaseUpdate {
   readonly rollout?: Rollout;
   /** Older releases must update to this one before they update to a newer one. */
   readonly barrier?: { readonly reason: string };
+  /** The barrier of a withdrawn release, until a later release has taken it over. Machines ignore it. */
+  readonly former_barrier?: { readonly reason: string };
   /** Machines on this release get no further updates. */
   readonly deadend?: { readonly reason: string };
 }
@@ -137,7 +139,37 @@ export function addRelease(stream: StreamReleases, release: Release, update?: Re
     );
   }
   const releases = known === undefined ? [...stream.releases, release] : stream.releases;
-  return setUpdate({ ...stream, releases }, update ?? { version: release.version, rollout: {} });
+  return passBarriersOn(setUpdate({ ...stream, releases }, update ?? { version: release.version, rollout: {} }));
+}
+
+/** Ends the offer of versions. Later versions need the step that a barrier makes, so the next version that is offered becomes the barrier. */
+export function withdrawReleases(stream: StreamReleases, versions: readonly string[]): StreamReleases {
+  const updates = stream.updates.map((update) =>
+    versions.includes(update.version)
+      ? { ...update, rollout: undefined, barrier: undefined, former_barrier: update.barrier ?? update.former_barrier }
+      : update,
+  );
+  return passBarriersOn({ ...stream, updates });
+}
+
+function passBarriersOn(stream: StreamReleases): StreamReleases {
+  const updates = new Map(stream.updates.map((update) => [update.version, update]));
+  const isOffered = ({ version }: Release) =>
+    (updates.get(version)?.rollout ?? updates.get(version)?.barrier) !== undefined;
+  const change = (version: string, changes: Partial<ReleaseUpdate>) =>
+    updates.set(version, { ...updates.get(version), ...changes, version });
+  for (const { version, former_barrier: barrier } of stream.updates) {
+    if (barrier === undefined) continue;
+    // Each flavor has its own successor.
+    const heirs = stream.releases.flatMap((release, i) => {
+      if (release.version !== version) return [];
+      const later = ofArchitecture({ ...stream, releases: stream.releases.slice(i + 1) }, architectureOf(release));
+      return [later.releases.find(isOffered)?.version];
+    });
+    for (const heir of heirs) if (heir !== undefined) change(heir, { barrier: updates.get(heir)?.barrier ?? barrier });
+    if (!heirs.includes(undefined)) change(version, { former_barrier: undefined });
+  }
+  return { ...stream, updates: [...updates.values()] };
 }
 
 /** Checks that a version can be added to a stream, before it is built. @throws FormatError with a solution */
@@ -262,6 +294,7 @@ function parseUpdate(value: unknown, index: number): ReleaseUpdate {
     version: checkVersion(o["version"], `${where}.version`),
     rollout,
     barrier,
+    former_barrier: optional(o["former_barrier"], `${where}.former_barrier`, parseReason),
     deadend,
   };
 }
