@@ -1,7 +1,8 @@
+import { readFile } from "node:fs/promises";
 import { addSettingOptions, addStandardCommands, EXIT, runCommander, settingsOfFlags } from "@keelson/cli";
 import { UPDATE_CONF } from "@keelson/locksmith";
 import { formatErrorChain } from "@keelson/types";
-import { UpdateConfigError } from "@keelson/update";
+import { checkFiles, UpdateConfigError } from "@keelson/update";
 import { Command } from "commander";
 import { CONFIG_DIRECTORIES, loadConfig, machineFacts } from "./config.ts";
 import { isSetting, SETTINGS, variableOf, withoutEmpty } from "./settings.ts";
@@ -19,6 +20,7 @@ Exit codes: 0 after SIGTERM or SIGINT, 1 after an error, 2 for an invalid comman
 interface Flags {
   readonly configDir?: readonly string[];
   readonly checkConfig?: boolean;
+  readonly checkFiles?: boolean;
 }
 
 process.stdout.on("error", () => process.exit());
@@ -47,6 +49,7 @@ async function main(): Promise<number> {
       (directory: string, before: readonly string[] | undefined) => [...(before ?? []), directory],
     )
     .option("--check-config", "validate the settings and exit")
+    .option("--check-files", "compare the files of the running version with its commit, and exit with 1 if they differ")
     .addHelpText("after", NOTES)
     .exitOverride()
     .allowExcessArguments(false)
@@ -59,6 +62,11 @@ async function main(): Promise<number> {
 }
 
 async function run(flags: Flags, env: Readonly<Record<string, string | undefined>>): Promise<number> {
+  if (flags.checkFiles === true) {
+    const problems = await checkFiles("/sysroot", await readFile("/proc/cmdline", "utf8"));
+    process.stdout.write(`${problems.join("\n") || "the files of the OS are intact"}\n`);
+    return problems.length === 0 ? 0 : EXIT.failed;
+  }
   const isLocal = flags.configDir === undefined;
   const config = loadConfig(env, machineFacts(), flags.configDir ?? CONFIG_DIRECTORIES, isLocal ? UPDATE_CONF : []);
   if (flags.checkConfig === true) {

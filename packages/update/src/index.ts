@@ -4,6 +4,7 @@ export { LocksmithLock, locksmithBoard, NO_BOARD, unsharedLock } from "./adapter
 export { type OstreePortsOptions, ostreePorts, readKeys } from "./adapters/ostree.ts";
 export { AgentApi, type ApiFacts } from "./api/server.ts";
 export { StatusFile } from "./api/status-file.ts";
+export { checkFiles } from "./check-files.ts";
 export type {
   Agent,
   AgentEvent,

@@ -8,8 +8,10 @@ import { assessMemory, assessRaid, parseCgroupMemory, parseMeminfo } from "../co
 import { releaseStatus } from "../release.ts";
 import { osVersion } from "../system.ts";
 import { type AgentName, createAgentProbe, describeAgent } from "./agents.ts";
+import { createDamageProbe } from "./damage.ts";
 import { createDiskProbe } from "./disks.ts";
 import { createNetworkMountProbe } from "./network-mounts.ts";
+import { createSmartProbe } from "./smart.ts";
 
 /** updated has one thread, which is busy for a while when it verifies a version. */
 const UPDATED_BUSY_MS = 120_000;
@@ -24,6 +26,8 @@ export function listHostProbes(
   if (!hasMtls) agents.push("etcd");
   return [
     createDiskProbe(),
+    createDamageProbe(),
+    createSmartProbe(),
     createNetworkMountProbe(),
     { name: "its mounts", look: () => report("MountMissing", describeMissingMounts(), 20_000) },
     { name: "its RAID arrays", look: () => assessRaid(readKernelFile("/proc/mdstat")) },

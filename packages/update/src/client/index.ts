@@ -9,6 +9,7 @@ export { updateProblem } from "../core/problem.ts";
 export type { StatusView } from "../core/status.ts";
 export { AgentApiError } from "../errors.ts";
 export { describeMissingMounts } from "../health/mounts.ts";
+export { describeDamagedFiles, FILES_REPORT } from "./damaged-files.ts";
 
 /** Default path of the agent's socket. */
 export const AGENT_SOCKET = "/run/keelson/updated.sock";

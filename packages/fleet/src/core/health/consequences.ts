@@ -26,6 +26,7 @@ const RULES: readonly Rule[] = [
     [...STORAGE, "MountUnresponsive", "MemoryPressure", "MachineLost", "ContainerNetworkBlocked"],
     haveSameMachine,
   ],
+  [["FilesystemDamaged"], ["ReadOnlyFilesystem"], (a, b) => haveSameMachine(a, b) && a.detail === b.detail],
   [["Unschedulable"], ["MachineLost"], always],
   [["NoQuorum"], ["AgentDown"], isOwnEtcd],
   [["NotReady", "MachineCertificate"], ["NoQuorum", "ClockSkew"], haveSameMachine],
