@@ -20,9 +20,11 @@ const EXCUSES: Readonly<Record<string, string>> = {
   "keelson-guard-mounts.service": "no daemon; marks mount points as immutable, on machines with data disks",
   "keelson-power-button@.service": "reads only the power button, without capabilities; a sandbox would slow each boot",
   "keelson-journal.service": "tests only, under the same condition; namespaces would slow every VM of a test",
+  "keelson-watchdog.service": "no daemon; loads one module, and a sandbox would slow each boot",
   "kubelet.service": "off until it is enabled; mounts the volumes of pods for the whole machine",
   "rkt-gc.service": "no daemon; frees networks by CNI plugins in the namespaces of PID 1, as root",
   "ssh.service": "its users may become root; without an SSH key or settings it does not run",
+  "updated.service": "gives up CAP_SYS_ADMIN and CAP_SETPCAP after one mount, before the program starts",
 };
 
 /** Measures each of Keelson's services with the `systemd-analyze security` of the image. */

@@ -50,7 +50,7 @@ describe.skipIf(reason !== undefined)("machines that only know names", () => {
       expect(Math.abs(Number(seconds) - Date.now() / 1_000)).toBeLessThan(300);
       expect(await show("time zone", "date +%Z")).toMatch(/^CES?T$/);
       const disks = "readlink -f /dev/disk/by-partlabel/root /dev/disk/by-partlabel/esp; cat /proc/mounts";
-      expect(await show("disks", disks)).toMatch(/^\/dev\/vdb4\n\/dev\/vdb2\n[\s\S]*^\/dev\/vdb4 \/sysroot /m);
+      expect(await show("disks", disks)).toMatch(/^\/dev\/vdb4\n\/dev\/vdb2\n[\s\S]*^\/dev\/vdb4 \/var /m);
     }
   });
 

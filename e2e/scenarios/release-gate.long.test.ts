@@ -62,7 +62,10 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
       "Fix CVE-2099-0003 with a sandbox.",
       addFile(
         "usr/lib/systemd/system/updated.service.d/sandbox.conf",
-        "[Service]\nReadOnlyPaths=/run/keelson/sysroot/ostree/repo/objects",
+        `[Service]
+Environment=OBJECTS=/run/keelson/sysroot/ostree/repo/objects
+ExecStart=
+ExecStart=/usr/lib/keelson/with-sysroot sh -c 'mount -n --bind -o ro $$OBJECTS $$OBJECTS && exec updated'`,
       ),
     );
     expect(await builder.stopped()).toMatch(/Stopped at gate: .* one more update: abandoned /);

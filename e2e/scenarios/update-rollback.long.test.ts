@@ -24,7 +24,7 @@ interface BadRelease {
 /** Returns the image's init with an endless wait before it mounts the root file system. */
 function hangingInit(): string {
   const init = readFileSync(`${ROOT}image/initramfs/init`, "utf8");
-  const at = init.search(/^if ! mount_root;/m);
+  const at = init.search(/^if .*! mount_root/m);
   if (at === -1) throw new Error("the line that mounts the root is not in image/initramfs/init: adapt this test");
   return `${init.slice(0, at)}busybox sleep 100000\n${init.slice(at)}`;
 }

@@ -28,7 +28,8 @@ it("reads a process whose name has brackets and spaces", () => {
 
 it("lists each disk once", () => {
   const lines = [
-    "/dev/vda4 /sysroot ext4 ro",
+    "deployment / overlay ro",
+    "/dev/vda4 /etc ext4 rw",
     "/dev/vda4 /var ext4 rw",
     "/dev/loop0 /layer erofs ro",
     "/dev/vdb /data xfs rw",
@@ -36,7 +37,7 @@ it("lists each disk once", () => {
   ];
   const mounts = lines
     .map((line) => line.split(" "))
-    .map(([device = "", mount = "", type = ""]) => ({ device, mount, type }));
+    .map(([device = "", mount = "", type = "", mode]) => ({ device, mount, type, isReadOnly: mode === "ro" }));
   expect(pickDisks(mounts).map(({ mount }) => mount)).toEqual(["/var", "/data"]);
 });
 

@@ -51,12 +51,15 @@ export function unitOfCgroup(text: string): string {
 type Mounted = Pick<Disk, "mount" | "device" | "type">;
 
 /** Returns one mount for each disk: the others are parts of it. People fill /var, so it stands for the system's disk. */
-export function pickDisks(mounts: readonly Mounted[]): Mounted[] {
-  const all = mounts.map(({ mount, device, type }) => ({ mount, device, type }));
-  const onDisks = all.filter(
-    ({ device, type, mount }) =>
-      (device.startsWith("/dev/") && type !== "erofs") || (mount === "/" && type === "overlay"),
-  );
+export function pickDisks(mounts: readonly (Mounted & { readonly isReadOnly?: boolean })[]): Mounted[] {
+  // A writable overlay is the disk of a container. The read-only one of Keelson OS is on the same disk as /var.
+  const onDisks = mounts
+    .filter(
+      ({ device, type, mount, isReadOnly }) =>
+        (device.startsWith("/dev/") && type !== "erofs") ||
+        (mount === "/" && type === "overlay" && isReadOnly !== true),
+    )
+    .map(({ mount, device, type }) => ({ mount, device, type }));
   return [...Map.groupBy(onDisks, ({ device }) => device).values()].flatMap(
     (mounts) => mounts.find(({ mount }) => mount === "/var") ?? mounts[0] ?? [],
   );

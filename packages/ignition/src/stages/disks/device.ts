@@ -57,7 +57,8 @@ function dataPartitionsOf(disk: string): readonly string[] {
 }
 
 function refuseSystemDisk({ name, path, sys }: Device): void {
-  const mounts = readMounts().filter((mount) => mount.path === "/" || mount.path === "/sysroot");
+  // On Keelson OS only /etc shows the disk, because the other two are overlays.
+  const mounts = readMounts().filter((mount) => ["/", "/etc", "/sysroot"].includes(mount.path));
   const system = new Set(mounts.flatMap((mount) => (mount.sys === undefined ? [] : disksOf(mount.sys))));
   const data = [...system].flatMap(dataPartitionsOf);
   const disk = backingDevicesOf(sys)

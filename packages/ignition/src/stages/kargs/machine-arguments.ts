@@ -3,12 +3,11 @@ import type { BootControl, BootStatus } from "@keelson/boot";
 import { type ArgumentChange, type ArgumentRules, argumentOf, PARTITION_NAMES } from "@keelson/boot/core";
 import { run } from "@keelson/host/command";
 import type { Sysroot } from "@keelson/ostree";
+import { mountSysroot } from "./writable-sysroot.ts";
 
 /** Mount point of `efi.mount`. */
 const ESP = "/efi";
 const BOOTLOG = `/dev/disk/by-partlabel/${PARTITION_NAMES.bootlog}`;
-/** The whole file system of the machine, writable. */
-const SYSROOT = "/run/keelson/sysroot";
 
 /** What rules change on a machine. */
 export interface ArgumentPreview {
@@ -27,8 +26,10 @@ export interface ArgumentPreview {
 export class MachineArguments implements AsyncDisposable {
   readonly #boot: BootControl;
   readonly #sysroot: Sysroot;
+  readonly #mount: Disposable | undefined;
 
-  constructor(boot: BootControl, sysroot: Sysroot) {
+  constructor(boot: BootControl, sysroot: Sysroot, mount?: Disposable) {
+    this.#mount = mount;
     this.#boot = boot;
     this.#sysroot = sysroot;
   }
@@ -42,10 +43,13 @@ export class MachineArguments implements AsyncDisposable {
     // Few configurations have kernel arguments.
     const [{ openBoot }, { openSysroot }] = await Promise.all([import("@keelson/boot"), import("@keelson/ostree")]);
     const boot = await openBoot({ esp: ESP, bootlog: BOOTLOG, cmdline });
-    return new MachineArguments(boot, await openSysroot(SYSROOT, { cmdline }));
+    using stack = new DisposableStack();
+    const sysroot = await openSysroot(stack.use(await mountSysroot()).path, { cmdline });
+    return new MachineArguments(boot, sysroot, stack.move());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    using _mount = this.#mount;
     await this.#sysroot[Symbol.asyncDispose]();
   }
 
