@@ -1678,6 +1678,12 @@ importers:
       '@keelson/types':
         specifier: workspace:*
         version: link:../types
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
     devDependencies:
       '@keelson/testkit':
         specifier: workspace:*

@@ -26,7 +26,8 @@ async function release(options: ReleaseOptions): Promise<void> {
   const record = join(directory.stage, "verification", version, verification.commit);
   await putFile(`${record}.json`, `${JSON.stringify(verification, undefined, 2)}\n`);
   await putFile(`${record}.txt`, `${verdict}\n`);
-  await buildParts({ ...options, version, stage: directory.stage, scratch: directory.scratch });
+  const { stage, scratch } = directory;
+  await buildParts({ ...options, version, stage, scratch, sumOf: (file) => directory.sumOf(file) });
   await directory.keepPublishedFiles();
   await writeRepository(directory, key, options.url);
   await directory.publish();

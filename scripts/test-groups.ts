@@ -86,6 +86,7 @@ const TABLE = {
   "release-gate-agent": { files: e2e("release-gate.long"), only: GATE_AGENT },
   "release-hold": { files: e2e("release-gate.long"), only: GATE_HOLD },
   "release-story": { files: e2e("release-story.long") },
+  "rented-server": { files: e2e("rented-server.long") },
   restic: {
     files: ["packages/volumes/test/restic/tasks.long.test.ts", "packages/volumes/test/restic/log.long.test.ts"],
   },

@@ -1,6 +1,7 @@
 import { cp, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
+import type { OwnRelease } from "../../packages/install/src/remote/index.ts";
 import { VERSION } from "../../packages/types/src/version.ts";
 import { builtins, pageFiles, threads, withoutProtoLoader } from "../bundle-plugins.ts";
 import { ROOT } from "../lib.ts";
@@ -68,8 +69,11 @@ await import("../dist/polyfills.js");
 await import("../dist/${name}.js");
 `;
 
-/** Writes the folder of the client package: fleetctl, and the commands of osctl that work over the network. */
-export async function stageClient(directory: string): Promise<StagedPackage> {
+/**
+ * Writes the folder of the client package: fleetctl, and the commands of osctl that work over the network.
+ * @param release the Keelson OS that `osctl install --ssh` uses by default
+ */
+export async function stageClient(directory: string, release?: OwnRelease): Promise<StagedPackage> {
   const { metafile } = await build({
     ...OPTIONS,
     entryPoints: PROGRAMS,
@@ -101,6 +105,7 @@ export async function stageClient(directory: string): Promise<StagedPackage> {
     bin: Object.fromEntries(bin),
   };
   await writeFile(join(directory, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+  if (release !== undefined) await writeFile(join(directory, "release.json"), `${JSON.stringify(release, null, 2)}\n`);
   await cp(join(ROOT, "packaging/client/README.md"), join(directory, "README.md"));
   await cp(join(ROOT, "LICENSE"), join(directory, "LICENSE"));
   await writeFile(join(directory, "THIRD-PARTY-LICENSES"), await licensesOf(metafile));

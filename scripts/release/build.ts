@@ -8,6 +8,8 @@ export interface Build extends ReleaseOptions {
   readonly stage: string;
   /** The directory for intermediate files. */
   readonly scratch: string;
+  /** Returns the SHA-256 that a file of the release will have, or undefined if there is no such file yet. */
+  readonly sumOf: (file: string) => Promise<string | undefined>;
 }
 
 /** Runs a build tool, and shows its output as progress. */

@@ -64,6 +64,12 @@ export class ReleaseDirectory implements AsyncDisposable {
     return directory;
   }
 
+  /** Returns the checksum of a file with a version in its path: the signed one if it is published, since it then stays as it is. */
+  async sumOf(file: string): Promise<string | undefined> {
+    const staged = join(this.stage, file);
+    return this.#published.get(file) ?? (existsSync(staged) ? await sha256(staged) : undefined);
+  }
+
   /** Removes the files from the stage that an earlier run has already published for this version. */
   async keepPublishedFiles(): Promise<void> {
     for (const file of await listFiles(this.stage)) {

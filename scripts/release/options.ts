@@ -18,6 +18,7 @@ export const USAGE = `Usage: npm run release -- --url URL --key FILE [OPTION...]
   --version VERSION  the version of the packages and images (default: from package.json and git)
   --arch LIST        the architectures of the Debian packages (default: amd64,arm64)
   --public-key FILE  a public key of osctl key, with which the images verify OS updates
+  --update-server URL  where you publish those updates; machines that are installed over SSH follow it
   --update-node      use the newest release of Node instead of the pinned one
   --require-verified refuse a commit that has not passed all parts of npm run verify
 
@@ -41,6 +42,7 @@ export interface ReleaseOptions {
   /** Names of the Debian packages to build. */
   readonly debs: readonly string[];
   readonly updateKeys: readonly string[];
+  readonly updateServer: string | undefined;
   readonly updatesNode: boolean;
   readonly requiresVerified: boolean;
 }
@@ -58,10 +60,13 @@ export function parseOptions(args: string[]): ReleaseOptions {
     throw new FlagError("--version must look like 1.2.0, or like 1.2.0~rc1 for a prerelease");
   if (values["update-node"] && names.includes("arm64-disk"))
     throw new FlagError("--update-node does not support arm64-disk");
+  const updateServer = values["update-server"];
+  if (updateServer !== undefined && values["public-key"] === undefined)
+    throw new FlagError("--update-server needs --public-key, with which machines verify its updates");
   // npm runs scripts in the root of the clone, wherever the user is.
   const locate = (path: string) => resolve(process.env["INIT_CWD"] ?? ".", path);
   return {
-    url: parseUrl(values.url),
+    url: parseUrl("--url", values.url),
     output: locate(values.output),
     keyFile: values.key === undefined ? undefined : locate(values.key),
     otherKeyFile: values["other-key"] === undefined ? undefined : locate(values["other-key"]),
@@ -70,6 +75,7 @@ export function parseOptions(args: string[]): ReleaseOptions {
     parts: new Set(PARTS.filter((part) => names.includes(part))),
     debs: DEBS.filter((name) => names.includes("apt") || names.includes(name)),
     updateKeys: (values["public-key"] ?? []).map(locate),
+    updateServer: updateServer === undefined ? undefined : parseUrl("--update-server", updateServer),
     updatesNode: values["update-node"],
     requiresVerified: values["require-verified"],
   };
@@ -84,6 +90,7 @@ function parseFlags(args: string[]) {
     version: { type: "string" },
     arch: { type: "string", default: "amd64,arm64" },
     "public-key": { type: "string", multiple: true },
+    "update-server": { type: "string" },
     "update-node": { type: "boolean", default: false },
     "require-verified": { type: "boolean", default: false },
   } as const;
@@ -95,10 +102,10 @@ function parseFlags(args: string[]) {
 }
 
 /** Accepts only URLs that need no quoting, since the URL becomes part of shell commands. */
-function parseUrl(text: string): string {
+function parseUrl(flag: string, text: string): string {
   const url = URL.parse(text)?.href ?? "";
   if (/^https?:\/\/[\w.:[\]-]+\/[\w./~%+-]*$/.test(url)) return url.replace(/\/+$/, "");
   throw new FlagError(
-    "--url must be an address such as https://example.com/keelson, without a login, a query or special characters",
+    `${flag} must be an address such as https://example.com/keelson, without a login, a query or special characters`,
   );
 }

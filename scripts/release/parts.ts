@@ -1,9 +1,17 @@
 import { existsSync } from "node:fs";
-import { cp, mkdir, mkdtempDisposable, readdir } from "node:fs/promises";
+import { cp, mkdir, mkdtempDisposable, readdir, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { findProgram } from "../../packages/image-builder/src/host.ts";
 import { formatSbom, npmComponents, SBOM_FILE } from "../../packages/image-builder/src/sbom.ts";
+import {
+  LIVE_FLAVORS,
+  LIVE_MANIFEST,
+  type LiveFlavor,
+  liveFolderOf,
+  parseLiveManifest,
+} from "../../packages/install/src/remote/core/manifest.ts";
+import type { OwnRelease } from "../../packages/install/src/remote/index.ts";
 import { ROOT } from "../lib.ts";
 import { LIBRARIES } from "../libraries.ts";
 import { stageClient } from "../pack/client.ts";
@@ -16,8 +24,8 @@ import { buildSite } from "./site.ts";
 
 /** The flavors of Keelson OS, with the part that builds each one and the formats in which it is published. */
 const IMAGES = [
-  { part: "images", flavor: "vm", architecture: "amd64", formats: ["qcow2", "vmdk"] },
-  { part: "images", flavor: "metal", architecture: "amd64", formats: ["iso"] },
+  { part: "images", flavor: "vm", architecture: "amd64", formats: ["qcow2", "vmdk", "pxe"] },
+  { part: "images", flavor: "metal", architecture: "amd64", formats: ["iso", "pxe"] },
   { part: "arm64-disk", flavor: "arm64", architecture: "arm64", formats: ["qcow2"] },
 ] as const;
 
@@ -38,17 +46,20 @@ export function checkHost({ parts, updateKeys }: ReleaseOptions): void {
   for (const file of updateKeys) if (!existsSync(file)) throw new Error(`--public-key ${file} does not exist`);
 }
 
-/** Builds the chosen parts into the stage. The manual comes last, since it lists the downloads. */
+/** Builds the chosen parts into the stage. The client follows the images, whose checksums it contains, and the manual lists all downloads. */
 export async function buildParts(build: Build): Promise<void> {
   const { parts } = build;
   if (parts.has("examples")) await copyExamples(build);
-  if (parts.has("client")) {
-    const file = await packForNpm(await stageClient(join(build.scratch, "client")), build);
-    await cp(file, join(build.stage, "npm/keelson-client.tgz"));
-  }
   if (parts.has("libraries")) await buildLibraries(build);
   if (parts.has("archives") || build.debs.length > 0) await buildPackages(build);
   for (const image of IMAGES) if (parts.has(image.part)) await buildImage(image, build);
+  if (parts.has("client")) {
+    const file = await packForNpm(
+      await stageClient(join(build.scratch, "client"), await describeRelease(build)),
+      build,
+    );
+    await cp(file, join(build.stage, "npm/keelson-client.tgz"));
+  }
   if (parts.has("manual")) await buildSite(build);
 }
 
@@ -115,16 +126,33 @@ async function buildImage({ flavor, architecture, formats }: (typeof IMAGES)[num
     ...updateKeys.map((file) => `--public-key=${file}`),
   ]);
   for (const format of formats) {
-    const name = `keelson-${version}-${architecture}.${format}`;
-    await runTool([
-      ...osctl,
-      "image",
-      `--from=${built}`,
-      `--format=${format}`,
-      `--output=${join(stage, "images", version, name)}`,
-    ]);
-    await cp(join(built, "rootfs/usr/share/keelson", SBOM_FILE), join(stage, "sbom", version, `${name}.cdx.json`));
+    const isLive = format === "pxe" && flavor !== "arm64";
+    const path = isLive
+      ? liveFolderOf(version, flavor)
+      : `images/${version}/keelson-${version}-${architecture}.${format}`;
+    await runTool([...osctl, "image", `--from=${built}`, `--format=${format}`, `--output=${join(stage, path)}`]);
+    if (isLive) await addUpdateServer(join(stage, path, LIVE_MANIFEST), build);
+    await cp(
+      join(built, "rootfs/usr/share/keelson", SBOM_FILE),
+      join(stage, "sbom", version, `${basename(path)}.cdx.json`),
+    );
   }
+}
+
+/** Tells `osctl install --ssh` where the machines that it installs get their updates. */
+async function addUpdateServer(file: string, { updateServer }: Build): Promise<void> {
+  const manifest = parseLiveManifest(await readFile(file, "utf8"), file);
+  await putFile(file, `${JSON.stringify({ ...manifest, updateServer })}\n`);
+}
+
+/** Returns what the client needs to find and verify the live systems of this version, or undefined if there are none. */
+async function describeRelease({ url, version, sumOf }: Build): Promise<OwnRelease | undefined> {
+  const manifests: Partial<Record<LiveFlavor, string>> = {};
+  for (const flavor of LIVE_FLAVORS) {
+    const sum = await sumOf(`${liveFolderOf(version, flavor)}/${LIVE_MANIFEST}`);
+    if (sum !== undefined) manifests[flavor] = sum;
+  }
+  return Object.keys(manifests).length === 0 ? undefined : { url, version, manifests };
 }
 
 /** Returns the flags that `npm run dist` and `osctl build` have in common. */

@@ -1,6 +1,6 @@
 import { cp, mkdtempDisposable, readFile, stat, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { formatBytes } from "../../packages/cli/src/index.ts";
 import { readOptional } from "../../packages/host/src/optional.ts";
 import { ROOT } from "../lib.ts";
@@ -52,7 +52,7 @@ async function installGenerator(): Promise<void> {
 
 /** Lists the files of this version, since a web server may not show directories. */
 async function formatDownloads({ url, version, stage, output }: Build): Promise<string> {
-  const link = (path: string) => `[\`${basename(path)}\`](${url}/${path})`;
+  const link = (path: string) => `[\`${path.split(`/${version}/`).at(-1)}\`](${url}/${path})`;
   const lines = [
     "# Downloads\n",
     `These are the files of Keelson ${version}. [Packages](reference/packages.md) explains which ones you need, and how to`,

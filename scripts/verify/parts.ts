@@ -76,6 +76,7 @@ const LONG: readonly Part[] = [
   testing("etcd etcd-client scripts/pack/", { "npm-packages": 9 }),
   testing("trust tls admin-server admin-client apps/osctl/", { mtls: 7, "mtls-slips": 6, "mtls-timelines": 6 }),
   testing("install ignition image-builder image/", { installer: 22 }),
+  testing("install image/live/ apps/osctl/src/site/ scripts/pack/", { "rented-server": 16 }),
   testing(`${UPDATES} vm image/`, { "power-cut-update": 12 }),
   testing("ignition vm image/", { "power-cut-first-boot": 6 }),
   testing("etcd storage vm", { "power-cut-etcd": 7 }),

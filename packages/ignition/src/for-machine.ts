@@ -33,7 +33,8 @@ export function configForMachine(config: Config, report: Report, image: ImageCon
   return adapted;
 }
 
-function embeddedFiles({ storage }: Config): EmbeddedFiles {
+/** Returns the files and links of a configuration by their paths, with the texts that it contains itself. */
+export function embeddedFiles({ storage }: Config): EmbeddedFiles {
   const gunzip = (content: Uint8Array) => gunzipSync(content, { maxOutputLength: TEXT_BYTES_MAX });
   const read = (file: ConfigFile) =>
     (file.contents.source ?? "").length > TEXT_BYTES_MAX ? undefined : textOf(file, gunzip, new Report());

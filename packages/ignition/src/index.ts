@@ -1,3 +1,4 @@
+export { cloudNetworkFiles } from "./core/adapt/cloud-network.ts";
 export { type LocalEntry, type LocalFiles, noLocalFiles } from "./core/butane/local-files.ts";
 export type { TranslateOptions } from "./core/butane/translate.ts";
 export { formatConfig, type ReadResult, readConfig } from "./core/config.ts";
@@ -15,7 +16,7 @@ export { type Finding, formatFinding, type Place, type Position, Report } from "
 export type { Config } from "./core/schema.ts";
 export { listDevices } from "./devices.ts";
 export { FilesDirectory } from "./files-directory.ts";
-export { configForMachine, wholeConfig } from "./for-machine.ts";
+export { configForMachine, embeddedFiles, wholeConfig } from "./for-machine.ts";
 export { readImageContents } from "./image-contents.ts";
 export { type ConfigureOptions, configureMachine } from "./machine/configure.ts";
 export { syncWithCloud } from "./providers/check-in.ts";

@@ -15,9 +15,10 @@ import { Command, Option } from "commander";
 import { MACHINE_HELP } from "../help/machines.ts";
 import type { Io } from "../io.ts";
 import { hasTerminal, isConfirmed, printable } from "../terminal.ts";
+import { installRemotely, type RemoteInstallFlags, withRemoteOptions } from "./install-remote.ts";
 import { readMachineFile } from "./machine-file.ts";
 
-interface InstallFlags {
+interface InstallFlags extends RemoteInstallFlags {
   readonly config?: string | false;
   readonly keep?: readonly string[];
   readonly image: string;
@@ -37,7 +38,7 @@ export function keepOption(): Option {
 }
 
 export function installCommand(io: Io): Command {
-  return describeCommand(new Command("install"), MACHINE_HELP.install)
+  const command = describeCommand(new Command("install"), MACHINE_HELP.install)
     .argument(
       "[disk]",
       "a device path, 'any', or conditions on size, model, serial and transport; exactly one disk must match",
@@ -55,10 +56,11 @@ export function installCommand(io: Io): Command {
     )
     .option("-y, --yes", "do not ask for confirmation")
     .option("--dry-run", "show the plan without changing the disk")
-    .addOption(new Option("--volume-id <id>", "id of the ESP; refuses if a disk has it").hideHelp())
-    .action((choice: string | undefined, flags: InstallFlags) =>
-      choice === undefined ? printDisks(io, flags) : installOn(choice, flags, io),
-    );
+    .addOption(new Option("--volume-id <id>", "id of the ESP; refuses if a disk has it").hideHelp());
+  return withRemoteOptions(command).action((choice: string | undefined, flags: InstallFlags) => {
+    if (flags.ssh !== undefined) return installRemotely(command.args, flags, io);
+    return choice === undefined ? printDisks(io, flags) : installOn(choice, flags, io);
+  });
 }
 
 async function printDisks(io: Io, flags: InstallFlags): Promise<void> {

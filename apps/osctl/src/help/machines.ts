@@ -1,5 +1,21 @@
 import type { CommandHelp } from "@keelson/cli";
 
+const OVER_SSH = `With --ssh, it replaces the Linux on a rented server with a machine of your cluster, and keeps the
+      server's network settings. It changes no disk until the new kernel has reached the network. If the connection
+      is lost, repeat the command to pick the installation up again.`;
+
+/** The help text of the client package's `osctl install`. */
+export const REMOTE_INSTALL_HELP: CommandHelp = {
+  summary: "install Keelson OS on a server, over SSH",
+  description: `Installs Keelson OS. The command shows what it will erase, and asks for confirmation first.
+
+      ${OVER_SSH}`,
+  examples: [
+    "osctl install --ssh root@203.0.113.7 --machine m1",
+    "osctl install --ssh root@203.0.113.8 --machine m2 serial=S4X1 serial=S4X2",
+  ],
+};
+
 /** Help texts of the commands that control, configure and install machines. */
 export const MACHINE_HELP = {
   restart: {
@@ -83,17 +99,20 @@ export const MACHINE_HELP = {
     ],
   },
   install: {
-    summary: "install Keelson OS on a local disk",
+    summary: "install Keelson OS on a local disk, or on a server over SSH",
     description: `Installs Keelson OS on a disk of this machine, usually after you have booted it from the ISO or by
       PXE. All data on that disk is lost, except for the partitions that you name with --keep. The command shows its
       plan and asks for confirmation first.
 
-      Run it without arguments to list the disks.`,
+      Run it without arguments to list the disks.
+
+      ${OVER_SSH}`,
     examples: [
       "osctl install",
       "osctl install /dev/sda --config m1.ign",
       "osctl install 'size>100G,transport=nvme' --config http://HOST/m1.ign",
       "osctl install serial=S4X1 --config m1.bu --keep data",
+      "osctl install --ssh root@203.0.113.7 --machine m1",
     ],
   },
 } satisfies Record<string, CommandHelp>;

@@ -86,6 +86,31 @@ export async function bootstrapCluster(
   await backup?.follow(client);
 }
 
+/** Makes a member of one machine that is starting at one of these places. The first machine of a new cluster gets the CA. */
+export async function joinMachine(
+  io: Io,
+  client: AdminClient,
+  site: Site,
+  machine: SiteMachine,
+  places: readonly Address[],
+): Promise<void> {
+  const secret = (await site.tokenOf(machine.name))?.secret ?? "";
+  await sendCa(io, client, places, ({ key, proof }) => proof === firstProof(secret, key));
+  await until(io, async () => {
+    // With a token of osctl cluster add, it joins by itself, also where this computer cannot reach it.
+    if ((await client.cluster()).machines.some(({ name }) => name === machine.name)) return undefined;
+    const answers = await Promise.all(
+      places.map((place) => greet(client.profile, place, io.signal).catch(ignoreUnreachable)),
+    );
+    const waiting = answers.find((one) => one?.name === machine.name);
+    if (waiting === undefined) return `${machine.name} does not answer at ${places.map(formatAddress).join(", ")}`;
+    await admit(io, client, site, machine, waiting);
+    return undefined;
+  });
+  await untilReady(io, client, machine.name);
+  await client.addAliases();
+}
+
 /** Greets the machines at the given addresses, and those that are not among them at those that they had before. */
 async function search(io: Io, client: AdminClient, places: readonly Address[]) {
   const greetings = new Map<string, Greeted | undefined>();

@@ -99,6 +99,11 @@ export class Site {
     return this.#secret(`${name}.ign`);
   }
 
+  /** Returns the path of the key that unlocks an encrypted machine without its TPM. */
+  recoveryKeyFile(name: string): string {
+    return this.#secret(`${name}.recovery-key`);
+  }
+
   tokenFile(name: string): string {
     return this.#secret(`${name}.join`);
   }

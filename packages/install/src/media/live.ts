@@ -1,12 +1,14 @@
+import { hash } from "node:crypto";
 import { link, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { PARTITION_NAMES, SECTOR_BYTES } from "@keelson/boot/core";
-import { pathExists } from "@keelson/host/optional";
+import { listOptional, pathExists } from "@keelson/host/optional";
 import { imagePaths, readManifest } from "@keelson/image-builder";
 import { encodeCpio } from "@keelson/image-builder/cpio";
-import { compressInitrd, keyOf, makeDurably, readLiveParts } from "@keelson/image-builder/internal";
+import { compressInitrd, KEYS_DIRECTORY, keyOf, makeDurably, readLiveParts } from "@keelson/image-builder/internal";
 import { InstallError } from "../core/errors.ts";
+import { LIVE_MANIFEST, LIVE_PROTOCOL, type LiveManifest } from "../remote/core/manifest.ts";
 import { readPartitions } from "../table.ts";
 import { hostTool, type MediumOptions } from "./options.ts";
 
@@ -80,14 +82,41 @@ async function payloadOf({ image, log, signal }: MediumOptions): Promise<Buffer>
   return await readFile(join(directory, "payload"));
 }
 
-/** Writes a kernel, an initrd with the whole live system, and a script for iPXE. Returns their paths. */
+/** Writes a kernel, an initrd with the whole live system, a script for iPXE, and what `osctl install --ssh` needs to know. Returns their paths. */
 export async function writePxe(options: MediumOptions, work: string): Promise<string[]> {
   const { payload, initrd, kernelArguments } = await prepareLive(options);
-  const files = {
+  const system = {
     vmlinuz: await readFile(imagePaths(options.image).kernel),
     "initrd.img": Buffer.concat([initrd, encodeCpio([{ path: "live.img", mode: FILE, data: payload }])]),
+  };
+  const manifest = await describeLive(options, system, kernelArguments);
+  const files = {
+    ...system,
     "boot.ipxe": `#!ipxe\nkernel vmlinuz initrd=initrd.img ${kernelArguments.join(" ")} keelson.install\ninitrd initrd.img\nboot\n`,
+    ...(manifest && { [LIVE_MANIFEST]: `${JSON.stringify(manifest)}\n` }),
   };
   for (const [name, content] of Object.entries(files)) await writeFile(join(work, name), content);
   return Object.keys(files).map((name) => join(work, name));
+}
+
+/** Returns undefined for a version that cannot be installed over SSH, and for files that contain the secrets of one machine. */
+async function describeLive(
+  { image, config }: MediumOptions,
+  system: Readonly<Record<keyof LiveManifest["files"], Buffer>>,
+  kernelArguments: readonly string[],
+): Promise<LiveManifest | undefined> {
+  const { rootfs } = imagePaths(image);
+  const [{ version, flavor, commit }, parts] = [await readManifest(image), await readLiveParts(rootfs)];
+  if (parts === undefined || config !== undefined) return undefined;
+  const describe = (content: Buffer) => ({ bytes: content.length, sha256: hash("sha256", content) });
+  return {
+    protocol: LIVE_PROTOCOL,
+    version,
+    flavor: flavor === "metal" ? flavor : "vm",
+    commit,
+    kernelArguments: [...kernelArguments],
+    files: { vmlinuz: describe(system.vmlinuz), "initrd.img": describe(system["initrd.img"]) },
+    drivers: { all: [...parts.drivers.all], disks: [...parts.drivers.disks] },
+    updateKeys: await listOptional(join(rootfs, KEYS_DIRECTORY)),
+  };
 }

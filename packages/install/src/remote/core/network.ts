@@ -1,0 +1,219 @@
+import { cloudNetworkFiles } from "@keelson/ignition";
+import { KEPT_PREFIX, type Texts } from "./network-files.ts";
+import type { Link, Route, Survey } from "./survey.ts";
+
+const ETHERNET_MTU = 1_500;
+/** For the default route that DHCP might offer on an interface that has none now. It must not win. */
+const SPARE_METRIC = 4_096;
+/** The sections of cloud-init's network configuration, by the kind of an interface. */
+const SECTIONS: Readonly<Record<string, string>> = {
+  card: "ethernets",
+  bond: "bonds",
+  bridge: "bridges",
+  vlan: "vlans",
+};
+/** The names that cloud-init has for the options of a bond, by those of `ip`. */
+const BOND_OPTIONS = {
+  mode: "mode",
+  miimon: "mii-monitor-interval",
+  updelay: "up-delay",
+  downdelay: "down-delay",
+  ad_lacp_rate: "lacp-rate",
+  xmit_hash_policy: "transmit-hash-policy",
+  fail_over_mac: "fail-over-mac-policy",
+  primary: "primary",
+};
+/** Routes with these origins come back by themselves. */
+const AUTOMATIC = ["kernel", "dhcp", "ra", "redirect"];
+/** Name servers that run on the server itself: on loopback, and Tailscale's. */
+const LOCAL_RESOLVER = /^(?:127\.|::1$|0\.0\.0\.0$|100\.100\.100\.100$|fd7a:115c:a1e0::53$)/;
+
+type Running = Pick<Survey, "links" | "routes" | "hasRoutingRules" | "resolvers">;
+
+/** A route with one next hop. */
+interface Path extends Omit<Route, "nexthops" | "via"> {
+  readonly family: 4 | 6;
+}
+
+/** The network of a running system, as Keelson OS can have it. */
+export interface KeptNetwork {
+  /** Files for /etc/systemd/network. */
+  readonly files: Texts;
+  /** The names of the network cards that it uses. */
+  readonly cards: readonly string[];
+  /** All addresses of the kept interfaces, including leased ones. */
+  readonly addresses: readonly string[];
+  /** What has no translation, such as `the interface wg0`. */
+  readonly leftOut: readonly string[];
+}
+
+/** Translates the kernel's state, whatever has configured it, by way of cloud-init's version 2. */
+export function translateNetwork(running: Running): KeptNetwork {
+  const { links } = running;
+  const paths = ([4, 6] as const).flatMap((family) =>
+    running.routes[family].flatMap((route) => pathsOf(route, family)),
+  );
+  const addressed = links.filter((link) => addressesOf(link).length > 0);
+  const kept = [...new Set(addressed.flatMap((link) => stackOf(link, links)))];
+  const names = kept.map(({ ifname }) => ifname);
+  const own = kept.flatMap(addressesOf).map(({ local }) => local);
+  const uplink = paths.find(({ dst, dev = "" }) => dst === "default" && names.includes(dev))?.dev ?? names[0];
+  const leftOut = [
+    // Containers and their bridges go with the old system.
+    ...addressed
+      .filter((link) => !kept.includes(link) && !/^(?:bridge|veth)$/.test(kindOf(link)))
+      .map(({ ifname }) => `the interface ${ifname}`),
+    ...paths
+      .filter((path) => names.includes(path.dev ?? "") && !isFixed(path) && !isAutomatic(path))
+      .map(({ protocol }) => `the routes of ${protocol}`),
+    ...kept
+      .filter((link) => Number(link.linkinfo?.info_data?.["arp_interval"]) > 0)
+      .map(({ ifname }) => `the ARP monitoring of ${ifname}`),
+    ...(running.hasRoutingRules ? ["the rules and tables of policy routing"] : []),
+  ];
+  const config: Record<string, Record<string, object>> = {};
+  for (const link of kept) {
+    const ownPaths = paths.filter(({ dev }) => dev === link.ifname);
+    const fields = {
+      ...deviceOf(link, kept),
+      ...addressingOf(link, ownPaths),
+      ...(link.ifname === uplink && { nameservers: nameServersOf(running.resolvers, own) }),
+    };
+    (config[SECTIONS[kindOf(link)] ?? ""] ??= {})[link.ifname] = fields;
+  }
+  const files = cloudNetworkFiles(JSON.stringify({ version: 2, ...config }), (note) => leftOut.push(note));
+  return {
+    files: Object.fromEntries(files.map(({ name, text }) => [name.replace(/^\d+-/, KEPT_PREFIX), text])),
+    cards: kept.filter((link) => kindOf(link) === "card").map(({ ifname }) => ifname),
+    addresses: own,
+    leftOut: [...new Set(leftOut)],
+  };
+}
+
+const kindOf = (link: Link): string => link.linkinfo?.info_kind ?? (link.link_type === "ether" ? "card" : "other");
+
+const addressesOf = (link: Link) => link.addr_info.filter(({ scope }) => scope === "global" || scope === "site");
+
+const isAutomatic = ({ protocol = "", expires }: Path): boolean =>
+  AUTOMATIC.includes(protocol) || expires !== undefined;
+
+/** `ip` does not print the origin `boot`, which routes have unless their program names another. */
+const isFixed = (path: Path): boolean => !isAutomatic(path) && ["boot", "static"].includes(path.protocol ?? "boot");
+
+/** A bond gives its own address to its cards. */
+export const permanentMacOf = (link: Link): string | undefined =>
+  link.permaddr ?? link.linkinfo?.info_slave_data?.perm_hwaddr ?? link.address;
+
+function pathsOf({ nexthops, ...route }: Route, family: 4 | 6): Path[] {
+  return (nexthops ?? [route]).map(({ dev, gateway, via, flags }) => ({
+    ...route,
+    family,
+    dev,
+    flags,
+    gateway: gateway ?? via?.host,
+  }));
+}
+
+/** Returns an interface and all that it is built on, or nothing if no network card is among them. */
+function stackOf(link: Link, links: readonly Link[]): Link[] {
+  const kind = kindOf(link);
+  if (kind === "card") return [link];
+  if (SECTIONS[kind] === undefined) return [];
+  const lower = links.filter(({ ifname, master }) => (kind === "vlan" ? ifname === link.link : master === link.ifname));
+  const below = lower.flatMap((each) => stackOf(each, links));
+  return below.length === 0 ? [] : [link, ...below];
+}
+
+/** Returns how to find or create an interface. Providers filter by MAC address, so each keeps the one that it has. */
+function deviceOf(link: Link, kept: readonly Link[]): object {
+  const data = link.linkinfo?.info_data ?? {};
+  const parent = kept.find(({ ifname }) => ifname === link.link);
+  const mtu = link.mtu === ETHERNET_MTU && (parent?.mtu ?? ETHERNET_MTU) === ETHERNET_MTU ? undefined : link.mtu;
+  const macaddress = /^[\da-f:]+$/.exec(link.address ?? "")?.[0];
+  const interfaces = kept.filter(({ master }) => master === link.ifname).map(({ ifname }) => ifname);
+  switch (kindOf(link)) {
+    case "bond": {
+      const options = Object.entries(BOND_OPTIONS).filter(([key]) =>
+        /^[\w.+-]+$/.test(`${(data[key] as string) || ""}`),
+      );
+      const parameters = Object.fromEntries(options.map(([key, name]) => [name, data[key]]));
+      return { mtu, macaddress, interfaces, parameters };
+    }
+    case "bridge":
+      return { mtu, macaddress, interfaces, parameters: { stp: Number(data["stp_state"]) > 0 } };
+    case "vlan":
+      return { mtu, id: Number(data["id"]), link: link.link, ...(macaddress !== parent?.address && { macaddress }) };
+    default: {
+      const permanent = permanentMacOf(link);
+      const isInBond = kept.some((each) => each.ifname === link.master && kindOf(each) === "bond");
+      return { mtu, match: { macaddress: permanent }, ...(macaddress !== permanent && !isInBond && { macaddress }) };
+    }
+  }
+}
+
+/** Returns the addresses and routes of an interface. What was leased or announced stays so. */
+function addressingOf(link: Link, paths: readonly Path[]): object {
+  const ofDhcp = paths.filter(({ family, protocol }) => family === 4 && protocol === "dhcp");
+  const all = addressesOf(link);
+  const fixed = all.filter(
+    ({ local, dynamic }) => dynamic !== true && !ofDhcp.some(({ prefsrc }) => prefsrc === local),
+  );
+  const isLeased = (wanted: string) => all.some((each) => each.family === wanted && !fixed.includes(each));
+  const dhcp4 = isLeased("inet");
+  const leasedDefault = dhcp4 ? paths.find(({ family, dst }) => family === 4 && dst === "default") : undefined;
+  // dhclient does not mark its routes.
+  const isOfDhclient = ({ family, dst, protocol }: Path) =>
+    dhcp4 &&
+    ofDhcp.length === 0 &&
+    family === 4 &&
+    protocol === undefined &&
+    ["default", leasedDefault?.gateway].includes(dst);
+  const routes = paths.filter((path) => isFixed(path) && !isOfDhclient(path));
+  // Hetzner's switches drop what is sent directly to a neighbour, so a route overrides the subnet. Which of the two wins depends on their order.
+  const isOverridden = (host: string, bits: number) =>
+    routes.some(({ family, dst, gateway }) => family === 4 && gateway !== undefined && dst === subnetOf(host, bits));
+  return {
+    dhcp4,
+    ...(dhcp4 && {
+      // The live system and the installed one have different machine IDs.
+      "dhcp-identifier": "mac",
+      "dhcp4-overrides": { "route-metric": leasedDefault === undefined ? SPARE_METRIC : (leasedDefault.metric ?? 0) },
+    }),
+    "accept-ra":
+      isLeased("inet6") || paths.some((path) => path.family === 6 && path.dst === "default" && isAutomatic(path)),
+    addresses: fixed.map(({ family, local, address: peer, prefixlen }) =>
+      peer !== undefined || isOverridden(local, prefixlen)
+        ? `${local}/${family === "inet" ? 32 : 128}`
+        : `${local}/${prefixlen}`,
+    ),
+    routes: [
+      ...fixed.flatMap(({ address: peer, prefixlen }) => (peer === undefined ? [] : { to: `${peer}/${prefixlen}` })),
+      ...routes.map(({ family, dst, gateway, metric, flags }) => ({
+        to: dst !== "default" ? dst : family === 4 ? "0.0.0.0/0" : "::/0",
+        via: gateway,
+        metric,
+        "on-link": flags.includes("onlink"),
+      })),
+    ],
+  };
+}
+
+/** Returns the subnet of an IPv4 address, as `ip route` prints it. */
+function subnetOf(host: string, bits: number): string {
+  const number = host.split(".").reduce((sum, part) => sum * 256 + Number(part), 0);
+  const first = number - (number % 2 ** (32 - bits));
+  return `${[24, 16, 8, 0].map((shift) => (first >>> shift) & 255).join(".")}/${bits}`;
+}
+
+/** Returns the name servers and search domains of the first file that names a server outside this machine. */
+function nameServersOf(resolvers: readonly string[], own: readonly string[]): object {
+  for (const text of resolvers) {
+    const addresses = Array.from(
+      text.matchAll(/^nameserver[ \t]+([\da-f.:]+)/gim),
+      ([, address = ""]) => address,
+    ).filter((address) => !LOCAL_RESOLVER.test(address) && !own.includes(address));
+    const search = /^(?:search|domain)[ \t]+(.*)/m.exec(text)?.[1]?.split(/\s+/) ?? [];
+    if (addresses.length > 0) return { addresses, search: search.filter((name) => /^\w[\w.-]*$/.test(name)) };
+  }
+  return {};
+}

@@ -1,0 +1,41 @@
+/**
+ * Prints what `core/survey.ts` reads, and changes nothing. It runs as root on any Linux, so it needs no more than sh, ip and lsblk.
+ * `$0` is the value of SSH_CONNECTION, which sudo does not pass on.
+ */
+export const SURVEY_SCRIPT = String.raw`
+exec 2>/dev/null
+part() { printf '\n@keelson %s\n' "$1"; }
+driver_of() {
+  at=$(readlink -f "$1/device")
+  while [ "$(dirname "$at")" != / ] && [ -d "$at" ]; do
+    name=$(basename "$(readlink "$at/driver/module" || readlink "$at/driver")")
+    case $name in '' | sd | sd_mod) at=$(dirname "$at") ;; *) break ;; esac
+  done
+  [ -e "$1/device" ] && echo "$(basename "$1") $name"
+}
+part connection; echo "$0"
+part architecture; uname -m
+part system; (. /etc/os-release; echo "$ID"; echo "$PRETTY_NAME")
+part machine-id; cat /etc/machine-id
+part container; systemd-detect-virt --container || ls -d /.dockerenv /run/.containerenv /run/systemd/container /proc/user_beancounters
+part hypervisor; grep -ow -m 1 hypervisor /proc/cpuinfo
+part lockdown; cat /sys/kernel/security/lockdown
+part kexec-disabled; cat /proc/sys/kernel/kexec_load_disabled
+part kexec-programs; command -v perl; command -v kexec
+part tpm; ls -d /dev/tpmrm[0-9]* /sys/firmware/acpi/tables/TPM2
+part memory; cat /proc/meminfo
+part temporary; stat -f -c '%T %a %S' /var/tmp
+part volumes; ls -A /var/lib/rkt/volumes | grep -vx .units; ls -d /var/lib/rkt/volumes/.units/*/*
+part links; ip -d -j address
+part routes4; ip -4 -j route
+part routes6; ip -6 -j route
+part rules; ip -4 rule; ip -6 rule
+for file in /etc/resolv.conf /run/systemd/resolve/resolv.conf /run/NetworkManager/no-stub-resolv.conf /run/dnsmasq/resolv.conf; do
+  part resolver; cat $file
+done
+columns=NAME,KNAME,TYPE,SIZE,MODEL,SERIAL,TRAN,RO,LOG-SEC,MOUNTPOINT,FSTYPE,UUID,LABEL
+part disks; udevadm settle --timeout=30; lsblk --json --bytes --output $columns,FSUSED,PTUUID || lsblk --json --bytes --output $columns
+part aliases; for link in /dev/disk/by-id/* /dev/disk/by-path/*; do [ -L "$link" ] && echo "$link $(readlink -f "$link")"; done
+part drivers; for device in /sys/class/net/* /sys/block/*; do name=; driver_of "$device"; done
+part end
+`;
