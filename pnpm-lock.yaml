@@ -1685,6 +1685,9 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
     devDependencies:
+      '@keelson/linux':
+        specifier: workspace:*
+        version: link:../linux
       '@keelson/testkit':
         specifier: workspace:*
         version: link:../testkit

@@ -110,7 +110,10 @@ ${prepare}`,
     ];
     const argv = [
       ...(lan === undefined ? [] : ["nsenter", `--net=/run/netns/${lan.namespace}`]),
-      ...["setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64"],
+      "setpriv",
+      "--pdeathsig",
+      "KILL",
+      "qemu-system-x86_64",
       ...qemuArguments({
         ...vm,
         disk: undefined,

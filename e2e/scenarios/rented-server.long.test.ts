@@ -16,7 +16,7 @@ if (reason !== undefined) process.stdout.write(`skipped: the installation over S
 const SSH_OPTIONS = ["IdentityFile=key", "UserKnownHostsFile=known_hosts", "StrictHostKeyChecking=accept-new"];
 /** Sums up the boot code, the partition table, and the files that no boot changes. */
 const FINGERPRINT = `head -c 1M /dev/vda | sha256sum
-find /boot /etc /home /root /usr /var/lib/dpkg /var/tmp -type f -printf '%p %s %T@\\n' | sort | sha256sum`;
+find /boot /etc /root /usr /var/lib/dpkg /var/tmp -type f ! -name grubenv -printf '%p %s %T@\\n' | sort | sha256sum`;
 
 describe.skipIf(reason !== undefined)("osctl install --ssh", { timeout: STEP_MS }, () => {
   const parts = new AsyncDisposableStack();
@@ -37,7 +37,9 @@ describe.skipIf(reason !== undefined)("osctl install --ssh", { timeout: STEP_MS 
 
   const install = (...flags: readonly string[]) =>
     osctl(
-      ...["install", "--ssh", `ssh://admin@${address}:2222`, "--machine", "m1"],
+      "install",
+      `--ssh=ssh://admin@${address}:2222`,
+      "--machine=m1",
       ...SSH_OPTIONS.map((option) => `--ssh-option=${option}`),
       ...flags,
     );

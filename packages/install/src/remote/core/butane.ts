@@ -2,6 +2,8 @@ import { isMap, isSeq, parseDocument, Scalar } from "yaml";
 import { InstallError } from "../../core/errors.ts";
 import type { Texts } from "./network-files.ts";
 
+const NOTHING: readonly unknown[] = [undefined, null, "", "~", "null"];
+
 /** Changes to `storage.files` of a Butane file. */
 export interface FileChanges {
   /** The paths of the entries to remove. */
@@ -14,9 +16,10 @@ export interface FileChanges {
 export function changeButane(text: string, { remove, put }: FileChanges, name: string): string {
   const paths = [...remove, ...Object.keys(put)];
   if (paths.length === 0) return text;
-  const document = parseDocument(text);
+  // This schema reads every value as text. Another would write the mode 0600 as 600.
+  const document = parseDocument(text, { schema: "failsafe" });
   for (const [path, empty] of [[["storage"], {}] as const, [["storage", "files"], []] as const])
-    if ((document.getIn(path) ?? undefined) === undefined) document.setIn(path, document.createNode(empty));
+    if (NOTHING.includes(document.getIn(path))) document.setIn(path, document.createNode(empty));
   const files = document.getIn(["storage", "files"]);
   if (!isSeq(files))
     throw new InstallError(`cannot add the server's settings to ${name}: make storage.files a plain list`);
