@@ -53,8 +53,7 @@ const EMULATED_CPU = "qemu64,+rdrand,+ssse3,+sse4.1,+sse4.2,+popcnt,+cx16";
 const EMULATED_KERNEL = [
   "mitigations=off",
   "norandmaps",
-  "lsm=landlock,yama",
-  "audit=0",
+  "lsm=landlock,yama,apparmor",
   "nowatchdog",
   "no_timer_check",
   "cryptomgr.notests",
