@@ -62,6 +62,13 @@ if [ -n "$($compose ps --quiet)" ]; then docker logs "$($compose ps --quiet)" 2>
     },
   },
   {
+    // Entrypoints do this with the variable PUID. It would fail in a user namespace, which is one reason why services have none by default.
+    name: "large-user-id",
+    compose: `services: { web: ${idle("volumes: [data:/data]")} }\nvolumes: { data: }`,
+    script: `up; inside web 'chown 100000 /data; echo big:x:100000:0::/:/bin/sh >>/etc/passwd; su big -c "touch /data/a"; stat -c %u /data/a'`,
+    prints: "100000",
+  },
+  {
     name: "shared-processes",
     compose: `services: { db: ${idle("user: root")}, web: { image: box, command: sleep 3600, stop_signal: SIGKILL, pid: "service:db" } }`,
     script: "up; echo started",
