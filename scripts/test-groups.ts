@@ -26,6 +26,8 @@ const TABLE = {
   clouds: { files: e2e("clouds.long") },
   "cluster-images": { files: e2e("cluster-images.long") },
   conditions: { files: e2e("conditions.long") },
+  confinement: { files: e2e("confinement.long") },
+  "confinement-debian": { files: e2e("confinement-debian.long") },
   contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
   database: { files: e2e("database.long") },
   "debian-cluster": { files: e2e("installed-containers.long", "debian-cluster.long") },

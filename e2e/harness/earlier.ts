@@ -2,6 +2,7 @@ import { mkdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { run } from "@keelson/host/command";
 import { defaultCacheDir } from "@keelson/image-builder";
+import { kernelArguments } from "./named-cluster.ts";
 import { ROOT } from "./tools.ts";
 
 /** A folder with a clone of an earlier release, or its commit. */
@@ -31,4 +32,48 @@ export async function buildEarlierPackages(release: string, output: string, name
   const script = `node scripts/bootstrap.mjs install
     DPKG_DEB_COMPRESSOR_LEVEL=0 node_modules/node/bin/node scripts/dist.ts "$@"`;
   await prepareClone(release, ["sh", "-ec", script, "sh", `--output=${output}`, ...names]);
+}
+
+/** The versions of an update server: 1.0.0 is an earlier release, built and published by its own osctl, and 2.0.0 is this one. */
+export class EarlierStream {
+  /** The directory for the update server. */
+  readonly served: string;
+  /** The directory with the disk of 1.0.0. */
+  readonly image: string;
+  readonly #work: string;
+
+  private constructor(work: string) {
+    this.#work = work;
+    this.served = join(work, "served");
+    this.image = join(work, "image");
+  }
+
+  /** Publishes 1.0.0 from a clone of the earlier release. `work` is an empty directory. */
+  static async create(clone: string, work: string): Promise<EarlierStream> {
+    const stream = new EarlierStream(work);
+    await stream.#osctl(ROOT, "key", "release.key");
+    const built = await stream.#osctl(clone, "build", "--output", stream.image, ...stream.#describe("1.0.0"));
+    const { commit } = JSON.parse(built) as { readonly commit: string };
+    await stream.#publish(clone, "1.0.0", "--commit", commit);
+    return stream;
+  }
+
+  /** Publishes this clone as 2.0.0. */
+  async publishCurrent(): Promise<void> {
+    await this.#publish(ROOT, "2.0.0");
+  }
+
+  async #publish(clone: string, version: string, ...flags: readonly string[]): Promise<void> {
+    const key = join(this.#work, "release.key");
+    await this.#osctl(clone, "publish", "--repo", this.served, "--key", key, ...this.#describe(version), ...flags);
+  }
+
+  #describe(version: string): string[] {
+    const key = join(this.#work, "release.key.pub");
+    return ["--version", version, "--trust", key, "--kernel-arguments", kernelArguments(), "--json"];
+  }
+
+  async #osctl(clone: string, ...args: readonly string[]): Promise<string> {
+    return (await run([join(clone, "bin/osctl"), ...args], { cwd: this.#work, timeoutMs: 1_200_000 })).stdout;
+  }
 }

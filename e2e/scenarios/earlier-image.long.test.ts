@@ -1,16 +1,13 @@
 import { join } from "node:path";
 import { waitFor } from "@keelson/cluster";
 import { probeAcceleration } from "@keelson/cluster/qemu";
-import { run } from "@keelson/host/command";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
-import { EARLIER, earlierClone } from "../harness/earlier.ts";
+import { EARLIER, EarlierStream, earlierClone } from "../harness/earlier.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { Lan, whyNoLan } from "../harness/lan.ts";
 import { prepareLanMachine } from "../harness/lan-machine.ts";
-import { kernelArguments } from "../harness/named-cluster.ts";
 import { Timeline } from "../harness/timeline.ts";
-import { ROOT } from "../harness/tools.ts";
 import { UpdateServerProcess } from "../harness/update-server.ts";
 
 const reason =
@@ -38,20 +35,11 @@ it.skipIf(reason !== undefined)(
     const timeline = new Timeline();
     const earlier = await earlierClone(EARLIER ?? "");
     await using work = await tempDir("earlier");
-    const osctl = async (checkout: string, ...args: readonly string[]) => {
-      const argv = [join(checkout, "bin/osctl"), ...args] as const;
-      return (await run([argv[0], ...args], { cwd: work.path, timeoutMs: 1_200_000 })).stdout;
-    };
-    await osctl(ROOT, "key", "release.key");
-    const common = ["--trust", work.join("release.key.pub"), "--kernel-arguments", kernelArguments()];
-    const publish = ["publish", "--repo", work.join("served"), "--key", work.join("release.key"), "--json"];
-    const image = work.join("image");
-    const built = await osctl(earlier, "build", "--version", "1.0.0", "--output", image, "--json", ...common);
-    const { commit } = JSON.parse(built) as { readonly commit: string };
-    await osctl(earlier, ...publish, "--version", "1.0.0", "--commit", commit, ...common);
+    const stream = await EarlierStream.create(earlier, work.path);
+    const { image } = stream;
     timeline.add("harness", "published the earlier version");
 
-    await using server = await UpdateServerProcess.start(work.join("served"));
+    await using server = await UpdateServerProcess.start(stream.served);
     await using lan = await Lan.create(["m1"], { updates: server.port });
     const machine = await prepareLanMachine({
       name: "m1",
@@ -75,7 +63,7 @@ it.skipIf(reason !== undefined)(
           { timeoutMs, everyMs: 1_000 },
         );
       await eventually("etcd keeps a key", "etcdctl put kept yes");
-      await osctl(ROOT, ...publish, "--version", "2.0.0", ...common);
+      await stream.publishCurrent();
       timeline.add("harness", "published this version");
       const isNew = `. /usr/lib/os-release && [ "$IMAGE_VERSION" = 2.0.0 ] && [ ! -e /run/keelson/trial ]`;
       await eventually("runs this version", isNew, 1_800_000);

@@ -103,6 +103,9 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
     await client.call(runtime.updateContainerResources, { containerId, linux: { cpuQuota: 200_000n } });
     const limits = "cd /sys/fs/cgroup; busybox cat cpu.max memory.max /proc/sys/kernel/shm_rmid_forced";
     expect(await client.exec(containerId, limits)).toBe("200000 100000\n16777216\n1");
+    expect(await client.exec(containerId, "busybox cat /proc/1/attr/current /proc/self/attr/current")).toBe(
+      "keelson-container (enforce)\nkeelson-container (enforce)",
+    );
     const { stats } = await client.call(runtime.containerStats, { containerId });
     expect(stats?.memory?.workingSetBytes?.value).toBeGreaterThan(0);
     await sh(`: >/run/crid/${sandbox}/shm/go`);

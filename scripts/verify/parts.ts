@@ -82,6 +82,7 @@ const LONG: readonly Part[] = [
   testing("etcd storage vm", { "power-cut-etcd": 7 }),
   testing(`${UPDATES} image/`, { "rollback-bios": 15, "rollback-uefi": 12 }),
   testing(`${UPDATES} ${SERVICES} locksmith proxy etcd image/`, { "services-update": 6 }, ALONE),
+  testing(`${UPDATES} pods image/`, { confinement: 12 }),
   testing("release image-builder apps/update-server/", { "release-gate": 24 }),
   testing("cri apps/crid/ pods", { kubernetes: 12 }, ALONE),
 ].flat();
@@ -122,6 +123,7 @@ export const OUTSIDE: Readonly<Partial<Record<GroupName, string>>> = {
   "memory-hog": EMULATION,
   "one-vm": EMULATION,
   "release-faults": EMULATION,
+  "confinement-debian": VARIANT,
   "floating-address": VARIANT,
   "full-disk": VARIANT,
   "release-canary": VARIANT,

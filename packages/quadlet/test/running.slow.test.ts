@@ -188,7 +188,7 @@ HealthStartupCmd=sh show >startup\nHealthStartupInterval=100ms\nHealthCmd=sh sho
     await install({
       "player.container": "Network=none\nVolume=/srv/media:/media:rslave\nVolume=/srv/media:/private",
       "remote.container":
-        "Mount=type=bind,source=/srv/media,target=/media,bind-propagation=rshared\nAddCapability=SYS_ADMIN",
+        "Mount=type=bind,source=/srv/media,target=/media,bind-propagation=rshared\nAddCapability=SYS_ADMIN\nAppArmor=unconfined",
     });
     const before = (await machine.sh("findmnt -rno TARGET")).split("\n");
     const script = `systemctl start player remote; rkt exec player true; mount -t tmpfs t /srv/media/nas; touch /srv/media/nas/film

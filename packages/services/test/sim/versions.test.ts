@@ -51,3 +51,13 @@ it("names the machines that a new feature waits for", async () => {
     "X needs Keelson 0.5.0 or later on all machines: upgrade m4, m5",
   );
 });
+
+it("refuses an AppArmor profile that a machine of 0.5.0 would ignore", async () => {
+  const { sim, fleet, view, write } = await start();
+  const machine = { id: "m4", name: "m4", publicIp: "", metadata: {}, version: "0.5.0", instance: "" };
+  await write(formatMachine(machine), `${view.keys.prefix}machines/m4/object`);
+  const deploy = (profile: string) =>
+    fleet.drive(sim.deploy([{ version: 2, text: `ExecStartPre=/rt-prepare --annotation=rkt.apparmor=${profile}` }]));
+  await expect(deploy("own")).rejects.toThrow("an AppArmor profile of your own needs Keelson 0.6.0");
+  await expect(deploy("unconfined")).resolves.toBeUndefined();
+});
