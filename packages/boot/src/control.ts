@@ -6,6 +6,7 @@ import { argumentOf, checkOptions } from "./core/entry-file.ts";
 import { entryId, isTries, numberOf } from "./core/entry-name.ts";
 import { BootEntryError, BootStateError } from "./core/errors.ts";
 import { deploymentOf, TRIES_DEFAULT, TRIES_MAX } from "./core/layout.ts";
+import type { MirrorStamp } from "./core/mirror.ts";
 import { entryOptions } from "./core/options.ts";
 import { type BootTarget, type EspListing, planTransition } from "./core/plan.ts";
 import { readBootState } from "./core/read-state.ts";
@@ -29,6 +30,8 @@ export interface BootParts {
   readonly readImageArguments: (deployment: BootableDeployment) => Promise<readonly string[]>;
   /** Keeps other processes from changing the ESP until the result is disposed of. Default: there are none. */
   readonly lock?: () => Promise<Disposable>;
+  /** On a mirror, the stamp that a change gives the ESP. */
+  readonly stamp?: MirrorStamp;
 }
 
 interface Read {
@@ -219,7 +222,8 @@ export class EspBootControl implements BootControl {
   /** Changes the ESP to the target state. */
   async #transition(target: BootTarget, first: "own" | "other"): Promise<void> {
     const listing = await readEsp(this.#parts.esp);
-    const sorted = { ...target, entries: target.entries.toSorted((a, b) => a.number - b.number) };
+    const entries = target.entries.toSorted((a, b) => a.number - b.number);
+    const sorted = { ...target, entries, stamp: this.#parts.stamp };
     await applySteps(this.#parts.esp, planTransition(listing, sorted, { own: this.#firmware ?? "direct", first }));
   }
 
@@ -234,7 +238,7 @@ export class EspBootControl implements BootControl {
     const ids = [
       ...state.entries.map((entry) => entry.id),
       ...records.map((record) => record.entry),
-      ...[head?.entry, state.grub.default, state.grub.trial?.id, state.systemdBoot.trial?.id].filter(
+      ...[head?.entry, head?.trial, state.grub.default, state.grub.trial?.id, state.systemdBoot.trial?.id].filter(
         (x) => x !== undefined,
       ),
     ];

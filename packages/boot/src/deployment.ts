@@ -3,6 +3,7 @@ import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { ifMissing, ignoreMissing, listOptional } from "@keelson/host/optional";
 import { BootEntryError } from "./core/errors.ts";
+import { DISK_LAYERS_PATH, findUnsupportedLayers } from "./core/system-disk.ts";
 import type { BootableDeployment } from "./port.ts";
 
 /** Maximum size of a kernel or initramfs. */
@@ -20,8 +21,18 @@ export interface BootFiles {
   readonly imageArguments: readonly string[];
 }
 
+/** @throws BootEntryError the initramfs of a deployment could not open the system disk of this machine */
+export async function checkDiskLayers({ path, version, id, kernelArgs = [] }: BootableDeployment): Promise<void> {
+  const listed = await readFile(join(path, DISK_LAYERS_PATH), "utf8").catch(ifMissing(""));
+  const [layer] = findUnsupportedLayers(kernelArgs.join(" "), listed);
+  if (layer === undefined) return;
+  const disk = layer === "mirror" ? "a mirrored" : "an encrypted";
+  throw new BootEntryError(`version ${version ?? id} cannot boot from ${disk} system disk. Publish a newer version`);
+}
+
 /** Reads a deployment's kernel, initramfs and arguments. @throws BootEntryError a file is missing or has an invalid size */
 export async function readBootFiles(deployment: BootableDeployment): Promise<BootFiles> {
+  await checkDiskLayers(deployment);
   const modules = join(deployment.path, "usr/lib/modules");
   const versions = await listOptional(modules);
   const withKernel: string[] = [];

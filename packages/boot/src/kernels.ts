@@ -32,9 +32,15 @@ export async function writeKernel(
   files: BootFiles,
 ): Promise<readonly BootEntry[]> {
   const { esp } = target;
-  const paths = kernelPaths(files.bootcsum);
   if (await isIntact(esp, files.bootcsum)) return keep;
   const kept = await ensureSpace(target, keep, files);
+  await writeVerifiedKernel(esp, files);
+  return kept;
+}
+
+/** Writes a kernel with its initramfs, and reads them back. */
+export async function writeVerifiedKernel(esp: EspFs, files: Omit<BootFiles, "imageArguments">): Promise<void> {
+  const paths = kernelPaths(files.bootcsum);
   await writeDurably(esp, paths.kernel, files.kernel);
   await writeDurably(esp, paths.initramfs, files.initramfs);
   await esp.sync(ESP_PATHS.kernels);
@@ -43,7 +49,6 @@ export async function writeKernel(
       `what was written to ${paths.directory} on the ESP reads back differently: check the disk`,
     );
   }
-  return kept;
 }
 
 /** Reports whether the ESP has a kernel and its initramfs with the right checksum. */

@@ -48,6 +48,11 @@ export async function updateLoaders(esp: string, root = "/"): Promise<boolean> {
   return true;
 }
 
+/** Reports whether an ESP has the shim and the GRUB of the running system. */
+export async function hasOwnLoaders(esp: string): Promise<boolean> {
+  return hasAll(await readFiles(join(esp, dirname(ESP_PATHS.uefiLoader))), await readFiles(`/${UEFI_LOADERS_PATH}`));
+}
+
 async function readFiles(directory: string): Promise<Map<string, Buffer>> {
   return new Map(
     await Array.fromAsync(

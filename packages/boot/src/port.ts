@@ -39,6 +39,8 @@ export interface BootStatus extends BootState {
   readonly rolledBack?: RolledBack;
   /** Last boot attempts, oldest first. */
   readonly attempts: readonly BootRecord[];
+  /** On a mirror, the deployments that an ESP would boot which has missed a change. They must not be deleted. */
+  readonly laggingDeployments?: readonly string[];
 }
 
 /** Controls what the machine boots next. Nothing else may write to the ESP. */

@@ -7,7 +7,7 @@ export interface ArgumentRules {
 /** Arguments that only this package or a loader may set. */
 const OWNED = ["ostree=", "keelson.entry=", "keelson.loader=", "BOOT_IMAGE=", "initrd="];
 /** Arguments with which the initramfs finds the system. */
-const SYSTEM = ["root=", "init="];
+const SYSTEM = ["root=", "init=", "keelson.mirror=", "keelson.luks="];
 
 /** Reports whether only this package or a loader may set an argument. */
 export const isOwned = (word: string): boolean => OWNED.some((prefix) => word.startsWith(prefix));

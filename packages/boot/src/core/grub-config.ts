@@ -39,6 +39,40 @@ export function grubConfig(): string {
   ].join("\n");
 }
 
+/** GRUB cannot list disks without further modules, so the script tries this many. */
+const DISKS_MAX = 32;
+
+/**
+ * Returns `/grub/grub.cfg` for a mirrored system disk. The firmware may start a disk that has missed updates, so the
+ * script first moves to the ESP that {@link compareEsps} prefers.
+ */
+export function mirrorGrubConfig(): string {
+  return `# Written by osctl install. Continues on the most current ESP of this mirror.
+set epoch=0; set generation=0; set tries=0
+load_env --file $prefix/grubenv mirror epoch generation tries
+set own="$mirror"; set best_epoch="$epoch"; set best_generation="$generation"; set best_tries="$tries"
+for n in ${Array.from({ length: DISKS_MAX }, (_, n) => n).join(" ")}; do
+  if [ -f "(hd$n,gpt2)/grub/grubenv" ]; then
+    set mirror=""; set epoch=0; set generation=0; set tries=0; set better=""
+    load_env --file "(hd$n,gpt2)/grub/grubenv" mirror epoch generation tries
+    if [ "$epoch" -gt "$best_epoch" ]; then set better=1
+    elif [ "$epoch" = "$best_epoch" ]; then
+      if [ "$generation" -gt "$best_generation" ]; then set better=1; fi
+      if [ "$generation" = "$best_generation" -a "$tries" -lt "$best_tries" ]; then set better=1; fi
+    fi
+    if [ -n "$better" -a -n "$mirror" ]; then
+      # A damaged grubenv names no mirror, and then any other one is better.
+      if [ "$mirror" = "$own" -o -z "$own" ]; then
+        set best_epoch="$epoch"; set best_generation="$generation"; set best_tries="$tries"
+        set root="hd$n,gpt2"; set prefix="($root)/grub"
+      fi
+    fi
+  fi
+done
+set default=""; set trial=""; set tries=""
+${grubConfig()}`;
+}
+
 /** Returns the script of Debian's signed GRUB for UEFI, whose path is compiled in. It continues with {@link grubConfig} on the same partition. */
 export function uefiGrubConfig(): string {
   return `set prefix="($root)${ESP_PATHS.grub}"\nsource "($root)${ESP_PATHS.grubConfig}"\n`;

@@ -32,7 +32,7 @@ export {
 export { type EntryName, entryId, formatEntryName, isTries, numberOf, parseEntryName } from "./entry-name.ts";
 export { BootEntryError, BootStateError, EspFullError } from "./errors.ts";
 export { GPT_SECTORS, type GptGrowth, growGpt } from "./gpt-grow.ts";
-export { grubConfig, loaderConf, uefiGrubConfig } from "./grub-config.ts";
+export { grubConfig, loaderConf, mirrorGrubConfig, uefiGrubConfig } from "./grub-config.ts";
 export {
   decodeGrubenv,
   encodeGrubenv,
@@ -53,8 +53,11 @@ export {
   TRIES_DEFAULT,
   TRIES_MAX,
 } from "./layout.ts";
+export { compareEsps, encodeStamped, type MirrorStamp, readStamp } from "./mirror.ts";
+export { type MirrorStatus, nameDisk } from "./mirror-status.ts";
 export { entryOptions } from "./options.ts";
 export { type BootTarget, type EspListing, type EspStep, planTransition } from "./plan.ts";
 export { type EspSnapshot, readBootState, viewFromNames } from "./read-state.ts";
 export { explainFailure, type FailureReason } from "./reason.ts";
 export { type BootEntry, type BootState, type Firmware, type LoaderView, type Trial, viewOf } from "./state.ts";
+export { DISK_LAYERS_PATH, type DiskLayer, findLayer, layerArgument } from "./system-disk.ts";

@@ -1,8 +1,9 @@
 import { assert } from "@keelson/types";
 import { formatEntryFile, formatGrubEntry } from "./entry-file.ts";
 import { type EntryName, formatEntryName, parseEntryName } from "./entry-name.ts";
-import { encodeGrubenv, GRUBENV_BYTES, grubenvFromView, SECTOR_BYTES } from "./grubenv.ts";
+import { GRUBENV_BYTES, grubenvFromView, SECTOR_BYTES } from "./grubenv.ts";
 import { ESP_PATHS, grubEntryPath, kernelPaths } from "./layout.ts";
+import { encodeStamped, type MirrorStamp, readStamp } from "./mirror.ts";
 import { type EspSnapshot, readBootState } from "./read-state.ts";
 import type { BootEntry, Firmware, LoaderView } from "./state.ts";
 
@@ -25,6 +26,8 @@ export interface BootTarget {
   /** Entries to keep: the last good one, older ones, and the trial, which is newer. Their kernels must be on the ESP. */
   readonly entries: readonly BootEntry[];
   readonly view: LoaderView;
+  /** For a mirror. It changes in the same sector as the view. Default: the ESP keeps its stamp. */
+  readonly stamp?: MirrorStamp | undefined;
 }
 
 /**
@@ -44,7 +47,7 @@ export function planTransition(
 ): EspStep[] {
   checkTarget(target);
   const names = planNames(listing, target);
-  const grub = [...planGrubenv(listing, target.view)];
+  const grub = [...planGrubenv(listing, target)];
   const ownIsGrub = order.own !== "uefi";
   const grubFirst = (order.first === "own") === ownIsGrub;
   return [
@@ -134,8 +137,8 @@ function nameOf(entry: BootEntry, { trial }: LoaderView): EntryName {
   return { number: entry.number, counters: { left: trial.triesLeft, done: trial.triesDone } };
 }
 
-function planGrubenv({ grubenv }: EspListing, view: LoaderView): EspStep[] {
-  const block = encodeGrubenv(grubenvFromView(view));
+function planGrubenv({ grubenv }: EspListing, { view, stamp = readStamp(grubenv) }: BootTarget): EspStep[] {
+  const block = encodeStamped(grubenvFromView(view), stamp);
   if (grubenv === undefined || grubenv.length !== GRUBENV_BYTES) {
     return [{ do: "write", path: ESP_PATHS.grubenv, data: block }];
   }

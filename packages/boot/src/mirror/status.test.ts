@@ -1,0 +1,57 @@
+import { mkdir, writeFile } from "node:fs/promises";
+import { dirname } from "node:path";
+import { tempDir } from "@keelson/testkit";
+import { expect, it } from "vitest";
+import { nameDisk } from "../core/mirror-status.ts";
+import { formatRecord, MIRROR_PATHS, readMirror } from "./status.ts";
+
+const DISKS = [
+  { id: "a", serial: "S4X1", model: "Samsung PM9A1" },
+  { id: "b", serial: "", model: "" },
+];
+
+/** Reads a mirror whose members have these slots and states in sysfs. */
+async function read(members: Readonly<Record<string, readonly [slot: string, state: string]>>) {
+  await using root = await tempDir("mirror");
+  const files = {
+    [MIRROR_PATHS.epoch]: "2\n",
+    [`/var/${MIRROR_PATHS.recordInVar}`]: formatRecord(DISKS),
+    [`${MIRROR_PATHS.sysfs}/sync_completed`]: "512 / 2048\n",
+  };
+  for (const [name, [slot, state]] of Object.entries(members))
+    Object.assign(files, {
+      [`${MIRROR_PATHS.sysfs}/dev-${name}/slot`]: `${slot}\n`,
+      [`${MIRROR_PATHS.sysfs}/dev-${name}/state`]: `${state}\n`,
+    });
+  for (const [path, text] of Object.entries(files)) {
+    await mkdir(dirname(root.path + path), { recursive: true });
+    await writeFile(root.path + path, text);
+  }
+  return readMirror(root.path);
+}
+
+it.each([
+  [["0", "in_sync,write_error"], "current"],
+  [["none", "faulty"], "missing"],
+  [["0", "spare"], "copying"],
+  [["none", "spare"], "copying"],
+] as const)("reads a member with %j as %s", async (member, state) => {
+  const mirror = await read({ sda4: member, sdb4: ["1", "in_sync"] });
+  expect(mirror).toMatchObject({
+    epoch: 2,
+    copied: 0.25,
+    halves: [{ state }, { state: "current", device: "/dev/sdb4" }],
+  });
+});
+
+it("knows the serial number of a disk that is gone", async () => {
+  expect((await read({ sda4: ["1", "in_sync"] }))?.halves.map(nameDisk)).toEqual([
+    "the disk with serial number S4X1 (Samsung PM9A1)",
+    "the second disk",
+  ]);
+});
+
+it("finds no mirror on other machines", async () => {
+  await using root = await tempDir("mirror");
+  expect(readMirror(root.path)).toBeUndefined();
+});
