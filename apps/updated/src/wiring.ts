@@ -69,8 +69,9 @@ export async function makeDeps(config: Config, outside: Surroundings): Promise<U
       await rm(TRIAL_MARK, { force: true });
     },
     updateLoader: async () => {
-      const { updateLoaders } = await import("@keelson/boot");
-      if (!(await updateLoaders(config.paths.esp))) return false;
+      const { findLayer, updateLoaders, updateMirroredLoaders } = await import("@keelson/boot");
+      const isMirrored = findLayer(await readFile(config.paths.cmdline, "utf8"), "mirror") !== undefined;
+      if (!(await (isMirrored ? updateMirroredLoaders() : updateLoaders(config.paths.esp)))) return false;
       logger.info("boot loader updated");
       // A BIOS does not use these files.
       return await pathExists("/sys/firmware/efi");

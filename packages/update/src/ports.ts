@@ -71,6 +71,8 @@ export interface BootPort {
   facts(): Promise<BootFacts>;
   /** Makes a deployment the trial entry, which the boot loader boots until it is marked good or out of tries. Atomic and idempotent. */
   arm(deployment: string): Promise<void>;
+  /** Returns the deployments that the second boot partition of a mirror would boot. */
+  listLagging?(): Promise<readonly string[]>;
   /** Marks the booted entry good, so that it stays the default. Idempotent. */
   markGood(): Promise<void>;
   /** Installs the boot loader of the booted version, which is marked good. Returns whether the next boot uses a new one. */

@@ -1,5 +1,5 @@
 import type { BootControl, BootEntry, BootStatus } from "@keelson/boot";
-import { readBootId } from "@keelson/host/proc";
+import { readBootId, readKernelFile } from "@keelson/host/proc";
 import type { Sysroot } from "@keelson/ostree";
 import type { BootFacts, Deployed } from "../core/agent/model.ts";
 import { UpdatePortError } from "../errors.ts";
@@ -18,7 +18,7 @@ export function bootPort(
   return {
     facts: async () => {
       const [status, id] = await Promise.all([boot().then((b) => b.state()), bootId()]);
-      return bootFacts(status, id);
+      return { ...bootFacts(status, id), ...(lacksDisk(readKernelFile("/proc/mdstat")) && { lacksDisk: true }) };
     },
     arm: async (id) => {
       const control = await boot();
@@ -29,6 +29,7 @@ export function bootPort(
       const isArmed = armed?.deployment === id && status.trial?.triesDone === 0 && !status.bootedIsTrial;
       if (!isArmed) await control.writeTrial(deployment);
     },
+    listLagging: async () => (await (await boot()).state()).laggingDeployments ?? [],
     markGood: async () => await (await boot()).markGood(),
     goBack: async (reason) => {
       const control = await boot();
@@ -40,6 +41,10 @@ export function bootPort(
     recordStage: async (stage, detail) => await (await boot()).recordStage(stage, detail),
   };
 }
+
+/** Reports whether an array in /proc/mdstat lacks a disk. One that has returned is being copied to. */
+const lacksDisk = (mdstat: string): boolean =>
+  mdstat.split(/^(?=md\S+ :)/m).some((array) => /\[U*_[U_]*\]/.test(array) && !/\brecovery ?=/.test(array));
 
 /** Translates the boot loader's state for the agent. @throws UpdatePortError when the running system has no boot entry */
 export function bootFacts(status: BootStatus, bootId: string): BootFacts {

@@ -15,7 +15,7 @@ const FINAL = new Set(["ERR_OSTREE_BAD_SIGNATURE", "ERR_OSTREE_BAD_REF", "ERR_OS
 /** Options of {@link ostreePorts}. */
 export interface OstreePortsOptions {
   readonly sysroot: () => Promise<Sysroot>;
-  readonly boot: Pick<BootPort, "facts">;
+  readonly boot: Pick<BootPort, "facts" | "listLagging">;
   /** URL of the archive repository, such as `http://updates.example/repo`. */
   readonly url: string;
   /** Directories with public keys `*.pub`, in base64 or PEM, one key per file. */
@@ -36,7 +36,8 @@ export function ostreePorts(options: OstreePortsOptions): { puller: Puller; depl
   /** Returns the deployments of the boot entries, which a pull must keep. */
   const inUse = async (): Promise<string[]> => {
     const { booted, previous, armed } = await boot.facts();
-    return [booted.deployment, previous?.deployment, armed?.commit].filter((id) => id !== undefined);
+    const lagging = (await boot.listLagging?.()) ?? [];
+    return [booted.deployment, previous?.deployment, armed?.commit, ...lagging].filter((id) => id !== undefined);
   };
   const puller: Puller = {
     pull: async (target, { signal, onProgress }) => {
@@ -67,7 +68,10 @@ export function ostreePorts(options: OstreePortsOptions): { puller: Puller; depl
     const origin = { url: withoutCredentials(url) };
     const kargs = opened.booted()?.kernelArgs ?? [];
     const { verify = "full" } = options;
-    return (await opened.stage(commit, { origin, kargs, verify, signal })).id;
+    const staged = await opened.stage(commit, { origin, kargs, verify, signal });
+    // Here it is refused before the machine is drained for it.
+    await (await import("@keelson/boot")).checkDiskLayers(staged);
+    return staged.id;
   };
   const deployer: Deployer = {
     stage: async (target, signal) => await stage(target.commit, signal),

@@ -36,6 +36,8 @@ export interface Attempt {
   readonly excused?: readonly string[];
   /** Why the attempt failed. */
   readonly reason?: string;
+  /** Whether the only failure of the target was that a RAID array lacked a disk. */
+  readonly hasLostDisk?: boolean;
   /** Whether the denial was published. It is published once, since an operator may lift it before the attempt ends. */
   readonly isShared?: boolean;
   /** Whether the version has replaced the boot loader, so that the machine must boot once more before it releases the lock. */
@@ -170,6 +172,7 @@ function parseAttempt(value: unknown, where: string): Attempt {
     reboots: asCount(o["reboots"], `${where}.reboots`),
     ...reasonOf(o, where),
     ...(excused === undefined ? {} : { excused }),
+    ...(o["hasLostDisk"] === true ? { hasLostDisk: true } : {}),
     ...(o["isShared"] === true ? { isShared: true } : {}),
     ...(o["hasNewLoader"] === true ? { hasNewLoader: true } : {}),
   };

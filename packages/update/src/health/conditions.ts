@@ -58,7 +58,8 @@ async function compare(
   if (findings.isQuorumLost) return { outcome: "skipped", detail: "etcd has no quorum" };
   const { conditions, isSettled } = await readConditions(socketPath, signal);
   const added = conditions.filter(({ id, isProblem }) => isProblem && !before.includes(id));
-  if (added.length > 0) return { outcome: "failed", detail: added.map(({ message }) => message).join("; ") };
+  const parts = [...new Set(added.map(({ id }) => id))];
+  if (added.length > 0) return { outcome: "failed", detail: added.map(({ message }) => message).join("; "), parts };
   return isSettled
     ? { outcome: "passed", detail: "" }
     : { outcome: "failed", detail: "fleetd has not checked the machine yet" };

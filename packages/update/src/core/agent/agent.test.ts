@@ -643,3 +643,22 @@ it("boots a new boot loader, and is healthy again, before it releases the lock",
   expect(after.on({ type: "tick" }, GREEN).shown).toBe("good: release-lock");
   expect(after.on({ type: "released" }).step).toBeUndefined();
 });
+
+describe("a disk that is missing after an update", () => {
+  const goBack = (failures: readonly string[]) =>
+    start({ booted: deployed(2), isTrial: true, bootId: "boot-2" }, attempt("armed")).on({ ...RED, failures }).agent
+      .memory;
+  const rolledBack = { ...target(2), reason: "the health gate failed" };
+
+  it.each([
+    ["is not blamed on the version if the old one lacks it, too", ["conditions/RaidDegraded"], true, false],
+    ["is blamed on the version if the rollback brings it back", ["conditions/RaidDegraded"], false, true],
+    ["does not excuse another failure", ["conditions/RaidDegraded", "fleetd"], true, true],
+  ])("%s", (_, failures, lacksDisk, isDenied) => {
+    const boot = { bootId: "boot-3", rolledBack, lacksDisk };
+    const back = start(boot, parseMemory(encodeMemory(goBack(failures))));
+    expect(back.agent.memory.denied.length > 0).toBe(isDenied);
+    // The agent may start again while the boot loader still reports the rollback.
+    expect(start(boot, back.agent.memory).agent.memory.denied.length > 0).toBe(isDenied);
+  });
+});

@@ -14,6 +14,8 @@ export interface BootFacts {
   readonly armed?: Target;
   /** The entry that the boot loader abandoned, with the reason from the boot log. */
   readonly rolledBack?: Target & { readonly reason: string };
+  /** Whether a RAID array lacks a disk. */
+  readonly lacksDisk?: boolean;
 }
 
 /** A target and its deployment. */

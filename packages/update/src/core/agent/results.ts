@@ -29,6 +29,9 @@ const UNWELL = 4;
 /** Maximum deadline of the preflight check when an operator waits for the reboot. */
 const FORCED_PREFLIGHT_MS = 15_000;
 
+/** The failure of the health gate when a RAID array has lost a disk during the update. */
+const LOST_DISK = "conditions/RaidDegraded";
+
 type Handlers = { readonly [T in OpEvent["type"]]?: (event: Extract<OpEvent, { type: T }>) => Step };
 
 /** Handles the result of an effect in the phase that started it. Other results are ignored. */
@@ -206,10 +209,10 @@ function verifying(agent: Agent, phase: PhaseOf<"verifying">, moment: Moment): H
     return enterPhase(agent, { ...phase, failures, note }, [{ do: "wait", ms: retryMs(policy, failures, moment) }]);
   };
   return {
-    gate: ({ isGreen, reason }) =>
+    gate: ({ isGreen, reason, failures = [] }) =>
       isGreen
         ? enterPhase(agent, { state: "verifying", step: "marking", failures: 0 }, [{ do: "mark-good" }])
-        : gateRed(agent, reason, moment),
+        : gateRed(agent, reason, failures, moment),
     "mark-good-failed": ({ reason }) => again(`the boot entry cannot be marked good: ${reason}`),
     "marked-good": ({ hasNewLoader }) =>
       markedGood({ ...agent, boot: { ...agent.boot, isTrial: false } }, moment, hasNewLoader),
@@ -220,7 +223,7 @@ function verifying(agent: Agent, phase: PhaseOf<"verifying">, moment: Moment): H
   };
 }
 
-function gateRed(agent: Agent, reason: string, moment: Moment): Step {
+function gateRed(agent: Agent, reason: string, failures: readonly string[], moment: Moment): Step {
   // Without a readable state file, or after a requested rollback, the machine stays where it is.
   if (agent.held !== undefined || attemptOf(agent).kind === "rollback") {
     const note = `this machine is unhealthy: ${reason}${agent.held === undefined ? "" : `; ${agent.held}`}`;
@@ -228,7 +231,11 @@ function gateRed(agent: Agent, reason: string, moment: Moment): Step {
     return enterPhase(agent, phase, [{ do: "wait", ms: retryMs(agent.policy, UNWELL, moment) }]);
   }
   const text = `health gate: ${reason}`;
-  const memory = atStep(agent, "failed", { reason: text });
+  const added = failures.filter((name) => !attemptOf(agent).excused?.includes(name));
+  const memory = atStep(agent, "failed", {
+    reason: text,
+    ...(added.join() === LOST_DISK ? { hasLostDisk: true } : {}),
+  });
   const phase: Phase = { state: "verifying", step: "returning", failures: 0, note: text };
   return enterPhase(agent, phase, [{ do: "go-back", reason: text }], memory);
 }

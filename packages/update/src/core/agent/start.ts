@@ -1,7 +1,7 @@
 import type { Target } from "../choose.ts";
-import { type Attempt, EMPTY_MEMORY, hasLeft, type Memory, withAttempt } from "../memory.ts";
+import { type Attempt, addHistory, EMPTY_MEMORY, hasLeft, type Memory, withAttempt } from "../memory.ts";
 import type { Agent, BootFacts, Effect, Moment, Policy, Step } from "./model.ts";
-import { enterPhase, markedGood, runGate, settleRollback, takeLock, tryNewLoader, verify } from "./moves.ts";
+import { enterPhase, historyOf, markedGood, runGate, settleRollback, takeLock, tryNewLoader, verify } from "./moves.ts";
 
 /** Number of reboots into a version that never came up, after which it is abandoned even if the boot loader does not report a failure. */
 const REBOOTS_MAX = 3;
@@ -56,6 +56,7 @@ function withOpenAttempt(agent: Agent, attempt: Attempt, moment: Moment): Step {
       if (isOnTarget) return onTarget(agent, attempt, moment);
       return settleRollback(agent, { ...attempt, reason: reasonOf(boot, attempt) }, moment);
     case "failed": {
+      if (!isOnTarget && attempt.hasLostDisk && boot.lacksDisk) return acquit(agent, attempt, moment);
       if (!isOnTarget) return settleRollback(agent, attempt, moment);
       const reason = attempt.reason ?? "health gate";
       const effects: Effect[] = [{ do: "resume-lock" }, { do: "go-back", reason }];
@@ -70,6 +71,13 @@ function withOpenAttempt(agent: Agent, attempt: Attempt, moment: Moment): Step {
       if (isOnTarget) return checkSelf(agent, withAttempt(memory, undefined));
       return settleRollback(agent, attempt, moment);
   }
+}
+
+/** Ends an attempt without a denial: the old version lacks the disk, too, so it has died by itself. The next check tries the update again. */
+function acquit(agent: Agent, attempt: Attempt, moment: Moment): Step {
+  const reason = "a disk has failed during the update, which is not the fault of this version";
+  const entry = historyOf(agent, "rolled-back", attempt.target, moment, reason);
+  return checkSelf(agent, withAttempt(addHistory(agent.memory, entry), undefined));
 }
 
 /** Handles a boot into the new version. If it was already marked good, the health gate is not run again. */
