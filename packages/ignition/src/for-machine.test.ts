@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { readConfig } from "./core/config.ts";
 import { decodeDataUrl } from "./core/data-url.ts";
 import { Report } from "./core/report.ts";
-import { configForMachine } from "./for-machine.ts";
+import { checkBeforeInstalling, configForMachine } from "./for-machine.ts";
 
 const unit = (name: string, contents: string, more = {}) => ({ name, contents, enabled: true, ...more });
 const file = (path: string, inline: string) => ({ path, contents: { inline } });
@@ -174,4 +174,16 @@ it("refuses a placeholder as host, at its column after an embedded file", () => 
   expect(readConfig(text).findings).toMatchObject([
     { message: "unable to parse url", place: { at: { column: text.indexOf('"http') + 1 } } },
   ]);
+});
+
+it.each([
+  ["an embedded file", '{ inline: \'{"ignition":{"version":"3.4.0"}}\' }'],
+  ["a file that must be downloaded", "{ source: 'https://example.invalid/more.ign' }"],
+])("refuses before an installation what merging %s cannot repair", async (_, merged) => {
+  const { config } = readConfig(`variant: fcos\nversion: 1.5.0
+ignition: { config: { merge: [${merged}] } }
+storage: { files: [{ path: /usr/bin/tool }] }`);
+  const report = new Report();
+  if (config !== undefined) await checkBeforeInstalling(config, report);
+  expect(report.findings).toMatchObject([{ level: "error", message: expect.stringContaining("read-only") }]);
 });

@@ -1,5 +1,5 @@
 import { EXIT } from "@keelson/cli";
-import { configForMachine, explainConfig, Report, readImageContents } from "@keelson/ignition";
+import { configForMachine, explainConfig, explainSystemDisk, Report, readImageContents } from "@keelson/ignition";
 import { Command } from "commander";
 import { printFindings, readInput } from "../read-input.ts";
 
@@ -15,7 +15,7 @@ export function explainCommand(): Command {
       const limits = new Report();
       if (config !== undefined) {
         const image = flags.rootfs === undefined ? undefined : readImageContents(flags.rootfs);
-        const lines = explainConfig(configForMachine(config, limits, image));
+        const lines = [...explainSystemDisk(config), ...explainConfig(configForMachine(config, limits, image))];
         process.stdout.write(lines.length === 0 ? "nothing changes\n" : `${lines.join("\n")}\n`);
       }
       printFindings([...findings, ...limits.findings], name);

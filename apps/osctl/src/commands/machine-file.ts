@@ -18,8 +18,7 @@ export async function readMachineFile(source: string, io: Io): Promise<string> {
         })
       : ignition.readConfig(await download(url, name, io));
   const report = new ignition.Report();
-  // A part cannot be judged without those that it merges.
-  if (config?.ignition.config.merge.length === 0) ignition.configForMachine(config, report);
+  if (config !== undefined) await ignition.checkBeforeInstalling(config, report);
   const all = [...findings, ...report.findings];
   for (const finding of all) io.err(`${ignition.formatFinding(finding, name)}\n`);
   if (config === undefined || all.some(({ level }) => level === "error")) throw new Error(`${name} has errors`);

@@ -70,13 +70,6 @@ it.each([
   ]);
 });
 
-it("names the line of boot_device", () => {
-  const report = new Report();
-  const { config } = readConfig("variant: fcos\nversion: 1.5.0\nboot_device:\n  luks: { tpm2: true }\n");
-  if (config !== undefined) checkLimits(config, report);
-  expect(report.findings.map(({ place }) => place?.at.line)).toEqual([4, 4]);
-});
-
 it("accepts what only looks like it", () => {
   const report = new Report();
   const unit = "[Service]\\nEnvironment=DOCKER=no\\nExecStart=/usr/local/bin/dnf-exporter --yum=off";

@@ -69,16 +69,25 @@ export function checkLimits(config: Config, report: Report): void {
       context.check(
         disk,
         "device",
-        "the disk with the system cannot be changed; use another disk, or a partition that osctl install has kept (--keep)",
+        "the disk with the system cannot be changed, apart from boot_device as Butane expands it; use another disk, or a partition that osctl install has kept (--keep)",
       );
   }
   for (const raid of storage.raid)
     context.check(raid, "level", raid.level === "linear" ? "the kernel has no linear arrays: use raid0" : undefined);
   for (const luks of storage.luks) {
     const { tpm2, tang, custom } = luks.clevis;
-    if (ROOT.test(luks.device ?? "")) context.check(luks, "device", "the disk with the system cannot be encrypted yet");
+    if (ROOT.test(luks.device ?? ""))
+      context.check(
+        luks,
+        "device",
+        "only the TPM can unlock the disk with the system: use boot_device.luks with tpm2: true, and no Tang server",
+      );
     else if (tpm2 === true || tang.length > 0 || (custom.pin ?? "") !== "" || luks.cex.enabled === true)
-      context.check(luks, undefined, "keys in a TPM or on a server are not supported yet: use key_file");
+      context.check(
+        luks,
+        undefined,
+        "a data disk cannot have its key in a TPM or on a server: use key_file, and encrypt the system disk, which stores that file",
+      );
   }
 }
 

@@ -163,7 +163,7 @@ export const CONFIG = struct({
   systemd: struct({ units: list(UNIT) }),
 });
 
-/** What the variant `fcos` of Butane adds to a configuration. */
+/** What the variants `fcos` and `keelson` of Butane add to a configuration. */
 export const BOOT = struct({
   bootDevice: struct({
     layout: string,

@@ -94,7 +94,8 @@ function butaneDialect(variant: string, version: string | undefined): Found {
       ? `error parsing version; must be a valid semver: the versions of ${variant} are ${versions}`
       : `no translator exists for variant ${variant} with version ${version}: the versions are ${versions}`;
   }
-  return { variant, minor, hasBootDevice: variant === "fcos" && Number(own) >= FIRST_WITH_BOOT_DEVICE };
+  const hasBootDevice = variant === "keelson" || (variant === "fcos" && Number(own) >= FIRST_WITH_BOOT_DEVICE);
+  return { variant, minor, hasBootDevice };
 }
 
 /** YAML allows more than JSON, such as a comma after the last item, which other readers of the file refuse. */

@@ -92,7 +92,7 @@ async function finalConfig(
   const { merge, replace } = config.ignition.config;
   if (merge.length > 0 || (replace.source ?? "") !== "")
     await network.open(platform, configForMachine(mergeConfigs([platform, config]), new Report()));
-  const whole = await wholeConfig(config, { log }, [platform]);
+  const whole = await wholeConfig(config, { log, commandLine: readFileSync("/proc/cmdline", "utf8") }, [platform]);
   reportFindings(whole.findings, from, log);
   if (/"source":"http/.test(formatConfig(whole.config))) await network.open(platform, whole.config);
   return { config: whole.config, platform };

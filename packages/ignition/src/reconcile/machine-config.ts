@@ -41,7 +41,10 @@ export async function readMachineConfig(
   });
   const format = (findings: readonly Finding[]) => findings.map((finding) => formatFinding(finding, name));
   if (read.config === undefined) return { config: undefined, findings: format(read.findings) };
-  const { config, findings } = await wholeConfig(read.config, options, [await readPlatformConfig()]);
+  const commandLine = await readFile("/proc/cmdline", "utf8");
+  const { config, findings } = await wholeConfig(read.config, { ...options, commandLine }, [
+    await readPlatformConfig(),
+  ]);
   const hasErrors = findings.some(({ level }) => level === "error");
   return { config: hasErrors ? undefined : config, findings: format([...read.findings, ...findings]) };
 }

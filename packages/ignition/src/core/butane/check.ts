@@ -26,6 +26,9 @@ export function checkButane(config: Config, boot: BootConfig, dialect: Dialect, 
   for (const tree of storage.trees) if (tree.local === "") context.check(tree, undefined, "local is required");
   checkMountUnits(config, dialect, context);
   if (dialect.minor >= MODE_SINCE) checkModes(config, context);
+  // Keelson has one layout, so its own variant need not name it.
+  if (dialect.variant === "keelson")
+    checkBoot({ ...boot, bootDevice: { ...boot.bootDevice, layout: boot.bootDevice.layout ?? "x86_64" } }, context);
   if (dialect.variant === "fcos") checkBoot(boot, context);
 }
 

@@ -2,6 +2,7 @@ import { formatConfig, readConfig } from "../../core/config.ts";
 import { merge } from "../../core/merge.ts";
 import { formatFinding } from "../../core/report.ts";
 import { CONFIG, type Config, type Resource } from "../../core/schema.ts";
+import { complete } from "../../core/shape.ts";
 import { LATEST_MINOR } from "../../core/source.ts";
 import { ContentError, nameOf } from "./content.ts";
 import { type ApplyOptions, openContents } from "./files.ts";
@@ -9,7 +10,10 @@ import { type ApplyOptions, openContents } from "./files.ts";
 /** Configurations that lead to others: more are a circle. */
 const DEPTH_MAX = 16;
 
-type FetchOptions = Pick<ApplyOptions, "signal" | "log">;
+interface FetchOptions extends Pick<ApplyOptions, "signal" | "log"> {
+  /** If set, it is called for each configuration that is not embedded, which then counts as empty. */
+  readonly skipDownload?: () => void;
+}
 
 /** Returns the configuration with everything that it merges or that replaces it. */
 export async function fetchConfig(config: Config, options: FetchOptions): Promise<Config> {
@@ -33,6 +37,10 @@ async function follow(
   if (!hasReplacement && children.length === 0) return config;
   if (depth === DEPTH_MAX) throw new ContentError(`more than ${DEPTH_MAX} configurations lead to each other`);
   const read = async (resource: Resource, ignition: Config["ignition"]): Promise<Config> => {
+    if (options.skipDownload !== undefined && !resource.source?.startsWith("data:")) {
+      options.skipDownload();
+      return complete(CONFIG);
+    }
     using contents = await openContents({ ...config, ignition }, options);
     const name = nameOf(resource.source ?? "");
     options.log(`reading the configuration from ${name}`);
