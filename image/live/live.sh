@@ -12,9 +12,7 @@ done
 
 # After osctl install --ssh, a failure reboots into the old system. Otherwise a reboot would only find the same medium again, and a slow one may take its time.
 if [ -z "$remote" ]; then
-	kill "$deadman_pid"
-	while echo >&9; do usleep 10000000; done 2>/dev/null &
-	deadman_pid=$!
+	take_time
 	fail() {
 		echo "<2>keelson: the live system cannot start: $*" >/dev/kmsg
 		while :; do usleep 10000000; done

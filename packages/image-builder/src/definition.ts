@@ -59,6 +59,8 @@ export interface ImageDefinition {
   readonly initramfsInit: string;
   /** Script with which a flavor changes steps of /init. */
   readonly initramfsHooks: string | undefined;
+  /** Script that opens a mirrored or encrypted system disk, and the paths of the programs that it needs. */
+  readonly initramfsSystemDisk: { readonly script: string; readonly programs: readonly string[] } | undefined;
   readonly initramfsModules: readonly string[];
   /** Modules in the initramfs, for hardware that a machine may have. */
   readonly initramfsOptional: readonly string[];
@@ -115,6 +117,7 @@ export async function readDefinition(directory: string, flavor: Flavor = "vm"): 
   };
   const packages = [...new Set(await list("packages.txt", /^[a-z0-9][a-z0-9+.-]*$/, true))];
   const unpack = (await list("unpack.txt", /^[a-z0-9][a-z0-9+.-]*( +\/\S*)?$/)).map((line) => line.split(/ +/));
+  const systemDisk = await changes("initramfs/system-disk.sh");
   return {
     directory,
     flavor,
@@ -139,6 +142,10 @@ export async function readDefinition(directory: string, flavor: Flavor = "vm"): 
     modules: await list("modules.txt", /^(\w+|([\w-]+\/)+)$/),
     initramfsInit: join(directory, "initramfs/init"),
     initramfsHooks: await changes("initramfs/hooks"),
+    initramfsSystemDisk:
+      systemDisk === undefined
+        ? undefined
+        : { script: systemDisk, programs: parseList((await changes("initramfs/programs.txt")) ?? "") },
     initramfsModules: await list("initramfs/modules.txt", /^\w+$/),
     initramfsOptional: await list("initramfs/optional.txt", /^\w+$/),
     initramfsDisks: await list("initramfs/disks.txt", /^\w+$/),

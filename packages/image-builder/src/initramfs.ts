@@ -7,6 +7,7 @@ import type { BaseLayer } from "./base.ts";
 import { type CpioEntry, encodeCpio, readCpioFile } from "./cpio.ts";
 import type { ImageDefinition } from "./definition.ts";
 import { ImageBuildError } from "./errors.ts";
+import { collectPrograms } from "./initramfs-programs.ts";
 import { imagePaths } from "./manifest.ts";
 import { type ModuleDependencies, moduleClosure, moduleName, parseModulesDep } from "./modules.ts";
 
@@ -60,6 +61,13 @@ export async function makeInitramfs(base: BaseLayer, definition: ImageDefinition
     { path: "hooks", mode: FILE, data: Buffer.from(definition.initramfsHooks) },
     ...(await forModprobe(modulesDir, [...modules, ...disks], dependencies)),
   );
+  if (definition.initramfsSystemDisk !== undefined) {
+    const { script, programs } = definition.initramfsSystemDisk;
+    entries.push(
+      { path: "system-disk.sh", mode: FILE, data: Buffer.from(script) },
+      ...(await collectPrograms(base.rootfs, programs)),
+    );
+  }
   return Buffer.concat([await readFile(base.microcode), compressInitrd(encodeCpio(entries))]);
 }
 

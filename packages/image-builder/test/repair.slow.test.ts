@@ -23,7 +23,7 @@ format() { mkfs.ext4 -q -F -b 4096 -O metadata_csum -d tree root.img; }
 mark() { debugfs -w -R 'clri table' root.img; debugfs -w -R 'ssv state 3' root.img; } >/dev/null 2>&1
 boot() {
   device=$(losetup -f --show root.img)
-  busybox sh -c 'rootdev=$0; sleep 60 >/dev/null & deadman_pid=$!; . ./functions; kill $deadman_pid; echo $on_error $repaired' $device 2>/dev/null || true
+  busybox sh -c 'rootdev=$0; take_time() { :; }; . ./functions; echo $on_error $repaired' $device 2>/dev/null || true
   losetup -d $device
   cat sysroot/note
   grep -sh '^exit status' sysroot/ostree/deploy/keelson/var/lib/keelson/repair.log || true
