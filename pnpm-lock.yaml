@@ -819,6 +819,9 @@ importers:
       '@keelson/admin-client':
         specifier: workspace:*
         version: link:../admin-client
+      '@keelson/boot':
+        specifier: workspace:*
+        version: link:../boot
       '@keelson/coordination':
         specifier: workspace:*
         version: link:../coordination
@@ -1675,6 +1678,9 @@ importers:
       '@keelson/image-builder':
         specifier: workspace:*
         version: link:../image-builder
+      '@keelson/ostree':
+        specifier: workspace:*
+        version: link:../ostree
       '@keelson/types':
         specifier: workspace:*
         version: link:../types

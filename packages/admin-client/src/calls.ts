@@ -8,6 +8,7 @@ import {
   Disk,
   LogLine,
   LogQuery,
+  Mirror,
   Network,
   Output,
   PlainClient,
@@ -19,7 +20,18 @@ import {
 import { CveState, UpdateEvent, UpdateStatus } from "./schemas/update.ts";
 
 export type { Adoption, ClusterInfo, KnownMachine, TokenRequest } from "./schemas/cluster.ts";
-export type { Disk, LogLine, LogQuery, Network, Output, Process, Service, Status, Volume } from "./schemas/machine.ts";
+export type {
+  Disk,
+  LogLine,
+  LogQuery,
+  Mirror,
+  Network,
+  Output,
+  Process,
+  Service,
+  Status,
+  Volume,
+} from "./schemas/machine.ts";
 
 /** The right that a call needs. `anyone`: its content proves that it is allowed, or it changes nothing that matters. */
 type Need = Action | "anyone";
@@ -109,6 +121,7 @@ export const CALLS = {
   services: unary("status", Empty, list(Service)),
   top: unary("logs", Empty, list(Process)),
   disks: unary("status", Empty, list(Disk)),
+  mirror: unary("status", Empty, z.object({ mirror: Mirror.optional() })),
   /** Returns the volumes that units are pinned to on a machine. That machine itself also returns the other volumes on its disk. */
   volumes: unary("logs", z.object({ machineId: Text }), list(Volume)),
   network: unary("logs", Empty, Network),
@@ -134,6 +147,8 @@ export const CALLS = {
   exec: stream("machine-write", z.object({ argv: z.array(Text).min(1).readonly() }), Output),
   /** Runs a privileged container. Each line of the input is a `SessionInput` of `@keelson/host/exec-session`. */
   debug: stream("machine-write", DebugRequest, Output),
+  /** `plan` says what `replace` would do. */
+  "change-mirror": stream("machine-write", z.object({ do: z.enum(["plan", "replace", "keep"]), disk: Text }), Output),
   read: stream("machine-write", Path, Output),
   list: stream("machine-write", Path, Output),
   apply: stream(

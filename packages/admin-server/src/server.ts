@@ -28,6 +28,7 @@ import { MachineTls } from "./api-tls.ts";
 import { createSources } from "./conditions/membership.ts";
 import { Layout } from "./layout.ts";
 import { cloneProblem, MemberReconciler } from "./member-reconciler.ts";
+import { MirrorGuard } from "./mirror-guard.ts";
 import { OwnMember } from "./own-member.ts";
 import { releaseAfterReboot } from "./reboot-lock.ts";
 import { Services } from "./services.ts";
@@ -132,8 +133,10 @@ export class AdminServer implements AsyncDisposable {
     const reconciler = new MemberReconciler({ agent, etcd, services, plainEndpoints: options.etcd.endpoints, logger });
     if (agent.machine.state.tlsMode?.phase === "adopting") etcd.cluster.setEndpoints(options.etcd.endpoints);
     const plaintext = new PlaintextPolicy(join(layout.trust, FILES.tlsMode), logger);
+    const hasPeers = () => agent.machine.state.role === "worker" || agent.machine.state.servers.length > 1;
     const parts = {
       ...ports,
+      mirrorGuard: new MirrorGuard({ ...ports, machineId, hasPeers, onChange: () => emit("step") }),
       agent,
       etcd,
       layout,
@@ -171,7 +174,7 @@ export class AdminServer implements AsyncDisposable {
 
   /** Why fleet's agent and engine must not run here. */
   get standby(): string | undefined {
-    return cloneProblem(this.#parts.agent.machine);
+    return cloneProblem(this.#parts.agent.machine) ?? this.#parts.mirrorGuard.standby;
   }
 
   /** The files with which a client proves to be this machine. */

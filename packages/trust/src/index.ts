@@ -17,7 +17,7 @@ export {
   whileNotRevoked,
 } from "./core/commands.ts";
 export { TrustError, type TrustErrorCode } from "./core/errors.ts";
-export type { Identity } from "./core/etcd-rights.ts";
+export { type Identity, MIRROR_PREFIX } from "./core/etcd-rights.ts";
 export { checkName, isKeyId, type KeyId, shortId } from "./core/ids.ts";
 export type { Machine, State } from "./core/machine/model.ts";
 export { bootstrapped, newState } from "./core/machine/state.ts";

@@ -86,6 +86,22 @@ export const Disk = z.object({
 });
 export type Disk = z.output<typeof Disk>;
 
+/** A mirrored system disk. */
+export const Mirror = z.object({
+  halves: list(
+    z.object({
+      serial: z.string(),
+      model: z.string(),
+      /** `current`, `copying` or `missing`. */
+      state: z.string(),
+      device: z.string().optional(),
+    }),
+  ),
+  /** The progress of a copy, from 0 to 1. */
+  copied: z.number(),
+});
+export type Mirror = z.output<typeof Mirror>;
+
 export const Network = z.object({
   addresses: list(z.object({ device: z.string(), address: z.string() })),
   routes: list(z.object({ device: z.string(), to: z.string(), via: z.string().optional() })),

@@ -8,6 +8,7 @@ import type { Clock, Logger } from "@keelson/types";
 import type { Addresses } from "../addresses.ts";
 import type { Layout } from "../layout.ts";
 import type { MemberReconciler } from "../member-reconciler.ts";
+import type { MirrorGuard } from "../mirror-guard.ts";
 import type { OwnMember } from "../own-member.ts";
 import type { Services } from "../services.ts";
 
@@ -21,6 +22,7 @@ export interface Parts {
   readonly member: OwnMember;
   readonly reconciler: MemberReconciler;
   readonly addresses: Addresses;
+  readonly mirrorGuard: MirrorGuard;
   /** Why the machine's token is ignored. */
   readonly tokenProblem: string | undefined;
   readonly plaintext: PlaintextPolicy;

@@ -29,6 +29,7 @@ const LOGGED = [
   "path",
   "mode",
   "image",
+  "disk",
 ];
 
 const NAMES = new Map(Object.keys(CALLS).map((name) => [callPath(name), name as CallName]));

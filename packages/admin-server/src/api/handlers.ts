@@ -6,6 +6,7 @@ import { CONTROL } from "./control.ts";
 import { DEBUG } from "./debug.ts";
 import { INSPECT } from "./inspect.ts";
 import { JOINING } from "./joining.ts";
+import { MIRROR } from "./mirror.ts";
 import { MOVING } from "./moving.ts";
 import { NETWORK } from "./network.ts";
 import { RECOVER } from "./recover.ts";
@@ -15,6 +16,7 @@ import { VOLUMES } from "./volumes.ts";
 /** The handler of each call of the admin API. */
 export const HANDLERS: Handlers<CallName> = {
   ...JOINING,
+  ...MIRROR,
   ...MOVING,
   ...CLUSTER,
   ...RELAY,

@@ -1,10 +1,12 @@
 // The checks that apply to every machine with systemd, with or without mTLS.
 import { existsSync } from "node:fs";
+import { MIRROR_PATHS, readMirror } from "@keelson/boot/mirror";
 import type { OpenedManager } from "@keelson/fleet";
 import type { MachineFinding, Probe } from "@keelson/fleet/internal";
 import { readKernelFile } from "@keelson/host/proc";
 import { AGENT_SOCKET, AgentClient, describeMissingMounts } from "@keelson/update/client";
 import { assessMemory, assessRaid, parseCgroupMemory, parseMeminfo } from "../core/host-health.ts";
+import { assessMirror } from "../core/mirror.ts";
 import { releaseStatus } from "../release.ts";
 import { osVersion } from "../system.ts";
 import { type AgentName, createAgentProbe, describeAgent } from "./agents.ts";
@@ -30,7 +32,7 @@ export function listHostProbes(
     createSmartProbe(),
     createNetworkMountProbe(),
     { name: "its mounts", look: () => report("MountMissing", describeMissingMounts(), 20_000) },
-    { name: "its RAID arrays", look: () => assessRaid(readKernelFile("/proc/mdstat")) },
+    { name: "its RAID arrays", look: checkArrays },
     { name: "its memory", look: checkMemory },
     ...agents.map((name) => createAgentProbe(name, machineId, readService)),
     { name: "its updates", look: () => report("UpdateFailing", releaseStatus()?.problem) },
@@ -40,6 +42,12 @@ export function listHostProbes(
 
 const report = (type: string, message: string | undefined, afterMs = 0): MachineFinding[] =>
   message === undefined ? [] : [{ type, severity: "problem", message, afterMs }];
+
+function checkArrays(): MachineFinding[] {
+  const [mirror, found] = [readMirror(), assessRaid(readKernelFile("/proc/mdstat"))];
+  if (mirror === undefined) return found;
+  return [...assessMirror(mirror), ...found.filter(({ detail }) => `/dev/${detail}` !== MIRROR_PATHS.array)];
+}
 
 function checkMemory(): MachineFinding[] {
   if (!existsSync("/run/systemd/container"))

@@ -17,6 +17,7 @@ export function createSources(parts: Parts, tls: ApiTls): Required<Pick<Conditio
       { name: "its certificate", look: () => assessCertificate(agent.machine.state.own, clock.wallMs()) },
       { name: "etcd's quota", look: () => checkQuota(parts) },
       createClockProbe(machineId, (options) => tls.connect(options)),
+      ...(parts.mirrorGuard.isNeeded ? [parts.mirrorGuard] : []),
     ],
     listMembers() {
       const { view } = agent.machine;

@@ -22,6 +22,9 @@ it.each([
   ["write", `${FLEET}/machines/own/cordon/update`, "", true],
   ["write", `${FLEET}/machines/own/cordon/operator`, "", false],
   ["write", `${FLEET}/machines/other/cordon/update`, "", false],
+  ["read", `${FLEET}-data/mirrors/own`, "", true],
+  ["write", `${FLEET}-data/mirrors/own`, "", true],
+  ["write", `${FLEET}-data/mirrors/other`, "", false],
   ["write", `/_keelson/trust/seen/${worker.key}`, "", true],
 ] as const)("a worker may %s from %j to %j: %s", (verb, key, end, isAllowed) => {
   expect(whyForbiddenInEtcd(worker, { do: verb, key, end }) === undefined).toBe(isAllowed);

@@ -20,6 +20,8 @@ const FLEET_FILES = "/_coreos.com/fleet-data/files/";
 /** The unit files that ran on backups, which a worker needs to test those. They name secrets, but contain none. */
 const FLEET_SAVED = "/_coreos.com/fleet-data/saved/";
 const FLEET_EVENTS = "/_coreos.com/fleet-data/events/";
+/** Which disks of a mirror are current, by the id of its machine. Each machine writes its own record. */
+export const MIRROR_PREFIX = "/_coreos.com/fleet-data/mirrors/";
 /** The reboot lock and the denied versions, which all machines share. */
 const UPDATES = "coreos.com/updateengine/";
 /** `etcdctl endpoint health` reads this key, which nobody writes. */
@@ -40,10 +42,11 @@ function actionOf({ key: ownKey, machineId }: Identity, need: EtcdNeed): readonl
   if (isBelow(UPDATES)) return [need.do === "read" ? "status" : "lock"];
   if (need.do === "read") {
     if ((key === HEALTH && end === "") || isBelow(FLEET_EVENTS)) return ["status"];
-    return [[FLEET, FLEET_FILES, FLEET_SAVED, TRUST_PREFIX].some(isBelow) ? "unit-texts" : "etcd-read"];
+    return [[FLEET, FLEET_FILES, FLEET_SAVED, MIRROR_PREFIX, TRUST_PREFIX].some(isBelow) ? "unit-texts" : "etcd-read"];
   }
   if (end !== "") return ["etcd-write"];
   if (key === SEEN_PREFIX + ownKey) return ["trust-report", true];
+  if (isBelow(MIRROR_PREFIX)) return ["unit-state", key === MIRROR_PREFIX + machineId];
   // A worker drains itself for an update, but cannot lift an operator's cordon.
   const [, ofMachine, ofState] =
     /^(?:machines\/([^/]+)\/(?:object|cordon\/update)|states\/[^/]+\/([^/]+))$/.exec(key.slice(FLEET.length)) ?? [];
