@@ -14,8 +14,8 @@ import { createIo, runProgram } from "./process.ts";
 
 /** Commands that change the machine that they run on. */
 const SERVER_COMMANDS = ["init", "join", "leave"];
-/** Commands that build and publish Keelson OS. */
-const OS_COMMANDS = "build diff extension image key manifest publish release retire run".split(" ");
+/** Commands that build and publish Keelson OS, or change its disks. */
+const OS_COMMANDS = "build diff extension image key manifest mirror publish release retire run".split(" ");
 /** Flags with which `apply` and `update` address the machine that they run on. */
 const SERVER_FLAGS = ["local", "socket", "supervise"];
 

@@ -31,7 +31,7 @@ const program = new Command("osctl").description(
 // `osctl build --version 2` sets the version of the image.
 program.enablePositionalOptions();
 // The commands that build images are slow to load, and neither a node nor an operator needs them.
-const isForNodes = ["apply", "install", "update", "grow-root", "version", "--version", "-V"].includes(
+const isForNodes = ["apply", "install", "mirror", "update", "grow-root", "version", "--version", "-V"].includes(
   process.argv[2] ?? "",
 );
 if (!isForNodes) (await import("./admin/index.ts")).addAdminCommands(program, io);
@@ -41,6 +41,8 @@ if (!isForNodes && !program.commands.some((command) => command.name() === proces
 program.addCommand(applyCommand(io).helpGroup("Machine commands:"));
 if (!isForNodes || process.argv[2] === "install")
   program.addCommand((await import("./commands/install.ts")).installCommand(io).helpGroup("Machine commands:"));
+if (!isForNodes || process.argv[2] === "mirror")
+  program.addCommand((await import("./commands/mirror.ts")).mirrorCommand(io).helpGroup("Machine commands:"));
 program.addCommand(updateCommand(io).helpGroup("Update commands:"));
 program.commandsGroup("Other commands:").helpCommand(true).addCommand(growRootCommand(io), { hidden: true });
 addFormerFlags(program);

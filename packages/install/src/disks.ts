@@ -1,6 +1,7 @@
+import { realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { SECTOR_BYTES } from "@keelson/boot/core";
-import { pathExists, readOptional } from "@keelson/host/optional";
+import { ifMissing, pathExists, readOptional } from "@keelson/host/optional";
 import type { Disk } from "./core/choice.ts";
 import { tool } from "./tool.ts";
 
@@ -21,7 +22,7 @@ interface Device
 }
 
 /** Returns the disks of this machine. The medium of the live system, and other devices such as loops, are among them only if `named`. */
-export async function listDisks(named?: string): Promise<Disk[]> {
+export async function listDisks(...named: readonly string[]): Promise<Disk[]> {
   if (await pathExists("/run/udev/control")) await tool(["udevadm", "settle"], { check: false });
   const columns = "NAME,PATH,TYPE,SIZE,MODEL,SERIAL,TRAN,RO,LOG-SEC,MOUNTPOINT,FSTYPE,UUID,LABEL,PARTLABEL";
   const { blockdevices } = JSON.parse(await tool(["lsblk", "--json", "--bytes", "--output", columns])) as {
@@ -31,7 +32,7 @@ export async function listDisks(named?: string): Promise<Disk[]> {
   return blockdevices.flatMap((device) => {
     const { path, size: bytes, type, children } = device;
     const isMedium = withChildren(device).some((each) => each.path === medium);
-    if (path !== named && (isMedium || type !== "disk" || bytes === 0 || /zram|boot\d$/.test(path))) return [];
+    if (!named.includes(path) && (isMedium || type !== "disk" || bytes === 0 || /zram|boot\d$/.test(path))) return [];
     const [model = "", serial = "", transport = ""] = [device.model, device.serial, device.tran].map((text) =>
       text?.trim(),
     );
@@ -51,6 +52,10 @@ export async function listDisks(named?: string): Promise<Disk[]> {
     };
   });
 }
+
+/** Follows the links in a choice that is a path, since lsblk knows a disk only by its device. */
+export const resolveChoice = async (choice: string): Promise<string> =>
+  choice.startsWith("/") ? await realpath(choice).catch(ifMissing(choice)) : choice;
 
 function obstacleOf(device: Device): string | undefined {
   const user = withChildren(device).find(

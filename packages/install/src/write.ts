@@ -19,64 +19,126 @@ const NOT_BOOTABLE = Uint8Array.of(0xcd, 0x18);
 /** Offsets of a FAT32's id, in its boot sector and in the copy. */
 const VOLUME_ID_AT = [67, 6 * SECTOR_BYTES + 67];
 
-export interface WriteOptions {
+/** A disk with its partitions after the installation. */
+export interface Target {
   /** A disk, or a file of that size. */
   readonly target: string;
   readonly diskBytes: number;
-  /** A `disk.img` of osctl build. */
-  readonly image: string;
   readonly layout: Layout;
-  /** Ignition JSON. */
-  readonly config: string | undefined;
-  /** Id of the ESP's file system, such as 1A2B-3C4D. Default: a random one. */
-  readonly volumeId?: string | undefined;
+}
+
+export interface Progress {
   readonly log: (message: string) => void;
   readonly signal: AbortSignal;
 }
 
+export interface WriteOptions extends Target, Progress {
+  /** A `disk.img` of osctl build. */
+  readonly image: string;
+  /** Ignition JSON. */
+  readonly config: string | undefined;
+  /** Id of the ESP's file system, such as 1A2B-3C4D. Default: a random one. */
+  readonly volumeId?: string | undefined;
+}
+
+/** A range of sectors. */
+interface Place {
+  readonly start: number;
+  readonly size: number;
+}
+
 /** Bytes for a place on the disk. */
 type Chunk = readonly [at: number, data: Buffer];
+
+/** Where a chunk was written, and what it must read back as. */
+export interface Written {
+  readonly at: number;
+  readonly bytes: number;
+  readonly checksum: number;
+}
 
 /**
  * Writes the system to a disk. While it does, the table has only the partitions that are kept, so nothing boots and a second run finds them. The
  * others appear when all has been read back. Nothing is mounted.
  */
 export async function writeSystem(options: WriteOptions): Promise<void> {
-  const { target, diskBytes, layout, log, signal } = options;
   await using image = await open(options.image);
-  const chunks = await chunksOf(image, options);
-  // For a disk this fails if it is in use, also by another installation.
-  await using disk = await open(target, constants.O_RDWR | constants.O_EXCL);
-  await writeTable(disk, diskBytes, layout.kept, ENTRIES_AT.interim, NOT_BOOTABLE);
-
-  log("writing the system");
-  const written: { at: number; bytes: number; checksum: number }[] = [];
-  for await (const [at, data] of chunks) {
-    signal.throwIfAborted();
-    await writeAt(disk, at, data);
-    written.push({ at, bytes: data.length, checksum: crc32(data) });
-  }
-  await disk.sync();
-
-  log(`verifying ${formatSize(written.reduce((sum, { bytes }) => sum + bytes, 0))}`);
-  if ((await disk.stat()).isBlockDevice()) await tool(["blockdev", "--flushbufs", target]);
-  for (const { at, bytes, checksum } of written) {
-    signal.throwIfAborted();
-    if (crc32(await readAt(disk, at, bytes)) !== checksum)
-      throw new InstallError(`${target} returns other data than was written, after byte ${at}: replace it`);
-  }
-
-  const entries = [...layout.own, ...layout.kept.map((entry) => ({ ...entry, number: entry.newNumber }))];
-  await writeTable(disk, diskBytes, entries, ENTRIES_AT.final, await readAt(image, 0, BOOT_CODE_BYTES));
+  const chunks = await chunksOf(image, options.layout.own, options);
+  await using disk = await openTarget(options);
+  await hideSystem(disk, options);
+  options.log("writing the system");
+  await writeVerified(disk, options.target, chunks, options);
+  await revealSystem(disk, options, image);
 }
 
-/** Does all that can fail for other reasons than a disk, and returns what is to be written. */
-async function chunksOf(image: FileHandle, options: WriteOptions): Promise<AsyncIterable<Chunk>> {
-  const { layout, config = "", volumeId = randomBytes(4).toString("hex") } = options;
+/** For a disk this fails if it is in use, also by another installation. */
+export const openTarget = ({ target }: Target): Promise<FileHandle> =>
+  open(target, constants.O_RDWR | constants.O_EXCL);
+
+/** Makes a disk unbootable, and leaves only the partitions that are kept in its table. */
+export async function hideSystem(disk: FileHandle, target: Target): Promise<void> {
+  await writeTable(disk, target.diskBytes, target.layout.kept, ENTRIES_AT.interim, NOT_BOOTABLE);
+  for (const [at, data] of oldSignatures(target)) await writeAt(disk, at, data);
+  await disk.sync();
+}
+
+/** Writes the boot code of `source`, and then the whole table. */
+export async function revealSystem(disk: FileHandle, { diskBytes, layout }: Target, source: FileHandle): Promise<void> {
+  const entries = [...layout.own, ...layout.kept.map((entry) => ({ ...entry, number: entry.newNumber }))];
+  await writeTable(disk, diskBytes, entries, ENTRIES_AT.final, await readAt(source, 0, BOOT_CODE_BYTES));
+}
+
+/** Writes chunks durably, and reads them back from the device. @throws {InstallError} if they differ */
+export async function writeVerified(
+  file: FileHandle,
+  path: string,
+  chunks: AsyncIterable<Chunk> | Iterable<Chunk>,
+  { log, signal }: Progress,
+): Promise<Written[]> {
+  const written: Written[] = [];
+  for await (const [at, data] of chunks) {
+    signal.throwIfAborted();
+    await writeAt(file, at, data);
+    written.push({ at, bytes: data.length, checksum: crc32(data) });
+  }
+  await file.sync();
+  log(`verifying ${formatSize(written.reduce((sum, { bytes }) => sum + bytes, 0))}`);
+  await verify(file, path, written, signal);
+  return written;
+}
+
+/** Reads places from the device instead of the cache. @throws {InstallError} if one has another checksum */
+export async function verify(
+  file: FileHandle,
+  path: string,
+  places: readonly Written[],
+  signal: AbortSignal,
+): Promise<void> {
+  if ((await file.stat()).isBlockDevice()) await tool(["blockdev", "--flushbufs", path]);
+  for (const { at, bytes, checksum } of places) {
+    signal.throwIfAborted();
+    if (crc32(await readAt(file, at, bytes)) !== checksum)
+      throw new InstallError(`${path} returns other data than was written, after byte ${at}: replace it`);
+  }
+}
+
+/** Returns zeros for both ends of a range of sectors, where file systems and arrays have their signatures. */
+export const zerosAtEnds = ({ start, size }: Place): Chunk[] => {
+  const count = Math.min(size, ALIGNMENT);
+  return [start, start + size - count].map((sector) => [sector * SECTOR_BYTES, Buffer.alloc(count * SECTOR_BYTES)]);
+};
+
+/** Does all that can fail for other reasons than a disk, and returns what the partitions of an image put into these places. */
+export async function chunksOf(
+  image: FileHandle,
+  places: readonly (Place & { readonly name: string })[],
+  options: Pick<WriteOptions, "image" | "volumeId"> & { readonly config?: string | undefined },
+): Promise<AsyncIterable<Chunk>> {
+  const { config = "", volumeId = randomBytes(4).toString("hex") } = options;
   const sources = await readPartitions(options.image);
-  const small = oldSignatures(options);
+  const small: Chunk[] = [];
   const copies: { from: number; to: number; bytes: number; hasId: boolean }[] = [];
-  for (const { name, start, size } of layout.own) {
+  for (const { name, start, size } of places) {
     const source = sources.find((entry) => entry.name === name);
     if (source === undefined) {
       small.push([start * SECTOR_BYTES, await configFilesystem(config, size)]);
@@ -106,7 +168,7 @@ async function chunksOf(image: FileHandle, options: WriteOptions): Promise<Async
 }
 
 /** Returns zeros for both ends of the disk, where arrays, pools and discs have their signatures. */
-function oldSignatures({ diskBytes, layout }: WriteOptions): Chunk[] {
+function oldSignatures({ diskBytes, layout }: Target): Chunk[] {
   const sectors = diskBytes / SECTOR_BYTES;
   const used = Math.max(sectors - ALIGNMENT, ...layout.kept.map(({ start, size }) => start + size));
   const ranges = [

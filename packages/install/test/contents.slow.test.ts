@@ -22,11 +22,9 @@ async function plan(script: string, config: string, isKept = false): Promise<str
   const [regions, present] = [await readRegions({ path, bytes: 8 << 20 }), await readPartitions(path)];
   const kept = isKept ? present.map((entry) => ({ ...entry, newNumber: 6 })) : [];
   const layout = { own: [], kept, deleted: isKept ? [] : present };
-  const warnings = await checkDevices(
-    `variant: fcos\nversion: 1.5.0\n${config.replace("DISK", path)}`,
-    regions,
-    layout,
-  );
+  const warnings = await checkDevices(`variant: fcos\nversion: 1.5.0\n${config.replace("DISK", path)}`, [
+    { regions, layout },
+  ]);
   return [...describeOtherLosses(regions, layout), ...warnings].join("\n");
 }
 

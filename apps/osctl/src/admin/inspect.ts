@@ -9,6 +9,7 @@ import { Site } from "../site/site.ts";
 import { type Answer, askAll, chosen, type MachineFlags, machineCommand, openClient, printAnswers } from "./common.ts";
 import { reportConditions } from "./conditions.ts";
 import { cveId, printCve } from "./cve.ts";
+import { disksCommand } from "./disks.ts";
 import { fleetOf } from "./fleet.ts";
 import { checkRecoveryFile } from "./rotate.ts";
 
@@ -176,18 +177,7 @@ export function inspectCommands(io: Io): Command[] {
           ]),
       ],
     }),
-    look("disks", MONITORING_HELP.disks, (connection) => connection.call("disks", {}, LOOK_MS), {
-      head: ["MOUNT", "USED", "SIZE", "FULL", "DEVICE", "ERRORS"],
-      rows: (all) =>
-        all.map(({ mount, usedBytes, totalBytes, device, errors }) => [
-          mount,
-          formatBytes(usedBytes),
-          formatBytes(totalBytes),
-          `${Math.round((100 * usedBytes) / (totalBytes || 1))} %`,
-          device,
-          String(errors),
-        ]),
-    }),
+    disksCommand(io),
     look("network", MONITORING_HELP.network, (connection) => connection.call("network", {}, LOOK_MS), {
       head: ["KIND", "WHAT", "OF"],
       rows: ({ addresses, routes, listeners }) => [

@@ -67,7 +67,7 @@ export function withRemoteOptions(command: Command): Command {
     "--ssh <destination>",
     "replace the Linux on this server, which is [USER@]HOST or a name in your SSH configuration",
   );
-  for (const option of [ssh.conflicts(["config", "keep", "image", "volumeId", "network"]), ...options])
+  for (const option of [ssh.conflicts(["config", "keep", "image", "volumeId", "network", "leave"]), ...options])
     command.addOption(option.helpGroup("Options for an installation over SSH:"));
   return command.hook("preAction", () => {
     const given = options.find((option) => command.getOptionValueSource(option.attributeName()) === "cli");

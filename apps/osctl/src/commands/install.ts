@@ -1,26 +1,34 @@
 import { join } from "node:path";
-import { describeCommand, EXIT, FlagError, spacedTable } from "@keelson/cli";
+import { describeCommand, FlagError, spacedTable } from "@keelson/cli";
 import { pathExists, readOptional } from "@keelson/host/optional";
 import {
   describeContents,
-  describeDisk,
+  ensureRecoveryKey,
   formatSize,
   InstallError,
   install,
   LIVE_DIRECTORY,
   listDisks,
   planInstall,
+  readBootDevice,
+  readRecoveryKey,
+  recoverSystem,
 } from "@keelson/install";
 import { Command, Option } from "commander";
 import { MACHINE_HELP } from "../help/machines.ts";
 import type { Io } from "../io.ts";
-import { hasTerminal, isConfirmed, printable } from "../terminal.ts";
+import { mayErase, printable } from "../terminal.ts";
 import { installRemotely, type RemoteInstallFlags, withRemoteOptions } from "./install-remote.ts";
 import { readMachineFile } from "./machine-file.ts";
 
 interface InstallFlags extends RemoteInstallFlags {
   readonly config?: string | false;
   readonly keep?: readonly string[];
+  readonly erase?: readonly string[];
+  readonly leave?: readonly string[];
+  readonly recoveryKey?: string;
+  readonly recover?: boolean;
+  readonly network?: string;
   readonly image: string;
   readonly volumeId?: string;
   readonly yes?: boolean;
@@ -40,8 +48,8 @@ export function keepOption(): Option {
 export function installCommand(io: Io): Command {
   const command = describeCommand(new Command("install"), MACHINE_HELP.install)
     .argument(
-      "[disk]",
-      "a device path, 'any', or conditions on size, model, serial and transport; exactly one disk must match",
+      "[disk...]",
+      "a device path, 'any', or conditions on size, model, serial and transport; two disks make a mirror",
     )
     .option(
       "--config <file>",
@@ -49,6 +57,14 @@ export function installCommand(io: Io): Command {
     )
     .option("--no-config", "install without a configuration; the machine looks for one at its first boot")
     .addOption(keepOption())
+    .option("--erase <disk>", "also erase this disk, such as the other half of an old mirror; can be repeated", collect)
+    .option("--leave <disk>", "leave the other half of an old mirror as it is; can be repeated", collect)
+    .option(
+      "--recovery-key <file>",
+      "file with the recovery key of an encrypted system; it is created if it does not exist",
+    )
+    .option("--recover", "let a new TPM unlock the encrypted system that is already installed; erases nothing")
+    .addOption(new Option("--network <dir>", "with --recover, files for systemd-networkd").hideHelp())
     .option(
       "--image <file>",
       "disk.img from osctl build, for installing from another Linux system",
@@ -57,11 +73,14 @@ export function installCommand(io: Io): Command {
     .option("-y, --yes", "do not ask for confirmation")
     .option("--dry-run", "show the plan without changing the disk")
     .addOption(new Option("--volume-id <id>", "id of the ESP; refuses if a disk has it").hideHelp());
-  return withRemoteOptions(command).action((choice: string | undefined, flags: InstallFlags) => {
-    if (flags.ssh !== undefined) return installRemotely(command.args, flags, io);
-    return choice === undefined ? printDisks(io, flags) : installOn(choice, flags, io);
+  return withRemoteOptions(command).action((choices: string[], flags: InstallFlags) => {
+    if (flags.ssh !== undefined) return installRemotely(choices, flags, io);
+    if (flags.recover) return recover(choices, flags, io);
+    return choices.length === 0 && !flags.config ? printDisks(io, flags) : installOn(choices, flags, io);
   });
 }
+
+const collect = (value: string, before: readonly string[] = []) => [...before, value];
 
 async function printDisks(io: Io, flags: InstallFlags): Promise<void> {
   const rows = (await listDisks()).map(({ path, bytes, model, serial, transport, contents, obstacle }) => {
@@ -76,27 +95,62 @@ async function printDisks(io: Io, flags: InstallFlags): Promise<void> {
   if (flags.yes || flags.config !== undefined) throw new FlagError("name one of these disks");
 }
 
-async function installOn(choice: string, flags: InstallFlags, io: Io): Promise<void> {
-  const { image, keep = [], volumeId } = flags;
+async function installOn(choices: readonly string[], flags: InstallFlags, io: Io): Promise<void> {
+  const { image, keep = [], erase = [], leave = [], volumeId } = flags;
   if (!(await pathExists(image)))
     throw new InstallError(
       `there is no ${image}: boot an installer created by osctl image, or specify a disk image with --image`,
     );
-  const plan = await planInstall({ choice, image, keep, volumeId, config: await configOf(flags, io) });
-  const { disk, description } = plan;
-  const loss = `All ${keep.length > 0 ? "other " : ""}data on this disk will be lost.`;
-  io.out(printable([`Install Keelson OS on ${describeDisk(disk)}:`, ...description, loss, ""].join("\n")));
-  if (flags.dryRun) return;
-  if (!flags.yes && !hasTerminal())
-    throw new FlagError("cannot ask for confirmation without a terminal. To install anyway, add --yes");
-  if (!flags.yes && !(await isConfirmed(io, "Install?"))) {
-    process.exitCode = EXIT.failed;
-    return;
-  }
-  await install(plan, { log: (message) => io.out(`${message}\n`), signal: io.signal });
+  const config = await configOf(flags, io);
+  const { mirror, isEncrypted } = readBootDevice(config);
+  if (choices.length === 0 && mirror === undefined) return await printDisks(io, flags);
+  if (isEncrypted !== (flags.recoveryKey !== undefined))
+    throw new FlagError(
+      isEncrypted
+        ? "the configuration encrypts the system disk. Name a file for its recovery key with --recovery-key FILE"
+        : "--recovery-key needs a configuration that encrypts the system disk with boot_device.luks.tpm2",
+    );
+  const plan = await planInstall({ choices, image, keep, erase, leave, volumeId, config });
+  const disks = plan.targets.length + plan.erased.length === 1 ? "this disk" : "these disks";
+  const loss = `All ${keep.length > 0 ? "other " : ""}data on ${disks} will be lost.`;
+  if (!(await showPlan([...plan.description, loss], "Install?", flags, io))) return;
+  const recoveryKey = flags.recoveryKey === undefined ? undefined : await prepareRecoveryKey(flags.recoveryKey, io);
+  await install(plan, { log: (message) => io.out(`${message}\n`), signal: io.signal, recoveryKey });
   io.out(
     `Keelson OS is installed. ${volumeId === undefined ? "Remove the medium, and reboot." : "The machine reboots."}\n`,
   );
+}
+
+/** Prints a plan that erases a disk, and returns whether to carry it out. */
+export async function showPlan(
+  lines: readonly string[],
+  question: string,
+  flags: { readonly yes?: boolean; readonly dryRun?: boolean },
+  io: Io,
+): Promise<boolean> {
+  io.out(printable(`${lines.join("\n")}\n`));
+  return !flags.dryRun && (await mayErase(question, flags, io));
+}
+
+async function prepareRecoveryKey(path: string, io: Io): Promise<string> {
+  const isNew = !(await pathExists(path));
+  const key = await ensureRecoveryKey(path);
+  // The files of a live system are gone after the reboot.
+  if (isNew)
+    io.out(
+      `The recovery key is in ${path}. Copy that file to a safe place before you reboot: without it, a new mainboard cannot read the disks.\n`,
+    );
+  return key;
+}
+
+async function recover(choices: readonly string[], flags: InstallFlags, io: Io): Promise<void> {
+  if (flags.recoveryKey === undefined)
+    throw new FlagError("--recover needs the machine's recovery key: add --recovery-key FILE");
+  if (flags.dryRun) throw new FlagError("--recover erases nothing, and has no --dry-run");
+  const recoveryKey = await readRecoveryKey(flags.recoveryKey);
+  if (recoveryKey === undefined) throw new InstallError(`there is no file ${flags.recoveryKey}`);
+  await recoverSystem({ choices, recoveryKey, network: flags.network, log: (message) => io.out(`${message}\n`) });
+  io.out("Keelson OS is recovered. Remove the medium, and reboot.\n");
 }
 
 async function configOf({ config }: InstallFlags, io: Io): Promise<string | undefined> {

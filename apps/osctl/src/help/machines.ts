@@ -102,7 +102,7 @@ export const MACHINE_HELP = {
     summary: "install Keelson OS on a local disk, or on a server over SSH",
     description: `Installs Keelson OS on a disk of this machine, usually after you have booted it from the ISO or by
       PXE. All data on that disk is lost, except for the partitions that you name with --keep. The command shows its
-      plan and asks for confirmation first.
+      plan and asks for confirmation first. With two disks, the system is mirrored on both.
 
       Run it without arguments to list the disks.
 
@@ -112,6 +112,7 @@ export const MACHINE_HELP = {
       "osctl install /dev/sda --config m1.ign",
       "osctl install 'size>100G,transport=nvme' --config http://HOST/m1.ign",
       "osctl install serial=S4X1 --config m1.bu --keep data",
+      "osctl install serial=S4X1 serial=S4X2 --config m1.ign",
       "osctl install --ssh root@203.0.113.7 --machine m1",
     ],
   },

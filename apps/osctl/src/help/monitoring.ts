@@ -27,7 +27,8 @@ export const MONITORING_HELP = {
   },
   disks: {
     summary: "show disk usage",
-    description: `Shows the size and usage of each machine's file systems, and how many errors they have reported.`,
+    description: `Shows the size and usage of each machine's file systems, and how many errors they have reported.
+      For a machine with a mirrored system disk, it also shows the state of both disks.`,
     examples: ["osctl disks"],
   },
   network: {

@@ -12,8 +12,11 @@ export interface Disk {
   /** Its partitions, or the file system that covers it. */
   readonly contents: readonly { readonly name: string; readonly type: string; readonly uuid: string }[];
   /** Why nothing can be installed on it. */
-  readonly obstacle?: string;
+  readonly obstacle?: string | undefined;
 }
+
+/** The type that blkid reports for a member of an md array. */
+export const RAID_MEMBER = "linux_raid_member";
 
 const EXAMPLE = "/dev/sda, any, or conditions such as 'size>100G,model=Samsung*,serial=S4X1,transport=nvme'";
 
@@ -58,6 +61,43 @@ export function chooseDisk(disks: readonly Disk[], choice: string): Disk {
   throw new InstallError(
     `${others.length + 1} disks fit ${choice}; choose one by serial=:\n${[disk, ...others].map((each) => `  ${describeDisk(each)}`).join("\n")}`,
   );
+}
+
+/** Returns the disks of an installation: one, or two for a mirror. One choice may fit both disks of a mirror. @throws {InstallError} */
+export function chooseDisks(disks: readonly Disk[], choices: readonly string[], needsMirror: boolean): Disk[] {
+  const [only, ...more] = choices;
+  if (choices.length > 2) throw new InstallError("name one disk, or two for a mirror");
+  if (needsMirror && only !== undefined && more.length === 0) {
+    const fitting = disks.filter(parseChoice(only)).filter(({ obstacle }) => obstacle === undefined);
+    if (fitting.length === 2) return fitting;
+    throw new InstallError(
+      `the configuration asks for a mirror, but ${only} does not fit exactly two disks: name both`,
+    );
+  }
+  const chosen = choices.map((choice) => chooseDisk(disks, choice));
+  if (new Set(chosen).size < chosen.length) throw new InstallError(`${choices.join(" and ")} are the same disk`);
+  return chosen;
+}
+
+/**
+ * Checks that no other disk could start instead of the new system: one with Keelson OS, or the other half of an array.
+ *
+ * @param arrays the UUIDs of the arrays from which the installation deletes a member
+ * @throws {InstallError}
+ */
+export function checkOtherDisks(others: readonly Disk[], arrays: readonly string[], left: readonly Disk[]): void {
+  for (const disk of others) {
+    const { path, contents, obstacle } = disk;
+    if (obstacle === undefined && contents.some(({ name }) => name === PARTITION_NAMES.bootlog))
+      throw new InstallError(
+        `${describeDisk(disk)} has Keelson OS, too, and a boot could mix them up: remove it, or erase it with --erase ${path}`,
+      );
+    if (!left.includes(disk) && contents.some(({ type, uuid }) => type === RAID_MEMBER && arrays.includes(uuid)))
+      throw new InstallError(
+        `${describeDisk(disk)} has the other half of the old system's RAID, so the firmware may go on starting the old system from it. ` +
+          `Name it as a second disk to get a mirror, erase it with --erase ${path}, or keep it as it is with --leave ${path}`,
+      );
+  }
 }
 
 export function describeDisk({ path, bytes, model, serial }: Disk): string {

@@ -10,6 +10,8 @@ export interface Region {
   readonly number: number | undefined;
   /** Its device node. */
   readonly path: string;
+  /** Its first byte on the disk. */
+  readonly offset: number;
   readonly bytes: number;
   /** Name and id in the partition table; empty if it has none. */
   readonly name: string;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { ALIGNMENT, type LayoutInput, planLayout } from "./layout.ts";
+import { ALIGNMENT, type LayoutInput, planLayout, planMirrorLayouts, planReplacement, rootOf } from "./layout.ts";
 
 const entry = (number: number, name: string, startMiB: number, sizeMiB: number) => ({
   number,
@@ -55,4 +55,35 @@ it.each([
   [{ image: present }, "no disk.img"],
 ])("refuses case %#", (changes, why) => {
   expect(() => plan(changes)).toThrow(why);
+});
+
+const blank = (mebibytes: number): LayoutInput => ({
+  image,
+  present: [],
+  diskBytes: mebibytes * 2 ** 20,
+  keep: [],
+  configBytes: 0,
+});
+
+it("ends both roots of a mirror 1 % before the end of the smaller disk, so that a smaller replacement fits", () => {
+  const layouts = planMirrorLayouts([blank(20_000), blank(10_000)]);
+  expect(layouts.map(rootOf).map(({ start, size }) => (start + size) / ALIGNMENT)).toEqual([9_900, 9_900]);
+  const model = layouts[0]?.own ?? [];
+  expect(planReplacement(model, [], 9_901 * 2 ** 20).own).toEqual(model);
+  expect(() => planReplacement(model, [], 9_900 * 2 ** 20)).toThrow("too small");
+});
+
+it("keeps a partition that only one disk of a mirror has, and refuses a name that neither has", () => {
+  const plan = (name: string) =>
+    planMirrorLayouts([
+      { ...blank(10_000), keep: [name] },
+      { ...blank(10_000), keep: [name], present: [entry(6, "data", 5_000, 100)] },
+    ]);
+  expect(
+    plan("data").map((layout) => [layout.kept.length, (rootOf(layout).start + rootOf(layout).size) / ALIGNMENT]),
+  ).toEqual([
+    [0, 5_000],
+    [1, 5_000],
+  ]);
+  expect(() => plan("dada")).toThrow("no partition dada");
 });

@@ -55,9 +55,47 @@ export function planLayout({ image, present, diskBytes, keep, configBytes }: Lay
   };
 }
 
+/** Places the system on both disks of a mirror, with roots of one size. A name in `keep` need only exist on one of them. @throws {InstallError} */
+export function planMirrorLayouts(inputs: readonly LayoutInput[]): Layout[] {
+  const hasName = ({ present }: LayoutInput, word: string) => present.some((entry) => isNamed(entry, word));
+  const layouts = inputs.map((input) => {
+    const keep = input.keep.filter((word) => hasName(input, word) || !inputs.some((other) => hasName(other, word)));
+    return planLayout({ ...input, keep });
+  });
+  // Disks of one nominal size differ a little, and a replacement may be the smaller one.
+  const end =
+    Math.floor((Math.min(...inputs.map(({ diskBytes }) => diskBytes)) * 0.99) / SECTOR_BYTES / ALIGNMENT) * ALIGNMENT;
+  const size = Math.min(...layouts.map(rootOf).map((root) => Math.min(root.size, end - root.start)));
+  return layouts.map((layout) => ({
+    ...layout,
+    own: layout.own.map((entry) => (entry === rootOf(layout) ? { ...entry, size } : entry)),
+  }));
+}
+
+/** Places the partitions of a mirror's remaining disk on its new partner. @throws {InstallError} */
+export function planReplacement(
+  model: readonly PartitionEntry[],
+  present: readonly PartitionEntry[],
+  diskBytes: number,
+): Layout {
+  const own = model.filter(({ name }) => OWN_PARTITIONS.includes(name)).map((entry) => ({ ...entry, guid: undefined }));
+  const { start, size } = rootOf({ own });
+  const needed = (start + size + ALIGNMENT) * SECTOR_BYTES;
+  if (diskBytes < needed)
+    throw new InstallError(`the disk is too small: it has ${diskBytes} bytes, and the mirror needs ${needed}`);
+  return { own, kept: [], deleted: present };
+}
+
+export function rootOf({ own }: Pick<Layout, "own">): PartitionEntry {
+  const root = own.find(({ name }) => name === PARTITION_NAMES.root);
+  if (root === undefined) throw new InstallError("the disk has no root partition");
+  return root;
+}
+
+const isNamed = ({ name, number, guid }: PartitionEntry, word: string): boolean =>
+  [name, String(number)].includes(word) || guid === word.toUpperCase();
+
 function chooseKept(present: readonly PartitionEntry[], keep: readonly string[]): PartitionEntry[] {
-  const isNamed = ({ name, number, guid }: PartitionEntry, word: string) =>
-    [name, String(number)].includes(word) || guid === word.toUpperCase();
   const unknown = keep.find((word) => !present.some((entry) => isNamed(entry, word)));
   // A misspelled name would cost the data.
   if (unknown !== undefined) {

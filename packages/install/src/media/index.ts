@@ -3,6 +3,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { syncPath } from "@keelson/host/files";
 import { ignoreMissing } from "@keelson/host/optional";
 import { imagePaths } from "@keelson/image-builder";
+import { readBootDevice } from "../boot-device.ts";
 import { parseChoice } from "../core/choice.ts";
 import { InstallError } from "../core/errors.ts";
 import { layoutFor } from "../install.ts";
@@ -34,6 +35,10 @@ export async function makeMedium(options: MediumOptions): Promise<void> {
     throw new InstallError("--disk needs --config, and the format iso or pxe");
   if (disk === undefined && keep.length > 0) throw new InstallError("--keep needs --disk");
   if (disk !== undefined) parseChoice(disk);
+  if (disk !== undefined && readBootDevice(config).isEncrypted)
+    throw new InstallError(
+      "an unattended installation could not hand you the recovery key: leave out --disk, and run osctl install in the live system",
+    );
   const present = await stat(output).catch(ignoreMissing);
   if (present !== undefined && !(format === "pxe" ? present.isDirectory() : present.isFile()))
     throw new InstallError(
@@ -51,6 +56,11 @@ export async function makeMedium(options: MediumOptions): Promise<void> {
 
 async function writeDisk(options: MediumOptions, work: string): Promise<string[]> {
   const { format, config = "", signal } = options;
+  const { mirror, isEncrypted } = readBootDevice(options.config);
+  if (mirror !== undefined || isEncrypted)
+    throw new InstallError(
+      "only osctl install can mirror or encrypt a system disk: use --format iso, or remove boot_device",
+    );
   const { disk: image } = imagePaths(options.image);
   const target = join(work, "raw");
   const diskBytes = Math.ceil(((await stat(image)).size + 2 * Buffer.byteLength(config) + (8 << 20)) / GIB) * GIB;

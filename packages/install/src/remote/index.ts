@@ -1,4 +1,4 @@
-export { ensureRecoveryKey } from "./boot-device.ts";
+export { ensureRecoveryKey } from "../boot-device.ts";
 export type { LiveFlavor } from "./core/manifest.ts";
 export type { NetworkSource } from "./core/settings.ts";
 export type { Survey } from "./core/survey.ts";

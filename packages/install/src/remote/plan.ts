@@ -1,7 +1,7 @@
 import { basename } from "node:path";
+import { readBootDevice } from "../boot-device.ts";
 import { describeDisk } from "../core/choice.ts";
 import { InstallError } from "../core/errors.ts";
-import { readBootDevice } from "./boot-device.ts";
 import type { FileChanges } from "./core/butane.ts";
 import { type DiskIdentity, type DiskPlan, type DiskRequest, describeContents, planDisks } from "./core/disks.ts";
 import type { LiveFlavor } from "./core/manifest.ts";

@@ -1,0 +1,137 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type AdminClient,
+  type Connection,
+  isUnknownCall,
+  type KnownMachine,
+  type Mirror,
+} from "@keelson/admin-client";
+import { FlagError, formatBytes } from "@keelson/cli";
+import type { Command } from "commander";
+import { DISK_HELP } from "../help/disks.ts";
+import { MONITORING_HELP } from "../help/monitoring.ts";
+import type { Io } from "../io.ts";
+import { mayErase } from "../terminal.ts";
+import {
+  askAll,
+  chosen,
+  command,
+  type MachineFlags,
+  machineCommand,
+  openClient,
+  patiently,
+  printAnswers,
+  printTable,
+  say,
+} from "./common.ts";
+import { copyOutput, prefixed } from "./exec.ts";
+
+const LOOK_MS = 20_000;
+const PROGRESS_MS = 3_000;
+const NODE_FLAG = ["-n, --nodes <name>", "the machine"] as const;
+
+/** Creates `osctl disks`, with the commands for a mirror. */
+export function disksCommand(io: Io): Command {
+  const replace = command("replace <disk>", DISK_HELP.replace)
+    .option(...NODE_FLAG)
+    .option("-y, --yes", "do not ask for confirmation")
+    .option("--dry-run", "show the plan without changing the disk")
+    .action((disk: string, _: unknown, self: Command) => replaceDisk(io, disk, self.optsWithGlobals()));
+  const keep = command("keep <disk>", DISK_HELP.keep)
+    .option(...NODE_FLAG)
+    .action(async (disk: string, _: unknown, self: Command) => {
+      const { client, machine } = await openMachine(io, self.optsWithGlobals());
+      await changeMirror(io, client, machine, "keep", disk);
+    });
+  return machineCommand("disks", MONITORING_HELP.disks)
+    .action((flags: MachineFlags) => printDisks(io, flags))
+    .addCommand(replace)
+    .addCommand(keep);
+}
+
+async function printDisks(io: Io, flags: MachineFlags): Promise<void> {
+  const client = await openClient(io);
+  const machines = chosen(client, flags);
+  const [disks, mirrors] = await Promise.all([
+    askAll(client, machines, (connection) => connection.call("disks", {}, LOOK_MS)),
+    flags.output === "json" ? [] : askAll(client, machines, readMirror),
+  ]);
+  printAnswers(io, flags, disks, {
+    head: ["MOUNT", "USED", "SIZE", "FULL", "DEVICE", "ERRORS"],
+    rows: (all) =>
+      all.map(({ mount, usedBytes, totalBytes, device, errors }) => [
+        mount,
+        formatBytes(usedBytes),
+        formatBytes(totalBytes),
+        `${Math.round((100 * usedBytes) / (totalBytes || 1))} %`,
+        device,
+        String(errors),
+      ]),
+  });
+  const rows = mirrors.flatMap((one) =>
+    "value" in one && one.value !== undefined ? listHalves(one.machine, one.value) : [],
+  );
+  if (rows.length === 0) return;
+  io.out("\n");
+  printTable(io, [["MACHINE", "MIRROR DISK", "MODEL", "DEVICE", "STATE"], ...rows]);
+}
+
+const listHalves = ({ name }: KnownMachine, { halves, copied }: Mirror) =>
+  halves.map(({ serial, model, device = "-", state }) => [
+    name,
+    serial || "-",
+    model || "-",
+    device,
+    state === "copying" ? `copying, ${Math.floor(100 * copied)} %` : state,
+  ]);
+
+async function readMirror(connection: Connection): Promise<Mirror | undefined> {
+  try {
+    return (await connection.call("mirror", {}, LOOK_MS)).mirror;
+  } catch (error) {
+    if (!isUnknownCall(error)) throw error;
+    return undefined;
+  }
+}
+
+async function openMachine(io: Io, flags: MachineFlags) {
+  const client = await openClient(io);
+  const [machine, ...others] = flags.nodes === undefined ? [] : chosen(client, flags);
+  if (machine === undefined || others.length > 0) throw new FlagError("name one machine with -n, for example -n m1");
+  return { client, machine };
+}
+
+/** Prints what the machine says, and returns whether it has succeeded. */
+async function changeMirror(
+  io: Io,
+  client: AdminClient,
+  machine: KnownMachine,
+  verb: "plan" | "replace" | "keep",
+  disk: string,
+): Promise<boolean> {
+  process.exitCode = await copyOutput(
+    client.to(machine).stream("change-mirror", { do: verb, disk }),
+    prefixed(io, machine.name),
+  );
+  return process.exitCode === 0;
+}
+
+async function replaceDisk(
+  io: Io,
+  disk: string,
+  flags: MachineFlags & { readonly yes?: boolean; readonly dryRun?: boolean },
+): Promise<void> {
+  const { client, machine } = await openMachine(io, flags);
+  if (!(await changeMirror(io, client, machine, "plan", disk)) || flags.dryRun) return;
+  if (!(await mayErase("Continue?", flags, io)) || !(await changeMirror(io, client, machine, "replace", disk))) return;
+  for (let shown = -1; ; await sleep(PROGRESS_MS, undefined, { signal: io.signal })) {
+    const { halves = [], copied = 0 } = (await patiently(io, () => readMirror(client.to(machine)))) ?? {};
+    if (halves.some(({ state }) => state === "missing"))
+      throw new Error(`a disk of ${machine.name} has failed during the copy. See osctl logs -n ${machine.name} kernel`);
+    if (halves.every(({ state }) => state === "current"))
+      return io.out(`The system disk of ${machine.name} is mirrored again.\n`);
+    const tenths = Math.floor(10 * copied);
+    if (tenths > shown) say(io, `copied ${10 * tenths} %`);
+    shown = tenths;
+  }
+}

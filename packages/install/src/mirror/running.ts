@@ -1,0 +1,26 @@
+import { realpath, writeFile } from "node:fs/promises";
+import { basename, dirname } from "node:path";
+import { MountedEsp, writeEpoch } from "@keelson/boot";
+import { MIRROR_PATHS, type MirrorHalf, type MirrorStatus, readMirror, slotPaths } from "@keelson/boot/mirror";
+import { InstallError } from "../core/errors.ts";
+
+/** Returns the mirror of this machine. @throws {InstallError} if it has none */
+export function requireMirror(): MirrorStatus {
+  const mirror = readMirror();
+  if (mirror !== undefined) return mirror;
+  throw new InstallError(
+    "the system disk of this machine is not mirrored. To mirror it, install the machine again on two disks",
+  );
+}
+
+/** Returns the device of the disk that has a half's partition, or undefined if the half is missing. */
+export async function findDiskOf({ device }: MirrorHalf): Promise<string | undefined> {
+  return device && `/dev/${basename(dirname(await realpath(`/sys/class/block/${basename(device)}`)))}`;
+}
+
+/** Changes the epoch of the disk that the machine runs on alone. The caller holds the lock of the mirror. */
+export async function setOwnEpoch({ halves }: MirrorStatus, epoch: number): Promise<void> {
+  for (const { slot, state } of halves)
+    if (state === "current") await writeEpoch(new MountedEsp(slotPaths(slot).esp), epoch);
+  await writeFile(MIRROR_PATHS.epoch, `${epoch}\n`);
+}
