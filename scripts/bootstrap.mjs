@@ -57,6 +57,7 @@ const UPSTREAM_PACKAGES = [
   "openssh-client",
   "restic",
   "rsync",
+  "swtpm",
 ];
 // Programs that people run to start the image elsewhere: 6 MB.
 const PAGE_PACKAGES = ["cloud-image-utils", "virtinst", "xorriso"];

@@ -96,6 +96,11 @@ export class MtlsSite extends ClusterFixture {
     return machine;
   }
 
+  /** Adds a machine that the caller has made, in place of an earlier one of that name. */
+  adopt(name: string, machine: Machine): void {
+    this.byName.set(name, machine);
+  }
+
   /** Runs the container of the start page, returns what it answers, and removes it. */
   async tryFirstContainer(): Promise<string> {
     await writeBusybox(this.work.join("busybox.tar"));

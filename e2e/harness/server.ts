@@ -34,6 +34,8 @@ export interface ServerOptions {
   readonly lan?: Lan;
   /** QEMU's model of the network card. Default e1000e. */
   readonly cardModel?: string;
+  /** The file with UEFI's variables. Default: a new one. */
+  readonly variables?: string;
   /** Further arguments of QEMU. */
   readonly extra?: readonly string[];
 }
@@ -80,7 +82,7 @@ export class Server extends QemuMachine implements AsyncDisposable {
       cpus: 1,
       memoryMiB: 1_024,
       disk: undefined,
-      firmware: await prepareFirmware(options.firmware, join(directory, "variables")),
+      firmware: await prepareFirmware(options.firmware, options.variables ?? join(directory, "variables")),
       fwCfg: { "opt/keelson/debug": "debug" },
       extra: [...CHANNEL_ARGUMENTS, ...HARDWARE, ...network, ...drives.flatMap(driveArguments), ...extra],
     });

@@ -38,10 +38,10 @@ it("documents only tests that exist, and every group that is outside", () => {
   expect(Object.keys(OUTSIDE).filter((group) => !page.includes(`\`${group}\``))).toEqual([]);
 });
 
-it("gives a part at most 25 minutes, and all of them four hours", () => {
+it("gives a part at most 25 minutes, and all of them 280 minutes", () => {
   expect(PARTS.filter(({ minutes }) => minutes > 25)).toEqual([]);
   const planned = PARTS.map((part) => ({ part, neededMinutes: part.minutes }));
-  expect(fitting(planned, 240)).toHaveLength(PARTS.length);
+  expect(fitting(planned, 280)).toHaveLength(PARTS.length);
 });
 
 it.each(["installer-2", "installer-3", "installer-4", "installer-short", "packages", "debian-packages", "power-cuts"])(

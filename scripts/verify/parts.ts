@@ -77,6 +77,7 @@ const LONG: readonly Part[] = [
   testing("trust tls admin-server admin-client apps/osctl/", { mtls: 7, "mtls-slips": 6, "mtls-timelines": 6 }),
   testing("install ignition image-builder image/", { installer: 22 }),
   testing("install image/live/ apps/osctl/src/site/ scripts/pack/", { "rented-server": 16 }),
+  testing("install boot image/flavors/metal/", { "mirror-bios": 22, "mirror-uefi": 22 }),
   testing(`${UPDATES} vm image/`, { "power-cut-update": 12 }),
   testing("ignition vm image/", { "power-cut-first-boot": 6 }),
   testing("etcd storage vm", { "power-cut-etcd": 7 }),

@@ -1,0 +1,133 @@
+import { appendFile, writeFile } from "node:fs/promises";
+import { probeAcceleration } from "@keelson/cluster/qemu";
+import { pathExists } from "@keelson/host/optional";
+import { blockWith } from "./manual.ts";
+import { type Drive, Server, type ServerOptions } from "./server.ts";
+import { ShopImages } from "./shop-images.ts";
+import { startTpm } from "./tpm.ts";
+import { UpdatingSite } from "./updating-site.ts";
+
+export const GUIDE = "guides/system-disk";
+/** What a boot from the live system has in its drive. */
+export const MEDIUM = "m1.iso";
+const PSQL = "fleetctl --request-timeout 120 exec db -- psql -U postgres -qAtc";
+
+export interface MirroredServerOptions {
+  readonly firmware: ServerOptions["firmware"];
+  readonly isEncrypted: boolean;
+}
+
+/** A cluster of one server with PostgreSQL, whose disks a technician swaps while it is switched off. */
+export class MirroredServer implements AsyncDisposable {
+  readonly machines: UpdatingSite;
+  readonly #options: MirroredServerOptions;
+  #running = new AsyncDisposableStack();
+  #server: Server | undefined;
+  #boots = 0;
+  /** The rows whose commits the database has acknowledged. */
+  readonly committed: number[] = [];
+  #nextRow = 1;
+
+  private constructor(machines: UpdatingSite, options: MirroredServerOptions) {
+    this.machines = machines;
+    this.#options = options;
+  }
+
+  /** Writes the cluster's files and the medium, and starts nothing. */
+  static async create(options: MirroredServerOptions): Promise<MirroredServer> {
+    await using parts = new AsyncDisposableStack();
+    const machines = parts.use(await UpdatingSite.create({ flavor: "metal" }));
+    const { site, vms, registry, image } = machines;
+    machines.names = ["m1"];
+    await machines.describe(`osctl cluster create prod --machines 1 --addresses ${vms.addressOf("m1")}`, () => "");
+    await appendFile(
+      site.work.join("prod/m1.bu"),
+      blockWith(options.isEncrypted ? "tpm2: true" : "# prod/m1.bu", GUIDE),
+    );
+    await site.sh(
+      `osctl cluster render; osctl image --format iso --from ${image} --config prod/secrets/m1.ign --output ${MEDIUM}`,
+    );
+    await ShopImages.pushPostgres(registry);
+    parts.move();
+    return new MirroredServer(machines, options);
+  }
+
+  get server(): Server {
+    if (this.#server === undefined) throw new Error("the server has never been switched on");
+    return this.#server;
+  }
+
+  /** Cuts the power, and builds the server again with these disks, in the order of the boot. It stays switched off. */
+  async assemble(serials: readonly string[], chip = "first-tpm"): Promise<Server> {
+    const { site, vms, image } = this.machines;
+    await this.#running.disposeAsync();
+    this.#running = new AsyncDisposableStack();
+    const drives = serials.map(
+      (serial): Drive => ({ bus: serial === MEDIUM ? "disc" : "sata", file: site.work.join(serial), serial }),
+    );
+    // A new disk is a little smaller than the old ones.
+    for (const { file } of drives)
+      if (!(await pathExists(file))) await site.sh(`truncate -s ${this.#boots === 0 ? 5_000 : 4_960}M ${file}`);
+    const tpm = this.#options.isEncrypted ? this.#running.use(await startTpm(site.work.join(chip))) : undefined;
+    const server = await Server.create({
+      name: "m1",
+      directory: site.work.join(`boot-${this.#boots++}`),
+      acceleration: await probeAcceleration("qemu-system-x86_64", `${image}/vmlinuz`),
+      firmware: this.#options.firmware,
+      variables: site.work.join(`${chip}.variables`),
+      lan: vms.lan,
+      drives,
+      // Like any server, the emulated CPU gets instructions for AES.
+      extra: tpm === undefined ? [] : [...tpm.extra, "-global", "qemu64-x86_64-cpu.aes=on"],
+    });
+    this.#server = this.#running.use(server);
+    site.adopt("m1", server);
+    site.timeline.add("technician", `has put in ${serials.join(", ")}`);
+    return server;
+  }
+
+  /** Boots with these disks, and waits until the database has every row that was ever committed. */
+  async bootWith(serials: readonly string[], chip?: string): Promise<void> {
+    await (await this.assemble(serials, chip)).boot();
+    await this.expectCommits();
+  }
+
+  async deployDatabase(): Promise<void> {
+    const { site, registryName } = this.machines;
+    const container = [
+      `Image=${registryName}/shop/db:17`,
+      "Environment=POSTGRES_HOST_AUTH_METHOD=trust",
+      "Volume=rows:/var/lib/postgresql/data",
+    ];
+    await writeFile(site.work.join("db.container"), `[Container]\n${container.join("\n")}\n`);
+    await site.sh("fleetctl --request-timeout 120 deploy --no-resolve-image db.container");
+    // The server that initializes the database does not listen on TCP.
+    await site.eventually(`${PSQL} 'CREATE TABLE IF NOT EXISTS rows (id int PRIMARY KEY, note text)' -h 127.0.0.1`);
+  }
+
+  async commit(note = ""): Promise<void> {
+    const id = this.#nextRow++;
+    await this.machines.site.sh(`${PSQL} "INSERT INTO rows VALUES (${id}, '${note}')"`);
+    this.committed.push(id);
+  }
+
+  async listRows(): Promise<number[]> {
+    return (await this.machines.site.eventually(`${PSQL} 'SELECT id FROM rows ORDER BY id'`))
+      .split("\n")
+      .filter(Boolean)
+      .map(Number);
+  }
+
+  /** Waits for the database, checks that it has lost no commit, and makes another one. */
+  async expectCommits(): Promise<void> {
+    const rows = await this.listRows();
+    if (rows.join() !== this.committed.join())
+      throw new Error(`the rows ${this.committed.join()} were committed, but the database has ${rows.join()}`);
+    await this.commit();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await using _ = this.machines;
+    await this.#running.disposeAsync();
+  }
+}
