@@ -54,7 +54,16 @@ const TABLE = {
   "floating-address": { files: e2e("floating-address.long") },
   "full-disk": { files: e2e("full-disk.long") },
   "from-source": { files: e2e("from-source.long") },
-  image: { files: e2e("first-boot-network.long", "kernel-features.long", "rebuild.long") },
+  image: {
+    files: e2e(
+      "failing-disk.long",
+      "first-boot-network.long",
+      "kernel-features.long",
+      "rebuild.long",
+      "stock-debian.long",
+    ),
+  },
+  "self-care": { files: e2e("self-care.long") },
   installer: { files: e2e("installer.long"), only: allBut(INSTALLER_MEDIA) },
   "installer-media": { files: e2e("installer.long"), only: INSTALLER_MEDIA },
   kubernetes: { files: e2e("kubernetes-vms.long") },

@@ -80,6 +80,7 @@ const LONG: readonly Part[] = [
   testing("install boot image/flavors/metal/", { "mirror-bios": 22, "mirror-uefi": 22 }),
   testing(`${UPDATES} vm image/`, { "power-cut-update": 12 }),
   testing("ignition vm image/", { "power-cut-first-boot": 6 }),
+  testing("update admin-server pods image/", { "self-care": 6 }),
   testing("etcd storage vm", { "power-cut-etcd": 7 }),
   testing(`${UPDATES} image/`, { "rollback-bios": 15, "rollback-uefi": 12 }),
   testing(`${UPDATES} ${SERVICES} locksmith proxy etcd image/`, { "services-update": 6 }, ALONE),

@@ -31,10 +31,8 @@ const THIS_HOST: SmartHost = {
     // fleetd's sandbox has no disks.
     const output = outputAsRoot("read the health of a disk", [SMARTCTL, "--json=c", ...args], {
       signal: AbortSignal.timeout(ANSWER_MS),
-      properties: [
-        "LogLevelMax=warning",
-        `SuccessExitStatus=${Array.from({ length: 255 }, (_, i) => i + 1).join(" ")}`,
-      ],
+      // Its exit code is a set of findings, which systemd would log as a failure.
+      properties: ["LogLevelMax=err"],
     });
     for await (const part of output) if ("bytes" in part && !part.isError) parts.push(part.bytes);
     return Buffer.concat(parts).toString();

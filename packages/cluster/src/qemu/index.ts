@@ -1,5 +1,6 @@
 export {
   type Acceleration,
+  addMachineArguments,
   CHANNEL_ARGUMENTS,
   type DirectBoot,
   decideDirectBoot,
