@@ -9,15 +9,17 @@ import { UpdatingSite } from "./updating-site.ts";
 
 export const GUIDE = "guides/system-disk";
 /** What a boot from the live system has in its drive. */
-export const MEDIUM = "m1.iso";
+export const MEDIUM = "live.iso";
 const PSQL = "fleetctl --request-timeout 120 exec db -- psql -U postgres -qAtc";
 
 export interface MirroredServerOptions {
   readonly firmware: ServerOptions["firmware"];
   readonly isEncrypted: boolean;
+  /** `m1` is the only server of its cluster. `m2` is a worker, and the server is a container. */
+  readonly name: "m1" | "m2";
 }
 
-/** A cluster of one server with PostgreSQL, whose disks a technician swaps while it is switched off. */
+/** A machine with PostgreSQL, whose disks a technician swaps while it is switched off. */
 export class MirroredServer implements AsyncDisposable {
   readonly machines: UpdatingSite;
   readonly #options: MirroredServerOptions;
@@ -36,18 +38,25 @@ export class MirroredServer implements AsyncDisposable {
   /** Writes the cluster's files and the medium, and starts nothing. */
   static async create(options: MirroredServerOptions): Promise<MirroredServer> {
     await using parts = new AsyncDisposableStack();
-    const machines = parts.use(await UpdatingSite.create({ flavor: "metal" }));
+    const { name } = options;
+    const containers = name === "m1" ? [] : ["m1"];
+    const machines = parts.use(await UpdatingSite.create({ flavor: "metal" }, {}, containers));
     const { site, vms, registry, image } = machines;
-    machines.names = ["m1"];
-    await machines.describe(`osctl cluster create prod --machines 1 --addresses ${vms.addressOf("m1")}`, () => "");
+    machines.names = [...containers, name];
+    const addresses = machines.names.map((each) => vms.addressOf(each)).join();
+    await machines.describe(
+      `osctl cluster create prod --machines ${machines.names.length} --servers 1 --addresses ${addresses}`,
+      () => "",
+    );
     await appendFile(
-      site.work.join("prod/m1.bu"),
+      site.work.join(`prod/${name}.bu`),
       blockWith(options.isEncrypted ? "tpm2: true" : "# prod/m1.bu", GUIDE),
     );
     await site.sh(
-      `osctl cluster render; osctl image --format iso --from ${image} --config prod/secrets/m1.ign --output ${MEDIUM}`,
+      `osctl cluster render; osctl image --format iso --from ${image} --config prod/secrets/${name}.ign --output ${MEDIUM}`,
     );
     await ShopImages.pushPostgres(registry);
+    for (const each of containers) await site.boot(each);
     parts.move();
     return new MirroredServer(machines, options);
   }
@@ -70,7 +79,7 @@ export class MirroredServer implements AsyncDisposable {
       if (!(await pathExists(file))) await site.sh(`truncate -s ${this.#boots === 0 ? 5_000 : 4_960}M ${file}`);
     const tpm = this.#options.isEncrypted ? this.#running.use(await startTpm(site.work.join(chip))) : undefined;
     const server = await Server.create({
-      name: "m1",
+      name: this.#options.name,
       directory: site.work.join(`boot-${this.#boots++}`),
       acceleration: await probeAcceleration("qemu-system-x86_64", `${image}/vmlinuz`),
       firmware: this.#options.firmware,
@@ -81,7 +90,7 @@ export class MirroredServer implements AsyncDisposable {
       extra: tpm === undefined ? [] : [...tpm.extra, "-global", "qemu64-x86_64-cpu.aes=on"],
     });
     this.#server = this.#running.use(server);
-    site.adopt("m1", server);
+    site.adopt(server.name, server);
     site.timeline.add("technician", `has put in ${serials.join(", ")}`);
     return server;
   }
@@ -96,10 +105,11 @@ export class MirroredServer implements AsyncDisposable {
     const { site, registryName } = this.machines;
     const container = [
       `Image=${registryName}/shop/db:17`,
-      "Environment=POSTGRES_HOST_AUTH_METHOD=trust",
+      "Environment=POSTGRES_PASSWORD=secret PGPASSWORD=secret",
       "Volume=rows:/var/lib/postgresql/data",
     ];
     await writeFile(site.work.join("db.container"), `[Container]\n${container.join("\n")}\n`);
+    if (this.#options.name === "m2") await site.eventually("fleetctl list-machines | grep -qw m2; fleetctl cordon m1");
     await site.sh("fleetctl --request-timeout 120 deploy --no-resolve-image db.container");
     // The server that initializes the database does not listen on TCP.
     await site.eventually(`${PSQL} 'CREATE TABLE IF NOT EXISTS rows (id int PRIMARY KEY, note text)' -h 127.0.0.1`);

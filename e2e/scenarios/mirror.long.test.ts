@@ -1,4 +1,5 @@
-// docs/guides/system-disk.md: a server with a database loses one disk after the other. With UEFI, its mirror is also encrypted.
+// docs/guides/system-disk.md: a server with a database loses one disk after the other. With BIOS, it is the only server of its cluster.
+// With UEFI, it is a worker, and its mirror is also encrypted.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { blockWith } from "../harness/manual.ts";
@@ -17,10 +18,11 @@ const SECRET = "a-secret-that-only-the-database-knows";
 const POLL = { interval: 5_000, timeout: STEP_MS / 3 };
 
 describe.skipIf(reason !== undefined).each([
-  { name: "a mirror on BIOS", firmware: "bios", isEncrypted: false },
-  { name: "an encrypted mirror on UEFI", firmware: "uefi", isEncrypted: true },
-] as const)("$name", { timeout: 2 * STEP_MS }, (options) => {
-  const { isEncrypted } = options;
+  { title: "a mirror on BIOS", name: "m1", firmware: "bios", isEncrypted: false },
+  { title: "an encrypted mirror on UEFI", name: "m2", firmware: "uefi", isEncrypted: true },
+] as const)("$title", { timeout: 2 * STEP_MS }, (options) => {
+  const { name, isEncrypted } = options;
+  const isAlone = name === "m1";
   let machine: MirroredServer;
   let site: MtlsSite;
   let recoveryKey = "";
@@ -58,7 +60,7 @@ describe.skipIf(reason !== undefined).each([
     await machine.deployDatabase();
     await machine.commit(SECRET);
     await expectMirrored(FIRST, SECOND);
-    await site.on("m1", 'systemctl is-active mdcheck_start.timer; test -z "$(systemctl --failed --no-legend)"');
+    await site.on(name, 'systemctl is-active mdcheck_start.timer; test -z "$(systemctl --failed --no-legend)"');
   });
 
   it("goes on when the first disk dies, and names it by its serial number", async () => {
@@ -71,27 +73,29 @@ describe.skipIf(reason !== undefined).each([
     await machine.machines.publish("2.0.0");
     await runs("2.0.0");
     await machine.expectCommits();
-    await site.sh("osctl update rollback -n m1");
+    await site.sh(`osctl update rollback -n ${name}`);
     await runs("1.0.0");
     await machine.expectCommits();
   });
 
-  it.skipIf(isEncrypted)(
-    "keeps the current disk when the outdated one returns, although that has run alone, too",
-    async () => {
-      await (await machine.assemble([FIRST])).boot();
-      // The only server has nobody to ask.
-      await expectOutput("osctl status").toContain("started with older data");
-      await machine.bootWith([FIRST, SECOND]);
-      expect(await machine.server.serial()).toContain("both disks of the mirror have run alone");
-      await expectOutput("osctl status").toContain("is left out because its data has a different history");
-      expect(await site.on("m1", "cat /proc/mdstat")).toContain("[_U]");
-    },
-  );
+  it("says so when it boots from the outdated disk, and with a server to ask, it starts no unit", async () => {
+    await (await machine.assemble([FIRST])).boot();
+    await expectOutput("osctl status").toContain(isAlone ? "started with older data" : "whose data is older than");
+    if (isAlone) return;
+    await site.eventuallyOn(name, "grep -x 0 /run/keelson/mirror/epoch", POLL.timeout);
+    await site.on(name, "! pgrep postgres");
+  });
+
+  it("prefers the current disk to the outdated one, although both have run alone", async () => {
+    await machine.bootWith([FIRST, NEW, SECOND]);
+    // A disk that knows it is outdated needs no decision.
+    expect((await machine.server.serial()).includes("both disks of the mirror have run alone")).toBe(isAlone);
+    await expectOutput("osctl status").toContain("is left out because its data has a different history");
+    expect(await site.on(name, "cat /proc/mdstat")).toContain("[_U]");
+  });
 
   it("mirrors itself on a new disk", async () => {
-    await machine.bootWith([NEW, SECOND]);
-    const command = blockWith("disks replace", GUIDE).trim();
+    const command = blockWith("disks replace", GUIDE).trim().replace("m1", name);
     expect((await site.try(`${command.replace(NEW, SECOND)} --yes 2>&1`)).stdout).toContain(
       "has the only complete copy",
     );
@@ -104,7 +108,7 @@ describe.skipIf(reason !== undefined).each([
 
   it("runs on the new disk alone, even if the firmware starts the replaced one", async () => {
     await machine.bootWith([FIRST, NEW]);
-    expect(await site.on("m1", "cat /proc/cmdline")).toContain("keelson.entry=keelson-3");
+    expect(await site.on(name, "cat /proc/cmdline")).toContain("keelson.entry=keelson-3");
     await expectOutput("osctl status").toContain(`serial number ${SECOND}`);
   });
 
@@ -115,8 +119,8 @@ describe.skipIf(reason !== undefined).each([
   });
 
   it.runIf(isEncrypted)("has its secrets on no raw disk", async () => {
-    await site.on("m1", `sync; grep -rqa ${SECRET} /var/lib/rkt/volumes`);
-    const token = (await site.on("m1", "tail -n 1 /etc/keelson/join.env | tail -c 20")).trim();
+    await site.on(name, `sync; grep -rqa ${SECRET} /var/lib/rkt/volumes`);
+    const token = (await site.on(name, "tail -n 1 /etc/keelson/join.env | tail -c 20")).trim();
     const count = (text: string) => site.sh(`grep -caF -e '${text}' ${FIRST} ${SECOND} ${NEW} | cut -d: -f2 | xargs`);
     for (const text of [SECRET, token, recoveryKey]) expect(await count(text)).toBe("0 0 0\n");
     // The same search finds what is not encrypted.
