@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { addMachineArguments, machineArguments, probeAcceleration } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
-import { ensureImage, imagePaths } from "@keelson/image-builder";
+import { buildImage, imagePaths } from "@keelson/image-builder";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
@@ -17,8 +17,8 @@ it.skipIf(reason !== undefined)(
   { timeout: 2 * STEP_MS },
   async () => {
     await using dir = await tempDir("failing-disk");
-    await using image = await ensureImage({ repository: ROOT, flavor: "metal" });
-    const { disk, kernel } = imagePaths(image.directory);
+    await buildImage({ repository: ROOT, output: dir.join("image"), flavor: "metal" });
+    const { disk, kernel } = imagePaths(dir.join("image"));
     const acceleration = await probeAcceleration("qemu-system-x86_64", kernel);
     await run(["sh", "-ec", 'cp --sparse=always "$0" system; truncate -s 64M nvme scsi', disk], {
       cwd: dir.path,

@@ -23,16 +23,16 @@ mkfs.ext3 mkfs.ext4 mkfs.fat mkfs.msdos mkfs.vfat mkfs.xfs mkhomedir_helper mklo
 modprobe more mount mount.nfs mount.nfs4 mountpoint mv namei nawk networkctl nfnl_osf nfsconf nfsstat nft nice
 nisdomainname nl nohup nproc nsenter numfmt od osctl pager pam-auth-update pam_getenv pam_namespace_helper
 pam_timestamp_check partx paste pathchk pgrep pidwait pinky pivot_root pkill pldd pmap poweroff pr printenv printf
-prlimit ps ptx pwd pwdx pwhistory_helper rbash readlink readprofile realpath reboot remove-shell rename.ul renice reset
-resize2fs resolvconf resolvectl restic rev rgrep rkt rm rmdir rmmod rmt rmt-tar rpc.statd rpcbind rpcdebug rpcinfo rsync
-rtcwake run-parts run0 runcon runlevel runuser savelog scp script scriptlive scriptreplay sed select-editor
-sensible-browser sensible-editor sensible-pager sensible-terminal seq setarch setpriv setsid setterm sfdisk sh sha1sum
-sha224sum sha256sum sha384sum sha512sum showmount shred shuf shutdown skill slabtop sleep sm-notify snice sort split ss
-ssh ssh-keygen sshd start-statd stat stdbuf stty su sudo sudoedit sulogin sum swaplabel swapoff swapon switch_root sync
-sysctl systemctl systemd-ac-power systemd-analyze systemd-ask-password systemd-cat systemd-cgls systemd-cgtop
-systemd-confext systemd-creds systemd-cryptsetup systemd-delta systemd-detect-virt systemd-escape systemd-firstboot
-systemd-hwdb systemd-id128 systemd-inhibit systemd-machine-id-setup systemd-mount systemd-notify systemd-path
-systemd-run systemd-socket-activate systemd-stdio-bridge systemd-sysext systemd-sysusers systemd-tmpfiles
+prlimit ps ptx pwd pwdx pwhistory_helper qemu-ga rbash readlink readprofile realpath reboot remove-shell rename.ul
+renice reset resize2fs resolvconf resolvectl restic rev rgrep rkt rm rmdir rmmod rmt rmt-tar rpc.statd rpcbind rpcdebug
+rpcinfo rsync rtcwake run-parts run0 runcon runlevel runuser savelog scp script scriptlive scriptreplay sed
+select-editor sensible-browser sensible-editor sensible-pager sensible-terminal seq setarch setpriv setsid setterm
+sfdisk sh sha1sum sha224sum sha256sum sha384sum sha512sum showmount shred shuf shutdown skill slabtop sleep sm-notify
+snice sort split ss ssh ssh-keygen sshd start-statd stat stdbuf stty su sudo sudoedit sulogin sum swaplabel swapoff
+swapon switch_root sync sysctl systemctl systemd-ac-power systemd-analyze systemd-ask-password systemd-cat systemd-cgls
+systemd-cgtop systemd-confext systemd-creds systemd-cryptsetup systemd-delta systemd-detect-virt systemd-escape
+systemd-firstboot systemd-hwdb systemd-id128 systemd-inhibit systemd-machine-id-setup systemd-mount systemd-notify
+systemd-path systemd-run systemd-socket-activate systemd-stdio-bridge systemd-sysext systemd-sysusers systemd-tmpfiles
 systemd-tty-ask-password-agent systemd-umount systemd-vpick tabs tac tail tar tarcat taskset tc tee telinit tempfile
 test tic timedatectl timeout tload toe top touch tput tr true truncate tset tsort tty tune2fs tzselect uclampset udevadm
 umount umount.nfs umount.nfs4 uname uncompress unexpand uniq unix_chkpwd unix_update unlink unshare
@@ -56,34 +56,35 @@ graphical.target halt.target haproxy.service hibernate.target hwclock.service hy
 initrd-fs.target initrd-parse-etc.service initrd-root-device.target initrd-root-fs.target initrd-switch-root.service
 initrd-switch-root.target initrd-udevadm-cleanup-db.service initrd-usr-fs.target initrd.target integritysetup-pre.target
 integritysetup.target iscsid.service iscsid.socket keelson-admin.service keelson-apply-undo.service
-keelson-boot-deadline.service keelson-boot-deadline.timer keelson-boot-report.service keelson-cloud.service
-keelson-cloud.timer keelson-configure.service keelson-configure.target keelson-debug.service keelson-esp-check.service
-keelson-first-boot-done.service keelson-first-boot.service keelson-grow.service keelson-guard-mounts.service
-keelson-hello.service keelson-hostname.service keelson-journal.service keelson-power-button@.service
-keelson-trial-deadline.service keelson-trial-deadline.timer keelson-uplink.service kexec.target
-kmod-static-nodes.service kmod.service kubelet.service ldconfig.service local-fs-pre.target local-fs.target
-mdadm-grow-continue@.service mdadm-last-resort@.service mdadm-last-resort@.timer mdmon@.service modprobe@.service
-multi-user.target network-online.target network-pre.target network.target nfs-client.target nfs-common.service
-nfs-utils.service nftables.service nss-lookup.target nss-user-lookup.target open-iscsi.service pam_namespace.service
-paths.target portmap.service poweroff.target printer.target procps.service quotaon-root.service quotaon@.service
-rc-local.service reboot.target remote-cryptsetup.target remote-fs-pre.target remote-fs.target remote-veritysetup.target
-rescue-ssh.target rescue.service rescue.target rkt-auto-update.service rkt-auto-update.timer rkt-gc.service rkt-gc.timer
-rkt-resolv.path rkt-resolv.service rkt-units.service rpc-statd-notify.service rpc-statd.service rpcbind.service
-rpcbind.socket rpcbind.target runlevel0.target runlevel1.target runlevel2.target runlevel3.target runlevel4.target
-runlevel5.target runlevel6.target serial-getty@.service shutdown.target sigpwr.target sleep.target slices.target
-smartcard.target sockets.target soft-reboot.target sound.target ssh.service sshd.service storage-target-mode.target
-sudo.service suspend-then-hibernate.target suspend.target swap.target sysinit.target syslog.socket
-system-update-cleanup.service system-update-pre.target system-update.target systemd-ask-password-console.path
-systemd-ask-password-console.service systemd-ask-password-wall.path systemd-ask-password-wall.service
-systemd-backlight@.service systemd-battery-check.service systemd-binfmt.service systemd-boot-check-no-failures.service
-systemd-bsod.service systemd-confext.service systemd-creds.socket systemd-creds@.service systemd-exit.service
-systemd-firstboot.service systemd-fsck-root.service systemd-fsck@.service systemd-growfs-root.service
-systemd-growfs@.service systemd-halt.service systemd-hibernate-clear.service systemd-hibernate-resume.service
-systemd-hibernate.service systemd-hostnamed.service systemd-hostnamed.socket systemd-hwdb-update.service
-systemd-hybrid-sleep.service systemd-initctl.service systemd-initctl.socket systemd-journal-catalog-update.service
-systemd-journal-flush.service systemd-journald-audit.socket systemd-journald-dev-log.socket
-systemd-journald-sync@.service systemd-journald-varlink@.socket systemd-journald.service systemd-journald.socket
-systemd-journald@.service systemd-journald@.socket systemd-kexec.service systemd-localed.service systemd-logind.service
+keelson-boot-deadline.service keelson-boot-deadline.timer keelson-boot-report.service keelson-check-files.service
+keelson-check-files.timer keelson-cloud.service keelson-cloud.timer keelson-configure.service keelson-configure.target
+keelson-debug.service keelson-esp-check.service keelson-first-boot-done.service keelson-first-boot.service
+keelson-grow.service keelson-guard-mounts.service keelson-hello.service keelson-hostname.service keelson-journal.service
+keelson-power-button@.service keelson-trial-deadline.service keelson-trial-deadline.timer keelson-uplink.service
+keelson-watchdog.service kexec.target kmod-static-nodes.service kmod.service kubelet.service ldconfig.service
+local-fs-pre.target local-fs.target mdadm-grow-continue@.service mdadm-last-resort@.service mdadm-last-resort@.timer
+mdmon@.service modprobe@.service multi-user.target network-online.target network-pre.target network.target
+nfs-client.target nfs-common.service nfs-utils.service nftables.service nss-lookup.target nss-user-lookup.target
+open-iscsi.service pam_namespace.service paths.target portmap.service poweroff.target printer.target procps.service
+qemu-guest-agent.service quotaon-root.service quotaon@.service rc-local.service reboot.target remote-cryptsetup.target
+remote-fs-pre.target remote-fs.target remote-veritysetup.target rescue-ssh.target rescue.service rescue.target
+rkt-auto-update.service rkt-auto-update.timer rkt-gc.service rkt-gc.timer rkt-resolv.path rkt-resolv.service
+rkt-units.service rpc-statd-notify.service rpc-statd.service rpcbind.service rpcbind.socket rpcbind.target
+runlevel0.target runlevel1.target runlevel2.target runlevel3.target runlevel4.target runlevel5.target runlevel6.target
+serial-getty@.service shutdown.target sigpwr.target sleep.target slices.target smartcard.target sockets.target
+soft-reboot.target sound.target ssh.service sshd.service storage-target-mode.target sudo.service
+suspend-then-hibernate.target suspend.target swap.target sysinit.target syslog.socket system-update-cleanup.service
+system-update-pre.target system-update.target systemd-ask-password-console.path systemd-ask-password-console.service
+systemd-ask-password-wall.path systemd-ask-password-wall.service systemd-backlight@.service
+systemd-battery-check.service systemd-binfmt.service systemd-boot-check-no-failures.service systemd-bsod.service
+systemd-confext.service systemd-creds.socket systemd-creds@.service systemd-exit.service systemd-firstboot.service
+systemd-fsck-root.service systemd-fsck@.service systemd-growfs-root.service systemd-growfs@.service systemd-halt.service
+systemd-hibernate-clear.service systemd-hibernate-resume.service systemd-hibernate.service systemd-hostnamed.service
+systemd-hostnamed.socket systemd-hwdb-update.service systemd-hybrid-sleep.service systemd-initctl.service
+systemd-initctl.socket systemd-journal-catalog-update.service systemd-journal-flush.service
+systemd-journald-audit.socket systemd-journald-dev-log.socket systemd-journald-sync@.service
+systemd-journald-varlink@.socket systemd-journald.service systemd-journald.socket systemd-journald@.service
+systemd-journald@.socket systemd-kexec.service systemd-localed.service systemd-logind.service
 systemd-machine-id-commit.service systemd-modules-load.service systemd-network-generator.service
 systemd-networkd-persistent-storage.service systemd-networkd-wait-online.service systemd-networkd-wait-online@.service
 systemd-networkd.service systemd-networkd.socket systemd-pcrextend.socket systemd-pcrextend@.service
@@ -108,33 +109,33 @@ veritysetup-pre.target veritysetup.target x11-common.service
 export const MODULES = `
 8021q 8250 8250_base 8250_dw 8250_pci 8250_pericom BusLogic act_bpf act_connmark act_csum act_ct act_ctinfo act_gact
 act_gate act_ife act_meta_mark act_meta_skbprio act_meta_skbtcindex act_mirred act_mpls act_nat act_pedit act_police
-act_sample act_simple act_skbedit act_skbmod act_tunnel_key act_vlan adiantum aead aegis128 aegis128_aesni aes_generic
-aes_ti aesni_intel af_alg af_key af_packet af_packet_diag ah4 ah6 ahci akcipher algif_aead algif_hash algif_rng
-algif_skcipher amd_uncore ansi_cprng aoe arp_tables arpt_mangle arptable_filter asn1_decoder async_memcpy async_pq
-async_raid6_recov async_tx async_xor ata_generic ata_piix atkbd auth_rpcgss authenc authencesn autofs4 bcache bcachefs
-bfq binfmt_misc binfmt_script bitrev blake2b_generic blocklayoutdriver blowfish_common blowfish_generic blowfish_x86_64
-bonding bpf_crypto_skcipher br_netfilter brd bridge bsg btrfs button cachefiles camellia_aesni_avx2
-camellia_aesni_avx_x86_64 camellia_generic camellia_x86_64 cast5_avx_x86_64 cast5_generic cast6_avx_x86_64 cast6_generic
-cast_common cbc ccm cdrom ceph cfbcopyarea cfbfillrect cfbimgblt ch chacha20poly1305 chacha_generic chacha_x86_64 cifs
-cifs_arc4 cifs_md4 cls_basic cls_bpf cls_cgroup cls_flow cls_flower cls_fw cls_matchall cls_route cls_u32 cmac cn
-configfs cordic cpufreq_performance cpuidle_haltpoll crc16 crc32 crc32_generic crc32_pclmul crc32c_generic crc32c_intel
-crc64 crc64_rocksoft crc64_rocksoft_generic crc7 crc_ccitt crc_itu_t crc_t10dif crct10dif_common crct10dif_generic
-crct10dif_pclmul cryptd crypto crypto_acompress crypto_algapi crypto_hash crypto_null crypto_simd crypto_skcipher
-crypto_user cryptomgr ctr cts curve25519_generic curve25519_x86_64 cuse cxl_core cxl_port dax dccp dccp_diag dccp_ipv4
-dccp_ipv6 deflate des3_ede_x86_64 des_generic dh_generic digsig dimlib dm_bio_prison dm_bufio dm_cache dm_cache_smq
-dm_crypt dm_delay dm_era dm_flakey dm_integrity dm_log dm_log_userspace dm_log_writes dm_mirror dm_mod dm_multipath
-dm_persistent_data dm_queue_length dm_raid dm_region_hash dm_round_robin dm_service_time dm_snapshot dm_switch
-dm_thin_pool dm_unstripe dm_vdo dm_verity dm_writecache dm_zero dm_zoned dmi_sysfs dns_resolver drbd drbg
-drm_panel_orientation_quirks drop_monitor dummy ebt_802_3 ebt_among ebt_arp ebt_arpreply ebt_dnat ebt_ip ebt_ip6
-ebt_limit ebt_log ebt_mark ebt_mark_m ebt_nflog ebt_pkttype ebt_redirect ebt_snat ebt_stp ebt_vlan ebtable_broute
-ebtable_filter ebtable_nat ebtables ec_sys ecb ecc ecdh_generic ecdsa_generic echainiv ecrdsa_generic efi_pstore
-efivarfs em_cmp em_ipset em_ipt em_meta em_nbyte em_text em_u32 ena encrypted_keys eql erofs esp4 esp4_offload esp6
-esp6_offload essiv evdev exfat exportfs ext4 failover fat fb fb_io_fops fb_sys_fops fcrypt firmware_class font fou fou6
-fuse garp gcm geneve geniv gf128mul ghash_clmulni_intel ghash_generic glob grace gre gve hed hmac hv_balloon hv_netvsc
-hv_sock hv_storvsc hv_utils hv_vmbus i6300esb i8042 ib_cm ib_core ib_umad ib_uverbs idpf ifb ife ila inet_diag
-input_core input_leds ionic iosm iova ip6_gre ip6_tables ip6_tunnel ip6_udp_tunnel ip6_vti ip6t_NPT ip6t_REJECT
-ip6t_SYNPROXY ip6t_ah ip6t_eui64 ip6t_frag ip6t_hbh ip6t_ipv6header ip6t_mh ip6t_rpfilter ip6t_rt ip6t_srh
-ip6table_filter ip6table_mangle ip6table_nat ip6table_raw ip6table_security ip_gre ip_set ip_set_bitmap_ip
+act_sample act_simple act_skbedit act_skbmod act_tunnel_key act_vlan adiantum advantech_ec_wdt aead aegis128
+aegis128_aesni aes_generic aes_ti aesni_intel af_alg af_key af_packet af_packet_diag ah4 ah6 ahci akcipher algif_aead
+algif_hash algif_rng algif_skcipher amd_uncore ansi_cprng aoe arp_tables arpt_mangle arptable_filter asn1_decoder
+async_memcpy async_pq async_raid6_recov async_tx async_xor ata_generic ata_piix atkbd auth_rpcgss authenc authencesn
+autofs4 bcache bcachefs bfq binfmt_misc binfmt_script bitrev blake2b_generic blocklayoutdriver blowfish_common
+blowfish_generic blowfish_x86_64 bonding bpf_crypto_skcipher br_netfilter brd bridge bsg btrfs button cachefiles
+camellia_aesni_avx2 camellia_aesni_avx_x86_64 camellia_generic camellia_x86_64 cast5_avx_x86_64 cast5_generic
+cast6_avx_x86_64 cast6_generic cast_common cbc ccm cdrom ceph cfbcopyarea cfbfillrect cfbimgblt ch chacha20poly1305
+chacha_generic chacha_x86_64 cifs cifs_arc4 cifs_md4 cls_basic cls_bpf cls_cgroup cls_flow cls_flower cls_fw
+cls_matchall cls_route cls_u32 cmac cn configfs cordic cpufreq_performance cpuidle_haltpoll crc16 crc32 crc32_generic
+crc32_pclmul crc32c_generic crc32c_intel crc64 crc64_rocksoft crc64_rocksoft_generic crc7 crc_ccitt crc_itu_t crc_t10dif
+crct10dif_common crct10dif_generic crct10dif_pclmul cryptd crypto crypto_acompress crypto_algapi crypto_hash crypto_null
+crypto_simd crypto_skcipher crypto_user cryptomgr ctr cts curve25519_generic curve25519_x86_64 cuse cxl_core cxl_port
+dax dccp dccp_diag dccp_ipv4 dccp_ipv6 deflate des3_ede_x86_64 des_generic dh_generic digsig dimlib dm_bio_prison
+dm_bufio dm_cache dm_cache_smq dm_crypt dm_delay dm_era dm_flakey dm_integrity dm_log dm_log_userspace dm_log_writes
+dm_mirror dm_mod dm_multipath dm_persistent_data dm_queue_length dm_raid dm_region_hash dm_round_robin dm_service_time
+dm_snapshot dm_switch dm_thin_pool dm_unstripe dm_vdo dm_verity dm_writecache dm_zero dm_zoned dmi_sysfs dns_resolver
+drbd drbg drm_panel_orientation_quirks drop_monitor dummy ebt_802_3 ebt_among ebt_arp ebt_arpreply ebt_dnat ebt_ip
+ebt_ip6 ebt_limit ebt_log ebt_mark ebt_mark_m ebt_nflog ebt_pkttype ebt_redirect ebt_snat ebt_stp ebt_vlan
+ebtable_broute ebtable_filter ebtable_nat ebtables ec_sys ecb ecc ecdh_generic ecdsa_generic echainiv ecrdsa_generic
+efi_pstore efivarfs em_cmp em_ipset em_ipt em_meta em_nbyte em_text em_u32 ena encrypted_keys eql erofs esp4
+esp4_offload esp6 esp6_offload essiv evdev exfat exportfs ext4 failover fat fb fb_io_fops fb_sys_fops fcrypt
+firmware_class font fou fou6 fuse garp gcm geneve geniv gf128mul ghash_clmulni_intel ghash_generic glob grace gre gve
+hed hmac hv_balloon hv_netvsc hv_sock hv_storvsc hv_utils hv_vmbus i6300esb i8042 ib_cm ib_core ib_umad ib_uverbs idpf
+ifb ife ila inet_diag input_core input_leds ionic iosm iova ip6_gre ip6_tables ip6_tunnel ip6_udp_tunnel ip6_vti
+ip6t_NPT ip6t_REJECT ip6t_SYNPROXY ip6t_ah ip6t_eui64 ip6t_frag ip6t_hbh ip6t_ipv6header ip6t_mh ip6t_rpfilter ip6t_rt
+ip6t_srh ip6table_filter ip6table_mangle ip6table_nat ip6table_raw ip6table_security ip_gre ip_set ip_set_bitmap_ip
 ip_set_bitmap_ipmac ip_set_bitmap_port ip_set_hash_ip ip_set_hash_ipmac ip_set_hash_ipmark ip_set_hash_ipport
 ip_set_hash_ipportip ip_set_hash_ipportnet ip_set_hash_mac ip_set_hash_net ip_set_hash_netiface ip_set_hash_netnet
 ip_set_hash_netport ip_set_hash_netportnet ip_set_list_set ip_tables ip_tunnel ip_vs ip_vs_dh ip_vs_fo ip_vs_ftp
@@ -160,22 +161,23 @@ nfs_layout_nfsv41_files nfsd nfsv2 nfsv3 nfsv4 nft_chain_nat nft_compat nft_conn
 nft_dup_netdev nft_fib nft_fib_inet nft_fib_ipv4 nft_fib_ipv6 nft_fib_netdev nft_flow_offload nft_fwd_netdev nft_hash
 nft_limit nft_log nft_masq nft_meta_bridge nft_nat nft_numgen nft_osf nft_queue nft_quota nft_redir nft_reject
 nft_reject_bridge nft_reject_inet nft_reject_ipv4 nft_reject_ipv6 nft_socket nft_synproxy nft_tproxy nft_tunnel nft_xfrm
-nhpoly1305 nhpoly1305_avx2 nhpoly1305_sse2 nlmon nls_ascii nls_base nls_cp1250 nls_cp1251 nls_cp1255 nls_cp437 nls_cp737
-nls_cp775 nls_cp850 nls_cp852 nls_cp855 nls_cp857 nls_cp860 nls_cp861 nls_cp862 nls_cp863 nls_cp864 nls_cp865 nls_cp866
-nls_cp869 nls_cp874 nls_cp932 nls_cp936 nls_cp949 nls_cp950 nls_euc_jp nls_iso8859_1 nls_iso8859_13 nls_iso8859_14
-nls_iso8859_15 nls_iso8859_2 nls_iso8859_3 nls_iso8859_4 nls_iso8859_5 nls_iso8859_6 nls_iso8859_7 nls_iso8859_9
-nls_koi8_r nls_koi8_ru nls_koi8_u nls_ucs2_utils nls_utf8 notifier_error_inject nsh ntfs3 null_blk nvme nvme_auth
-nvme_core nvme_fabrics nvme_fc nvme_fcloop nvme_keyring nvme_loop nvme_rdma nvme_tcp nvmet nvmet_fc nvmet_rdma nvmet_tcp
-oid_registry openvswitch orangefs overlay p8022 pata_legacy pcbc pci_hyperv pci_hyperv_intf pcrypt pkcs7_message
-pkcs8_key_parser pktgen pm_notifier_error_inject poly1305_generic poly1305_x86_64 pps_core processor psample psnap
-pstore pstore_blk pstore_zone ptp public_key qemu_fw_cfg quota_tree quota_v1 quota_v2 raid0 raid1 raid10 raid456
-raid6_pq raid_class ramoops rational raw_diag rbd rdma_cm rdma_ucm rds rds_rdma rds_tcp reed_solomon rmd160 rng rng_core
-romfs rpcrdma rpcsec_gss_krb5 rsa_generic rtc_cmos sch_cake sch_cbs sch_choke sch_codel sch_drr sch_etf sch_ets sch_fq
-sch_fq_codel sch_fq_pie sch_gred sch_hfsc sch_hhf sch_htb sch_ingress sch_mqprio sch_mqprio_lib sch_multiq sch_netem
-sch_pie sch_plug sch_prio sch_qfq sch_red sch_sfb sch_sfq sch_skbprio sch_taprio sch_tbf sch_teql scsi_common scsi_debug
-scsi_mod scsi_transport_fc scsi_transport_iscsi scsi_transport_sas scsi_transport_spi sctp sctp_diag sd_mod seqiv serdev
-serial_base serio serpent_avx2 serpent_avx_x86_64 serpent_generic serpent_sse2_x86_64 sg sha1_generic sha1_ssse3
-sha256_generic sha256_ssse3 sha3_generic sha512_generic sha512_ssse3 sig sit smc smc_diag squashfs sr_mod st stp
+nhpoly1305 nhpoly1305_avx2 nhpoly1305_sse2 ni903x_wdt nic7018_wdt nlmon nls_ascii nls_base nls_cp1250 nls_cp1251
+nls_cp1255 nls_cp437 nls_cp737 nls_cp775 nls_cp850 nls_cp852 nls_cp855 nls_cp857 nls_cp860 nls_cp861 nls_cp862 nls_cp863
+nls_cp864 nls_cp865 nls_cp866 nls_cp869 nls_cp874 nls_cp932 nls_cp936 nls_cp949 nls_cp950 nls_euc_jp nls_iso8859_1
+nls_iso8859_13 nls_iso8859_14 nls_iso8859_15 nls_iso8859_2 nls_iso8859_3 nls_iso8859_4 nls_iso8859_5 nls_iso8859_6
+nls_iso8859_7 nls_iso8859_9 nls_koi8_r nls_koi8_ru nls_koi8_u nls_ucs2_utils nls_utf8 notifier_error_inject nsh ntfs3
+null_blk nvme nvme_auth nvme_core nvme_fabrics nvme_fc nvme_fcloop nvme_keyring nvme_loop nvme_rdma nvme_tcp nvmet
+nvmet_fc nvmet_rdma nvmet_tcp oid_registry openvswitch orangefs overlay p8022 pata_legacy pcbc pci_hyperv
+pci_hyperv_intf pcrypt pkcs7_message pkcs8_key_parser pktgen pm_notifier_error_inject poly1305_generic poly1305_x86_64
+pps_core pretimeout_noop pretimeout_panic processor psample psnap pstore pstore_blk pstore_zone ptp public_key
+qemu_fw_cfg quota_tree quota_v1 quota_v2 raid0 raid1 raid10 raid456 raid6_pq raid_class ramoops rational raw_diag rbd
+rdma_cm rdma_ucm rds rds_rdma rds_tcp reed_solomon rmd160 rng rng_core romfs rpcrdma rpcsec_gss_krb5 rsa_generic
+rtc_cmos sch_cake sch_cbs sch_choke sch_codel sch_drr sch_etf sch_ets sch_fq sch_fq_codel sch_fq_pie sch_gred sch_hfsc
+sch_hhf sch_htb sch_ingress sch_mqprio sch_mqprio_lib sch_multiq sch_netem sch_pie sch_plug sch_prio sch_qfq sch_red
+sch_sfb sch_sfq sch_skbprio sch_taprio sch_tbf sch_teql scsi_common scsi_debug scsi_mod scsi_transport_fc
+scsi_transport_iscsi scsi_transport_sas scsi_transport_spi sctp sctp_diag sd_mod seqiv serdev serial_base serio
+serpent_avx2 serpent_avx_x86_64 serpent_generic serpent_sse2_x86_64 sg sha1_generic sha1_ssse3 sha256_generic
+sha256_ssse3 sha3_generic sha512_generic sha512_ssse3 sig sit smc smc_diag softdog squashfs sr_mod st stp
 streebog_generic sunrpc syscopyarea sysfillrect sysimgblt sysv tap target_core_file target_core_iblock target_core_mod
 target_core_pscsi target_core_user tcm_loop tcp_bbr tcp_bic tcp_cdg tcp_cubic tcp_dctcp tcp_diag tcp_highspeed tcp_htcp
 tcp_hybla tcp_illinois tcp_lp tcp_nv tcp_scalable tcp_sigpool tcp_vegas tcp_veno tcp_westwood tcp_yeah tcrypt team
@@ -187,16 +189,17 @@ vhost_net vhost_scsi vhost_vdpa vhost_vsock video_common virtio virtio_balloon v
 virtio_mem virtio_mmio virtio_net virtio_pci virtio_pci_legacy_dev virtio_pci_modern_dev virtio_ring virtio_rng
 virtio_scsi virtio_vdpa virtiofs vivaldi_fmap vmac vmgenid vmw_pvscsi vmw_vmci vmw_vsock_virtio_transport
 vmw_vsock_virtio_transport_common vmw_vsock_vmci_transport vmxnet3 vport_geneve vport_gre vport_vxlan vrf vsock
-vsock_diag vsock_loopback vsockmon vxlan watchdog wireguard wp512 wwan x509_key_parser x_tables xcbc xen_blkback
-xen_blkfront xen_fbfront xen_netback xen_netfront xen_scsifront xenbus xenbus_probe_frontend xfrm4_tunnel xfrm6_tunnel
-xfrm_algo xfrm_interface xfrm_ipcomp xfrm_user xfs xor xsk_diag xt_AUDIT xt_CHECKSUM xt_CLASSIFY xt_CONNSECMARK xt_CT
-xt_DSCP xt_HL xt_HMARK xt_IDLETIMER xt_LED xt_LOG xt_MASQUERADE xt_NETMAP xt_NFLOG xt_NFQUEUE xt_RATEEST xt_REDIRECT
-xt_SECMARK xt_TCPMSS xt_TCPOPTSTRIP xt_TEE xt_TPROXY xt_TRACE xt_addrtype xt_bpf xt_cgroup xt_cluster xt_comment
-xt_connbytes xt_connlabel xt_connlimit xt_connmark xt_conntrack xt_cpu xt_dccp xt_devgroup xt_dscp xt_ecn xt_esp
-xt_hashlimit xt_helper xt_hl xt_ipcomp xt_iprange xt_ipvs xt_l2tp xt_length xt_limit xt_mac xt_mark xt_multiport xt_nat
-xt_nfacct xt_osf xt_owner xt_physdev xt_pkttype xt_policy xt_quota xt_rateest xt_realm xt_recent xt_sctp xt_set
-xt_socket xt_state xt_statistic xt_string xt_tcpmss xt_tcpudp xt_time xt_u32 xts xxhash xxhash_generic xz_dec
-zlib_deflate zlib_inflate zonefs zram zsmalloc zstd zstd_common zstd_compress zstd_decompress
+vsock_diag vsock_loopback vsockmon vxlan watchdog wdat_wdt wdt_pci wireguard wp512 wwan x509_key_parser x_tables xcbc
+xen_blkback xen_blkfront xen_fbfront xen_netback xen_netfront xen_scsifront xen_wdt xenbus xenbus_probe_frontend
+xfrm4_tunnel xfrm6_tunnel xfrm_algo xfrm_interface xfrm_ipcomp xfrm_user xfs xor xsk_diag xt_AUDIT xt_CHECKSUM
+xt_CLASSIFY xt_CONNSECMARK xt_CT xt_DSCP xt_HL xt_HMARK xt_IDLETIMER xt_LED xt_LOG xt_MASQUERADE xt_NETMAP xt_NFLOG
+xt_NFQUEUE xt_RATEEST xt_REDIRECT xt_SECMARK xt_TCPMSS xt_TCPOPTSTRIP xt_TEE xt_TPROXY xt_TRACE xt_addrtype xt_bpf
+xt_cgroup xt_cluster xt_comment xt_connbytes xt_connlabel xt_connlimit xt_connmark xt_conntrack xt_cpu xt_dccp
+xt_devgroup xt_dscp xt_ecn xt_esp xt_hashlimit xt_helper xt_hl xt_ipcomp xt_iprange xt_ipvs xt_l2tp xt_length xt_limit
+xt_mac xt_mark xt_multiport xt_nat xt_nfacct xt_osf xt_owner xt_physdev xt_pkttype xt_policy xt_quota xt_rateest
+xt_realm xt_recent xt_sctp xt_set xt_socket xt_state xt_statistic xt_string xt_tcpmss xt_tcpudp xt_time xt_u32 xts
+xxhash xxhash_generic xz_dec zlib_deflate zlib_inflate zonefs zram zsmalloc zstd zstd_common zstd_compress
+zstd_decompress
 `;
 export const MASKED = `
 apt-daily-upgrade.timer apt-daily.timer console-getty.service container-getty@.service cryptdisks-early.service
