@@ -71,6 +71,7 @@ describe.skipIf(problem !== undefined)("npm run release", () => {
   it.each([
     ["cluster init", "not part of the client package"],
     ["build --flavor metal", "not part of the client package"],
+    ["install /dev/sda --yes", "not part of the client package"],
     ["apply --local m1.bu", "not part of the client package"],
     ["apply m1.bu", "not logged in"],
     ["update status", "not logged in"],
@@ -82,6 +83,7 @@ describe.skipIf(problem !== undefined)("npm run release", () => {
 
   it.each([
     ["--url=https://example.com/a'b", "--url must be"],
+    ["--update-server=https://example.com/updates", "needs --public-key"],
     ["--require-verified", "run npm run verify"],
     ["--version=0.9.0", "already has version 1.0.0"],
     ["--key=WORK/other.key", "signed with another key"],

@@ -147,7 +147,10 @@ install -D -m 644 ${at("key.pub")} "$root/home/admin/.ssh/authorized_keys"`;
       `nameserver ${gateway}`,
     ])
       expect(routes).toContain(part);
-    expect(await outcome(osctl("apply", "--dry-run", "prod/m1.bu"))).toMatch(/^0: .*No changes/s);
+    // Only the used token would go.
+    expect(await outcome(osctl("apply", "--dry-run", "prod/m1.bu"))).toMatch(
+      /^0: .*join\.env.*0 to add, 0 to change, 1 to remove/s,
+    );
   });
 
   it("serves an application, and takes an update from the server that its release names", async () => {
