@@ -101,6 +101,8 @@ describe.skipIf(reason !== undefined)("a kept network", () => {
     const links = survey.links.map((link) => (link.ifname.startsWith("eth") ? { ...link, linkinfo: undefined } : link));
     const { files, leftOut } = translateNetwork({ ...survey, links, resolvers: [] });
     expect(leftOut).toEqual([]);
+    const before = await inside(old, "sh", "-c", DESCRIBE);
+    expect(before).toMatch(/^192\.0\.2\.1 via .* src 203\.0\.113\.7$/m);
 
     const [network, units] = [work.join("etc/systemd/network"), work.join("etc/systemd/system")];
     for (const directory of [network, units]) await mkdir(directory, { recursive: true });
@@ -128,8 +130,6 @@ describe.skipIf(reason !== undefined)("a kept network", () => {
         netns: fresh,
       }),
     );
-    await expect
-      .poll(() => inside(fresh, "sh", "-c", DESCRIBE), { interval: 500 })
-      .toBe(await inside(old, "sh", "-c", DESCRIBE));
+    await expect.poll(() => inside(fresh, "sh", "-c", DESCRIBE), { interval: 500 }).toBe(before);
   });
 });

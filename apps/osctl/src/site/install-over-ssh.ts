@@ -73,8 +73,10 @@ async function install(request: Request, io: Io): Promise<void> {
       (await answersAt(hosts, client, io)) || (!request.recover && (await hasJoined(client, name))),
     say: (message) => say(io, message),
   };
-  const erased = (request.erase ?? []).map((disk) => `--erase ${disk}`);
-  const command = ["--ssh", request.ssh, ...request.disks, ...erased, ...(request.recover ? ["--recover"] : [])].join(
+  const others = (["erase", "leave"] as const).flatMap((flag) =>
+    (request[flag] ?? []).map((disk) => `--${flag} ${disk}`),
+  );
+  const command = ["--ssh", request.ssh, ...request.disks, ...others, ...(request.recover ? ["--recover"] : [])].join(
     " ",
   );
   const resumed = request.dryRun ? undefined : await RemoteInstallation.resume(command, around);
@@ -113,6 +115,7 @@ async function begin(
     butane: join(site.directory, `${name}.bu`),
     disks: request.disks,
     erase: request.erase ?? [],
+    leave: request.leave ?? [],
     isAsked: !yes,
     flavor: request.flavor,
     networkFrom: request.networkFrom,

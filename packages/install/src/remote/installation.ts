@@ -195,6 +195,7 @@ export class RemoteInstallation {
     const hardware = await this.#live.survey();
     const disks = [
       ...job.erased.map((disk) => `--erase=${findAgain(disk, hardware)}`),
+      ...job.left.map((disk) => `--leave=${findAgain(disk, hardware)}`),
       ...job.system.map((disk) => findAgain(disk, hardware)),
     ];
     const machine = await readMachineFile(job.butane, job.changes);
@@ -202,7 +203,10 @@ export class RemoteInstallation {
       throw new InstallError(`the network in ${job.butane} has changed since the live system was started with it`);
     await replaceFile(job.butane, machine.text);
     const config = await this.#around.renderConfig();
-    const network = Object.entries(job.network).map(([name, text]) => [`network/${name}`, text]);
+    // A recovery copies no folders. The machine still has its drop-ins.
+    const network = Object.entries(job.network).flatMap(([name, text]) =>
+      name.includes("/") ? [] : [[`network/${name}`, text]],
+    );
     await this.#live.prepare(
       {
         ...(job.isRecovery ? Object.fromEntries(network) : { "config.ign": config }),

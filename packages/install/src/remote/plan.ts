@@ -13,7 +13,7 @@ import type { Survey } from "./core/survey.ts";
 import type { LiveFiles } from "./live-files.ts";
 import { readMachineFile } from "./machine-file.ts";
 
-const NO_DISKS: DiskPlan = { system: [], erased: [], untouched: [] };
+const NO_DISKS: DiskPlan = { system: [], erased: [], left: [], untouched: [] };
 
 /** What an operator asks for. */
 export interface RemoteRequest extends DiskRequest {
@@ -38,6 +38,7 @@ export interface Job {
   readonly gatewayFamily: 4 | 6 | undefined;
   readonly system: readonly DiskIdentity[];
   readonly erased: readonly DiskIdentity[];
+  readonly left: readonly DiskIdentity[];
   readonly isEncrypted: boolean;
   readonly isRecovery: boolean;
 }
@@ -111,6 +112,7 @@ export async function planRemoteInstall(survey: Survey, request: RemoteRequest):
     ),
     system: disks.system.map(({ identity }) => identity),
     erased: disks.erased.map(({ identity }) => identity),
+    left: disks.left.map(({ identity }) => identity),
     isEncrypted,
     isRecovery,
   };

@@ -25,7 +25,7 @@ const RESCUE = [disk("sda", "A", [member("sda1")]), disk("sdb", "B", [member("sd
 
 function plan(blocks: Block[], request: Partial<DiskRequest> = {}) {
   const aliases = new Map([["/dev/disk/by-id/ata-B", "/dev/sdb"]]);
-  return planDisks({ blocks, aliases }, { disks: [], erase: [], isAsked: false, ...request });
+  return planDisks({ blocks, aliases }, { disks: [], erase: [], leave: [], isAsked: false, ...request });
 }
 
 describe("the disks of a server", () => {
@@ -43,6 +43,7 @@ describe("the disks of a server", () => {
     ["the system's disk beside a larger one", [SYSTEM, { ...DATA, size: 4e12 }], {}, "A"],
     ["the system's mirror beside a third disk", [...MIRROR, disk("sdc", "C")], {}, "A B"],
     ["the disks that are named", [SYSTEM, DATA], { disks: ["/dev/disk/by-id/ata-B", "serial=A"] }, "B A"],
+    ["one half, if the other is left", MIRROR, { leave: ["/dev/sda"] }, "B"],
     ["one half, if the other is erased", MIRROR, { erase: ["/dev/sdb"] }, "A"],
   ])("uses %s", (_, blocks, request, serials) => {
     expect(

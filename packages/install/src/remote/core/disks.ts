@@ -30,6 +30,8 @@ export interface DiskRequest {
   /** Paths of the running system, or conditions. Without any, the disks are proposed. */
   readonly disks: readonly string[];
   readonly erase: readonly string[];
+  /** Disks that may keep their part of the old system. */
+  readonly leave: readonly string[];
   /** Whether somebody will read the plan before it is carried out. */
   readonly isAsked: boolean;
 }
@@ -38,6 +40,8 @@ export interface DiskPlan {
   /** One disk, or the two of a mirror. */
   readonly system: readonly ServerDisk[];
   readonly erased: readonly ServerDisk[];
+  readonly left: readonly ServerDisk[];
+  /** All disks that are not written, including those that are left by name. */
   readonly untouched: readonly ServerDisk[];
 }
 
@@ -101,22 +105,22 @@ export function planDisks(hardware: Hardware, request: DiskRequest): DiskPlan {
     );
   };
   if (request.disks.length > 2) throw new InstallError("name one disk, or two for a mirror");
-  const erased = request.erase.map(find);
-  const others = disks.filter((disk) => !erased.includes(disk));
+  const [erased, left] = [request.erase.map(find), request.leave.map(find)];
+  const others = disks.filter((disk) => !erased.includes(disk) && !left.includes(disk));
   const system = request.disks.length > 0 ? request.disks.map(find) : propose(others, request.isAsked);
-  const named = [...system, ...erased];
+  const named = [...system, ...erased, ...left];
   const twice = named.find((disk, i) => named.indexOf(disk) !== i);
   if (twice !== undefined) throw new InstallError(`${describeDisk(twice)} is named twice`);
   const unfit = system.find(({ obstacle }) => obstacle !== undefined);
   if (unfit !== undefined) throw new InstallError(`${describeDisk(unfit)} ${unfit.obstacle}`);
-  const untouched = disks.filter((disk) => !named.includes(disk));
+  const unnamed = disks.filter((disk) => !named.includes(disk));
   // The firmware could start either system then.
-  const rivals = untouched.filter((disk) => disk.hasRoot || system.some((each) => shareArray(each, disk)));
+  const rivals = unnamed.filter((disk) => disk.hasRoot || system.some((each) => shareArray(each, disk)));
   if (rivals.length > 0)
     throw new InstallError(
-      `a part of the old system would remain on another disk, and the server might start it:${listOf(rivals)}\nTo erase it, add: ${rivals.map((disk) => `--erase ${choiceOf(disk, disks)}`).join(" ")}`,
+      `a part of the old system would remain on another disk, and the server might start it:${listOf(rivals)}\nTo keep it anyway, name it with --leave. To erase it, add: ${rivals.map((disk) => `--erase ${choiceOf(disk, disks)}`).join(" ")}`,
     );
-  return { system, erased, untouched };
+  return { system, erased, left, untouched: [...left, ...unnamed] };
 }
 
 function propose(disks: readonly ServerDisk[], isAsked: boolean): ServerDisk[] {
