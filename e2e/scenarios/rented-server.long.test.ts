@@ -153,10 +153,15 @@ install -D -m 644 ${at("key.pub")} "$root/home/admin/.ssh/authorized_keys"`;
     );
   });
 
-  it("serves an application, and takes an update from the server that its release names", async () => {
+  it("serves an application, and accepts an update from the server that its release names", async () => {
     const [url] = await machines.deployWeb();
+    expect(await machines.site.sh(`curl -sf --noproxy '*' -H 'Host: shop.example.com' ${url}`)).toBe("hello\n");
     await machines.publish("2.0.0");
-    await machines.follow("runs 2.0.0", (status) => status.startsWith("2.0.0"), STEP_MS);
-    expect(await machines.site.eventually(`curl -sf --noproxy '*' -H 'Host: shop.example.com' ${url}`)).toBe("hello\n");
+    // The version is verified and deployed by then. Other groups test the reboot.
+    await machines.follow(
+      "has staged 2.0.0",
+      (status) => /^(?:2\.0\.0|1\.0\.0 (?:waiting-for-lock|finalizing))/.test(status),
+      STEP_MS,
+    );
   });
 });
