@@ -204,7 +204,7 @@ describe("the plan of an installation over SSH", () => {
     });
   });
 
-  it("replaces the guessed network, unless it is told to use the file", async () => {
+  it("replaces the guessed network, unless the operator chooses the file", async () => {
     const butane = guessed("203.0.113.7");
     expect(Object.keys((await plan({ butane })).job.network)).not.toContain("10-lan.network");
     expect(Object.keys((await plan({ butane, request: { networkFrom: "file" } })).job.network)).toEqual([
