@@ -62,6 +62,13 @@ DEBIAN_FRONTEND=noninteractive apt-get install -y ./keelson-*.deb; rkt fetch --n
     expect(await sh(runOnce("--memory=12Mi"))).toBe(`${CONFINED}\n`);
   });
 
+  it("lets systemd in a container create control groups, and adds no profile to a container with no_new_privs", async () => {
+    const script = "mkdir /sys/fs/cgroup/own; cat /proc/self/attr/current; sleep 100 & kill $!";
+    expect(await sh(`rkt run --net=none ${IMAGE} --systemd=always --exec=/bin/sh -- -ec '${script}'`)).toBe(
+      `${CONFINED}\n`,
+    );
+  });
+
   it("gives each service the profile that it asks for, also in hooks", async () => {
     await sh(`sed 's/keelson-container/own/; s/audit deny mount/mount/' ${SOURCE} | apparmor_parser --replace
 osctl cluster init --address 10.0.0.1`);

@@ -73,7 +73,7 @@ describe.skipIf(reason !== undefined)("a machine that was installed from 0.5.0",
     expect(await site.eventually("osctl logs kernel --grep DENIED | grep mount")).toMatch(
       /operation="mount" .* profile="keelson-container" name="\/tmp\/"/,
     );
-    expect(await sh(`osctl debug m1 ${image} -- cat /proc/self/attr/current </dev/null`)).toBe("unconfined\n");
+    expect(await sh(`osctl debug m1 ${image} -- busybox cat /proc/self/attr/current </dev/null`)).toBe("unconfined\n");
   });
 
   it("backs up and restores a service with a user namespace", () => expectNewStoreToWork(sh));
