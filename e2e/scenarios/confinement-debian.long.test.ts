@@ -46,7 +46,7 @@ describe.skipIf(reason !== undefined)("a Debian server with AppArmor", { timeout
       }),
     );
     await machine.boot();
-    await sh(`ip link add lan type bridge; ip address add 10.0.0.1/24 dev lan; ip link set lan up
+    await sh(`ip link add lan type veth peer name wire; ip link set lan up; ip link set wire up; ip address add 10.0.0.1/24 dev lan
 DEBIAN_FRONTEND=noninteractive apt-get install -y ./keelson-*.deb; rkt fetch --name=${IMAGE} ./busybox.tar`);
   }, STEP_MS);
   afterAll(async () => await parts.disposeAsync());
@@ -83,7 +83,8 @@ osctl cluster init --address 10.0.0.1`);
     expect(await sh(inside("new-own", TRY_MOUNT))).toBe("own (enforce)\nmounted\n");
     expect(await sh(inside("new-free", TRY_MOUNT))).toMatch(/unconfined\)?\nmounted\n$/);
     expect(await sh("journalctl --grep DENIED")).toMatch(/operation="mount" .* profile="keelson-container"/);
-    await sh(`${FLEETCTL} destroy new-plain new-own new-free`);
+    const debug = `osctl debug m1 ${IMAGE} -- busybox cat /proc/self/attr/current </dev/null`;
+    expect(await sh(debug)).toMatch(/^(?:crun \()?unconfined\)?\n$/);
   });
 
   it("backs up, restores and stops a service with a user namespace and no_new_privs", async () => {
