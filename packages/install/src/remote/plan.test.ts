@@ -196,7 +196,7 @@ describe("the plan of an installation over SSH", () => {
 
   it("takes the disks of a mirror from the configuration, and touches none in a recovery", async () => {
     const { job } = await plan({ butane: MIRRORED, request: { disks: [], erase: ["/dev/vda"] } });
-    expect(job.system.map(({ marks }) => marks[0]).toSorted()).toEqual(["serial S4X1", "serial S4X2"]);
+    expect(job.system.map(({ marks }) => marks[0])).toEqual(["serial S4X1", "serial S4X2"]);
     const recovery = await plan({ butane: ENCRYPTED, survey: { hasTpm: true }, request: { isRecovery: true } });
     expect(recovery).toMatchObject({
       job: { system: [], erased: [], isEncrypted: true },
