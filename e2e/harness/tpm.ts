@@ -20,9 +20,7 @@ export async function startTpm(directory: string): Promise<AsyncDisposable & { r
     "--ctrl",
     `type=unixio,path=${socket}`,
   ]);
-  await eventually(() => {
-    if (!existsSync(socket)) throw new Error(`swtpm has no socket yet: ${chip.output()}`);
-  });
+  await eventually(() => existsSync(socket), { what: "the socket of swtpm" });
   return {
     extra: [
       "-chardev",

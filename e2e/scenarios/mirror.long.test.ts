@@ -69,7 +69,8 @@ describe.skipIf(reason !== undefined).each([
     await expectOutput("osctl status").toContain(`serial number ${FIRST} (QEMU HARDDISK) has failed`);
   });
 
-  it("updates and rolls back while that disk is dead", async () => {
+  it("updates and rolls back without that disk", async () => {
+    await machine.bootWith([SECOND]);
     await machine.machines.publish("2.0.0");
     await runs("2.0.0");
     await machine.expectCommits();
