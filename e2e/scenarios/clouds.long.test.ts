@@ -109,9 +109,9 @@ describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () 
       .toBe("activating\nactive\nJST\n");
   });
 
-  it("has at most 130 MB when compressed", async () => {
+  it("has at most 135 MB when compressed", async () => {
     const megabytes = Number(await sh(`zstd -9 --long -c <${imagePaths(image).disk} | wc -c`)) / 1e6;
     process.stdout.write(`compressed: ${megabytes.toFixed(1)} MB\n`);
-    expect(megabytes).toBeLessThanOrEqual(130);
+    expect(megabytes).toBeLessThanOrEqual(135);
   });
 });

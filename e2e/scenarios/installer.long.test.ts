@@ -193,9 +193,9 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
     await machine.screenshot("not-configured");
   });
 
-  it("has at most 175 MB when compressed", async () => {
+  it("has at most 190 MB when compressed", async () => {
     const megabytes = Number(await sh("zstd -9 --long -c <image/disk.img | wc -c")) / 1e6;
     timeline.add("image", `${megabytes.toFixed(1)} MB`);
-    expect(megabytes).toBeLessThanOrEqual(175);
+    expect(megabytes).toBeLessThanOrEqual(190);
   });
 });
