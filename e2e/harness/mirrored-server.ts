@@ -113,6 +113,8 @@ export class MirroredServer implements AsyncDisposable {
     await site.sh("fleetctl --request-timeout 120 deploy --no-resolve-image db.container");
     // The server that initializes the database does not listen on TCP.
     await site.eventually(`${PSQL} 'CREATE TABLE IF NOT EXISTS rows (id int PRIMARY KEY, note text)' -h 127.0.0.1`);
+    // The image's entrypoint appends to the database's settings without an fsync, and the power is cut soon.
+    await site.on(this.#options.name, "sync");
   }
 
   async commit(note = ""): Promise<void> {
