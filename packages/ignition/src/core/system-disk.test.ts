@@ -22,7 +22,7 @@ function listErrors(check: (report: Report) => void): string[] {
 
 it.each([
   [MIRROR, { mirror: ["/dev/sda", "/dev/sdb"], isEncrypted: false }],
-  ["luks: { tpm2: true, discard: true }", { mirror: undefined, isEncrypted: true, discards: true }],
+  ["luks: { tpm2: true, threshold: 1, discard: true }", { mirror: undefined, isEncrypted: true, discards: true }],
   [`${MIRROR}, luks: { tpm2: true }`, { mirror: ["/dev/sda", "/dev/sdb"], isEncrypted: true, discards: false }],
 ])("finds %s, also in the rendered file, and keeps the other disks", (wish, want) => {
   const config = read(`boot_device: { ${wish} }\n${DATA}`);

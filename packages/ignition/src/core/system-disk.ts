@@ -33,7 +33,12 @@ export function splitSystemDisk(config: Config): { systemDisk: SystemDisk; rest:
     .map(({ device }) => device);
   const volume = storage.luks.find(({ name }) => name === "root");
   const { bootDevice } = BOOT.fields;
-  const luks = complete(bootDevice.fields.luks, volume === undefined ? {} : { tpm2: true, discard: volume.discard });
+  // Some files spell out the default, that one key is enough.
+  const threshold = volume?.clevis.threshold === 1 ? 1 : undefined;
+  const luks = complete(
+    bootDevice.fields.luks,
+    volume === undefined ? {} : { tpm2: true, discard: volume.discard, threshold },
+  );
   const expansion = bootDeviceConfig(
     complete(BOOT, { bootDevice: complete(bootDevice, { mirror: { devices }, luks }) }),
   );
