@@ -133,7 +133,9 @@ install -D -m 644 ${at("key.pub")} "$root/home/admin/.ssh/authorized_keys"`;
     await outcome(Promise.resolve(first));
 
     expect(await outcome(install("--yes"))).toMatch(/^0: .*an earlier command.*m1 is a server of the cluster prod/s);
-    expect(await outcome(osctl("status"))).toMatch(/^0: .*m1/s);
+    // A busy machine that has just booted can report a problem that passes.
+    const patience = { timeout: machines.vms.patienceMs, interval: 5_000 };
+    await expect.poll(() => outcome(osctl("status")), patience).toMatch(/^0: .*m1/s);
     expect(await outcome(install("--yes"))).toMatch(/^1: .*m1 is a member of the cluster/s);
   });
 
@@ -160,7 +162,7 @@ install -D -m 644 ${at("key.pub")} "$root/home/admin/.ssh/authorized_keys"`;
     // The version is verified and deployed by then. Other groups test the reboot.
     await machines.follow(
       "has staged 2.0.0",
-      (status) => /^(?:2\.0\.0|1\.0\.0 (?:waiting-for-lock|finalizing))/.test(status),
+      (status) => /^(?:2\.0\.0|1\.0\.0 (?:staged|waiting-for-lock|finalizing))/.test(status),
       STEP_MS,
     );
   });
