@@ -26,7 +26,8 @@ export interface RemoteInstallFlags {
   readonly dryRun?: boolean;
 }
 
-const collect = (text: string, before: readonly string[] | undefined) => [...(before ?? []), text];
+/** Parses a flag that can be repeated. */
+export const collect = (text: string, before: readonly string[] | undefined) => [...(before ?? []), text];
 
 /** Adds `--ssh` and the flags that need it. */
 export function withRemoteOptions(command: Command): Command {
@@ -68,7 +69,7 @@ export function withRemoteOptions(command: Command): Command {
     "--ssh <destination>",
     "replace the Linux on this server, which is [USER@]HOST or a name in your SSH configuration",
   );
-  for (const option of [ssh.conflicts(["config", "keep", "image", "volumeId", "network", "leave"]), ...options])
+  for (const option of [ssh.conflicts(["config", "keep", "image", "volumeId", "network"]), ...options])
     command.addOption(option.helpGroup("Options for an installation over SSH:"));
   return command.hook("preAction", () => {
     const given = options.find((option) => command.getOptionValueSource(option.attributeName()) === "cli");

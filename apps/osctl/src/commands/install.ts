@@ -18,21 +18,15 @@ import { Command, Option } from "commander";
 import { MACHINE_HELP } from "../help/machines.ts";
 import type { Io } from "../io.ts";
 import { mayErase, printable } from "../terminal.ts";
-import { installRemotely, type RemoteInstallFlags, withRemoteOptions } from "./install-remote.ts";
+import { collect, installRemotely, type RemoteInstallFlags, withRemoteOptions } from "./install-remote.ts";
 import { readMachineFile } from "./machine-file.ts";
 
 interface InstallFlags extends RemoteInstallFlags {
   readonly config?: string | false;
   readonly keep?: readonly string[];
-  readonly erase?: readonly string[];
-  readonly leave?: readonly string[];
-  readonly recoveryKey?: string;
-  readonly recover?: boolean;
   readonly network?: string;
   readonly image: string;
   readonly volumeId?: string;
-  readonly yes?: boolean;
-  readonly dryRun?: boolean;
 }
 
 export function keepOption(): Option {
@@ -79,8 +73,6 @@ export function installCommand(io: Io): Command {
     return choices.length === 0 && !flags.config ? printDisks(io, flags) : installOn(choices, flags, io);
   });
 }
-
-const collect = (value: string, before: readonly string[] = []) => [...before, value];
 
 async function printDisks(io: Io, flags: InstallFlags): Promise<void> {
   const rows = (await listDisks()).map(({ path, bytes, model, serial, transport, contents, obstacle }) => {

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AdminClient, greet, ignoreUnreachable, isTransient, type KnownMachine, Profile } from "@keelson/admin-client";
-import { EXIT, FlagError } from "@keelson/cli";
+import { FlagError } from "@keelson/cli";
 import {
   ensureRecoveryKey,
   findLiveFiles,
@@ -19,7 +19,7 @@ import { formatErrorChain } from "@keelson/types";
 import { patiently, say, until, untilReady } from "../admin/common.ts";
 import type { RemoteInstallFlags } from "../commands/install-remote.ts";
 import type { Io } from "../io.ts";
-import { hasTerminal, isConfirmed, printable } from "../terminal.ts";
+import { mayErase, printable } from "../terminal.ts";
 import { joinMachine } from "./bootstrap.ts";
 import { hostOf, type SiteMachine } from "./butane.ts";
 import { caKeyFile } from "./create.ts";
@@ -102,7 +102,7 @@ async function begin(
   const { site, machine, keyFile } = place;
   const { name, address } = machine;
   const { recover: isRecovery = false, yes = false, from, own } = request;
-  if ((await site.tokenOf(name)) === undefined)
+  if (!isRecovery && (await site.tokenOf(name)) === undefined)
     throw new Error(
       `the token of ${name} is not in ${shown(site.directory)}: run osctl cluster replace ${name} to create a new one`,
     );
@@ -128,13 +128,8 @@ async function begin(
     : `Replace ${survey.system.name} on ${request.ssh} with ${name}:`;
   io.out(printable([head, ...plan.description, ""].join("\n")));
   if (request.dryRun) return undefined;
-  if (!yes && !hasTerminal())
-    throw new FlagError("cannot ask for confirmation without a terminal. To continue anyway, add --yes");
   const disks = plan.job.system.length + plan.job.erased.length > 1 ? "these disks" : "this disk";
-  if (!yes && !(await isConfirmed(io, isRecovery ? "Restart the server?" : `Erase ${disks}?`))) {
-    process.exitCode = EXIT.failed;
-    return undefined;
-  }
+  if (!(await mayErase(isRecovery ? "Restart the server?" : `Erase ${disks}?`, request, io))) return undefined;
   const hosts = [
     ...new Set([await hostOfSsh(around.target), address && hostOf(address)].flatMap((host) => host ?? [])),
   ];

@@ -202,14 +202,13 @@ export class RemoteInstallation {
     if (JSON.stringify(networkFilesIn(machine.files)) !== JSON.stringify(job.network))
       throw new InstallError(`the network in ${job.butane} has changed since the live system was started with it`);
     await replaceFile(job.butane, machine.text);
-    const config = await this.#around.renderConfig();
     // A recovery copies no folders. The machine still has its drop-ins.
     const network = Object.entries(job.network).flatMap(([name, text]) =>
       name.includes("/") ? [] : [[`network/${name}`, text]],
     );
     await this.#live.prepare(
       {
-        ...(job.isRecovery ? Object.fromEntries(network) : { "config.ign": config }),
+        ...(job.isRecovery ? Object.fromEntries(network) : { "config.ign": await this.#around.renderConfig() }),
         ...(job.isEncrypted && { "recovery-key": await this.#around.readRecoveryKey() }),
       },
       [

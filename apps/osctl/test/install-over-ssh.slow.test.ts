@@ -1,0 +1,72 @@
+// `osctl install --ssh` from its command line to its last message. A script takes the place of ssh, and answers as a server would.
+import { hash } from "node:crypto";
+import { appendFile, mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { fileURLToPath } from "node:url";
+import { runProcess, tempDir } from "@keelson/testkit";
+import { describe, expect, it } from "vitest";
+
+const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));
+/** A server with Debian on DEBIAN1, and an array on S4X1 and S4X2. */
+const RECORDED = await readFile(pathOf("../../../packages/install/test/testdata/survey-bond-raid.txt"), "utf8");
+const TIMEOUT_MS = 300_000;
+const SSH = `#!/bin/sh
+for command; do :; done
+case $command in
+*'part architecture'*) cat survey ;;
+*kexec_file_load*) cat >/dev/null; echo 'keelson: the kernel is loaded' ;;
+*'remote hello'*) echo idle ;;
+*'remote gateways'*) echo '4 203.0.113.2 answers' ;;
+*'remote put'*arguments*) tr '\\0' ' ' >arguments ;;
+*'remote put'*) cat >/dev/null ;;
+esac
+`;
+
+async function createSite() {
+  const work = await tempDir("install-ssh");
+  await mkdir(work.join("bin"));
+  await writeFile(work.join("bin/ssh"), SSH, { mode: 0o755 });
+  await writeFile(work.join("survey"), RECORDED.replace("@keelson tpm\n", "$&/dev/tpmrm0\n"));
+  const file = { bytes: 1, sha256: hash("sha256", "x") };
+  const files = { vmlinuz: file, "initrd.img": file };
+  const drivers = { all: ["virtio_net"], disks: ["virtio_blk", "virtio_scsi"] };
+  const manifest = { protocol: 1, version: "1.0.0", flavor: "metal", commit: "", kernelArguments: [], updateKeys: [] };
+  await writeFile(work.join("live.json"), JSON.stringify({ ...manifest, files, drivers }));
+  for (const name of Object.keys(files)) await writeFile(work.join(name), "x");
+  const env = { PATH: `${work.join("bin")}:${process.env["PATH"]}`, KEELSON_HOME: work.join("home") };
+  const osctl = async (line: string) => {
+    const argv = [pathOf("../src/client.ts"), ...line.split(" ")];
+    const { code, stdout, stderr } = await runProcess(process.execPath, argv, {
+      cwd: work.path,
+      env,
+      timeoutMs: TIMEOUT_MS,
+    });
+    return `${code}: ${stdout}${stderr}`;
+  };
+  expect(await osctl("cluster create prod --machines 1")).toMatch(/^0: /);
+  return {
+    work,
+    install: (words: string) => osctl(`install --ssh root@server --machine m1 --from . --yes --no-join ${words}`),
+    [Symbol.asyncDispose]: () => work[Symbol.asyncDispose](),
+  };
+}
+
+describe("osctl install --ssh", { timeout: TIMEOUT_MS }, () => {
+  it("leaves the other half of an old mirror if the operator says so", async () => {
+    await using site = await createSite();
+    expect(await site.install("serial=S4X1 --erase serial=DEBIAN1 --leave serial=S4X2")).toMatch(
+      /^0: .*m1 is installed/s,
+    );
+    expect(await readFile(site.work.join("arguments"), "utf8")).toMatch(
+      / --yes --erase=\/dev\/vda --leave=\/dev\/sda \/dev\/sdb$/,
+    );
+  });
+
+  it("recovers a machine with only its recovery key, on a computer that does not have its token", async () => {
+    await using site = await createSite();
+    await appendFile(site.work.join("prod/m1.bu"), "boot_device: { luks: { tpm2: true } }\n");
+    await rm(site.work.join("prod/secrets"), { recursive: true });
+    await writeFile(site.work.join("copy"), Array.from({ length: 8 }, () => "cbdefghi").join("-"));
+    expect(await site.install("--recover --recovery-key copy")).toMatch(/^0: .*m1 unlocks its disk/s);
+    expect(await readFile(site.work.join("arguments"), "utf8")).toMatch(/^--recover --network=\S+ --recovery-key=\S+$/);
+  });
+});
