@@ -8,6 +8,7 @@ import { run } from "@keelson/host/command";
 import { defaultCacheDir, ensureImage } from "@keelson/image-builder";
 import { isKernel, type PackageLock } from "@keelson/image-builder/internal";
 import { type TempDir, tempDir } from "@keelson/testkit";
+import { quoteShellWord } from "@keelson/types";
 import { ROOT } from "./tools.ts";
 
 const DAY_MS = 86_400_000;
@@ -114,5 +115,6 @@ export class DebianArchive implements AsyncDisposable {
 
 /** Returns a script for {@link DebianArchive.upload} that adds a file. */
 export function addFile(path: string, text: string): string {
-  return `mkdir -p ${dirname(path)}; echo '${text}' >${path}; chmod ${text.startsWith("#!") ? 755 : 644} ${path}`;
+  const mode = text.startsWith("#!") ? 755 : 644;
+  return `mkdir -p ${dirname(path)}; printf '%s\\n' ${quoteShellWord(text)} >${path}; chmod ${mode} ${path}`;
 }
