@@ -113,13 +113,16 @@ describe.skipIf(reason !== undefined).each([
     await expectOutput("osctl status").toContain(`serial number ${SECOND}`);
   });
 
-  it.skipIf(isEncrypted)("takes back a disk that has only missed writes", async () => {
-    await machine.bootWith([SECOND, NEW]);
-    await expectMirrored(NEW, SECOND);
-    await site.eventually("osctl status");
-  });
+  if (!isEncrypted) {
+    it("takes back a disk that has only missed writes", async () => {
+      await machine.bootWith([SECOND, NEW]);
+      await expectMirrored(NEW, SECOND);
+      await site.eventually("osctl status");
+    });
+    return;
+  }
 
-  it.runIf(isEncrypted)("has its secrets on no raw disk", async () => {
+  it("has its secrets on no raw disk", async () => {
     await site.on(name, `sync; grep -rqa ${SECRET} /var/lib/rkt/volumes`);
     const token = (await site.on(name, "tail -n 1 /etc/keelson/join.env | tail -c 20")).trim();
     const count = (text: string) => site.sh(`grep -caF -e '${text}' ${FIRST} ${SECOND} ${NEW} | cut -d: -f2 | xargs`);
@@ -128,7 +131,7 @@ describe.skipIf(reason !== undefined).each([
     expect(await count("keelson-bootlog next=")).not.toMatch(/\b0\b/);
   });
 
-  it.runIf(isEncrypted)("waits with a new TPM, until the recovery key brings it back", async () => {
+  it("waits with a new TPM, until the recovery key brings it back", async () => {
     const locked = await machine.assemble([NEW], "second-tpm");
     expect(await locked.bootUntil(/the TPM does not unlock.*recovery key|reached multi-user/)).toContain("--recover");
     const live = await machine.assemble([MEDIUM, NEW], "second-tpm");
