@@ -39,7 +39,8 @@ it.skipIf(problem !== undefined)(
       "mkdir -p /run/systemd/system-generators && cp /var/lib/rkt/rkt-generator /run/systemd/system-generators/",
     );
 
-    const page = await readFile(PAGE, "utf8");
+    // This machine has no AppArmor. The group `confinement` covers that section.
+    const page = (await readFile(PAGE, "utf8")).replace(/^## If AppArmor .*?(?=^## )/ms, "");
     const blocks = [...page.matchAll(/^```sh\n([\s\S]*?)^```/gm)].map((match) => match[1] ?? "");
     expect(blocks).toHaveLength(3);
     const answer = async (port: number) =>
