@@ -63,7 +63,17 @@ const UPSTREAM_PACKAGES = [
 const PAGE_PACKAGES = ["cloud-image-utils", "virtinst", "xorriso"];
 const ALL_PACKAGES = [...VM_PACKAGES, ...SYSTEMD_PACKAGES, ...LOADER_PACKAGES, ...DIST_PACKAGES, ...UPSTREAM_PACKAGES];
 // Programs that only tests run. The browser opens the web page: 100 MB to download, 300 MB installed.
-const TEST_PACKAGES = ["chromium-headless-shell", "curl", "fish", "lintian", "openssl", "shellcheck", "strace", "zsh"];
+const TEST_PACKAGES = [
+  "chromium-headless-shell",
+  "curl",
+  "fish",
+  "lintian",
+  "lua-check",
+  "openssl",
+  "shellcheck",
+  "strace",
+  "zsh",
+];
 // The databases and the file system that the tests of volumes copy.
 const VOLUME_PACKAGES = ["mariadb-client-core", "mariadb-server-core", "postgresql", "xfsprogs"];
 // For the long group arm64.

@@ -102,13 +102,14 @@ export const threads = (options: BuildOptions): Plugin => ({
 /** Matches a call in our code that reads a file beside it. */
 const READ_FILE = /readFileSync\(new URL\("(\.[^"]+)", import\.meta\.url\), "utf8"\)/g;
 
-/** Embeds the files of the web page (packages/console) as text, so that each bundle stays one file. */
-export const pageFiles: Plugin = {
-  name: "page-files",
+/** Embeds the files that a package reads with {@link READ_FILE}, such as the web page and the scripts of the proxy, so that each bundle stays one file. */
+export const textFiles: Plugin = {
+  name: "text-files",
   setup(bundler) {
-    bundler.onLoad({ filter: /\/packages\/console\/src\/files\.ts$/ }, async ({ path }) => {
+    bundler.onLoad({ filter: /\/packages\/[^/]+\/src\/.*\.ts$/ }, async ({ path }) => {
       const source = await readFile(path, "utf8");
       const names = [...source.matchAll(READ_FILE)].map(([, name = ""]) => name);
+      if (names.length === 0) return undefined;
       const texts = await Promise.all(names.map((name) => readFile(join(dirname(path), name), "utf8")));
       return { contents: source.replace(READ_FILE, () => JSON.stringify(texts.shift())), loader: "ts" };
     });

@@ -1,7 +1,7 @@
 import { copyFile, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { build, type Metafile } from "esbuild";
-import { builtins, latePackages, pageFiles, threads, withoutProtoLoader } from "./bundle-plugins.ts";
+import { builtins, latePackages, textFiles, threads, withoutProtoLoader } from "./bundle-plugins.ts";
 import { mendedUsing } from "./mend-using.ts";
 
 /**
@@ -68,7 +68,7 @@ for (const [name, entry] of Object.entries(bin)) {
     banner: { js: bannerOf(name) },
     // dbus-next's optional X11 address lookup.
     external: ["x11"],
-    plugins: [builtins, latePackages, withoutProtoLoader, pageFiles, threads(OPTIONS), mendedUsing],
+    plugins: [builtins, latePackages, withoutProtoLoader, textFiles, threads(OPTIONS), mendedUsing],
     metafile: true,
     logLevel: "warning",
   });

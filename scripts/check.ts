@@ -17,6 +17,7 @@ const STATIC_CHECKS: readonly Step[] = [
   ["format", ["biome", "check", "."]],
   ["unused code", ["knip", "--no-progress", "--cache"]],
   ["shell scripts", [process.execPath, "scripts/shellcheck.ts"]],
+  ["Lua scripts", [process.execPath, "scripts/luacheck.ts"]],
   ["boundaries", ["turbo", "boundaries"]],
   ["tidy", [process.execPath, "scripts/tidy.ts"]],
 ];

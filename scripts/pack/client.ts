@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import type { OwnRelease } from "../../packages/install/src/remote/index.ts";
 import { VERSION } from "../../packages/types/src/version.ts";
-import { builtins, pageFiles, threads, withoutProtoLoader } from "../bundle-plugins.ts";
+import { builtins, textFiles, threads, withoutProtoLoader } from "../bundle-plugins.ts";
 import { ROOT } from "../lib.ts";
 import { mendedUsing } from "../mend-using.ts";
 import { licensesOf, listBundled } from "./licenses.ts";
@@ -78,7 +78,7 @@ export async function stageClient(directory: string, release?: OwnRelease): Prom
     ...OPTIONS,
     entryPoints: PROGRAMS,
     outdir: join(directory, "dist"),
-    plugins: [withoutServerCode, builtins, withoutProtoLoader, pageFiles, threads(OPTIONS), mendedUsing],
+    plugins: [withoutServerCode, builtins, withoutProtoLoader, textFiles, threads(OPTIONS), mendedUsing],
     metafile: true,
   });
   const polyfills = await build({

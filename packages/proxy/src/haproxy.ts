@@ -15,6 +15,7 @@ import { hasLocalReplica, PEER_PORT, type ProxyKeys, type RouteId, type Table } 
 import { ConfigDirectory } from "./directory.ts";
 import { FailureLog } from "./failure-log.ts";
 import { parseFailedChecks, parseIncident, parseOutcomes, parseTraffic } from "./haproxy-stats.ts";
+import { SCRIPT_FILES } from "./lua/scripts.ts";
 import {
   type OutcomesBySlot,
   type Proxy,
@@ -95,7 +96,7 @@ export class Haproxy implements Proxy {
     const renewals = diffCertificates((this.#applied ?? state).certificates, state.certificates, directory);
     if (commands?.length === 0 && renewals.length === 0 && isRunning) return { peerPort: PEER_PORT, takenPorts };
     this.#applied = undefined;
-    await this.#directory.write(haproxyFiles(state));
+    await this.#directory.write(new Map([...SCRIPT_FILES, ...haproxyFiles(state)]));
     if (isRunning && commands !== undefined && (await this.#sendCertificates(renewals))) await this.#send(commands);
     else if (!isRunning || (await this.#directory.isPending())) {
       // Recorded first: after a crash of fleetd, a port of this proxy must not count as taken.

@@ -13,6 +13,7 @@ import { CAPACITY } from "../src/core/limits.ts";
 import { nameFiles } from "../src/core/names.ts";
 import { tables } from "../src/core/testing.ts";
 import { Haproxy } from "../src/haproxy.ts";
+import { SCRIPT_FILES } from "../src/lua/scripts.ts";
 import { describeDegradation } from "./degradation.ts";
 import { describeHaproxyHolds, describeHolds } from "./holds.ts";
 import { describeHostRules } from "./host-rules.ts";
@@ -195,7 +196,7 @@ for (const suite of ["bookworm", "trixie"] as const) {
           { ...KEYS, certificates },
           { directory: directory.path, threads: 1, hasIpv6: true, takenPorts: [] },
         );
-        for (const [name, content] of [...haproxyFiles(state), ...nameFiles(table, directory.path)])
+        for (const [name, content] of [...SCRIPT_FILES, ...haproxyFiles(state), ...nameFiles(table, directory.path)])
           await writeFile(directory.join(name), content);
         await run(inTree(root, directory.path, "haproxy", "-c", "-dW", "-f", directory.join("haproxy.cfg")));
       });

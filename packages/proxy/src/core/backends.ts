@@ -99,7 +99,7 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
           endpoint,
           off: "drain",
           hasPort: true,
-          // The script in machine-checks.ts defines these commands.
+          // lua/machines.lua defines these commands.
           beforeLeaving: `fleet-leave ${kind}-${own} ${server}`,
           afterChange: `fleet-balance ${kind}-${own}`,
         };

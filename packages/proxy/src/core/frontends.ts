@@ -2,8 +2,7 @@ import { gatewayOf } from "./addresses.ts";
 import { peerTls, TCP_SETTING } from "./backends.ts";
 import { CERTIFICATE_LIST } from "./certificates.ts";
 import { FALLBACK_RULES, MACHINES_MAX } from "./fallbacks.ts";
-import { GUARD_SCRIPT } from "./guard-script.ts";
-import { formatDeadlineLookup, formatHoldSections, formatRequestHold, HOLD_CONNECTION, HOLD_SCRIPT } from "./holds.ts";
+import { formatDeadlineLookup, formatHoldSections, formatRequestHold, HOLD_CONNECTION } from "./holds.ts";
 import { formatHostRules, formatPrefixBoundary, formatRuleSections } from "./host-rules.ts";
 import {
   ACCESS_LOG,
@@ -16,9 +15,9 @@ import {
 } from "./http-rules.ts";
 import { CAPACITY, formatShare } from "./limits.ts";
 import { ACCEPT_RETRIES, formatLocalCheck, ROUTE_AS_ID } from "./local-hop.ts";
-import { LOGIN_SCRIPT } from "./logins.ts";
-import { ANSWER_CHECK, MACHINE_SCRIPT } from "./machine-checks.ts";
+import { ANSWER_CHECK } from "./machine-checks.ts";
 import { FINAL_STATUS_SETTINGS, IS_REPEATABLE, NAMELESS_RULES } from "./retries.ts";
+import { SCRIPT_SETTINGS, SCRIPTS } from "./script-settings.ts";
 import {
   CHALLENGE_PATH,
   isHttp,
@@ -111,10 +110,7 @@ ${user === undefined ? "" : `  user ${user}\n  group ${user}\n  chroot ${directo
   ssl-default-bind-options ssl-min-ver TLSv1.3
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
   tune.lua.forced-yield 100000000
-  lua-load ${directory}/${HOLD_SCRIPT}
-  lua-load ${directory}/${MACHINE_SCRIPT}
-  lua-load ${directory}/${LOGIN_SCRIPT}
-  lua-load ${directory}/${GUARD_SCRIPT}
+${[SCRIPT_SETTINGS, ...SCRIPTS].map((name) => `  lua-load ${directory}/${name}\n`).join("")}\
   stats socket ${directory}/${WORKER_SOCKET} mode 600 level operator
   stats timeout 24d
   log stderr format short daemon info warning

@@ -1,7 +1,8 @@
 // Enforces the access lists in HAProxy. A request to a host with any list gets the numbers of all lists that it must pass, in `txn.logins` and
-// `txn.networks`, as in `,1,4,`. sites.ts resolves the lists of each path, and guard-script.ts finds the paths that a request could mean.
-import { formatGuardScript, GUARD_SCRIPT, type GuardedPlace } from "./guard-script.ts";
-import { formatLoginEntries, formatLoginScript, LOGIN_MAP, LOGIN_SCRIPT, type Logins } from "./logins.ts";
+// `txn.networks`, as in `,1,4,`. sites.ts resolves the lists of each path, and lua/guards.lua finds the paths that a request could mean.
+
+import { formatLoginEntries, LOGIN_MAP, type Logins } from "./logins.ts";
+import { formatScriptSettings, type GuardedPlace, SCRIPT_SETTINGS } from "./script-settings.ts";
 import { isRestricted, listSites, type SitePlace } from "./sites.ts";
 import type { HostRule } from "./table.ts";
 
@@ -46,9 +47,8 @@ export const listGuardFiles = ({ logins, sites, openHosts }: Guards, directory: 
     ...sites.keys().map((host) => `${host} ${host}\n`),
     ...openHosts.map((host) => `${host} ${OPEN}\n`),
   ].join(""),
-  [GUARD_SCRIPT]: formatGuardScript(sites),
+  [SCRIPT_SETTINGS]: formatScriptSettings(directory, sites),
   [LOGIN_MAP]: logins.flatMap((list, number) => formatLoginEntries(number, list)).join(""),
-  [LOGIN_SCRIPT]: formatLoginScript(directory),
 });
 
 /** Returns the rules that find the lists of a request, and check its address. If the script fails, the request is refused. */

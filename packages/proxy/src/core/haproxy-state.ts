@@ -4,15 +4,12 @@ import { type Backend, backendsOf, formatBackend } from "./backends.ts";
 import { mapCallers } from "./callers.ts";
 import { type CertificateFiles, formatCertificates, listCertificates } from "./certificates.ts";
 import { formatFrontends, type HaproxyHost } from "./frontends.ts";
-import { formatHoldScript, HOLD_SCRIPT } from "./holds.ts";
 import { listRuleFiles } from "./host-rules.ts";
 import { LOCAL_MAP, listLocalHops } from "./local-hop.ts";
 import {
   assignMachineSlots,
   formatCheckTiming,
   listMachineChecks,
-  MACHINE_SCRIPT,
-  MACHINE_SCRIPT_TEXT,
   MACHINE_SLOTS_FILE,
   type MachineSlots,
 } from "./machine-checks.ts";
@@ -103,7 +100,7 @@ function listHolds({ name, routes, holdUntilMs }: ProxiedService): [route: strin
     : routes.map(({ id }) => [`${name}-${id}`, String(Math.ceil(holdUntilMs / 1_000))]);
 }
 
-/** Returns the files by name, the configuration last. They have the whole state, so that HAProxy can start without fleetd. */
+/** Returns the files by name, the configuration last. With the scripts in ../lua they have the whole state, so that HAProxy can start without fleetd. */
 export function haproxyFiles({
   directory,
   frontends,
@@ -118,8 +115,6 @@ export function haproxyFiles({
     ...Object.entries(fixedFiles),
     ...formatCertificates(certificates, directory),
     ...Object.entries(maps).map(([name, map]) => [name, lines(map)] as const),
-    [HOLD_SCRIPT, formatHoldScript(directory)],
-    [MACHINE_SCRIPT, MACHINE_SCRIPT_TEXT],
     [MACHINE_SLOTS_FILE, machines.join("\n")],
     ["haproxy.cfg", frontends + backends.map((backend) => formatSection(backend)).join("")],
   ]);

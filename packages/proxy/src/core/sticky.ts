@@ -4,7 +4,7 @@
 
 const nameCookie = (service: string): string => `fleet-${service}`;
 
-/** Returns the setting of a backend whose servers are machines. The script in machine-checks.ts defines the converter. */
+/** Returns the setting of a backend whose servers are machines. lua/machines.lua defines the converter. */
 export const formatMachineChoice = (service: string, backend: string): string =>
   `use-server %[req.cook(${nameCookie(service)}),lua.usable_peer(${backend})] if { req.cook(${nameCookie(service)}) -m found }`;
 

@@ -1,29 +1,15 @@
-// The script that finds the access lists of a request.
-//
-// The proxy routes by the path as it was sent, but an application may read `/ADMIN`, `//admin`, `/%61dmin` or `/admin.php` as `/admin`. So a request
-// must pass the lists of the place that it is routed to, and also those of every place that it resembles, before and after its prefix is stripped.
+-- Finds the access lists of a request, which core/guards.ts enforces.
+--
+-- The proxy routes by the path as it was sent, but an application may read `/ADMIN`, `//admin`, `/%61dmin` or `/admin.php` as `/admin`. So a request
+-- must pass the lists of the place that it is routed to, and also those of every place that it resembles, before and after its prefix is stripped.
 
-export const GUARD_SCRIPT = "guards.lua";
+local SITES = SETTINGS.sites
+-- Number of times that a path may be percent-decoded on its way through an application's own proxies and libraries.
+local DECODINGS = 3
+-- Maximum number of ways to read a path, and their maximum total length. They bound the work for one request; an ordinary path has one to three.
+local READINGS_MAX = { count = 12, bytes = 16384 }
 
-/** A place of a host, with the numbers of its lists. */
-export interface GuardedPlace {
-  readonly prefix: string;
-  readonly service: string;
-  readonly stripPrefixes: readonly string[];
-  readonly logins: number | undefined;
-  readonly allowedClients: number | undefined;
-}
-
-/** Number of times that a path may be percent-decoded on its way through an application's own proxies and libraries. */
-const DECODINGS = 3;
-/** Maximum number of ways to read a path, and their maximum total length. They bound the work for one request; an ordinary path has one to three. */
-const READINGS_MAX = { count: 12, bytes: 16_384 } as const;
-
-/**
- * Defines `list_readings`, which returns the plain forms of a path, or nothing if the path must be refused. Most steps only bring a path closer
- * to a prefix, so they are always taken. Removing `;parameters` can also remove a slash, so it is tried before and after each decoding.
- */
-const READINGS = String.raw`local BYTES = {}
+local BYTES = {}
 for high in ("0123456789abcdefABCDEF"):gmatch(".") do
   for low in ("0123456789abcdefABCDEF"):gmatch(".") do BYTES[high .. low] = string.char(tonumber(high .. low, 16)) end
 end
@@ -52,16 +38,18 @@ local function list_spellings(path)
     for spelling in pairs(added) do
       if not spellings[spelling] then spellings[spelling], count = true, count + 1 end
     end
-    return count <= ${READINGS_MAX.count} and count * #path <= ${READINGS_MAX.bytes}
+    return count <= READINGS_MAX.count and count * #path <= READINGS_MAX.bytes
   end
   -- A URL parser takes the first segment of //a/b for a host.
   local function drop_host(spelling) return (spelling:gsub("^//+[^/]*", "")) end
-  for round = 0, ${DECODINGS} do
+  for round = 0, DECODINGS do
     if not ((round == 0 or add(decode)) and add(turn_backslashes) and add(drop_parameters)) then return nil end
   end
   return add(drop_host) and spellings or nil
 end
 
+-- Returns the plain forms of a path, or nothing if the path must be refused. Most steps only bring a path closer to a prefix, so they are always
+-- taken. Removing `;parameters` can also remove a slash, so it is tried before and after each decoding.
 local function list_readings(path)
   local readings = {}
   if not path:find("[^%w/._~-]") and not path:find("//", 1, true) then
@@ -82,13 +70,11 @@ local function list_readings(path)
 end
 
 local function simplify_prefix(prefix)
-  for _ = 1, ${DECODINGS} do prefix = decode(prefix) end
+  for _ = 1, DECODINGS do prefix = decode(prefix) end
   return simplify(prefix):sub(1, -2)
 end
-`;
 
-/** Defines the fetch `lua.guards`. It returns the numbers of the password lists and of the address lists, as in `,1,4,|,2,`, or else `refused`. */
-const GUARDS = `for _, places in pairs(SITES) do
+for _, places in pairs(SITES) do
   for _, place in ipairs(places) do
     place.plain = simplify_prefix(place.prefix)
     for i, prefix in ipairs(place.strips) do place.strips[i] = { prefix = prefix, plain = simplify_prefix(prefix) } end
@@ -153,23 +139,9 @@ local function format_lists(places, found, kind)
   return text
 end
 
+-- Returns the numbers of the password lists and of the address lists, as in `,1,4,|,2,`, or else `refused`.
 core.register_fetches("guards", function(txn)
   local places = SITES[txn:get_var("txn.site")]
   local found = find_places(places, txn:get_var("txn.path") or "")
   return found and format_lists(places, found, "logins") .. "|" .. format_lists(places, found, "networks") or "refused"
 end)
-`;
-
-function formatPlace({ prefix, service, stripPrefixes, logins, allowedClients }: GuardedPlace): string {
-  const strips = stripPrefixes
-    .filter((one) => one !== "")
-    .sort((a, b) => b.length - a.length)
-    .map((one) => `"${one}"`);
-  return `    { prefix = "${prefix}", service = "${service}", strips = { ${strips.join(", ")} }, logins = ${logins ?? "nil"}, networks = ${allowedClients ?? "nil"} },\n`;
-}
-
-/** Returns the script for the places of some hosts, which must be sorted with the longest prefix first. */
-export function formatGuardScript(sites: ReadonlyMap<string, readonly GuardedPlace[]>): string {
-  const entries = [...sites].map(([host, places]) => `  ["${host}"] = {\n${places.map(formatPlace).join("")}  },\n`);
-  return `local SITES = {\n${entries.join("")}}\n\n${READINGS}\n${GUARDS}`;
-}

@@ -1,0 +1,11 @@
+// The scripts that HAProxy runs. Bundles contain their text: see `textFiles` in scripts/bundle-plugins.ts.
+import { readFileSync } from "node:fs";
+import type { SCRIPTS } from "../core/script-settings.ts";
+
+/** The name and the text of each script. */
+export const SCRIPT_FILES = Object.entries({
+  "hold.lua": readFileSync(new URL("./hold.lua", import.meta.url), "utf8"),
+  "machines.lua": readFileSync(new URL("./machines.lua", import.meta.url), "utf8"),
+  "logins.lua": readFileSync(new URL("./logins.lua", import.meta.url), "utf8"),
+  "guards.lua": readFileSync(new URL("./guards.lua", import.meta.url), "utf8"),
+} satisfies Record<(typeof SCRIPTS)[number], string>);
