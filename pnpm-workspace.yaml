@@ -8,6 +8,7 @@ packages:
 # The root's package.json has no dependencies, so that npm can install the repository from git: npm does not know "catalog:".
 publicHoistPattern:
   - "@biomejs/biome"
+  - "@jridgewell/sourcemap-codec"
   - "@types/node"
   - "@vitest/coverage-v8"
   - esbuild
@@ -27,10 +28,13 @@ catalog:
   "@bufbuild/protobuf": 2.17.0
   "@bufbuild/protoc-gen-es": 2.17.0
   "@grpc/grpc-js": 1.14.7
+  "@jridgewell/sourcemap-codec": 1.6.0
   "@types/node": ^26.0.0
   "@types/ws": 8.18.2
   "@vitest/coverage-v8": 5.1.1
   age-encryption: 0.3.1
+  ajv: 8.17.1
+  ajv-draft-04: 1.0.0
   axe-core: 4.14.1
   classic-level: 3.0.0
   commander: 15.1.0

@@ -27,7 +27,8 @@ beforeEach(async () => {
   await mkdir(dir.join("home"));
   for (const folder of ["apps/hello/src", "packages/cli/src", "node_modules"])
     await mkdir(join(clone, folder), { recursive: true });
-  await symlink(join(ROOT, "node_modules/esbuild"), join(clone, "node_modules/esbuild"));
+  for (const name of ["esbuild", "@jridgewell"])
+    await symlink(join(ROOT, "node_modules", name), join(clone, "node_modules", name));
   await cp(join(ROOT, "packages/cli/src/clone"), join(clone, "packages/cli/src/clone"), { recursive: true });
   for (const name of ["clone-bundle", "bundle-plugins", "mend-using", "source-lines", "lib"])
     await cp(join(ROOT, `scripts/${name}.ts`), join(clone, `scripts/${name}.ts`));

@@ -33,20 +33,12 @@ async function loadSchema(): Promise<JsonSchema | string> {
     });
     const files = new Map<string, unknown>();
     for (const name of (await readdir(join(home, INSIDE))).filter((n) => n.endsWith(".json"))) {
-      files.set(name, withoutFormats(JSON.parse(await readFile(join(home, INSIDE, name), "utf8"))));
+      files.set(name, JSON.parse(await readFile(join(home, INSIDE, name), "utf8")));
     }
     return new JsonSchema(files);
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }
-}
-
-/** Formats are remarks to the reader for most validators, too. */
-function withoutFormats(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withoutFormats);
-  if (typeof value !== "object" || value === null) return value;
-  const kept = Object.entries(value).filter(([key, v]) => !(key === "format" && typeof v === "string"));
-  return Object.fromEntries(kept.map(([key, v]) => [key, withoutFormats(v)]));
 }
 
 describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
@@ -66,8 +58,8 @@ describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
   const config = JSON.parse(Buffer.from(image.blobs.get(image.config) ?? "").toString()) as Record<string, unknown>;
 
   it("agrees with what we take and what we make", async () => {
-    expect(validator.check(manifest as never, "image-manifest-schema.json")).toEqual([]);
-    expect(validator.check(config as never, "config-schema.json")).toEqual([]);
+    expect(validator.check(manifest, "image-manifest-schema.json")).toEqual([]);
+    expect(validator.check(config, "config-schema.json")).toEqual([]);
     await using dir = await tempDir("schema");
     await makeUmociImage(dir.path);
     await must("skopeo", ["copy", "-q", "oci:layout:v1", "docker-archive:saved.tar:a/b:c"], dir.path);
@@ -76,7 +68,7 @@ describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
     const bytes = await readFile(dir.join("store/blobs", (stored?.manifestDigest ?? "").replace(":", "-")));
     // docker save has no manifest: this one is ours.
     expect(digestOf(bytes)).toBe(stored?.manifestDigest);
-    expect(validator.check(JSON.parse(bytes.toString()) as never, "image-manifest-schema.json")).toEqual([]);
+    expect(validator.check(JSON.parse(bytes.toString()), "image-manifest-schema.json")).toEqual([]);
   });
 
   const odd = fc.oneof(
@@ -117,7 +109,7 @@ describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
     fc.assert(
       fc.property(fc.option(odd, { nil: undefined }), (value) => {
         const document = changed(manifest, path, value);
-        const isRefused = validator.check(document as never, "image-manifest-schema.json").length > 0;
+        const isRefused = validator.check(document, "image-manifest-schema.json").length > 0;
         expect(isRefused && accepts(parseManifest, document)).toBe(false);
       }),
       { numRuns: 60 },
@@ -147,7 +139,7 @@ describe.skipIf(typeof schema === "string")("image-spec's own schema", () => {
         odd.filter((value) => value !== null),
         (value) => {
           const document = changed(config, path, value);
-          const isRefused = validator.check(document as never, "config-schema.json").length > 0;
+          const isRefused = validator.check(document, "config-schema.json").length > 0;
           expect(isRefused && accepts(parse, document)).toBe(false);
         },
       ),
