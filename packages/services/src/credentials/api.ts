@@ -117,7 +117,12 @@ export function confineHandlers(parts: Parts, handlers: Handlers, project: strin
       const { services, orphans = [], range } = request;
       if (range !== undefined) refuse("--service-range");
       const isKnown = (name: string) => isOwn(name) || services.some((one) => one.name === name);
-      const foreign = [...orphans, ...services.flatMap(({ after }) => after)].find((name) => !isKnown(name));
+      const needed = services.flatMap(({ after, afterStart = [], dependsOn = [] }) => [
+        ...after,
+        ...afterStart,
+        ...dependsOn,
+      ]);
+      const foreign = [...orphans, ...needed].find((name) => !isKnown(name));
       if (foreign !== undefined) refuse(`the service ${foreign}`);
       for (const definition of services) await requirePlain(describeDefinition(definition), definition.places[""]);
       const references = new Map<string, string[]>();

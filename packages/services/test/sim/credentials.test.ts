@@ -89,3 +89,13 @@ it("keeps the name of a destroyed service for its project", async () => {
   await expect(asCredential("shop", define("shop", "db-main"))).rejects.toThrow("belongs to another project");
   await asCredential("shop-db", define("shop-db", "main"));
 });
+
+// A deploy backs up the volumes of the services in `dependsOn`, and those in `afterStart` get traffic before they are ready.
+it.each(["after", "dependsOn", "afterStart"])("refuses a service of another project in %s", async (field) => {
+  const { asCredential, asAdmin } = await start();
+  await asAdmin(define("mail", "db"));
+  const needing = (name: string): Definition => ({ ...define("shop", "web"), [field]: [name] });
+  for (const name of ["mail-db", "mail-later"])
+    await expect(asCredential("shop", needing(name))).rejects.toThrow(`may not use the service ${name}`);
+  await asCredential("shop", define("shop", "db"), needing("shop-db"));
+});
