@@ -99,7 +99,7 @@ function refreshSlots(view: ServiceView, service: ProxiedService, local: LocalSt
   return { ...service, slots, holdUntilMs: undefined, openPorts: undefined, shortcut: undefined, udpRoutes: undefined };
 }
 
-/** Adds the hosts and ports that some services had in the previous table, unless another service has taken them. */
+/** Adds the hosts, ports and maintenance pages that some services had in the previous table, unless another service has taken them. */
 function keepRules(ingress: Ingress, previous: Ingress | undefined, services: readonly string[]): Ingress {
   const hosts = (previous?.hosts ?? []).filter(
     ({ service, host, prefix }) =>
@@ -108,7 +108,13 @@ function keepRules(ingress: Ingress, previous: Ingress | undefined, services: re
   const listeners = (previous?.listeners ?? []).filter(
     ({ service, port }) => services.includes(service) && !ingress.listeners.some((rule) => rule.port === port),
   );
-  return { ...ingress, hosts: [...ingress.hosts, ...hosts], listeners: [...ingress.listeners, ...listeners] };
+  const pages = Object.entries(previous?.maintenance ?? {}).filter(([service]) => services.includes(service));
+  return {
+    ...ingress,
+    hosts: [...ingress.hosts, ...hosts],
+    listeners: [...ingress.listeners, ...listeners],
+    maintenance: pages.length === 0 ? ingress.maintenance : { ...ingress.maintenance, ...Object.fromEntries(pages) },
+  };
 }
 
 function serviceOf(
