@@ -15,6 +15,15 @@ export function findBrokenLinks(): string[] {
   );
 }
 
+/** Returns the pages for users that the table of contents does not list. The site's sidebar would not have them either. */
+export function findUnlistedPages(): string[] {
+  const contents = readProse("docs/manual.md");
+  return globSync("**/*.md", { cwd: join(ROOT, "docs") })
+    .filter((page) => !/^(?:internals\/|adr\/|contributing\.md|manual\.md)/.test(page))
+    .filter((page) => !contents.includes(`](${page})`))
+    .map((page) => `docs/${page}: add it to docs/manual.md`);
+}
+
 function readProse(page: string): string {
   return readFileSync(join(ROOT, page), "utf8").replace(/^```.*?^```/gms, "");
 }

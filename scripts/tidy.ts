@@ -4,7 +4,7 @@ import { join } from "node:path";
 import root from "../package.json" with { type: "json" };
 import { VERSION } from "../packages/types/src/version.ts";
 import { ROOT } from "./lib.ts";
-import { findBrokenLinks } from "./links.ts";
+import { findBrokenLinks, findUnlistedPages } from "./links.ts";
 import { isUnitTest, testFiles, tierOf } from "./test-suites.ts";
 
 /** Maximum number of lines of a file. */
@@ -14,7 +14,7 @@ const FILE_LINES_MAX = 800;
 const VAGUE =
   /\b(?:anew|whoever|so many|for so long|is told|are told|counts? no more|gives? back|given back|comes right|one after the other|closed clusters?|open clusters?|time limits?|thief|the desk)\b/i;
 
-const findings: string[] = findBrokenLinks();
+const findings: string[] = [...findBrokenLinks(), ...findUnlistedPages()];
 
 for (const file of globSync("{packages,apps}/*/{src,test,bench}/**/*.ts", { cwd: ROOT })) {
   if (file.includes("/gen/")) continue;

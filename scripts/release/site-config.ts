@@ -1,23 +1,9 @@
 import { slugify } from "../links.ts";
 
-/** The sections of the sidebar: title, folder, and the pages that come first. Other pages follow by name. */
-const SECTIONS = [
-  ["Overview", "", ["index", "concepts", "requirements", "downloads"]],
-  ["Get started", "start/", ["tutorial", "debian", "client", "local", "os"]],
-  [
-    "Guides",
-    "guides/",
-    ["deploy", "compose", "database", "backups", "units", "containers", "install", "configure", "updates"],
-  ],
-  ["Operate", "operate/", ["machines", "access", "monitoring", "console", "recovery", "upgrade"]],
-  ["Migrate", "migrate/", []],
-  [
-    "Reference",
-    "reference/",
-    ["services", "compose", "data", "backups", "fleetctl-commands", "osctl", "osctl-commands"],
-  ],
-  ["Internals", "internals/", []],
-  ["Design decisions", "adr/", []],
+/** The pages for maintainers, which the table of contents does not list: the title of a section, and its folder. */
+const FOLDERS = [
+  ["Internals", "internals/"],
+  ["Design decisions", "adr/"],
 ] as const;
 
 /** Makes room for the tables that commands print, and closes the gaps in diagrams. */
@@ -30,21 +16,26 @@ export interface SiteSettings {
   readonly sidebar: ReturnType<typeof arrangeSidebar>;
 }
 
-/** Arranges the pages of the manual, each under its first heading. */
+/** Arranges the pages as the table of contents does. Its first section is open, and the pages for maintainers come last. */
 export function arrangeSidebar(pages: ReadonlyMap<string, string | Buffer>) {
-  return SECTIONS.map(([text, folder, first]) => {
-    const all = [...pages.keys()].filter((path) => new RegExp(`^${folder}[^/]+\\.md$`).test(path));
-    const paths = new Set([
-      ...first.map((name) => `${folder}${name}.md`).filter((path) => pages.has(path)),
-      ...all.toSorted(),
-    ]);
-    const items = [...paths].map((path) => ({
-      text: /^# (.*)/m.exec(String(pages.get(path)))?.[1]?.replaceAll("`", "") ?? path,
-      link: `/${path}`,
-    }));
-    return { text, items, collapsed: first.length === 0 };
-  });
+  const [, ...sections] = String(pages.get("manual.md")).split(/^## /m);
+  const listed = sections.map((section, index) => ({
+    text: section.slice(0, section.indexOf("\n")),
+    items: [...section.matchAll(/\[(.*?)\]\((.*?)\)/g)].map(([, text = "", link = ""]) => formatItem(text, link)),
+    collapsed: index > 0,
+  }));
+  const others = FOLDERS.map(([text, folder]) => ({
+    text,
+    items: [...pages.keys()]
+      .filter((path) => path.startsWith(folder) && path.endsWith(".md"))
+      .toSorted()
+      .map((path) => formatItem(/^# (.*)/m.exec(String(pages.get(path)))?.[1] ?? path, `/${path}`)),
+    collapsed: true,
+  }));
+  return [...listed, ...others];
 }
+
+const formatItem = (text: string, link: string) => ({ text: text.replaceAll("`", ""), link });
 
 /** The part of markdown-it that the site changes. */
 interface Markdown {
@@ -91,6 +82,7 @@ export function configureSite({ url, version, sidebar }: SiteSettings) {
     themeConfig: {
       sidebar,
       nav: [
+        { text: "Manual", link: "/manual" },
         { text: "Downloads", link: "/downloads" },
         { text: version, link: "/source/CHANGELOG" },
       ],

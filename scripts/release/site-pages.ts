@@ -5,6 +5,8 @@ import { listTracked } from "./files.ts";
 
 /** The address that the manual writes in place of the real one. */
 const PLACEHOLDER = /(?:https:\/\/)?keelson\.example\.com/g;
+/** Matches a passage that only readers of the repository need, such as the explanation of that address. */
+const NOT_ON_SITE = /<!-- not on the site -->.*?<!-- end -->/gs;
 const PICTURE = /\.(?:png|jpe?g|gif|svg)$/;
 /** Matches code, which stays as it is, a comment, which is dropped, or the path of a relative link. */
 const CODE_OR_LINK = /^ *```.*?^ *```|`[^`\n]*`|<!--.*?-->|(?<=\]\()([\w@./-]+)(?=[#)])/gms;
@@ -58,7 +60,7 @@ function placeInSite(path: string): string {
 
 async function readAsPage(path: string): Promise<string> {
   const text = await readFile(join(ROOT, path), "utf8");
-  if (path.endsWith(".md")) return text;
+  if (path.endsWith(".md")) return text.replace(NOT_ON_SITE, "");
   const fence = "`".repeat(8);
   return `---\nsearch: false\n---\n# ${path}\n\n${fence}${LANGUAGES[extname(path)] ?? "text"}\n${text.trimEnd()}\n${fence}\n`;
 }
