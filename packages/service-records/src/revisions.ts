@@ -2,8 +2,9 @@ import type { FleetStore } from "@keelson/fleet";
 import { forEachParallel, parseJsonObject } from "@keelson/types";
 import { readContainerFacts } from "./core/container-facts.ts";
 import { ServiceError } from "./core/errors.ts";
-import type { Revisions } from "./core/schemas.ts";
-import { RevisionRecord, SavedService } from "./core/schemas.ts";
+import { SavedService } from "./core/releases.ts";
+import type { Revisions } from "./core/service.ts";
+import { RevisionRecord } from "./core/service.ts";
 import type { ServiceView } from "./core/view.ts";
 
 const READS_MAX = 8;

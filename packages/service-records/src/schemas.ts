@@ -1,4 +1,6 @@
 // The schemas and the names. Clients load them, so this entry leaves out everything else.
+
+export { type AcmeSettings, type CertificateRecord } from "./core/certificates.ts";
 export { type EndedReplica } from "./core/compose.ts";
 export { type Counts, type Ejection, ResponseReport } from "./core/error-rates.ts";
 export { NoKeyError, NotYetError, ServiceError } from "./core/errors.ts";
@@ -43,52 +45,50 @@ export {
   ServerReport,
 } from "./core/notifications.ts";
 export {
-  type AcmeSettings,
-  type CertificateRecord,
-  COLLECTIONS,
-  CONTENT_BYTES_MAX,
-  type Collections,
-  type ContainerFacts,
-  DEPLOY_SERVICES_MAX,
-  Definition,
   type DeploymentRecord,
-  DeployRequest,
-  type Failure,
-  FENCE_MS_MAX,
-  FENCE_MS_MIN,
-  FILES_MAX,
-  FileEntries,
-  type HistoryEntry,
-  type ImageConfig,
-  IngressRequest,
-  LIST_MAX,
-  LOGINS_MAX,
-  listNewKeys,
-  MaintenanceRequest,
-  METADATA_KEY,
-  PORTS_MAX,
-  REDIRECT_STATUSES,
-  REGISTRY_AUTH,
-  REPLICAS_MAX,
   type ReleasedService,
   type ReleaseRecord,
-  type RepairRecord,
+  type SavedRelease,
+  SavedService,
+} from "./core/releases.ts";
+export {
+  CONTENT_BYTES_MAX,
+  DEPLOY_SERVICES_MAX,
+  Definition,
+  DeployRequest,
+  FILES_MAX,
+  FileEntries,
+  IngressRequest,
+  MaintenanceRequest,
+  TRANSACTION_SERVICES_MAX,
+} from "./core/requests.ts";
+export { COLLECTIONS, type Collections, type RepairRecord, SINGLETONS, type Singletons } from "./core/schemas.ts";
+export {
+  type ContainerFacts,
+  type Failure,
+  type HistoryEntry,
+  type ImageConfig,
   RevisionRecord,
   type Revisions,
   type Run,
-  Runtime,
-  type SavedRelease,
-  SavedService,
-  SECRET_NAME,
-  SETTING_KEYS,
   ServiceRecord,
-  Settings,
-  SINGLETONS,
-  type Singletons,
   type Spec,
-  TRANSACTION_SERVICES_MAX,
+} from "./core/service.ts";
+export {
+  FENCE_MS_MAX,
+  FENCE_MS_MIN,
+  LOGINS_MAX,
+  listNewKeys,
+  METADATA_KEY,
+  PORTS_MAX,
+  REDIRECT_STATUSES,
+  REPLICAS_MAX,
+  Runtime,
+  SETTING_KEYS,
+  Settings,
   TUNING_LIMITS,
-} from "./core/schemas.ts";
+} from "./core/settings.ts";
+export { LIST_MAX, REGISTRY_AUTH, SECRET_NAME } from "./core/syntax.ts";
 export {
   type Activity,
   type Backup,

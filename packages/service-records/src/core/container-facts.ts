@@ -1,7 +1,7 @@
 // Reads what a unit file says about its container. That happens once, when the API accepts a definition, and the revision stores the result.
 // The client could send these facts, but those of a project's credential might differ from the unit that systemd runs as root.
 import { splitWords, startCommands, type UnitOption, unfoldValue } from "@keelson/unit";
-import type { ContainerFacts } from "./schemas.ts";
+import type { ContainerFacts } from "./service.ts";
 
 /** Returns undefined for a unit that was not made from a `.container` or Compose file. */
 export function readContainerFacts(options: readonly UnitOption[]): ContainerFacts | undefined {

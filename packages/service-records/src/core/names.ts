@@ -1,5 +1,6 @@
 import { crc32 } from "@keelson/types";
-import type { Runtime, ServiceRecord, Spec } from "./schemas.ts";
+import type { ServiceRecord, Spec } from "./service.ts";
+import type { Runtime } from "./settings.ts";
 
 export const DEFAULT_PROJECT = "default";
 /** The range of a cluster that has not stored one. */

@@ -1,7 +1,8 @@
 import { SERVICES_METADATA } from "@keelson/fleet/internal";
 import { FLEET_SECTION, REPLICA_SECTION, type UnitOption } from "@keelson/unit";
 import { REPLICA_DIRECTORY } from "./names.ts";
-import { type RevisionRecord, Runtime } from "./schemas.ts";
+import { type RevisionRecord } from "./service.ts";
+import { Runtime } from "./settings.ts";
 
 /** What the section [X-Service] of a unit file states. */
 export interface ReplicaInfo {

@@ -1,7 +1,7 @@
 // Messages about the features in fleet's table of minimum versions.
 import { FEATURES, type Feature } from "@keelson/fleet/internal";
 import { ServiceError } from "./errors.ts";
-import type { ServiceRecord } from "./schemas.ts";
+import type { ServiceRecord } from "./service.ts";
 import type { ServiceView } from "./view.ts";
 
 /** Explains which machines must be upgraded before a feature works. Returns undefined if there are none. */

@@ -6,15 +6,8 @@ import { metadataMatches } from "@keelson/unit";
 import type * as z from "zod";
 import { ServiceError } from "./errors.ts";
 import { DEFAULT_RANGE } from "./names.ts";
-import {
-  COLLECTIONS,
-  type Collections,
-  ForeignServiceRecord,
-  type ServiceRecord,
-  SINGLETONS,
-  type Singletons,
-  type Spec,
-} from "./schemas.ts";
+import { COLLECTIONS, type Collections, SINGLETONS, type Singletons } from "./schemas.ts";
+import { ForeignServiceRecord, type ServiceRecord, type Spec } from "./service.ts";
 import { restoreUnknownFields } from "./unknown-fields.ts";
 
 type Kind = keyof Collections | "cluster";

@@ -5,7 +5,7 @@ import type { MachineId } from "@keelson/types";
 import { grantName, isReadable } from "../core/content-keys.ts";
 import { NoKeyError, ServiceError } from "../core/errors.ts";
 import { keyIdOf } from "../core/names.ts";
-import { FileEntries } from "../core/schemas.ts";
+import { FileEntries } from "../core/requests.ts";
 import type { ServiceView } from "../core/view.ts";
 import { type AgeKey, decrypt, encrypt, fileKeyOf, type Identity } from "./age.ts";
 import type { Keyring } from "./keyring.ts";

@@ -1,0 +1,189 @@
+// The record of a service, and its revisions.
+
+import { PAGE_BYTES_MAX } from "@keelson/proxy/core";
+import * as z from "zod";
+import { EndedReplica } from "./compose.ts";
+import { Runtime, Settings } from "./settings.ts";
+import { contentId, list, name, options, port, subnet } from "./syntax.ts";
+import { DeployBackup } from "./volumes.ts";
+
+export const Spec = z.object({
+  revision: z.int().min(1),
+  /** The number of the release that it belongs to. Missing if Keelson 0.5.0 or earlier wrote it. */
+  release: z.int().optional(),
+  runtime: Runtime,
+  settings: Settings,
+  hasVolumes: z.boolean(),
+  /** Set for a Compose service whose file has a health check. */
+  hasHealthCheck: z.literal(true).optional(),
+  reserve: z.object({ memoryBytes: z.number(), cpuMillis: z.number() }).optional(),
+  /** Why a deploy starts no surge replica. */
+  noSurge: z.string().optional(),
+  machineMetadata: z.record(z.string(), z.array(z.string())),
+});
+export type Spec = z.infer<typeof Spec>;
+
+export const Failure = z.object({
+  reason: z.string(),
+  unit: z.string().optional(),
+  machineId: z.string().optional(),
+  /** `starting`: the replica was left running on its volume. `changed`: it has run on its volume, and may have changed the data. */
+  data: z.enum(["starting", "changed"]).optional(),
+  /** The restrictions of the failed deploy that its revert has kept. */
+  kept: z.array(z.string()).optional(),
+});
+export type Failure = z.infer<typeof Failure>;
+
+/** What a deploy needs from the configuration of an image. */
+export const ImageConfig = z.object({
+  volumes: list(z.string().max(1_024)),
+  user: z.string().max(512),
+  /** The value of `PGDATA`. */
+  dataDirectory: z.string().max(1_024).optional(),
+  /** The TCP ports of `EXPOSE`. */
+  ports: list(port).optional(),
+});
+export type ImageConfig = z.infer<typeof ImageConfig>;
+
+export const HistoryEntry = z.object({
+  revision: z.int(),
+  createdMs: z.number(),
+  cause: z.string(),
+  image: z.string().optional(),
+  imageConfig: ImageConfig.optional(),
+  /** The images of `Runtime.archives`. */
+  archives: z.array(z.string()).optional(),
+  /** See `Definition.entrypointWords`. Missing in version 0.4.0. */
+  entrypointWords: z.int().optional(),
+  /** The release of its project that it was made for. Missing in version 0.4.0. */
+  release: z.int().optional(),
+  /** The kind of command that has created it. A rollback counts as a deploy. Missing in version 0.5.0. */
+  origin: z.enum(["deploy", "scale", "restart", "secret"]).optional(),
+  /** Identifies the writable layers of a Compose service's replicas. A restart keeps it. */
+  layer: z.string().optional(),
+  /** Of the unit file without its revision number. */
+  hash: z.string(),
+  contents: z.array(contentId),
+  /** Undefined while it is being deployed, and after it was superseded. */
+  outcome: z.enum(["deployed", "failed"]).optional(),
+});
+export type HistoryEntry = z.infer<typeof HistoryEntry>;
+
+/** One run of a job. */
+const Run = z.object({
+  number: z.int(),
+  revision: z.int(),
+  cause: z.enum(["deploy", "schedule", "manual"]),
+  createdMs: z.number(),
+  /** The first of the schedule's times that it stands for. */
+  tickMs: z.number().optional(),
+  /** Number of ticks that fell into it. */
+  skipped: z.int().optional(),
+  /** The only machine that may start it, and only during this boot. Never changed once it is set. */
+  claim: z.object({ machineId: z.string(), bootId: z.string() }).optional(),
+  /** Without `failure` it has succeeded. */
+  end: z.object({ atMs: z.number(), failure: z.string().optional(), exitCode: z.int().optional() }).optional(),
+});
+export type Run = z.infer<typeof Run>;
+
+export const Maintenance = z.object({
+  page: z
+    .string()
+    .min(1)
+    .refine((text) => new TextEncoder().encode(text).length <= PAGE_BYTES_MAX, `has more than ${PAGE_BYTES_MAX} bytes`),
+  exempt: list(subnet),
+});
+
+/** `services/service/<name>`. */
+export const ServiceRecord = z.object({
+  name,
+  address: z.ipv4(),
+  /** Grows with each change by a user. */
+  generation: z.int(),
+  /** The revision that this change asked for. */
+  requested: z.int(),
+  /** `failed`: there is nothing to return to, or that does not become ready either. `paused`: failed with `--no-revert`, or still starting on a volume. */
+  phase: z.enum(["deploying", "deployed", "reverting", "reverted", "failed", "paused", "destroying"]),
+  wanted: Spec,
+  /** The last one that was deployed completely. */
+  good: Spec.optional(),
+  /** The last revision of which a replica has stayed ready. */
+  proven: z.int().optional(),
+  /** The replicas of the wanted and the good revision that have ended for good. */
+  ended: z.array(EndedReplica).optional(),
+  mayRevert: z.boolean(),
+  isReverted: z.boolean(),
+  /** Whether replicas may exit in this deploy while the rest of their project starts. */
+  mayExit: z.boolean().optional(),
+  failure: Failure.optional(),
+  /** Services whose deploys must end first. The release has all that it needs. */
+  after: z.array(name),
+  /** Services in `after` that are new, and that may need this one in order to become ready. It waits for them only briefly. */
+  afterStart: z.array(name).optional(),
+  /** Units of `fleetctl start` that the first revision replaces. One with a replica's name `isInPlace`, and its file is revision 0. */
+  takeover: z.array(
+    z.object({ unit: z.string(), desired: z.string(), machineId: z.string().optional(), isInPlace: z.boolean() }),
+  ),
+  /** The oldest first. */
+  history: z.array(HistoryEntry),
+  /** Of a job, the oldest first. Only the last one can be without an end. */
+  runs: z.array(Run).optional(),
+  /** The next time of a job's schedule after `fromMs`. */
+  tick: z.object({ fromMs: z.number(), dueMs: z.number() }).optional(),
+  /** See `hasCurrentDefaults`. */
+  hasBackups: z.boolean().optional(),
+  /** Written only by version 0.5.0, which kept no dependencies. See the function `startsAlone`. */
+  startsAlone: z.boolean().optional(),
+  backup: DeployBackup.optional(),
+  /** The ids of the backups before each attempt since the last successful deploy, the oldest attempt first. They do not expire. Missing in 0.5.0. */
+  protectedBackups: z.array(z.array(z.string())).optional(),
+  /** Set if a restore has deployed it. That says nothing about the data, so `protectedBackups` stay. */
+  isRestored: z.boolean().optional(),
+  /** Written only by version 0.5.0, for `--atomic`. If a service with the same `id` fails, this one returns to `before`. */
+  atomic: z.object({ id: z.string(), before: Spec.optional() }).optional(),
+  /** Set for the job of `fleetctl run SERVICE -- COMMAND`, which is destroyed after its run. */
+  isOneOff: z.boolean().optional(),
+  /** Set by `fleetctl maintenance on`. It outlasts deploys. */
+  maintenance: Maintenance.optional(),
+  /** Set by `fleetctl stop`, until a start, a restart or a deploy. */
+  isStopped: z.literal(true).optional(),
+});
+export type ServiceRecord = z.infer<typeof ServiceRecord>;
+
+/** Reads enough of a later version's record to list the service and route its traffic. The result is never written back. */
+export const ForeignServiceRecord = ServiceRecord.extend({
+  phase: ServiceRecord.shape.phase.catch("paused"),
+  failure: ServiceRecord.shape.failure.catch(undefined),
+  history: ServiceRecord.shape.history.catch([]),
+  runs: ServiceRecord.shape.runs.catch(undefined),
+});
+
+/** What a unit file says about its container. Words are quoted as in the unit file. */
+const ContainerFacts = z.object({
+  /** The position in `options` of the command that prepares the container. */
+  line: z.int(),
+  /** The words of that command before the container's own command. `flag` is the name of a flag, such as `--user`. */
+  words: z.array(z.object({ raw: z.string(), flag: z.string().optional() })),
+  command: z.array(z.string()),
+  /** The container's ports that are published. `isLoopback`: only on the machine's loopback. */
+  ports: z.array(z.object({ port: z.int(), protocol: z.string(), isLoopback: z.boolean() })),
+  hasHealthCheck: z.boolean(),
+});
+export type ContainerFacts = z.infer<typeof ContainerFacts>;
+
+/** `revisions/<name>/<n>` below the data prefix. */
+export const RevisionRecord = z.object({
+  options,
+  /** Missing in revision 0. */
+  runtime: Runtime.optional(),
+  /** Missing for a unit without a container, and in version 0.5.0. */
+  container: ContainerFacts.optional(),
+  /** See `chooseSafeguards`. */
+  safeguards: options.optional(),
+  /** The settings that it was first deployed with, for a rollback after its release has expired. Missing in version 0.5.0. */
+  settings: Settings.optional(),
+});
+export type RevisionRecord = z.infer<typeof RevisionRecord>;
+
+/** The stored revisions of some services, by service and number. */
+export type Revisions = ReadonlyMap<string, ReadonlyMap<number, RevisionRecord>>;
