@@ -1,7 +1,8 @@
 import type { Run, ServiceRecord } from "@keelson/service-records/schemas";
 
 const RUNS_KEPT = 20;
-const ONE_OFF_KEPT_MS = 600_000;
+/** Time for which a one-off job stays after the end of its run, and after its creation if it has failed without one. */
+const [ONE_OFF_KEPT_MS, UNSTARTED_KEPT_MS] = [600_000, 86_400_000];
 
 /** Returns the run of a job that has not ended. */
 export function activeRun({ runs }: ServiceRecord): Run | undefined {
@@ -10,9 +11,11 @@ export function activeRun({ runs }: ServiceRecord): Run | undefined {
 }
 
 /** Returns when a one-off job is destroyed. Its client does that earlier, after reading the output, unless it was killed. */
-export function findExpiryMs({ isOneOff, runs, phase }: ServiceRecord): number | undefined {
-  const end = isOneOff === true && phase !== "deploying" && phase !== "destroying" ? runs?.at(-1)?.end : undefined;
-  return end && end.atMs + ONE_OFF_KEPT_MS;
+export function findExpiryMs({ isOneOff, runs, phase, history: [first] }: ServiceRecord): number | undefined {
+  if (isOneOff !== true || phase === "deploying" || phase === "destroying") return undefined;
+  const last = runs?.at(-1);
+  if (last === undefined) return first && first.createdMs + UNSTARTED_KEPT_MS;
+  return last.end && last.end.atMs + ONE_OFF_KEPT_MS;
 }
 
 export const hasSucceeded = ({ end }: Pick<Run, "end">): boolean => end !== undefined && end.failure === undefined;
