@@ -195,7 +195,11 @@ VERSION=2; up; eventually 'inside web "grep -q web.2 /data/log"'; inside web 'ca
     name: "hook-of-job",
     needsNewestCompose: true,
     compose: `services:
-  task: { image: box, command: "sh -c 'until [ -e /go ]; do sleep 0.2; done; sleep 1'", post_start: [command: touch /go] }
+  task:
+    image: box
+    # The task ends only after its hook, which would otherwise be killed.
+    command: "sh -c 'until [ -s /hook ] && [ ! -e /proc/$$(cat /hook) ]; do sleep 0.2; done'"
+    post_start: [{ command: "sh -c 'echo $$$$ >/hook'" }]
   web: { image: box, init: true, command: sleep 3600, depends_on: { task: { condition: service_completed_successfully } } }`,
     script: "up; echo started",
     prints: "started",

@@ -79,7 +79,11 @@ export const PROJECTS: readonly Comparison[] = [
     name: "hook-output",
     needsNewestCompose: true,
     compose: `services:
-  web: { image: box, init: true, command: "sh -c 'sleep 3; echo later; sleep 3600'", post_start: [{ command: echo hook }] }`,
+  web:
+    image: box
+    init: true
+    command: "sh -c 'until [ -s /hook ] && [ ! -e /proc/$$(cat /hook) ]; do sleep 0.2; done; echo later; sleep 3600'"
+    post_start: [{ command: "sh -c 'echo hook; echo $$$$ >/hook'" }]`,
     script: "up; eventually 'logs web | grep -qx later'; logs web | grep -cx hook || :",
     prints: "0",
     difference: {
