@@ -275,3 +275,57 @@ it("finishes an atomic deploy that Keelson 0.5.0 has begun", async () => {
   await user.settle();
   expect(await listRunning()).toBe("v1 v1");
 });
+
+it.for(["scale", "secret", "restart"] as const)(
+  "keeps new code from running without its failed migration, also after a %s",
+  async (command) => {
+    const migrate: FileService = { name: "migrate", version: 1, isJob: true };
+    const { user, finish, read, listRunning } = await start([web(1, { after: ["migrate"] }), migrate]);
+    const file = [web(2, { after: ["migrate"] }), { ...migrate, version: 2, behaviour: "fail" as const }];
+    await finish(user.deploy(file, { mayRevert: false }));
+    const commands = {
+      scale: () => user.call("scale", { replicas: 2 }, "shop-web"),
+      secret: () => user.setSecret("key", "second"),
+      restart: () => user.call("restartProject", {}, PROJECT),
+    };
+    await finish(commands[command]());
+    expect(await listRunning()).toBe("v1");
+    expect(read()).toMatchObject({ phase: "paused", failure: { reason: "the deploy of shop-migrate has failed" } });
+    await finish(user.deploy([web(2, { after: ["migrate"] }), { ...migrate, version: 3 }]));
+    expect(await listRunning()).toBe("v2");
+  },
+);
+
+it.for(["deploy", "rollback"])("does not prune a service that a later %s has asked for", async (command) => {
+  const { user, finish, rollBack, listRunning, listPhases } = await start([web(1), worker(1)]);
+  const file = [web(1), { name: "api", version: 1 }];
+  await user.deploy(file, { isPruning: true });
+  await (command === "deploy" ? finish(user.deploy([...file, worker(1)])) : rollBack());
+  expect([await listRunning(), listPhases().at(-1)]).toEqual(["v1 v1", "deployed"]);
+});
+
+it("says that a rollback does not bring a pruned task back", async () => {
+  const { user, finish, rollBack, read } = await start([web(1), { name: "migrate", version: 1, isJob: true }]);
+  await finish(user.deploy([web(2)], { isPruning: true }));
+  expect((await rollBack()).warnings).toEqual(["shop-migrate does not return, because it would run again"]);
+  expect(read("migrate")).toBeUndefined();
+});
+
+it.for(["rolling-out", "observing", "reverting"])(
+  "reverts an atomic deploy whose controller is replaced while it is %s",
+  async (phase) => {
+    const { sim, user, crash, listPhases, listRunning } = await start([web(1), worker(1)]);
+    await user.deploy([web(2), worker(2)], { isAtomic: true });
+    for (const next of ["rolling-out", "observing", "reverting"]) {
+      if (next === "reverting") crash("shop-worker@1.service");
+      await sim.fleet.until(`it is ${next}`, () => listPhases()[1] === next, 600_000);
+      const leader = sim.projectLeader;
+      if (next !== phase) continue;
+      leader?.killFleetd();
+      await sim.fleet.until("another controller leads", () => sim.projectLeader !== leader);
+      leader?.startFleetd();
+    }
+    await user.settle();
+    expect([await listRunning(), listPhases()[1]]).toEqual(["v1 v1", "reverted"]);
+  },
+);

@@ -34,6 +34,10 @@ export function findDeployment(view: ServiceView, { name, wanted }: ServiceRecor
   return listDeployments(view, wanted.runtime.project).findLast(({ services }) => Object.hasOwn(services, name));
 }
 
+/** Reports whether an open deployment will destroy a service at its end, because of `--prune`. */
+export const awaitsPruning = (view: ServiceView, { name, wanted, generation }: ServiceRecord): boolean =>
+  listDeployments(view, wanted.runtime.project).some((one) => isOpen(one) && readOwn(one.orphans, name) === generation);
+
 /** Reports whether a service belongs to the releases of a project. A one-off command belongs to none. */
 export const isPartOf = ({ wanted, phase, isOneOff }: ServiceRecord, project: string): boolean =>
   wanted.runtime.project === project && phase !== "destroying" && isOneOff !== true;

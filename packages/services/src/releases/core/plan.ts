@@ -194,17 +194,18 @@ function planRollout(
   change: Change,
   all: readonly Change[],
   records: ReadonlyMap<string, ServiceRecord>,
-  { skipsBackup, started = [], forgetData, isRestore }: PlanOptions,
+  { skipsBackup, started = [], forgetData, isRestore, adjustment }: PlanOptions,
 ): { record: ServiceRecord; writes: readonly Write[] } {
   const { proposal } = change;
   const { after = change.record.after } = proposal;
+  // In a deploy of several transactions, an earlier service may have failed by now.
+  const underway = after.filter((other) => records.get(other)?.phase === "deploying" || started.includes(other));
+  // An adjustment continues the deploy, so it must not release new code whose migration has failed.
+  const awaited = adjustment === undefined ? [] : change.record.after;
   const record = {
     ...change.record,
     backup: skipsBackup ? undefined : planDeployBackup(view, change, all),
-    // In a deploy of several transactions, an earlier service may have failed by now.
-    after: (change.record.phase === "deployed" ? [] : after).filter(
-      (other) => records.get(other)?.phase === "deploying" || started.includes(other),
-    ),
+    after: change.record.phase === "deployed" ? [] : [...new Set([...awaited, ...underway])],
   };
   const afterStart = proposal.afterStart?.filter((other) => records.get(other)?.good === undefined) ?? [];
   if (afterStart.length > 0) record.afterStart = afterStart;

@@ -4,6 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ReleasedService, ReleaseRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import {
+  awaitsPruning,
   findDependencies,
   findDeployment,
   findHash,
@@ -166,7 +167,7 @@ class ReleaseDraft {
     const name = nameRelease(project, number);
     const releases = [...(this.#adopted ? [this.#adopted] : []), ...(hasMore ? [] : [release])];
     return {
-      members: members.map(({ record }) => joinRelease(record, number)),
+      members: members.map(({ record }) => joinRelease(view, record, number)),
       deployments: [{ project, release: number }],
       conditions: [view.unchanged("deployment", name)],
       writes: [
@@ -193,14 +194,17 @@ class ReleaseDraft {
     return (
       this.#begun !== undefined ||
       !orphans.every(isPruned) ||
-      changes.some((change) => isNew(change) || hasFailed(change) || gainsAtomic(change))
+      changes.some(
+        (change) => isNew(change) || hasFailed(change) || gainsAtomic(change) || awaitsPruning(view, change.record),
+      )
     );
   }
 
-  /** A service that stays as it is takes part if its last deployment has not ended, or has failed because of it. */
+  /** A service that stays as it is takes part if it was about to be pruned, or if its last deployment has not ended or has failed because of it. */
   #takesPart({ kind, record }: Change): boolean {
+    if (kind !== "unchanged" || awaitsPruning(this.#view, record)) return true;
     const last = findDeployment(this.#view, record);
-    return kind !== "unchanged" || (last !== undefined && (isOpen(last) || last.failure?.service === record.name));
+    return last !== undefined && (isOpen(last) || last.failure?.service === record.name);
   }
 
   #describe({ kind, record, cause }: Change): DeploymentRecord["services"][string] {
@@ -221,7 +225,9 @@ class ReleaseDraft {
 }
 
 /** Marks the wanted state of a service as that of a release. If its rollout is already complete, so is its part of the deployment. */
-function joinRelease(record: ServiceRecord, release: number): ServiceRecord {
+function joinRelease(view: ServiceView, record: ServiceRecord, release: number): ServiceRecord {
   const wanted = { ...record.wanted, release };
-  return { ...record, wanted, good: record.phase === "deployed" ? wanted : record.good, atomic: undefined };
+  // An earlier deployment prunes only the generation that it has seen.
+  const generation = record.generation + Number(awaitsPruning(view, record));
+  return { ...record, generation, wanted, good: record.phase === "deployed" ? wanted : record.good, atomic: undefined };
 }

@@ -7,7 +7,7 @@ import { type RevisionRecord, ServiceError, type ServiceRecord, Settings } from 
 import { hashOptions } from "@keelson/unit";
 import { keepNetworks } from "../../traffic/core/access/restrictions.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
-import { findHash, listStoredReleases, readOwn } from "./catalog.ts";
+import { awaitsPruning, findHash, listStoredReleases, readOwn } from "./catalog.ts";
 import type { Proposal } from "./change.ts";
 import { restoreSettings } from "./earlier-settings.ts";
 import { listMembers, listReleases, type PastRelease } from "./history.ts";
@@ -64,6 +64,7 @@ export class RollbackPlanner {
       const isTask = record?.wanted.runtime.isJob && (target.settings ?? record.wanted.settings).schedule === undefined;
       if (record !== undefined && !isTask) return this.#propose(name, target, `release ${number}`, warnings);
       if (record === undefined) warnings.push(`${name} was destroyed, so it does not return`);
+      else if (this.#findLive(name) === undefined) warnings.push(`${name} does not return, because it would run again`);
       else if (this.#differs(name, target))
         warnings.push(`${name} stays as it is, because its earlier revision would run again`);
       return [];
@@ -111,7 +112,7 @@ export class RollbackPlanner {
     const isChange = ({ name, settings, ...revision }: Proposal) => {
       const record = this.#findLive(name);
       const isSettled = record?.phase === "deployed" || record?.phase === "reverted";
-      return !isSettled || !this.#isSame(record, revision, settings);
+      return !isSettled || awaitsPruning(this.#view, record) || !this.#isSame(record, revision, settings);
     };
     if (given !== undefined || proposals.some(isChange))
       return { ...rollback, proposals: proposals.map((proposal) => ({ ...proposal, cause })) };

@@ -34,7 +34,7 @@ const ACTIVITIES: Readonly<Record<RolloutState, (seen: Observation, timers: Time
   destroying: destroy,
 };
 
-/** The deployment controller: returns the next writes for one service. A pure function. */
+/** The controller of a rollout: returns the next writes for one service. A pure function. */
 export function stepService(seen: Observation, timers: Timers): Step {
   if (seen.record.isStopped && seen.record.phase !== "destroying") return stayStopped(seen);
   return ACTIVITIES[readState(seen.record)](seen, timers);
