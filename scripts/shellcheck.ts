@@ -10,7 +10,7 @@ const files = (...patterns: string[]) =>
     .map(({ parentPath, name }) => join(parentPath, name));
 
 const scripts = [
-  ...files("packages/{pods,cri}/scripts/*", "image/**/*.sh"),
+  ...files("packages/{pods,cri}/scripts/*", "packages/*/src/**/*.sh", "image/**/*.sh"),
   ...files("{bin,image,packaging}/**").filter((path) => readFileSync(path, "utf8").startsWith("#!/bin/sh")),
 ];
 const flags = ["--shell=dash", "--severity=warning", "--format=gcc"];

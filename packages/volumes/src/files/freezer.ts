@@ -1,5 +1,6 @@
 // Pauses units by moving their processes into a frozen child cgroup. The unit's own cgroup must never be frozen: if the unit died
 // meanwhile, systemd would start its stop commands there, and PID 1 would hang. SIGKILL and cgroup.kill still reach the frozen processes.
+import { readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { abortable } from "@keelson/host/abortable";
@@ -8,6 +9,7 @@ import { parseTimeSpan } from "@keelson/unit";
 import { startChild } from "../worker/child.ts";
 import { formatWeight, nameUnit, setWeight, showUnits, WEIGHTS, wrapInUnit } from "../worker/units.ts";
 
+const FUNCTIONS = readFileSync(new URL("./freezer.sh", import.meta.url), "utf8");
 const PAUSE_MS_MAX = 10_000;
 /** Two operations may have a unit in common, and one must not thaw it for the other. */
 const LOCK = "/run/fleet/freezer.lock";
@@ -21,51 +23,6 @@ export class PauseLimitError extends CoreError<"ERR_PAUSE_LIMIT"> {
 export class DisturbedError extends CoreError<"ERR_DISTURBED"> {
   readonly code = "ERR_DISTURBED";
 }
-
-/** `each STEP` runs a step for the cgroups of the units, and for those that a unit has created below its own. */
-const FUNCTIONS = `
-walk() {
-  for below in "$2"/*/ "$2"/.[!.]*/; do
-    case $below in */keelson-frozen/) continue ;; esac
-    if [ -d "$below" ]; then walk "$1" "\${below%/}" || return; fi
-  done
-  "$1" "$2" "$2/keelson-frozen"
-}
-each() { for group in $CGROUPS; do walk "$1" "/sys/fs/cgroup$group" || return; done; }
-is_used() { read -r _ <"$1/cgroup.procs"; } 2>/dev/null
-is_frozen() { while read -r line; do [ "$line" != "frozen 1" ] || return 0; done <"$1/cgroup.events"; return 1; }
-move() {
-  rounds=0
-  while is_used "$1" && [ $((rounds += 1)) -le 200 ]; do
-    for pid in $(cat "$1/cgroup.procs"); do echo "$pid" >"$2/cgroup.procs"; done
-  done 2>/dev/null
-  return 0
-}
-freeze() {
-  is_used "$1" || [ -d "$2" ] || return 0
-  mkdir -p "$2" && echo 1 >"$2/cgroup.freeze" && move "$1" "$2"
-}
-settle() {
-  while [ -d "$2" ] && ! is_frozen "$2"; do sleep 0.005; done
-  ! is_used "$1"
-}
-verify() { ! is_used "$1" && { [ ! -d "$2" ] || is_frozen "$2"; }; }
-thaw() {
-  [ -d "$2" ] || return 0
-  # rt-health repeats a check that failed because of the pause.
-  if [ -z "$now" ] && [ -d /run/rkt ]; then
-    read -r now _ </proc/uptime
-    echo "\${now%.*}\${now#*.} $INVOCATIONS" >/run/rkt/thawed
-  fi
-  echo 0 >"$2/cgroup.freeze" || :
-}
-restore() { if [ -d "$2" ]; then move "$2" "$1"; rmdir "$2" || :; fi; }
-`;
-const THAW = "each thaw; each restore";
-const FREEZE = `echo started
-if each freeze && each settle; then echo frozen; read -r _ && each verify && verdict=quiet; fi
-${THAW}
-echo "\${verdict:-disturbed}"`;
 
 /** Pauses a set of units, as often as a copy needs it. */
 export class Freezer {
@@ -104,7 +61,7 @@ export class Freezer {
       ...formatWeight(WEIGHTS.urgent),
       `--setenv=CGROUPS=${units.map(({ cgroup }) => cgroup).join(" ")}`,
       `--setenv=INVOCATIONS=${units.map(({ invocation }) => invocation).join(" ")}`,
-      `--setenv=THAW=${FUNCTIONS}${THAW}`,
+      `--setenv=THAW=${FUNCTIONS}resume_units`,
       `--property=ExecStopPost=/bin/sh -c \${THAW}`,
       `--property=RuntimeMaxSec=${limitMs}ms`,
       "--property=KillSignal=SIGKILL",
@@ -113,7 +70,7 @@ export class Freezer {
     const argv = wrapInUnit(nameUnit(), "pause services for a consistent copy", flags, [
       "sh",
       "-c",
-      FUNCTIONS + FREEZE,
+      `${FUNCTIONS}pause_units`,
     ]);
     await mkdir(dirname(LOCK), { recursive: true });
     await writeFile(LOCK, "", { mode: 0o600 });
