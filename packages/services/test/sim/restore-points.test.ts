@@ -303,6 +303,31 @@ describe("with a log volume", () => {
     expect(listReplays().at(-1)).toEqual({ untilMs: atMs });
   });
 
+  it.each(["shop", "shop_db"])("backs up %s after a restore only when the log has been replayed", async (volume) => {
+    const { shop, sim, operator, now, pass, problems } = await startLogged();
+    await pass(2);
+    const atMs = now();
+    await pass(1);
+    await operator.call("stopProject", {}, "shop");
+    await shop.settle();
+    await shop.restore({ volume, atMs });
+    const restoredMs = now();
+    const listLater = () =>
+      ["shop_db", "shop_log"].filter((name) => sim.volume(name).backups.some((one) => one.atMs >= restoredMs));
+    await pass(1);
+    await expect(operator.call("runBackup", { volumes: ["shop_db"] })).rejects.toThrow("Start the service first");
+    await operator.call("runBackup", { volumes: [] });
+    await sim.skip(2 * DAY_MS);
+    expect(listLater()).toEqual([]);
+    expect(await problems()).toContain("volume shop_db: its backups wait until its service has started");
+    expect(await problems()).not.toMatch(/shop_(?:db|log): its last/);
+    // The new release would otherwise begin with a backup.
+    await shop.deploy(describeShop(2, undefined, LOGGED));
+    await pass(2);
+    expect(sim.volume("shop_db").backups.filter((one) => one.atMs >= restoredMs && one.cause === "deploy")).toEqual([]);
+    expect([listLater(), await problems()]).toEqual([["shop_db", "shop_log"], expect.not.stringContaining("wait")]);
+  });
+
   it("replays it on the volume that the database had then", async () => {
     const { shop, sim, operator, now, listReplays, pass } = await startLogged();
     await pass(2);

@@ -15,6 +15,7 @@ import { isLogVolume } from "./log-volumes.ts";
 import { findLocation } from "./machines.ts";
 import { findSchedule, groupForBackup, readSettings } from "./policy.ts";
 import { createOperation } from "./queue.ts";
+import { isAwaitingReplay } from "./replay.ts";
 import { type Situation, Transaction } from "./transaction.ts";
 import { formatName, isCopyable, isManaged, listUsers, readVolumes } from "./usage.ts";
 
@@ -55,6 +56,7 @@ export function planDeployBackup(
   const isAffected = (volume: VolumeRecord) =>
     listUsers(view, volume).some((unit) => services.has(parseReplicaUnit(unit)?.service ?? "")) &&
     !isLogVolume(volume) &&
+    !isAwaitingReplay(view, volume) &&
     findSchedule(view, volume, { isDeploying: true }) !== undefined;
   const volumes = [...view.all("volume").values()].filter(isAffected).map(({ id }) => id);
   if (volumes.length === 0) return undefined;

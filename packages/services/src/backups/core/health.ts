@@ -13,6 +13,7 @@ import { isConsistent } from "./moments.ts";
 import { DAY_MS, findDueMs, HOUR_MS, isBackedUpByDefault, readSettings, WEEK_MS } from "./policy.ts";
 import { listHolding } from "./queue.ts";
 import { isAwaited, planRecovery } from "./recovery.ts";
+import { isReplayPostponed } from "./replay.ts";
 import { formatTime } from "./sources.ts";
 import type { Situation } from "./transaction.ts";
 import { findService, formatName, listUsers, readVolumes } from "./usage.ts";
@@ -49,8 +50,8 @@ export function assessVolume(situation: Situation, volume: VolumeRecord): Health
   const { view, nowMs } = situation;
   const { scheduledMs } = volume;
   const [good, location] = [volume.backups.filter(isConsistent), findLocation(view)];
-  // Nothing would clear the failure of a volume that has no schedule.
-  const isActive = scheduledMs !== undefined && !view.single("backup")?.isSuspended;
+  // Nothing would clear the failure of a volume that gets no scheduled backups.
+  const isActive = scheduledMs !== undefined && !view.single("backup")?.isSuspended && !isReplayPostponed(view, volume);
   const { failures = {}, backups = [] } = isActive ? volume : {};
   const graceMs = isLogVolume(volume) ? LOG_GRACE_MS : GRACE_MS;
   const isLate = (lastMs: number | undefined, sinceMs = 0) =>
@@ -184,6 +185,8 @@ function listAdvice({ view }: Situation, volume: VolumeRecord): string[] {
       advice.push("its backups begin with the next deploy of its service, or with fleetctl backup configure --to");
     return advice;
   }
+  if (isReplayPostponed(view, volume))
+    advice.push("its backups wait until its service has started, because it was restored together with a log");
   if (failures.prune !== undefined) advice.push(failures.prune.message);
   const bases = readVolumes(view, last?.log?.volumes ?? []).flatMap((one) => one.backups.slice(-1));
   if (bases.some(({ atMs }) => atMs < (last?.log?.sinceMs ?? 0)))

@@ -18,6 +18,7 @@ import {
 import { planOperation } from "./plan.ts";
 import { findSchedule, groupForBackup } from "./policy.ts";
 import { conflicts, createOperation, type Order } from "./queue.ts";
+import { isReplayPostponed } from "./replay.ts";
 import { groupForTest } from "./schedule.ts";
 import { chooseBackup } from "./sources.ts";
 import type { Situation, Transaction } from "./transaction.ts";
@@ -69,7 +70,14 @@ export function orderBackups(
   const untested = kind === "test" && seeds.find((one) => one.backups.length === 0 && !isLogVolume(one));
   if (untested && !listOpen(view).some(({ volumes }) => volumes.includes(untested.id)))
     throw new ServiceError(`${formatName(untested)} has no backup yet: run fleetctl backup run first`);
-  return (kind === "test" ? groupForTest(situation, seeds) : groupForBackup(view, seeds)).map((volumes) => ({
+  const ready = kind === "test" ? seeds : seeds.filter((one) => !isReplayPostponed(view, one));
+  // A restore asks for a backup of the log by itself, and must go on without one.
+  const postponed = names.length > 0 && ready.length === 0 && seeds.find((one) => !isLogVolume(one));
+  if (postponed)
+    throw new ServiceError(
+      `${formatName(postponed)} was restored together with a log, and is complete only when its service has replayed that. Start the service first`,
+    );
+  return (kind === "test" ? groupForTest(situation, ready) : groupForBackup(view, ready)).map((volumes) => ({
     kind,
     volumes,
     request: kind === "backup" && volumes.every(isLogVolume) ? { isLog: true } : request,

@@ -11,6 +11,7 @@ import { isConsistent } from "./moments.ts";
 import { DAY_MS, findDueMs, groupForBackup, HOUR_MS, MINUTE_MS, WEEK_MS } from "./policy.ts";
 import { createOperation, findPredecessor, listHolding, type Order } from "./queue.ts";
 import { checkReady } from "./readiness.ts";
+import { isAwaitingReplay } from "./replay.ts";
 import { listBases } from "./shipping.ts";
 import { readLineage, readStamp } from "./stamps.ts";
 import type { Situation, Transaction } from "./transaction.ts";
@@ -39,6 +40,7 @@ export function startScheduled(situation: Situation, change: Transaction): void 
     .flatMap(({ volumes }) => readVolumes(view, volumes).map(({ machineId }) => machineId));
   const idle = [...view.all("volume").values()]
     .filter(({ machineId, incoming }) => !busy.includes(machineId) && incoming === undefined)
+    .filter((volume) => !isAwaitingReplay(view, volume))
     .sort((a, b) => findLastAttemptMs(a) - findLastAttemptMs(b));
   const find = (isDue: typeof isBackupDue) =>
     idle.filter((volume) => !isLogVolume(volume) && isDue(situation, volume)).slice(0, 1);
