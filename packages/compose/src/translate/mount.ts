@@ -14,7 +14,8 @@ export const OF_MACHINE =
 const hasAutomaticIds = ({ service }: Output): boolean =>
   /^auto(?::size=\d+)?$/.test(service.peek("userns_mode")?.text ?? "");
 
-interface MountFields {
+/** A volume, a directory or a file that a service mounts. */
+export interface Mount {
   readonly out: Output;
   readonly node: Node;
   /** The name of a volume, an absolute path, or one that begins with `./`. */
@@ -27,51 +28,23 @@ interface MountFields {
   readonly instance?: "%i" | "1";
 }
 
-/** A volume, a directory or a file that a service mounts. */
-export class Mount implements MountFields {
-  readonly out: Output;
-  readonly node: Node;
-  readonly source: string;
-  readonly target: string;
-  readonly isReadOnly: boolean;
-  readonly options: readonly string[];
-  readonly instance: MountFields["instance"];
+/** Returns the source of a mount in the syntax of unit files. */
+export const quoteSource = ({ source, instance }: Mount): string =>
+  instance === undefined ? literal(source) : `${source}.${instance}`;
 
-  constructor(fields: MountFields) {
-    this.out = fields.out;
-    this.node = fields.node;
-    this.source = fields.source;
-    this.target = fields.target;
-    this.isReadOnly = fields.isReadOnly;
-    this.options = fields.options;
-    this.instance = fields.instance;
-  }
+/** Returns what this computer has at the source of a mount, which must be a path. */
+export function statSource({ out, source }: Mount) {
+  const { host, directory } = out.project;
+  return host.stat(isAbsolute(source) ? source : join(directory, source));
+}
 
-  /** The source in the syntax of unit files. */
-  get quotedSource(): string {
-    return this.instance === undefined ? literal(this.source) : `${this.source}.${this.instance}`;
-  }
-
-  /** Returns what this computer has at the source, which must be a path. */
-  stat() {
-    const { host, directory } = this.out.project;
-    return host.stat(isAbsolute(this.source) ? this.source : join(directory, this.source));
-  }
-
-  /** Adds its `Volume=`, optionally with another source. */
-  add(quotedSource = this.quotedSource): void {
-    // Named volumes are always mapped, and a deploy decides about the files that it sends.
-    const isMapped = hasAutomaticIds(this.out) && quotedSource.startsWith("/") && !OF_MACHINE.test(quotedSource);
-    const options = [this.isReadOnly ? "ro" : "rw", ...this.options, ...(isMapped ? ["idmap"] : [])].join();
-    this.out.add("Container", "Volume", `${quotedSource}:${literal(`${this.target}:${options}`)}`, this.node);
-  }
-
-  /** Returns the same mount for a service that has it by `volumes_from`. As under Docker, that gets the volumes of the first replica. */
-  lend(out: Output, node: Node, isReadOnly: boolean): Mount {
-    const { source, target, options, instance } = this;
-    const fields = { source, target, options, instance: instance && ("1" as const) };
-    return new Mount({ ...fields, out, node, isReadOnly: isReadOnly || this.isReadOnly });
-  }
+/** Adds the `Volume=` of a mount, optionally with another source. */
+export function addMount(mount: Mount, quotedSource = quoteSource(mount)): void {
+  const { out, node, target, isReadOnly } = mount;
+  // Named volumes are always mapped, and a deploy decides about the files that it sends.
+  const isMapped = hasAutomaticIds(out) && quotedSource.startsWith("/") && !OF_MACHINE.test(quotedSource);
+  const options = [isReadOnly ? "ro" : "rw", ...mount.options, ...(isMapped ? ["idmap"] : [])].join();
+  out.add("Container", "Volume", `${quotedSource}:${literal(`${target}:${options}`)}`, node);
 }
 
 /** Returns the name of an anonymous volume, without the number of its replica. Compose keeps such a volume when it replaces the container. */
@@ -125,10 +98,9 @@ export function readMount(out: Output, node: Node): Mount | undefined {
   }
   const options = [propagation ?? [], recursive === "disabled" ? "bind" : []].flat();
   const common = { out, node, target, isReadOnly, options };
-  if (!given)
-    return new Mount({ ...common, source: nameAnonymousVolume(out.project.name, out.name, target), instance: "%i" });
+  if (!given) return { ...common, source: nameAnonymousVolume(out.project.name, out.name, target), instance: "%i" };
   const source = type === "bind" ? boundPath(out, node.get("source") ?? node, isReadOnly) : volumeOf(out, node, given);
-  return source === undefined ? undefined : new Mount({ ...common, source });
+  return source === undefined ? undefined : { ...common, source };
 }
 
 function boundPath({ project, service }: Output, node: Node, isReadOnly: boolean): string | undefined {

@@ -1,7 +1,7 @@
 import { extname, isAbsolute, posix } from "node:path";
 import type { Project } from "../read/project.ts";
 import { colocate, isWithin, PROJECTS } from "./colocate.ts";
-import { type Mount, OF_MACHINE, readMount } from "./mount.ts";
+import { addMount, type Mount, OF_MACHINE, quoteSource, readMount, statSource } from "./mount.ts";
 import { literal, type Output } from "./output.ts";
 import { borrowVolumes } from "./volumes-from.ts";
 import { type Deployed, mountWrittenFiles } from "./written-files.ts";
@@ -9,7 +9,7 @@ import { type Deployed, mountWrittenFiles } from "./written-files.ts";
 const isRelative = ({ source }: Mount): boolean => source.startsWith(".");
 
 /** Only if this computer has nothing at a path does its name decide. A missing file is then refused, where Docker would create a directory. */
-const isDirectory = (mount: Mount): boolean => mount.stat()?.isDirectory ?? !looksLikeFile(mount.source);
+const isDirectory = (mount: Mount): boolean => statSource(mount)?.isDirectory ?? !looksLikeFile(mount.source);
 
 const looksLikeFile = (path: string): boolean =>
   /^\.(?!d$)[a-z]\w{0,9}$/i.test(extname(path)) || /(?:\/\.env|[A-Z][a-z]+file)$/.test(path);
@@ -48,7 +48,7 @@ export function translateMounts(
     deployed,
   );
   for (const mount of all.filter((one) => !files.mounted.includes(one))) {
-    if (isRelative(mount) && mount.stat() === undefined && !mayCreate(mount))
+    if (isRelative(mount) && statSource(mount) === undefined && !mayCreate(mount))
       mount.node.refuse(`names ${mount.source}, which does not exist: create it, or remove create_host_path`);
     else if (copied.includes(mount)) copyDirectory(mount, copied);
     else if (isRelative(mount)) sendReadOnly(mount);
@@ -72,27 +72,32 @@ function copyDirectory(mount: Mount, copied: readonly Mount[]): void {
     .sort((a, b) => a.source.length - b.source.length);
   for (const [path, mounts] of Map.groupBy(outer, (other) => other.source)) {
     const owner = ownerOf(mounts.find(({ isReadOnly }) => !isReadOnly)?.out ?? out);
-    out.directories.push({ path: onMachine(path), owner, seed: mounts[0]?.stat() && path, position: node.position });
+    out.directories.push({
+      path: onMachine(path),
+      owner,
+      seed: mounts[0] && statSource(mounts[0]) && path,
+      position: node.position,
+    });
   }
   node.warn(
-    mount.stat() === undefined
+    statSource(mount) === undefined
       ? `creates ${source} as ${onMachine(source)} on a machine, which pins the service; its files do not appear in your directory`
       : `copies ${source} to ${onMachine(source)}, which pins the service; later deploys update only the files that it has not changed; if the container only reads them, add :ro`,
   );
-  mount.add(literal(onMachine(source)));
+  addMount(mount, literal(onMachine(source)));
 }
 
 /** A path that ends with a slash may be missing. The deploy refuses any other missing one. */
 function sendReadOnly(mount: Mount): void {
-  const { out, node, source } = mount;
-  const isEmpty = mount.stat() === undefined && isDirectory(mount);
+  const { node, source } = mount;
+  const isEmpty = statSource(mount) === undefined && isDirectory(mount);
   if (isEmpty) node.warn(`names ${source}, which does not exist: the container gets an empty directory`);
-  mount.lend(out, node, true).add(literal(isEmpty ? `${source}/` : source));
+  addMount({ ...mount, isReadOnly: true }, literal(isEmpty ? `${source}/` : source));
 }
 
 function mountMachinePath(mount: Mount): void {
   const { out, node, source } = mount;
-  mount.add();
+  addMount(mount);
   if (OF_MACHINE.test(source) || !mayCreate(mount)) return;
   if (isDirectory(mount))
     out.directories.push({ path: source, owner: ownerOf(out), model: findInHome(mount), position: node.position });
@@ -102,9 +107,9 @@ function mountMachinePath(mount: Mount): void {
 /** Any user of a volume without `nocopy` fills it from its image. */
 function mountVolume(mount: Mount, own: readonly Mount[]): void {
   const { out, node, source } = mount;
-  mount.add();
+  addMount(mount);
   if (!own.every((one) => one.source !== source || one.node.peek("volume")?.peek("nocopy")?.isTrue === true)) return;
-  const path = `/var/lib/rkt/volumes/${mount.quotedSource.replace(/\.volume$/, "")}`;
+  const path = `/var/lib/rkt/volumes/${quoteSource(mount).replace(/\.volume$/, "")}`;
   const prefix = source.endsWith(".volume") ? "/usr/bin/env RKT_IS_FILLED=1 " : "";
   out.add("Service", "ExecStartPre", `${prefix}/usr/lib/rkt/rt-create volume ${path} 0:0`, node);
 }

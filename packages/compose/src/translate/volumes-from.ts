@@ -50,7 +50,9 @@ export function borrowVolumes(outputs: readonly Output[], own: readonly Mount[])
       out.lenders.push({ service: lender.name, isReadOnly, position: node.position });
       for (const mount of own.filter((one) => one.out === lender && !taken.has(one.target))) {
         taken.add(mount.target);
-        borrowed.push(mount.lend(out, node, isReadOnly));
+        // As under Docker, the borrower gets the anonymous volumes of the first replica.
+        const instance = mount.instance && "1";
+        borrowed.push({ ...mount, out, node, instance, isReadOnly: isReadOnly || mount.isReadOnly });
       }
     }
   }

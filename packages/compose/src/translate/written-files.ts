@@ -1,7 +1,7 @@
 // A single file that is mounted without `:ro`. It may be a database or just a configuration, and nothing in a Compose file tells which.
 import { hash } from "node:crypto";
 import { isWithin, PROJECTS } from "./colocate.ts";
-import type { Mount } from "./mount.ts";
+import { addMount, type Mount, statSource } from "./mount.ts";
 import type { Output } from "./output.ts";
 
 /** What the cluster has already. */
@@ -48,7 +48,7 @@ export function mountWrittenFiles(files: readonly Mount[], data: readonly Mount[
     if (first === undefined) continue;
     const { project } = first.out;
     const path = `/var/lib/${PROJECTS}/${project.name}/${flatten(source)}`;
-    const [found, isStored] = [first.stat(), deployed.volumes.includes(path)];
+    const [found, isStored] = [statSource(first), deployed.volumes.includes(path)];
     if (found === undefined && !isStored) continue;
     const isData = isStored || writers.some(({ out }) => !mayRunAnywhere(out, data, deployed));
     const obstacle = isStored ? undefined : findObstacle(first, isData, data, deployed);
@@ -60,7 +60,7 @@ export function mountWrittenFiles(files: readonly Mount[], data: readonly Mount[
       const { out, node } = mount;
       const own = isData ? path : `${COPIES}/${project.name}.${out.name}.%i.${flatten(source)}`;
       out.directories.push({ path: own, owner: "0:0", seed: found && source, isFile: true, position: node.position });
-      mount.add(own);
+      addMount(mount, own);
       mounted.push(mount);
       if (isData) kept.push(mount);
       if (mount.isReadOnly) continue;
@@ -78,6 +78,6 @@ function findObstacle(file: Mount, isData: boolean, data: readonly Mount[], depl
   if (!deployed.canWriteFiles) return "until all machines have Keelson 0.6.0";
   const outer = data.find(({ source, isReadOnly }) => !isReadOnly && isWithin(file.source, source));
   if (outer !== undefined) return `since it lies in the writable directory ${outer.source}, which has its own copy`;
-  const isTooLarge = !isData && (file.stat()?.size ?? 0) > COPY_BYTES_MAX;
+  const isTooLarge = !isData && (statSource(file)?.size ?? 0) > COPY_BYTES_MAX;
   return isTooLarge ? "since it is too large to be copied for each replica" : undefined;
 }
