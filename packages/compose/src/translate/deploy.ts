@@ -80,10 +80,10 @@ export function translateDeploy(out: Output, machines: Machines): void {
   const order = update?.get("order");
   if (!/^(?:start|stop)-first$/.test(order?.text ?? "")) order?.refuse("must be start-first or stop-first");
   set("Surge", order, String(order?.text === "start-first"));
-  update?.ignore(
-    "parallelism delay monitor max_failure_ratio",
-    "a tenth of the replicas is replaced at a time, when the others are ready",
-  );
+  update?.get("parallelism")?.warn("has no effect: set Parallelism in x-fleet instead");
+  update?.get("monitor")?.warn("has no effect: set MinReadySec in x-fleet instead");
+  update?.ignore("delay", "the next replicas are replaced as soon as the others are ready");
+  update?.ignore("max_failure_ratio", "the cluster decides by itself when a deploy has failed");
   if (update?.get("failure_action")?.text !== "rollback")
     update?.ignore("failure_action", "a failed deploy is reverted, unless it has --no-revert");
   if (endpoint?.text !== "vip") endpoint?.warn(`has no effect: single replicas have names such as 1.${out.name}`);

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { translate, web } from "../testing.ts";
+import { translateProject } from "../index.ts";
+import { load, translate, web } from "../testing.ts";
 
 const PLAIN = web('command: ["echo", "$$A 5%"]\nenvironment: {A: "1", B: "true", C: "a$$b"}\nports: ["22:22"]');
 
@@ -140,4 +141,13 @@ it.each([
 ])("gives the port %s %i warnings about client addresses", (port, count) => {
   const { warnings } = translate(`services:\n  web:\n    image: web\n    ports: [${port}]\n`);
   expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^compose.yaml:4: .*every client/)));
+});
+
+it.each([
+  ["parallelism: 2", "set Parallelism in x-fleet"],
+  ["monitor: 1m", "set MinReadySec in x-fleet"],
+])("names the setting that replaces %j in the warnings of a deploy", (key, remedy) => {
+  const project = load(web(`deploy: {update_config: {${key}}}`));
+  translateProject(project, new Map());
+  expect(project.report.summary).toEqual([expect.stringContaining(remedy)]);
 });
