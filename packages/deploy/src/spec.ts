@@ -23,6 +23,7 @@ type Extras = Pick<
   | "externalVolumes"
   | "variables"
   | "afterStart"
+  | "hookJobs"
   | "entrypointWords"
   | "build"
   | "policy"
@@ -79,6 +80,7 @@ export class ServiceSpec {
       externalVolumes: source.externalVolumes ?? [],
       variables,
       afterStart,
+      hookJobs: source.hookJobs ?? [],
       entrypointWords: source.entrypointWords,
       build: source.build,
       policy: source.policy,

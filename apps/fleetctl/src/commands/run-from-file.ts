@@ -28,7 +28,7 @@ export async function runFromFile(
   const existing = await services.services();
   const specs = await readComposeSpecs(project, () => client.machines(), existing, await client.features());
   const { definitions, needed, uploads } = await readDefinitions(host, [], {
-    composeSpecs: selectServices(specs, [target], existing),
+    composeSpecs: selectServices(specs, [target], existing, { isOneOff: true }),
     existing,
     image: undefined,
     isResolving: true,

@@ -2,6 +2,7 @@ import type { Assignment, Position } from "@keelson/quadlet/internal";
 import { quoteWord } from "@keelson/unit";
 import type { Node } from "../node.ts";
 import type { Project } from "../read/project.ts";
+import { nameJobs } from "./pre-start.ts";
 
 /** The value of a `Secret=` that comes with the project, and is no secret of the cluster. */
 export type OwnSecret = { readonly name: string; readonly label: string; readonly position: Position } & (
@@ -92,6 +93,8 @@ export interface TranslatedService {
   readonly externalVolumes: readonly ExternalVolume[];
   /** The services in its `After=` that need only have started. */
   readonly afterStart: readonly string[];
+  /** The jobs that run its `pre_start` hooks. They are deployed whenever it is. */
+  readonly hookJobs: readonly string[];
   /** Variables of the unit, to which its commands refer. They must travel encrypted. */
   readonly variables: ReadonlyMap<string, string>;
   /** The number of words in `entrypoint`. All but the first are at the start of `Exec=`. */
@@ -130,6 +133,7 @@ export class Output implements TranslatedService {
   readonly externalVolumes: ExternalVolume[] = [];
   readonly variables = new Map<string, string>();
   readonly afterStart: string[] = [];
+  readonly hookJobs: readonly string[];
   readonly unset: string[] = [];
   entrypointWords?: number;
   build?: Build;
@@ -143,6 +147,7 @@ export class Output implements TranslatedService {
     this.position = service.position;
     this.service = service;
     this.project = project;
+    this.hookJobs = nameJobs(key, service).map(nameOf);
   }
 
   /** Adds a setting, whose value is in the syntax of unit files. */

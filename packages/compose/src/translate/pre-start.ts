@@ -8,14 +8,13 @@ const INHERITED = ["volumes", "volumes_from", "secrets", "configs", "network_mod
 /** A change of these keys does not make Compose create the containers again. */
 const UNHASHED = ["deploy", "scale", "depends_on", "profiles", "x-fleet"];
 
-const nameJobs = (key: string, hooks: readonly Node[]): string[] => hooks.map((_, i) => `${key}-pre-start-${i + 1}`);
+/** Returns the keys of the jobs for the hooks of a service. */
+export const nameJobs = (key: string, service: Node): string[] =>
+  (service.peek("pre_start")?.items ?? []).map((_, i) => `${key}-pre-start-${i + 1}`);
 
 /** Returns the keys of all services of a file, whatever their profiles, and those of the jobs for their hooks. */
 export function listServiceKeys({ root }: Project): string[] {
-  return [...(root.peek("services")?.fields ?? [])].flatMap(([key, service]) => [
-    key,
-    ...nameJobs(key, service.peek("pre_start")?.items ?? []),
-  ]);
+  return [...(root.peek("services")?.fields ?? [])].flatMap(([key, service]) => [key, ...nameJobs(key, service)]);
 }
 
 /** Returns a project that has a job for each hook in `pre_start`. */
@@ -23,7 +22,7 @@ export function addPreStartJobs(project: Project): Project {
   const services = new Map(project.services);
   for (const [key, service] of project.services) {
     const hooks = project.leftOut.has(key) ? [] : (service.get("pre_start")?.items ?? []);
-    const names = nameJobs(key, hooks);
+    const names = nameJobs(key, service);
     const own = [...(service.peek("depends_on")?.fields ?? [])].filter(([name]) => !names.includes(name));
     const waitFor = (name: string | undefined) => {
       const done = service.withFields({ condition: "service_completed_successfully" });
