@@ -18,6 +18,8 @@ export async function askSecret(
 ): Promise<string> {
   const output = new Writable({ write: (_text, _encoding, done) => done() });
   using terminal = createInterface({ input: process.stdin, output, terminal: true });
+  // In raw mode, Ctrl-C arrives as a key and not as a signal.
+  terminal.on("SIGINT", () => process.kill(process.pid, "SIGINT"));
   io.err(question);
   const answer = await terminal.question("", { signal: io.signal });
   io.err("\n");
