@@ -4,8 +4,8 @@ import { CommandError, type Context } from "./io.ts";
 
 /** Returns undefined for a directory without a project. @throws CoreError for a file that cannot be read */
 async function readName({ env, projectName }: Context, path: string | undefined): Promise<string | undefined> {
-  if (projectName !== undefined) return projectName;
-  // Loaded only here, because most commands do not need it.
+  // These modules are loaded only here, because most commands do not need them.
+  if (projectName !== undefined) return (await import("@keelson/services/definition")).shortenName(projectName);
   const { readProjectName } = await import("@keelson/deploy");
   const name = readProjectName(env, path ?? ".");
   return path === undefined ? (name ?? (env["COMPOSE_PROJECT_NAME"] || env["FLEETCTL_PROJECT"] || undefined)) : name;

@@ -1,8 +1,9 @@
 import { FleetClient } from "@keelson/fleet/client";
 import { ServicesClient } from "@keelson/services/client";
+import { serviceName, shortenName } from "@keelson/services/definition";
 import { expect, it } from "vitest";
 import type { Context, Io } from "./io.ts";
-import { resolveReplica } from "./resolve.ts";
+import { resolveName, resolveReplica } from "./resolve.ts";
 import { answerCalls, HELLO, TestFleet } from "./testing.ts";
 
 const fleet = new TestFleet();
@@ -36,4 +37,20 @@ it("prefers a ready replica that outlasts a deploy, and says that a service is s
   expect(await resolveReplica(connect(), "web")).toMatchObject({ unit: "web@2.service" });
   await expect(resolveReplica(connect(), "web", { index: 7 })).rejects.toThrow("web has no replica web@7.service");
   await expect(resolveReplica(connect(), "db")).rejects.toThrow("db is stopped");
+});
+
+it("never takes a name for that of another project when -p names one", async () => {
+  const long = "x".repeat(60);
+  const services = [
+    ["db", "default"],
+    ["shop-web", "shop"],
+    ["blog-web", "blog"],
+    [serviceName(shortenName(long), "web"), shortenName(long)],
+  ].map(([name, project]) => ({ name, project, replicas: [] }));
+  answerCalls({ listServices: () => ({ services }) });
+  const resolve = (projectName: string, arg: string) => resolveName({ ...connect(), projectName }, arg, {});
+  for (const arg of ["web", "shop-web"]) expect(await resolve("shop", arg)).toMatchObject({ name: "shop-web" });
+  for (const arg of ["db", "db@1", "blog"])
+    await expect(resolve("shop", arg)).rejects.toThrow(`${arg} does not belong to the project shop`);
+  expect(await resolve(long, "web")).toMatchObject({ name: services[3]?.name });
 });

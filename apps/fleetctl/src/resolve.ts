@@ -188,6 +188,7 @@ export class Resolver<K extends Kind = Kind> {
   async find(arg: string): Promise<Exclude<TargetOf<K>, UnitTarget> | undefined> {
     if (this.#kinds.includes("project") && namesProject(arg)) return (await this.findProjectAt(arg)) as never;
     const [exact, short] = [await this.#findExact(arg), await this.#findShort(arg)];
+    if (short === undefined && exact !== undefined) await this.#checkProject(arg, exact);
     const isOverridden = short !== undefined && this.#context.projectName !== undefined;
     if (short === undefined || isOverridden) return (short ?? (exact?.kind === "unit" ? undefined : exact)) as never;
     const other = exact ?? (await this.#findUnit(arg));
@@ -207,6 +208,14 @@ export class Resolver<K extends Kind = Kind> {
     const project = findProject(await this.services(), name);
     if (project !== undefined) return project;
     throw new CommandError(`the project ${name} is not deployed (see: fleetctl list-services)`);
+  }
+
+  /** Refuses a target outside the project of `-p`. @throws CommandError */
+  async #checkProject(arg: string, target: Target): Promise<void> {
+    if (this.#context.projectName === undefined) return;
+    const name = await findLocalProject(this.#context);
+    if (listServicesOf(target).some(({ project }) => project !== name))
+      throw new CommandError(`${arg} does not belong to the project ${name}: correct the name, or leave out -p`);
   }
 
   /** A unit comes before a service of the same name, and a service before a project. */
