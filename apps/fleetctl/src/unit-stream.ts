@@ -1,5 +1,6 @@
 // The bytes of the calls `files` and `tunnel`, which travel like the input and output of `exec`.
 import { ApiError, type ExecInput } from "@keelson/fleet/client";
+import { ifUnanswered } from "./if-unanswered.ts";
 import { CommandError, type Context } from "./io.ts";
 import type { RunningUnit } from "./resolve.ts";
 
@@ -10,6 +11,22 @@ export interface UnitCall {
   readonly first?: ExecInput;
   readonly input?: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
   readonly signal?: AbortSignal;
+}
+
+/**
+ * Returns the error to report for a call that has failed. When fleetd refuses a call, it closes the connection, and input that is still being sent can
+ * fail before the answer has been read. The usual reason is a unit that has just stopped.
+ */
+export async function explainBrokenPipe(
+  client: Context["client"],
+  { unit, machineID }: Pick<RunningUnit, "unit" | "machineID">,
+  error: unknown,
+): Promise<unknown> {
+  const cause = error instanceof ApiError ? (error.cause as NodeJS.ErrnoException | undefined) : undefined;
+  const status =
+    cause?.code === "EPIPE" ? await client.status(unit, machineID).catch(ifUnanswered(undefined)) : undefined;
+  if (status === undefined || status.mainPid !== undefined) return error;
+  return new CommandError(`${unit} is not running (see: fleetctl status ${unit})`);
 }
 
 /** Yields the output of a call, and prints its warnings. Rejects if the far end fails, or if the input does. @throws CommandError, ApiError */
@@ -47,7 +64,8 @@ export async function* streamUnit(
     }
   } catch (error) {
     failed.signal.throwIfAborted();
-    if (!(error instanceof ApiError) || error.status === 0) throw error;
+    if (!(error instanceof ApiError) || error.status === 0)
+      throw await explainBrokenPipe(client, { unit, machineID }, error);
     // No script expects upstream's prefix from these calls. An earlier fleetd does not know them, and gives no reason.
     const reason = error.message.replace(/^googleapi: Error \d+: */, "");
     if (error.status !== 404 || reason !== "") throw new ApiError(error.status, reason);

@@ -1,6 +1,7 @@
 import { attachSession } from "@keelson/host/exec-session";
 import { CommandError, type Context } from "../io.ts";
 import { resolveReplica } from "../resolve.ts";
+import { explainBrokenPipe } from "../unit-stream.ts";
 
 export interface ExecFlags {
   readonly user: string | undefined;
@@ -26,6 +27,8 @@ export async function exec(
       yield* input;
     }
     return client.exec(unit, request(), { machineID, signal: io.signal });
+  }).catch(async (error: unknown) => {
+    throw await explainBrokenPipe(client, { unit, machineID }, error);
   });
   return exitCode ?? 1;
 }
