@@ -18,7 +18,8 @@ export const SERVICE_HELP = {
       need no registry.
 
       With --from-docker, a project that runs under Docker Compose moves to the machine on which you run the command.
-      Its data is copied while Docker still serves. If the deploy fails, Docker's containers run again.
+      Its data is copied while Docker still serves. If the deploy fails, Docker's containers run again. The cluster
+      cannot finish a takeover by itself, so repeat the command if it was interrupted.
 
       Before a new image or a job can change the data in volumes that have backups, the cluster backs them up.
 
