@@ -53,6 +53,14 @@ it("reports data that the file no longer mounts, but not what is read-only, temp
   expect(unmatched.map(({ mount }) => mount.name)).toEqual(["uploads"]);
 });
 
+it("reports the own volume of a container that has no replica, as after --scale", () => {
+  const containers = [1, 2].map((number) =>
+    containerOf("db", { number, mounts: [mountOf(`v${number}`, "/data"), mountOf("shared", "/shared")] }),
+  );
+  const { unmatched } = matchData([replicaOf({ "/data": "/k/1", "/shared": "/k/shared" })], containers, new Map());
+  expect(unmatched.map(({ mount, lacks }) => [mount.name, lacks])).toEqual([["v2", "replica"]]);
+});
+
 it("reports two volumes that would become one", () => {
   const { conflicts } = match({ "/a": "/k/data", "/b": "/k/data" }, [mountOf("a", "/a"), mountOf("b", "/b")]);
   expect(conflicts.flat().map(({ name }) => name)).toEqual(["a", "b"]);

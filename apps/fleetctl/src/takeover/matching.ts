@@ -25,8 +25,12 @@ export interface Pair {
 export interface Matching {
   /** A pair inside another one is left out if a copy of the outer one includes it. The outer ones come first. */
   readonly pairs: readonly Pair[];
-  /** What a container of Docker writes to, while its replica has no mount at that place. */
-  readonly unmatched: readonly { readonly container: DockerContainer; readonly mount: DockerMount }[];
+  /** What a container of Docker writes to, while it has no replica, or its replica has no mount at that place. */
+  readonly unmatched: readonly {
+    readonly container: DockerContainer;
+    readonly mount: DockerMount;
+    readonly lacks: "mount" | "replica";
+  }[];
   /** Directories of ours for which Docker has several different ones. */
   readonly conflicts: readonly (readonly Pair[])[];
 }
@@ -47,10 +51,12 @@ export function matchData(
         const { name, source, target, isVolume, isWritable } = mount;
         const counterpart = (ours[i] ?? ours[0])?.mounts.find((one) => one.target === target);
         if (source === undefined) continue;
-        if (counterpart === undefined && isWritable && !isScratchPath(target)) unmatched.push({ container, mount });
+        const isData = isWritable && !isScratchPath(target);
+        if (counterpart === undefined && isData) unmatched.push({ container, mount, lacks: "mount" });
+        if (counterpart?.path === undefined) continue;
         const label = isVolume && /^[\da-f]{64}$/.test(name) ? `${container.name}:${target}` : name;
-        if (counterpart?.path !== undefined && i < ours.length)
-          found.push({ name: label, ofDocker: source, ofKeelson: counterpart.path });
+        if (i < ours.length) found.push({ name: label, ofDocker: source, ofKeelson: counterpart.path });
+        else if (isData) unmatched.push({ container, mount, lacks: "replica" });
       }
   }
   // After `docker compose down`, only the names of the volumes are left.

@@ -94,13 +94,18 @@ function listUnmounted({ site, project, replicas }: Situation, pairs: readonly P
     });
 }
 
+const REMEDIES = {
+  mount: "the file mounts nothing there. Add the mount to the file",
+  replica: "the file has fewer replicas than Docker has containers. Raise deploy.replicas",
+};
+
 function explainMismatches({ forgetData }: Situation, { unmatched, conflicts }: Matching): string[] {
   return [
     ...unmatched
       .filter(({ mount }) => !forgetData.includes(mount.name))
       .map(
-        ({ container, mount }) =>
-          `${container.name} has ${mount.name} at ${mount.target}, but the file mounts nothing there. Add the mount to the file. To leave that data behind, add --forget-data ${quoteShellWord(mount.name)}`,
+        ({ container, mount, lacks }) =>
+          `${container.name} has ${mount.name} at ${mount.target}, but ${REMEDIES[lacks]}. To leave that data behind, add --forget-data ${quoteShellWord(mount.name)}`,
       ),
     ...conflicts.map(
       (pairs) =>
