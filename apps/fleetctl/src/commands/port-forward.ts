@@ -49,14 +49,12 @@ export async function forwardPorts(
     let port = local;
     for (const address of addresses) {
       const host = address === "localhost" ? "127.0.0.1" : address;
-      port = await listen(parts, host, port, accept).catch((error: NodeJS.ErrnoException) => {
+      port = await listenOn(parts, address, port, accept).catch((error: NodeJS.ErrnoException) => {
         const reason = { EADDRINUSE: "another program uses it", EACCES: "it needs root" }[error.code ?? ""];
         const remedy = reason === undefined ? error.message : `${reason}. Choose another one, as in :${remote}`;
-        throw new CommandError(`cannot listen on port ${port} of ${host}: ${remedy}`);
+        throw new CommandError(`cannot listen on port ${port} of ${address}: ${remedy}`);
       });
-      // A computer may lack IPv6.
-      if (address === "localhost") await listen(parts, "::1", port, accept).catch(() => {});
-      else if (!/^(?:127\.|::1$)/.test(address))
+      if (!/^(?:127\.|::1$)/.test(host))
         io.err(`WARNING: everybody who can reach ${address} can now connect to port ${remote} of ${name}`);
       lines.push(`Forwarding ${isIP(host) === 6 ? `[${host}]` : host}:${port} to port ${remote} of ${unit}\n`);
     }
@@ -64,6 +62,22 @@ export async function forwardPorts(
   io.out(lines.join(""));
   if (!io.signal.aborted) await once(io.signal, "abort");
   return 0;
+}
+
+/** Listens on an IP address, or on both addresses of `localhost`, and returns the port. */
+export async function listenOn(
+  parts: DisposableStack,
+  address: string,
+  port: number,
+  accept: (socket: Socket) => void,
+): Promise<number> {
+  if (address !== "localhost") return await listen(parts, address, port, accept);
+  const chosen = await listen(parts, "127.0.0.1", port, accept);
+  await listen(parts, "::1", chosen, accept).catch((error: NodeJS.ErrnoException) => {
+    // A computer may lack IPv6. But if another program has the port there, clients of localhost could reach that program.
+    if (error.code === "EADDRINUSE") throw error;
+  });
+  return chosen;
 }
 
 /** Returns the port. Disposing of `parts` closes the listener and its connections. */
