@@ -141,7 +141,7 @@ export interface Tasks {
     readonly log?: LogShipment | undefined;
   };
   /** Reads all data of some snapshots without storing it, and compares the number and size of the files. Only for servers. */
-  verify: { readonly snapshots: readonly StoredBackup[] };
+  verify: { readonly snapshots: readonly (StoredBackup & Pick<LogReplay, "series">)[] };
   /** Fills the incoming directories, and compares the number and size of the files. The volumes in `empty` get an empty directory. */
   restore: OnVolumes<VolumeRestore> & { readonly empty?: readonly VolumeRef[] | undefined };
   /** Copies snapshots from this server to an off-site location, after repairing the `damaged` repositories there. Each list ends with its newest snapshot. May set `skipped`. */

@@ -1,5 +1,6 @@
 // Tests backups on a machine that has no room to restore them.
 import type { TaskResult, Tasks } from "../core/index.ts";
+import { describeNewestOfSeries } from "../log/series.ts";
 import type { Work } from "../worker/work.ts";
 import { reachSource } from "./repositories.ts";
 import { runRestic } from "./run.ts";
@@ -8,8 +9,9 @@ import { countFiles, findCopies } from "./snapshots.ts";
 const DISCARD_OUTPUT = ["sh", "-c", 'exec "$@" >/dev/null', "sh"];
 
 export async function verifySnapshots({ snapshots }: Tasks["verify"], work: Work): Promise<TaskResult> {
-  for (const { repository: name, snapshot, source, files, sizeBytes } of snapshots) {
-    const repository = await reachSource(source, name, work);
+  for (const stored of snapshots) {
+    const repository = await reachSource(stored.source, stored.repository, work);
+    const { snapshot, files, sizeBytes } = (await describeNewestOfSeries(repository, stored.series, work)) ?? stored;
     const [id = snapshot] = await findCopies(repository, [snapshot], work);
     const found = await countFiles(repository, id, work);
     if (found.files !== files || found.sizeBytes !== sizeBytes)

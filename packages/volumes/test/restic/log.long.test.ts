@@ -103,6 +103,9 @@ describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)("restic %s
       expect(await listFiles(await restore(first, { series: "one" }, source))).toBe(
         "a a/2 b b/3 keelson-log keelson-replay\n",
       );
+    const pruned = { ...first, snapshot: "0".repeat(64), repository: "log", source: { location: "nas" } };
+    await expect(lab.run("server", { type: "verify", snapshots: [pruned] })).rejects.toThrow("does not contain");
+    await lab.run("server", { type: "verify", snapshots: [{ ...pruned, series: "one" }] });
   });
 
   it("prepares an empty directory that the service can write to", async () => {

@@ -91,7 +91,10 @@ const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
         id,
         {
           type: "verify",
-          snapshots: some.map(({ repository, backup, source }) => describeStored(repository, backup, source)),
+          snapshots: some.map(({ repository, backup, source, replay }) => ({
+            ...describeStored(repository, backup, source),
+            series: replay?.series,
+          })),
         },
       ],
     ),
