@@ -1,7 +1,9 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { refreshVolumes } from "../../src/backups/core/upkeep.ts";
 import { unusedContents } from "../../src/secrets/core/grants.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
+import { OFF_SITE } from "../../src/testing/sim-volumes.ts";
 
 /** Starts the shop at version 1, with its first backups. */
 async function start(file = describeShop(1)) {
@@ -328,6 +330,27 @@ describe("with a log volume", () => {
     expect([listLater(), await problems()]).toEqual([["shop_db", "shop_log"], expect.not.stringContaining("wait")]);
   });
 
+  it("stays a log through several restores of a stopped project, which say that it stays stopped", async () => {
+    const { shop, sim, operator, now, listReplays, pass } = await startLogged();
+    await pass(2);
+    const atMs = now();
+    await pass(1);
+    await operator.call("stopProject", {}, "shop");
+    await shop.settle();
+    await operator.call("restoreBackup", { volume: "shop", atMs });
+    // The upkeep may look before the rollout has accepted the restored revision.
+    await sim.fleet.until("it is deployed", () => sim.view.get("service", "shop-db")?.good === undefined);
+    await sim.decide(refreshVolumes);
+    await shop.settle();
+    const message = sim.view.get("restore", "shop")?.end?.message;
+    await shop.restore({ atMs, isInPlace: true });
+    await sim.skip(2 * DAY_MS);
+    await shop.restore({ volume: "shop_db", atMs: atMs - 1 });
+    expect.soft(listReplays().at(-1)).toEqual({ untilMs: atMs - 1 });
+    expect.soft(sim.volume("shop_log").backups.filter(({ log }) => log === undefined)).toEqual([]);
+    expect(message).toContain("shop stays stopped until you run fleetctl start shop.");
+  });
+
   it("replays it on the volume that the database had then", async () => {
     const { shop, sim, operator, now, listReplays, pass } = await startLogged();
     await pass(2);
@@ -348,7 +371,7 @@ describe("with a log volume", () => {
   });
 
   it("looks for the last backups of the log after the loss of the cluster", async () => {
-    const { shop, sim, now, listReplays, pass } = await startLogged();
+    const { shop, sim, operator, now, listReplays, pass } = await startLogged();
     const atMs = now();
     await pass(3);
     const series = sim.volume("shop_log").backups.at(-1)?.log?.series;
@@ -357,6 +380,15 @@ describe("with a log volume", () => {
     // The lost cluster has probably deleted the snapshots that its state lists.
     await shop.restore({ atMs });
     expect(listReplays().at(-1)).toEqual({ series, untilMs: atMs });
+    await sim.decide(({ view }, change) => {
+      const settings = view.single("backup");
+      if (settings) change.putSingle("backup", { ...settings, ...OFF_SITE, isSuspended: undefined });
+    });
+    await operator.call("restoreBackup", { volume: "shop", atMs, isInPlace: true });
+    const listVerified = () => sim.disks.history.flatMap(({ task }) => (task.type === "verify" ? task.snapshots : []));
+    const findLog = () => listVerified().find(({ repository }) => repository === sim.volume("shop_log").id);
+    await sim.fleet.until("the log is read", () => findLog() !== undefined);
+    expect(findLog()).toMatchObject({ series });
   });
 
   it("deletes only those files of the log that no kept backup of the last day needs", async () => {

@@ -12,8 +12,15 @@ export interface LoggedSet {
 }
 
 /** `BackupLog=` counts only when its deploy has succeeded. Until then the service may not be writing a log. */
+function readBackupLog(view: ServiceView, unit: UnitName): string | undefined {
+  const { good, wanted } = findService(view, unit) ?? {};
+  const isStopped = view.fleet.unit(unit) === undefined;
+  // A restore takes the good revision away for a moment, and a stopped service has no unit file in which to find its log again.
+  return (good ?? (isStopped ? wanted : undefined))?.settings.backupLog;
+}
+
 function findLog(view: ServiceView, unit: UnitName, own: readonly VolumeRecord[]): VolumeRecord | undefined {
-  const wanted = findService(view, unit)?.good?.settings.backupLog;
+  const wanted = readBackupLog(view, unit);
   // A service that is stopped has no unit file, and keeps the log that it had.
   if (view.fleet.unit(unit) === undefined) return own.find(isLogVolume);
   const mount = listMounts(view, unit).find(({ path, target = path }) => target === wanted);
@@ -23,7 +30,7 @@ function findLog(view: ServiceView, unit: UnitName, own: readonly VolumeRecord[]
 /** Returns the set to which a volume belongs by the present settings of its users. */
 export function findLoggedSet(view: ServiceView, volume: VolumeRecord): LoggedSet | undefined {
   for (const unit of listUsers(view, volume)) {
-    if (findService(view, unit)?.good?.settings.backupLog === undefined) continue;
+    if (readBackupLog(view, unit) === undefined) continue;
     const own = listVolumesOn(view, volume.machineId).filter((one) => listUsers(view, one).includes(unit));
     const log = findLog(view, unit, own);
     const data = own.filter((one) => one !== log && one.scheduledMs !== undefined);

@@ -164,6 +164,15 @@ function describeWayBack(view: ServiceView, restore: ProjectRestore): string {
     : "";
 }
 
+/** A restore does not undo `fleetctl stop`. */
+function describeStopped(view: ServiceView, { project, services }: ProjectRestore): string {
+  const stopped = services.filter((name) => view.get("service", name)?.isStopped);
+  if (stopped.length === 0) return "";
+  const subject = stopped.length === listMembers(view, project).length ? project : stopped.join(", ");
+  const verb = subject === project || stopped.length === 1 ? "stays" : "stay";
+  return `; ${subject} ${verb} stopped until you run fleetctl start ${project}`;
+}
+
 function awaitServices(step: Step): void {
   const { view, restore } = step;
   if (listStarting(view, restore).length > 0) return;
@@ -179,5 +188,9 @@ function awaitServices(step: Step): void {
       ? `returned to the data and the release from before ${formatInstant(atMs)}`
       : `restored release ${number} and its data`;
   const outcome = failure === undefined ? "" : `, but ${failure.name} has failed: ${failure.reason}`;
-  finish(step, failure === undefined, `${done}${outcome}${describeWayBack(view, restore)}`);
+  finish(
+    step,
+    failure === undefined,
+    `${done}${outcome}${describeStopped(view, restore)}${describeWayBack(view, restore)}`,
+  );
 }
