@@ -7,7 +7,7 @@ import { BlobStore, copyImage, serveDistribution } from "@keelson/images/cluster
 import { type ClusterTls, isPushed } from "@keelson/images/cluster-sources";
 import { type Descriptor, normalisePlatform } from "@keelson/oci";
 import type { Parts } from "@keelson/service-records";
-import { readRevision } from "@keelson/service-records";
+import { readRevision, readSavedService } from "@keelson/service-records";
 import type { ImageReport } from "@keelson/service-records/schemas";
 import { REGISTRY_AUTH } from "@keelson/service-records/schemas";
 import { formatErrorChain } from "@keelson/types";
@@ -211,9 +211,12 @@ export class ImageKeeper {
 
   async #download(retained: RetainedImage, signal: AbortSignal): Promise<void> {
     const { view, registry, contents, machineId, tls, logger } = this.#options;
-    const { id, name, image, deployedMs } = retained;
+    const { id, name, image, deployedMs, savedFile } = retained;
     if (!name.includes("@")) {
-      const { options } = await readRevision(registry.store, view, retained.service, retained.revision);
+      const { options } =
+        savedFile === undefined
+          ? await readRevision(registry.store, view, retained.service, retained.revision)
+          : await readSavedService(registry.store, view, savedFile);
       if (options.some(({ value }) => value.includes(" --pull-policy=never"))) {
         this.#neverPulled.set(name, deployedMs);
         return void this.#failures.delete(name);

@@ -46,13 +46,17 @@ export class ImageCluster implements AsyncDisposable {
     const [stopping, hasEngine] = [new AbortController(), machineId !== "m4"];
     const { signal } = stopping;
     const count = () => ++this.#serial;
-    const readOptions = () => [{ section: "Service", name: "ExecStartPre", value: this.command }];
+    // The same value passes for a revision and for a saved service. Revision 0 exists only after a takeover.
+    const read = async ([{ key }]: [{ key: string }]) => {
+      const options = [{ section: "Service", name: "ExecStartPre", value: this.command }];
+      return { entries: key.endsWith("/0") ? [] : [{ value: JSON.stringify({ ...propose(), options }) }] };
+    };
     const registry = {
       get revision() {
         return count();
       },
       subscribe: () => new DisposableStack(),
-      store: { read: async () => ({ entries: [{ value: JSON.stringify({ options: readOptions() }) }] }) },
+      store: { read },
     } as unknown as Parts["registry"];
     const publishState = (part: string, value: string) => {
       this.writes++;

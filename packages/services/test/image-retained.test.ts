@@ -1,6 +1,36 @@
 import { listRetainedImages, listScheduledImages } from "@keelson/cluster-images/core";
-import { expect, it } from "vitest";
+import * as disks from "@keelson/host/disk-pressure";
+import { makeImage, startRegistry } from "@keelson/images/testing";
+import { tempDir } from "@keelson/testkit";
+import { expect, it, vi } from "vitest";
 import { propose, TestCluster } from "../src/testing/test-cluster.ts";
+import { ImageCluster } from "./image-cluster.ts";
+
+vi.mock("@keelson/host/disk-pressure", { spy: true });
+
+it("downloads an image without a digest that only a restore point uses", async () => {
+  vi.mocked(disks.measureDisk).mockResolvedValue({ totalBytes: 1e9, freeBytes: 9e8, totalInodes: 0, freeInodes: 0 });
+  await using work = await tempDir("retained-images");
+  await using registry = await startRegistry();
+  await using cluster = new ImageCluster(work);
+  registry.tags.set("1", makeImage([{ entries: [{ name: "version", content: "1" }] }]));
+  const image = `${registry.host}/web:1`;
+  const services = { web: { file: "web.1", hash: "", image, contents: [] } };
+  const stamp = { lineage: "", release: "shop.1" };
+  cluster.records.put("saved", "shop.1", { project: "shop", number: 1, services, secrets: {}, volumes: {} });
+  cluster.records.put("volume", "db", {
+    id: "db",
+    path: "/db",
+    machineId: "m1",
+    machineName: "m1",
+    oldCopies: [],
+    servers: [],
+    failures: {},
+    backups: [{ id: "1", atMs: 1, cause: "user", snapshot: "a".repeat(64), files: 0, sizeBytes: 0, stamp }],
+  });
+  await cluster.start("m1");
+  await expect.poll(() => cluster.listHolders(image), { timeout: 10_000 }).toEqual(["m1"]);
+});
 
 it("needs the current and the previous image, and schedules only the current one", () => {
   const cluster = new TestCluster().startUnit("plain.service", [

@@ -23,8 +23,8 @@ export interface RetainedImage extends ImageName {
   readonly deployedMs: number;
   /** The services that run it, or would run it after one rollback. It is empty if only older revisions use the image. */
   readonly neededBy: readonly string[];
-  /** Set if only restore points use it. They go back for months, and must not fill a disk. */
-  readonly isArchived?: boolean;
+  /** Set if only restore points use it: the file of the saved service, which has no revision. They go back for months, and must not fill a disk. */
+  readonly savedFile?: string;
 }
 
 /** Returns a short hash of a text. */
@@ -60,8 +60,8 @@ function listNeededRevisions({ wanted, good, history }: ServiceRecord): (number 
 }
 
 /** Reports whether a server must not delete an image to make room. No registry could bring back a pushed one. */
-export const isNeeded = ({ name, neededBy, isArchived }: RetainedImage): boolean =>
-  neededBy.length > 0 || (isPushed(name) && !isArchived);
+export const isNeeded = ({ name, neededBy, savedFile }: RetainedImage): boolean =>
+  neededBy.length > 0 || (isPushed(name) && savedFile === undefined);
 
 /** Returns the last backup of each saved release, the newest first. */
 function listBackups(view: ServiceView): Backup[] {
@@ -92,7 +92,14 @@ export function listRetainedImages(view: ServiceView): Map<string, RetainedImage
   for (const { atMs: deployedMs, stamp } of listBackups(view))
     for (const [service, entry] of Object.entries(view.get("saved", stamp?.release ?? "")?.services ?? {}))
       for (const named of nameImages(entry))
-        images.getOrInsert(named.name, { ...named, service, revision: 0, deployedMs, neededBy: [], isArchived: true });
+        images.getOrInsert(named.name, {
+          ...named,
+          service,
+          revision: 0,
+          deployedMs,
+          neededBy: [],
+          savedFile: entry.file,
+        });
   const rank = (image: RetainedImage) => Number(isNeeded(image));
   return new Map([...images].sort(([, a], [, b]) => rank(b) - rank(a) || b.deployedMs - a.deployedMs));
 }
