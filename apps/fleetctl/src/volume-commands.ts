@@ -117,7 +117,7 @@ function addVolumes(add: Add, parent: Command): void {
     "--machine <id>",
     "put the volume on this machine (name, ID or ID prefix)",
   );
-  acceptServices(add, { isChanging: true })("undo <volume>", VOLUME_HELP.undo, undo, parent)
+  acceptServices(add, { isChanging: true })("undo <name>", VOLUME_HELP.undo, undo, parent)
     .option(...FORCE)
     .option(...NO_BLOCK);
   addListFlags(add("operations", VOLUME_HELP.operations, (c, _, f) => listOperations(c, readListFlags(f)), parent));
@@ -148,12 +148,12 @@ function addBackups(add: Add, parent: Command): void {
     return f["dryRun"] === true ? 0 : await operate(() => c.services.call("restoreBackup", request))(c, a, f);
   };
   acceptServices(add, { isList: true })("run [volumes...]", BACKUP_HELP.run, run, parent).option(...NO_BLOCK);
-  addListFlags(acceptServices(add)("list [volume]", BACKUP_HELP.list, list, parent)).alias("ls");
+  addListFlags(acceptServices(add)("list [name]", BACKUP_HELP.list, list, parent)).alias("ls");
   acceptServices(add, { isList: true })("test [volumes...]", BACKUP_HELP.test, testRestore, parent)
     .option("--at <time>", AT_HELP)
     .option(...NO_BLOCK);
   prints(add("status", BACKUP_HELP.status, (c, _, f) => showBackupStatus(c, f["output"] === "json"), parent));
-  acceptServices(add, { isChanging: true })("restore <volume>", BACKUP_HELP.restore, restore, parent)
+  acceptServices(add, { isChanging: true })("restore <name>", BACKUP_HELP.restore, restore, parent)
     .option(
       "--at <time>",
       "return to this local time or the last backup before it, such as '2026-12-28 03:00' or '2h ago'; a date means the end of that day",
