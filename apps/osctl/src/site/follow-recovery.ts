@@ -73,8 +73,11 @@ async function followRestores(io: Io, client: AdminClient): Promise<VolumeEntity
     const nowMs = performance.now();
     for (const { id, subject, activity, doneBytes, plan, end } of restores) {
       const last = shown.get(id);
-      // A project only waits for its volumes, which report their own progress.
-      if (plan !== undefined && end === undefined && volumes.some(isAwaited)) continue;
+      // A project only waits for its volumes, which report their own progress. Its result is shown all the same.
+      if (plan !== undefined && end === undefined && volumes.some(isAwaited)) {
+        shown.set(id, { activity: "", atMs: nowMs });
+        continue;
+      }
       if (end !== undefined && shown.delete(id)) {
         say(io, `${subject}: ${end.message}`);
         if (!end.isSuccess) process.exitCode = EXIT.failed;
