@@ -77,7 +77,9 @@ export function createDiskProbe(readMounts = () => readKernelFile("/proc/1/mount
       const shrink = (by: number) => ({ ...found, freeBytes: found.freeBytes / by, freeInodes: found.freeInodes / by });
       const usage = shrink(earlier?.severity === "problem" ? RELIEF : 1);
       const size = `${usage.totalBytes} ${usage.totalInodes}`;
-      if (isUnderPressure(usage)) full.getOrInsert(size, describeFull(disk, usage));
+      // Two disks may happen to have the same size, and the notice of one must not hide the problem of the other.
+      if (full.get(size)?.severity === "problem") continue;
+      if (isUnderPressure(usage)) full.set(size, describeFull(disk, usage));
       else if (disk.hasData && isShortOfSpace(shrink(earlier === undefined ? EARLY : EARLY * RELIEF)))
         full.getOrInsert(size, describeFilling(disk));
     }

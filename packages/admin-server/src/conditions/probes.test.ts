@@ -42,6 +42,19 @@ it("measures each writable local disk once, and ends pressure only with some roo
   ]);
 });
 
+it("does not let a disk that is filling up hide a full one of the same size", async () => {
+  const probe = createDiskProbe(
+    () => "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n2 1 8:2 / /var/lib/rkt rw - ext4 /dev/sdb1 rw",
+    async (path) => ({
+      totalBytes: 1_000,
+      freeBytes: path === "/var/lib/rkt" ? 10 : 120,
+      totalInodes: 9,
+      freeInodes: 9,
+    }),
+  );
+  expect(await probe.look(empty)).toMatchObject([{ type: "DiskPressure", detail: "/var/lib/rkt" }]);
+});
+
 it.each([
   ["updated", {}, "updated is stopped"],
   ["updated", { SubState: "auto-restart" }, "updated keeps crashing"],
