@@ -76,8 +76,10 @@ export class RollbackPlanner {
   planService({ name, history }: ServiceRecord, given?: number): Rollback {
     const recorded = this.#releases.flatMap((release) => {
       const target = readOwn(release.services, name);
+      const { phase, observeMs, failure, services = {} } = release.deployment ?? {};
+      const isUnwatched = phase === "superseded" && observeMs !== undefined && Object.hasOwn(services, name);
       // In a release that has failed as a whole, this service may still have run.
-      const isGood = release.hasSucceeded || release.deployment?.failure?.service !== name;
+      const isGood = release.hasSucceeded || (failure?.service !== name && !isUnwatched);
       return target?.settings === undefined ? [] : { ...target, number: release.number, isGood };
     });
     // A busy project has already dropped the releases of older revisions.

@@ -133,11 +133,12 @@ function judge(
   if (crash) return fail(deployment, crash);
   const recent = exits.findRecent(nowMs);
   const isWatching = observeMs !== undefined && done.length > 0 && (phase !== "observing" || idleMs < observeMs);
-  if (recent === undefined && !isWatching)
-    return enter(
-      deployment.suspect === undefined ? deployment : { ...deployment, suspect: undefined },
-      Object.keys(deployment.orphans).length > 0 ? "pruning" : "deployed",
-    );
+  if (recent === undefined && !isWatching) {
+    const calm = deployment.suspect === undefined ? deployment : { ...deployment, suspect: undefined };
+    // The services that a later command has taken were not watched to the end.
+    if (done.length < members.length) return enter(calm, "superseded");
+    return enter(calm, Object.keys(deployment.orphans).length > 0 ? "pruning" : "deployed");
+  }
   const isNews = recent !== undefined && deployment.suspect === undefined;
   return enter(isNews ? { ...deployment, suspect: recent } : deployment, "observing");
 }
