@@ -1,4 +1,4 @@
-import type { Failure } from "@keelson/service-records/schemas";
+import type { Failure, ServiceRecord } from "@keelson/service-records/schemas";
 import { SURGE } from "@keelson/service-records/schemas";
 import { formatDuration } from "@keelson/types";
 import { CLEAN_EXIT } from "../health/readiness.ts";
@@ -75,13 +75,27 @@ export function findFailure(
 }
 
 /** Returns a replica of a new revision that is still starting on a volume. It may be migrating its data, so no timeout may stop it. */
-export function findStarting({ record: { wanted, good }, replicas }: Observation): Replica | undefined {
+export function findStarting({ record, replicas }: Observation): Replica | undefined {
+  const { wanted, good } = record;
   if (wanted.revision === good?.revision) return undefined;
+  const first = findFirstOnTrial(record);
   return replicas.find(
     (one) =>
-      one.revision === wanted.revision &&
+      one.revision >= first &&
+      one.revision <= wanted.revision &&
       one.mayHaveWritten &&
       one.failure === undefined &&
       !isSuspended({ ...one, replica: one }),
   );
+}
+
+/**
+ * Returns the revision with which an unfinished update began, or else the wanted one. Restarts and new secrets have only added revisions of the same
+ * code since. A first deploy has no earlier data to migrate and no rollback, so a corrected secret must be able to replace its replica.
+ */
+function findFirstOnTrial({ history, wanted, good = wanted }: ServiceRecord): number {
+  const last = history.findLast(({ origin = "deploy" }) => origin === "deploy");
+  return last !== undefined && last.outcome === undefined && last.revision > good.revision
+    ? last.revision
+    : wanted.revision;
 }

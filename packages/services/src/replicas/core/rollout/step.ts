@@ -54,6 +54,7 @@ function converge(seen: Observation, timers: Timers): Step {
     awaitDependencies(seen, timers) ??
     detectFailure(seen, positions, timers) ??
     judgeErrorRate(seen, timers) ??
+    awaitMigration(seen) ??
     stopPredecessors(seen) ??
     proveRevision(seen, timers) ??
     rollOut(seen, positions)
@@ -79,6 +80,12 @@ function judgeErrorRate({ record, errorRate }: Observation, { failingMs = 0 }: T
   if (failingMs < CONFIRM_MS) return act(record);
   const mayRevert = record.mayRevert && !record.wanted.hasVolumes;
   return errorRate.isOngoing ? act(advance({ ...record, mayRevert }, "fail", errorRate.failure)) : undefined;
+}
+
+/** A restart or a new secret waits for a replica that may be migrating its data. */
+function awaitMigration(seen: Observation): Step | undefined {
+  const replicas = seen.replicas.filter(({ revision }) => revision !== seen.record.wanted.revision);
+  return findStarting({ ...seen, replicas }) && act(seen.record);
 }
 
 /** The units that a service takes over stop before its replicas start, since both have the same volumes. */
