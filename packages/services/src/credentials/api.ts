@@ -2,14 +2,16 @@
 import { ApiError } from "@keelson/fleet";
 import type { CheckedCall } from "@keelson/fleet/internal";
 import type { Parts } from "@keelson/service-records";
-import { type Definition, REGISTRY_AUTH, specsOf } from "@keelson/service-records/schemas";
+import { type Definition, REGISTRY_AUTH, type Spec } from "@keelson/service-records/schemas";
 import { isJsonObject, parseJsonObject } from "@keelson/types";
 import type { Handlers } from "../api/validation.ts";
 import { proposeOneOff } from "../jobs/core/one-off.ts";
 import { storedProposal } from "../releases/changes.ts";
+import { listPossibleSpecs } from "../releases/core/catalog.ts";
 import type { Proposal } from "../releases/core/change.ts";
+import { type RollbackCheck, rollBackProject, rollBackService } from "../releases/rollbacks.ts";
 import { listConflicts } from "./core/conflicts.ts";
-import { listReferrers, planReference } from "./core/owners.ts";
+import { findOwner, listReferrers, planReference } from "./core/owners.ts";
 import { type Candidate, type Confinement, explainExcess, explainPrivilege, isSecretOf } from "./core/service.ts";
 
 async function readConfinement({ view, contents }: Parts, project: string): Promise<Confinement> {
@@ -72,7 +74,7 @@ export function checkTransfers({ view }: Parts, definitions: readonly Definition
 }
 
 /** Returns the conflicts that a service does not have yet. It keeps those that an admin has deployed. */
-async function listNewConflicts(parts: Parts, { name, options }: Definition) {
+async function listNewConflicts(parts: Parts, { name, options }: Pick<Proposal, "name" | "options">) {
   const wanted = listConflicts(name, options);
   const phase = parts.view.get("service", name)?.phase;
   if (wanted.length === 0 || phase === undefined || phase === "destroying") return wanted;
@@ -94,7 +96,11 @@ async function recordReferences(
 }
 
 /** Returns the handlers that replace the usual ones for the credential of a project. */
-export function confineHandlers(parts: Parts, handlers: Handlers, project: string): Pick<Handlers, CheckedCall> {
+export function confineHandlers(
+  parts: Parts,
+  handlers: Handlers,
+  project: string,
+): Pick<Handlers, CheckedCall | "rollback" | "rollbackProject"> {
   const { view } = parts;
   const refuse = (what: string, place?: string): never => {
     const text = `the credential of the project ${project} may not use ${what}. An admin can do this`;
@@ -109,7 +115,41 @@ export function confineHandlers(parts: Parts, handlers: Handlers, project: strin
     request.project === project ? request : refuse(`the images of the project ${request.project}`);
   const requireSecret = (name: string) =>
     isSecretOf(project, name) || refuse(`the secret ${name}, whose name does not begin with "${project}."`);
+  /** Returns the names in the new conflicts, each with the services that refer to it. */
+  const requireOwnConflicts = async (
+    services: readonly Pick<Proposal, "name" | "options" | "places">[],
+    isKnown: (name: string) => boolean,
+  ) => {
+    const references = new Map<string, string[]>();
+    for (const one of services)
+      for (const { pattern, service } of await listNewConflicts(parts, one)) {
+        if (service === undefined || !isKnown(service)) {
+          const what = `Conflicts=${pattern}, which can match units of other projects (name a service of the project, as in ${one.name}@*)`;
+          refuse(what, one.places?.[""]);
+        } else if (service !== one.name) references.getOrInsert(service, []).push(one.name);
+      }
+    return references;
+  };
+  /** An earlier revision may be an admin's, so a rollback gets the checks of a deploy. */
+  const confineRollback = async <Result>(rollBack: (check: RollbackCheck) => Promise<Result>) => {
+    const references = new Map<string, string[]>();
+    const result = await rollBack(async (changed) => {
+      const isKnown = (name: string) =>
+        isOwn(name) || findOwner(view, name) === project || changed.some((one) => one.name === name);
+      for (const proposal of changed) {
+        await requirePlain(await describeProposal(parts, proposal));
+        const foreign = proposal.dependsOn?.find((name) => !isKnown(name));
+        if (foreign !== undefined) refuse(`the service ${foreign}`, proposal.name);
+      }
+      for (const [name, referrers] of await requireOwnConflicts(changed, isKnown))
+        references.set(name, [...new Set([...(references.get(name) ?? []), ...referrers])]);
+    });
+    await recordReferences(parts, project, references);
+    return result;
+  };
   return {
+    rollback: (request, name) => confineRollback((check) => rollBackService(parts, name, request, check)),
+    rollbackProject: (request, name) => confineRollback((check) => rollBackProject(parts, name, request, check)),
     async listServices(...call) {
       return { services: (await handlers.listServices(...call)).services.filter((one) => one.project === project) };
     },
@@ -125,14 +165,7 @@ export function confineHandlers(parts: Parts, handlers: Handlers, project: strin
       const foreign = [...orphans, ...needed].find((name) => !isKnown(name));
       if (foreign !== undefined) refuse(`the service ${foreign}`);
       for (const definition of services) await requirePlain(describeDefinition(definition), definition.places[""]);
-      const references = new Map<string, string[]>();
-      for (const definition of services)
-        for (const { pattern, service } of await listNewConflicts(parts, definition)) {
-          if (service === undefined || !isKnown(service)) {
-            const what = `Conflicts=${pattern}, which can match units of other projects (name a service of the project, as in ${definition.name}@*)`;
-            refuse(what, definition.places[""]);
-          } else if (service !== definition.name) references.getOrInsert(service, []).push(definition.name);
-        }
+      const references = await requireOwnConflicts(services, isKnown);
       if (references.size > 0 && !request.isDryRun) {
         // A deploy that is refused must claim no name.
         await handlers.deploy({ ...request, isDryRun: true }, ...rest);
@@ -155,14 +188,11 @@ export function confineHandlers(parts: Parts, handlers: Handlers, project: strin
     async setSecret(request, name, http) {
       requireSecret(name);
       // A secret can steer the program that reads it.
+      const isReader = ({ runtime, settings }: Spec) =>
+        settings.certificate === name || runtime.secrets.some((one) => one.name === name);
       for (const record of view.listedServices())
-        if (
-          specsOf(record).some(
-            ({ runtime, settings }) =>
-              settings.certificate === name || runtime.secrets.some((one) => one.name === name),
-          )
-        )
-          await requirePlain(await describeProposal(parts, await storedProposal(parts, record.name)));
+        for (const spec of listPossibleSpecs(view, record).filter(isReader))
+          await requirePlain(await describeProposal(parts, await storedProposal(parts, record.name, spec)));
       return await handlers.setSecret(request, name, http);
     },
     removeSecret: (request, name, http) => requireSecret(name) && handlers.removeSecret(request, name, http),

@@ -18,6 +18,7 @@ import {
   type DeployRequest,
   ServiceError,
   type ServiceRecord,
+  type Spec,
 } from "@keelson/service-records/schemas";
 import type * as z from "zod";
 import { keyWarnings } from "../api/describe.ts";
@@ -232,8 +233,8 @@ async function proposalOf(parts: Parts, definition: Definition, drafts: Draft[] 
 }
 
 /** Returns the id of the current value of a secret. @throws ServiceError */
-export function secretContent(
-  { view }: Parts,
+function secretContent(
+  { view }: Pick<Parts, "view">,
   user: Pick<Proposal, "name" | "places">,
   name: string,
   setting = `the secret ${name}`,
@@ -247,23 +248,33 @@ export function secretContent(
   );
 }
 
+/** Gives a stored revision today's secrets. @throws ServiceError */
+export function refreshSecrets(parts: Pick<Parts, "view">, proposal: Proposal): Proposal {
+  const secrets = proposal.runtime.secrets.map(({ name }) => ({ name, content: secretContent(parts, proposal, name) }));
+  return { ...proposal, runtime: { ...proposal.runtime, secrets } };
+}
+
 /** @throws ApiError 404 */
-export function existing({ view }: Parts, name: string): ServiceRecord {
+export function existing({ view }: Pick<Parts, "view">, name: string): ServiceRecord {
   const record = view.get("service", name);
   if (view.unreadableServices().includes(name)) throw new ServiceError(explainUnreadable(name));
   if (record === undefined) throw new ApiError(404, `service ${name} does not exist`);
   return record;
 }
 
-/** Returns a service as it is wanted now. */
-export async function storedProposal(parts: Parts, name: string): Promise<Proposal> {
+/** Returns a service as it is wanted now, or with another of its specs. */
+export async function storedProposal(
+  parts: Pick<Parts, "view" | "registry">,
+  name: string,
+  spec?: Spec,
+): Promise<Proposal> {
   const { wanted, history, phase } = existing(parts, name);
   if (phase === "destroying") throw new ServiceError(`${name} is being destroyed`);
-  const { revision, settings } = wanted;
+  const { revision, settings } = spec ?? wanted;
   const {
     options,
     container,
-    runtime = wanted.runtime,
+    runtime = (spec ?? wanted).runtime,
   } = await readRevision(parts.registry.store, parts.view, name, revision);
   const { image, imageConfig, entrypointWords } = history.find((entry) => entry.revision === revision) ?? {};
   return { name, options, container, runtime, settings, image, imageConfig, entrypointWords };

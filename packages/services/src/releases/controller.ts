@@ -10,6 +10,7 @@ import { observeOlderAtomic } from "./core/older-records.ts";
 import { planPruning } from "./core/prune.ts";
 import { stepDeployment } from "./core/step.ts";
 import { undoService } from "./core/undo.ts";
+import { hasRevertedSecrets, planSecretRefresh } from "./reverted-secrets.ts";
 
 /** Interval of the rounds while a deployment is open. */
 const BUSY_MS = 1_000;
@@ -21,6 +22,8 @@ export class Deployments {
   readonly #term: Term;
   /** By open deployment. */
   readonly #progress = new Map<string, { state: string; sinceMs: number; readonly exits: ExitWatch }>();
+  /** The reverted services that cannot get today's secrets. Their revisions are not read again in each round. */
+  readonly #outdated = new WeakSet<ServiceRecord>();
 
   constructor(context: ServicesContext, view: ServiceView, term: Term) {
     this.#context = context;
@@ -38,6 +41,7 @@ export class Deployments {
           ...[...view.all("service").values()].flatMap((record) =>
             record.atomic ? () => this.#undoOlder(record) : [],
           ),
+          ...Array.from(view.all("service").keys(), (name) => () => this.#refreshSecrets(name)),
           () => this.#expire(),
         ],
         (duty) => duty(),
@@ -91,6 +95,16 @@ export class Deployments {
     const undone = failed && undoService(view, record, record.atomic?.before, { reason });
     if (undone && record === view.get("service", record.name))
       await this.#term.commit([view.unchanged("service", record.name)], [view.put("service", record.name, undone)]);
+  }
+
+  async #refreshSecrets(name: string): Promise<void> {
+    const view = this.#view;
+    const record = view.get("service", name);
+    if (record === undefined || this.#outdated.has(record) || !hasRevertedSecrets(view, record)) return;
+    const serial = view.unchanged("cluster", "serial");
+    const plan = await planSecretRefresh({ ...this.#context, view }, record);
+    if (plan === undefined) this.#outdated.add(record);
+    else await this.#term.commit([serial, ...plan.conditions], [...plan.writes, view.putSingle("serial", {})]);
   }
 
   async #expire(): Promise<void> {

@@ -7,20 +7,29 @@ import { contentsOf, ServiceError, TRANSACTION_SERVICES_MAX } from "@keelson/ser
 import type { ChangesEntity } from "../api/entities.ts";
 import type { CallRequest } from "../api/validation.ts";
 import { findRivals } from "../data/core/writers.ts";
-import { commitChanges, drawCommandId, existing, joinResults, type Proposed, secretContent } from "./changes.ts";
-import type { Proposal } from "./core/change.ts";
+import { commitChanges, drawCommandId, existing, joinResults, type Proposed, refreshSecrets } from "./changes.ts";
+import { changeOf, type Proposal } from "./core/change.ts";
 import { competesWith } from "./core/checks.ts";
 import { listMembers } from "./core/history.ts";
 import { type Rollback, RollbackPlanner } from "./core/rollback.ts";
 
-/** Gives an earlier revision today's secrets. @throws ServiceError */
-function refreshSecrets(parts: Parts, proposal: Proposal): Proposal {
+/** Refuses a rollback by throwing. It gets the services that would change, and runs again when the cluster has changed meanwhile. */
+export type RollbackCheck = (changed: readonly Proposal[]) => Promise<void>;
+
+function listChanged({ view, clock }: Parts, proposals: readonly Proposal[]): Proposal[] {
+  const options = { address: "", mayRevert: true, nowMs: clock.wallMs(), isRollback: true };
+  return proposals.filter((one) =>
+    ["revision", "settings"].includes(changeOf(view.listedService(one.name), one, options).kind),
+  );
+}
+
+/** Returns an earlier revision as it can be deployed today. @throws ServiceError */
+function revive(parts: Parts, proposal: Proposal): Proposal {
   const { name, runtime } = proposal;
   // A controller of version 0.5.0 does not keep the files of pruned services.
   if (contentsOf({ ...runtime, secrets: [] }).some((id) => parts.view.get("content", id) === undefined))
     throw new ServiceError(`the cluster no longer has the files of ${name}: deploy the earlier files instead`);
-  const secrets = runtime.secrets.map((one) => ({ ...one, content: secretContent(parts, proposal, one.name) }));
-  return { ...proposal, runtime: { ...runtime, secrets } };
+  return refreshSecrets(parts, proposal);
 }
 
 /** Returns the services that have taken the place of a pruned one, as after a rename. They must go when it returns. */
@@ -43,6 +52,7 @@ export async function rollBackProject(
   parts: Parts,
   project: string,
   { release, ...options }: CallRequest<"rollbackProject">,
+  check?: RollbackCheck,
 ): Promise<ChangesEntity> {
   const { view, registry } = parts;
   requireFeature(view, "projectRollback");
@@ -53,8 +63,9 @@ export async function rollBackProject(
     const names = all.flatMap(({ name, wanted }) => (wanted.runtime.project === project ? name : []));
     const revisions = await readAllRevisions(registry.store, view, [...new Set(names)]);
     rollback = new RollbackPlanner(view, project, revisions).planProject(done.length > 0 ? rollback?.number : release);
-    const together = rollback.proposals.map((proposal) => refreshSecrets(parts, proposal));
+    const together = rollback.proposals.map((proposal) => revive(parts, proposal));
     const left = together.filter(({ name }) => !joinResults(done).changes.some((change) => change.name === name));
+    await check?.(listChanged(parts, left));
     hasMore = left.length > TRANSACTION_SERVICES_MAX;
     const command = { id, cause: rollback.cause, isAtomic: true, hasBegun: done.length > 0, hasMore };
     const orphans = listSuccessors(parts, project, together);
@@ -73,6 +84,7 @@ export async function rollBackService(
   parts: Parts,
   name: string,
   { revision, ...options }: CallRequest<"rollback">,
+  check?: RollbackCheck,
 ): Promise<ChangesEntity> {
   const { view, registry } = parts;
   let warnings: readonly string[] = [];
@@ -83,7 +95,9 @@ export async function rollBackService(
     const rollback = new RollbackPlanner(view, record.wanted.runtime.project, revisions).planService(record, revision);
     warnings = rollback.warnings;
     const command = { id: drawCommandId(parts), cause: rollback.cause };
-    return { proposals: rollback.proposals.map((one) => refreshSecrets(parts, one)), options: { command } };
+    const proposals = rollback.proposals.map((one) => revive(parts, one));
+    await check?.(listChanged(parts, proposals));
+    return { proposals, options: { command } };
   };
   const done = await commitChanges(parts, propose, options);
   return { ...done, warnings: [...done.warnings, ...warnings] };

@@ -87,10 +87,12 @@ export class SimOperator {
     return operator;
   }
 
-  /** Makes a call, and returns when the API has answered. The cluster carries the command out afterwards. */
-  async call<C extends Call>(call: C, input: CallInput<C>, name = ""): Promise<CallResponse<C>> {
+  /** Makes a call, and returns when the API has answered. The cluster carries the command out afterwards. With `project`, it uses that project's credential. */
+  async call<C extends Call>(call: C, input: CallInput<C>, name = "", project?: string): Promise<CallResponse<C>> {
+    const confined = project === undefined ? {} : confineHandlers(this.#parts, this.#handlers as Handlers, project);
+    const handlers: Pick<Handlers, Call> = { ...this.#handlers, ...confined };
     const request = parseRequest(call, JSON.parse(JSON.stringify(input)));
-    const handle = async () => await this.#handlers[call](request, name, { raw: {} as IncomingMessage });
+    const handle = async () => await handlers[call](request, name, { raw: {} as IncomingMessage });
     return parseResponse(call, await this.#sim.fleet.drive(handle()));
   }
 
@@ -99,15 +101,6 @@ export class SimOperator {
     const services = file.map(defineService);
     const orphans = this.listServices().flatMap(({ name }) => (services.some((one) => one.name === name) ? [] : name));
     return this.call("deploy", { services, orphans, ...options });
-  }
-
-  /** Deploys with the credential of a project. */
-  deployAs(project: string, services: Definition[]): Promise<CallResponse<"deploy">> {
-    const confined = confineHandlers(this.#parts, this.#handlers as Handlers, project);
-    const request = parseRequest("deploy", JSON.parse(JSON.stringify({ services })));
-    const handle = async () =>
-      parseResponse("deploy", await confined.deploy(request, "", { raw: {} as IncomingMessage }));
-    return this.#sim.fleet.drive(handle());
   }
 
   setSecret(name: string, value: string): Promise<CallResponse<"setSecret">> {

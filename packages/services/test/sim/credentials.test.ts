@@ -27,9 +27,11 @@ async function start() {
   onTestFinished(() => sim[Symbol.asyncDispose]());
   const user = await SimOperator.open(sim);
   return {
+    sim,
+    user,
     view: sim.view,
     asCredential: (project: string, ...services: Definition[]) =>
-      user.deployAs(project, services).then(() => user.settle()),
+      user.call("deploy", { services }, "", project).then(() => user.settle()),
     asAdmin: (...services: Definition[]) => user.call("deploy", { services }).then(() => user.settle()),
     destroy: async (name: string) => {
       const writes = planOwners(sim.view, sim.fleet.clock.wallMs()).flatMap((change) => change.writes);
@@ -98,4 +100,48 @@ it.each(["after", "dependsOn", "afterStart"])("refuses a service of another proj
   for (const name of ["mail-db", "mail-later"])
     await expect(asCredential("shop", needing(name))).rejects.toThrow(`may not use the service ${name}`);
   await asCredential("shop", define("shop", "db"), needing("shop-db"));
+});
+
+/** Returns a service that reads a secret. Only an admin may deploy it with the network of the machine. */
+function defineReader(name: string, network: "host" | "bridge", drainMs = 1_000): Definition {
+  const plain = define("shop", name);
+  return { ...plain, runtime: { ...plain.runtime, network, drainMs, secrets: ["shop.key"] } };
+}
+
+it.for([
+  ["rollback", "shop-web"],
+  ["rollbackProject", "shop"],
+] as const)("refuses a %s to what only an admin may deploy", async ([call, name]) => {
+  const { user, asCredential, asAdmin, view } = await start();
+  await user.setSecret("shop.key", "first");
+  await asAdmin(defineReader("web", "host"));
+  await asCredential("shop", defineReader("web", "bridge"));
+  await expect(user.call(call, {}, name, "shop")).rejects.toThrow(/^shop-web: .* the network of the machine/);
+  await asAdmin(define("shop", "web", "*-app@*"));
+  await asCredential("shop", define("shop", "web"));
+  await expect(user.call(call, {}, name, "shop")).rejects.toThrow("may not use Conflicts=");
+  expect(view.get("service", "shop-web")?.wanted.revision).toBe(4);
+  await user.call(call, {}, name);
+});
+
+it("allows a rollback that leaves an admin's service as it is", async () => {
+  const { user, asCredential, asAdmin } = await start();
+  await user.setSecret("shop.key", "first");
+  await asAdmin(defineReader("agent", "host"), defineReader("web", "bridge"));
+  await asCredential("shop", defineReader("web", "bridge", 2_000));
+  await user.setSecret("shop.key", "second").then(() => user.settle());
+  expect((await user.call("rollbackProject", {}, "shop", "shop")).changes).toMatchObject([{ name: "shop-web" }]);
+});
+
+it("refuses to change a secret while a revert could give it to an admin's revision", async () => {
+  const { sim, user, asAdmin, view } = await start();
+  const setSecret = () => user.call("setSecret", { value: btoa("second") }, "shop.key", "shop");
+  await user.setSecret("shop.key", "first");
+  await asAdmin(defineReader("web", "host"));
+  await user.call("deploy", { services: [defineReader("web", "bridge")], isAtomic: true }, "", "shop");
+  await expect(setSecret()).rejects.toThrow("the network of the machine");
+  await sim.fleet.until("the rollout is complete", () => view.get("service", "shop-web")?.phase === "deployed");
+  await expect(setSecret()).rejects.toThrow("the network of the machine");
+  await user.settle();
+  await setSecret();
 });

@@ -329,3 +329,56 @@ it.for(["rolling-out", "observing", "reverting"])(
     expect([await listRunning(), listPhases()[1]]).toEqual(["v1 v1", "reverted"]);
   },
 );
+
+it.for([false, true])(
+  "keeps a secret that was changed during a deploy that is reverted (atomic: %s)",
+  async (isAtomic) => {
+    const { sim, user, read, listRunning, listPhases } = await start([web(1)]);
+    await user.deploy([web(2, { behaviour: "unready" })], { isAtomic });
+    await user.setSecret("key", "second");
+    await user.settle();
+    await sim.fleet.run(30_000);
+    expect([await listRunning(), listPhases()[1]]).toEqual(["v1", isAtomic ? "reverted" : "failed"]);
+    expect(read()?.good?.runtime.secrets).toEqual([{ name: "key", content: sim.view.get("secret", "key")?.content }]);
+  },
+);
+
+it("tries a new secret only once on the revision to which a service has reverted", async () => {
+  const { sim, user, read } = await start([web(1)]);
+  await user.deploy([web(2, { behaviour: "unready" })]);
+  await user.setSecret("key", "wrong");
+  const wrong = sim.view.get("secret", "key")?.content ?? "";
+  sim.onProbe = (unit) =>
+    JSON.stringify(sim.view.fleet.unit(unit)?.options ?? []).includes(wrong) ? "wrong password" : undefined;
+  await user.settle();
+  await sim.fleet.run(60_000);
+  expect(read()).toMatchObject({ phase: "reverted", requested: 4, wanted: { revision: 1 } });
+});
+
+it.for(["secret", "restart"])("lets a replica finish migrating its data before a %s replaces it", async (command) => {
+  const data = { mounts: { "/data": "data" } };
+  const { sim, user, read } = await start([web(1, data)]);
+  const starts: string[] = [];
+  sim.onStart = (_, unit) => void starts.push(unit);
+  await user.deploy([web(2, { ...data, behaviour: "unready" })]);
+  await sim.fleet.until("the migration has begun", () => starts.length === 1);
+  for (const value of ["before the timeout", "after the timeout"]) {
+    await (command === "secret" ? user.setSecret("key", value) : user.call("restart", {}, "shop-web"));
+    await sim.fleet.until("the deploy has paused", () => read()?.phase === "paused");
+    expect([starts.length, read()?.failure?.data]).toEqual([1, "starting"]);
+  }
+  sim.isEveryReplicaListening = true;
+  await sim.fleet.until("the deploy is complete", () => read()?.phase === "deployed");
+  expect([starts.length, read()?.good?.revision]).toEqual([2, 4]);
+});
+
+it.for(["rollBack", "rollBackWeb"] as const)("%s skips an atomic deploy whose watch was cut short", async (command) => {
+  const world = await start([web(1)]);
+  const { sim, user, finish, listPhases } = world;
+  await user.deploy([web(2)], { isAtomic: true });
+  await sim.fleet.until("the rollout is complete", () => listPhases().at(-1) === "observing");
+  await finish(user.deploy([web(3)]));
+  expect(listPhases()).toEqual(["deployed", "superseded", "deployed"]);
+  await world[command]();
+  expect(await world.listRunning()).toBe("v1");
+});

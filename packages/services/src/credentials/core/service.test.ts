@@ -1,4 +1,4 @@
-import { Runtime, Settings } from "@keelson/service-records/schemas";
+import { Definition, Runtime, Settings } from "@keelson/service-records/schemas";
 import { describe, expect, it } from "vitest";
 import type { SimService } from "../../testing/sim-services.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
@@ -66,6 +66,29 @@ const KEYS: Record<keyof Settings | keyof Runtime, "yes" | "no" | "only its own"
   surge: "yes",
   timeoutMs: "yes",
 };
+
+/** The same for the fields around them. `confineHandlers` refuses none by default, so a new one that is not harmless needs a check there. */
+const FIELDS: Record<keyof Definition, "yes" | "only its own"> = {
+  adopted: "yes",
+  after: "only its own",
+  afterStart: "only its own",
+  dependsOn: "only its own",
+  entrypointWords: "yes",
+  home: "yes",
+  image: "only its own",
+  imageConfig: "yes",
+  isOneOff: "yes",
+  name: "only its own",
+  options: "only its own",
+  places: "yes",
+  reliesOnRestarts: "yes",
+  runtime: "only its own",
+  settings: "only its own",
+};
+
+it("has a decision for every field of a definition", () => {
+  expect(Object.keys(FIELDS).sort()).toEqual(Definition.keyof().options.toSorted());
+});
 
 it("has a decision for every key of a service", () => {
   const fields = [...Settings.keyof().options, ...Runtime.keyof().options];

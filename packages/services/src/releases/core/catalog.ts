@@ -80,6 +80,13 @@ export function listPinnedRevisions(view: ServiceView, project: string, name: st
   ];
 }
 
+/** Returns the specs that a service has, and those to which an unfinished atomic deploy may return it. */
+export function listPossibleSpecs(view: ServiceView, record: ServiceRecord): Spec[] {
+  const deployment = findDeployment(view, record);
+  const before = deployment && isOpen(deployment) ? readOwn(deployment.services, record.name)?.before : undefined;
+  return [record.wanted, record.good, before, record.atomic?.before].filter((spec) => spec !== undefined);
+}
+
 /** Looks up a service in a record. A service may be called `constructor`. */
 export const readOwn = <T>(services: Readonly<Record<string, T>>, name: string): T | undefined =>
   Object.hasOwn(services, name) ? services[name] : undefined;
