@@ -1,6 +1,6 @@
 // Random commands of a user, with crashes of the controllers in between. The checks know only what the user has typed, and what runs.
 import { resolveAccess } from "@keelson/proxy/core";
-import { ServiceError } from "@keelson/service-records/schemas";
+import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import type { Prng, SeedRun } from "@keelson/testkit";
 import { assert } from "@keelson/types";
 import { listDeployments, readCurrentSpec } from "../releases/core/catalog.ts";
@@ -21,6 +21,9 @@ type Visitor = (typeof VISITORS)[number];
 /** A version of the user's file. `limit` stands for any setting that changes without a new revision. */
 interface File {
   readonly services: Readonly<Record<string, { version: number; limit: number; isBroken: boolean }>>;
+  /** A task that `web` waits for. */
+  readonly migration: { readonly version: number; readonly isBroken: boolean } | undefined;
+  readonly needsWorker: boolean;
   /** The addresses that may reach the site, and the users of `/admin`. */
   readonly addresses: readonly string[] | undefined;
   readonly users: readonly string[] | undefined;
@@ -41,26 +44,34 @@ function editFile(rng: Prng, old: File | undefined, number: number): File {
   const keeps = old !== undefined && rng.chance(0.5);
   return {
     services: Object.fromEntries(["web", ...(rng.chance(0.8) ? ["worker"] : [])].map(edit)),
+    migration: rng.chance(0.3) ? { version: number, isBroken: old !== undefined && rng.chance(0.2) } : undefined,
+    needsWorker: rng.chance(0.3),
     addresses: keeps ? old.addresses : rng.pick([undefined, undefined, [OFFICE], [OFFICE, VPN], [VPN]]),
     users: keeps ? old.users : rng.pick([undefined, undefined, ["ann"], ["ann", "bob"], ["bob"]]),
   };
 }
 
-function listServices({ services, addresses, users }: File): FileService[] {
-  const ingress = {
+function listServices({ services, migration, needsWorker, addresses, users }: File): FileService[] {
+  const ofWeb = {
+    after: [...(migration ? ["migrate"] : []), ...(needsWorker && services["worker"] ? ["worker"] : [])],
     hosts: users === undefined ? [ROOT] : [ROOT, ADMIN],
     allowedClients: addresses?.map((network) => ({ scope: ROOT, network })),
     logins: users?.map((user) => ({ scope: ADMIN, user, hash: `{SHA}${"a".repeat(27)}=` })),
   };
-  return Object.entries(services).map(([name, { version, limit, isBroken }]) => ({
-    name,
-    version,
-    behaviour: isBroken ? "fail" : "run",
-    maxConnections: limit,
-    minReadyMs: 500,
-    secrets: ["key"],
-    ...(name === "web" ? ingress : {}),
-  }));
+  const servers = Object.entries(services).map(
+    ([name, { version, limit, isBroken }]): FileService => ({
+      name,
+      version,
+      behaviour: isBroken ? "fail" : "run",
+      maxConnections: limit,
+      minReadyMs: 500,
+      secrets: ["key"],
+      ...(name === "web" ? ofWeb : {}),
+    }),
+  );
+  if (migration === undefined) return servers;
+  const behaviour = migration.isBroken ? "fail" : "run";
+  return [...servers, { name: "migrate", version: migration.version, behaviour, isJob: true, secrets: ["key"] }];
 }
 
 /** One user and one cluster. */
@@ -145,6 +156,7 @@ class Story {
     await user.settle();
     const last = listDeployments(view, PROJECT).at(-1);
     if (last === undefined || last.release !== deployments[0]?.release || last.phase !== "deployed") return;
+    if (this.#listServers().some(({ isStopped }) => isStopped)) return;
     const running = await this.#readRunning();
     // A service that an earlier file lacks may still be there.
     const isRunning = (state: Record<string, string>) =>
@@ -157,7 +169,7 @@ class Story {
   async rollBackService(name: string): Promise<void> {
     const { changes } = await this.#user.call("rollback", {}, `${PROJECT}-${name}`);
     const states: Record<string, string> = {};
-    for (const record of this.#user.listServices().filter(({ phase }) => phase !== "destroying")) {
+    for (const record of this.#listServers().filter(({ phase }) => phase !== "destroying")) {
       const { revision, settings } = readCurrentSpec(record);
       const key = this.#sim.view.dataKey(`revisions/${record.name}/${revision}`);
       const version = /\w+ (v\d+)"/.exec(this.#sim.fleet.etcd.read([{ key }]).entries[0]?.value ?? "")?.[1];
@@ -172,9 +184,26 @@ class Story {
     this.#requested.push(states);
   }
 
+  /** Checks that stopped services come to run nothing, and that the others run if their deploys have succeeded. */
+  async awaitReplicas(): Promise<void> {
+    const { fleet } = this.#sim;
+    const runs = (name: string) =>
+      fleet.machines.some(({ manager }) => manager.running().some((unit) => unit.startsWith(`${name}@`)));
+    await fleet.until("the services run unless they are stopped", () =>
+      this.#listServers().every(({ name, phase, isStopped }) =>
+        isStopped ? !runs(name) : phase !== "deployed" || runs(name),
+      ),
+    );
+    if (this.#listServers().some(({ isStopped }) => isStopped)) this.note("stayed stopped");
+  }
+
+  #listServers(): ServiceRecord[] {
+    return this.#user.listServices().filter(({ wanted }) => !wanted.runtime.isJob);
+  }
+
   async #readRunning(): Promise<Record<string, string>> {
     const running: Record<string, string> = {};
-    for (const { name, wanted } of this.#user.listServices()) {
+    for (const { name, wanted } of this.#listServers()) {
       const own = name.slice(PROJECT.length + 1);
       running[own] = `${(await this.#user.listRunning(own)).join()} ${wanted.settings.maxConnections}`;
     }
@@ -213,6 +242,9 @@ export async function runUserCommands(run: SeedRun): Promise<string[]> {
     "rollback of a service": () => story.rollBackService(rng.pick(["web", "worker"])),
     scale: () => user.call("scale", { replicas: rng.between(1, 2) }, pickAny()),
     restart: () => user.call("restart", {}, pickService()),
+    stop: () => user.call("stopProject", { services: rng.pick([undefined, [`${PROJECT}-web`]]) }, PROJECT),
+    start: () => user.call("startProject", { services: rng.pick([undefined, [`${PROJECT}-web`]]) }, PROJECT),
+    "restart of the project": () => user.call("restartProject", {}, PROJECT),
     secret: () => user.setSecret("key", String(rng.below(100))),
     "one-off command": () => user.call("runCommand", { command: ["charge"] }, pickService()),
     crash() {
@@ -235,5 +267,6 @@ export async function runUserCommands(run: SeedRun): Promise<string[]> {
   }
   effectsLeft = -1;
   await user.settle();
+  await story.awaitReplicas();
   return [...story.happened, ...listDeployments(view, PROJECT).map(({ phase }) => `deployment ${phase}`)];
 }
