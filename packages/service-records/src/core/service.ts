@@ -147,6 +147,8 @@ export const ServiceRecord = z.object({
   maintenance: Maintenance.optional(),
   /** Set by `fleetctl stop`, until a start, a restart or a deploy. */
   isStopped: z.literal(true).optional(),
+  /** What ran before a rollback of the stopped service. Its `good` revision has not run on the present data. */
+  lastRun: Spec.optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 

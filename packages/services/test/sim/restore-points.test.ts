@@ -168,6 +168,26 @@ it("suggests the whole project if the migration has succeeded and only the appli
   expect(await versions()).toBe("v1 on 1");
 });
 
+it("keeps naming the release that last ran after the rollback of a stopped project", async () => {
+  const { shop, sim, operator } = await start();
+  await shop.deploy(describeShop(2));
+  const backUp = async () => {
+    await shop.settle();
+    await operator.call("runBackup", { volumes: [] });
+    await sim.settle();
+    const { release = "" } = sim.volume("shop_uploads").backups.at(-1)?.stamp ?? {};
+    return sim.view.get("saved", release)?.services["shop-web"]?.image;
+  };
+  await operator.call("stopProject", {}, "shop");
+  await operator.call("rollbackProject", {}, "shop");
+  expect(await backUp()).toBe("web:2");
+  await operator.call("scale", { replicas: 0 }, "shop-web");
+  expect(await backUp()).toBe("web:2");
+  await operator.call("scale", { replicas: 1 }, "shop-web");
+  await operator.call("startProject", {}, "shop");
+  expect(await backUp()).toBe("web:1");
+});
+
 describe("after the loss of the cluster", () => {
   it("keeps the newest release if the backup after its deploy has left the cluster", async () => {
     const { shop, versions } = await start();

@@ -24,7 +24,8 @@ export const isMigration = ({ runtime, settings }: Pick<Spec, "runtime" | "setti
   runtime.isJob === true && settings.schedule === undefined;
 
 /** Returns what a service has last run completely. Undefined for a new service that has not got that far. */
-export function findRunningSpec({ phase, failure, wanted, good }: ServiceRecord): Spec | undefined {
+export function findRunningSpec({ phase, failure, wanted, good, lastRun }: ServiceRecord): Spec | undefined {
+  if (lastRun !== undefined) return lastRun;
   // A failed deploy that is not reverted leaves its replicas where they are.
   const hasStayed =
     !wanted.runtime.isJob &&

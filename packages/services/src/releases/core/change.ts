@@ -16,6 +16,7 @@ import {
 } from "@keelson/service-records/schemas";
 import { crc32 } from "@keelson/types";
 import { FLEET_SECTION, hashOptions, parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
+import { findRunningSpec } from "../../backups/core/code.ts";
 import { listUnnamedTargets } from "../../data/core/volumes.ts";
 import { nextTick } from "../../jobs/core/schedule.ts";
 import type { FindZone } from "../../jobs/core/time-zone.ts";
@@ -107,15 +108,18 @@ export function changeOf(old: ServiceRecord | undefined, proposal: Proposal, giv
   if (old?.isStopped !== true || old.phase === "destroying") return applyChange(old, proposal, given);
   const { adjustment, isRestore, isRollback } = given;
   if (isRestore || isRollback || adjustment === "scale" || adjustment === "secret") {
-    const change = applyChange(old, proposal, given);
+    // Backups must name the code that has run on the data, and a rollback runs nothing before the next start.
+    const lastRun = isRestore ? undefined : isRollback ? findRunningSpec(old) : old.lastRun;
+    const pinned = [...(given.pinned ?? []), ...(lastRun === undefined ? [] : [lastRun.revision])];
+    const change = applyChange(old, proposal, { ...given, pinned });
     // Without replicas the change would count as a success, and the file that has failed would replace the good one.
     const isUnproven = adjustment !== undefined && old.failure !== undefined && !old.isReverted;
     const kept = isUnproven ? { phase: old.phase, failure: old.failure } : {};
-    return { ...change, record: { ...change.record, ...kept, isStopped: true } };
+    return { ...change, record: { ...change.record, ...kept, isStopped: true, lastRun } };
   }
   // As under Docker, containers that had ended run again. The ticks that a schedule has missed are dropped.
   const change = applyChange({ ...old, ended: undefined, tick: undefined }, proposal, given, "start");
-  return { ...change, record: { ...change.record, isStopped: undefined } };
+  return { ...change, record: { ...change.record, isStopped: undefined, lastRun: undefined } };
 }
 
 /** @param reason makes it a change even if the file and the settings stay the same */
