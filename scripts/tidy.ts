@@ -24,6 +24,9 @@ for (const file of globSync("{packages,apps}/*/{src,test,bench}/**/*.ts", { cwd:
   for (const [i, line] of lines.entries()) {
     if (/\b(?:FIXME|XXX)\b/.test(line)) findings.push(`${file}:${i + 1}: FIXME`);
     if (/\b(?:it|test|describe)\.only\(/.test(line)) findings.push(`${file}:${i + 1}: .only`);
+    // Unit tests share their modules with other files, so this works only if the file happens to run first.
+    if (isUnitTest(file) && line.startsWith("vi.mock("))
+      findings.push(`${file}:${i + 1}: a test that replaces a module belongs in test/`);
     // Half of a program would be zod's texts in fifty languages.
     if (line.startsWith('import { z } from "zod"')) findings.push(`${file}:${i + 1}: write import * as z from "zod"`);
   }
