@@ -22,7 +22,8 @@ export async function restoreImages(io: Io, client: AdminClient, directory: stri
       ...blob,
       open: () => createReadStream(join(directory, digestFileName(blob.digest as Digest))),
     }));
-    const shown = name.replace(/@.*/, "");
+    // Several releases can have the same tag, so the start of the digest tells their images apart.
+    const shown = name.replace(/@sha256:(.{12}).*/, " ($1)");
     try {
       await patiently(io, () => uploadBlobs(services, blobs, { project: name.split("/")[1] ?? "", signal: io.signal }));
       await services.call("restoreImage", { image: name, contents });
