@@ -25,7 +25,7 @@ export function describeData(view: ServiceView, proposal: Proposal): string[] {
       return `${target} is not kept, since ${reason}: mount a named volume there if it holds data`;
     return (
       explainOutdated(view, "unnamedVolumes", `keeping the unnamed volume at ${target} through a drain`) ??
-      `${target} is an unnamed volume, which pins the service to its machine; set Pin=false if it holds no data`
+      `${target} is an unnamed volume, which pins the service to its machine; set Pin=false if it holds no data (in a Compose file, Pin: false in its x-fleet)`
     );
   });
   const [first = [], second = []] = [1, 2].map((index) => listVolumes(options, replicaUnit(name, index)));
