@@ -117,10 +117,15 @@ export class MirroredServer implements AsyncDisposable {
     await site.on(this.#options.name, "sync");
   }
 
+  /** Commits a row. While the kernel gives up on a disk, a slow machine may not answer in time, so the command is repeated. */
   async commit(note = ""): Promise<void> {
     const id = this.#nextRow++;
-    await this.machines.site.sh(`${PSQL} "INSERT INTO rows VALUES (${id}, '${note}')"`);
+    await this.machines.site.eventually(`${PSQL} "INSERT INTO rows VALUES (${id}, '${note}') ON CONFLICT DO NOTHING"`);
     this.committed.push(id);
+  }
+
+  async readDatabaseStart(): Promise<string> {
+    return await this.machines.site.eventually(`${PSQL} 'SELECT pg_postmaster_start_time()'`);
   }
 
   async listRows(): Promise<number[]> {

@@ -64,9 +64,11 @@ describe.skipIf(reason !== undefined).each([
   });
 
   it("goes on when the first disk dies, and names it by its serial number", async () => {
+    const start = await machine.readDatabaseStart();
     await machine.server.monitor("human-monitor-command", { "command-line": "drive_del d0" });
     await machine.commit();
     await expectOutput("osctl status").toContain(`serial number ${FIRST} (QEMU HARDDISK) has failed`);
+    expect(await machine.readDatabaseStart()).toBe(start);
   });
 
   it("updates and rolls back without that disk", async () => {
