@@ -38,7 +38,7 @@ export { OstreeDeploymentError, OstreeSysrootError, OstreeVerifyError } from "./
 export { type EtcMergeReport, readManifest } from "./sysroot/etc-merge.ts";
 export type { FinalizeReport } from "./sysroot/finalize.ts";
 export { initSysroot, type SysrootPaths, sysrootPaths } from "./sysroot/layout.ts";
-export { type ArgumentRules, formatOrigin, type Origin, parseOrigin } from "./sysroot/origin.ts";
+export { type ArgumentRules, formatOrigin, type Origin, type OriginFile, parseOrigin } from "./sysroot/origin.ts";
 export type { StageOptions } from "./sysroot/stage.ts";
 
 export {
