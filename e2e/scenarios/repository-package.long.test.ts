@@ -17,6 +17,8 @@ async function gitUrl(dir: TempDir, manager: string): Promise<string> {
   // yarn does not find paths with spaces.
   const clone = dir.join(manager === "yarn" ? "clone" : "clone of keelson");
   await succeed(["git", "clone", "--quiet", ROOT, clone], dir.path);
+  // yarn needs a branch, and the checkout of a tag has none.
+  await succeed(["git", "switch", "--quiet", "--force-create", "main"], clone);
   const { stdout: input } = await runProcess("git", ["diff", "--binary", "HEAD"], { cwd: ROOT });
   expect(await runProcess("git", ["apply", "--allow-empty"], { cwd: clone, input })).toMatchObject({ code: 0 });
   const identity = ["-c", "user.name=test", "-c", "user.email=test@localhost"];
