@@ -283,6 +283,8 @@ const Plan = z.object({
   /** For a restore in place: the volumes that are deleted before the restore, and those of them that it has to back up first. */
   cleared: texts.optional(),
   saved: texts.optional(),
+  /** Those of `saved` whose service has not replayed their log since an earlier restore. */
+  unreplayed: texts.optional(),
   /** The earlier locations that get a note that the backups continue at `location`. */
   predecessors: texts.optional(),
   /** The units that stop for the operation. */

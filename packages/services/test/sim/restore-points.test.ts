@@ -371,6 +371,27 @@ describe("with a log volume", () => {
     expect(message).toContain("shop stays stopped until you run fleetctl start shop.");
   });
 
+  it("never chooses by itself what a restore in place has saved before the replay", async () => {
+    const { shop, sim, operator, now, listReplays, pass } = await startLogged();
+    await pass(2);
+    const atMs = now();
+    await pass(1);
+    await operator.call("stopProject", {}, "shop");
+    await shop.settle();
+    await shop.restore({ atMs });
+    await pass(1);
+    expect(await shop.restore({ atMs: atMs - 1, isInPlace: true })).toMatch(/^restored release 1.*repeat it$/);
+    const saved = sim.volume("shop_db").backups.at(-1);
+    expect(saved?.inconsistency).toContain("had not replayed");
+    await pass(1);
+    // The newest data is that of the log, and not the earlier backup that was waiting for it.
+    await shop.restore();
+    expect(listReplays().at(-1)?.untilMs).toBeGreaterThan(atMs + MINUTE_MS);
+    await shop.restore({ volume: "shop_db", backup: saved?.id });
+    const last = sim.disks.history.findLast(({ task }) => task.type === "restore")?.task;
+    expect(last).toMatchObject({ volumes: [{ snapshot: saved?.snapshot }] });
+  });
+
   it("replays it on the volume that the database had then", async () => {
     const { shop, sim, operator, now, listReplays, pass } = await startLogged();
     await pass(2);

@@ -9,6 +9,7 @@ import { reportsNoRoom } from "@keelson/volumes/core";
 import { choosePlace, OFF_SITE } from "./backup-plan.ts";
 import { isLogVolume } from "./log-volumes.ts";
 import { findLocation, listServers } from "./machines.ts";
+import { isAwaitingReplay } from "./replay.ts";
 import { formatName, readVolumes } from "./usage.ts";
 
 /** Turns the plan of an ordinary restore into one that saves and deletes the present data first. @throws ServiceError */
@@ -36,6 +37,7 @@ export function planInPlace(view: ServiceView, volumes: readonly VolumeRecord[],
   return {
     ...common,
     phases: [...check, "open", "wait", "stop", "backup", "verify-saved", ...replace],
+    unreplayed: saved.filter((one) => isAwaitingReplay(view, one)).map(({ id }) => id),
     serverId: place === OFF_SITE ? sourceId : place,
     isDirect: place === OFF_SITE || undefined,
     location,

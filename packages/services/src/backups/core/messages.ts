@@ -55,7 +55,8 @@ export function summarize(success: Success): { isSuccess: boolean; message: stri
     return recorded ?? { ...result.snapshots?.[volume.id], pauseMs: result.pauseMs };
   });
   const inconsistency = backups.find((backup) => backup.inconsistency !== undefined)?.inconsistency;
-  if (inconsistency !== undefined)
+  // A restore in place has already judged its backup, before it deleted anything.
+  if (inconsistency !== undefined && operation.kind !== "restore")
     return { isSuccess: false, message: `the backup ${operation.id} is inconsistent: ${inconsistency}` };
   const sizeBytes = operation.sizeBytes ?? backups.reduce((sum, backup) => sum + (backup.sizeBytes ?? 0), 0);
   return {

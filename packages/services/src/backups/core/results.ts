@@ -9,6 +9,7 @@ import { commitSwitch } from "./commit.ts";
 import { addBackup } from "./loss.ts";
 import { isPrune } from "./pruning.ts";
 import { readPhase } from "./queue.ts";
+import { UNREPLAYED } from "./replay.ts";
 import { changeSettings } from "./settings.ts";
 import { findUnchangedBackup } from "./shipping.ts";
 import { readStamp, settleStamp } from "./stamps.ts";
@@ -67,7 +68,7 @@ export const EFFECTS: Partial<Record<Phase, (success: Success) => void>> = {
     const { view, change, operation } = success;
     for (const volume of readVolumes(view, listStored(operation))) {
       const saved = volume.backups.find(({ id }) => id === operation.id);
-      if (saved === undefined || saved.inconsistency !== undefined)
+      if (saved === undefined || ![undefined, UNREPLAYED].includes(saved.inconsistency))
         throw new ServiceError(`nothing was changed, since something still writes to ${formatName(volume)}`);
     }
     commitSwitch(success, change, operation);
@@ -131,8 +132,9 @@ function recordBackup({ view, change, operation, plan, result, nowMs }: Success)
     const unchanged = findUnchangedBackup(volume, plan);
     const { serverId, location } = unchanged?.snapshot === snapshot.snapshot ? unchanged : place;
     const facts = { id, atMs, doneMs: nowMs, cause, isAfterDeploy, image, pauseMs: result.pauseMs, stamp };
+    const inconsistency = snapshot.inconsistency ?? (plan.unreplayed?.includes(volume.id) ? UNREPLAYED : undefined);
     return {
-      backups: addBackup(volume, { ...snapshot, ...facts, log: plan.log, serverId, location }),
+      backups: addBackup(volume, { ...snapshot, ...facts, inconsistency, log: plan.log, serverId, location }),
       prunedMs: volume.prunedMs ?? nowMs,
       needsRepair: plan.location === undefined || plan.isDirect ? undefined : volume.needsRepair,
       failures: { ...clear(volume, "backup"), ...(plan.isDirect && { offSite: undefined }) },

@@ -7,6 +7,7 @@ import { listMembers } from "../../../releases/core/history.ts";
 import { isWaitingForData } from "../../../replicas/core/rollout/model.ts";
 import { instancesOf, observe } from "../../../replicas/core/rollout/observe.ts";
 import { listRecoveryChoices } from "../../core/holds.ts";
+import { isConsistent } from "../../core/moments.ts";
 import { MINUTE_MS } from "../../core/policy.ts";
 import { canCancel, readPhase } from "../../core/queue.ts";
 import { findSavedRelease } from "../../core/saved.ts";
@@ -153,9 +154,10 @@ function describeWayBack(view: ServiceView, restore: ProjectRestore): string {
   const { project, canUndo, createdMs } = restore;
   const volumes = listReplaced(view, restore);
   // A restore in place has made backups instead of old copies, and the last of those is a restore point with all of them.
-  const [saved] = volumes
-    .flatMap(({ backups }) => backups.filter(({ replacedMs = 0 }) => replacedMs >= createdMs))
-    .sort((a, b) => b.atMs - a.atMs);
+  const all = volumes.flatMap(({ backups }) => backups.filter(({ replacedMs = 0 }) => replacedMs >= createdMs));
+  if (!all.every(isConsistent))
+    return ". The previous restore had not replayed its log yet; to return to its data, repeat it";
+  const [saved] = all.sort((a, b) => b.atMs - a.atMs);
   if (saved !== undefined)
     return `. To return to the previous data, run fleetctl backup restore ${project} --in-place --id ${saved.id}`;
   const hasCopies = canUndo && volumes.every(({ oldCopies }) => oldCopies.length > 0);
