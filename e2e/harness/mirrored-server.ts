@@ -108,7 +108,9 @@ export class MirroredServer implements AsyncDisposable {
       "Environment=POSTGRES_PASSWORD=secret PGPASSWORD=secret",
       "Volume=rows:/var/lib/postgresql/data",
     ];
-    await writeFile(site.work.join("db.container"), `[Container]\n${container.join("\n")}\n`);
+    // On a slow host, the emulated machine needs more than the default five minutes to pull and unpack the image.
+    const service = "[Service]\nTimeoutStartSec=20min\n";
+    await writeFile(site.work.join("db.container"), `[Container]\n${container.join("\n")}\n${service}`);
     if (this.#options.name === "m2") await site.eventually("fleetctl list-machines | grep -qw m2; fleetctl cordon m1");
     await site.sh("fleetctl --request-timeout 120 deploy --no-resolve-image db.container");
     // The server that initializes the database does not listen on TCP.
