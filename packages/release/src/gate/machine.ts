@@ -22,14 +22,14 @@ ExecStart=/usr/lib/keelson/node -e "http.createServer((_, response) => response.
 [X-Fleet]
 Port=auto/http`;
 
-/** Deploys the service, asks dnsmasq for its address, and calls it through HAProxy. */
+/** Deploys the service, asks dnsmasq for its address, and calls it through HAProxy. Under emulation, fleetd can take long to answer. */
 export const CALL_SERVICE = `set -e; cd /run; cat >gate.service <<'END'
 ${SERVICE}
 END
-fleetctl deploy gate.service
+fleetctl --request-timeout 120 deploy gate.service
 address=$(/usr/lib/keelson/node -e 'dns.setServers([process.argv[1]]); dns.promises.resolve4("gate").then(([first]) => console.log(first))' "$(cat /run/fleet/dns/nameserver)")
 answer=$(curl -fsS --retry 20 --retry-delay 3 --retry-all-errors "http://$address/")
-fleetctl destroy gate
+fleetctl --request-timeout 120 destroy gate
 echo "$answer"`;
 
 /** What must work on the candidate. A script passes if its output ends with `served`. */
