@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { COMPOSE_GUIDE_FILES } from "../harness/guide-files.ts";
 import { whyNot } from "../harness/kinds.ts";
+import { LoadProbe } from "../harness/load-probe.ts";
 import { blockWith } from "../harness/manual.ts";
 import type { MtlsSite } from "../harness/mtls-site.ts";
 import { webImage, whyNoRegistry } from "../harness/registry.ts";
@@ -107,5 +108,21 @@ describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout:
     expect(await site.sh("fleetctl list-services")).not.toContain("taken");
     await site.on("m1", `systemctl stop ${scope}`);
     await site.sh(deploy);
+  });
+
+  it.for([
+    ["a published port becomes a host", 80, "ports: [80:8080]", "x-fleet: {Port: 8080/http, Host: shop.example.com}"],
+    ["a published port becomes HTTP", 8001, "ports: [8001:8080]", "ports: [8001:8080], x-fleet: {Port: 8080/http}"],
+  ] as const)("loses no request when %s", async ([, port, before, after]) => {
+    const deploy = async (keys: string) => {
+      const web = `{image: registry.example/web:1, stop_signal: SIGKILL, ${keys}}`;
+      await cluster.write({ "site.yaml": `services: {web: ${web}}` });
+      await site.sh(`fleetctl deploy -p site${port} site.yaml`);
+    };
+    await deploy(before);
+    const probe = await LoadProbe.onHost(parts, site.timeline);
+    const urls = [`http://${cluster.containers.addressOf("m1")}:${port}`];
+    const { failures } = await probe.during({ urls, rate: 20, isStatic: true }, () => deploy(after));
+    expect(failures).toEqual([]);
   });
 });

@@ -53,6 +53,8 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
     const address = await cluster.field("--selector=app=web", "{.items[0].status.podIP}");
     const other = await cluster.field("--selector=app=web", "{.items[1].metadata.name}");
     expect(await inside(other, `wget -qO- http://${address}:8080/`)).toBe("hello from a pod");
+    // The last test counts the restarts of these pods, and kubelet repeats a start that the kill interrupts.
+    await cluster.wait("echo hooks confined");
     await cluster.kubectl("set env deployment/web VERSION=2");
     await killCrid();
     await cluster.kubectl("rollout status deployment/web");

@@ -353,11 +353,13 @@ export class Replicas implements Hooks {
     const { host, manager, proxy, clock, sync } = this.#options;
     const { service = "", index = 0 } = parseReplicaUnit(name) ?? {};
     await sync();
-    const { slots = [], holdUntilMs } = host.state.table?.services.find((one) => one.name === service) ?? {};
+    const proxied = host.state.table?.services.find((one) => one.name === service);
+    const { slots = [], holdUntilMs } = proxied ?? {};
     const isHeld = holdUntilMs !== undefined;
     // The TCP clients of the last replica have nowhere else to go.
     const hasOthers = slots.some(({ peer }) => peer !== undefined);
-    const routes = routesOf(runtime).flatMap(({ id }) => (hasOthers || isHttp(id) ? id : []));
+    // During a deploy, a replica can also serve the routes of the other revision.
+    const routes = (proxied?.routes ?? routesOf(runtime)).flatMap(({ id }) => (hasOthers || isHttp(id) ? id : []));
     // A user who allows more time than the whole hold prefers the open requests to the new ones.
     const isShortened = isHeld && runtime.drainMs <= HOLD_MS;
     const endMs = clock.monotonicMs() + (isShortened ? Math.min(runtime.drainMs, HELD_DRAIN_MS) : runtime.drainMs);

@@ -43,6 +43,22 @@ it("routes to a local replica only while it is ready, except by its own name", (
   expect(starting).toEqual({ direct: { machine: "192.0.2.1", container: "172.16.64.2" } });
 });
 
+const [TCP, HTTP] = [[{ port: 3000, isHttp: false }], [{ port: 3000, isHttp: true }]];
+
+it.for([
+  { change: "a TCP port to HTTP", before: TCP, after: HTTP, served: { t0: 3000, h0: 3000 } },
+  { change: "an HTTP port to TCP", before: HTTP, after: TCP, served: { t0: 3000, h0: 3000 } },
+  { change: "an undeclared port to HTTP", before: [], openPorts: [3000], after: HTTP, served: { h0: 3000 } },
+  { change: "a closed port to HTTP", before: [], openPorts: [25], after: HTTP, served: {} },
+  { change: "the number of a port", before: HTTP, after: [{ port: 80, isHttp: true }], served: { h0: 3000 } },
+])("lets the old replica serve what it can while a deploy changes $change", ({ before, after, openPorts, served }) => {
+  const old = propose({}, { network: "bridge", healthPath: undefined, ports: before });
+  const cluster = new TestCluster().put("holder", "m1", { recipient: makeRecipient("m1") }).run(old, "m1");
+  cluster.deploy(propose({ version: 2 }, { ...old.runtime, ports: after }));
+  const replica = { runtime: old.runtime, address: "172.16.64.2", isReady: true, openPorts };
+  expect(build(cluster, undefined, replica).services[0]?.slots[1]?.local?.ports).toEqual({ ...served, all: 0 });
+});
+
 it.each<[string, string | undefined, (cluster: TestCluster) => TestCluster]>([
   ["its machine's lease expires", "192.0.2.2", (cluster) => cluster.loseMachine("m2")],
   [

@@ -94,8 +94,7 @@ export function tableOf(view: ServiceView, local: LocalState, cache = new TableC
 
 /** Follows the replicas of a service whose names and ports stay as they were. */
 function refreshSlots(view: ServiceView, service: ProxiedService, local: LocalState): ProxiedService {
-  const hasOwnName = service.routes.some(({ id }) => id === "all");
-  const slots = service.slots.map((slot, i) => slotOf(view, replicaUnit(service.name, i), local, slot, hasOwnName));
+  const slots = service.slots.map((slot, i) => slotOf(view, replicaUnit(service.name, i), local, slot, service.routes));
   return { ...service, slots, holdUntilMs: undefined, openPorts: undefined, shortcut: undefined, udpRoutes: undefined };
 }
 
@@ -148,7 +147,7 @@ function serviceOf(
     ([id, same]): Route => ({ id, ports: [...new Set(same.map(({ exposed }) => exposed))] }),
   );
   const rank = ({ id }: Route) => (id === "all" ? "z" : id);
-  const slots = units.map((unit, i) => slotOf(view, unit, local, previous?.slots[i], byId.has("all")));
+  const slots = units.map((unit, i) => slotOf(view, unit, local, previous?.slots[i], routes));
   const holdUntilMs = findHoldDeadline(view, record, local, slots, previous);
   return {
     name,
@@ -181,8 +180,9 @@ function slotOf(
   name: UnitName,
   local: LocalState,
   previous: Slot | undefined,
-  hasOwnName: boolean,
+  routes: readonly Route[],
 ): Slot {
+  const hasOwnName = routes.some(({ id }) => id === "all");
   const here = local.replicas.get(name);
   const target = view.fleet.unit(name)?.target;
   const machine = target === undefined ? undefined : (addressOf(view, target) ?? previous?.direct?.machine);
@@ -192,14 +192,29 @@ function slotOf(
       : undefined;
   const route = (ready: Pick<Slot, "peer" | "local">): Slot =>
     isEjected(view, name) ? { fallback: ready, direct } : { ...ready, direct };
-  if (here !== undefined && (here.isReady || isNeededEarly(view, name))) return route(routeLocally(here, local));
+  if (here !== undefined && (here.isReady || isNeededEarly(view, name)))
+    return route(routeLocally(here, local, routes));
   const peer = remotePeer(view, name, local.machineId, previous?.peer);
   if (peer !== undefined) return route({ peer });
-  return { direct, fallback: findFallback(view, name, local, previous?.peer ?? previous?.fallback?.peer) };
+  return { direct, fallback: findFallback(view, name, local, previous?.peer ?? previous?.fallback?.peer, routes) };
 }
 
-function routeLocally(here: LocalReplica, local: LocalState): Pick<Slot, "peer" | "local"> {
-  const ports = Object.fromEntries(routesOf(here.runtime, here.autoPort).map(({ id, port }) => [id, port]));
+/**
+ * Returns the port of a replica for each route that it can serve. A deploy can give a port another route, for example when `Port=3000` becomes
+ * `Port=3000/http`. Callers then switch at once, so the replicas of the other revision must serve that route too, if they have its port.
+ */
+function mapPorts({ runtime, autoPort, openPorts = [] }: LocalReplica, routes: readonly Route[]) {
+  const own = routesOf(runtime, autoPort);
+  const borrowed = routes.flatMap(({ id, ports }) => {
+    const declared = own.find(({ exposed }) => ports.includes(exposed));
+    const port = declared?.port ?? ports.find((one) => openPorts.includes(one));
+    return port === undefined ? [] : { id, port };
+  });
+  return Object.fromEntries([...borrowed, ...own].map(({ id, port }) => [id, port]));
+}
+
+function routeLocally(here: LocalReplica, local: LocalState, routes: readonly Route[]): Pick<Slot, "peer" | "local"> {
+  const ports = mapPorts(here, routes);
   const peer =
     local.peerPort === undefined
       ? undefined
@@ -208,10 +223,16 @@ function routeLocally(here: LocalReplica, local: LocalState): Pick<Slot, "peer" 
 }
 
 /** Returns the way to a replica that is not ready, if it can fail open. As in {@link remotePeer}, a missing state removes nothing. */
-function findFallback(view: ServiceView, name: UnitName, local: LocalState, previous: Slot["peer"]): Slot["fallback"] {
+function findFallback(
+  view: ServiceView,
+  name: UnitName,
+  local: LocalState,
+  previous: Slot["peer"],
+  routes: readonly Route[],
+): Slot["fallback"] {
   const [here, unit, states] = [local.replicas.get(name), view.fleet.unit(name), view.fleet.states(name)];
   if (!failsOpen(view.listedService(parseReplicaUnit(name)?.service ?? ""))) return undefined;
-  if (here?.isFallback === true) return routeLocally(here, local);
+  if (here?.isFallback === true) return routeLocally(here, local, routes);
   if (unit === undefined) return undefined;
   for (const machineId of [unit.target, ...(unit.displacedFrom ?? []), previous?.machineId]) {
     if (machineId === undefined || machineId === local.machineId) continue;
