@@ -90,7 +90,7 @@ export async function ingress(context: Context, flags: IngressFlags): Promise<nu
     `trusted load balancers: ${found.trusted.join(", ") || "none"}`,
     ...(found.proxyProtocol?.length ? [`PROXY protocol from: ${found.proxyProtocol.join(", ")}`] : []),
     ...(found.floatingAddress === undefined ? [] : [`floating address: ${found.floatingAddress}`]),
-    ...(found.hasAccessLog === true ? ["access log: on (see: journalctl -u fleet-proxy)"] : []),
+    ...(found.hasAccessLog === true ? ["access log: on (see: osctl logs fleet-proxy --grep access:)"] : []),
     `ACME: ${found.acme ?? "off"}${found.acmeProfile === undefined ? "" : `, profile ${found.acmeProfile}`}`,
     ...found.certificates.map(describeCertificate),
   ];
