@@ -43,7 +43,9 @@ const UPDATES = "update apps/updated/ boot ostree";
 
 const LONG: readonly Part[] = [
   testing(`${SERVICES} proxy etcd raft coordination`, { chaos: 16 }),
-  testing(`${SERVICES} proxy deploy`, { "services-month": 11, "real-clients": 2, shortcuts: 2 }),
+  // Its probe sends 200 requests a second, however slow the host is. Next to another part, the proxies may get too little CPU time for that.
+  testing(`${SERVICES} proxy deploy`, { "services-month": 11 }, ALONE),
+  testing(`${SERVICES} proxy deploy`, { "real-clients": 2, shortcuts: 2 }),
   testing("compose deploy apps/fleetctl/ quadlet pods", {
     "from-source": 5,
     "services-data": 8,
