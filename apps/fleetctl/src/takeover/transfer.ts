@@ -131,7 +131,8 @@ export class Transfer {
   }
 
   #destinationOf(copy: Copy) {
-    return { path: this.#incomingOf(copy), remote: this.#target.remote };
+    // A copy that outlived a killed fleetctl would still be writing when the command is repeated.
+    return { path: this.#incomingOf(copy), remote: this.#target.remote, endsWithCaller: true };
   }
 
   #incomingOf(copy: Copy): string {

@@ -22,6 +22,8 @@ const TUNNEL_FLAGS = [
   "--compress-choice=zstd",
   "--compress-level=1",
 ];
+/** The kernel sends this rsync a signal when its parent has ended. */
+const GUARDED_RSYNC = ["setpriv", "--pdeathsig", "TERM", "rsync"] as const;
 /** Exit codes for files that have changed or vanished while they were read. */
 const PARTIAL = [23, 24];
 
@@ -32,6 +34,8 @@ export interface Destination {
   readonly tunnel?: (stream: Duplex, signal: AbortSignal) => Promise<void>;
   /** Set if the path is on another computer that is reached over SSH. */
   readonly remote?: Remote | undefined;
+  /** Ends rsync if this process is killed. A program needs this unless it runs in a systemd unit, where systemd ends all of its processes. */
+  readonly endsWithCaller?: boolean;
   readonly onBytes?: (doneBytes: number) => void;
 }
 
@@ -96,7 +100,8 @@ async function runRsync(
   const excluded = view.excluded.map((path) => `--exclude=/${escapePattern(path)}/*`);
   const paths = [view, to].map(({ remote, path }) => `${remote ? "remote:" : ""}${path}${view.isFile ? "" : "/"}`);
   const route = to.tunnel ? TUNNEL_FLAGS : ((view.remote ?? to.remote)?.rsyncFlags ?? []);
-  const child = spawn("rsync", [...FLAGS, ...route, ...flags, ...excluded, ...paths], {
+  const [program, ...start] = to.endsWithCaller ? GUARDED_RSYNC : (["rsync"] as const);
+  const child = spawn(program, [...start, ...FLAGS, ...route, ...flags, ...excluded, ...paths], {
     stdio: ["pipe", "pipe", "pipe", to.tunnel ? "pipe" : "ignore"],
     detached: true,
   });
