@@ -1,12 +1,13 @@
 // The copy of a takeover, with the real rsync.
+import { spawnSync } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { readOptional } from "@keelson/host/optional";
 import { eventually, startProcess, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 
-const isSupported = process.platform === "linux";
-if (!isSupported) process.stdout.write("skipped: the copy of a takeover: it needs Linux\n");
+const isSupported = process.platform === "linux" && spawnSync("rsync", ["--version"]).status === 0;
+if (!isSupported) process.stdout.write("skipped: the copy of a takeover: it needs rsync on Linux\n");
 
 const findSource = (name: string) => new URL(`../src/takeover/${name}`, import.meta.url).href;
 
@@ -34,7 +35,7 @@ it.skipIf(!isSupported)(
     await writeFile(join(directory.path, "copy.mjs"), PROGRAM);
     await using program = startProcess(process.execPath, ["copy.mjs"], { cwd: directory.path });
     const readPid = async () => Number(await readOptional(join(directory.path, "rsync.pid")));
-    await eventually(async () => expect(await readPid(), program.output()).toBeGreaterThan(0), { timeoutMs: 60_000 });
+    await eventually(async () => expect(await readPid()).toBeGreaterThan(0), { timeoutMs: 60_000 });
     const pid = await readPid();
     expect(await isRunning(pid)).toBe(true);
 
