@@ -43,8 +43,9 @@ const UPDATES = "update apps/updated/ boot ostree";
 
 const LONG: readonly Part[] = [
   testing(`${SERVICES} proxy etcd raft coordination`, { chaos: 16 }),
-  // Its probe sends 200 requests a second, however slow the host is. Next to another part, the proxies may get too little CPU time for that.
+  // These two send requests at a high, fixed rate, however slow the host is. Next to another part, they may get too little CPU time for that.
   testing(`${SERVICES} proxy deploy`, { "services-month": 11 }, ALONE),
+  testing("volumes services", { volumes: 8 }, ALONE),
   testing(`${SERVICES} proxy deploy`, { "real-clients": 2, shortcuts: 2 }),
   testing("compose deploy apps/fleetctl/ quadlet pods", {
     "from-source": 5,
@@ -56,7 +57,7 @@ const LONG: readonly Part[] = [
   testing("compose deploy proxy", { "traefik-labels": 2 }),
   testing(`${SERVICES} apps/fleetctl/ proxy`, { "services-keys": 7, "services-operations": 5 }),
   testing(`${SERVICES} admin-server console`, { conditions: 20, "false-alarms": 6, notifications: 3 }),
-  testing("volumes services", { volumes: 8, "volume-copies": 2, restic: 11 }),
+  testing("volumes services", { "volume-copies": 2, restic: 11 }),
   testing("packages/services/src/backups/", { "backup-year": 3, "earlier-backups": 4 }),
   testing("volumes services", { database: 4 }, ALONE),
   testing("volumes services examples/patroni/", { patroni: 7 }),
