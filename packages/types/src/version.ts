@@ -1,2 +1,2 @@
 /** The version of Keelson. `npm version` copies it from package.json of the repository. */
-export const VERSION = "0.6.0";
+export const VERSION = "0.7.0";
