@@ -28,7 +28,7 @@ const TABLE = {
   conditions: { files: e2e("conditions.long") },
   confinement: { files: e2e("confinement.long") },
   "confinement-debian": { files: e2e("confinement-debian.long") },
-  contract: { files: [...e2e("qemu.long"), "packages/cluster/test/qemu-contract.long.test.ts"] },
+  contract: { files: ["packages/cluster/test/qemu-contract.long.test.ts"] },
   database: { files: e2e("database.long") },
   "debian-cluster": { files: e2e("installed-containers.long", "debian-cluster.long") },
   "debian-install": { files: e2e("install.long") },
@@ -36,8 +36,6 @@ const TABLE = {
   "disaster-drill": { files: e2e("disaster-drill.long") },
   distribution: { files: e2e("distribution.long", "manual-site.long") },
   "docker-differences": { files: e2e("docker-differences.slow", "worker-files.long") },
-  "drain-fleet": { files: e2e("drain-vms.long"), only: "fleet:" },
-  "drain-kubernetes": { files: e2e("drain-vms.long"), only: "Kubernetes:" },
   // The last release without certificates for machines.
   earlier: { files: e2e("earlier-image.long", "mtls-adoption.slow"), env: { KEELSON_EARLIER: "7635437b" } },
   "earlier-backups": { files: e2e("earlier-backups.long") },
@@ -51,7 +49,6 @@ const TABLE = {
     env: { KEELSON_FAULTS: "20", KEELSON_INTEROP: "full", KEELSON_SCALE: "full" },
   },
   "false-alarms": { files: e2e("false-alarms.long") },
-  "floating-address": { files: e2e("floating-address.long") },
   "full-disk": { files: e2e("full-disk.long") },
   "from-source": { files: e2e("from-source.long") },
   image: {
@@ -76,12 +73,11 @@ const TABLE = {
   "mtls-slips": { files: e2e("mtls-slips.long") },
   "mtls-timelines": { files: e2e("mtls-timelines.long") },
   "mtls-vms": { files: e2e("mtls-vms.long") },
-  names: { files: e2e("named-cluster.slow") },
   notifications: { files: e2e("notifications.long") },
   "npm-packages": { files: e2e("packages.long", "repository-package.long", "api-pages.long") },
   "one-vm": {
     files: [
-      ...e2e("pods.long"),
+      ...e2e("pods.long", "machines-page.slow"),
       "packages/cluster/test/qemu.long.test.ts",
       "packages/image-builder/test/loaders.long.test.ts",
     ],
@@ -103,7 +99,6 @@ const TABLE = {
   restic: {
     files: ["packages/volumes/test/restic/tasks.long.test.ts", "packages/volumes/test/restic/log.long.test.ts"],
   },
-  "rollback-all": { files: e2e("update-rollback.long") },
   // Each bad release is tried once. With BIOS, the group release-gate has a kernel that panics, and then a good update.
   "rollback-bios": {
     files: e2e("update-rollback.long"),
@@ -115,8 +110,7 @@ const TABLE = {
     env: { KEELSON_E2E_FIRMWARE: "uefi" },
     only: allBut(`${ROLLBACK_BIOS}|kernel panics`),
   },
-  servers: { files: e2e("servers.long"), only: "BIOS and UEFI" },
-  "servers-pxe": { files: e2e("servers.long"), only: "PXE and Secure Boot" },
+  "servers-pxe": { files: e2e("servers.long") },
   "services-compose": { files: e2e("services-compose.long") },
   "services-data": { files: e2e("services-data.long") },
   "services-keys": { files: e2e("services-keys.long") },
@@ -124,6 +118,7 @@ const TABLE = {
   "services-operations": { files: e2e("services-operations.long") },
   "services-rolling-upgrade": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "84b5c568" } },
   "services-rolling-upgrade-0.5": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "d5316283" } },
+  "services-rolling-upgrade-0.6": { files: e2e("services-rolling-upgrade.long"), env: { KEELSON_EARLIER: "6aa2e497" } },
   "services-update": { files: e2e("services-update.long") },
   "services-vms": { files: e2e("services-vms.long") },
   shortcuts: { files: e2e("shortcuts.long") },
@@ -134,12 +129,10 @@ const TABLE = {
   "takeover-more": { files: e2e("takeover.long"), only: allBut(TAKEOVER_MAIN) },
   "traefik-labels": { files: e2e("traefik-labels.long") },
   tutorial: { files: e2e("tutorial.long") },
-  update: { files: e2e("update-story.long", "machines-page.slow") },
   "volume-copies": {
     files: ["apps/fleetd/test/volumes/copies.long.test.ts", "apps/fleetd/test/volumes/host.slow.test.ts"],
   },
   volumes: { files: e2e("volumes.long") },
-  "volumes-vms": { files: e2e("volumes-vms.long") },
 } satisfies Record<string, Group>;
 
 export type GroupName = keyof typeof TABLE;
@@ -148,12 +141,20 @@ export const GROUPS: Readonly<Record<GroupName, Group>> = TABLE;
 /** Names of former groups, with the tests that have replaced them. */
 const FORMER: Readonly<Record<string, Group>> = {
   "debian-packages": { files: e2e("install.long", "installed-containers.long", "debian-cluster.long") },
+  "drain-fleet": GROUPS["services-vms"],
+  "drain-kubernetes": { files: ["apps/crid/test/kubelet.slow.test.ts"] },
+  "floating-address": GROUPS.tutorial,
   "installer-2": GROUPS.installer,
   "installer-3": GROUPS.installer,
   "installer-4": GROUPS.installer,
   "installer-short": GROUPS.installer,
+  names: { files: e2e("named-cluster.slow") },
   packages: { files: e2e("install.long", "installed-containers.long", "packages.long", "repository-package.long") },
   "power-cuts": { files: e2e("etcd-power-cut.long", "first-boot-power-cut.long", "update-power-cut.long") },
+  "rollback-all": { files: e2e("update-rollback.long") },
+  servers: GROUPS["servers-pxe"],
+  update: GROUPS["services-vms"],
+  "volumes-vms": GROUPS.database,
 };
 
 /** Returns the group that has this name, or once had it. */
@@ -172,8 +173,6 @@ export const MAY_SKIP: readonly string[] = [
   "apps/keelson/test/programs.slow.test.ts",
   // A host may keep the memory controller in cgroup v1.
   "packages/pods/test/pods.slow.test.ts",
-  // Its test of one machine is not for the three of its group.
-  "e2e/scenarios/named-cluster.slow.test.ts",
   // flanneld is in no package; KEELSON_FLANNEL names it.
   "e2e/scenarios/kubernetes-services.long.test.ts",
   // Published files of others, which KEELSON_QUADLET_FILES names.

@@ -14,9 +14,6 @@ import { UpdateServerProcess } from "./update-server.ts";
 /** Time for one machine to do something on an emulated CPU that it shares with others. */
 export const PATIENCE_MS = 300_000;
 
-/** Nobody has a key for this machine. */
-export const KEYLESS = "m3";
-
 /** Machines that only know names: those of the registry, the update server and the etcd members. Each has a user `core` of its own. */
 export class NamedCluster extends ClusterFixture<QemuMachine> {
   readonly lan: Lan;
@@ -137,7 +134,12 @@ passwd:
   users:
     - name: core
       uid: 500
-${name === KEYLESS ? "" : `      ssh_authorized_keys:\n        - ${key}\n    - name: root\n      ssh_authorized_keys:\n        - ${key}\n`}storage:
+      ssh_authorized_keys:
+        - ${key}
+    - name: root
+      ssh_authorized_keys:
+        - ${key}
+storage:
   files:
 ${files.join("")}    - path: /home/core/note
       user: { name: core }

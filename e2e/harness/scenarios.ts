@@ -4,11 +4,11 @@ import { TestCluster } from "./cluster.ts";
 import { type Kind, whyNot } from "./kinds.ts";
 import { markedUnit, quietUnit, readMarks } from "./units.ts";
 
-/** Interval between the marks of a unit. Each mark starts two processes, which is slow under emulation. */
-const TICK_S: Record<Kind, number> = { process: 1, container: 1, qemu: 5 };
+/** Interval between the marks of a unit. */
+const TICK_S = 1;
 
-/** Registers the scenarios that every kind of machine must pass. */
-export function clusterScenarios(kind: Kind): void {
+/** Registers the scenarios that machines must pass both as processes and as containers. */
+export function clusterScenarios(kind: Exclude<Kind, "qemu">): void {
   const reason = whyNot(kind);
   if (reason !== undefined) process.stdout.write(`skipped: machines of kind ${kind}: ${reason}\n`);
 
@@ -86,10 +86,9 @@ export function clusterScenarios(kind: Kind): void {
     });
 
     it("a restart of fleetd restarts no unit", async () => {
-      await cluster.fleetctl(["start", await cluster.unitFile("steady.service", markedUnit(TICK_S[kind]))]);
+      await cluster.fleetctl(["start", await cluster.unitFile("steady.service", markedUnit(TICK_S))]);
       const home = cluster.machine(await homeOf("steady.service"));
-      // After a SIGKILL, fleetd must restart before its lease ends. Under emulation it takes longer, so its units would move.
-      if (kind !== "qemu") await home.killService("fleetd");
+      await home.killService("fleetd");
       await home.stopService("fleetd");
       await home.startService("fleetd");
       await cluster.waitForMachines(["m1", "m2", "m3"]);
@@ -135,7 +134,7 @@ export function clusterScenarios(kind: Kind): void {
       const [, second, third] = cluster.machines;
       if (second === undefined || third === undefined) throw new Error("three machines were asked for");
       const lost = [second, third];
-      await cluster.fleetctl(["start", await cluster.unitFile("lasting.service", markedUnit(TICK_S[kind]))]);
+      await cluster.fleetctl(["start", await cluster.unitFile("lasting.service", markedUnit(TICK_S))]);
       const home = await homeOf("lasting.service");
       await Promise.all(lost.map((machine) => machine.stopService("etcd")));
       const endMs = performance.now() + 30_000;

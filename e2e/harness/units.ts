@@ -25,28 +25,3 @@ export function readMarks(lines: readonly string[]): { starts: number; stops: nu
     stops: lines.filter((line) => /\bstopping$/.test(line)).length,
   };
 }
-
-/** Returns a unit that runs a container in the network of the machine. */
-export function containerUnit(image: string, fleet: readonly string[] = []): string {
-  return `[Unit]
-Description=A container of ${image}
-
-[Service]
-ExecStart=/usr/bin/rkt run --net=host --insecure-options=http ${image} --memory=64Mi
-Restart=on-failure
-RestartSec=5
-TimeoutStartSec=180
-${fleet.length > 0 ? `\n[X-Fleet]\n${fleet.join("\n")}\n` : ""}`;
-}
-
-/** Returns a unit that writes to a file below /var with fsync, as a database does. */
-export function databaseUnit(): string {
-  return `[Unit]
-Description=Appends and syncs
-
-[Service]
-StateDirectory=database
-ExecStart=/bin/sh -c 'while :; do date +%%s >>/var/lib/database/log && sync /var/lib/database/log; sleep 5; done'
-Restart=on-failure
-`;
-}

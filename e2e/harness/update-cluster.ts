@@ -15,17 +15,12 @@ import { Releases } from "./releases.ts";
 import type { Timeline } from "./timeline.ts";
 import { UpdateServerProcess } from "./update-server.ts";
 
-/** Port of the web container on each machine. */
-export const WEB_PORT = 8080;
-
 export interface UpdateClusterOptions {
   readonly machines: number;
   readonly firmware?: QemuProviderOptions["firmware"];
   readonly disk?: QemuProviderOptions["disk"];
   readonly recordDisk?: boolean;
   readonly random?: () => number;
-  /** Further ports of the host's loopback that machines can reach, by name. */
-  readonly services?: Readonly<Record<string, number>>;
   readonly timeline: Timeline;
   /** Further settings of `updated` (see `updated --help`). */
   readonly settings?: Readonly<Record<string, string>>;
@@ -72,7 +67,7 @@ export class UpdateCluster implements AsyncDisposable {
     const first = await releases.publishWithImage("1.0.0");
     timeline.add("harness", `published 1.0.0 (${first.seconds.toFixed(1)} s)`);
     const server = parts.use(await UpdateServerProcess.start(releases.root));
-    const services = { updates: server.port, ...options.services };
+    const services = { updates: server.port };
     const acceleration = await probeAcceleration("qemu-system-x86_64", join(first.image, "vmlinuz"));
     const config = followUpdates({
       server: serviceAddress(services, "updates"),
@@ -89,7 +84,6 @@ export class UpdateCluster implements AsyncDisposable {
         ...(options.random === undefined ? {} : { random: options.random }),
         config,
         services,
-        ports: [WEB_PORT],
         onEvent: ({ machine, what, detail }) =>
           timeline.add(machine, detail === undefined ? what : `${what}: ${detail}`),
       }),

@@ -9,13 +9,10 @@ import { ROOT } from "../harness/tools.ts";
 /** Commands of README.md and docs/ that are not run here, and why. documented-commands.slow.test.ts checks their usage. */
 const LEFT_OUT: readonly (readonly [command: RegExp, reason: string])[] = [
   [/^npm start$/, "runs during the whole test"],
-  [
-    /^npm start -- --|cluster up --(container|vm)/,
-    "boots the image: container.slow.test.ts, qemu.long.test.ts and update-story.long.test.ts",
-  ],
+  [/^npm start -- --|cluster up --(container|vm)/, "boots the image: container.slow.test.ts and vms.long.test.ts"],
   [/cluster up/, "starts the same cluster as npm start"],
-  [/^(\S+=\S+ )*npm (test|run (check|test:|verify))/, "runs this test"],
-  [/^npm run coverage/, ".ci/run runs it"],
+  [/^(sudo )?(\S+=\S+ )*npm (test|run (check|test:|verify))/, "runs this test"],
+  [/^npm run coverage/, "npm run verify runs it"],
   [/^npm run setup/, "installs packages on the host"],
   [/^(\S+=\S+ )*npm run (-s )?(bench|sim)/, "runs for minutes, or until a seed fails"],
   [/^npm (run pack|install)/, "packages.long.test.ts packs and installs the libraries"],
@@ -24,10 +21,7 @@ const LEFT_OUT: readonly (readonly [command: RegExp, reason: string])[] = [
   [/^npx/, "repository-package.long.test.ts installs the repository into a project"],
   [/^npm run release/, "distribution.long.test.ts makes and installs releases"],
   [/^npm run dist/, "install.long.test.ts makes and installs the packages"],
-  [
-    /keelson (-- )?release|osctl|^locksmithctl|^update/,
-    "needs machines that update themselves: update-story.long.test.ts",
-  ],
+  [/keelson (-- )?release|osctl|^locksmithctl|^update/, "needs machines that update themselves: vms.long.test.ts"],
   [
     /^(\S+=\S+ )*fleetctl/,
     "needs machines from the image: the tests of apps/fleetctl and the e2e scenarios run these commands",

@@ -15,19 +15,13 @@ if (reason !== undefined) process.stdout.write(`skipped: installations on server
 
 interface Hardware {
   readonly firmware: ServerOptions["firmware"];
-  readonly medium: "disc" | "usb" | "pxe";
+  readonly medium: "usb" | "pxe";
   readonly bus: Drive["bus"];
 }
 
-const CLUSTERS: Readonly<Record<string, Readonly<Record<string, Hardware>>>> = {
-  "BIOS and UEFI": {
-    m1: { firmware: "bios", medium: "usb", bus: "sata" },
-    m2: { firmware: "uefi", medium: "disc", bus: "nvme" },
-  },
-  "PXE and Secure Boot": {
-    m1: { firmware: "bios", medium: "pxe", bus: "nvme" },
-    m2: { firmware: "secure-boot", medium: "usb", bus: "sata" },
-  },
+const HARDWARE: Readonly<Record<string, Hardware>> = {
+  m1: { firmware: "bios", medium: "pxe", bus: "nvme" },
+  m2: { firmware: "secure-boot", medium: "usb", bus: "sata" },
 };
 
 const GRUB = "/efi/EFI/BOOT/grubx64.efi";
@@ -35,10 +29,10 @@ const GRUB = "/efi/EFI/BOOT/grubx64.efi";
 const AGE_GRUB = `printf old | dd of=${GRUB} bs=1 seek=$(($(od -An -tu4 -j60 -N4 ${GRUB}) + 88)) conv=notrunc,fsync`;
 
 /** Lets each machine boot with an empty disk, that of another Linux, and a medium that is never removed. */
-function useHardware({ vms, site, image }: UpdatingSite, cluster: Readonly<Record<string, Hardware>>): void {
+function useHardware({ vms, site, image }: UpdatingSite): void {
   vms.make = async (options) => {
     const { name, directory } = options;
-    const { firmware, medium, bus } = cluster[name] as Hardware;
+    const { firmware, medium, bus } = HARDWARE[name] as Hardware;
     const [other, own] = [join(directory, "other.raw"), join(directory, "disk.raw")];
     await makeOtherDisk(other);
     await site.sh(`truncate -s 6G ${own}; sha256sum ${other} >>others.sha256`);
@@ -56,10 +50,10 @@ function useHardware({ vms, site, image }: UpdatingSite, cluster: Readonly<Recor
   };
 }
 
-it.skipIf(reason !== undefined).each(Object.entries(CLUSTERS))(
-  "%s: install, join, serve, update and roll back",
+it.skipIf(reason !== undefined)(
+  "with PXE and Secure Boot: install, join, serve, update and roll back",
   { timeout: 4 * STEP_MS },
-  async (_, cluster) => {
+  async () => {
     await using parts = new AsyncDisposableStack();
     const pxe = await freePort();
     const machines = parts.use(await UpdatingSite.create({ flavor: "metal" }, { pxe }));
@@ -67,13 +61,13 @@ it.skipIf(reason !== undefined).each(Object.entries(CLUSTERS))(
     const poll = (name: string, script: string) =>
       expect.poll(() => site.on(name, script), { interval: 10_000, timeout: STEP_MS });
     parts.defer(() => site.keepEvidence("servers"));
-    machines.names = Object.keys(cluster);
+    machines.names = Object.keys(HARDWARE);
     await machines.describe(
       "mkdir m1.pxe; osctl cluster create prod --machines 2 --servers 1 --addresses 192.168.122.11,192.168.122.12",
       () => "",
     );
     parts.use(startProcess("busybox", ["httpd", "-f", "-p", `127.0.0.1:${pxe}`, "-h", site.work.join("m1.pxe")]));
-    useHardware(machines, cluster);
+    useHardware(machines);
     await machines.boot();
     site.timeline.add("harness", "the live systems are up");
     for (const name of machines.names) await poll(name, "test ! -e /run/keelson/live && hostname").toBe(`${name}\n`);
@@ -83,9 +77,7 @@ it.skipIf(reason !== undefined).each(Object.entries(CLUSTERS))(
 
     await poll("m1", "cat /sys/class/watchdog/watchdog0/state").toBe("active\n");
     expect.soft(await site.on("m2", "efibootmgr")).toMatch(/\* Keelson OS/);
-    expect
-      .soft(await site.on("m2", "dmesg"))
-      .toContain(`Secure boot ${cluster["m2"]?.firmware === "uefi" ? "disabled" : "enabled"}`);
+    expect.soft(await site.on("m2", "dmesg")).toContain("Secure boot enabled");
     await site.on("m2", AGE_GRUB);
     await machines.publish("2.0.0");
     await machines.follow("runs 2.0.0", (status) => status === "2.0.0 idle", STEP_MS);

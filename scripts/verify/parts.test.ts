@@ -44,9 +44,24 @@ it("gives a part at most 25 minutes, and all of them 280 minutes", () => {
   expect(fitting(planned, 280)).toHaveLength(PARTS.length);
 });
 
-it.each(["installer-2", "installer-3", "installer-4", "installer-short", "packages", "debian-packages", "power-cuts"])(
-  "still knows the group %s",
-  (name) => {
-    expect(findGroup(name)?.files.length).toBeGreaterThan(0);
-  },
-);
+it.each([
+  "debian-packages",
+  "drain-fleet",
+  "drain-kubernetes",
+  "floating-address",
+  "installer-2",
+  "installer-3",
+  "installer-4",
+  "installer-short",
+  "names",
+  "packages",
+  "power-cuts",
+  "rollback-all",
+  "servers",
+  "update",
+  "volumes-vms",
+])("still knows the group %s", (name) => {
+  const named = findGroup(name)?.files ?? [];
+  expect(named).not.toEqual([]);
+  expect(files).toEqual(expect.arrayContaining([...named]));
+});

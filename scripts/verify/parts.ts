@@ -64,7 +64,11 @@ const LONG: readonly Part[] = [
   testing("volumes services examples/postgres-pitr/", { pitr: 12 }),
   testing("examples/postgres-pitr/", { "pitr-script": 3 }),
   testing("services images", { "cluster-images": 4 }),
-  testing(`${SERVICES} etcd proxy trust`, { "services-rolling-upgrade": 7, "services-rolling-upgrade-0.5": 7 }),
+  testing(`${SERVICES} etcd proxy trust`, {
+    "services-rolling-upgrade": 7,
+    "services-rolling-upgrade-0.5": 7,
+    "services-rolling-upgrade-0.6": 7,
+  }),
   testing("packaging/ scripts/packaging/ scripts/release/", {
     "debian-cluster": 7,
     "debian-install": 4,
@@ -104,7 +108,7 @@ const THREE_VMS = "It needs three VMs.";
 const EMULATION = "Emulated machines take too long for it, and it tests details rather than a promise of the README.";
 const VARIANT = "It is a further variant of a story that a part tells.";
 
-/** The groups that a release need not pass, with the reasons. The nightly workflow runs them. */
+/** The groups that a release need not pass, with the reasons. */
 export const OUTSIDE: Readonly<Partial<Record<GroupName, string>>> = {
   arm64: "It emulates another CPU.",
   soak: SOAK,
@@ -114,13 +118,9 @@ export const OUTSIDE: Readonly<Partial<Record<GroupName, string>>> = {
   "earlier-mtls": OLD,
   contract: THREE_VMS,
   demo: THREE_VMS,
-  "drain-fleet": THREE_VMS,
-  "drain-kubernetes": THREE_VMS,
   "mtls-vms": THREE_VMS,
-  names: THREE_VMS,
   "release-story": THREE_VMS,
   "services-vms": THREE_VMS,
-  update: THREE_VMS,
   clouds: EMULATION,
   image: EMULATION,
   "installer-media": EMULATION,
@@ -129,15 +129,11 @@ export const OUTSIDE: Readonly<Partial<Record<GroupName, string>>> = {
   "one-vm": EMULATION,
   "release-faults": EMULATION,
   "confinement-debian": VARIANT,
-  "floating-address": VARIANT,
   "full-disk": VARIANT,
   "mirror-bios": VARIANT,
   "release-canary": VARIANT,
   "release-gate-agent": VARIANT,
   "release-hold": VARIANT,
-  "rollback-all": VARIANT,
-  servers: VARIANT,
   "servers-pxe": VARIANT,
   "takeover-more": VARIANT,
-  "volumes-vms": VARIANT,
 };

@@ -1,4 +1,4 @@
-// Disks with a past, as loop devices, and the formats for hypervisors. The long groups `installer` and `servers` boot the results.
+// Disks with a past, as loop devices, and the formats for hypervisors. The long groups `installer` and `servers-pxe` boot the results.
 import { resolve } from "node:path";
 import { ensureImage, whyNotBuild } from "@keelson/image-builder";
 import { runProcess, tempDir } from "@keelson/testkit";

@@ -1,3 +1,0 @@
-import { clusterScenarios } from "../harness/scenarios.ts";
-
-clusterScenarios("qemu");
