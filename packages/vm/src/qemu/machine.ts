@@ -213,7 +213,7 @@ export class QemuMachine extends OsMachine {
 
   /** Called when the guest accepts commands. Reads boot id and boot time, after which the machine counts as up. */
   async #onUp(session: Session, vm: VmProcess, debug: DebugChannel): Promise<void> {
-    const { stdout } = await debug.exec("cat /proc/sys/kernel/random/boot_id", EXEC_TIMEOUT_MS);
+    const { stdout } = await debug.exec("cat /proc/sys/kernel/random/boot_id", this.bootTimeoutMs);
     const bootId = stdout.trim();
     if (bootId === this.#bootId && this.#isUp) return; // Only the debug service in the guest was restarted.
     this.#bootSeconds = await waitFor(
@@ -222,7 +222,7 @@ export class QemuMachine extends OsMachine {
         const bytes = (await sizeOf(this.#files.console)) - this.#consoleStart;
         return bootTimes(await readTail(this.#files.console, Math.min(bytes, LOG_BYTES_MAX))).at(-1);
       },
-      { timeoutMs: EXEC_TIMEOUT_MS, everyMs: 100, signal: vm.signal },
+      { timeoutMs: this.bootTimeoutMs, everyMs: 100, signal: vm.signal },
     );
     if (session.vm !== vm) return;
     this.#bootId = bootId;
