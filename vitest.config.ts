@@ -1,16 +1,20 @@
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
+import { measureSlowness, SLOWNESS_VARIABLE, scaled } from "./packages/testkit/src/host-speed.ts";
 import TestReporter from "./scripts/test-reporter.ts";
+
+// The workers inherit this variable.
+process.env[SLOWNESS_VARIABLE] ??= String(await measureSlowness());
 
 // One configuration for all packages, with a project for each kind of test. scripts/test.ts chooses the files of a run.
 function project(name: string, include: string, testTimeout: number, setup: string) {
   return {
     name,
     include: [include],
-    testTimeout,
+    testTimeout: scaled(testTimeout),
     // The default of one second is too short on a busy machine. Half, so that a failure still names what was expected.
-    expect: { poll: { timeout: testTimeout / 2 } },
-    hookTimeout: Math.max(testTimeout, 120_000),
+    expect: { poll: { timeout: scaled(testTimeout / 2) } },
+    hookTimeout: scaled(Math.max(testTimeout, 120_000)),
     setupFiles: ["compile-cache", "seed", setup].map((file) => join(import.meta.dirname, `scripts/vitest-${file}.ts`)),
   };
 }

@@ -4,7 +4,7 @@ import { type RunResult, run } from "@keelson/host/command";
 import { defaultCacheDir, type ImageManifest, readManifest } from "@keelson/image-builder";
 import { SystemClock } from "@keelson/log/system";
 import { openRepo, verifyCommit } from "@keelson/ostree";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { HttpGraphClient, SignedGraphClient } from "@keelson/update";
 import { UpdateServer } from "@keelson/update/server";
@@ -76,7 +76,7 @@ export class Builder {
     return await run(["unshare", ...argv], {
       cwd: this.work.path,
       env: this.env,
-      timeoutMs: RUN_MS,
+      timeoutMs: scaled(RUN_MS),
       check: false,
       onStart: (own) => void (pid = own),
       onStderrLine,
@@ -123,7 +123,7 @@ export class Builder {
     for (const { payload } of targets) {
       const script =
         'rm -rf copy; ostree init --repo=copy --mode=archive; ostree pull-local --repo=copy --untrusted served/repo "$1"';
-      await run(["sh", "-ec", script, "sh", payload], { cwd: this.work.path, timeoutMs: RUN_MS });
+      await run(["sh", "-ec", script, "sh", payload], { cwd: this.work.path, timeoutMs: scaled(RUN_MS) });
       // Debian's ostree is built without ed25519.
       await using copy = await openRepo(this.work.join("copy"));
       if (!(await verifyCommit(copy, payload, keys)).ok) throw new Error(`${payload} is not signed`);

@@ -1,11 +1,12 @@
 import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Machine, type MachineProvider, makeSpecs, waitFor } from "@keelson/cluster";
+import { type Machine, type MachineProvider, makeSpecs } from "@keelson/cluster";
 import { FleetClient } from "@keelson/fleet/client";
 import { ClusterFixture } from "./fixture.ts";
 import { type Kind, makeProvider } from "./kinds.ts";
 import { ROOT, runProgram } from "./tools.ts";
+import { waitFor } from "./wait.ts";
 
 export interface UnitRow {
   readonly unit: string;

@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { glob, mkdir, mkdtemp, readFile, rmdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { waitFor } from "@keelson/cluster";
 import type { ContainerMachine } from "@keelson/cluster/container";
 import { readKernelFile } from "@keelson/host/proc";
 import { findCgroup2 } from "@keelson/linux";
+import { waitFor } from "./wait.ts";
 
 const V1_ROOT = "/sys/fs/cgroup/cpu";
 const PERIOD_US = 100_000;

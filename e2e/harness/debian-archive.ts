@@ -7,7 +7,7 @@ import { dirname, join, normalize } from "node:path";
 import { run } from "@keelson/host/command";
 import { defaultCacheDir, ensureImage } from "@keelson/image-builder";
 import { isKernel, type PackageLock } from "@keelson/image-builder/internal";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { quoteShellWord } from "@keelson/types";
 import { ROOT } from "./tools.ts";
 
@@ -103,7 +103,7 @@ export class DebianArchive implements AsyncDisposable {
     await run(["sh", "-ec", `trap 'gpgconf --kill all' EXIT\n${script}`, "sh", ...args], {
       cwd: this.#work.path,
       env,
-      timeoutMs: 600_000,
+      timeoutMs: scaled(600_000),
     });
   }
 

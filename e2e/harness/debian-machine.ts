@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { type RunResult, run } from "@keelson/host/command";
 import { defaultCacheDir, findProgram, inheritedAptOptions, resolveMirror } from "@keelson/image-builder";
 import { SystemdContainer, systemdContainerProblem } from "@keelson/linux";
+import { scaled } from "@keelson/testkit";
 import type { MemoryLimit } from "./memory-limit.ts";
 
 export type DebianSuite = "bookworm" | "trixie";
@@ -93,7 +94,7 @@ export class DebianMachine implements AsyncDisposable {
     });
     await server?.memory?.add(container.pid);
     const machine = new DebianMachine(container);
-    await container.waitBoot();
+    await container.waitBoot(scaled(60_000));
     await machine.run("ip link set lo up");
     return machine;
   }
@@ -114,7 +115,7 @@ export class DebianMachine implements AsyncDisposable {
     return await this.run("journalctl --lines=20000");
   }
 
-  async attempt(script: string, timeoutMs = 1_200_000): Promise<RunResult> {
+  async attempt(script: string, timeoutMs = scaled(1_200_000)): Promise<RunResult> {
     const limit = `[ ! -d ${MEMORY_GROUP} ] || echo 0 >${MEMORY_GROUP}/cgroup.procs`;
     const command = `${limit}; export DEBIAN_FRONTEND=noninteractive\n${script}`;
     return await this.#container.exec(["bash", "-ec", command], { check: false, timeoutMs });
@@ -149,7 +150,7 @@ async function debianRoot(suite: DebianSuite, further: readonly string[], cached
   try {
     const root = join(work, "root");
     await run(["mmdebstrap", ...options, suite, root, await resolveMirror({})], {
-      timeoutMs: 500_000,
+      timeoutMs: scaled(500_000),
       ownGroup: true,
     });
     await rename(root, target);

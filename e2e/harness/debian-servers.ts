@@ -4,7 +4,7 @@ import type { Services } from "@keelson/cluster";
 import { clearPacketFilter } from "@keelson/cluster/container";
 import { run } from "@keelson/host/command";
 import { findProgram } from "@keelson/image-builder";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { DebianMachine, type DebianSuite, whyNoDebian } from "./debian-machine.ts";
 import { ClusterFixture } from "./fixture.ts";
 import { Containers } from "./hypervisors.ts";
@@ -124,7 +124,7 @@ export class DebianServers extends ClusterFixture<DebianMachine> {
 export async function buildPackages(output: string, names: readonly string[]): Promise<void> {
   await run([process.execPath, "scripts/dist.ts", `--output=${output}`, ...names], {
     cwd: ROOT,
-    timeoutMs: 900_000,
+    timeoutMs: scaled(900_000),
     env: { ...process.env, DPKG_DEB_COMPRESSOR_LEVEL: "0", ZSTD_CLEVEL: "1" },
   });
 }

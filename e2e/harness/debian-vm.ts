@@ -11,6 +11,7 @@ import {
 import { run } from "@keelson/host/command";
 import { defaultCacheDir, inheritedAptOptions, resolveMirror } from "@keelson/image-builder";
 import { keyOf } from "@keelson/image-builder/internal";
+import { scaled } from "@keelson/testkit";
 import type { Lan } from "./lan.ts";
 import { ROOT } from "./tools.ts";
 
@@ -93,7 +94,7 @@ export class DebianVm extends QemuMachine implements AsyncDisposable {
     await mkdir(directory, { recursive: true });
     await writeFile(join(directory, "debug"), "1\n");
     const disk = join(directory, "disk.raw");
-    await run(["cp", "--sparse=always", original, disk], { timeoutMs: STEP_MS });
+    await run(["cp", "--sparse=always", original, disk], { timeoutMs: scaled(STEP_MS) });
     await changeDebianDisk(
       disk,
       `echo ${name} >"$root/etc/hostname"
@@ -136,13 +137,13 @@ ${prepare}`,
       etcdUrl: urlOf(2379),
       fleetUrl: urlOf(49153),
       urlOf,
-      bootTimeoutMs: STEP_MS,
+      bootTimeoutMs: scaled(STEP_MS),
     });
   }
 
   /** Runs a script as root, and returns its output. @throws Error with the output unless it succeeds */
   async run(script: string): Promise<string> {
-    const { exitCode, stdout, stderr } = await this.exec(`set -e\n${script}`, { timeoutMs: STEP_MS });
+    const { exitCode, stdout, stderr } = await this.exec(`set -e\n${script}`, { timeoutMs: scaled(STEP_MS) });
     if (exitCode !== 0)
       throw new Error(`exit code ${exitCode}: ${script}\n${stdout.slice(-4000)}${stderr.slice(-4000)}`);
     return stdout;
@@ -157,7 +158,7 @@ ${prepare}`,
 async function changeDebianDisk(disk: string, script: string): Promise<void> {
   await using root = await mkdtempDisposable(`${disk}.root-`);
   const mounted = `root=$1; mount -o loop,offset=${ROOT_OFFSET} "$2" "$root"\n${script}\ncd /; umount "$root"`;
-  await run(["unshare", "--mount", "sh", "-euc", mounted, "sh", root.path, disk], { timeoutMs: STEP_MS });
+  await run(["unshare", "--mount", "sh", "-euc", mounted, "sh", root.path, disk], { timeoutMs: scaled(STEP_MS) });
 }
 
 /** Returns the path of a raw disk with Debian 13, from the cache or installed by mmdebstrap in about two minutes. */
@@ -180,10 +181,10 @@ export async function debianDisk({ packages = [], cached = [] }: DebianDiskOptio
   const [root, disk] = [join(work.path, "root"), join(work.path, "disk")];
   // mmdebstrap mounts /proc, /sys and /dev in the new root.
   await run(["unshare", "--mount", "mmdebstrap", ...options, "trixie", root, await resolveMirror({})], {
-    timeoutMs: STEP_MS,
+    timeoutMs: scaled(STEP_MS),
     ownGroup: true,
   });
-  await run(["unshare", "--mount", "sh", "-euc", MAKE_DISK, "sh", root, disk], { timeoutMs: STEP_MS });
+  await run(["unshare", "--mount", "sh", "-euc", MAKE_DISK, "sh", root, disk], { timeoutMs: scaled(STEP_MS) });
   await rename(`${disk}.kernel`, `${target}.kernel`);
   await rename(disk, target);
   return target;

@@ -2,6 +2,7 @@ import { mkdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { run } from "@keelson/host/command";
 import { defaultCacheDir } from "@keelson/image-builder";
+import { scaled } from "@keelson/testkit";
 import { kernelArguments } from "./named-cluster.ts";
 import { ROOT } from "./tools.ts";
 
@@ -19,8 +20,8 @@ async function prepareClone(release: string, command: readonly string[]): Promis
   const clone = isCommit ? join(defaultCacheDir(), "earlier", release) : resolve(ROOT, release);
   const lock = join(defaultCacheDir(), "earlier", `${isCommit ? release : "folder"}.lock`);
   await mkdir(dirname(lock), { recursive: true });
-  if (isCommit) await run(["flock", lock, "sh", "-ec", CLONE, clone, ROOT, release], { timeoutMs: 1_200_000 });
-  await run(["flock", lock, ...command], { cwd: clone, timeoutMs: 1_200_000 });
+  if (isCommit) await run(["flock", lock, "sh", "-ec", CLONE, clone, ROOT, release], { timeoutMs: scaled(1_200_000) });
+  await run(["flock", lock, ...command], { cwd: clone, timeoutMs: scaled(1_200_000) });
   return clone;
 }
 
@@ -74,6 +75,6 @@ export class EarlierStream {
   }
 
   async #osctl(clone: string, ...args: readonly string[]): Promise<string> {
-    return (await run([join(clone, "bin/osctl"), ...args], { cwd: this.#work, timeoutMs: 1_200_000 })).stdout;
+    return (await run([join(clone, "bin/osctl"), ...args], { cwd: this.#work, timeoutMs: scaled(1_200_000) })).stdout;
   }
 }

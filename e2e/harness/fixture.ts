@@ -1,8 +1,10 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type Machine, waitFor } from "@keelson/cluster";
+import { type Machine } from "@keelson/cluster";
+import { scaled } from "@keelson/testkit";
 import { Timeline } from "./timeline.ts";
 import { ROOT } from "./tools.ts";
+import { waitFor } from "./wait.ts";
 
 /** Maximum length of each output stream in the error of a failed script. */
 const OUTPUT_MAX = 8_000;
@@ -40,7 +42,7 @@ export class ClusterFixture<M extends Pick<Machine, "exec" | "logs"> = Machine> 
 
   /** Runs a script as root on a machine, without using Keelson's programs, and returns its output. @throws Error unless it succeeds */
   async on(name: string, script: string): Promise<string> {
-    const { exitCode, stdout, stderr } = await this.machine(name).exec(script, { timeoutMs: this.#commandMs });
+    const { exitCode, stdout, stderr } = await this.machine(name).exec(script, { timeoutMs: scaled(this.#commandMs) });
     if (exitCode === 0) return stdout;
     throw new Error(
       `${name}: ${script}\nexit code ${exitCode}\n${stdout.slice(-OUTPUT_MAX)}${stderr.slice(-OUTPUT_MAX)}`,

@@ -7,6 +7,7 @@ import { ContainerMachine } from "@keelson/cluster/container";
 import { probeAcceleration } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
 import { ensureImage } from "@keelson/image-builder";
+import { hostSlowness, scaled } from "@keelson/testkit";
 import { Lan } from "./lan.ts";
 import { type LanMachineOptions, prepareLanMachine } from "./lan-machine.ts";
 import { ROOT } from "./tools.ts";
@@ -120,11 +121,12 @@ export class Containers implements Hypervisor {
     // The first release with mTLS is also the first with this program.
     const ignition = [this.earlier ?? ROOT, ROOT].map((clone) => join(clone, "bin/ignition")).find(existsSync) ?? "";
     await run([ignition, "apply", "--stage", "files", "--root", upper, "--config", join(directory, "config")], {
-      timeoutMs: 120_000,
+      timeoutMs: scaled(120_000),
     });
     const urlOf = (port: number) => `http://${network.hostAddress}:${port}`;
     const spec = { name, machineId: randomBytes(16).toString("hex"), metadata: {} };
     return new ContainerMachine({
+      hostSlowness: hostSlowness(),
       spec,
       directory,
       rootfs,

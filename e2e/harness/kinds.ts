@@ -1,6 +1,7 @@
 import type { MachineProvider } from "@keelson/cluster";
 import { ProcessProvider } from "@keelson/cluster";
 import { findProgram } from "@keelson/image-builder";
+import { hostSlowness } from "@keelson/testkit";
 
 export type Kind = MachineProvider["kind"];
 
@@ -31,11 +32,11 @@ export async function makeProvider(kind: Kind): Promise<MachineProvider> {
       return new ProcessProvider();
     case "container": {
       const { createContainerProvider } = await import("@keelson/cluster/container");
-      return createContainerProvider();
+      return createContainerProvider({ hostSlowness: hostSlowness() });
     }
     case "qemu": {
       const { createQemuProvider } = await import("@keelson/cluster/qemu");
-      return createQemuProvider();
+      return createQemuProvider({ hostSlowness: hostSlowness() });
     }
   }
 }

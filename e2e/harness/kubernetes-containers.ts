@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { type Machine, serviceAddress } from "@keelson/cluster";
 import { run } from "@keelson/host/command";
 import { findProgram } from "@keelson/image-builder";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { ClusterFixture } from "./fixture.ts";
 import { FLANNEL, flannelFiles, flannelManifest } from "./flannel.ts";
 import { Containers, fileEntry, plainMachine } from "./hypervisors.ts";
@@ -70,7 +70,7 @@ function networkFile(name: Name): string {
 }
 
 async function runOn(machine: Machine, script: string): Promise<string> {
-  const { exitCode, stdout, stderr } = await machine.exec(`set -e; ${script}`, { timeoutMs: COMMAND_MS });
+  const { exitCode, stdout, stderr } = await machine.exec(`set -e; ${script}`, { timeoutMs: scaled(COMMAND_MS) });
   if (exitCode !== 0) throw new Error(`${script}\nexit code ${exitCode}\n${stdout}${stderr}`);
   return stdout.trimEnd();
 }

@@ -1,7 +1,7 @@
 import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "@keelson/host/command";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { fileEntry } from "./hypervisors.ts";
 import { pushKubernetesImages } from "./kubernetes-images.ts";
 import { blockWith } from "./manual.ts";
@@ -18,7 +18,7 @@ export const onPage = (text: string) => blockWith(text, "guides/kubernetes");
 export async function buildKubernetesExtension(bin: string, downloads: TempDir): Promise<string> {
   for (const name of ["kubelet", "kubeadm"]) await copyFile(join(bin, name), downloads.join(name));
   const [build = ""] = onPage("osctl extension build").split("\n");
-  await run(["sh", "-euc", `${ROOT}bin/${build}`], { cwd: downloads.path, timeoutMs: 300_000 });
+  await run(["sh", "-euc", `${ROOT}bin/${build}`], { cwd: downloads.path, timeoutMs: scaled(300_000) });
   return downloads.join("kubernetes.raw");
 }
 

@@ -9,6 +9,7 @@ import {
   qemuArguments,
 } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
+import { scaled } from "@keelson/testkit";
 import type { Lan } from "./lan.ts";
 
 const BOOT_TIMEOUT_MS = 600_000;
@@ -99,7 +100,7 @@ export async function prepareLanMachine(options: LanMachineOptions): Promise<Qem
     etcdUrl: urlOf(2379),
     fleetUrl: urlOf(49153),
     urlOf,
-    bootTimeoutMs: BOOT_TIMEOUT_MS,
+    bootTimeoutMs: scaled(BOOT_TIMEOUT_MS),
     onEvent: ({ what, detail }) => onEvent?.(what, detail),
   });
 }
@@ -114,7 +115,7 @@ var=$0.mount/ostree/deploy/keelson/var
 mkdir "$etc/keelson"
 ${script}
 umount "$0.mount"`;
-  await run(["unshare", "--mount", "sh", "-c", mounted, disk], { timeoutMs: 60_000 });
+  await run(["unshare", "--mount", "sh", "-c", mounted, disk], { timeoutMs: scaled(60_000) });
   await rm(`${disk}.mount`, { recursive: true });
 }
 
@@ -132,5 +133,5 @@ export async function makeOtherDisk(disk: string): Promise<void> {
 truncate -s 67M "$0"
 printf 'label: gpt\\nstart=2048, size=65536, name=esp\\nsize=65536, name=root\\n' | sfdisk -q "$0"
 mkfs.ext4 -q -F -E "offset=$((67584 * 512))" "$0" 32M`;
-  await run(["sh", "-c", script, disk], { timeoutMs: 60_000 });
+  await run(["sh", "-c", script, disk], { timeoutMs: scaled(60_000) });
 }

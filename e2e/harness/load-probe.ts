@@ -1,13 +1,13 @@
 import { join } from "node:path";
 import { HttpClient, readBody } from "@keelson/host/http";
-import { freePort, startProcess } from "@keelson/testkit";
+import { freePort, hostSlowness, startProcess } from "@keelson/testkit";
 import { SHOP } from "./shop-images.ts";
 import type { Timeline } from "./timeline.ts";
 
 export interface Load {
   /** Origins, used in turn. */
   readonly urls: readonly string[];
-  /** Requests a second. */
+  /** Requests a second on a fast host. A slow host gets fewer. */
   readonly rate: number;
   /** Sends only GET /. */
   readonly isStatic?: boolean;
@@ -39,6 +39,14 @@ export interface LoadResult {
   readonly longestGapMs: number;
 }
 
+/** Any host can answer this many requests a second, and with fewer a test would miss short outages. */
+const RATE_MIN = 5;
+
+function rateForHost(rate: number): number {
+  if (rate <= RATE_MIN) return rate;
+  return Math.max(Math.round(rate / hostSlowness()), RATE_MIN);
+}
+
 /** Controls `application/web/probe.mjs`, which runs on the host or in a container. */
 export class LoadProbe {
   readonly #url: URL;
@@ -59,7 +67,7 @@ export class LoadProbe {
 
   /** Sends requests during some work, and adds their results to the timeline. */
   async during(load: Load, work: () => Promise<unknown>): Promise<LoadResult> {
-    await this.#set(load);
+    await this.#set({ ...load, rate: rateForHost(load.rate) });
     const [outcome] = await Promise.allSettled([work()]);
     const result = await this.#set({ urls: [], rate: 0 });
     const { sent, failures, slowestMs, answers } = result;

@@ -1,5 +1,5 @@
-import { waitFor } from "@keelson/cluster";
 import type { MtlsSite } from "./mtls-site.ts";
+import { waitFor } from "./wait.ts";
 
 /** The file with a machine's keys and certificate. */
 export const STATE = "/var/lib/keelson/trust/state.json";

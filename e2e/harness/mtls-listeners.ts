@@ -1,7 +1,7 @@
-import { waitFor } from "@keelson/cluster";
 import { expect } from "vitest";
 import { type Credentials, type Row, statusOf, tableOf } from "./mtls-clients.ts";
 import type { MtlsSite } from "./mtls-site.ts";
+import { waitFor } from "./wait.ts";
 
 /** A request for each port, and its answers to the clients of `allClients`, in their order. */
 const PORTS: Readonly<Record<number, readonly [path: string, answers: string]>> = {

@@ -1,8 +1,8 @@
-import { waitFor } from "@keelson/cluster";
 import { runProcess, startProcess, upstreamEtcdctl } from "@keelson/testkit";
 import { expect } from "vitest";
 import { whyNotFull } from "./kinds.ts";
 import type { MtlsSite } from "./mtls-site.ts";
+import { waitFor } from "./wait.ts";
 import { EtcdWriter } from "./writer.ts";
 
 const EVERY_MS = 20;

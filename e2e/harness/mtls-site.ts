@@ -1,13 +1,14 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type Machine, waitFor } from "@keelson/cluster";
+import { type Machine } from "@keelson/cluster";
 import { type RunResult, runProcess, type TempDir, tempDir } from "@keelson/testkit";
 import { ClusterFixture } from "./fixture.ts";
 import type { Hypervisor } from "./hypervisors.ts";
 import { blockWith } from "./manual.ts";
 import { FETCH_BUSYBOX, writeBusybox } from "./registry.ts";
 import { ROOT } from "./tools.ts";
+import { waitFor } from "./wait.ts";
 
 /** The pages have the addresses of libvirt's network. */
 const PAGE_NETWORK = /192\.168\.122\./g;

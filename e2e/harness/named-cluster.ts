@@ -2,7 +2,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { machineArguments, probeAcceleration, type QemuMachine } from "@keelson/cluster/qemu";
 import { type RunResult, run } from "@keelson/host/command";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { ClusterFixture } from "./fixture.ts";
 import { Lan } from "./lan.ts";
 import { prepareLanMachine } from "./lan-machine.ts";
@@ -86,7 +86,7 @@ export class NamedCluster extends ClusterFixture<QemuMachine> {
     const { address } = this.lan.cardOf(machine);
     const login = ["ssh", "-i", this.#key, ...options.flatMap((one) => ["-o", one]), `${user}@${address}`, command];
     const argv = ["nsenter", `--net=/run/netns/${this.lan.namespace}`, ...login] as const;
-    return await run([argv[0], ...argv.slice(1)], { check: false, timeoutMs: 60_000 });
+    return await run([argv[0], ...argv.slice(1)], { check: false, timeoutMs: scaled(60_000) });
   }
 
   protected override async collect(directory: string): Promise<void> {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "@keelson/host/command";
-import { debianTree, eventually, type TempDir, tempDir } from "@keelson/testkit";
+import { debianTree, eventually, scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { PACKAGES, POSTGRES_PATH, writeOfficialFiles } from "./shop-images.ts";
 import { ROOT } from "./tools.ts";
 
@@ -89,12 +89,12 @@ export class PostgresBox implements AsyncDisposable {
   async exec(script: string): Promise<string> {
     const enter = [`--target=${this.#container?.pid}`, "--mount", "--pid", "--net", "--ipc", "--root", "--wd"];
     const argv = ["/usr/bin/bash", "-ec", `PATH=$IMAGE_PATH; test -e /pitr.sh; ${script}`];
-    return (await run(["nsenter", ...enter, ...argv], { env: this.#env, timeoutMs: 120_000 })).stdout.trim();
+    return (await run(["nsenter", ...enter, ...argv], { env: this.#env, timeoutMs: scaled(120_000) })).stdout.trim();
   }
 
   /** Runs a script on the host, beside the volumes. */
   async sh(script: string): Promise<string> {
-    return (await run(["bash", "-ec", script], { cwd: this.dir.path, timeoutMs: 120_000 })).stdout.trim();
+    return (await run(["bash", "-ec", script], { cwd: this.dir.path, timeoutMs: scaled(120_000) })).stdout.trim();
   }
 
   /** Copies the volume `db` while all processes are stopped, as a backup does. */

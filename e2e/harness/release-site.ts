@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
 import { type RunResult, run } from "@keelson/host/command";
 import { findProgram } from "@keelson/image-builder";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { ROOT } from "./tools.ts";
 
 const TYPES: Readonly<Record<string, string>> = { ".css": "text/css", ".html": "text/html", ".js": "text/javascript" };
@@ -67,7 +67,7 @@ export class ReleaseSite implements AsyncDisposable {
     return await run([process.execPath, "scripts/release.ts", ...flags, ...args], {
       cwd: ROOT,
       check,
-      timeoutMs: 1_500_000,
+      timeoutMs: scaled(1_500_000),
       env: {
         ...process.env,
         NODE_ENV: undefined,
@@ -83,7 +83,7 @@ export class ReleaseSite implements AsyncDisposable {
   async verify(): Promise<void> {
     const script =
       'gpg --no-options --dearmor <keelson.asc >"$0"; gpgv --keyring "$0" SHA256SUMS.asc SHA256SUMS; sha256sum -c SHA256SUMS';
-    await run(["sh", "-ec", script, this.work.join("public.gpg")], { cwd: this.path(), timeoutMs: 300_000 });
+    await run(["sh", "-ec", script, this.work.join("public.gpg")], { cwd: this.path(), timeoutMs: scaled(300_000) });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

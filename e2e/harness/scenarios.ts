@@ -1,8 +1,8 @@
-import { waitFor } from "@keelson/cluster";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { TestCluster } from "./cluster.ts";
 import { type Kind, whyNot } from "./kinds.ts";
 import { markedUnit, quietUnit, readMarks } from "./units.ts";
+import { waitFor } from "./wait.ts";
 
 /** Interval between the marks of a unit. */
 const TICK_S = 1;

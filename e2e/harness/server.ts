@@ -1,6 +1,5 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { waitFor } from "@keelson/cluster";
 import {
   type Acceleration,
   CHANNEL_ARGUMENTS,
@@ -8,8 +7,10 @@ import {
   QemuMachine,
   qemuArguments,
 } from "@keelson/cluster/qemu";
+import { scaled } from "@keelson/testkit";
 import type { Lan } from "./lan.ts";
 import { ROOT } from "./tools.ts";
+import { waitFor } from "./wait.ts";
 
 export const STEP_MS = 1_800_000;
 
@@ -100,7 +101,7 @@ export class Server extends QemuMachine implements AsyncDisposable {
       etcdUrl: urlOf(2379),
       fleetUrl: urlOf(49153),
       urlOf,
-      bootTimeoutMs: STEP_MS,
+      bootTimeoutMs: scaled(STEP_MS),
     });
   }
 
@@ -117,7 +118,7 @@ export class Server extends QemuMachine implements AsyncDisposable {
 
   /** Runs a script, and returns its output and messages. */
   async output(script: string): Promise<string> {
-    return (await this.exec(`exec 2>&1; ${script}`, { timeoutMs: STEP_MS })).stdout;
+    return (await this.exec(`exec 2>&1; ${script}`, { timeoutMs: scaled(STEP_MS) })).stdout;
   }
 
   /** Waits until the screen shows a text, and returns all that it shows. */

@@ -3,6 +3,7 @@ import { type Services, serviceAddress } from "@keelson/cluster";
 import type { ContainerMachine } from "@keelson/cluster/container";
 import { run } from "@keelson/host/command";
 import type { ServiceEntity } from "@keelson/services/client";
+import { scaled } from "@keelson/testkit";
 import { Containers, fileEntry } from "./hypervisors.ts";
 import { MtlsSite } from "./mtls-site.ts";
 import { TestRegistry } from "./registry.ts";
@@ -67,7 +68,7 @@ export class ServiceSite {
   async install(name: string, clone?: string): Promise<void> {
     const { site, containers } = this;
     const root = `/proc/${(site.machine(name) as ContainerMachine).pid}/root`;
-    await run(["sh", "-ec", INSTALL, root, containers.rootfsOf(clone)], { timeoutMs: 300_000 });
+    await run(["sh", "-ec", INSTALL, root, containers.rootfsOf(clone)], { timeoutMs: scaled(300_000) });
     await site.on(name, "systemd-sysusers; systemctl daemon-reload; systemctl restart etcd fleetd");
     await site.eventually("osctl status; etcdctl endpoint health --cluster");
   }

@@ -1,5 +1,7 @@
-import { type Machine, waitFor } from "@keelson/cluster";
+import { type Machine } from "@keelson/cluster";
 import type { ServicesClient } from "@keelson/services/client";
+import { scaled } from "@keelson/testkit";
+import { waitFor } from "./wait.ts";
 
 export const PATIENTLY = { timeoutMs: 300_000, everyMs: 250 };
 export const MIB = 2 ** 20;
@@ -35,7 +37,7 @@ export class SoakTable {
 
   /** Adds the number that a script prints on the machine, divided by `unit`. */
   async measure(name: string, script: string, noise: number, unit = 1): Promise<void> {
-    const { stdout, stderr } = await this.#machine.exec(script, { timeoutMs: 120_000 });
+    const { stdout, stderr } = await this.#machine.exec(script, { timeoutMs: scaled(120_000) });
     const number = /\d+/.exec(stdout)?.[0];
     if (number === undefined) throw new Error(`${script} printed no number: ${stdout}${stderr}`);
     this.add(name, Number(number) / unit, noise);

@@ -1,5 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { type RunOptions, type RunResult, run } from "@keelson/host/command";
+import { scaled } from "@keelson/testkit";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -10,5 +11,5 @@ export async function runProgram(
   options: Pick<RunOptions, "check"> = {},
 ): Promise<RunResult> {
   const argv = [process.execPath, `${ROOT}apps/${app}/src/main.ts`, ...args] as const;
-  return await run(argv, { timeoutMs: 60_000, maxOutputBytes: 16 << 20, cwd: ROOT, ...options });
+  return await run(argv, { timeoutMs: scaled(60_000), maxOutputBytes: 16 << 20, cwd: ROOT, ...options });
 }

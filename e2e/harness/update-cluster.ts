@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { type Machine, makeSpecs, serviceAddress, waitFor } from "@keelson/cluster";
+import { type Machine, makeSpecs, serviceAddress } from "@keelson/cluster";
 import {
   followUpdates,
   probeAcceleration,
@@ -10,10 +10,12 @@ import {
 } from "@keelson/cluster/qemu";
 import { EtcdClient } from "@keelson/etcd-client";
 import { EtcdStore, Semaphore } from "@keelson/locksmith";
+import { hostSlowness, scaled } from "@keelson/testkit";
 import { TestCluster } from "./cluster.ts";
 import { Releases } from "./releases.ts";
 import type { Timeline } from "./timeline.ts";
 import { UpdateServerProcess } from "./update-server.ts";
+import { waitFor } from "./wait.ts";
 
 export interface UpdateClusterOptions {
   readonly machines: number;
@@ -76,6 +78,7 @@ export class UpdateCluster implements AsyncDisposable {
     });
     const provider = parts.use(
       new QemuProvider({
+        hostSlowness: hostSlowness(),
         image: first.image,
         firmware: options.firmware ?? "direct",
         acceleration,
@@ -123,7 +126,7 @@ export class UpdateCluster implements AsyncDisposable {
   /** Returns the version that a machine runs, from its os-release; undefined while it cannot be reached. */
   async version(machine: Machine): Promise<string | undefined> {
     const result = await machine
-      .exec(". /usr/lib/os-release && echo $IMAGE_VERSION", { timeoutMs: 10_000 })
+      .exec(". /usr/lib/os-release && echo $IMAGE_VERSION", { timeoutMs: scaled(10_000) })
       .catch(() => undefined);
     return result?.exitCode === 0 ? result.stdout.trim() : undefined;
   }
@@ -146,6 +149,6 @@ export class UpdateCluster implements AsyncDisposable {
 }
 
 async function readStatus(machine: Machine, command: string, timeoutMs: number): Promise<UpdateStatus | undefined> {
-  const result = await machine.exec(command, { timeoutMs }).catch(() => undefined);
+  const result = await machine.exec(command, { timeoutMs: scaled(timeoutMs) }).catch(() => undefined);
   return result?.exitCode === 0 ? (JSON.parse(result.stdout) as UpdateStatus) : undefined;
 }

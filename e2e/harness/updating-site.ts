@@ -1,5 +1,6 @@
 import { appendFile, writeFile } from "node:fs/promises";
-import { type Services, waitFor } from "@keelson/cluster";
+import { type Services } from "@keelson/cluster";
+import { scaled } from "@keelson/testkit";
 import type { StatusView } from "@keelson/update/client";
 import { fileEntry, Vms } from "./hypervisors.ts";
 import { whyNot } from "./kinds.ts";
@@ -10,6 +11,7 @@ import { nginxImage, TestRegistry, whyNoRegistry } from "./registry.ts";
 import { Releases, type Variant } from "./releases.ts";
 import { webFile } from "./service-site.ts";
 import { UpdateServerProcess } from "./update-server.ts";
+import { waitFor } from "./wait.ts";
 
 export const NAMES = ["m1", "m2", "m3"] as const;
 const STATUS = "/run/keelson/update-status.json";
@@ -143,7 +145,9 @@ export class UpdatingSite implements AsyncDisposable {
       let last = "";
       const look = async () => {
         // A reboot may swallow the answer.
-        const status = summary((await this.site.machine(name).exec(`cat ${STATUS}`, { timeoutMs: 20_000 })).stdout);
+        const status = summary(
+          (await this.site.machine(name).exec(`cat ${STATUS}`, { timeoutMs: scaled(20_000) })).stdout,
+        );
         if (status !== last) this.site.timeline.add(name, status);
         last = status;
         return isWanted(status);

@@ -1,5 +1,5 @@
 import { writeFile } from "node:fs/promises";
-import { runProcess, tempDir, upstreamPackage } from "@keelson/testkit";
+import { runProcess, scaled, tempDir, upstreamPackage } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { ROOT } from "../harness/tools.ts";
 
@@ -58,7 +58,7 @@ const FIRING = {
 
 it.skipIf(!prometheus.ok)(
   "the rules fire for a full etcd, missing backups, a stale machine and a stopped builder",
-  { timeout: 300_000 },
+  { timeout: scaled(300_000) },
   async () => {
     if (!prometheus.ok) return;
     await using work = await tempDir("alerts");

@@ -1,6 +1,7 @@
 import { join } from "node:path";
-import { type Machine, makeSpecs, waitFor } from "@keelson/cluster";
+import { type Machine, makeSpecs } from "@keelson/cluster";
 import { createContainerProvider } from "@keelson/cluster/container";
+import { hostSlowness, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BackupServer } from "../harness/backup-server.ts";
 import { TestCluster } from "../harness/cluster.ts";
@@ -8,6 +9,7 @@ import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
 import { TestRegistry, whyNoRegistry } from "../harness/registry.ts";
 import { SHOP, ShopImages } from "../harness/shop-images.ts";
+import { waitFor } from "../harness/wait.ts";
 
 /** Number of containers of the application. */
 const CONTAINERS = 4;
@@ -34,7 +36,10 @@ describe.skipIf(reason !== undefined)("an application of containers", () => {
     registry = await TestRegistry.start();
     images = await ShopImages.push(registry);
     backups = await BackupServer.start();
-    const provider = await createContainerProvider({ services: { registry: registry.port, backups: backups.port } });
+    const provider = await createContainerProvider({
+      hostSlowness: hostSlowness(),
+      services: { registry: registry.port, backups: backups.port },
+    });
     cluster = await TestCluster.of("container", provider, await provider.start(makeSpecs("shop", 3)));
     const { host, port } = provider.serviceAddress("registry");
     const mirror = `[[registry]]\nprefix = "registry.example"\nlocation = "${host}:${port}"\ninsecure = true\n`;
@@ -53,7 +58,7 @@ describe.skipIf(reason !== undefined)("an application of containers", () => {
   keepEvidenceOfFailures("application", () => cluster);
 
   async function sh(machine: Machine, command: string): Promise<string> {
-    const { exitCode, stdout, stderr } = await machine.exec(command, { timeoutMs: 300_000 });
+    const { exitCode, stdout, stderr } = await machine.exec(command, { timeoutMs: scaled(300_000) });
     if (exitCode !== 0) throw new Error(`${command}: exit ${exitCode}: ${stdout}${stderr}`);
     return stdout.trim();
   }
@@ -127,7 +132,7 @@ describe.skipIf(reason !== undefined)("an application of containers", () => {
     expect(await sh(home, "rkt auto-update")).toMatch(/^web\.service\t.*\ttrue$/m);
     expect(await orders()).toMatchObject({ release: "2", orders: ["anchor"] });
     await images.pushWeb("3", { "health.mjs": "process.exit(1);\n" });
-    const { exitCode, stdout } = await home.exec("rkt auto-update", { timeoutMs: 300_000 });
+    const { exitCode, stdout } = await home.exec("rkt auto-update", { timeoutMs: scaled(300_000) });
     expect(stdout).toMatch(/^web\.service\t.*\trolled back$/m);
     expect(exitCode).not.toBe(0);
     expect(await orders("rope")).toMatchObject({ release: "2", orders: ["anchor", "rope"] });

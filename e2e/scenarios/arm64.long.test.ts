@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { ISOLATED_SERVER_URL, prepareIsolatedVm } from "@keelson/cluster/qemu";
 import { findProgram, imageBusybox } from "@keelson/image-builder";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { buildImage, must, whyNoRegistry } from "../harness/registry.ts";
@@ -22,7 +22,7 @@ const REGISTER = `cd /proc/sys/fs; [ -e binfmt_misc/status ] || mount -t binfmt_
 
 it.skipIf(reason !== undefined)(
   "an arm64 VM serves etcd, runs a container and takes an update",
-  { timeout: 4 * STEP_MS },
+  { timeout: scaled(4 * STEP_MS) },
   async () => {
     const timeline = new Timeline();
     await must("sh", ["-ec", REGISTER], "/");
@@ -51,15 +51,15 @@ it.skipIf(reason !== undefined)(
       acceleration: "tcg",
       serverPort: server.port,
       settings: { "update.env": update },
-      bootTimeoutMs: STEP_MS,
+      bootTimeoutMs: scaled(STEP_MS),
     });
     parts.defer(() => vm.kill());
     await vm.boot();
     const poll = (script: string) => {
       timeline.add("m1", script);
-      return expect.poll(async () => (await vm.exec(`exec 2>&1; ${script}`, { timeoutMs: 300_000 })).stdout, {
+      return expect.poll(async () => (await vm.exec(`exec 2>&1; ${script}`, { timeoutMs: scaled(300_000) })).stdout, {
         interval: 10_000,
-        timeout: STEP_MS,
+        timeout: scaled(STEP_MS),
       });
     };
     await poll("etcdctl --command-timeout=60s put cpu arm64").toBe("OK\n");

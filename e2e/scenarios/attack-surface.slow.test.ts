@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { prepareIsolatedVm, probeAcceleration, type QemuMachine } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
 import { ensureImage, imagePaths } from "@keelson/image-builder";
-import { freePort, tempDir } from "@keelson/testkit";
+import { freePort, scaled, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { unitExposures } from "../bench/exposure.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -37,32 +37,35 @@ const READINGS = {
   Sysctls: `sysctl $(sed -nE 's/^-?([a-z][^ ]*) =.*/\\1/p' /usr/lib/sysctl.d/50-keelson.conf | sed -E 's/(.*)\\*(.*)/\\1all\\2 \\1default\\2/') | sort`,
 };
 
-describe.skipIf(reason !== undefined)("a machine without a configuration", { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(reason !== undefined)("a machine without a configuration", { timeout: scaled(TIMEOUT_MS) }, () => {
   const parts = new AsyncDisposableStack();
   let vm: QemuMachine;
   let rootfs: string;
   const sh = async (script: string) => {
-    const { stdout, stderr } = await vm.exec(script, { timeoutMs: TIMEOUT_MS });
+    const { stdout, stderr } = await vm.exec(script, { timeoutMs: scaled(TIMEOUT_MS) });
     return (stdout + stderr).trim();
   };
 
-  beforeAll(async () => {
-    const paths = imagePaths(parts.use(await ensureImage({ repository: ROOT })).directory);
-    ({ rootfs } = paths);
-    vm = await prepareIsolatedVm({
-      name: "m1",
-      disk: paths.disk,
-      directory: parts.use(await tempDir("surface")).path,
-      firmware: "bios",
-      acceleration: await probeAcceleration("qemu-system-x86_64", paths.kernel),
-      serverPort: await freePort(),
-      settings: {},
-      bootTimeoutMs: TIMEOUT_MS,
-    });
-    parts.defer(() => vm.kill());
-    await vm.boot();
-    await sh("until curl -sf --unix-socket /run/fleet.sock http://fleet/readyz; do sleep 3; done");
-  }, 2 * TIMEOUT_MS);
+  beforeAll(
+    async () => {
+      const paths = imagePaths(parts.use(await ensureImage({ repository: ROOT })).directory);
+      ({ rootfs } = paths);
+      vm = await prepareIsolatedVm({
+        name: "m1",
+        disk: paths.disk,
+        directory: parts.use(await tempDir("surface")).path,
+        firmware: "bios",
+        acceleration: await probeAcceleration("qemu-system-x86_64", paths.kernel),
+        serverPort: await freePort(),
+        settings: {},
+        bootTimeoutMs: scaled(TIMEOUT_MS),
+      });
+      parts.defer(() => vm.kill());
+      await vm.boot();
+      await sh("until curl -sf --unix-socket /run/fleet.sock http://fleet/readyz; do sleep 3; done");
+    },
+    scaled(2 * TIMEOUT_MS),
+  );
   afterAll(() => parts.disposeAsync());
 
   it("has the attack surface of the report", async () => {

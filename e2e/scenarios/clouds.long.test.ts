@@ -1,7 +1,7 @@
 // The disks of docs/start/os.md for clouds and other hypervisors.
 import { writeFile } from "node:fs/promises";
 import { ensureImage, imagePaths } from "@keelson/image-builder";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { runAsTyped } from "../harness/machines-page.ts";
@@ -27,7 +27,7 @@ systemd:
       dropins: [{ name: sooner.conf, contents: "[Timer]\nOnActiveSec=20s\n" }]
 `;
 
-describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () => {
+describe.skipIf(reason !== undefined)("the flavor vm", { timeout: scaled(STEP_MS) }, () => {
   const parts = new AsyncDisposableStack();
   let work: TempDir;
   let image = "";
@@ -43,7 +43,7 @@ describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () 
     image = parts.use(await ensureImage({ repository: ROOT })).directory;
     await sh("KEELSON_HOME=$PWD/home osctl cluster create prod --machines 3; ssh-keygen -q -N '' -t ed25519 -f mine");
     await sh(blockWith("--format vmdk"));
-  }, STEP_MS);
+  }, scaled(STEP_MS));
   afterAll(() => parts.disposeAsync());
 
   it("lets in the key that OpenStack was given", async () => {
@@ -71,7 +71,7 @@ describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () 
     await using machine = await imported(bus);
     await machine.boot();
     await expect
-      .poll(() => machine.output("hostname; df -BG --output=size /var"), { interval: 5_000, timeout: 600_000 })
+      .poll(() => machine.output("hostname; df -BG --output=size /var"), { interval: 5_000, timeout: scaled(600_000) })
       .toMatch(/^m1\n.* 10G/s);
     expect(await machine.untilScreen(/This machine is/)).toContain("no network card with a driver");
   });
@@ -105,7 +105,10 @@ describe.skipIf(reason !== undefined)("the flavor vm", { timeout: STEP_MS }, () 
     });
     await machine.boot();
     await expect
-      .poll(() => machine.output("systemctl is-active hangs updated; date +%Z"), { interval: 5_000, timeout: 600_000 })
+      .poll(() => machine.output("systemctl is-active hangs updated; date +%Z"), {
+        interval: 5_000,
+        timeout: scaled(600_000),
+      })
       .toBe("activating\nactive\nJST\n");
   });
 

@@ -1,4 +1,6 @@
 // Three servers with mTLS, and a worker that joins later, keep running their services after the registry is switched off.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -13,13 +15,13 @@ if (reason !== undefined) process.stdout.write(`skipped: the cluster's copies of
 const SERVERS = ["m1", "m2", "m3"];
 
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("the cluster's copies of images", { timeout: 600_000 }, () => {
+describe.skipIf(reason !== undefined)("the cluster's copies of images", { timeout: scaled(600_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
   /** The servers in the order in which they are chosen to keep images. */
   let [first, second, third] = ["", "", ""];
-  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { interval: 1_000, timeout: 120_000 });
+  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { interval: 1_000, timeout: scaled(120_000) });
   const countCopies = async (name: string) =>
     Number(await site.on(name, "ls /var/lib/fleet/images/images 2>/dev/null | wc -l"));
   const ask = (name: string, service: string) => site.on(name, `curl -s -m 3 --noproxy '*' http://${service}:8080/`);
@@ -39,7 +41,7 @@ describe.skipIf(reason !== undefined)("the cluster's copies of images", { timeou
       "solo.container": webFile("", "Port=8080/http", "registry.example/solo:1"),
       "tagged.container": webFile("", "Port=8080/http", "registry.example/tagged:1"),
     });
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("cluster-images", () => site);
 

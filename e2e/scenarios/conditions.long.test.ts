@@ -1,6 +1,6 @@
 // Each fault must show in the status, on the dashboard and at a webhook, with the settings that users get. Select faults with -t.
 import { setTimeout as sleep } from "node:timers/promises";
-import { startProcess } from "@keelson/testkit";
+import { scaled, startProcess } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Browser, findBrowser, type Tab } from "../harness/browser.ts";
 import { savePicture } from "../harness/console-page.ts";
@@ -16,11 +16,11 @@ const reason = whyNot("container") ?? whyNoRegistry() ?? (browser.ok ? undefined
 if (reason !== undefined) process.stdout.write(`skipped: the reports of faults: ${reason}\n`);
 
 const WITHIN_A_MINUTE = { timeout: 60_000, interval: 2_000 };
-const PATIENTLY = { timeout: 120_000, interval: 1_000 };
+const PATIENTLY = { timeout: scaled(120_000), interval: 1_000 };
 /** A fault lasts at least this long, so that its consequences have the time to cause a second call. */
 const FAULT_MS = 40_000;
 
-describe.skipIf(reason !== undefined)("a cluster", { timeout: 600_000 }, () => {
+describe.skipIf(reason !== undefined)("a cluster", { timeout: scaled(600_000) }, () => {
   const parts = new AsyncDisposableStack();
   const webhook = new Webhook();
   const { calls, open } = webhook;
@@ -59,7 +59,7 @@ describe.skipIf(reason !== undefined)("a cluster", { timeout: 600_000 }, () => {
     const page = parts.use(startProcess("osctl", ["console", "--port", "0"], { env: site.envOf() }));
     if (browser.ok) tab = await parts.use(await Browser.start(browser)).open((await page.waitForLine(/^http.*/))[0]);
     await site.eventually("osctl status");
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("conditions", () => cluster?.site);
 

@@ -1,5 +1,5 @@
 // The real packages on Debian 13 with its own kernel and AppArmor, which also gives crun a profile.
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   CONFINED,
@@ -26,7 +26,7 @@ const DEPENDENCIES = "containernetworking-plugins crun dnsmasq-base haproxy ipta
 const SOURCE = "/usr/lib/rkt/apparmor/keelson-container";
 
 // Each test goes on with the machine of the previous one.
-describe.skipIf(reason !== undefined)("a Debian server with AppArmor", { timeout: STEP_MS }, () => {
+describe.skipIf(reason !== undefined)("a Debian server with AppArmor", { timeout: scaled(STEP_MS) }, () => {
   const parts = new AsyncDisposableStack();
   let machine: DebianVm;
   const sh = (script: string) => machine.run(`export HOME=/root; cd; ${script}`);
@@ -48,7 +48,7 @@ describe.skipIf(reason !== undefined)("a Debian server with AppArmor", { timeout
     await machine.boot();
     await sh(`ip link add lan type veth peer name wire; ip link set lan up; ip link set wire up; ip address add 10.0.0.1/24 dev lan
 DEBIAN_FRONTEND=noninteractive apt-get install -y ./keelson-*.deb; rkt fetch --name=${IMAGE} ./busybox.tar`);
-  }, STEP_MS);
+  }, scaled(STEP_MS));
   afterAll(async () => await parts.disposeAsync());
 
   it("runs containers as before without the parser, but not one that names a profile", async () => {

@@ -1,5 +1,5 @@
 // One VM that was installed from 0.5.0, the last release without AppArmor, updates to this version and rolls back.
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   CONFINED,
@@ -25,7 +25,7 @@ if (reason !== undefined) process.stdout.write(`skipped: confined containers on 
 const STEP_MS = 2_400_000;
 
 // Each test goes on with the machine of the previous one.
-describe.skipIf(reason !== undefined)("a machine that was installed from 0.5.0", { timeout: STEP_MS }, () => {
+describe.skipIf(reason !== undefined)("a machine that was installed from 0.5.0", { timeout: scaled(STEP_MS) }, () => {
   const parts = new AsyncDisposableStack();
   let stream: EarlierStream;
   let machines: UpdatingSite;
@@ -54,7 +54,7 @@ describe.skipIf(reason !== undefined)("a machine that was installed from 0.5.0",
     );
     expect(await sh(inside("old-store", "echo old >/data/rows; cat /proc/1/attr/current"))).toBe("unconfined\n");
     site.variables = {};
-  }, STEP_MS);
+  }, scaled(STEP_MS));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("confinement", () => site);
 

@@ -1,6 +1,6 @@
 import { ConsoleServer, type ServiceState } from "@keelson/console";
 import { SystemClock } from "@keelson/log/system";
-import { runProcess, startProcess, tempDir } from "@keelson/testkit";
+import { runProcess, scaled, startProcess, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Browser, findBrowser, type Tab } from "../harness/browser.ts";
 import { press, savePicture, violations } from "../harness/console-page.ts";
@@ -13,7 +13,7 @@ const found = findBrowser();
 if (!found.ok) process.stdout.write(`skipped: services on the web page: ${found.reason}\n`);
 const textOf = (tab: Tab, selector: string) =>
   expect.poll(() => tab.evaluate(`document.querySelector("${selector}").innerText.replace(/\\s+/g, " ")`), {
-    timeout: 120_000,
+    timeout: scaled(120_000),
     interval: 200,
   });
 
@@ -46,7 +46,7 @@ function serviceOf(i: number): ServiceState {
   };
 }
 
-describe.skipIf(!found.ok)("services on the web page in Chromium", { timeout: 600_000 }, () => {
+describe.skipIf(!found.ok)("services on the web page in Chromium", { timeout: scaled(600_000) }, () => {
   let browser: Browser;
   beforeAll(async () => {
     if (found.ok) browser = await Browser.start(found);

@@ -1,5 +1,7 @@
 // docs/guides/database.md: rows and files come back from a backup, PostgreSQL is upgraded, and with 1 GB in it, its machine is rebooted under load.
 // With UPDATE=1 it writes the real output into the guides.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { followSection } from "../harness/follow-section.ts";
@@ -42,7 +44,7 @@ const LEFTOVERS = `systemctl list-units --all --no-legend 'restore-test-*'; ls /
   ls /var/lib/rkt/volumes/.incoming 2>/dev/null || :`;
 const block = (text: string) => blockWith(text, "guides/database");
 
-describe.skipIf(reason !== undefined)("PostgreSQL", { timeout: 1_200_000 }, () => {
+describe.skipIf(reason !== undefined)("PostgreSQL", { timeout: scaled(1_200_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -66,7 +68,7 @@ describe.skipIf(reason !== undefined)("PostgreSQL", { timeout: 1_200_000 }, () =
       cluster.start(NAMES),
     ]);
     await cluster.write({ "password.txt": "secret" });
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("database", () => site);
 
@@ -82,7 +84,7 @@ describe.skipIf(reason !== undefined)("PostgreSQL", { timeout: 1_200_000 }, () =
 
     async function expectNoLeftovers(): Promise<void> {
       const list = async () => (await Promise.all(NAMES.map((name) => site.on(name, LEFTOVERS)))).join("");
-      await expect.poll(list, { interval: 1_000, timeout: 60_000 }).toBe("");
+      await expect.poll(list, { interval: 1_000, timeout: scaled(60_000) }).toBe("");
     }
 
     /** Starts a command that stays in the copy until it is killed, and leaves its input unread. */
@@ -105,7 +107,7 @@ describe.skipIf(reason !== undefined)("PostgreSQL", { timeout: 1_200_000 }, () =
       beforeMistake = new Date().toISOString();
       await sql("DELETE FROM orders WHERE id <= 100; INSERT INTO orders (item) VALUES ('later')");
       await site.sh("fleetctl exec shop-files -- rm -r /uploads/invoices; fleetctl backup run shop_db shop_uploads");
-    }, 600_000);
+    }, scaled(600_000));
 
     it("gets rows and files back, as the guide shows", async () => {
       await followSection("guides/backups", "Get a few rows back", type);
@@ -174,7 +176,7 @@ describe.skipIf(reason !== undefined)("PostgreSQL", { timeout: 1_200_000 }, () =
         for volume in $(fleetctl volume list --no-legend | awk '{ print $1 }'); do fleetctl volume rm --backups $volume; done`);
       await cluster.write({ "compose.yaml": describeShop(17) });
       await site.sh(block("secret set db-password"));
-    }, 600_000);
+    }, scaled(600_000));
 
     it("passes RestoreCheck= with a frozen copy, and with the copy of BackupCommand=", async () => {
       const check = "fleetctl backup run; fleetctl backup test | grep 'became ready'";

@@ -1,3 +1,4 @@
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { DebianServers, SERVERS, whyNoServers } from "../harness/debian-servers.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -17,12 +18,12 @@ describe.skipIf(reason !== undefined)("Debian 12 and 13 servers", () => {
   const on = (name: string, script: string) => servers.on(name, script);
   const refusal = (name: string, script: string) => on(name, `! { ${script}; }`);
   const eventually = (name: string, script: string) =>
-    expect.poll(() => on(name, script), { timeout: 180_000, interval: 1_000 });
+    expect.poll(() => on(name, script), { timeout: scaled(180_000), interval: 1_000 });
 
   beforeAll(async () => {
     servers = await DebianServers.create();
     for (const name of SERVERS) await servers.install(name, name === "m2" ? "trixie" : "bookworm");
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await servers?.[Symbol.asyncDispose]());
   keepEvidenceOfFailures("debian-cluster", () => servers);
 

@@ -1,5 +1,5 @@
 // What an admin uses to find the cause of a problem, on one machine with systemd.
-import { startProcess } from "@keelson/testkit";
+import { scaled, startProcess } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import type { MtlsSite } from "../harness/mtls-site.ts";
@@ -14,12 +14,12 @@ const DEBUG = `osctl debug m1 ${IMAGE}`;
 const LEFTOVERS = `systemctl list-units --all --no-legend 'keelson-debug-*'; pgrep -af 'sleep 98[7]'
   find /var/lib/rkt/pods/* /run/rkt/crun -mindepth 1 -maxdepth 1`;
 
-describe.skipIf(reason !== undefined)("an admin", { timeout: 90_000 }, () => {
+describe.skipIf(reason !== undefined)("an admin", { timeout: scaled(90_000) }, () => {
   const parts = new AsyncDisposableStack();
   let site: MtlsSite;
   const expectNoLeftovers = () =>
     expect
-      .poll(async () => (await site.machine("m1").exec(LEFTOVERS)).stdout, { timeout: 45_000, interval: 500 })
+      .poll(async () => (await site.machine("m1").exec(LEFTOVERS)).stdout, { timeout: scaled(45_000), interval: 500 })
       .toBe("");
   const startSleeper = async (...flags: string[]) => {
     const command = ["sh", "-c", "busybox setsid busybox sleep 987 & echo up; busybox sleep 987"];
@@ -35,7 +35,7 @@ describe.skipIf(reason !== undefined)("an admin", { timeout: 90_000 }, () => {
     ({ site } = cluster);
     await cluster.registry.push("tools:1", { command: ["/bin/sh"] });
     await cluster.start(["m1"]);
-  }, 900_000);
+  }, scaled(900_000));
   afterAll(() => parts.disposeAsync());
 
   it("pipes binary data through a debug container, even while its image is pulled", async () => {

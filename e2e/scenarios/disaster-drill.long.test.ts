@@ -4,6 +4,7 @@ import { copyFile, rm, writeFile } from "node:fs/promises";
 import { serviceAddress } from "@keelson/cluster";
 import {
   runProcess,
+  scaled,
   startS3Server,
   startSftpServer,
   type TempDir,
@@ -63,7 +64,7 @@ const VARYING = /^(?: *[\d.]+ s {2}(?:waiting|shop\w*: (?!restored)).*|shop: .* 
 const FROM_BACKUP = "--from-backup prod.backup-key > join.token";
 
 // Each test destroys the cluster of the previous one.
-describe.skipIf(reason !== undefined)("the disaster drill", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("the disaster drill", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let servers: DebianServers;
   let storage: TempDir;
@@ -74,7 +75,7 @@ describe.skipIf(reason !== undefined)("the disaster drill", { timeout: 900_000 }
 
   const on = (name: string, script: string) => servers.on(name, script);
   const poll = (name: string, script: string) =>
-    expect.poll(() => on(name, script), { interval: 2_000, timeout: 240_000 });
+    expect.poll(() => on(name, script), { interval: 2_000, timeout: scaled(240_000) });
   const locate = (service: keyof typeof services) => Object.values(serviceAddress(services, service)).join(":");
   const listMirror = () => [
     "[[registry]]",
@@ -137,8 +138,8 @@ describe.skipIf(reason !== undefined)("the disaster drill", { timeout: 900_000 }
     await writePebbleFiles(servers.disk.path, "10.0.0.1", new TestCa(servers.disk.path), {
       certificateValidityPeriod: 90 * 86_400,
     });
-  }, 1_500_000);
-  afterAll(async () => await parts.disposeAsync(), 300_000);
+  }, scaled(1_500_000));
+  afterAll(async () => await parts.disposeAsync(), scaled(300_000));
   keepEvidenceOfFailures("disaster-drill", () => servers);
 
   it("backs up an application to S3, also after a rotation of the CA", async () => {

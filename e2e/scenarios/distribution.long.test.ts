@@ -2,6 +2,7 @@
 import { cp, readFile, realpath, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { findProgram } from "@keelson/image-builder";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { DebianMachine } from "../harness/debian-machine.ts";
 import { PACKAGES, whyNoServers } from "../harness/debian-servers.ts";
@@ -41,7 +42,7 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
     machine.run(`dpkg-query -W -f '\${Version}\\n' ${PACKAGES.join(" ")} | uniq`);
   const expectHello = (machine: DebianMachine) =>
     expect
-      .poll(() => machine.run("curl -fsS -m 5 http://127.0.0.1:8080/"), { timeout: 60_000, interval: 1_000 })
+      .poll(() => machine.run("curl -fsS -m 5 http://127.0.0.1:8080/"), { timeout: scaled(60_000), interval: 1_000 })
       .toMatch(/hello/i);
 
   beforeAll(async () => {
@@ -52,7 +53,7 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
     m2 = await servers.boot("m2", "trixie");
     laptop = await servers.boot("laptop", "trixie");
     await site.release(["--version=1.0.0", "client", "examples", ...PACKAGES]);
-  }, BUILD_MS);
+  }, scaled(BUILD_MS));
   afterAll(() => parts.disposeAsync());
 
   it("changes nothing without root, on a system that lacks something, or with a tampered index", async () => {
@@ -100,7 +101,7 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
       await cp(join(await realpath(findProgram("npm") ?? "npm"), "../.."), join(disk, "npm"), { recursive: true });
       await cp(process.execPath, join(disk, "node_modules/node26/bin/node"));
       await laptop.run("ln -s /disk/npm/bin/npm-cli.js /usr/local/bin/npm; apt-get install -y libatomic1");
-    }, BUILD_MS);
+    }, scaled(BUILD_MS));
 
     it.each([22, 24, 26])("is installed without root, logs in and deploys on Node %i", async (major) => {
       const user = `user${major}`;
@@ -130,7 +131,7 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
         osctl logs fleetd -n m1 >/dev/null\nEND`);
       expect(output).toMatch(new RegExp(`^v${major}\\..*${user}-web.*trixie`, "s"));
       await expect
-        .poll(() => m1.run(`curl -fsS -m 5 http://127.0.0.1:80${major}/`), { timeout: 60_000, interval: 1_000 })
+        .poll(() => m1.run(`curl -fsS -m 5 http://127.0.0.1:80${major}/`), { timeout: scaled(60_000), interval: 1_000 })
         .toBe(`from ${user}\n`);
     });
 
@@ -147,7 +148,7 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
   describe("with the next release in the same directory", () => {
     beforeAll(async () => {
       await site.release(["--version=1.0.1", "--arch=amd64", ...PACKAGES]);
-    }, BUILD_MS);
+    }, scaled(BUILD_MS));
 
     it("restarts nothing when the install script is repeated", async () => {
       const invocations = "systemctl show -p InvocationID fleetd keelson-etcd";
@@ -171,7 +172,7 @@ describe.skipIf(problem !== undefined)("a release on a web server", () => {
         expect(await listVersions(machine)).toBe("1.0.1\n");
         await expectHello(machine);
       }
-      await expect.poll(() => m1.run("osctl status"), { timeout: 60_000 }).toMatch(/1\.0\.1.*\n.*1\.0\.1/);
+      await expect.poll(() => m1.run("osctl status"), { timeout: scaled(60_000) }).toMatch(/1\.0\.1.*\n.*1\.0\.1/);
       await site.verify();
     });
 

@@ -1,4 +1,6 @@
 // The differential suite: each project of e2e/differences runs under a real Docker Compose, and then under Keelson.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { DEPLOYED, observe } from "../differences/observe.ts";
 import { COMPARISONS } from "../differences/table.ts";
@@ -9,13 +11,13 @@ const reason = await whyNoDockerServers();
 if (reason !== undefined) process.stdout.write(`skipped: the comparison with Docker: ${reason}\n`);
 const rows = COMPARISONS.filter(({ isQuick }) => isQuick === true || process.env["KEELSON_E2E"] === "full");
 
-describe.skipIf(reason !== undefined)("Keelson beside Docker", { timeout: 1_200_000 }, () => {
+describe.skipIf(reason !== undefined)("Keelson beside Docker", { timeout: scaled(1_200_000) }, () => {
   const parts = new AsyncDisposableStack();
   let site: DockerServers;
 
   beforeAll(async () => {
     site = await startDockerServers(parts);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("docker-differences", () => site?.servers);
 

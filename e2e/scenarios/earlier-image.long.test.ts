@@ -1,7 +1,6 @@
 import { join } from "node:path";
-import { waitFor } from "@keelson/cluster";
 import { probeAcceleration } from "@keelson/cluster/qemu";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { EARLIER, EarlierStream, earlierClone } from "../harness/earlier.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -9,6 +8,7 @@ import { Lan, whyNoLan } from "../harness/lan.ts";
 import { prepareLanMachine } from "../harness/lan-machine.ts";
 import { Timeline } from "../harness/timeline.ts";
 import { UpdateServerProcess } from "../harness/update-server.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const reason =
   whyNot("qemu") ?? (EARLIER === undefined ? "npm run test:long -- earlier runs it" : undefined) ?? (await whyNoLan());
@@ -30,7 +30,7 @@ chown -R 500:500 "$var/home/core"`;
 
 it.skipIf(reason !== undefined)(
   "a machine that was set up by hand with an earlier version updates to this one, and keeps settings and data",
-  { timeout: 3_600_000 },
+  { timeout: scaled(3_600_000) },
   async () => {
     const timeline = new Timeline();
     const earlier = await earlierClone(EARLIER ?? "");
@@ -56,7 +56,7 @@ it.skipIf(reason !== undefined)(
         await waitFor(
           what,
           async () => {
-            const { exitCode, stdout, stderr } = await machine.exec(script, { timeoutMs: 30_000 });
+            const { exitCode, stdout, stderr } = await machine.exec(script, { timeoutMs: scaled(30_000) });
             if (exitCode !== 0) throw new Error(`exit code ${exitCode}: ${stdout}${stderr}`);
             return { text: stdout.trim() };
           },

@@ -1,5 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EARLIER, earlierClone } from "../harness/earlier.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -20,7 +21,7 @@ ExecStart=/bin/sh -c 'echo started >>/var/lib/db/log; exec sleep infinity'
 `;
 
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release", { timeout: scaled(900_000) }, () => {
   let containers: Containers;
   let site: MtlsSite;
   let clone: string;
@@ -62,7 +63,7 @@ describe.skipIf(reason !== undefined)("a cluster with mTLS of an earlier release
       await site.sh("fleetctl start db.service; fleetctl move db.service m4");
       await databaseRuns();
     });
-  }, 1_500_000);
+  }, scaled(1_500_000));
   afterAll(async () => await site?.[Symbol.asyncDispose]());
   keepEvidenceOfFailures("earlier-mtls", () => site);
 

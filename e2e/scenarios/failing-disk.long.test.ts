@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { addMachineArguments, machineArguments, probeAcceleration } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
 import { buildImage, imagePaths } from "@keelson/image-builder";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { Server, STEP_MS } from "../harness/server.ts";
@@ -14,7 +14,7 @@ if (reason !== undefined) process.stdout.write(`skipped: a failing disk: ${reaso
 
 it.skipIf(reason !== undefined)(
   "names the failing NVMe disk, and neither the SATA nor the SCSI disk",
-  { timeout: 2 * STEP_MS },
+  { timeout: scaled(2 * STEP_MS) },
   async () => {
     await using dir = await tempDir("failing-disk");
     await buildImage({ repository: ROOT, output: dir.join("image"), flavor: "metal" });
@@ -22,7 +22,7 @@ it.skipIf(reason !== undefined)(
     const acceleration = await probeAcceleration("qemu-system-x86_64", kernel);
     await run(["sh", "-ec", 'cp --sparse=always "$0" system; truncate -s 64M nvme scsi', disk], {
       cwd: dir.path,
-      timeoutMs: STEP_MS,
+      timeoutMs: scaled(STEP_MS),
     });
     await addMachineArguments(
       dir.join("system"),
@@ -47,7 +47,7 @@ it.skipIf(reason !== undefined)(
         /the disk [^"]*failing[^;]*/g,
       );
     await expect
-      .poll(listFailing, { interval: 5_000, timeout: STEP_MS })
+      .poll(listFailing, { interval: 5_000, timeout: scaled(STEP_MS) })
       .toEqual([
         "the disk with the serial number S4X2 (QEMU NVMe Ctrl, /dev/nvme0) is failing, because it reports that it is no longer reliable",
       ]);

@@ -1,4 +1,6 @@
 // Error rates must neither fail a good deploy nor eject a good replica. The later tests show that the same cluster does notice real faults.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -26,7 +28,7 @@ const describeService = (version: number, errors: number, fleet: string) =>
 const PUBLIC = "Host=shop.example.com";
 
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("error rates with default settings", { timeout: 600_000 }, () => {
+describe.skipIf(reason !== undefined)("error rates with default settings", { timeout: scaled(600_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -53,12 +55,12 @@ describe.skipIf(reason !== undefined)("error rates with default settings", { tim
     await cluster.start(NAMES);
     await deployBoth(0);
     probe = await LoadProbe.onHost(parts, site.timeline);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("false-alarms", () => site);
 
   it(`completes ${DEPLOYS} deploys with 5 % of errors, and as many without traffic`, {
-    timeout: DEPLOYS * 120_000,
+    timeout: scaled(DEPLOYS * 120_000),
   }, async () => {
     const { failures, sent, answers } = await underLoad(async () => {
       for (let version = 1; version <= DEPLOYS; version++) await deployBoth(version);

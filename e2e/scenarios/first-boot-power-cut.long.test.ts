@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { makeSpecs } from "@keelson/cluster";
 import { createQemuProvider, type QemuMachine } from "@keelson/cluster/qemu";
-import { Prng } from "@keelson/testkit";
+import { hostSlowness, Prng, scaled } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { Timeline } from "../harness/timeline.ts";
@@ -25,13 +25,14 @@ test -z "$(systemctl list-units --failed --plain --no-legend)"`;
 
 it.skipIf(reason !== undefined)(
   `a machine is configured after a power cut at any of ${CUTS} moments of its first boot`,
-  { timeout: 900_000 + CUTS * BOOT_MS },
+  { timeout: scaled(900_000 + CUTS * BOOT_MS) },
   async () => {
     const seed = process.env["SEED"] ?? String(Date.now());
     process.stdout.write(`power cuts during the first boot: SEED=${seed}\n`);
     const random = new Prng(seed);
     const timeline = new Timeline();
     await using provider = await createQemuProvider({
+      hostSlowness: hostSlowness(),
       settings: "ignition",
       disk: "volatile-cache",
       recordDisk: true,
@@ -40,7 +41,7 @@ it.skipIf(reason !== undefined)(
     const machines = await provider.start(makeSpecs(`power-${randomBytes(3).toString("hex")}`, 1));
     const machine = machines[0] as QemuMachine;
     const isConfigured = async () => {
-      const { exitCode, stdout, stderr } = await machine.exec(CONFIGURED, { timeoutMs: 60_000 });
+      const { exitCode, stdout, stderr } = await machine.exec(CONFIGURED, { timeoutMs: scaled(60_000) });
       expect(`exit code ${exitCode}\n${stdout}${stderr}`).toMatch(/^exit code 0$/m);
     };
     await isConfigured();

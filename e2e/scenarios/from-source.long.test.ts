@@ -1,4 +1,6 @@
 // Follows "Deploy from CI" with the real Podman: from a directory to a URL without a registry, with a credential that is limited to one project.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -43,7 +45,7 @@ const COMPOSE = `services:
 `;
 
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("deploys from source", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -73,7 +75,7 @@ describe.skipIf(reason !== undefined)("deploys from source", { timeout: 900_000 
       CONTAINERS_STORAGE_CONF: site.work.join("storage.conf"),
     };
     await Promise.all([cluster.registry.push("web:1", webImage("base")), cluster.start(NAMES)]);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("from-source", () => site);
 

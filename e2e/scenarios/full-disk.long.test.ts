@@ -3,7 +3,7 @@ import { copyFile, mkdir } from "node:fs/promises";
 import { serviceAddress } from "@keelson/cluster";
 import { run } from "@keelson/host/command";
 import { isUnderPressure, measureDisk } from "@keelson/host/disk-pressure";
-import { startS3Server, type TempDir, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
+import { scaled, startS3Server, type TempDir, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import type { DebianSuite } from "../harness/debian-machine.ts";
 import { DebianServers, whyNoServers } from "../harness/debian-servers.ts";
@@ -30,7 +30,7 @@ const DUMP = 'eval "$(fleetctl backup env shop_uploads)"; restic --cacert /disk/
 const block = (text: string) => blockWith(text, "guides/backups");
 
 // Each test continues where the previous one has ended.
-describe.skipIf(reason !== undefined)("a server whose disk is nearly full", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("a server whose disk is nearly full", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let servers: DebianServers;
   let storage: TempDir;
@@ -41,7 +41,7 @@ describe.skipIf(reason !== undefined)("a server whose disk is nearly full", { ti
   const watching = new DisposableStack();
 
   const on = (script: string) => servers.on("m1", script);
-  const poll = (script: string) => expect.poll(() => on(script), { interval: 2_000, timeout: 240_000 });
+  const poll = (script: string) => expect.poll(() => on(script), { interval: 2_000, timeout: scaled(240_000) });
   const measureBucketMib = async () => Number.parseInt((await run(["du", "-sm", storage.join("s3")])).stdout, 10);
 
   /** Replaces m1 with a clean server that has a disk of 2 GiB. */
@@ -66,14 +66,14 @@ describe.skipIf(reason !== undefined)("a server whose disk is nearly full", { ti
     s3Address = `${host}:${s3.port}`;
     servers = parts.use(await DebianServers.create({ s3: s3.port }));
     await copyFile(ca.caFile, servers.disk.join("s3-ca.crt"));
-  }, 1_500_000);
+  }, scaled(1_500_000));
   afterEach(() => {
     if (pressured.size > 0) throw new Error(`a disk has been under pressure: ${[...pressured].join()}`);
   });
   afterAll(async () => {
     watching.dispose();
     await parts.disposeAsync();
-  }, 300_000);
+  }, scaled(300_000));
   keepEvidenceOfFailures("full-disk", () => servers);
 
   it("keeps a local copy while there is room", async () => {

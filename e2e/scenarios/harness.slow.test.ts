@@ -3,7 +3,7 @@ import { cp, mkdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
-import { makeSpecs, ProcessProvider, waitFor } from "@keelson/cluster";
+import { makeSpecs, ProcessProvider } from "@keelson/cluster";
 import { EtcdClient } from "@keelson/etcd-client";
 import { runProcess, startProcess, type TempDir, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
@@ -11,6 +11,7 @@ import { LoadProbe } from "../harness/load-probe.ts";
 import { TestRegistry, webImage, whyNoRegistry } from "../harness/registry.ts";
 import { formatEvent, Timeline } from "../harness/timeline.ts";
 import { ROOT } from "../harness/tools.ts";
+import { waitFor } from "../harness/wait.ts";
 import { EtcdWriter } from "../harness/writer.ts";
 
 // The checkers of the scenarios must detect failures.

@@ -2,6 +2,7 @@
 import { ensureImage, imagePaths, whyNotBuild } from "@keelson/image-builder";
 import { SystemdContainer } from "@keelson/linux";
 import { CALL_SERVICE } from "@keelson/release";
+import { scaled } from "@keelson/testkit";
 import { proxyCheck } from "@keelson/update";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ROOT } from "../harness/tools.ts";
@@ -28,18 +29,21 @@ systemctl stop var-t-lost.mount; list_writable
 sort /run/keelson/required-mounts
 systemctl -q disable --no-reload var-t-absent.mount var-t-lost.mount; guard; list_writable`;
 
-describe.skipIf(reason !== undefined)("a machine", { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(reason !== undefined)("a machine", { timeout: scaled(TIMEOUT_MS) }, () => {
   const parts = new AsyncDisposableStack();
   let machine: SystemdContainer;
   const sh = async (script: string) =>
-    (await machine.exec(["sh", "-c", `exec 2>&1; ${script}`], { check: false, timeoutMs: TIMEOUT_MS })).stdout;
+    (await machine.exec(["sh", "-c", `exec 2>&1; ${script}`], { check: false, timeoutMs: scaled(TIMEOUT_MS) })).stdout;
 
-  beforeAll(async () => {
-    const { rootfs } = imagePaths(parts.use(await ensureImage({ repository: ROOT })).directory);
-    machine = await SystemdContainer.start({ lowerdirs: [rootfs], hostname: "m1" });
-    parts.defer(() => machine.kill());
-    await sh("until curl -sf --unix-socket /run/fleet.sock http://fleet/readyz; do sleep 1; done");
-  }, 3 * TIMEOUT_MS);
+  beforeAll(
+    async () => {
+      const { rootfs } = imagePaths(parts.use(await ensureImage({ repository: ROOT })).directory);
+      machine = await SystemdContainer.start({ lowerdirs: [rootfs], hostname: "m1" });
+      parts.defer(() => machine.kill());
+      await sh("until curl -sf --unix-socket /run/fleet.sock http://fleet/readyz; do sleep 1; done");
+    },
+    scaled(3 * TIMEOUT_MS),
+  );
   afterAll(() => parts.disposeAsync());
 
   it("lets nothing write underneath a required mount, until it is no longer required", async () => {
@@ -60,7 +64,7 @@ describe.skipIf(reason !== undefined)("a machine", { timeout: TIMEOUT_MS }, () =
     expect(await look()).toMatchObject({ outcome: "skipped" });
     expect(await sh(CALL_SERVICE)).toMatch(/served\n$/);
     await sh("fleetctl deploy /run/gate.service");
-    await expect.poll(look, { timeout: TIMEOUT_MS, interval: 1_000 }).toMatchObject({ outcome: "passed" });
+    await expect.poll(look, { timeout: scaled(TIMEOUT_MS), interval: 1_000 }).toMatchObject({ outcome: "passed" });
     await sh("mount --bind /usr/bin/false /usr/sbin/haproxy; systemctl restart fleet-proxy");
     expect(await look()).toMatchObject({ outcome: "failed", parts: ["fleet-proxy.service"] });
   });

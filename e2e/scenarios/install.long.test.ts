@@ -1,6 +1,6 @@
 import { mkdir } from "node:fs/promises";
 import { findProgram } from "@keelson/image-builder";
-import { runProcess, type TempDir, tempDir } from "@keelson/testkit";
+import { runProcess, scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DebianMachine, whyNoDebian } from "../harness/debian-machine.ts";
 import { ROOT } from "../harness/tools.ts";
@@ -51,7 +51,7 @@ beforeAll(async () => {
   });
   expect(code, `${stdout}${stderr}`).toBe(0);
   await must("sh", "-ec", TO_OLD);
-}, 1_200_000);
+}, scaled(1_200_000));
 afterAll(async () => await built?.[Symbol.asyncDispose]());
 
 /** Lists what packages and services leave, without the records of apt and systemd, and the chroot that Debian's haproxy leaves. */
@@ -177,7 +177,7 @@ it.skipIf(lintianProblem !== undefined)(
   async () => {
     await must("sh", "-c", "lintian --allow-root --fail-on=error,warning new/*.deb new/builder/*.deb");
   },
-  600_000,
+  scaled(600_000),
 );
 
 // Debian 12's mount puts loop devices under the layers of images, which a container does not have.

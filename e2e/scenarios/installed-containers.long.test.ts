@@ -1,7 +1,7 @@
 // Containers on machines where rkt was installed with apt: systemd, mount(8), crun and the CNI plugins are Debian's.
 import { mkdir } from "node:fs/promises";
 import { findProgram } from "@keelson/image-builder";
-import { runProcess, type TempDir, tempDir } from "@keelson/testkit";
+import { runProcess, scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNoDatabase, writeDatabaseLayout } from "../harness/database-layout.ts";
 import { DebianMachine, whyNoDebian } from "../harness/debian-machine.ts";
@@ -27,7 +27,7 @@ beforeAll(async () => {
   const { code, stdout, stderr } = await runProcess(process.execPath, args, { cwd: ROOT, timeoutMs: 900_000, env });
   expect(code, `${stdout}${stderr}`).toBe(0);
   await writeDatabaseLayout(built.join("layout"));
-}, 1_200_000);
+}, scaled(1_200_000));
 afterAll(async () => await built?.[Symbol.asyncDispose]());
 
 /** A second database, in a user namespace and with a port. The next boot starts it, too. */

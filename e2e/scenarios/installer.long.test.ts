@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { probeAcceleration, VolatileDisk } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
-import { Prng, type TempDir, tempDir } from "@keelson/testkit";
+import { Prng, scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { fileEntry } from "../harness/hypervisors.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -24,7 +24,7 @@ const CUTS = Number(process.env["KEELSON_POWER_CUTS"] ?? 4);
 /** The firmware has found nothing to boot, or a boot has ended in one way or the other. */
 const OUTCOME = /No bootable|UEFI Interactive Shell|keelson: \S+ reached multi-user|Kernel panic|grub>|grub rescue/;
 
-describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS }, () => {
+describe.skipIf(reason !== undefined)("the flavor metal", { timeout: scaled(2 * STEP_MS) }, () => {
   const parts = new AsyncDisposableStack();
   const timeline = new Timeline();
   let work: TempDir;
@@ -34,7 +34,7 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
 
   async function sh(script: string): Promise<string> {
     const env = { ...process.env, PATH: `${ROOT}bin:${process.env["PATH"]}` };
-    return (await run(["sh", "-euc", script], { cwd: work.path, env, timeoutMs: STEP_MS })).stdout;
+    return (await run(["sh", "-euc", script], { cwd: work.path, env, timeoutMs: scaled(STEP_MS) })).stdout;
   }
 
   async function server(firmware: ServerOptions["firmware"], drives: readonly Drive[], lan?: Lan): Promise<Server> {
@@ -87,8 +87,8 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
         { bus: "usb", file: "../small" },
       ]),
     );
-  }, STEP_MS);
-  afterAll(() => parts.disposeAsync(), STEP_MS);
+  }, scaled(STEP_MS));
+  afterAll(() => parts.disposeAsync(), scaled(STEP_MS));
 
   it("starts a live system that says so and lists the disks", async () => {
     await live.boot();
@@ -164,7 +164,7 @@ describe.skipIf(reason !== undefined)("the flavor metal", { timeout: 2 * STEP_MS
       await machine.untilScreen(/This machine is/);
       expect(await machine.output("echo x >>/var/data/file; sync; cat /var/data/file")).toBe(lines);
       await expect
-        .poll(() => machine.output("cat /run/systemd/netif/leases/*"), { interval: 2_000, timeout: 300_000 })
+        .poll(() => machine.output("cat /run/systemd/netif/leases/*"), { interval: 2_000, timeout: scaled(300_000) })
         .toContain(`CLIENTID=01${lan.cardOf("server").mac.replaceAll(":", "")}`);
     }
   });

@@ -3,12 +3,13 @@ import { once } from "node:events";
 import { createReadStream } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { makeSpecs, waitFor } from "@keelson/cluster";
+import { makeSpecs } from "@keelson/cluster";
 import { createQemuProvider, type QemuMachine, type QemuProvider } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
-import { debianTree, tempDir } from "@keelson/testkit";
+import { debianTree, hostSlowness, scaled, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const TIMEOUT_MS = 600_000;
 /** Files that add-ons bring in their containers, and the NFS server. */
@@ -22,7 +23,7 @@ const tree =
     : ({ ok: false, reason: lack } as const);
 if (!tree.ok) process.stdout.write(`skipped: features of the kernel: ${tree.reason}\n`);
 
-describe.skipIf(!tree.ok)("a machine", { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(!tree.ok)("a machine", { timeout: scaled(TIMEOUT_MS) }, () => {
   const stack = new AsyncDisposableStack();
   let provider: QemuProvider;
   let vm: QemuMachine;
@@ -30,23 +31,28 @@ describe.skipIf(!tree.ok)("a machine", { timeout: TIMEOUT_MS }, () => {
   /** Runs a script that must succeed, and returns its output. */
   async function sh(script: string): Promise<string> {
     const setup = "set -e; export PATH=$PATH:/run/tools/sbin LD_LIBRARY_PATH=/run/tools/lib/x86_64-linux-gnu";
-    const { exitCode, stdout, stderr } = await vm.exec(`${setup}\n${script}`, { timeoutMs: TIMEOUT_MS });
+    const { exitCode, stdout, stderr } = await vm.exec(`${setup}\n${script}`, { timeoutMs: scaled(TIMEOUT_MS) });
     if (exitCode !== 0) throw new Error(`the script ended with ${exitCode}: ${stdout}${stderr}`);
     return stdout.trim();
   }
 
-  beforeAll(async () => {
-    const archive = stack.use(await tempDir("kernel-features")).join("tools.tar");
-    await run(["bash", "-c", `cd "$1/usr" && tar cf "$2" ${TOOLS}`, "bash", tree.ok ? tree.dir : "", archive]);
-    const server = stack.use(createServer((_, response) => createReadStream(archive).pipe(response)));
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    const services = { tools: (server.address() as AddressInfo).port };
-    provider = stack.use(await createQemuProvider({ firmware: "uefi", settings: "ignition", services }));
-    [vm] = (await provider.start(makeSpecs("kernel", 1))) as [QemuMachine];
-    const { host, port } = provider.serviceAddress("tools");
-    await sh(`systemctl stop updated fleetd
+  beforeAll(
+    async () => {
+      const archive = stack.use(await tempDir("kernel-features")).join("tools.tar");
+      await run(["bash", "-c", `cd "$1/usr" && tar cf "$2" ${TOOLS}`, "bash", tree.ok ? tree.dir : "", archive]);
+      const server = stack.use(createServer((_, response) => createReadStream(archive).pipe(response)));
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      const services = { tools: (server.address() as AddressInfo).port };
+      provider = stack.use(
+        await createQemuProvider({ hostSlowness: hostSlowness(), firmware: "uefi", settings: "ignition", services }),
+      );
+      [vm] = (await provider.start(makeSpecs("kernel", 1))) as [QemuMachine];
+      const { host, port } = provider.serviceAddress("tools");
+      await sh(`systemctl stop updated fleetd
       mkdir /run/tools; curl -fsS http://${host}:${port}/ | tar x -C /run/tools`);
-  }, 2 * TIMEOUT_MS);
+    },
+    scaled(2 * TIMEOUT_MS),
+  );
   afterAll(async () => await stack.disposeAsync());
 
   it("boots through GRUB, and loads only signed modules", async () => {
@@ -125,7 +131,7 @@ describe.skipIf(!tree.ok)("a machine", { timeout: TIMEOUT_MS }, () => {
     const after = await vm.bootId();
     await sh(`systemctl is-system-running --wait || true; systemd-cat -t mark echo logged; journalctl --sync; sync
       systemd-run -q sh -c 'sleep 3; echo c >/proc/sysrq-trigger'`);
-    await vm.waitReboot({ timeoutMs: TIMEOUT_MS, after });
+    await vm.waitReboot({ timeoutMs: scaled(TIMEOUT_MS), after });
     expect(await sh("journalctl --boot=-1 -o cat -t mark")).toBe("logged");
     expect(await sh("journalctl --boot -o cat -u systemd-pstore")).toContain("Kernel panic - not syncing: sysrq");
     expect(await sh("ls /sys/fs/pstore; systemctl is-active systemd-pstore")).toBe("active");

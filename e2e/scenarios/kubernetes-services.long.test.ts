@@ -1,5 +1,5 @@
 // Upstream's kubeadm, kubelet, control plane, kube-proxy and CoreDNS on two machines as containers, with flannel if `KEELSON_FLANNEL` names it.
-import { corednsProgram, kubernetesPrograms } from "@keelson/testkit";
+import { corednsProgram, kubernetesPrograms, scaled } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { FLANNEL } from "../harness/flannel.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -15,12 +15,12 @@ else if (FLANNEL === undefined) process.stdout.write("skipped: flannel: KEELSON_
 /** The checks of kubeadm are about the host's kernel here. The test on VMs passes them. */
 const UNCHECKED = "--ignore-preflight-errors=all";
 
-describe.skipIf(!coredns.ok)("Kubernetes on two machines", { timeout: 900_000 }, () => {
+describe.skipIf(!coredns.ok)("Kubernetes on two machines", { timeout: scaled(900_000) }, () => {
   let cluster: KubernetesContainers;
 
   beforeAll(async () => {
     if (programs.ok && coredns.ok) cluster = await KubernetesContainers.create(programs.bin, coredns.bin);
-  }, 1_800_000);
+  }, scaled(1_800_000));
   afterAll(async () => await cluster?.[Symbol.asyncDispose]());
   afterEach(async ({ task }) => {
     if (task.result?.state === "fail") process.stdout.write(await cluster.describe());

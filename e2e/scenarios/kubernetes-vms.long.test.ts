@@ -1,6 +1,6 @@
 // docs/guides/kubernetes.md on two VMs, with upstream's kubeadm, kubelet, control plane and kube-proxy.
 import { writeFile } from "node:fs/promises";
-import { kubernetesPrograms } from "@keelson/testkit";
+import { kubernetesPrograms, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -26,7 +26,7 @@ interface Summary {
   }[];
 }
 
-describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () => {
+describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: scaled(1_800_000) }, () => {
   let cluster: KubernetesSite;
   let site: MtlsSite;
 
@@ -35,7 +35,7 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () =>
     site = cluster.machines.site;
     await cluster.describe();
     await cluster.machines.boot();
-  }, 1_800_000);
+  }, scaled(1_800_000));
   afterAll(async () => await cluster?.[Symbol.asyncDispose]());
   keepEvidenceOfFailures("kubernetes-vms", () => site);
 
@@ -100,7 +100,7 @@ describe.skipIf(!programs.ok)("Kubernetes on VMs", { timeout: 1_800_000 }, () =>
       return Math.min(cpu?.usageCoreNanoSeconds ?? 0, memory?.workingSetBytes ?? 0);
     };
     // kubelet shows a container after its second sample. With QUIET_KUBELET, samples are 1 to 2 minutes apart.
-    await expect.poll(usage, { timeout: 300_000, interval: 5_000 }).toBeGreaterThan(0);
+    await expect.poll(usage, { timeout: scaled(300_000), interval: 5_000 }).toBeGreaterThan(0);
     expect(await fieldOf("small", "containerID")).toBe(id);
   });
 });

@@ -1,5 +1,5 @@
 import { findProgram } from "@keelson/image-builder";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNot, whyNotFull } from "../harness/kinds.ts";
 import { BUTANE, commandWith, findOn, runAsTyped, scriptWith, writePageFiles } from "../harness/machines-page.ts";
@@ -94,7 +94,11 @@ describe.skipIf(reason !== undefined)("the commands for libvirt", () => {
 const noBoot = reason ?? whyNot("qemu") ?? whyNotFull();
 if (noBoot !== undefined) process.stdout.write(`skipped: the first machine of docs/guides/configure.md: ${noBoot}\n`);
 
-it.skipIf(noBoot !== undefined)("the first machine of the page lets its user in", { timeout: 1_200_000 }, async () => {
-  await using own = await tempDir("first-machine");
-  expect(await runOnFirstMachine("id -un; sudo id -u; hostname", own.path)).toBe("core\n0\nfirst\n");
-});
+it.skipIf(noBoot !== undefined)(
+  "the first machine of the page lets its user in",
+  { timeout: scaled(1_200_000) },
+  async () => {
+    await using own = await tempDir("first-machine");
+    expect(await runOnFirstMachine("id -un; sudo id -u; hostname", own.path)).toBe("core\n0\nfirst\n");
+  },
+);

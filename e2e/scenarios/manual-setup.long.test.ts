@@ -1,3 +1,4 @@
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DebianServers, SERVERS, whyNoServers } from "../harness/debian-servers.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -16,7 +17,7 @@ describe.skipIf(reason !== undefined)("Debian servers with certificates of their
   beforeAll(async () => {
     servers = await DebianServers.create();
     for (const name of SERVERS) await servers.install(name, name === "m3" ? "bookworm" : "trixie");
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await servers?.[Symbol.asyncDispose]());
   keepEvidenceOfFailures("manual-setup", () => servers);
 
@@ -49,7 +50,7 @@ describe.skipIf(reason !== undefined)("Debian servers with certificates of their
     await servers.type(blockWith("join --force"));
     expect(await servers.on("m3", "etcdctl get greeting --print-value-only")).toBe("hello\n");
     await expect
-      .poll(units, { timeout: 180_000, interval: 1_000 })
+      .poll(units, { timeout: scaled(180_000), interval: 1_000 })
       .toBe("hello@1.service active hello@2.service active\n");
   });
 });

@@ -1,4 +1,5 @@
 import { existsSync, globSync, readFileSync } from "node:fs";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Browser, findBrowser } from "../harness/browser.ts";
 import { ReleaseSite, whyNoRelease } from "../harness/release-site.ts";
@@ -14,7 +15,7 @@ describe.skipIf(problem !== undefined)("the manual as a site below a path", () =
   beforeAll(async () => {
     site = await ReleaseSite.start();
     await site.release(["manual", "examples", "client"]);
-  }, 900_000);
+  }, scaled(900_000));
   afterAll(() => site[Symbol.asyncDispose]());
 
   it("has a file and a heading for every link, also to files outside docs/", () => {
@@ -48,7 +49,7 @@ describe.skipIf(problem !== undefined)("the manual as a site below a path", () =
       return Array.from(document.querySelectorAll("a.result"), (link) => link.href).join();
     })()`;
     await expect
-      .poll(() => tab.evaluate(search), { timeout: 90_000, interval: 500 })
+      .poll(() => tab.evaluate(search), { timeout: scaled(90_000), interval: 500 })
       .toContain(`${site.url}/start/client.html`);
     const loaded = await tab.evaluate<string[]>('performance.getEntriesByType("resource").map(({ name }) => name)');
     expect(loaded.filter((url) => !url.startsWith(site.url))).toEqual([]);

@@ -1,6 +1,7 @@
 // Needs a VM, because machines that are containers share the memory and the disk of their host.
 import { writeFile } from "node:fs/promises";
 import { ensureImage } from "@keelson/image-builder";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { whyNoLan } from "../harness/lan.ts";
@@ -25,35 +26,38 @@ const SURVIVORS = "systemctl show -p Id,InvocationID,ActiveState etcd fleetd fle
 
 describe.skipIf(reason !== undefined)(
   "etcd, the proxy and other services keep running",
-  { timeout: TIMEOUT_MS },
+  { timeout: scaled(TIMEOUT_MS) },
   () => {
     const parts = new AsyncDisposableStack();
     let machines: UpdatingSite;
     let urls: string[];
     let survivors: string;
     const on = (script: string) => machines.site.on("m1", script);
-    const poll = (script: string) => expect.poll(() => on(script), { interval: 3_000, timeout: 240_000 });
+    const poll = (script: string) => expect.poll(() => on(script), { interval: 3_000, timeout: scaled(240_000) });
     const runInHog = (script: string) => on(`cat >${VOLUME}/next <<'END'\n${script}\nEND`);
 
-    beforeAll(async () => {
-      const image = parts.use(await ensureImage({ repository: ROOT }));
-      machines = parts.use(await UpdatingSite.following(image.directory, {}));
-      const { site, vms, registry, registryName } = machines;
-      parts.defer(() => site.keepEvidence("memory-hog"));
-      machines.names = ["m1"];
-      const create = `osctl cluster create prod --machines 1 --addresses ${vms.addressOf("m1")}`;
-      await machines.describe(create, () => "", "http://127.0.0.1:8080");
-      await machines.boot();
-      await site.sh("osctl cluster bootstrap");
-      urls = await machines.deployWeb();
-      await registry.push("hog:1", { files: { hog: HOG }, command: ["/hog"] });
-      await writeFile(
-        site.work.join("hog.container"),
-        webFile("Volume=hog:/data", "Backup=false\nWritableLayerMax=10M", `${registryName}/hog:1`),
-      );
-      await site.sh("fleetctl --request-timeout 120 deploy --no-resolve-image hog.container");
-      survivors = await on(SURVIVORS);
-    }, 2 * TIMEOUT_MS);
+    beforeAll(
+      async () => {
+        const image = parts.use(await ensureImage({ repository: ROOT }));
+        machines = parts.use(await UpdatingSite.following(image.directory, {}));
+        const { site, vms, registry, registryName } = machines;
+        parts.defer(() => site.keepEvidence("memory-hog"));
+        machines.names = ["m1"];
+        const create = `osctl cluster create prod --machines 1 --addresses ${vms.addressOf("m1")}`;
+        await machines.describe(create, () => "", "http://127.0.0.1:8080");
+        await machines.boot();
+        await site.sh("osctl cluster bootstrap");
+        urls = await machines.deployWeb();
+        await registry.push("hog:1", { files: { hog: HOG }, command: ["/hog"] });
+        await writeFile(
+          site.work.join("hog.container"),
+          webFile("Volume=hog:/data", "Backup=false\nWritableLayerMax=10M", `${registryName}/hog:1`),
+        );
+        await site.sh("fleetctl --request-timeout 120 deploy --no-resolve-image hog.container");
+        survivors = await on(SURVIVORS);
+      },
+      scaled(2 * TIMEOUT_MS),
+    );
     afterAll(() => parts.disposeAsync());
 
     it("while fleetctl stats and the history show what the control groups have counted", async () => {
@@ -87,7 +91,7 @@ describe.skipIf(reason !== undefined)(
         const rows: { service: string; memoryBytes?: number }[] = steps.flatMap((step: { rows: [] }) => step.rows);
         return Math.max(...rows.map((row) => (row.service === "hog" ? (row.memoryBytes ?? 0) : 0)));
       };
-      await expect.poll(readPeak, { interval: 3_000, timeout: 240_000 }).toBeGreaterThan(memoryBytes - 1e6);
+      await expect.poll(readPeak, { interval: 3_000, timeout: scaled(240_000) }).toBeGreaterThan(memoryBytes - 1e6);
       await on(`rm ${VOLUME}/busy`);
     });
 

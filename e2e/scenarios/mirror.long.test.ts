@@ -1,5 +1,7 @@
 // docs/guides/system-disk.md: a server with a database loses one disk after the other. With BIOS, it is the only server of its cluster.
 // With UEFI, it is a worker, and its mirror is also encrypted.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { blockWith } from "../harness/manual.ts";
@@ -15,12 +17,12 @@ if (reason !== undefined) process.stdout.write(`skipped: a mirrored system disk:
 
 const [FIRST, SECOND, NEW] = ["S4X1", "S4X2", "S4X3"];
 const SECRET = "a-secret-that-only-the-database-knows";
-const POLL = { interval: 5_000, timeout: STEP_MS / 3 };
+const POLL = { interval: 5_000, timeout: scaled(STEP_MS / 3) };
 
 describe.skipIf(reason !== undefined).each([
   { title: "a mirror on BIOS", name: "m1", firmware: "bios", isEncrypted: false },
   { title: "an encrypted mirror on UEFI", name: "m2", firmware: "uefi", isEncrypted: true },
-] as const)("$title", { timeout: 2 * STEP_MS }, (options) => {
+] as const)("$title", { timeout: scaled(2 * STEP_MS) }, (options) => {
   const { name, isEncrypted } = options;
   const isAlone = name === "m1";
   let machine: MirroredServer;
@@ -38,8 +40,8 @@ describe.skipIf(reason !== undefined).each([
   beforeAll(async () => {
     machine = await MirroredServer.create(options);
     site = machine.machines.site;
-  }, STEP_MS);
-  afterAll(async () => await machine?.[Symbol.asyncDispose](), STEP_MS);
+  }, scaled(STEP_MS));
+  afterAll(async () => await machine?.[Symbol.asyncDispose](), scaled(STEP_MS));
   // Each step continues the one before it.
   beforeEach(({ skip, onTestFailed }) => {
     skip(hasFailed);

@@ -1,7 +1,6 @@
 import { appendFile, readFile, writeFile } from "node:fs/promises";
 import { CALLS } from "@keelson/admin-client/calls";
 import { callPath } from "@keelson/admin-client/paths";
-import { waitFor } from "@keelson/cluster";
 import { FLEET_ROUTES } from "@keelson/fleet";
 import { startProcess } from "@keelson/testkit";
 import { parseToken, ROLES, whyForbidden } from "@keelson/trust";
@@ -14,6 +13,7 @@ import { allClients, type Credentials, caOf, type Row, statusOf, tableOf } from 
 import { AS_NOBODY, checkListeners, portsOf } from "../harness/mtls-listeners.ts";
 import { underLoad } from "../harness/mtls-load.ts";
 import { MtlsSite } from "../harness/mtls-site.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const reason = whyNot("container");
 if (reason !== undefined) process.stdout.write(`skipped: a cluster with mTLS: ${reason}\n`);

@@ -1,4 +1,4 @@
-import { startProcess } from "@keelson/testkit";
+import { scaled, startProcess } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { Containers } from "../harness/hypervisors.ts";
@@ -14,7 +14,7 @@ if (reason !== undefined) process.stdout.write(`skipped: changes of a cluster wi
 const SERVERS = ["m1", "m2", "m3"];
 const ALL = [...SERVERS, "m4"];
 
-describe.skipIf(reason !== undefined)("under load, a cluster with mTLS", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("under load, a cluster with mTLS", { timeout: scaled(900_000) }, () => {
   let containers: Containers;
   let site: MtlsSite;
   const inPhase = (phase: string) => site.eventually(`osctl trust status -o json | grep '"phase": "${phase}"'`);

@@ -1,6 +1,5 @@
 import { appendFile, writeFile } from "node:fs/promises";
-import { waitFor } from "@keelson/cluster";
-import { startProcess } from "@keelson/testkit";
+import { scaled, startProcess } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { plainMachine, Vms } from "../harness/hypervisors.ts";
@@ -13,6 +12,7 @@ import { underLoad } from "../harness/mtls-load.ts";
 import { MtlsSite } from "../harness/mtls-site.ts";
 import { kernelArguments } from "../harness/named-cluster.ts";
 import { Releases } from "../harness/releases.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const reason = whyNot("qemu") ?? (await whyNoLan());
 if (reason !== undefined) process.stdout.write(`skipped: a cluster with mTLS of VMs: ${reason}\n`);
@@ -44,13 +44,13 @@ async function crashWhen(name: string, condition: string, during: string): Promi
 const releases = reason === undefined ? await Releases.create() : undefined;
 beforeAll(async () => {
   image = (await releases?.publishWithImage("1.0.0", { kernelArguments: kernelArguments() }))?.image ?? "";
-}, 1_800_000);
+}, scaled(1_800_000));
 afterAll(async () => await releases?.[Symbol.asyncDispose]());
 keepEvidenceOfFailures("mtls-vms", () => site);
 
 describe.skipIf(reason !== undefined)(
   "VMs with mTLS and DHCP, and without a time server",
-  { timeout: 1_200_000 },
+  { timeout: scaled(1_200_000) },
   () => {
     let clients: Record<string, Credentials>;
     const loaded = (change: () => Promise<void>) => underLoad(site, NAMES, change, { isCompared: false });
@@ -64,7 +64,7 @@ describe.skipIf(reason !== undefined)(
       await site.sh("osctl cluster render");
       vms.clockOf = (name) => (name === "m2" ? new Date(DAY_MS) : new Date());
       await Promise.all(NAMES.map((name) => site.boot(name)));
-    }, 1_800_000);
+    }, scaled(1_800_000));
     afterAll(async () => await site?.[Symbol.asyncDispose]());
 
     it("start with a machine that boots in 1970, and with power cuts", async () => {
@@ -161,7 +161,7 @@ describe.skipIf(reason !== undefined)(
   },
 );
 
-describe.skipIf(reason !== undefined)("a VM without mTLS", { timeout: 1_200_000 }, () => {
+describe.skipIf(reason !== undefined)("a VM without mTLS", { timeout: scaled(1_200_000) }, () => {
   afterAll(async () => await site?.[Symbol.asyncDispose]());
 
   it("migrates to mTLS with power cuts", async () => {

@@ -1,3 +1,4 @@
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -29,7 +30,7 @@ describe.skipIf(reason !== undefined)("a machine that only knows names", () => {
     cluster.eventually(cluster.machine("m1"), what, script, timeoutMs);
   beforeAll(async () => {
     cluster = await NamedCluster.start(1, timeline);
-  }, 1_800_000);
+  }, scaled(1_800_000));
   afterAll(async () => {
     await cluster?.[Symbol.asyncDispose]();
   });
@@ -68,7 +69,7 @@ describe.skipIf(reason !== undefined)("a machine that only knows names", () => {
   });
 
   // These two tests need six boots, and two builds of the image.
-  it("updates, and gets the system user that is new in that version", { timeout: 1_500_000 }, async () => {
+  it("updates, and gets the system user that is new in that version", { timeout: scaled(1_500_000) }, async () => {
     await cluster.publish("2.0.0", { files: NEWCOMER });
     await show("runs 2.0.0", runsGood("2.0.0"), 2 * PATIENCE_MS);
     expect(await show("new user", "cat /var/lib/newcomer/me")).toBe("newcomer");
@@ -78,7 +79,7 @@ describe.skipIf(reason !== undefined)("a machine that only knows names", () => {
     expect(await show("units", "systemctl list-units --failed --plain --no-legend")).toBe("");
   });
 
-  it("rolls back from a version whose kernel panics", { timeout: 1_500_000 }, async () => {
+  it("rolls back from a version whose kernel panics", { timeout: scaled(1_500_000) }, async () => {
     // The kernel panics when init exits.
     await cluster.publish("3.0.0", { files: NEWCOMER, initramfsInit: "#!/bin/sh\nexit 1\n" });
     const report = "grep -o 'rolled back from [^\"]*' /run/keelson/update-status.json";

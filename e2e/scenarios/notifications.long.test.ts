@@ -1,4 +1,6 @@
 // A single server has no peer that could remember what it has sent.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -10,9 +12,9 @@ import { Webhook } from "../harness/webhook.ts";
 const reason = whyNot("container") ?? whyNoRegistry();
 if (reason !== undefined) process.stdout.write(`skipped: the notifications of a single server: ${reason}\n`);
 
-const PATIENTLY = { timeout: 120_000, interval: 500 };
+const PATIENTLY = { timeout: scaled(120_000), interval: 500 };
 
-describe.skipIf(reason !== undefined)("a single server that can write nothing", { timeout: 600_000 }, () => {
+describe.skipIf(reason !== undefined)("a single server that can write nothing", { timeout: scaled(600_000) }, () => {
   const parts = new AsyncDisposableStack();
   const webhook = new Webhook();
   let cluster: ServiceSite;
@@ -29,7 +31,7 @@ describe.skipIf(reason !== undefined)("a single server that can write nothing", 
     cluster.containers.diskSize = "1G";
     await cluster.start(["m1"]);
     await cluster.site.sh(`fleetctl notify add team ${webhook.url}; fleetctl secret rekey`);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("notifications", () => cluster?.site);
 

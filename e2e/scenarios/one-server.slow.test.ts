@@ -2,7 +2,7 @@
 import { copyFile } from "node:fs/promises";
 import { serviceAddress } from "@keelson/cluster";
 import { findProgram } from "@keelson/image-builder";
-import { startS3Server, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
+import { scaled, startS3Server, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { PACKAGES, whyNoServers } from "../harness/debian-servers.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -64,7 +64,7 @@ describe.skipIf(reason !== undefined)("one Debian server", () => {
     await copyFile(findProgram("busybox") ?? "busybox", site.work.join("disk/busybox"));
     fourCommands = blockWith("install.sh", "../README").replaceAll("https://keelson.example.com", site.url);
     await Promise.all([site.release(["--arch=amd64", "examples", ...PACKAGES]), servers.boot("old", "bookworm")]);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(() => parts.disposeAsync());
   keepEvidenceOfFailures("one-server", () => servers);
 

@@ -1,5 +1,6 @@
 // The files of examples/patroni with the commands of its README, and the isolation of restore tests. Each test continues where the last one ended.
 import { cp } from "node:fs/promises";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -14,12 +15,12 @@ if (reason !== undefined) process.stdout.write(`skipped: Patroni: ${reason}\n`);
 
 /** The members run on the three servers. m4 runs the client, and later replaces a server's members. */
 const NAMES = ["m1", "m2", "m3", "m4"];
-const PATIENTLY = { timeout: 240_000, interval: 1_000 };
+const PATIENTLY = { timeout: scaled(240_000), interval: 1_000 };
 const WRITER = "Exec=python3 /commits.py\nVolume=./commits.py:/commits.py:ro\nVolume=log:/log\nSecret=shop-password";
 
 const readCommands = (text: string) => blockWith(text, "../examples/patroni/README");
 
-describe.skipIf(reason !== undefined)("a cluster with the Patroni example", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("a cluster with the Patroni example", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -37,7 +38,7 @@ describe.skipIf(reason !== undefined)("a cluster with the Patroni example", { ti
       "password.txt": "correct horse",
       "writer.container": webFile(WRITER, onSpare, "registry.example/patroni:17"),
     });
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("patroni", () => site);
 

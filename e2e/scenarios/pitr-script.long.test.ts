@@ -1,5 +1,6 @@
 // The script of examples/postgres-pitr with a real PostgreSQL. The tests play Keelson's part: they copy the volumes and write the request.
 import { setTimeout as sleep } from "node:timers/promises";
+import { scaled } from "@keelson/testkit";
 import { afterEach, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { PostgresBox } from "../harness/postgres-box.ts";
@@ -10,7 +11,7 @@ if (reason !== undefined) process.stdout.write(`skipped: the script for point-in
 
 const SEGMENTS = "find log -name '????????????????????????.zst' | sort";
 
-describe.skipIf(reason !== undefined)("the script for point-in-time recovery", { timeout: 300_000 }, () => {
+describe.skipIf(reason !== undefined)("the script for point-in-time recovery", { timeout: scaled(300_000) }, () => {
   let box: PostgresBox;
   const sql = (text: string, database = "postgres") =>
     box.exec(`psql -U "\${POSTGRES_USER:-postgres}" ${database} -qAtc "${text}"`);
@@ -165,7 +166,7 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
       ["selected new timeline", "SIGKILL"],
     ] as const) {
       await box.launch();
-      await expect.poll(() => box.output, { interval: 5, timeout: 60_000 }).toContain(line);
+      await expect.poll(() => box.output, { interval: 5, timeout: scaled(60_000) }).toContain(line);
       await box.stop(signal);
       expect(box.output).not.toMatch(/listening on IPv|Unix socket "\/(?:var|run|tmp)/);
     }

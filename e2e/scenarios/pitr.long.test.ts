@@ -2,7 +2,7 @@
 import { copyFile, cp, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { serviceAddress } from "@keelson/cluster";
-import { startS3Server, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
+import { scaled, startS3Server, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DebianServers, whyNoServers } from "../harness/debian-servers.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -22,13 +22,13 @@ const LOAD = `echo INSERT INTO visits DEFAULT VALUES >visit.sql
   systemd-run -q --collect -E HOME -p StandardInput=file:$PWD/visit.sql fleetctl exec shop-db -- pgbench -n -U postgres -f - -R 100 -T 3600 shop`;
 
 // Each test goes on with the database of the previous one.
-describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let servers: DebianServers;
   let services: Record<"registry" | "s3", number>;
 
   const sh = (script: string) => servers.on("m1", script);
-  const poll = <T>(read: () => Promise<T>) => expect.poll(read, { interval: 1_000, timeout: 400_000 });
+  const poll = <T>(read: () => Promise<T>) => expect.poll(read, { interval: 1_000, timeout: scaled(400_000) });
   const locate = (service: keyof typeof services) => Object.values(serviceAddress(services, service)).join(":");
   const query = async (sql: string) =>
     (await sh(`fleetctl exec shop-db -- psql -U postgres shop -qAtc "${sql}"`)).trim();
@@ -83,8 +83,8 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: 900_0
     await query("CREATE TABLE orders AS SELECT generate_series(1, 1000) id");
     await query("CREATE TABLE visits (at timestamptz DEFAULT clock_timestamp())");
     await sh("fleetctl backup run");
-  }, 1_500_000);
-  afterAll(async () => await parts.disposeAsync(), 300_000);
+  }, scaled(1_500_000));
+  afterAll(async () => await parts.disposeAsync(), scaled(300_000));
   keepEvidenceOfFailures("pitr", () => servers);
 
   it("begins a log for a database that is in use, with the lines of the guide", async () => {

@@ -1,10 +1,12 @@
-import { makeSpecs, waitFor } from "@keelson/cluster";
+import { makeSpecs } from "@keelson/cluster";
 import { createQemuProvider, type QemuMachine, type QemuProvider } from "@keelson/cluster/qemu";
 import { CriClient, images, runtime } from "@keelson/cri/testing";
 import { Channel } from "@keelson/grpc";
+import { hostSlowness, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNot, whyNotFull } from "../harness/kinds.ts";
 import { TestRegistry, webImage, whyNoRegistry } from "../harness/registry.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const WEB_PORT = 8080;
 const CRI_PORT = 8081;
@@ -23,7 +25,11 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
   beforeAll(async () => {
     registry = await TestRegistry.start();
     await registry.push("web:1", webImage("hello from a container", WEB_PORT));
-    provider = await createQemuProvider({ services: { registry: registry.port }, ports: [WEB_PORT, CRI_PORT] });
+    provider = await createQemuProvider({
+      hostSlowness: hostSlowness(),
+      services: { registry: registry.port },
+      ports: [WEB_PORT, CRI_PORT],
+    });
     const [first] = await provider.start(makeSpecs("pods", 1));
     if (first === undefined) throw new Error("no machine");
     machine = first;
@@ -37,7 +43,7 @@ describe.skipIf(reason !== undefined)("pods on the image", () => {
   });
 
   async function sh(command: string): Promise<string> {
-    const { exitCode, stdout, stderr } = await machine.exec(command, { timeoutMs: 120_000 });
+    const { exitCode, stdout, stderr } = await machine.exec(command, { timeoutMs: scaled(120_000) });
     if (exitCode !== 0) throw new Error(`${command}: exit ${exitCode}: ${stderr}`);
     return stdout.trim();
   }

@@ -1,5 +1,5 @@
 // Calls services with other people's clients: Debian's etcdctl, which has Go's gRPC and Go's resolver, nginx, and Python's Socket.IO.
-import { debianTree } from "@keelson/testkit";
+import { debianTree, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -84,7 +84,7 @@ services:
     extra_hosts: ${JSON.stringify(NAMES.flatMap((name) => ["store", "chat"].map((host) => `${host}.${name}.test:${addressOf(name)}`)))}
 `;
 
-describe.skipIf(reason !== undefined)("real clients", { timeout: 300_000 }, () => {
+describe.skipIf(reason !== undefined)("real clients", { timeout: scaled(300_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   const inClient = (script: string) => cluster.site.sh(`fleetctl exec shop-client -- sh -ec '${script}'`);
@@ -103,7 +103,7 @@ describe.skipIf(reason !== undefined)("real clients", { timeout: 300_000 }, () =
       "app/client.py": CHAT_CLIENT,
     });
     await site.sh("fleetctl ingress --machines m1,m2; fleetctl deploy .");
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("real-clients", () => cluster.site);
 

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { run } from "@keelson/host/command";
 import { lockOf, publishImage, whyNotBuild } from "@keelson/image-builder";
 import { generateKeys, openRepo } from "@keelson/ostree";
+import { scaled } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { SourceCopy } from "../bench/source-copy.ts";
 import { ROOT } from "../harness/tools.ts";
@@ -21,15 +22,15 @@ it.skipIf(problem !== undefined)(
     const published = await publishImage({ repository: ROOT, root: at("served"), version: "1.0.0", privateKey });
     await run(["rm", at("image/packages.lock.json"), at("node_modules")]);
     await mkdir(at("node_modules"));
-    await run(["cp", "-al", `${ROOT}node_modules/.`, at("node_modules")], { timeoutMs: TIMEOUT_MS });
+    await run(["cp", "-al", `${ROOT}node_modules/.`, at("node_modules")], { timeoutMs: scaled(TIMEOUT_MS) });
     // The lock of that build, which is newer than the repository's if the mirror has moved on.
     await using repo = await openRepo(at("served/repo"));
     await writeFile(at("image/packages.lock.json"), JSON.stringify(await lockOf(repo, published.commit)));
     const flags = ["--version=1.0.0", "--json", `--cache=${at("cache")}`, `--debs=${at("served/debs")}`];
     const build = [process.execPath, at("apps/osctl/src/main.ts"), "build", ...flags];
     const elsewhere = ["unshare", "--net", "sh", "-c", 'umask 077; cd /; exec env TZ=Asia/Tokyo "$@"', "sh"] as const;
-    const { stdout } = await run([...elsewhere, ...build], { timeoutMs: TIMEOUT_MS });
+    const { stdout } = await run([...elsewhere, ...build], { timeoutMs: scaled(TIMEOUT_MS) });
     expect(JSON.parse(stdout)).toMatchObject({ commit: published.commit });
   },
-  2 * TIMEOUT_MS,
+  scaled(2 * TIMEOUT_MS),
 );

@@ -1,4 +1,5 @@
 import { readStream } from "@keelson/image-builder";
+import { scaled } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { Builder } from "../harness/builder.ts";
 import { addFile } from "../harness/debian-archive.ts";
@@ -14,7 +15,7 @@ if (reason !== undefined) process.stdout.write(`skipped: a canary: ${reason}\n`)
 
 it.skipIf(reason !== undefined)(
   "a version reaches stable only through a canary that is healthy on it and answers",
-  { timeout: 7_200_000 },
+  { timeout: scaled(7_200_000) },
   async () => {
     await using parts = new AsyncDisposableStack();
     const builder = await Builder.create(parts);

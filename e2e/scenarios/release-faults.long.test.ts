@@ -6,6 +6,7 @@ import { run } from "@keelson/host/command";
 import { readStream } from "@keelson/image-builder";
 import { KEYRING } from "@keelson/image-builder/internal";
 import { releaseStatus } from "@keelson/release";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Builder } from "../harness/builder.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -13,7 +14,7 @@ import { whyNot } from "../harness/kinds.ts";
 const reason = whyNot("qemu");
 if (reason !== undefined) process.stdout.write(`skipped: faults of the builder: ${reason}\n`);
 
-describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, () => {
+describe.skipIf(reason !== undefined)("osctl release", { timeout: scaled(3_600_000) }, () => {
   const parts = new AsyncDisposableStack();
   let builder: Builder;
   let version = "";
@@ -36,8 +37,8 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
   beforeAll(async () => {
     builder = await Builder.create(parts, mountDisk);
     await builder.archive.upload("netbase", "Fix CVE-2099-0001.");
-  }, 1_800_000);
-  afterAll(() => parts.disposeAsync(), 600_000);
+  }, scaled(1_800_000));
+  afterAll(() => parts.disposeAsync(), scaled(600_000));
 
   it("changes nothing in a dry run, or with another key", async () => {
     const before = await readdir(builder.root, { recursive: true });
@@ -111,7 +112,7 @@ describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, (
   it("notices when an index that it already has expires", async () => {
     await builder.archive.sign({ validMs: 45_000 });
     await expect
-      .poll(async () => (await builder.osctl("release")).stderr, { interval: 20_000, timeout: 600_000 })
+      .poll(async () => (await builder.osctl("release")).stderr, { interval: 20_000, timeout: scaled(600_000) })
       .toContain("is expired");
     await builder.archive.sign();
   });

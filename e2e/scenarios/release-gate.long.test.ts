@@ -1,4 +1,5 @@
 import { readStream } from "@keelson/image-builder";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Builder } from "../harness/builder.ts";
 import { addFile } from "../harness/debian-archive.ts";
@@ -8,12 +9,12 @@ import { whyNot } from "../harness/kinds.ts";
 const reason = whyNot("qemu");
 if (reason !== undefined) process.stdout.write(`skipped: the gate of releases: ${reason}\n`);
 
-describe.skipIf(reason !== undefined)("osctl release", { timeout: 3_600_000 }, () => {
+describe.skipIf(reason !== undefined)("osctl release", { timeout: scaled(3_600_000) }, () => {
   const parts = new AsyncDisposableStack();
   let builder: Builder;
   let published: string[] = [];
-  beforeAll(async () => void (builder = await Builder.create(parts)), 1_800_000);
-  afterAll(() => parts.disposeAsync(), 600_000);
+  beforeAll(async () => void (builder = await Builder.create(parts)), scaled(1_800_000));
+  afterAll(() => parts.disposeAsync(), scaled(600_000));
 
   it("stops a package that breaks the boot, and does not try it again", async () => {
     await builder.archive.upload("busybox-static", "Fix CVE-2099-0001.", "truncate -s 4096 usr/bin/busybox");

@@ -1,7 +1,6 @@
 import { copyFile, readFile } from "node:fs/promises";
-import { waitFor } from "@keelson/cluster";
 import { KEYRING } from "@keelson/image-builder/internal";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { addFile, DebianArchive } from "../harness/debian-archive.ts";
 import { DebianMachine } from "../harness/debian-machine.ts";
@@ -10,9 +9,9 @@ import { whyNot } from "../harness/kinds.ts";
 import { type Lan, whyNoLan } from "../harness/lan.ts";
 import { LoadProbe } from "../harness/load-probe.ts";
 import { blockWith } from "../harness/manual.ts";
-
 import { ROOT } from "../harness/tools.ts";
 import { NAMES, UpdatingSite } from "../harness/updating-site.ts";
+import { waitFor } from "../harness/wait.ts";
 
 // docs/guides/automatic-updates.md on a clean Debian, and a fix on its way to three VMs.
 const reason = whyNot("qemu") ?? whyNoServers() ?? (await whyNoLan());
@@ -55,7 +54,7 @@ async function installBuilder(
 
 it.skipIf(reason !== undefined)(
   "a fix reaches all machines by the timer alone, and a service answers throughout",
-  { timeout: 3 * STEP_MS },
+  { timeout: scaled(3 * STEP_MS) },
   async () => {
     await using parts = new AsyncDisposableStack();
     const [archive, disk] = [parts.use(await DebianArchive.start()), parts.use(await tempDir("builder"))];
@@ -90,7 +89,7 @@ it.skipIf(reason !== undefined)(
       ).then(({ what }) => expect(what).toMatch(line));
     const lacking = async () => (await site.try(`osctl status --cve ${CVE}`)).stdout.match(/^m\d(?= .* open )/gm) ?? [];
     const untilLacking = async (...names: string[]) => {
-      await expect.poll(lacking, { interval: 20_000, timeout: STEP_MS }).toEqual(names);
+      await expect.poll(lacking, { interval: 20_000, timeout: scaled(STEP_MS) }).toEqual(names);
       timeline.add("operator", `status --cve names ${names.join(", ")}`);
     };
     await waitForBuilder(/no news/);

@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { appendFile, readFile, writeFile } from "node:fs/promises";
 import { run } from "@keelson/host/command";
-import { freePort, type ProcessHandle, startProcess } from "@keelson/testkit";
+import { freePort, type ProcessHandle, scaled, startProcess } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DebianVm } from "../harness/debian-vm.ts";
 import { fileEntry } from "../harness/hypervisors.ts";
@@ -18,7 +18,7 @@ const SSH_OPTIONS = ["IdentityFile=key", "UserKnownHostsFile=known_hosts", "Stri
 const FINGERPRINT = `head -c 1M /dev/vda | sha256sum
 find /boot /etc /root /usr /var/lib/dpkg /var/tmp -type f ! -name grubenv -printf '%p %s %T@\\n' | sort | sha256sum`;
 
-describe.skipIf(reason !== undefined)("osctl install --ssh", { timeout: STEP_MS }, () => {
+describe.skipIf(reason !== undefined)("osctl install --ssh", { timeout: scaled(STEP_MS) }, () => {
   const parts = new AsyncDisposableStack();
   let machines: UpdatingSite;
   let server: DebianVm;
@@ -104,8 +104,8 @@ install -D -m 644 ${at("key.pub")} "$root/home/admin/.ssh/authorized_keys"`;
     ).toMatch(/^0: /);
     const insecure = ["[[registry]]", `location = "${machines.registryName}"`, "insecure = true"];
     await appendFile(at("prod/m1.bu"), fileEntry("/etc/containers/registries.conf", ...insecure));
-  }, STEP_MS);
-  afterAll(() => parts.disposeAsync(), STEP_MS);
+  }, scaled(STEP_MS));
+  afterAll(() => parts.disposeAsync(), scaled(STEP_MS));
 
   it("shows what it keeps and erases, and does not go on without a yes", async () => {
     const printed = await outcome(install());
@@ -119,7 +119,7 @@ install -D -m 644 ${at("key.pub")} "$root/home/admin/.ssh/authorized_keys"`;
     const printed = await outcome(install("--network-from=file", "--return-after=30s", "--yes"));
     expect(printed).toMatch(/^1: .*is back in its old system, and no disk was changed.*\.99/s);
     expect(await server.serial()).toContain("no installation has begun, so the old system starts again");
-    await server.waitReboot({ timeoutMs: STEP_MS, after: boot });
+    await server.waitReboot({ timeoutMs: scaled(STEP_MS), after: boot });
     expect(await server.run(FINGERPRINT)).toBe(fingerprint);
     expect(await readFile(at("prod/m1.bu"), "utf8")).toBe(butane);
   });
@@ -134,7 +134,7 @@ install -D -m 644 ${at("key.pub")} "$root/home/admin/.ssh/authorized_keys"`;
 
     expect(await outcome(install("--yes"))).toMatch(/^0: .*an earlier command.*m1 is a server of the cluster prod/s);
     // A busy machine that has just booted can report a problem that passes.
-    const patience = { timeout: machines.vms.patienceMs, interval: 5_000 };
+    const patience = { timeout: scaled(machines.vms.patienceMs), interval: 5_000 };
     await expect.poll(() => outcome(osctl("status")), patience).toMatch(/^0: .*m1/s);
     expect(await outcome(install("--yes"))).toMatch(/^1: .*m1 is a member of the cluster/s);
   });

@@ -2,20 +2,20 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
-import { waitFor } from "@keelson/cluster";
 import { prepareIsolatedVm, probeAcceleration, type QemuMachine } from "@keelson/cluster/qemu";
 import { run } from "@keelson/host/command";
 import { ensureImage, imagePaths } from "@keelson/image-builder";
-import { freePort, type TempDir, tempDir } from "@keelson/testkit";
+import { freePort, scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { ROOT } from "../harness/tools.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const reason = whyNot("qemu");
 if (reason !== undefined) process.stdout.write(`skipped: a machine protects itself: ${reason}\n`);
 
 const TIMEOUT_MS = 900_000;
-const PATIENTLY = { timeout: TIMEOUT_MS, interval: 3_000 };
+const PATIENTLY = { timeout: scaled(TIMEOUT_MS), interval: 3_000 };
 const CONDITIONS = "curl -s --unix-socket /run/fleet.sock 'http://fleet/fleet/v1/conditions?local' || true";
 const FREEZE_INIT = "/sys/fs/cgroup/init.scope/cgroup.freeze";
 const GATEWAY = "curl -sf http://127.0.0.1:2379/v3/kv";
@@ -26,7 +26,7 @@ echo '{"architecture":"amd64","os":"linux","config":{},"rootfs":{"type":"layers"
 echo '[{"Config":"config.json","RepoTags":["localhost/i:1"],"Layers":["layer.tar"]}]' >manifest.json
 tar c manifest.json config.json layer.tar | rkt fetch --name=localhost/i:1 -`;
 
-describe.skipIf(reason !== undefined)("an unattended machine", { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(reason !== undefined)("an unattended machine", { timeout: scaled(TIMEOUT_MS) }, () => {
   const parts = new AsyncDisposableStack();
   let vm: QemuMachine;
   let dir: TempDir;
@@ -34,7 +34,7 @@ describe.skipIf(reason !== undefined)("an unattended machine", { timeout: TIMEOU
 
   /** Runs a script that must succeed, and returns its output. */
   async function sh(script: string): Promise<string> {
-    const { exitCode, stdout, stderr } = await vm.exec(`set -e\n${script}`, { timeoutMs: TIMEOUT_MS });
+    const { exitCode, stdout, stderr } = await vm.exec(`set -e\n${script}`, { timeoutMs: scaled(TIMEOUT_MS) });
     if (exitCode !== 0) throw new Error(`the script ended with ${exitCode}: ${stdout}${stderr}`);
     return stdout.trim();
   }
@@ -65,26 +65,29 @@ describe.skipIf(reason !== undefined)("an unattended machine", { timeout: TIMEOU
   async function rebootBy(script: string): Promise<void> {
     const after = await vm.bootId();
     await sh(`sync; (sleep 2; ${script}) >/dev/null 2>&1 &`);
-    await vm.waitReboot({ timeoutMs: TIMEOUT_MS, after });
+    await vm.waitReboot({ timeoutMs: scaled(TIMEOUT_MS), after });
   }
 
-  beforeAll(async () => {
-    const paths = imagePaths(parts.use(await ensureImage({ repository: ROOT })).directory);
-    dir = parts.use(await tempDir("self-care"));
-    vm = await prepareIsolatedVm({
-      name: "m1",
-      disk: paths.disk,
-      directory: dir.path,
-      firmware: "bios",
-      acceleration: await probeAcceleration("qemu-system-x86_64", paths.kernel),
-      serverPort: await freePort(),
-      settings: {},
-      bootTimeoutMs: TIMEOUT_MS,
-    });
-    parts.defer(() => vm.kill());
-    await vm.boot();
-    await sh("until curl -sf --unix-socket /run/fleet.sock http://fleet/readyz; do sleep 3; done");
-  }, 2 * TIMEOUT_MS);
+  beforeAll(
+    async () => {
+      const paths = imagePaths(parts.use(await ensureImage({ repository: ROOT })).directory);
+      dir = parts.use(await tempDir("self-care"));
+      vm = await prepareIsolatedVm({
+        name: "m1",
+        disk: paths.disk,
+        directory: dir.path,
+        firmware: "bios",
+        acceleration: await probeAcceleration("qemu-system-x86_64", paths.kernel),
+        serverPort: await freePort(),
+        settings: {},
+        bootTimeoutMs: scaled(TIMEOUT_MS),
+      });
+      parts.defer(() => vm.kill());
+      await vm.boot();
+      await sh("until curl -sf --unix-socket /run/fleet.sock http://fleet/readyz; do sleep 3; done");
+    },
+    scaled(2 * TIMEOUT_MS),
+  );
   afterAll(() => parts.disposeAsync());
 
   it("has /dev/net/tun, and file watchers for many containers", async () => {
@@ -137,7 +140,7 @@ describe.skipIf(reason !== undefined)("an unattended machine", { timeout: TIMEOU
     beforeAll(async () => {
       call = await attachAgent();
       await untilAgent();
-    }, TIMEOUT_MS);
+    }, scaled(TIMEOUT_MS));
 
     it("tells its addresses, but runs no command and gives no access", async () => {
       expect(JSON.stringify(await call?.("guest-network-get-interfaces"))).toContain("10.0.2.15");

@@ -1,6 +1,6 @@
 // From the media of docs/start/os.md to a cluster on emulated hardware that takes a good update and refuses a bad one.
 import { join } from "node:path";
-import { freePort, startProcess } from "@keelson/testkit";
+import { freePort, scaled, startProcess } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { whyNoLan } from "../harness/lan.ts";
@@ -52,14 +52,14 @@ function useHardware({ vms, site, image }: UpdatingSite): void {
 
 it.skipIf(reason !== undefined)(
   "with PXE and Secure Boot: install, join, serve, update and roll back",
-  { timeout: 4 * STEP_MS },
+  { timeout: scaled(4 * STEP_MS) },
   async () => {
     await using parts = new AsyncDisposableStack();
     const pxe = await freePort();
     const machines = parts.use(await UpdatingSite.create({ flavor: "metal" }, { pxe }));
     const { site } = machines;
     const poll = (name: string, script: string) =>
-      expect.poll(() => site.on(name, script), { interval: 10_000, timeout: STEP_MS });
+      expect.poll(() => site.on(name, script), { interval: 10_000, timeout: scaled(STEP_MS) });
     parts.defer(() => site.keepEvidence("servers"));
     machines.names = Object.keys(HARDWARE);
     await machines.describe(
@@ -86,7 +86,9 @@ it.skipIf(reason !== undefined)(
 
     await machines.publish("3.0.0", { initramfsInit: "#!/bin/sh\nexit 1\n" });
     // The first machine that fails denies the version for the other one.
-    await expect.poll(() => site.sh("locksmithctl allow"), { interval: 10_000, timeout: STEP_MS }).toContain("3.0.0");
+    await expect
+      .poll(() => site.sh("locksmithctl allow"), { interval: 10_000, timeout: scaled(STEP_MS) })
+      .toContain("3.0.0");
     await site.eventually("locksmithctl allow 3.0.0");
     for (const name of machines.names)
       await poll(name, "cat /run/keelson/update-status.json").toContain("rolled back from 3.0.0 to 2.0.0");

@@ -1,7 +1,7 @@
 // Injects partial failures one at a time, with the settings that users get. The group `chaos` injects each of them, in an order that SEED decides.
 import { randomInt } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import { Prng } from "@keelson/testkit";
+import { Prng, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -61,7 +61,7 @@ function listLateFailures({ failures }: LoadResult): LoadResult["failures"] {
   return failures.filter(({ atMs }) => atMs > firstMs + 10_000);
 }
 
-describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, () => {
+describe.skipIf(reason !== undefined)("partial failures", { timeout: scaled(600_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let probes: Record<keyof typeof REPLICAS, LoadProbe>;
@@ -94,7 +94,7 @@ describe.skipIf(reason !== undefined)("partial failures", { timeout: 600_000 }, 
       single: await LoadProbe.onHost(parts, site.timeline),
       triple: await LoadProbe.onHost(parts, site.timeline),
     };
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(() => parts.disposeAsync());
   keepEvidenceOfFailures("services-chaos", () => cluster.site);
 

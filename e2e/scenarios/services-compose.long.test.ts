@@ -1,4 +1,6 @@
 // The application of docs/guides/compose.md, on a single server.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { COMPOSE_GUIDE_FILES } from "../harness/guide-files.ts";
@@ -15,7 +17,7 @@ if (reason !== undefined) process.stdout.write(`skipped: a Compose file on a ser
 const block = (text: string) => blockWith(text, "guides/compose");
 
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -31,7 +33,7 @@ describe.skipIf(reason !== undefined)("a Compose file on one server", { timeout:
       cluster.registry.push("web:1", webImage("hello")),
       cluster.start(["m1"]),
     ]);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("services-compose", () => site);
 

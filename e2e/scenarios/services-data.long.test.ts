@@ -1,4 +1,6 @@
 // Both deploy guides with images that behave like the official ones of PostgreSQL and Redis. Every committed row survives, or the command refuses.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { COMPOSE_GUIDE_FILES, DEPLOY_GUIDE_FILES } from "../harness/guide-files.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -13,7 +15,7 @@ if (reason !== undefined) process.stdout.write(`skipped: services with data: ${r
 
 const NAMES = ["m1", "m2", "m3"];
 
-describe.skipIf(reason !== undefined)("services with data on three machines", { timeout: 1_500_000 }, () => {
+describe.skipIf(reason !== undefined)("services with data on three machines", { timeout: scaled(1_500_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -28,12 +30,12 @@ describe.skipIf(reason !== undefined)("services with data on three machines", { 
       cluster.registry.push("web:1", webImage("hello")),
     ]);
     await cluster.start(NAMES);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   afterEach(async ({ task }) => {
     if (task.result?.state === "fail") await site?.keepEvidence("services-data");
     await site.sh("fleetctl list-services --no-legend | awk '{print $1}' | xargs -r fleetctl destroy");
-  }, 300_000);
+  }, scaled(300_000));
 
   const findHome = async (service: string) => (await cluster.status(service)).replicas[0]?.machine ?? "";
 
@@ -66,7 +68,7 @@ describe.skipIf(reason !== undefined)("services with data on three machines", { 
       while (!done.signal.aborted) await post();
     };
     await Promise.all([keepPosting(), work().finally(() => done.abort())]);
-    await expect.poll(post, { timeout: 120_000 }).toBe(true);
+    await expect.poll(post, { timeout: scaled(120_000) }).toBe(true);
     const rows = (
       await site.sh(`fleetctl exec ${database} -- psql -U postgres shop -Atc 'SELECT id FROM posts'`)
     ).split("\n");

@@ -1,6 +1,6 @@
 // Secrets, projects and certificates on three servers and two workers, and their restore on a new machine.
 import { randomBytes } from "node:crypto";
-import { TestCa } from "@keelson/testkit";
+import { scaled, TestCa } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -24,7 +24,7 @@ const PATTERNS = [SECRET, Buffer.from(SECRET).toString("base64")]
   .join(" ");
 
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("services on servers and workers", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("services on servers and workers", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -36,7 +36,7 @@ describe.skipIf(reason !== undefined)("services on servers and workers", { timeo
     isStatic: true,
     urls: names.map((name) => `${scheme}://${addressOf(name)}`),
   });
-  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { interval: 1_000, timeout: 180_000 });
+  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { interval: 1_000, timeout: scaled(180_000) });
   const filesWithSecret = (name: string, paths: string) =>
     site.on(name, `grep -rlsa -D skip --exclude-dir=host ${PATTERNS} ${paths} || :`);
 
@@ -46,7 +46,7 @@ describe.skipIf(reason !== undefined)("services on servers and workers", { timeo
     probe = await LoadProbe.onHost(parts, site.timeline);
     ca = new TestCa(site.work.path);
     await Promise.all([cluster.registry.push("web:1", webImage("hello")), cluster.start(NAMES)]);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("services-keys", () => site);
 

@@ -1,6 +1,6 @@
 // Jobs, exec, reservations, fences and docs/operate/monitoring.md, on three servers and a worker.
 import { glob, link, readFile, writeFile } from "node:fs/promises";
-import { condaProgram, startProcess } from "@keelson/testkit";
+import { condaProgram, scaled, startProcess } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -14,12 +14,12 @@ const prometheus = await condaProgram("prometheus");
 const reason = whyNot("container") ?? whyNoRegistry() ?? (prometheus.ok ? undefined : prometheus.reason);
 if (reason !== undefined) process.stdout.write(`skipped: operating services: ${reason}\n`);
 const NAMES = ["m1", "m2", "m3", "m4"];
-const PATIENTLY = { interval: 1_000, timeout: 240_000 };
+const PATIENTLY = { interval: 1_000, timeout: scaled(240_000) };
 const block = (text: string) => blockWith(text, "operate/monitoring");
 const job = (script: string, fleet = "") => `${webFile(`Exec=/bin/sh -c '${script}'`, fleet)}[Service]\nType=oneshot\n`;
 
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("services on four machines", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("services on four machines", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -39,7 +39,7 @@ describe.skipIf(reason !== undefined)("services on four machines", { timeout: 90
       ),
     });
     await site.sh("fleetctl deploy web.container");
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("services-operations", () => site);
 

@@ -1,5 +1,5 @@
 // The promises of the README, on machines with systemd and with the timeouts that users get. CI runs this file every time, alone, and never repeats it.
-import { TestCa } from "@keelson/testkit";
+import { scaled, TestCa } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -42,7 +42,7 @@ secrets: {key: {external: true}}
 `;
 
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("a Compose project on three servers", { timeout: 600_000 }, () => {
+describe.skipIf(reason !== undefined)("a Compose project on three servers", { timeout: scaled(600_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -60,7 +60,7 @@ describe.skipIf(reason !== undefined)("a Compose project on three servers", { ti
     await cluster.start(NAMES);
     await cluster.write({ "compose.yaml": COMPOSE });
     await site.sh("echo old | fleetctl secret set key; fleetctl deploy .");
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("services-promises", () => site);
 

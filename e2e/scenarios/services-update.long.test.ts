@@ -1,4 +1,6 @@
 // The story of services-vms.long.test.ts, for a host that can emulate only one machine.
+
+import { scaled } from "@keelson/testkit";
 import { it } from "vitest";
 import { UPDATE_MS, updateUnderLoad } from "../harness/update-under-load.ts";
 import { whyNoUpdatingSite } from "../harness/updating-site.ts";
@@ -8,6 +10,6 @@ if (reason !== undefined) process.stdout.write(`skipped: a service on a VM that 
 
 it.skipIf(reason !== undefined)(
   "the VM that runs the only replica of a service updates itself, and no request fails",
-  { timeout: 2 * UPDATE_MS },
+  { timeout: scaled(2 * UPDATE_MS) },
   () => updateUnderLoad("services-update", ["m2", "m3"]),
 );

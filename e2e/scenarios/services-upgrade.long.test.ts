@@ -1,4 +1,4 @@
-import { eventually } from "@keelson/testkit";
+import { eventually, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EARLIER, earlierClone } from "../harness/earlier.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -16,7 +16,7 @@ if (reason !== undefined) process.stdout.write(`skipped: services after an upgra
 const NAMES = ["m1", "m2", "m3"];
 
 // Each test goes on with the cluster of the previous one.
-describe.skipIf(reason !== undefined)("a cluster of a release without services", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("a cluster of a release without services", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -36,7 +36,7 @@ describe.skipIf(reason !== undefined)("a cluster of a release without services",
     );
     await eventually(() => site.on("m3", "rkt exec db /bin/sh -c 'echo orders | tee /www/index.html'").catch(() => ""));
     site.variables = variables;
-  }, 1_500_000);
+  }, scaled(1_500_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("services-upgrade", () => site);
 

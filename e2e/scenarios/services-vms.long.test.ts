@@ -1,3 +1,4 @@
+import { scaled } from "@keelson/testkit";
 import { it } from "vitest";
 import { UPDATE_MS, updateUnderLoad } from "../harness/update-under-load.ts";
 import { whyNoUpdatingSite } from "../harness/updating-site.ts";
@@ -7,6 +8,6 @@ if (reason !== undefined) process.stdout.write(`skipped: a service on VMs that u
 
 it.skipIf(reason !== undefined)(
   "three VMs update themselves, and no request to a service fails",
-  { timeout: 2 * UPDATE_MS },
+  { timeout: scaled(2 * UPDATE_MS) },
   () => updateUnderLoad("services-vms", []),
 );

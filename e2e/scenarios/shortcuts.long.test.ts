@@ -1,4 +1,6 @@
 // TCP connections to a single replica on the caller's machine do not pass the proxy. They must still be drained, and kept within their project.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -29,7 +31,7 @@ services:
 const OTHER_PROJECT = "name: blog\nservices: { client: { image: registry.example/lines:1, stop_signal: SIGKILL } }\n";
 
 // Each test goes on with the connection of the previous one.
-describe.skipIf(reason !== undefined)("a TCP connection within one machine", { timeout: 600_000 }, () => {
+describe.skipIf(reason !== undefined)("a TCP connection within one machine", { timeout: scaled(600_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   const inClient = (script: string, project = "shop") =>
@@ -47,7 +49,7 @@ describe.skipIf(reason !== undefined)("a TCP connection within one machine", { t
     await cluster.start(["m1"]);
     await cluster.write({ "compose.yaml": COMPOSE, "blog.yaml": OTHER_PROJECT });
     await cluster.site.sh("VERSION=old fleetctl deploy .; fleetctl deploy blog.yaml");
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("shortcuts", () => cluster.site);
 

@@ -1,6 +1,7 @@
 // The smaller soak test, with what only real machines have: systemd, mTLS, containers, their networks and HAProxy.
 import { FleetClient } from "@keelson/fleet/client";
 import { ServicesClient } from "@keelson/services/client";
+import { scaled } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
 import { whyNoRegistry } from "../harness/registry.ts";
@@ -40,7 +41,10 @@ async function runRound(cluster: ServiceSite, client: ServicesClient, round: num
   for (const project of projects) await site.sh(`fleetctl deploy --no-block -p ${project} compose.yaml`);
   for (const project of projects)
     await expect
-      .poll(() => site.on("m1", `curl -sf http://${project}-web:8080/page`), { timeout: 240_000, interval: 1_000 })
+      .poll(() => site.on("m1", `curl -sf http://${project}-web:8080/page`), {
+        timeout: scaled(240_000),
+        interval: 1_000,
+      })
       .toBe("hello");
   await destroyServices(
     client,
@@ -55,51 +59,55 @@ async function runRound(cluster: ServiceSite, client: ServicesClient, round: num
   await runJobs(client, JOBS, RUNS / JOBS.length);
 }
 
-it.skipIf(reason !== undefined)("nothing keeps growing on machines with systemd", { timeout: 3_600_000 }, async () => {
-  await using parts = new AsyncDisposableStack();
-  const cluster = await ServiceSite.create(parts, NAMES);
-  const { site } = cluster;
-  const command = ["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", "/www"];
-  await Promise.all([
-    cluster.registry.push("web:1", { files: { "www/page": "hello" }, command }),
-    cluster.start(NAMES),
-  ]);
-  await site.on(
-    "m1",
-    `printf %s '${formatHeapProbe("/tmp")}' >/etc/probe.cjs
+it.skipIf(reason !== undefined)(
+  "nothing keeps growing on machines with systemd",
+  { timeout: scaled(3_600_000) },
+  async () => {
+    await using parts = new AsyncDisposableStack();
+    const cluster = await ServiceSite.create(parts, NAMES);
+    const { site } = cluster;
+    const command = ["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", "/www"];
+    await Promise.all([
+      cluster.registry.push("web:1", { files: { "www/page": "hello" }, command }),
+      cluster.start(NAMES),
+    ]);
+    await site.on(
+      "m1",
+      `printf %s '${formatHeapProbe("/tmp")}' >/etc/probe.cjs
     echo NODE_OPTIONS=--require=/etc/probe.cjs >>/etc/keelson/fleet.env; systemctl restart fleetd`,
-  );
-  await site.eventually("osctl status");
-  const placement = `Schedule=@yearly\nMachineID=${await cluster.machineId("m1")}`;
-  const job = `${webFile("Exec=/bin/busybox true", placement)}[Service]\nType=oneshot\n`;
-  await cluster.write({
-    "compose.yaml": PREVIEW,
-    ...Object.fromEntries(JOBS.map((name) => [`${name}.container`, job])),
-  });
-  await site.sh("fleetctl deploy job*.container");
-  const endpoint = `https://${cluster.containers.addressOf("m1")}:49153`;
-  const client = new ServicesClient(
-    new FleetClient({ endpoint, tls: site.filesOf(), keepAlive: true, timeoutMs: 120_000 }),
-  );
+    );
+    await site.eventually("osctl status");
+    const placement = `Schedule=@yearly\nMachineID=${await cluster.machineId("m1")}`;
+    const job = `${webFile("Exec=/bin/busybox true", placement)}[Service]\nType=oneshot\n`;
+    await cluster.write({
+      "compose.yaml": PREVIEW,
+      ...Object.fromEntries(JOBS.map((name) => [`${name}.container`, job])),
+    });
+    await site.sh("fleetctl deploy job*.container");
+    const endpoint = `https://${cluster.containers.addressOf("m1")}:49153`;
+    const client = new ServicesClient(
+      new FleetClient({ endpoint, tls: site.filesOf(), keepAlive: true, timeoutMs: 120_000 }),
+    );
 
-  const table = new SoakTable(site.machine("m1"));
-  const pids = new Map<string, string>();
-  for (let round = 1; round <= ROUNDS; round++) {
-    await runRound(cluster, client, round);
-    // A round stands for weeks, in which rkt-gc.timer collects the pods that have ended.
-    await site.on("m1", "rkt gc --grace-period=0s");
-    table.add("job runs", round * RUNS);
-    table.add("deploys", round * DEPLOYS);
-    table.add("projects", round * PROJECTS);
-    for (const [name, [script, noise]] of Object.entries(COUNTS)) await table.measure(name, script, noise);
-    for (const unit of ["etcd", "fleetd", "fleet-proxy", "fleet-dns"]) {
-      const pid = (await site.on("m1", `systemctl show --value -p MainPID ${unit}`)).trim();
-      expect(pids.getOrInsert(unit, pid), `${unit} has not restarted`).toBe(pid);
-      if (unit === "fleetd") await table.measureHeap(unit, pid, "/tmp", 1.5);
-      await table.measureProcess(unit, pid, unit.startsWith("fleet-") ? 4 : 64);
+    const table = new SoakTable(site.machine("m1"));
+    const pids = new Map<string, string>();
+    for (let round = 1; round <= ROUNDS; round++) {
+      await runRound(cluster, client, round);
+      // A round stands for weeks, in which rkt-gc.timer collects the pods that have ended.
+      await site.on("m1", "rkt gc --grace-period=0s");
+      table.add("job runs", round * RUNS);
+      table.add("deploys", round * DEPLOYS);
+      table.add("projects", round * PROJECTS);
+      for (const [name, [script, noise]] of Object.entries(COUNTS)) await table.measure(name, script, noise);
+      for (const unit of ["etcd", "fleetd", "fleet-proxy", "fleet-dns"]) {
+        const pid = (await site.on("m1", `systemctl show --value -p MainPID ${unit}`)).trim();
+        expect(pids.getOrInsert(unit, pid), `${unit} has not restarted`).toBe(pid);
+        if (unit === "fleetd") await table.measureHeap(unit, pid, "/tmp", 1.5);
+        await table.measureProcess(unit, pid, unit.startsWith("fleet-") ? 4 : 64);
+      }
+      await table.measureProcess("systemd", "1", 4);
+      process.stdout.write(`${table.format()}\n`);
     }
-    await table.measureProcess("systemd", "1", 4);
-    process.stdout.write(`${table.format()}\n`);
-  }
-  expect(table.findGrowing()).toEqual([]);
-});
+    expect(table.findGrowing()).toEqual([]);
+  },
+);

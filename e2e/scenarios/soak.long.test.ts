@@ -1,14 +1,15 @@
 // A year of work in one run, on a real etcd and fleetd with the embedded unit manager. soak-machines has systemd, containers and HAProxy.
 import { writeFile } from "node:fs/promises";
-import { makeSpecs, ProcessProvider, programsOfRepository, waitFor } from "@keelson/cluster";
+import { makeSpecs, ProcessProvider, programsOfRepository } from "@keelson/cluster";
 import { EtcdClient } from "@keelson/etcd-client";
 import { FleetClient } from "@keelson/fleet/client";
 import { ServicesClient } from "@keelson/services/client";
 import { type Definition, serviceName } from "@keelson/services/definition";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { assert } from "@keelson/types";
 import { expect, it } from "vitest";
 import { destroyServices, formatHeapProbe, MIB, numberNames, PATIENTLY, runJobs, SoakTable } from "../harness/soak.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const ROUNDS = 10;
 /** The work of one round. */
@@ -80,7 +81,9 @@ async function runRound(client: ServicesClient, round: number): Promise<void> {
   await Promise.all([deployVersions(), runJobs(client, JOBS, RUNS / JOBS.length)]);
 }
 
-it("nothing keeps growing during 20,000 job runs, 1,000 deploys and 500 projects", { timeout: 5_400_000 }, async () => {
+it("nothing keeps growing during 20,000 job runs, 1,000 deploys and 500 projects", {
+  timeout: scaled(5_400_000),
+}, async () => {
   await using work = await tempDir("soak");
   await writeFile(work.join("probe.cjs"), formatHeapProbe(work.path));
   const programs = await programsOfRepository();

@@ -2,7 +2,7 @@
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { prepareIsolatedVm, probeAcceleration, type QemuMachine } from "@keelson/cluster/qemu";
 import { ensureImage, imagePaths } from "@keelson/image-builder";
-import { freePort, tempDir } from "@keelson/testkit";
+import { freePort, scaled, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { DebianVm } from "../harness/debian-vm.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -75,7 +75,7 @@ const REASONS: readonly (readonly [names: RegExp, reason: string])[] = [
 
 async function readFacts(vm: QemuMachine): Promise<Map<string, string>> {
   await vm.boot();
-  const { stdout } = await vm.exec(LIST_FACTS, { timeoutMs: TIMEOUT_MS }).finally(() => vm.kill());
+  const { stdout } = await vm.exec(LIST_FACTS, { timeoutMs: scaled(TIMEOUT_MS) }).finally(() => vm.kill());
   await mkdir(`${ROOT}out/e2e`, { recursive: true });
   await writeFile(`${ROOT}out/e2e/facts-${vm.name}.txt`, stdout);
   return parseFacts(stdout);
@@ -88,7 +88,7 @@ function parseFacts(text: string): Map<string, string> {
 
 it.skipIf(lack !== undefined)(
   "has a reason for each device, mount and sysctl that differs from Debian 13",
-  { timeout: 2 * TIMEOUT_MS },
+  { timeout: scaled(2 * TIMEOUT_MS) },
   async () => {
     await using dir = await tempDir("stock-debian");
     await using image = await ensureImage({ repository: ROOT });
@@ -106,7 +106,7 @@ it.skipIf(lack !== undefined)(
         acceleration: await probeAcceleration("qemu-system-x86_64", kernel),
         serverPort: await freePort(),
         settings: {},
-        bootTimeoutMs: TIMEOUT_MS,
+        bootTimeoutMs: scaled(TIMEOUT_MS),
       }),
     );
     const settings = await readFile(`${ROOT}image/rootfs/usr/lib/sysctl.d/50-keelson.conf`, "utf8");

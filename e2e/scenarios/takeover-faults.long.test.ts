@@ -1,4 +1,6 @@
 // A database with 1 GB moves from Docker while a client commits to it. The command is killed in each phase, and the database goes back and forth.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { DebianServers } from "../harness/debian-servers.ts";
 import { addDockerServer, startDockerServers, whyNoDockerServers } from "../harness/docker-servers.ts";
@@ -42,7 +44,7 @@ const SITE = `services:
 const READ_SITE = "curl -fsS -m 5 http://127.0.0.1:8080/{anonymous,files,absolute}/page";
 
 // Each test goes on where the previous one has ended.
-describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: 1_200_000 }, () => {
+describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: scaled(1_200_000) }, () => {
   const parts = new AsyncDisposableStack();
   let servers: DebianServers;
 
@@ -89,7 +91,7 @@ describe.skipIf(reason !== undefined)("a takeover from Docker", { timeout: 1_200
       docker run -d --name client --restart always --network host -e PGPASSWORD=secret -e PGCONNECT_TIMEOUT=2 -v /disk/client:/client:ro postgres bash /client
       systemd-run bash /disk/watch`);
     await expectAllCommits();
-  }, 1_800_000);
+  }, scaled(1_800_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("takeover-faults", () => servers);
 

@@ -1,6 +1,7 @@
 // Real applications move from Docker as docs/guides/from-docker.md describes it, and then go on with their life.
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { DebianServers } from "../harness/debian-servers.ts";
 import { startDockerServers, whyNoDockerServers } from "../harness/docker-servers.ts";
@@ -21,13 +22,13 @@ const APPLICATIONS: readonly (readonly [title: string, project: string, images: 
   ["Node-RED", "flows", ["node-red"]],
 ];
 
-describe.skipIf(reason !== undefined)("an application that runs under Docker", { timeout: 1_800_000 }, () => {
+describe.skipIf(reason !== undefined)("an application that runs under Docker", { timeout: scaled(1_800_000) }, () => {
   const parts = new AsyncDisposableStack();
   let servers: DebianServers;
 
   beforeAll(async () => {
     ({ servers } = await startDockerServers(parts));
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("takeover", () => servers);
 

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { connect } from "node:tls";
 import { readComposeSpecs, readDefinitions, readProject } from "@keelson/deploy";
 import type { HostRule } from "@keelson/proxy/core";
-import { condaProgram, debianTree, type Prng, runProcess, tempDir, withSeeds } from "@keelson/testkit";
+import { condaProgram, debianTree, type Prng, runProcess, scaled, tempDir, withSeeds } from "@keelson/testkit";
 import { CoreError } from "@keelson/types";
 import { expect, it } from "vitest";
 // @boundaries-ignore The lab of the proxy's tests is not a part of its package.
@@ -35,7 +35,7 @@ const PATHS = [
 /** Paths that Traefik matches with a prefix, although they are not below it as they are written. */
 const LOOKALIKES = ["/api-docs", "/administrator", "/api/admins", "/%61dmin/x", "//admin/x"];
 const DOT_SEGMENTS = ["/api/../admin/x", "/api/../x"];
-const POLL = { timeout: 60_000, interval: 50 };
+const POLL = { timeout: scaled(60_000), interval: 50 };
 
 async function findPrograms() {
   if (process.getuid?.() !== 0) return "needs root";
@@ -109,82 +109,86 @@ async function ask(machine: LabMachine, port: number, { path, user, from }: Requ
 
 const isService = (answer: string): boolean => answer in BACKENDS;
 
-it.skipIf(typeof programs === "string")("admits no request that Traefik refuses", { timeout: 900_000 }, async () => {
-  if (typeof programs === "string") return;
-  await using parts = new AsyncDisposableStack();
-  const work = parts.use(await tempDir("traefik"));
-  const addMachine = await openNetwork(parts, programs.haproxy);
-  const [ours, theirs] = [await addMachine(1), await addMachine(2)];
-  const netns = join(dirname(theirs.options?.procNet ?? ""), "ns/net");
-  const engine = await startDockerEngine(parts, { tree: programs.docker, directory: work.path, netns });
-  const busybox = join(programs.docker, "usr/bin/busybox");
-  await engine.importImage("idle", [busybox], [busybox, "sleep", "900"]);
-  await engine.importImage("traefik", await listWithLibraries(programs.traefik), [programs.traefik]);
-  const services = await Promise.all(
-    Object.entries(BACKENDS).map(async ([name, port], i) => {
-      await startReplica(theirs, name, port);
-      return serviceOn(ours, [await startReplica(ours, name)], `shop-${name}`, `240.1.${i + 1}.0`);
-    }),
-  );
-  const counts = { refused: 0, translated: 0, requests: 0, refusedByTraefik: 0, ordinary: 0, ordinaryAdmitted: 0 };
+it.skipIf(typeof programs === "string")(
+  "admits no request that Traefik refuses",
+  { timeout: scaled(900_000) },
+  async () => {
+    if (typeof programs === "string") return;
+    await using parts = new AsyncDisposableStack();
+    const work = parts.use(await tempDir("traefik"));
+    const addMachine = await openNetwork(parts, programs.haproxy);
+    const [ours, theirs] = [await addMachine(1), await addMachine(2)];
+    const netns = join(dirname(theirs.options?.procNet ?? ""), "ns/net");
+    const engine = await startDockerEngine(parts, { tree: programs.docker, directory: work.path, netns });
+    const busybox = join(programs.docker, "usr/bin/busybox");
+    await engine.importImage("idle", [busybox], [busybox, "sleep", "900"]);
+    await engine.importImage("traefik", await listWithLibraries(programs.traefik), [programs.traefik]);
+    const services = await Promise.all(
+      Object.entries(BACKENDS).map(async ([name, port], i) => {
+        await startReplica(theirs, name, port);
+        return serviceOn(ours, [await startReplica(ours, name)], `shop-${name}`, `240.1.${i + 1}.0`);
+      }),
+    );
+    const counts = { refused: 0, translated: 0, requests: 0, refusedByTraefik: 0, ordinary: 0, ordinaryAdmitted: 0 };
 
-  async function compare(request: Request, hosts: readonly HostRule[]): Promise<void> {
-    const [answer, ...verdicts] = await Promise.all([
-      ask(ours, 80, request),
-      ask(theirs, 80, request),
-      ask(theirs, 443, request),
-    ]);
-    // The ingress has one rule for HTTP and HTTPS. One of them must admit the request, and neither may deny it.
-    const isAdmitted = verdicts.some(isService) && !verdicts.some((verdict) => /^40[13]$/.test(verdict));
-    const story = `${JSON.stringify(request)} got ${answer} from the ingress and ${verdicts.join(", ")} from Traefik; ${JSON.stringify(hosts)}`;
-    const isOrdinary = isAdmitted && PATHS.includes(request.path);
-    // A path at the edge of a prefix, such as /api-docs, may go to the neighbouring service.
-    const isMisrouted = request.path.endsWith("/x") && isOrdinary && !verdicts.includes(answer);
-    if (isService(answer) && (!isAdmitted || isMisrouted)) throw new Error(story);
-    counts.requests++;
-    counts.refusedByTraefik += Number(!isAdmitted);
-    counts.ordinary += Number(isOrdinary);
-    counts.ordinaryAdmitted += Number(isOrdinary && isService(answer));
-  }
+    async function compare(request: Request, hosts: readonly HostRule[]): Promise<void> {
+      const [answer, ...verdicts] = await Promise.all([
+        ask(ours, 80, request),
+        ask(theirs, 80, request),
+        ask(theirs, 443, request),
+      ]);
+      // The ingress has one rule for HTTP and HTTPS. One of them must admit the request, and neither may deny it.
+      const isAdmitted = verdicts.some(isService) && !verdicts.some((verdict) => /^40[13]$/.test(verdict));
+      const story = `${JSON.stringify(request)} got ${answer} from the ingress and ${verdicts.join(", ")} from Traefik; ${JSON.stringify(hosts)}`;
+      const isOrdinary = isAdmitted && PATHS.includes(request.path);
+      // A path at the edge of a prefix, such as /api-docs, may go to the neighbouring service.
+      const isMisrouted = request.path.endsWith("/x") && isOrdinary && !verdicts.includes(answer);
+      if (isService(answer) && (!isAdmitted || isMisrouted)) throw new Error(story);
+      counts.requests++;
+      counts.refusedByTraefik += Number(!isAdmitted);
+      counts.ordinary += Number(isOrdinary);
+      counts.ordinaryAdmitted += Number(isOrdinary && isService(answer));
+    }
 
-  const { seedsRun } = await withSeeds("traefik-labels", {
-    seeds: PROJECTS,
-    async run({ seed, rng, trace }) {
-      const [{ files, markers }, cwd] = [generateProject(rng), work.join(`project-${seed}`)];
-      trace.add({ type: "project", files });
-      for (const [name, text] of Object.entries(files)) {
-        await mkdir(dirname(join(cwd, name)), { recursive: true });
-        await writeFile(join(cwd, name), text);
-      }
-      const rules = await translate(cwd);
-      counts[rules === undefined ? "refused" : "translated"]++;
-      if (rules === undefined) return;
-      const compose = async (...words: string[]) => {
-        const env = { DOCKER_HOST: engine.url, HOME: work.path };
-        const { code, stdout, stderr } = await runProcess(programs.compose, words, { cwd, env, timeoutMs: 120_000 });
-        if (code !== 0) throw new Error(`docker compose ${words.join(" ")}: ${stderr}`);
-        return stdout;
-      };
-      await compose("up", "--detach", "--pull=never");
-      const marker = { host: `project-${seed}.test`, prefix: "", service: "shop-web" };
-      const ingress = { hosts: [...rules, marker], listeners: [], trusted: [], isReady: true };
-      await ours.proxy.apply({ ...EMPTY, services, ingress }, KEYS);
-      await expect.poll(() => send(ours.connect(80), { headers: { host: marker.host } }), POLL).toBe("web");
-      const listLoaded = () => send(theirs.connect(8080), { path: "/api/http/middlewares" });
-      try {
-        for (const name of markers) await expect.poll(listLoaded, POLL).toContain(name);
-        for (const request of listRequests(rng)) await compare(request, rules);
-      } catch (error) {
-        for (const text of (await compose("logs", "traefik")).split("\n")) trace.add({ type: "log", text });
-        throw error;
-      }
-      await compose("down", "--timeout=0");
-    },
-  });
-  process.stdout.write(`${JSON.stringify(counts)}\n`);
-  // A single seed, as for debugging, says nothing about shares.
-  if (seedsRun < PROJECTS) return;
-  expect(counts.translated / seedsRun).toBeGreaterThan(0.35);
-  expect(counts.refusedByTraefik / counts.requests).toBeGreaterThan(0.2);
-  expect(counts.ordinaryAdmitted / counts.ordinary).toBeGreaterThan(0.85);
-});
+    const { seedsRun } = await withSeeds("traefik-labels", {
+      seeds: PROJECTS,
+      async run({ seed, rng, trace }) {
+        const [{ files, markers }, cwd] = [generateProject(rng), work.join(`project-${seed}`)];
+        trace.add({ type: "project", files });
+        for (const [name, text] of Object.entries(files)) {
+          await mkdir(dirname(join(cwd, name)), { recursive: true });
+          await writeFile(join(cwd, name), text);
+        }
+        const rules = await translate(cwd);
+        counts[rules === undefined ? "refused" : "translated"]++;
+        if (rules === undefined) return;
+        const compose = async (...words: string[]) => {
+          const env = { DOCKER_HOST: engine.url, HOME: work.path };
+          const { code, stdout, stderr } = await runProcess(programs.compose, words, { cwd, env, timeoutMs: 120_000 });
+          if (code !== 0) throw new Error(`docker compose ${words.join(" ")}: ${stderr}`);
+          return stdout;
+        };
+        await compose("up", "--detach", "--pull=never");
+        const marker = { host: `project-${seed}.test`, prefix: "", service: "shop-web" };
+        const ingress = { hosts: [...rules, marker], listeners: [], trusted: [], isReady: true };
+        await ours.proxy.apply({ ...EMPTY, services, ingress }, KEYS);
+        await expect.poll(() => send(ours.connect(80), { headers: { host: marker.host } }), POLL).toBe("web");
+        const listLoaded = () => send(theirs.connect(8080), { path: "/api/http/middlewares" });
+        try {
+          for (const name of markers) await expect.poll(listLoaded, POLL).toContain(name);
+          for (const request of listRequests(rng)) await compare(request, rules);
+        } catch (error) {
+          for (const text of (await compose("logs", "traefik")).split("\n")) trace.add({ type: "log", text });
+          throw error;
+        }
+        await compose("down", "--timeout=0");
+      },
+    });
+    process.stdout.write(`${JSON.stringify(counts)}\n`);
+    // A single seed, as for debugging, says nothing about shares.
+    if (seedsRun < PROJECTS) return;
+    expect(counts.translated / seedsRun).toBeGreaterThan(0.35);
+    expect(counts.refusedByTraefik / counts.requests).toBeGreaterThan(0.2);
+    expect(counts.ordinaryAdmitted / counts.ordinary).toBeGreaterThan(0.85);
+  },
+);

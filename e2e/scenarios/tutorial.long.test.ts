@@ -2,7 +2,7 @@
 import { globSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { serviceAddress } from "@keelson/cluster";
-import { TestCa } from "@keelson/testkit";
+import { scaled, TestCa } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DebianServers, SERVERS, whyNoServers } from "../harness/debian-servers.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -30,11 +30,12 @@ const OTHER_PAGES = [
   "operate/troubleshooting-services",
 ].filter((page) => readPage(page).includes("```console"));
 
-describe.skipIf(reason !== undefined)("the manual", { timeout: 1_500_000 }, () => {
+describe.skipIf(reason !== undefined)("the manual", { timeout: scaled(1_500_000) }, () => {
   const parts = new AsyncDisposableStack();
   let servers: DebianServers;
   let mirror: string;
-  const poll = (script: string) => expect.poll(() => servers.on("m1", script), { interval: 1_000, timeout: 180_000 });
+  const poll = (script: string) =>
+    expect.poll(() => servers.on("m1", script), { interval: 1_000, timeout: scaled(180_000) });
 
   /** Boots a server with the packages. The group `distribution` tests the install script. */
   async function install(name: string): Promise<void> {
@@ -118,8 +119,8 @@ describe.skipIf(reason !== undefined)("the manual", { timeout: 1_500_000 }, () =
     await writePebbleFiles(disk.path, "10.0.0.1", new TestCa(disk.path), { certificateValidityPeriod: 90 * 86_400 });
     await mkdir(disk.join("examples"));
     await must("tar", ["-czf", disk.join("examples/guestbook.tar.gz"), "guestbook"], `${ROOT}examples`);
-  }, 1_500_000);
-  afterAll(async () => await parts.disposeAsync(), 300_000);
+  }, scaled(1_500_000));
+  afterAll(async () => await parts.disposeAsync(), scaled(300_000));
   keepEvidenceOfFailures("tutorial", () => servers);
 
   it("leads from an empty server to three that serve the guestbook by HTTPS", async () => {

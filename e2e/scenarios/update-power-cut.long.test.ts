@@ -1,5 +1,5 @@
 import { findProgram } from "@keelson/image-builder";
-import { Prng } from "@keelson/testkit";
+import { Prng, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { checkCrashState } from "../harness/crash-check.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -54,11 +54,11 @@ describe.skipIf(reason !== undefined)("power cuts during an update", () => {
       random: () => random.float(),
       timeline,
     });
-  }, 900_000);
+  }, scaled(900_000));
   afterAll(async () => await updates?.[Symbol.asyncDispose]());
   keepEvidenceOfFailures("update-power-cut", () => updates);
 
-  it("an update completes after a power cut in the middle", { timeout: UPDATE_MS + 300_000 }, async () => {
+  it("an update completes after a power cut in the middle", { timeout: scaled(UPDATE_MS + 300_000) }, async () => {
     const from = machine().diskRequests;
     await updates.releases.publish("2.0.0");
     timeline.add("harness", "published 2.0.0");
@@ -73,7 +73,7 @@ describe.skipIf(reason !== undefined)("power cuts during an update", () => {
   });
 
   it(`after a power cut at any of ${MOMENTS} moments the disk would boot 1.0.0 or 2.0.0, without damage`, {
-    timeout: 1_200_000,
+    timeout: scaled(1_200_000),
   }, async () => {
     moments = Array.from({ length: MOMENTS }, () => random.between(window.from, window.to));
     const found: { version: string; moment: number; flushed: number; needsRepair: boolean }[] = [];
@@ -99,7 +99,7 @@ describe.skipIf(reason !== undefined)("power cuts during an update", () => {
   });
 
   it(`the update completes on ${BOOTED} of these disks`, {
-    timeout: BOOTED * (UPDATE_MS + 300_000),
+    timeout: scaled(BOOTED * (UPDATE_MS + 300_000)),
   }, async () => {
     for (const moment of moments.slice(0, BOOTED)) {
       await machine().rewindDisk(moment, "some", chanceAt(moment));

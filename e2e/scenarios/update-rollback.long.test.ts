@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -72,7 +73,7 @@ describe.skipIf(reason !== undefined).each(firmwares)("bad releases (%s)", (firm
       timeline,
       settings: { UPDATED_HEALTH_DEADLINE_SECS: "90", UPDATED_LOCK_MAY_LOSE_QUORUM: "true" },
     });
-  }, SCENARIO_MS);
+  }, scaled(SCENARIO_MS));
   afterAll(async () => await updates?.[Symbol.asyncDispose]());
   keepEvidenceOfFailures(`update-rollback-${firmware}`, () => updates);
 
@@ -108,7 +109,7 @@ describe.skipIf(reason !== undefined).each(firmwares)("bad releases (%s)", (firm
       expect(earlierLog).toContain(bad.logged ?? "fleetd.service");
       expect(await updates.lockHolders()).toEqual([]);
     },
-    SCENARIO_MS,
+    scaled(SCENARIO_MS),
   );
 
   it(
@@ -127,6 +128,6 @@ describe.skipIf(reason !== undefined).each(firmwares)("bad releases (%s)", (firm
         timeline.add(machine.spec.name, `runs ${booted.version}`);
       }
     },
-    SCENARIO_MS,
+    scaled(SCENARIO_MS),
   );
 });

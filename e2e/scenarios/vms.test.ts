@@ -1,3 +1,4 @@
+import { scaled } from "@keelson/testkit";
 import { expect, it, onTestFinished } from "vitest";
 import { TestCluster } from "../harness/cluster.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -9,7 +10,7 @@ if (reason !== undefined) process.stdout.write(`skipped: three VMs: ${reason}\n`
 // The image is built first, if it is not up to date. qemu.long.test.ts has the other scenarios on VMs.
 it.skipIf(reason !== undefined)(
   "three VMs of the image form a cluster, and the unit of one that loses its power runs on another one",
-  { timeout: 1_200_000 },
+  { timeout: scaled(1_200_000) },
   async () => {
     const cluster = await TestCluster.start("qemu");
     onTestFinished(async ({ task }) => {

@@ -1,4 +1,6 @@
 // An application with SQLite on a worker: deploys, moves, backups and restores, and what happens when they fail.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { whyNot } from "../harness/kinds.ts";
@@ -30,7 +32,7 @@ const CHECK_FILES = `import os
 for d in '/data', '/uploads', '/unnamed':
   s = os.stat(d + '/b'); print(open(d + '/b').read(), s.st_nlink, s.st_uid, s.st_gid, os.getxattr(d + '/b', 'user.k').decode())`;
 
-describe.skipIf(reason !== undefined)("the volumes of an application with SQLite", { timeout: 900_000 }, () => {
+describe.skipIf(reason !== undefined)("the volumes of an application with SQLite", { timeout: scaled(900_000) }, () => {
   const parts = new AsyncDisposableStack();
   let cluster: ServiceSite;
   let site: MtlsSite;
@@ -52,7 +54,7 @@ describe.skipIf(reason !== undefined)("the volumes of an application with SQLite
     await describeApp(1);
     expect(await site.sh("fleetctl deploy . 2>&1")).toMatch(/daily backups go to another server.*Migrate=true/s);
     await python(MAKE_FILES);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("volumes", () => site);
 

@@ -1,4 +1,6 @@
 // A client on the server sends large files and the streams of a command to a service that runs on a worker.
+
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type DockerServers, startDockerServers, whyNoDockerServers } from "../harness/docker-servers.ts";
 import { keepEvidenceOfFailures } from "../harness/evidence.ts";
@@ -15,7 +17,7 @@ services:
     volumes: [./model:/model:ro, ./data:/data]
     deploy: { placement: { constraints: [node.hostname == m2] } }`;
 
-describe.skipIf(reason !== undefined)("a service on a worker", { timeout: 600_000 }, () => {
+describe.skipIf(reason !== undefined)("a service on a worker", { timeout: scaled(600_000) }, () => {
   const parts = new AsyncDisposableStack();
   let servers: DockerServers["servers"];
 
@@ -25,7 +27,7 @@ describe.skipIf(reason !== undefined)("a service on a worker", { timeout: 600_00
     await servers.on("m1", "osctl cluster add m2 --worker >/disk/m2.join");
     await servers.on("m2", "osctl join --address 10.0.0.2 /disk/m2.join");
     await servers.eventuallyOn("m1", "fleetctl list-machines | grep m2", 180_000);
-  }, 1_200_000);
+  }, scaled(1_200_000));
   afterAll(async () => await parts.disposeAsync());
   keepEvidenceOfFailures("worker-files", () => servers);
 

@@ -1,7 +1,7 @@
 // Upstream's kubelet, control plane and kubectl on crid and our etcd. The machine has no memory controller, so limits are tested in e2e.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { eventually } from "@keelson/testkit";
+import { eventually, scaled } from "@keelson/testkit";
 import type { Workload } from "@keelson/update/drain";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HOME, Kubernetes, NODE_IP, pod, programs } from "./harness/kubernetes.ts";
@@ -24,7 +24,7 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
     node = await TestNode.boot();
     await node.startCrid();
     cluster = await Kubernetes.start(node);
-  }, 400_000);
+  }, scaled(400_000));
   afterAll(async () => await node?.[Symbol.asyncDispose]());
 
   const inside = (name: string, script: string) => cluster.kubectl(`exec --stdin ${name} --container=c -- sh`, script);
@@ -225,6 +225,6 @@ describe.skipIf(reason !== undefined)("a kubelet on crid", () => {
     await cluster.kubectl("delete deployments,pods --all --wait=false");
     const running = `systemctl list-units --plain --no-legend 'crio-*'; ls /run/rkt/net /run/rkt/crun /var/lib/cni/networks/pods | grep '^10\\|[0-9a-f]\\{64\\}' || :
       ip -brief link show type veth; iptables -t nat -S | grep 10.244 || :; findmnt -rn -o TARGET | grep '/run/crid/.*/' || :`;
-    await expect.poll(() => node.sh(running), { interval: 500, timeout: 100_000 }).toBe("");
+    await expect.poll(() => node.sh(running), { interval: 500, timeout: scaled(100_000) }).toBe("");
   });
 });

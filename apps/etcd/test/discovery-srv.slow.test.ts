@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { runProcess, TestCa, tempDir } from "@keelson/testkit";
+import { runProcess, scaled, TestCa, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { MAIN } from "./support.ts";
 
@@ -76,7 +76,7 @@ it.skipIf(!canRun)("handles SIGTERM while the gRPC proxy waits for DNS, as PID 1
 
 it.skipIf(!canRun)(
   "lets members, clients and a gateway find the cluster by SRV records",
-  { timeout: 300_000 },
+  { timeout: scaled(300_000) },
   async () => {
     await using dir = await tempDir("srv");
     new TestCa(dir.path).issue("server", { hosts: ["example.test", "secure.example.test"] });

@@ -2,12 +2,12 @@ import { mkdir } from "node:fs/promises";
 import { EtcdClient } from "@keelson/etcd-client";
 import { CheckedLoad } from "@keelson/etcd-client/testing";
 import { Cluster } from "@keelson/proto";
-import { eventually, freePort, Prng, type ProcessHandle, startProcess, tempDir } from "@keelson/testkit";
+import { eventually, freePort, Prng, type ProcessHandle, scaled, startProcess, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { canMount, FaultyCluster, SIZE } from "./faulty-cluster.ts";
 import { MAIN, startEtcd } from "./support.ts";
 
-const TIMEOUT = { timeout: 600_000 };
+const TIMEOUT = { timeout: scaled(600_000) };
 /** Number of random faults after one of each kind: `KEELSON_FAULTS=50 SEED=7`. */
 const ROUNDS = Number(process.env["KEELSON_FAULTS"] ?? 0);
 const SEED = Number(process.env["SEED"] ?? 1);

@@ -1,11 +1,11 @@
 import { cp, rm } from "node:fs/promises";
 import { EtcdClient } from "@keelson/etcd-client";
 import { Cluster } from "@keelson/proto";
-import { eventually, type ProcessHandle } from "@keelson/testkit";
+import { eventually, type ProcessHandle, scaled } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { ProcessCluster, startEtcd } from "./support.ts";
 
-const TIMEOUT = { timeout: 600_000 };
+const TIMEOUT = { timeout: scaled(600_000) };
 const [A, B, C] = [0, 1, 2];
 const REFUSAL = /member [0-9a-f]+ has already been bootstrapped, but the data directory is/;
 

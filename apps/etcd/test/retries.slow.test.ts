@@ -1,5 +1,5 @@
 import { EtcdClient } from "@keelson/etcd-client";
-import { eventually, runEtcdctl, upstreamEtcdctl } from "@keelson/testkit";
+import { eventually, runEtcdctl, scaled, upstreamEtcdctl } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { FaultyCluster, SIZE } from "./faulty-cluster.ts";
 
@@ -40,7 +40,7 @@ const etcdctl = await upstreamEtcdctl("3.5");
  * endpoint when it takes a server's answer for its own timeout.
  */
 it(`applies none of ${LATE_WRITES} timed-out writes of upstream's client twice`, {
-  timeout: 7_200_000,
+  timeout: scaled(7_200_000),
 }, async (context) => {
   if (!etcdctl.ok) return context.skip(etcdctl.reason);
   await using cluster = await FaultyCluster.start(FLAGS);

@@ -3,7 +3,15 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { RunResult } from "@keelson/host/command";
 import { SystemdContainer, systemdContainerProblem } from "@keelson/linux";
-import { eventually, runProcess, type TempDir, tempDir, upstreamEtcdctl, upstreamEtcdServer } from "@keelson/testkit";
+import {
+  eventually,
+  runProcess,
+  scaled,
+  type TempDir,
+  tempDir,
+  upstreamEtcdctl,
+  upstreamEtcdServer,
+} from "@keelson/testkit";
 import { expect, it } from "vitest";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
@@ -96,7 +104,7 @@ class Machine implements AsyncDisposable {
 
 it.skipIf(problem !== undefined)(
   "replaces upstream's etcd in Debian's unit with its data, and can be replaced by it again",
-  { timeout: 300_000 },
+  { timeout: scaled(300_000) },
   async () => {
     await using machine = await Machine.boot();
     await machine.run("systemctl start etcd; etcdctl put written-by upstream; systemctl stop etcd");
@@ -151,7 +159,7 @@ ETCD_OPTIONS="--max-txn-ops 1000 --experimental-initial-corrupt-check=true"
 
 it.skipIf(problem !== undefined)(
   "runs in upstream's unit; systemd restarts it when it is killed and when it hangs",
-  { timeout: 300_000 },
+  { timeout: scaled(300_000) },
   async () => {
     await using machine = await Machine.boot();
     await machine.install("ours");

@@ -1,5 +1,5 @@
 import { writeFile } from "node:fs/promises";
-import { freePort, runProcess, startProcess, TestCa, tempDir, upstreamEtcdServer } from "@keelson/testkit";
+import { freePort, runProcess, scaled, startProcess, TestCa, tempDir, upstreamEtcdServer } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { SWALLOWED } from "../src/flags.ts";
 import { KNOWN } from "../src/parse-flags.ts";
@@ -114,29 +114,33 @@ const LAUNCHES: Readonly<Record<string, (at: Place) => Launch>> = {
   }),
 };
 
-it.each(Object.entries(LAUNCHES))("starts with the settings of %s", { timeout: 90_000 }, async (_title, launch) => {
-  await using dir = await tempDir("units");
-  const ca = new TestCa(dir.path);
-  const { certFile: cert, keyFile: key } = ca.issue("etcd", { hosts: ["127.0.0.1"] });
-  const address = async () => `127.0.0.1:${await freePort()}`;
-  const [client, peer, metrics] = [await address(), await address(), await address()];
-  const {
-    args = [],
-    env = {},
-    file,
-  } = launch({ client, peer, metrics, data: dir.join("data"), cert, key, ca: ca.caFile });
-  const config = dir.join("etcd.yml");
-  if (file !== undefined) await writeFile(config, file);
-  // Tools that supervise etcd pass only their own variables: no PATH, no HOME.
-  await using etcd = startProcess(
-    process.execPath,
-    [MAIN, ...args, ...(file === undefined ? [] : ["--config-file", config])],
-    { name: "etcd", env, cwd: dir.path },
-  );
-  await etcd.waitForLine(/ready to serve client requests/, 60_000);
-  etcd.kill("SIGTERM");
-  expect(await etcd.waitForExit()).toMatchObject({ code: 0 });
-});
+it.each(Object.entries(LAUNCHES))(
+  "starts with the settings of %s",
+  { timeout: scaled(90_000) },
+  async (_title, launch) => {
+    await using dir = await tempDir("units");
+    const ca = new TestCa(dir.path);
+    const { certFile: cert, keyFile: key } = ca.issue("etcd", { hosts: ["127.0.0.1"] });
+    const address = async () => `127.0.0.1:${await freePort()}`;
+    const [client, peer, metrics] = [await address(), await address(), await address()];
+    const {
+      args = [],
+      env = {},
+      file,
+    } = launch({ client, peer, metrics, data: dir.join("data"), cert, key, ca: ca.caFile });
+    const config = dir.join("etcd.yml");
+    if (file !== undefined) await writeFile(config, file);
+    // Tools that supervise etcd pass only their own variables: no PATH, no HOME.
+    await using etcd = startProcess(
+      process.execPath,
+      [MAIN, ...args, ...(file === undefined ? [] : ["--config-file", config])],
+      { name: "etcd", env, cwd: dir.path },
+    );
+    await etcd.waitForLine(/ready to serve client requests/, 60_000);
+    etcd.kill("SIGTERM");
+    expect(await etcd.waitForExit()).toMatchObject({ code: 0 });
+  },
+);
 
 it("starts the gateway with flags before its subcommand, and uses all of several --endpoints", async () => {
   const [first, second] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];

@@ -1,4 +1,4 @@
-import { runEtcdctl, startUpstreamEtcd } from "@keelson/testkit";
+import { runEtcdctl, scaled, startUpstreamEtcd } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { run } from "../src/cli.ts";
 import { captureIo } from "./capture-io.ts";
@@ -115,7 +115,7 @@ it.skipIf(upstreamMissing !== undefined)(
       expect(normalise(got), `etcdctl ${line}`).toEqual(normalise(want));
     }
   },
-  120_000,
+  scaled(120_000),
 );
 
 function normalise({ code, stdout, stderr }: { code: number | null; stdout: string; stderr: string }) {

@@ -1,4 +1,4 @@
-import { runProcess, startUpstreamEtcd, upstreamEtcdctl } from "@keelson/testkit";
+import { runProcess, scaled, startUpstreamEtcd, upstreamEtcdctl } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import { bundleEtcdctl } from "./bundle.ts";
 import { upstreamMissing } from "./upstream.ts";
@@ -68,7 +68,7 @@ describe.skipIf(upstreamMissing !== undefined)("bytes that are not UTF-8", () =>
     return bytes.toString("latin1").split("\n");
   };
 
-  it("are read and printed by every command as by Debian's 3.5 and 3.4", { timeout: 900_000 }, async () => {
+  it("are read and printed by every command as by Debian's 3.5 and 3.4", { timeout: scaled(900_000) }, async () => {
     const main = await bundleEtcdctl();
     const got = await run(`${process.execPath} ${main}`, process.env);
     for (const version of ["3.5", "3.4"] as const) {

@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { Etcd } from "@keelson/etcd";
 import { KV, Lease } from "@keelson/proto";
-import { runEtcdctl, tempDir } from "@keelson/testkit";
+import { runEtcdctl, scaled, tempDir } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import { bytes, etcdutl, startUpstream, TestClient, upstream, upstreamEtcdutl } from "./support.ts";
 
@@ -28,7 +28,7 @@ function took(what: string, sinceMs: number): void {
 
 if (!upstream.ok) process.stderr.write(`skipped: migration: ${upstream.reason}\n`);
 describe.skipIf(!upstream.ok)("data of upstream's etcd and ours", () => {
-  it("goes there and back with history, leases and equal hashes", { timeout: 3_600_000 }, async () => {
+  it("goes there and back with history, leases and equal hashes", { timeout: scaled(3_600_000) }, async () => {
     await using dir = await tempDir("migrate");
     const upstreamDir = dir.join("upstream");
     const ourDir = dir.join("ours");

@@ -13,7 +13,7 @@ import { SystemClock } from "@keelson/log/system";
 import { EmbeddedProxyServer } from "@keelson/proxy/embedded";
 import { readQuadletFiles } from "@keelson/quadlet";
 import { openServices } from "@keelson/services";
-import { eventually, type TempDir, tempDir, upstreamPackage } from "@keelson/testkit";
+import { eventually, scaled, type TempDir, tempDir, upstreamPackage } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { formatOptions } from "@keelson/unit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -289,11 +289,11 @@ describe("in the directory of a project", () => {
     });
     process.chdir("checkout");
     await fleetctl("deploy ../zoo/db.service ../zoo/web.service");
-  }, 30_000);
+  }, scaled(30_000));
   afterAll(async () => {
     process.chdir("..");
     await fleetctl("destroy zoo-db zoo-web zoo-new db");
-  }, 30_000);
+  }, scaled(30_000));
 
   it("lists, completes and suggests names", async () => {
     expect(await fleetctl("ps -q")).toBe("0: zoo-db@1\nzoo-web@1\nzoo-web@2\n");
@@ -315,22 +315,26 @@ describe("in the directory of a project", () => {
     expect(await fleetctl("journal --output cat --grep db.two zoo")).toBe("0: zoo-db@1 | db two\n");
   });
 
-  it("stops and starts the project, and follows its logs through that and into a new service", async () => {
-    const [output, interrupted] = [[] as string[], new AbortController()];
-    const io = { ...ioOf(output), signal: interrupted.signal };
-    const following = runProgram(["logs", "-f", "--no-log-prefix"], { FLEETCTL_ENDPOINT: endpoint }, io);
-    await expect.poll(() => output.length).toBe(6);
-    expect(await fleetctl("stop")).toMatch(/^0: (?:zoo-\w+: stopped .*\n){2}$/);
-    expect(await fleetctl("list-services --no-legend --fields state")).toBe("0: stopped\nstopped\n");
-    expect(await fleetctl("status web")).toMatch(/^0: .*stopped, revision 1.*brings back 2/s);
-    expect(await fleetctl("ps --services")).toBe("0: ");
-    expect(await fleetctl("scale web=1")).toContain("zoo-web: stays stopped");
-    expect(await fleetctl("start web")).toMatch(/^0: (?=.*zoo-db: 1 of 1 ready).*zoo-web: 1 of 1 ready/s);
-    expect(await fleetctl("deploy ../zoo/new.service")).toMatch(/^0: /);
-    await expect.poll(() => output.slice(6).join("")).toBe("db one\ndb two\nweb one\nweb two\nnew one\nnew two\n");
-    interrupted.abort();
-    expect(await following).toBe(0);
-  }, 30_000);
+  it(
+    "stops and starts the project, and follows its logs through that and into a new service",
+    async () => {
+      const [output, interrupted] = [[] as string[], new AbortController()];
+      const io = { ...ioOf(output), signal: interrupted.signal };
+      const following = runProgram(["logs", "-f", "--no-log-prefix"], { FLEETCTL_ENDPOINT: endpoint }, io);
+      await expect.poll(() => output.length).toBe(6);
+      expect(await fleetctl("stop")).toMatch(/^0: (?:zoo-\w+: stopped .*\n){2}$/);
+      expect(await fleetctl("list-services --no-legend --fields state")).toBe("0: stopped\nstopped\n");
+      expect(await fleetctl("status web")).toMatch(/^0: .*stopped, revision 1.*brings back 2/s);
+      expect(await fleetctl("ps --services")).toBe("0: ");
+      expect(await fleetctl("scale web=1")).toContain("zoo-web: stays stopped");
+      expect(await fleetctl("start web")).toMatch(/^0: (?=.*zoo-db: 1 of 1 ready).*zoo-web: 1 of 1 ready/s);
+      expect(await fleetctl("deploy ../zoo/new.service")).toMatch(/^0: /);
+      await expect.poll(() => output.slice(6).join("")).toBe("db one\ndb two\nweb one\nweb two\nnew one\nnew two\n");
+      interrupted.abort();
+      expect(await following).toBe(0);
+    },
+    scaled(30_000),
+  );
 
   it("keeps the meaning of a full name in a script, and lets a person choose", async () => {
     expect(await fleetctl("deploy ../other/db.service")).toMatch(/^0: /);

@@ -1,5 +1,5 @@
 import { Etcd } from "@keelson/etcd";
-import { eventually, TestCa, tempDir } from "@keelson/testkit";
+import { eventually, scaled, TestCa, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { TestMachine } from "./harness.ts";
 
@@ -56,7 +56,7 @@ it("serves a read-only page with the machines, their units, and the units' logs 
   await second.kill();
   // The engine takes the unit from the machine a moment after that is lost.
   await expect
-    .poll(() => firstOf(`${url}events`), { timeout: 60_000 })
+    .poll(() => firstOf(`${url}events`), { timeout: scaled(60_000) })
     .toMatchObject({
       machines: [{ name: "m1" }, { name: "m2", status: { text: "lost" }, sinceMs: expect.any(Number) }],
       units: [
@@ -80,5 +80,5 @@ it("keeps running when another program has the port of the page", async () => {
   });
   await machine.start();
   await machine.fleetd.waitForLine(/continuing without the dashboard/);
-  await expect.poll(() => machine.client.machines(), { timeout: 60_000 }).toHaveLength(1);
+  await expect.poll(() => machine.client.machines(), { timeout: scaled(60_000) }).toHaveLength(1);
 });

@@ -5,7 +5,7 @@ import { run } from "@keelson/host/command";
 import { readImageContents } from "@keelson/ignition";
 import { ensureImage, type PinnedImage, whyNotBuild } from "@keelson/image-builder";
 import { SystemdContainer } from "@keelson/linux";
-import { startProcess, type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, startProcess, type TempDir, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
@@ -52,7 +52,7 @@ describe.skipIf(problem !== undefined)("the image", () => {
   let image: PinnedImage;
   beforeAll(async () => {
     image = await ensureImage({ repository: ROOT });
-  }, 900_000);
+  }, scaled(900_000));
   afterAll(async () => await image?.[Symbol.asyncDispose]());
 
   it("has the programs, units and modules that ignition knows of (UPDATE=1 records them)", async () => {
@@ -74,7 +74,7 @@ describe.skipIf(problem !== undefined)("the image", () => {
     { from: "its file", network: "", userData: USER_DATA + connection("ens18", FIXED) },
   ])(
     "downloads by name at its first boot with an address from $from, and keeps that when the file is applied again",
-    { timeout: 300_000 },
+    { timeout: scaled(300_000) },
     async (cidata) => {
       await using dir = await tempDir("first-boot");
       await using parts = new AsyncDisposableStack();
@@ -90,7 +90,7 @@ describe.skipIf(problem !== undefined)("the image", () => {
         return stdout + stderr;
       };
       await expect
-        .poll(() => sh("journalctl -o cat -u keelson-configure"), { timeout: 200_000, interval: 1_000 })
+        .poll(() => sh("journalctl -o cat -u keelson-configure"), { timeout: scaled(200_000), interval: 1_000 })
         .toContain("machine is configured");
       await sh("systemctl is-system-running --wait");
       expect(await sh("cat /etc/tool /etc/vconsole.conf /etc/resolv.conf; ls /run/systemd/network")).toBe(

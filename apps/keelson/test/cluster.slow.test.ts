@@ -1,5 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CliBench, holds } from "./bench.ts";
 
@@ -31,12 +32,12 @@ describe("a cluster in the background", () => {
     expect(up.out).toMatch(/^cluster a: 3 machines \(process\), quorum\n/);
     expect(up.out).toMatch(/hello\.service +launched +m\d +active +running/);
     expect(up.out).toContain("npm run -s keelson -- kill --name a m1");
-  }, 120_000);
+  }, scaled(120_000));
 
   afterAll(async () => {
     await bench.run("cluster", "down", ...NAME);
     bench[Symbol.dispose]();
-  }, 90_000);
+  }, scaled(90_000));
 
   it("prints its status as text and as JSON", async () => {
     await holds(async () => {

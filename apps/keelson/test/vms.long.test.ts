@@ -1,6 +1,7 @@
 import { waitFor } from "@keelson/cluster";
 import { whyNotQemu, whyNotServices } from "@keelson/cluster/qemu";
 import { whyNotBuild } from "@keelson/image-builder";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { ClusterView } from "../src/view.ts";
 import { CliBench, holds } from "./bench.ts";
@@ -32,40 +33,52 @@ describe.skipIf(reason !== undefined)("virtual machines that update themselves",
     const up = await bench.run("cluster", "up", ...NAME, "--vm", "--mtls", "--demo");
     screen = up.out;
     expect(up).toMatchObject({ code: 0, err: expect.stringContaining("osctl cluster bootstrap") });
-  }, START_MS);
+  }, scaled(START_MS));
 
   afterAll(async () => {
     await bench.run("cluster", "down", ...NAME);
     bench[Symbol.dispose]();
-  }, 90_000);
+  }, scaled(90_000));
 
-  it("run one version, and serve a web container on two of them", async () => {
-    expect(screen).toMatch(/MACHINE .* OS +UPDATE +REBOOT LOCK\nm1 +running .* present +\S+\+\S+ /);
-    const { machines, units } = await status();
-    expect(new Set(machines.map((m) => m.os?.version)).size).toBe(1);
-    expect(units.map(({ unit }) => unit).toSorted()).toEqual(["web@1.service", "web@2.service"]);
-    expect(new Set(units.map(({ machine }) => machine)).size).toBe(2);
-    const url = /curl (http:\S+)/.exec(screen)?.[1] ?? "";
-    await holds(async () => expect(await (await fetch(url)).text()).toBe("hello from a container\n"), 180_000);
-  }, 240_000);
+  it(
+    "run one version, and serve a web container on two of them",
+    async () => {
+      expect(screen).toMatch(/MACHINE .* OS +UPDATE +REBOOT LOCK\nm1 +running .* present +\S+\+\S+ /);
+      const { machines, units } = await status();
+      expect(new Set(machines.map((m) => m.os?.version)).size).toBe(1);
+      expect(units.map(({ unit }) => unit).toSorted()).toEqual(["web@1.service", "web@2.service"]);
+      expect(new Set(units.map(({ machine }) => machine)).size).toBe(2);
+      const url = /curl (http:\S+)/.exec(screen)?.[1] ?? "";
+      await holds(async () => expect(await (await fetch(url)).text()).toBe("hello from a container\n"), 180_000);
+    },
+    scaled(240_000),
+  );
 
-  it("are reached by the tools, and not from a container in the host's network", async () => {
-    expect((await bench.run("etcdctl", "put", "a", "b")).out).toBe("OK\n");
-    const image = /\S+\/web:1/.exec((await bench.run("fleetctl", "cat", "web@1.service")).out)?.[0] ?? "";
-    const run = `rkt run --net=host --insecure-options=http ${image} --exec /bin/sh -- -c`;
-    const { machines } = await status();
-    for (const { name } of machines) {
-      const result = await bench.run("osctl", "exec", "-n", name, "--", ...run.split(" "), FROM_A_CONTAINER);
-      expect(result).toEqual({ code: 0, out: REFUSED, err: expect.any(String) });
-    }
-  }, 600_000);
+  it(
+    "are reached by the tools, and not from a container in the host's network",
+    async () => {
+      expect((await bench.run("etcdctl", "put", "a", "b")).out).toBe("OK\n");
+      const image = /\S+\/web:1/.exec((await bench.run("fleetctl", "cat", "web@1.service")).out)?.[0] ?? "";
+      const run = `rkt run --net=host --insecure-options=http ${image} --exec /bin/sh -- -c`;
+      const { machines } = await status();
+      for (const { name } of machines) {
+        const result = await bench.run("osctl", "exec", "-n", name, "--", ...run.split(" "), FROM_A_CONTAINER);
+        expect(result).toEqual({ code: 0, out: REFUSED, err: expect.any(String) });
+      }
+    },
+    scaled(600_000),
+  );
 
-  it("are separated by a partition", async () => {
-    await bench.run("partition", ...NAME, "m1");
-    await holds(async () => expect((await status()).machines[0]?.etcd).toBe("no leader"), 180_000);
-    await bench.run("heal", ...NAME);
-    await holds(async () => expect(await bench.run("osctl", "status")).toMatchObject({ code: 0 }), 180_000);
-  }, 400_000);
+  it(
+    "are separated by a partition",
+    async () => {
+      await bench.run("partition", ...NAME, "m1");
+      await holds(async () => expect((await status()).machines[0]?.etcd).toBe("no leader"), 180_000);
+      await bench.run("heal", ...NAME);
+      await holds(async () => expect(await bench.run("osctl", "status")).toMatchObject({ code: 0 }), 180_000);
+    },
+    scaled(400_000),
+  );
 
   it(
     "update to a released version one at a time",
@@ -90,6 +103,6 @@ describe.skipIf(reason !== undefined)("virtual machines that update themselves",
       const history = await bench.run("osctl", "update", "history", "-n", "m2");
       expect(history.out).toMatch(/updated from \S+ to 9\.0\.0, after \d+ s\n$/);
     },
-    ROLLOUT_MS,
+    scaled(ROLLOUT_MS),
   );
 });

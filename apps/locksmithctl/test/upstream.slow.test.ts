@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { upstreamMissing } from "@keelson/locksmith/testing/etcds";
-import { runProcess, startUpstreamEtcd, type UpstreamEtcd } from "@keelson/testkit";
+import { runProcess, scaled, startUpstreamEtcd, type UpstreamEtcd } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 // Upstream's own locksmithctl 0.6.2 against etcd's v2 keys, ours against the v3 keys of the same etcd: equal output, byte for byte.
@@ -67,7 +67,7 @@ describe.skipIf(why !== undefined)("next to upstream's locksmithctl", () => {
     return { want, got };
   };
 
-  it("has the same output and exit codes", { timeout: 300_000 }, async () => {
+  it("has the same output and exit codes", { timeout: scaled(300_000) }, async () => {
     for (const line of SAME) {
       const { want, got } = await both(line);
       const shown = (result: typeof got) => ({

@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { appendFile, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import { runProcess, tempDir } from "@keelson/testkit";
+import { runProcess, scaled, tempDir } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));
@@ -50,7 +50,7 @@ async function createSite() {
   };
 }
 
-describe("osctl install --ssh", { timeout: TIMEOUT_MS }, () => {
+describe("osctl install --ssh", { timeout: scaled(TIMEOUT_MS) }, () => {
   it("leaves the other half of an old mirror if the operator says so", async () => {
     await using site = await createSite();
     expect(await site.install("serial=S4X1 --erase serial=DEBIAN1 --leave serial=S4X2")).toMatch(

@@ -1,7 +1,7 @@
 // Disks with a past, as loop devices, and the formats for hypervisors. The long groups `installer` and `servers-pxe` boot the results.
 import { resolve } from "node:path";
 import { ensureImage, whyNotBuild } from "@keelson/image-builder";
-import { runProcess, tempDir } from "@keelson/testkit";
+import { runProcess, scaled, tempDir } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
@@ -30,7 +30,7 @@ async function sh(script: string): Promise<string> {
   ).stdout;
 }
 
-describe.skipIf(reason !== undefined)("osctl", { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(reason !== undefined)("osctl", { timeout: scaled(TIMEOUT_MS) }, () => {
   it("leaves no old signature on a disk, and needs no zeros on it", async () => {
     const output =
       await sh(`yes | dd of=disk bs=1M count=600 iflag=fullblock conv=notrunc; xorrisofs -quiet m1.bu >$loop; install --yes

@@ -2,7 +2,7 @@ import { cp, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { run } from "@keelson/host/command";
 import { makeBoxLayout, PodMachine, problem } from "@keelson/pods/testing";
-import { eventually } from "@keelson/testkit";
+import { eventually, scaled } from "@keelson/testkit";
 import { expect, it } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
@@ -69,5 +69,5 @@ it.skipIf(problem !== undefined)(
     // The database went on while the web server restarted.
     expect(await machine.sh("cat /var/lib/rkt/volumes/systemd-data/log")).toBe("started");
   },
-  1_200_000,
+  scaled(1_200_000),
 );

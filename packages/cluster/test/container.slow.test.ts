@@ -2,6 +2,7 @@ import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { whyNotBuild } from "@keelson/image-builder";
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   type ContainerMachine,
@@ -35,7 +36,7 @@ describe.skipIf(problem !== undefined)("machines as containers", () => {
     machines = await provider.start(makeSpecs("contract", 2));
     process.stdout.write(`container: 2 machines run after ${Math.round(performance.now() - startedMs)} ms\n`);
     await waitFor("etcd on both", async () => (await reaches(0, 1)) && (await reaches(1, 0)), WAIT);
-  }, 600_000);
+  }, scaled(600_000));
 
   afterAll(async () => {
     const pids = provider.pids;

@@ -1,3 +1,4 @@
+import { scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { makeSpecs } from "../src/spec.ts";
 import { Bench, type MachineProviderHarness } from "./contract/bench.ts";
@@ -19,7 +20,7 @@ const TEST_MS = 180_000;
  * `slowness` must be that of the provider.
  */
 export function machineProviderContract(name: string, slowness: number, harness: MachineProviderHarness): void {
-  describe(`${name}: contract of MachineProvider`, { timeout: TEST_MS * slowness }, () => {
+  describe(`${name}: contract of MachineProvider`, { timeout: scaled(TEST_MS * slowness) }, () => {
     const service = new HostService();
     let made: Bench | undefined;
     let before: readonly string[] = [];
@@ -37,12 +38,15 @@ export function machineProviderContract(name: string, slowness: number, harness:
         await provider[Symbol.asyncDispose]();
         throw error;
       }
-    }, 600_000);
+    }, scaled(600_000));
 
-    afterAll(async () => {
-      await made?.provider[Symbol.asyncDispose]();
-      await service[Symbol.asyncDispose]();
-    }, TEST_MS * slowness);
+    afterAll(
+      async () => {
+        await made?.provider[Symbol.asyncDispose]();
+        await service[Symbol.asyncDispose]();
+      },
+      scaled(TEST_MS * slowness),
+    );
 
     it("starts machines that become one etcd cluster and one fleet", async () => {
       expect(bench().machines.map((m) => [m.spec, m.state])).toEqual(

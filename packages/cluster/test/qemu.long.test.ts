@@ -1,4 +1,5 @@
 import { whyNotBuild } from "@keelson/image-builder";
+import { scaled } from "@keelson/testkit";
 import { whyNotQemu } from "@keelson/vm";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { makeSpecs, waitFor } from "../src/index.ts";
@@ -28,7 +29,7 @@ describe.skipIf(problem !== undefined)("a machine as a VM", () => {
     const [first] = await provider.start(makeSpecs("contract", 1));
     if (first === undefined) throw new Error("no machine was started");
     vm = first;
-  }, 600_000);
+  }, scaled(600_000));
 
   afterAll(async () => {
     const pids = provider.pids;
@@ -49,18 +50,18 @@ describe.skipIf(problem !== undefined)("a machine as a VM", () => {
     expect(stdout).toBe(`${vm.spec.name}\n${vm.spec.machineId}\n3\nrunning\n`);
   });
 
-  it("answers the host on etcd's port", { timeout: 150_000 }, async () => {
+  it("answers the host on etcd's port", { timeout: scaled(150_000) }, async () => {
     await waitFor("a healthy etcd", isHealthy, WAIT);
   });
 
   it("returns exit code and both outputs of commands, and ends them after the timeout", {
-    timeout: 150_000,
+    timeout: scaled(150_000),
   }, async () => {
     expect(await vm.exec("echo out; echo err >&2; exit 3")).toEqual({ exitCode: 3, stdout: "out\n", stderr: "err\n" });
     await expect(vm.exec("sleep 60", { timeoutMs: 1000 })).rejects.toThrow(/did not end within 1 s/);
   });
 
-  it("runs no commands while paused", { timeout: 150_000 }, async () => {
+  it("runs no commands while paused", { timeout: scaled(150_000) }, async () => {
     await vm.pause();
     await expect(vm.exec("true")).rejects.toThrow(/it is paused, not running/);
     await vm.resume();
@@ -75,7 +76,9 @@ describe.skipIf(problem !== undefined)("a machine as a VM", () => {
     expect(stdout).toBe(HostService.text);
   });
 
-  it("reboots with the entry selected on its disk, and keeps its files and logs", { timeout: 300_000 }, async () => {
+  it("reboots with the entry selected on its disk, and keeps its files and logs", {
+    timeout: scaled(300_000),
+  }, async () => {
     await vm.exec("echo kept >/var/lib/mark; systemd-cat -t mark echo logged");
     const before = await vm.bootId();
     const pid = vm.pid;
@@ -88,7 +91,7 @@ describe.skipIf(problem !== undefined)("a machine as a VM", () => {
     expect((await vm.exec("journalctl --boot=-1 -o cat -t mark")).stdout).toBe("logged\n");
   });
 
-  it("keeps only flushed writes after a power cut", { timeout: 600_000 }, async () => {
+  it("keeps only flushed writes after a power cut", { timeout: scaled(600_000) }, async () => {
     let unflushed = 0;
     // Repeat if something has flushed the disk before the power cut. On a busy host ext4 would, which does so every five seconds.
     while (unflushed < 16) {

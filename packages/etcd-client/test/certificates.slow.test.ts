@@ -9,6 +9,7 @@ import {
   eventually,
   freePort,
   runEtcdctl,
+  scaled,
   startProcess,
   type TempDir,
   tempDir,
@@ -29,7 +30,7 @@ beforeAll(async () => {
   const made = await makeKits(dir.join("pki"));
   ({ kits, caFile } = made);
   for (const reason of made.missing) process.stdout.write(`not compared: ${reason}\n`);
-}, 120_000);
+}, scaled(120_000));
 afterAll(() => dir[Symbol.asyncDispose]());
 
 type Verdicts = Readonly<Record<string, boolean>>;

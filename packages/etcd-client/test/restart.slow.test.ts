@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { eventually, startProcess } from "@keelson/testkit";
+import { eventually, scaled, startProcess } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import { EtcdClient } from "../src/index.ts";
 import { startOurs } from "./ours.ts";
@@ -13,7 +13,7 @@ const ETCDCTL = join(import.meta.dirname, "../../../apps/etcdctl/src/main.ts");
 
 function rollingRestart(server: string, start: StartCluster): void {
   describe(`programs that only wait for three members of ${server}`, () => {
-    it("continue through a restart of every member", { timeout: 300_000 }, async () => {
+    it("continue through a restart of every member", { timeout: scaled(300_000) }, async () => {
       await using cluster = await start(3);
       await using client = new EtcdClient({ endpoints: cluster.endpoints });
       const endpoints = cluster.endpoints.join(",");
@@ -47,7 +47,7 @@ function rollingRestart(server: string, start: StartCluster): void {
 if (upstream.ok) rollingRestart("upstream", startUpstream);
 rollingRestart("keelson", startOurs);
 
-it("keeps a program alive only while it waits for something", { timeout: 300_000 }, async () => {
+it("keeps a program alive only while it waits for something", { timeout: scaled(300_000) }, async () => {
   await using cluster = await startOurs(1);
   await using client = new EtcdClient({ endpoints: cluster.endpoints });
   await using watcher = startRole(PROGRAM, "watch", cluster.endpoints, "k");

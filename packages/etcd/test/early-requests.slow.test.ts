@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { Etcd, type EtcdOptions } from "@keelson/etcd";
 import { Channel, Metadata, Status } from "@keelson/grpc";
 import { KV, Lease, Maintenance, Watch } from "@keelson/proto";
-import { freePort, memoryDir, type ProcessHandle, startProcess, type TempDir } from "@keelson/testkit";
+import { freePort, memoryDir, type ProcessHandle, scaled, startProcess, type TempDir } from "@keelson/testkit";
 import { Etcd3 } from "etcd3";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { bytes, target } from "./support.ts";
@@ -85,7 +85,7 @@ describe("requests that arrive as soon as the port is open", () => {
         await member.waitForExit();
       }
     },
-    60_000 + STARTS * 30_000,
+    scaled(60_000 + STARTS * 30_000),
   );
 });
 

@@ -1,4 +1,11 @@
-import { type EtcdVersion, runEtcdctl, startUpstreamEtcd, upstreamEtcdctl, upstreamEtcdServer } from "@keelson/testkit";
+import {
+  type EtcdVersion,
+  runEtcdctl,
+  scaled,
+  startUpstreamEtcd,
+  upstreamEtcdctl,
+  upstreamEtcdServer,
+} from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import { TestCluster, target } from "./support.ts";
 
@@ -87,7 +94,7 @@ async function transcript(version: EtcdVersion, endpoints: readonly string[]): P
 }
 
 describe.each<EtcdVersion>(["3.4", "3.5"])("etcdctl %s", (version) => {
-  it("prints the same for users, roles and permissions as against upstream", { timeout: TIMEOUT_MS }, async ({
+  it("prints the same for users, roles and permissions as against upstream", { timeout: scaled(TIMEOUT_MS) }, async ({
     skip,
   }) => {
     for (const found of await Promise.all([upstreamEtcdctl(version), upstreamEtcdServer("3.5")])) {

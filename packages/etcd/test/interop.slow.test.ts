@@ -5,6 +5,7 @@ import {
   eventually,
   type ProcessHandle,
   runEtcdctl,
+  scaled,
   startProcess,
   startUpstreamEtcd,
   type TempDir,
@@ -184,7 +185,7 @@ describe.skipIf(missing !== undefined).each<EtcdVersion>(["3.4", "3.5"])("etcdct
       );
       expect(got).toBe(await wanted);
     },
-    TIMEOUT_MS,
+    scaled(TIMEOUT_MS),
   );
 
   describe("against three of our members", () => {
@@ -223,6 +224,6 @@ describe.skipIf(missing !== undefined).each<EtcdVersion>(["3.4", "3.5"])("etcdct
     });
 
     const cases = Object.entries({ ...CASES, ...SNAPSHOT_CASES, ...(isFull ? SLOW_CASES : {}) });
-    it.each(cases)("%s", (_name, test) => test(bench), TIMEOUT_MS);
+    it.each(cases)("%s", (_name, test) => test(bench), scaled(TIMEOUT_MS));
   });
 });

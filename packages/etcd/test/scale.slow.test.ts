@@ -5,7 +5,7 @@ import { connect, type Socket } from "node:net";
 import { create, type DescMessage, type DescMethod, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Channel, Encoded } from "@keelson/grpc";
 import { KV, Lease, PutRequestSchema, RangeRequestSchema, TxnRequestSchema, Watch } from "@keelson/proto";
-import { eventually, Prng } from "@keelson/testkit";
+import { eventually, Prng, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CountingStream, openConnection } from "../bench/counting-stream.ts";
 import { type Subject, startOurs } from "../bench/subject.ts";
@@ -27,7 +27,7 @@ let channel: Channel;
 beforeAll(async () => {
   member = await startOurs(1);
   channel = new Channel(target(endpoint()));
-}, TIMEOUT_MS);
+}, scaled(TIMEOUT_MS));
 afterAll(async () => {
   channel?.close();
   await member?.[Symbol.asyncDispose]();
@@ -50,7 +50,7 @@ async function costOf(what: string, count: number, make: () => Promise<void>): P
   return each;
 }
 
-describe("a member", { timeout: TIMEOUT_MS }, () => {
+describe("a member", { timeout: scaled(TIMEOUT_MS) }, () => {
   it("supports many idle connections", async () => {
     const sockets: Socket[] = [];
     let answered = 0;

@@ -1,5 +1,5 @@
 import { Cluster } from "@keelson/proto";
-import { eventually, freePort, startUpstreamEtcd } from "@keelson/testkit";
+import { eventually, freePort, scaled, startUpstreamEtcd } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { TestClient, TestCluster } from "./support.ts";
 
@@ -90,7 +90,7 @@ async function changeMembers(subject: Subject): Promise<string[]> {
 }
 
 it("rejects membership changes that endanger the quorum, like upstream 3.5", {
-  timeout: 120_000,
+  timeout: scaled(120_000),
 }, async () => {
   await using theirs = await upstream();
   const expected = await changeMembers(theirs);

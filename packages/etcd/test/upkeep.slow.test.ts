@@ -8,7 +8,7 @@ import {
   KV,
   Maintenance,
 } from "@keelson/proto";
-import { eventually, tempDir } from "@keelson/testkit";
+import { eventually, scaled, tempDir } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import { bytes, type TestClient, TestCluster } from "./support.ts";
 
@@ -171,20 +171,24 @@ it("accepts the configured number of learners", async () => {
   await expect(add(3)).rejects.toThrow("etcdserver: too many learner members in cluster");
 });
 
-it("a store that is full of history accepts writes again after a restart with adaptive compaction", async () => {
-  await using directory = await tempDir("full");
-  const options = { dataDir: directory.path, quotaBackendBytes: 2 ** 22 };
-  const value = randomBytes(250_000).toString("base64");
-  const call = async ({ clientUrls }: Etcd, path: string, body: object) =>
-    await (await fetch(`${clientUrls[0]}/v3/kv/${path}`, { method: "POST", body: JSON.stringify(body) })).text();
-  {
-    await using before = await Etcd.start(options);
-    for (let i = 0; i < 20; i++) await call(before, "put", { key: btoa("old"), value });
-    await eventually(async () => (await call(before, "put", { key: btoa("new") })).includes("space exceeded"));
-  }
-  await using after = await Etcd.start({ ...options, autoCompaction: { historyBytes: 2 ** 26 } });
-  await expect
-    .poll(() => call(after, "put", { key: btoa("new"), value }), { timeout: 50_000, interval: 500 })
-    .toContain("revision");
-  expect(await call(after, "range", { key: btoa("old") })).toContain(value);
-}, 90_000);
+it(
+  "a store that is full of history accepts writes again after a restart with adaptive compaction",
+  async () => {
+    await using directory = await tempDir("full");
+    const options = { dataDir: directory.path, quotaBackendBytes: 2 ** 22 };
+    const value = randomBytes(250_000).toString("base64");
+    const call = async ({ clientUrls }: Etcd, path: string, body: object) =>
+      await (await fetch(`${clientUrls[0]}/v3/kv/${path}`, { method: "POST", body: JSON.stringify(body) })).text();
+    {
+      await using before = await Etcd.start(options);
+      for (let i = 0; i < 20; i++) await call(before, "put", { key: btoa("old"), value });
+      await eventually(async () => (await call(before, "put", { key: btoa("new") })).includes("space exceeded"));
+    }
+    await using after = await Etcd.start({ ...options, autoCompaction: { historyBytes: 2 ** 26 } });
+    await expect
+      .poll(() => call(after, "put", { key: btoa("new"), value }), { timeout: scaled(50_000), interval: 500 })
+      .toContain("revision");
+    expect(await call(after, "range", { key: btoa("old") })).toContain(value);
+  },
+  scaled(90_000),
+);

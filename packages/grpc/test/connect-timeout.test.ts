@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { KV } from "@keelson/proto";
+import { scaled } from "@keelson/testkit";
 import { expect, it, onTestFinished } from "vitest";
 import { Channel, RpcServer } from "../src/index.ts";
 import { echoServices, utf8 } from "./helpers.ts";
@@ -18,7 +19,7 @@ it("connects again if a server has fallen silent during the handshake", async ()
 
   await using server = new RpcServer({ services: echoServices() });
   await server.listen(`http://${target}`);
-  await expect.poll(() => channel.connect(100), { timeout: 15_000 }).toBe(true);
+  await expect.poll(() => channel.connect(100), { timeout: scaled(15_000) }).toBe(true);
   expect((await put()).prevKv?.key).toEqual(utf8("k"));
   expect(await waiting).toMatchObject({ notSent: true });
 });

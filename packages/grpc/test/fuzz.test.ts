@@ -1,5 +1,6 @@
 import { connect } from "node:net";
 import { KV } from "@keelson/proto";
+import { scaled } from "@keelson/testkit";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { encodeHeaders } from "../src/http2/hpack.ts";
@@ -61,7 +62,7 @@ const call = fc
   });
 
 it("keeps serving a valid client during random bytes, random frames and broken connections", {
-  timeout: 600_000,
+  timeout: scaled(600_000),
 }, async () => {
   const seed = Number(process.env["SEED"] ?? Date.now() & 0x7fffffff);
   const server = new RpcServer({ services: echoServices(), handshakeTimeoutMs: 500 });

@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { create } from "@bufbuild/protobuf";
 import { KV, RangeResponseSchema } from "@keelson/proto";
-import { freePort, type TempDir, TestCa, tempDir } from "@keelson/testkit";
+import { freePort, scaled, type TempDir, TestCa, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { Channel, type HttpRequest, implement, ListenError, RpcServer } from "../src/index.ts";
 import { echoServices, until, utf8 } from "./helpers.ts";
@@ -107,14 +107,18 @@ it("sends the responses completely that slow clients read when it closes", async
   await closing;
 });
 
-it("closes an HTTP/1.1 connection whose request headers do not end", async () => {
-  await using hasty = new RpcServer({ services: [], handshakeTimeoutMs: 50 });
-  const { url } = await hasty.listen("http://127.0.0.1:0");
-  const client = connect(Number(new URL(url).port), "127.0.0.1");
-  client.write("GET / HTTP/1.1\r\nhost: ");
-  await once(client.resume(), "close");
-  // Half of Node's own limit.
-}, 30_000);
+it(
+  "closes an HTTP/1.1 connection whose request headers do not end",
+  async () => {
+    await using hasty = new RpcServer({ services: [], handshakeTimeoutMs: 50 });
+    const { url } = await hasty.listen("http://127.0.0.1:0");
+    const client = connect(Number(new URL(url).port), "127.0.0.1");
+    client.write("GET / HTTP/1.1\r\nhost: ");
+    await once(client.resume(), "close");
+    // Half of Node's own limit.
+  },
+  scaled(30_000),
+);
 
 it("accepts requests with a whole URL, as clients of proxies send them", async () => {
   const http = ({ path, search, headers }: HttpRequest) => ({ status: 200, body: `${headers.host} ${path} ${search}` });

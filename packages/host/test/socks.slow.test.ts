@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { freePort, runProcess, startProcess, TestCa, tempDir, upstreamPackage } from "@keelson/testkit";
+import { freePort, runProcess, scaled, startProcess, TestCa, tempDir, upstreamPackage } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { HttpClient } from "../src/http/index.ts";
 import { probeTcp } from "../src/tcp.ts";
@@ -78,7 +78,7 @@ it.skipIf(problem !== undefined)(
     // As with Go's programs: curl only knows the names of the client.
     expect(await ask("SOCKS5", "proxy.test")).toEqual(["served", ""]);
   },
-  60_000,
+  scaled(60_000),
 );
 
 it.skipIf(problem !== undefined)("logs in to a SOCKS proxy, and names it when it refuses", async () => {

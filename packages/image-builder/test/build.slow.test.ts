@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { SystemdContainer, systemdContainerProblem } from "@keelson/linux";
 import { walkCommit } from "@keelson/ostree";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
   buildImage,
@@ -36,7 +36,7 @@ describe.skipIf(problem !== undefined)("a built image", () => {
       `image: root ${mb(manifest.sizes.rootfsBytes)}, disk ${mb(manifest.sizes.diskUsedBytes)}, ` +
         `initramfs ${mb(manifest.sizes.initramfsBytes)}, ${manifest.setuidFiles} setuid files, ${manifest.buildMs} ms\n`,
     );
-  }, 600_000);
+  }, scaled(600_000));
 
   it("shares no file with the cache, which a chmod of the output would change", async () => {
     expect(await stat(join(output, "rootfs/etc/sudoers"))).toMatchObject({ nlink: 1, mode: 0o100440 });

@@ -15,7 +15,7 @@ import {
   readBootState,
   readEsp,
 } from "@keelson/boot";
-import { type TempDir, tempDir, upstreamPackage } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir, upstreamPackage } from "@keelson/testkit";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { BaseLayer } from "../src/base.ts";
 import { buildBase } from "../src/base.ts";
@@ -154,7 +154,7 @@ async function runUntilGood(dir: TempDir, disk: string, firmware: "bios" | "uefi
       const text = await readFile(serial, "latin1").catch(() => "");
       return [...text.matchAll(/KEELSON-TEST (\w+)/g)].map((match) => match[1] ?? "");
     };
-    await expect.poll(words, { timeout: BOOTS_MS, interval: 500 }).toContain("good");
+    await expect.poll(words, { timeout: scaled(BOOTS_MS), interval: 500 }).toContain("good");
     return await words();
   } finally {
     child.kill("SIGKILL");
@@ -178,7 +178,7 @@ describe.skipIf(problem !== undefined)("a system on trial that cannot boot", () 
     const definition = await readDefinition(join(REPOSITORY, "image"));
     const cacheDir = defaultCacheDir();
     base = await buildBase(definition, definition.settings.suite, { cacheDir, progress: silentProgress });
-  }, 600_000);
+  }, scaled(600_000));
 
   const firmwares = hasOvmf ? (["bios", "uefi"] as const) : (["bios"] as const);
 
@@ -193,7 +193,7 @@ describe.skipIf(problem !== undefined)("a system on trial that cannot boot", () 
       const { grub } = await readDisk(dir, disk, espOffset);
       expect(grub).toEqual({ default: "keelson-1", trial: { id: "keelson-2", triesLeft: TRIES - 1, triesDone: 1 } });
     },
-    BOOTS_MS + 60_000,
+    scaled(BOOTS_MS + 60_000),
   );
 
   it.each([
@@ -216,6 +216,6 @@ describe.skipIf(problem !== undefined)("a system on trial that cannot boot", () 
       expect(said).toEqual([...Array(TRIES).fill("bad"), "good"]);
       expect(await readDisk(dir, disk, espOffset)).toEqual(state);
     },
-    BOOTS_MS + 60_000,
+    scaled(BOOTS_MS + 60_000),
   );
 });

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { run } from "@keelson/host/command";
-import { condaProgram, tempDir } from "@keelson/testkit";
+import { condaProgram, scaled, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { FACTS_DIRECTORY } from "../src/build-info.ts";
 import { readDefinition } from "../src/definition.ts";
@@ -25,7 +25,7 @@ const SOURCES = {
   "shim-signed": "shim",
 };
 
-describe.skipIf(problem !== undefined)("the SBOM of the image", { timeout: 600_000 }, () => {
+describe.skipIf(problem !== undefined)("the SBOM of the image", { timeout: scaled(600_000) }, () => {
   const parts = new AsyncDisposableStack();
   let [sbom, kernel, node] = ["", "", ""];
   let packages: string[];
@@ -56,7 +56,7 @@ describe.skipIf(problem !== undefined)("the SBOM of the image", { timeout: 600_0
     kernel = Object.keys(lock.packages).find(isKernel) ?? "";
     node = (await readManifest(directory)).node.slice(1);
     process.stdout.write(`the image has files of ${packages.length} Debian packages\n`);
-  }, 900_000);
+  }, scaled(900_000));
   afterAll(() => parts.disposeAsync());
 
   it("is read by syft", async () => {

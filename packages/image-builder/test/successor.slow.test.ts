@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { generateKeys, openRepo } from "@keelson/ostree";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { commitImage } from "../src/build-repo.ts";
 import { lockOf } from "../src/debs.ts";
@@ -84,5 +84,5 @@ it.skipIf(problem !== undefined)(
     );
     expect(packages.length).toBeGreaterThan(100);
   },
-  600_000,
+  scaled(600_000),
 );

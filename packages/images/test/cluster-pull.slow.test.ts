@@ -1,6 +1,7 @@
 // A pull passes over servers that misbehave. Real servers are tested in packages/services/test/images.slow.test.ts.
 import type { ServerResponse } from "node:http";
 import { parseReference } from "@keelson/oci";
+import { scaled } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { pullFromAnySource } from "../src/cluster/pull.ts";
 import { PROGRESS_HEADER } from "../src/cluster/sources.ts";
@@ -49,14 +50,14 @@ it.concurrent.each<[string, string, (response: ServerResponse) => unknown]>([
   ["sends another manifest", "/manifests/", (response) => response.end(ordinaryImage("v2").manifestBytes)],
   ["has no image store", "/", (response) => response.writeHead(404).end('{"error":{"code":404,"message":""}}')],
   ["never finishes its download", "/", (response) => response.writeHead(429, { [PROGRESS_HEADER]: 7 }).end()],
-])("uses the registry when a server %s", { timeout: 30_000 }, async (_, path, answer) => {
+])("uses the registry when a server %s", { timeout: scaled(30_000) }, async (_, path, answer) => {
   await using registry = await startRegistry({ image });
   await using server = await startServer(path, answer);
   expect(await pull(registry, server)).toBe(registry.host);
   expect(server.seen).not.toEqual([]);
 });
 
-it.concurrent("waits for a server whose download makes progress", { timeout: 30_000 }, async () => {
+it.concurrent("waits for a server whose download makes progress", { timeout: scaled(30_000) }, async () => {
   await using registry = await startRegistry({ image });
   await using server: TestRegistry = await startServer("/", (response) => {
     if (server.seen.length === 20) server.misbehave = undefined;
@@ -65,7 +66,7 @@ it.concurrent("waits for a server whose download makes progress", { timeout: 30_
   expect(await pull(registry, server)).toBe(server.host);
 });
 
-it.concurrent("returns to a slow server when the registry fails", { timeout: 30_000 }, async () => {
+it.concurrent("returns to a slow server when the registry fails", { timeout: scaled(30_000) }, async () => {
   await using registry = await startRegistry();
   await using server = await startServer("/blobs/", trickle);
   expect(await pull(registry, server)).toBe(server.host);

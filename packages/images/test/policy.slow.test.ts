@@ -1,6 +1,6 @@
 import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { runProcess, tempDir } from "@keelson/testkit";
+import { runProcess, scaled, tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { openMachineImages } from "../src/index.ts";
 import { makeUmociImage, must, startDockerRegistry } from "./harness/upstream.ts";
@@ -53,71 +53,75 @@ function policies(host: string, dir: string): Record<string, unknown> {
   };
 }
 
-it("images are accepted and refused as by skopeo and podman", async () => {
-  await using dir = await tempDir("policy");
-  await makeUmociImage(dir.path);
-  await using registry = await startDockerRegistry(dir.path);
-  const name = `${registry.host}/team/app:v1`;
-  const layout = `oci:${dir.join("layout")}:v1`;
-  await must("skopeo", ["copy", "-q", "--dest-tls-verify=false", layout, `docker://${name}`]);
-  await must("skopeo", ["copy", "-q", layout, `oci-archive:${dir.join("a.tar")}:v1`]);
-  await must("skopeo", ["copy", "-q", layout, `docker-archive:${dir.join("d.tar")}:app:v1`]);
-  const home = dir.join("home");
-  const file = join(home, ".config/containers/policy.json");
-  await mkdir(join(home, ".config/containers"), { recursive: true });
-  const env = { ...process.env, HOME: home };
-  const skopeo = async (source: string) => {
-    const copy = dir.join(source.split(":")[0] ?? "");
-    const flags = ["copy", "-q", "--src-tls-verify=false", source, `dir:${copy}`];
-    return (await runProcess("skopeo", flags, { env })).code === 0;
-  };
-  const podman = async () => {
-    const storage = ["--root", dir.join("podman"), "--runroot", dir.join("run"), "--storage-driver=vfs"];
-    return (await runProcess("podman", [...storage, "pull", "-q", "--tls-verify=false", name], { env })).code === 0;
-  };
-  const files = [layout, `oci-archive:${dir.join("a.tar")}`, `docker-archive:${dir.join("d.tar")}`];
-  const theirs = async () => {
-    const [byPodman, ...others] = await Promise.all([podman(), ...[`docker://${name}`, ...files].map(skopeo)]);
-    const [bySkopeo, oci, archive, saved] = others;
-    return { registry: [bySkopeo, byPodman], layout: oci, archive, saved };
-  };
-  const ours = async () => {
-    using machine = await openMachineImages({ root: dir.join("store"), home, retry: { retries: 0 } });
-    const messages: string[] = [];
-    const attempt = (action: Promise<unknown>) =>
-      action.then(
-        () => true,
-        (error: Error) => {
-          messages.push(error.message);
-          return false;
-        },
-      );
-    const pulled = await attempt(machine.store.pull(name));
-    const result = {
-      registry: [pulled, pulled],
-      layout: await attempt(machine.store.importLayout(dir.join("layout"))),
-      archive: await attempt(machine.store.importArchive(dir.join("a.tar"))),
-      saved: await attempt(machine.store.importArchive(dir.join("d.tar"))),
+it(
+  "images are accepted and refused as by skopeo and podman",
+  async () => {
+    await using dir = await tempDir("policy");
+    await makeUmociImage(dir.path);
+    await using registry = await startDockerRegistry(dir.path);
+    const name = `${registry.host}/team/app:v1`;
+    const layout = `oci:${dir.join("layout")}:v1`;
+    await must("skopeo", ["copy", "-q", "--dest-tls-verify=false", layout, `docker://${name}`]);
+    await must("skopeo", ["copy", "-q", layout, `oci-archive:${dir.join("a.tar")}:v1`]);
+    await must("skopeo", ["copy", "-q", layout, `docker-archive:${dir.join("d.tar")}:app:v1`]);
+    const home = dir.join("home");
+    const file = join(home, ".config/containers/policy.json");
+    await mkdir(join(home, ".config/containers"), { recursive: true });
+    const env = { ...process.env, HOME: home };
+    const skopeo = async (source: string) => {
+      const copy = dir.join(source.split(":")[0] ?? "");
+      const flags = ["copy", "-q", "--src-tls-verify=false", source, `dir:${copy}`];
+      return (await runProcess("skopeo", flags, { env })).code === 0;
     };
-    // Each refusal names the file.
-    expect(messages.filter((text) => !text.includes(file))).toEqual([]);
-    return result;
-  };
-  let refusals = 0;
-  for (const [title, policy] of Object.entries(policies(registry.host, dir.path))) {
-    await writeFile(file, JSON.stringify(policy));
-    const [expected, found] = [await theirs(), await ours()];
-    expect({ title, ...found }).toEqual({ title, ...expected });
-    if (!found.registry[0]) refusals++;
-  }
-  expect(refusals).toBeGreaterThan(10);
-  // podman finds no file then, and refuses all images if the system has none either.
-  await rm(file);
-  await symlink("missing", file);
-  expect(await ours()).toMatchObject({ registry: [false, false], saved: false });
-  await rm(file);
-  for (const text of ["", "{", '{"default":[{"type":"reject"}],"default":[{"type":"insecureAcceptAnything"}]}']) {
-    await writeFile(file, text);
-    expect(await ours()).toEqual(await theirs());
-  }
-}, 300_000);
+    const podman = async () => {
+      const storage = ["--root", dir.join("podman"), "--runroot", dir.join("run"), "--storage-driver=vfs"];
+      return (await runProcess("podman", [...storage, "pull", "-q", "--tls-verify=false", name], { env })).code === 0;
+    };
+    const files = [layout, `oci-archive:${dir.join("a.tar")}`, `docker-archive:${dir.join("d.tar")}`];
+    const theirs = async () => {
+      const [byPodman, ...others] = await Promise.all([podman(), ...[`docker://${name}`, ...files].map(skopeo)]);
+      const [bySkopeo, oci, archive, saved] = others;
+      return { registry: [bySkopeo, byPodman], layout: oci, archive, saved };
+    };
+    const ours = async () => {
+      using machine = await openMachineImages({ root: dir.join("store"), home, retry: { retries: 0 } });
+      const messages: string[] = [];
+      const attempt = (action: Promise<unknown>) =>
+        action.then(
+          () => true,
+          (error: Error) => {
+            messages.push(error.message);
+            return false;
+          },
+        );
+      const pulled = await attempt(machine.store.pull(name));
+      const result = {
+        registry: [pulled, pulled],
+        layout: await attempt(machine.store.importLayout(dir.join("layout"))),
+        archive: await attempt(machine.store.importArchive(dir.join("a.tar"))),
+        saved: await attempt(machine.store.importArchive(dir.join("d.tar"))),
+      };
+      // Each refusal names the file.
+      expect(messages.filter((text) => !text.includes(file))).toEqual([]);
+      return result;
+    };
+    let refusals = 0;
+    for (const [title, policy] of Object.entries(policies(registry.host, dir.path))) {
+      await writeFile(file, JSON.stringify(policy));
+      const [expected, found] = [await theirs(), await ours()];
+      expect({ title, ...found }).toEqual({ title, ...expected });
+      if (!found.registry[0]) refusals++;
+    }
+    expect(refusals).toBeGreaterThan(10);
+    // podman finds no file then, and refuses all images if the system has none either.
+    await rm(file);
+    await symlink("missing", file);
+    expect(await ours()).toMatchObject({ registry: [false, false], saved: false });
+    await rm(file);
+    for (const text of ["", "{", '{"default":[{"type":"reject"}],"default":[{"type":"insecureAcceptAnything"}]}']) {
+      await writeFile(file, text);
+      expect(await ours()).toEqual(await theirs());
+    }
+  },
+  scaled(300_000),
+);

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { run } from "@keelson/host/command";
 import { ensureImage, type PinnedImage, whyNotBuild } from "@keelson/image-builder";
 import { SystemdContainer, systemdContainerProblem } from "@keelson/linux";
-import { startProcess, tempDir } from "@keelson/testkit";
+import { scaled, startProcess, tempDir } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { translateNetwork } from "../src/remote/core/network.ts";
 import { parseSurvey } from "../src/remote/core/survey.ts";
@@ -71,7 +71,7 @@ describe.skipIf(reason !== undefined)("a kept network", () => {
   let image: PinnedImage;
   beforeAll(async () => {
     image = await ensureImage({ repository: resolve(import.meta.dirname, "../../..") });
-  }, 900_000);
+  }, scaled(900_000));
   afterAll(async () => await image?.[Symbol.asyncDispose]());
 
   it.each(Object.entries(LAYOUTS))("%s", async (_, commands) => {

@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
-import { startProcess } from "@keelson/testkit";
+import { scaled, startProcess } from "@keelson/testkit";
 import { expect, it } from "vitest";
 
-it("returns unused heap memory when the process is idle", { timeout: 120_000 }, async () => {
+it("returns unused heap memory when the process is idle", { timeout: scaled(120_000) }, async () => {
   const program = fileURLToPath(new URL("heap-program.ts", import.meta.url));
   await using process_ = startProcess(process.execPath, [program], { name: "heap" });
   await process_.waitForLine(/^small$/, 90_000);
@@ -12,7 +12,7 @@ it("returns unused heap memory when the process is idle", { timeout: 120_000 }, 
 it.each([
   ["compacts an idle heap by default", "default", true],
   ["leaves an idle heap alone after shrinkHeapAtRest", "shrink", false],
-])("V8's memory reducer %s", { timeout: 60_000 }, async (_title, argument, want) => {
+])("V8's memory reducer %s", { timeout: scaled(60_000) }, async (_title, argument, want) => {
   const program = fileURLToPath(new URL("idle-heap-program.ts", import.meta.url));
   // With these flags the reducer starts within a second, instead of after two minutes.
   const delays = ["--memory-reducer-delay-ms=100", "--gc-memory-reducer-start-delay-ms=100"];

@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { memoryDir, runProcess, type TempDir, withSeeds } from "@keelson/testkit";
+import { memoryDir, runProcess, scaled, type TempDir, withSeeds } from "@keelson/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Checksum, type Deployment, fsck, initRepo, initSysroot, openSysroot, pullLocal } from "../src/index.ts";
 import { bundleProgram } from "./support/bundle.ts";
@@ -66,7 +66,7 @@ beforeAll(async () => {
   process.stdout.write(`${changes.length} changes, ${publications.length} of them publish or remove something\n`);
   mergedEtc = await listTree(join(deployDir(root), `${v3}.0`, "etc"));
   await expectDone(root);
-}, 120_000);
+}, scaled(120_000));
 afterAll(async () => {
   await server[Symbol.asyncDispose]();
   await dir[Symbol.asyncDispose]();
@@ -116,7 +116,9 @@ async function expectDone(root: string): Promise<void> {
   expect((await fsck(sysroot.repo)).problems).toEqual([]);
 }
 
-it(`survives SIGKILL at ${POINTS} points of pull, stage, finalize and cleanup`, { timeout: 300_000 }, async () => {
+it(`survives SIGKILL at ${POINTS} points of pull, stage, finalize and cleanup`, {
+  timeout: scaled(300_000),
+}, async () => {
   await withSeeds("sysroot-crash", {
     seeds: POINTS,
     run: async ({ seed, rng, trace }) => {

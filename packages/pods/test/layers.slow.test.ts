@@ -2,7 +2,7 @@
 // overlayfs, they are on loop devices.
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { eventually } from "@keelson/testkit";
+import { eventually, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { PodStatus } from "../src/index.ts";
 import { PodMachine, problem } from "./harness/machine.ts";
@@ -44,17 +44,21 @@ describe.skipIf(problem !== undefined)("the layers of images", () => {
       what: "the release of the loop devices",
     });
 
-  it("are shared by containers that start at the same time, and released when these are killed", async () => {
-    await Promise.all(Array.from({ length: 10 }, async () => await start("old")));
-    const used = (await loops()).split("\n").filter((line) => line !== "");
-    // One for each layer, read-only.
-    expect(used).toEqual([...new Set(used)]);
-    for (const line of used) expect(line).toMatch(/^1 /);
+  it(
+    "are shared by containers that start at the same time, and released when these are killed",
+    async () => {
+      await Promise.all(Array.from({ length: 10 }, async () => await start("old")));
+      const used = (await loops()).split("\n").filter((line) => line !== "");
+      // One for each layer, read-only.
+      expect(used).toEqual([...new Set(used)]);
+      for (const line of used) expect(line).toMatch(/^1 /);
 
-    await machine.sh("systemctl kill --signal=KILL 'rkt-*.service'");
-    await noLoops();
-    expect(await machine.sh("findmnt --noheadings -t erofs")).toBe("");
-  }, 180_000);
+      await machine.sh("systemctl kill --signal=KILL 'rkt-*.service'");
+      await noLoops();
+      expect(await machine.sh("findmnt --noheadings -t erofs")).toBe("");
+    },
+    scaled(180_000),
+  );
 
   // It shows most with KEELSON_TEST_ROOTFS: the mount(8) of the image would pass at most 88 to the kernel.
   it("may be more than a hundred", async () => {
@@ -63,21 +67,25 @@ describe.skipIf(problem !== undefined)("the layers of images", () => {
     expect(await machine.shell(script)).toMatchObject({ stdout: "new\n", stderr: "" });
   });
 
-  it("can be replaced while a container uses them", async () => {
-    const before = await start("old");
-    await machine.sh("cd /var/lib/rkt/layers; set -- *2.erofs *3.erofs; mv $1 ../replaced; cp $2 $1");
-    const after = await start("old");
-    for (const uuid of [before, after]) await machine.ok("stop", uuid);
-    for (const [uuid, release] of [
-      [before, "old"],
-      [after, "new"],
-    ] as const) {
-      const unit = `rkt-${uuid.replaceAll("-", "")}-*`;
-      expect(await machine.sh(`journalctl --sync; journalctl -o cat -u '${unit}' _TRANSPORT=stdout`)).toBe(release);
-      expect((await machine.ok<PodStatus>("status", uuid)).state).toBe("exited");
-    }
-    await noLoops();
-  }, 60_000);
+  it(
+    "can be replaced while a container uses them",
+    async () => {
+      const before = await start("old");
+      await machine.sh("cd /var/lib/rkt/layers; set -- *2.erofs *3.erofs; mv $1 ../replaced; cp $2 $1");
+      const after = await start("old");
+      for (const uuid of [before, after]) await machine.ok("stop", uuid);
+      for (const [uuid, release] of [
+        [before, "old"],
+        [after, "new"],
+      ] as const) {
+        const unit = `rkt-${uuid.replaceAll("-", "")}-*`;
+        expect(await machine.sh(`journalctl --sync; journalctl -o cat -u '${unit}' _TRANSPORT=stdout`)).toBe(release);
+        expect((await machine.ok<PodStatus>("status", uuid)).state).toBe("exited");
+      }
+      await noLoops();
+    },
+    scaled(60_000),
+  );
 
   it("and changes to a container's root work in a store on overlayfs, until the container is removed", async () => {
     await machine.sh(`mkdir /run/overlay; mount -t tmpfs t /run/overlay; mkdir /run/overlay/upper /run/overlay/work

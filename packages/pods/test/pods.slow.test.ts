@@ -1,5 +1,5 @@
 import { run } from "@keelson/host/command";
-import { eventually } from "@keelson/testkit";
+import { eventually, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { PodPlan, PodStatus } from "../src/index.ts";
 import { PodMachine, problem } from "./harness/machine.ts";
@@ -444,7 +444,7 @@ describe.skipIf(problem !== undefined)("pods under real systemd", () => {
     expect(await ended(uuid)).toMatchObject({ result: "oom-kill" });
   });
 
-  it("leaves mounts and cgroups as they were after 300 crashes", { timeout: 600_000 }, async () => {
+  it("leaves mounts and cgroups as they were after 300 crashes", { timeout: scaled(600_000) }, async () => {
     const crash = ["--net=host", "busybox", "--restart=always", "--restart-delay=0", "--", "false"];
     const crashesOf = async (uuid: string) =>
       Number(await machine.sh(`systemctl show -P NRestarts 'rkt-${uuid.replaceAll("-", "")}-busybox.service'`));

@@ -1,6 +1,6 @@
 // Sends the same random requests to the ingress and to nginx. `SIM_SEEDS=n` sets the number of rule sets.
 import { text } from "node:stream/consumers";
-import { debianTree, withSeeds } from "@keelson/testkit";
+import { debianTree, scaled, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import type { HostRule } from "../src/core/table.ts";
 import { drawRules, drawVisit, encloses, TRUSTED, type Visit } from "./access-cases.ts";
@@ -59,7 +59,7 @@ for (const suite of ["bookworm", "trixie"] as const) {
 
   it.skipIf(missing !== undefined)(
     `HAProxy of ${suite} admits no request that nginx refuses, and the ordinary ones that nginx admits`,
-    { timeout: TIMEOUT_MS },
+    { timeout: scaled(TIMEOUT_MS) },
     async () => {
       await using parts = new AsyncDisposableStack();
       const machine = await (await openNetwork(parts, haproxyTree))(1);

@@ -1,5 +1,6 @@
 // The tests of unhealthy and overloaded replicas that every proxy must pass. They share the proxies of proxy.slow.test.ts.
 import { setTimeout as delay } from "node:timers/promises";
+import { scaled } from "@keelson/testkit";
 import { expect, it, onTestFinished } from "vitest";
 import { calculateQueueLength } from "../src/core/limits.ts";
 import { ABANDONED_MS, NO_OUTCOMES, subtractOutcomes } from "../src/core/outcomes.ts";
@@ -79,7 +80,7 @@ export function describeDegradation(lab: () => Lab): void {
     const stream = async () => {
       const [, { bytes }] = await read();
       using _ = setInterval(() => b.held[0]?.write("event\n"), 100);
-      await expect.poll(async () => (await read())[1].bytes, { timeout: 30_000 }).toBeGreaterThan(bytes + 100);
+      await expect.poll(async () => (await read())[1].bytes, { timeout: scaled(30_000) }).toBeGreaterThan(bytes + 100);
     };
     const answered = { requests: 1, answered: 1, abandoned: 0, open: 0 };
     await expect.poll(await giveUp(stream)).toMatchObject([{ abandoned: 0, open: 0 }, answered]);

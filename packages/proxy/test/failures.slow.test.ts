@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
-import { debianTree } from "@keelson/testkit";
+import { debianTree, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type LabMachine, openNetwork } from "./lab.ts";
 import { ADDRESS, answers, applyService, ask, type Replica, send, startReplica } from "./traffic.ts";
@@ -46,7 +46,7 @@ async function freeze({ options }: LabMachine): Promise<Disposable> {
 /** Waits for a new line in the log of a proxy. */
 async function awaitLog({ readLog }: LabMachine, line: string): Promise<void> {
   const start = readLog?.().length;
-  await expect.poll(() => readLog?.().slice(start), { timeout: 60_000 }).toContain(line);
+  await expect.poll(() => readLog?.().slice(start), { timeout: scaled(60_000) }).toContain(line);
 }
 
 for (const suite of ["bookworm", "trixie"] as const) {
@@ -155,7 +155,7 @@ for (const suite of ["bookworm", "trixie"] as const) {
       await applyService([m1], [c, a], FAIL_OPEN);
       await expect.poll(countClosed).toBeGreaterThan(0);
       await expect.poll(() => answers(m1, POST)).toEqual(["a"]);
-      await expect.poll(countClosed, { timeout: 60_000 }).toBe(2);
+      await expect.poll(countClosed, { timeout: scaled(60_000) }).toBe(2);
       expect(m1.readLog?.()).not.toContain("runtime error");
     });
   });

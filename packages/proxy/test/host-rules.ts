@@ -4,6 +4,7 @@ import { type IncomingMessage, type OutgoingHttpHeaders, request } from "node:ht
 import { connect, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
+import { scaled } from "@keelson/testkit";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { HostRule, Ingress } from "../src/core/table.ts";
 import { KEYS, type Lab, type LabMachine } from "./lab.ts";
@@ -120,7 +121,7 @@ export function describeHostRules(lab: () => Lab): void {
       expect(new Set(statuses)).toEqual(new Set([401, 429]));
       expect(statuses.filter((status) => status === 401).length).toBeLessThan(25);
       expect(await statusOf("/", authorize("bcrypt"))).toBe(200);
-      await expect.poll(() => statusOf("/", authorize("apr1")), { timeout: 30_000 }).toBe(200);
+      await expect.poll(() => statusOf("/", authorize("apr1")), { timeout: scaled(30_000) }).toBe(200);
     });
 
     it("admits only listed clients, and believes only a trusted load balancer", async () => {

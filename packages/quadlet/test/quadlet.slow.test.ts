@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { convertQuadletFiles, isQuadletFile, readQuadletFiles } from "@keelson/quadlet";
-import { runProcess, upstreamPackage } from "@keelson/testkit";
+import { runProcess, scaled, upstreamPackage } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 
 /** A folder with a folder of Quadlet files for each machine or repository. */
@@ -103,6 +103,6 @@ describe.skipIf(!podman.ok)("Quadlet files, compared with Debian's Quadlet", () 
       expect(accepted.length).toBeGreaterThan(0);
       expect(accepted.filter(({ ours }) => ours !== undefined).length / accepted.length).toBeGreaterThanOrEqual(0.95);
     },
-    600_000,
+    scaled(600_000),
   );
 });

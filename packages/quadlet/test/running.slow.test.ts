@@ -2,7 +2,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { makeBoxLayout, PodMachine, problem } from "@keelson/pods/testing";
 import { convertQuadletFiles, readQuadletFiles } from "@keelson/quadlet";
-import { eventually } from "@keelson/testkit";
+import { eventually, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 const IMAGE = "localhost/box:1";
@@ -15,7 +15,7 @@ describe.skipIf(problem !== undefined)("services of .container files", () => {
     await machine.install("rkt");
     await makeBoxLayout(machine.directory, join(machine.directory, "rkt/layout"));
     await machine.sh(`rkt fetch --name=${IMAGE} /var/lib/rkt/layout`);
-  }, 600_000);
+  }, scaled(600_000));
   afterAll(async () => {
     await machine?.[Symbol.asyncDispose]();
   });
@@ -217,99 +217,117 @@ HealthStartupCmd=sh show >startup\nHealthStartupInterval=100ms\nHealthCmd=sh sho
     expect(await machine.sh(`systemctl stop site; iptables -P FORWARD ACCEPT; ${rules}; ls /run/rkt/net`)).toBe("");
   });
 
-  it("keep the volumes of a user namespace over a restart, with health checks and rkt exec inside", async () => {
-    await start(
-      "users",
-      `UserNS=auto
+  it(
+    "keep the volumes of a user namespace over a restart, with health checks and rkt exec inside",
+    async () => {
+      await start(
+        "users",
+        `UserNS=auto
 StopSignal=KILL
 Volume=users-data:/data
 Exec=sh -c 'echo started >>/data/log; exec sleep 1000'
 HealthCmd=test -f /data/log
 HealthInterval=1s
 Notify=healthy`,
-    );
-    const ids = async () => await machine.sh("rkt exec users cat /proc/self/uid_map");
-    const before = await ids();
-    expect(before).toMatch(/^ +0 +\d{6,10} +65536$/);
-    expect(await machine.sh("rkt exec users ip -o -4 address | cut -d' ' -f2")).toBe("lo\neth0");
-    await machine.sh("systemctl restart users");
-    // The health check finds the file of the first start, also before the app has written to it again.
-    await expect.poll(async () => await machine.sh("rkt exec users cat /data/log")).toBe("started\nstarted");
-    expect(await ids()).toBe(before);
-    const [, first = ""] = before.trim().split(/ +/);
-    expect(await machine.sh("ps -o uid= -p $(pgrep -f 'sleep 1000')")).toContain(first);
-    expect(await machine.sh("stat -c %u /var/lib/rkt/volumes/users-data/log; systemctl stop users; echo $?")).toBe(
-      "0\n0",
-    );
-  }, 120_000);
+      );
+      const ids = async () => await machine.sh("rkt exec users cat /proc/self/uid_map");
+      const before = await ids();
+      expect(before).toMatch(/^ +0 +\d{6,10} +65536$/);
+      expect(await machine.sh("rkt exec users ip -o -4 address | cut -d' ' -f2")).toBe("lo\neth0");
+      await machine.sh("systemctl restart users");
+      // The health check finds the file of the first start, also before the app has written to it again.
+      await expect.poll(async () => await machine.sh("rkt exec users cat /data/log")).toBe("started\nstarted");
+      expect(await ids()).toBe(before);
+      const [, first = ""] = before.trim().split(/ +/);
+      expect(await machine.sh("ps -o uid= -p $(pgrep -f 'sleep 1000')")).toContain(first);
+      expect(await machine.sh("stat -c %u /var/lib/rkt/volumes/users-data/log; systemctl stop users; echo $?")).toBe(
+        "0\n0",
+      );
+    },
+    scaled(120_000),
+  );
 
-  it("have the limits, devices and variables of PodmanArgs= and Environment=", async () => {
-    await start(
-      "arguments",
-      `Environment=SCAN=@every 1h
+  it(
+    "have the limits, devices and variables of PodmanArgs= and Environment=",
+    async () => {
+      await start(
+        "arguments",
+        `Environment=SCAN=@every 1h
 StopSignal=KILL
 PodmanArgs=--interactive --tty --cpu-shares=512 --memory=64m --memory-swap=96m
 PodmanArgs="--device-cgroup-rule=c 10:200 rwm" --hostname=front_end
 Exec=sh -c 'echo "$$SCAN $$(hostname)"; exec sleep 1000'`,
-    );
-    const settings = await machine.sh("systemctl show arguments -p CPUWeight,MemoryMax,MemorySwapMax,DeviceAllow");
-    expect(settings.split("\n")).toEqual(
-      expect.arrayContaining(["CPUWeight=20", `MemoryMax=${64 * 2 ** 20}`, `MemorySwapMax=${32 * 2 ** 20}`]),
-    );
-    expect(settings).toContain("/dev/char/10:200 rwm");
-    await eventually(async () => (await machine.sh("journalctl -o cat -u arguments")).includes("@every front_end"));
-    await machine.sh("systemctl stop arguments");
-  }, 120_000);
+      );
+      const settings = await machine.sh("systemctl show arguments -p CPUWeight,MemoryMax,MemorySwapMax,DeviceAllow");
+      expect(settings.split("\n")).toEqual(
+        expect.arrayContaining(["CPUWeight=20", `MemoryMax=${64 * 2 ** 20}`, `MemorySwapMax=${32 * 2 ** 20}`]),
+      );
+      expect(settings).toContain("/dev/char/10:200 rwm");
+      await eventually(async () => (await machine.sh("journalctl -o cat -u arguments")).includes("@every front_end"));
+      await machine.sh("systemctl stop arguments");
+    },
+    scaled(120_000),
+  );
 
-  it("have a volume, a network and a pod for each instance of a template", async () => {
-    const app = "sh -c 'cat /data/* 2>/dev/null; echo %i >/data/%i; ip -4 -o addr show eth0; exec sleep 1000'";
-    const files = {
-      "data@.volume": "[Volume]",
-      "net@.network": "[Network]",
-      "group@.pod": "[Pod]\nNetwork=net@.network",
-      "shop@.container": `[Container]\nImage=${IMAGE}\nPod=group@.pod\nVolume=data@.volume:/data\nStopSignal=KILL\nExec=${app}`,
-    };
-    for (const [name, text] of Object.entries(files))
-      await machine.sh(`mkdir -p /etc/containers/systemd; cat >/etc/containers/systemd/${name} <<'END'\n${text}\nEND`);
-    await machine.sh("rkt generate --output=/run/systemd/system; systemctl daemon-reload");
-    // The release before had one volume for all. Only the instance that has used it gets a copy.
-    const [shared, pod] = ["/var/lib/rkt/volumes/systemd-data@", "/var/lib/rkt/pods/named/shop@north"];
-    await machine.sh(`mkdir -p ${shared} /run/old /var/lib/rkt/pods/named; echo old >${shared}/old; ln -s /run/old ${pod}
+  it(
+    "have a volume, a network and a pod for each instance of a template",
+    async () => {
+      const app = "sh -c 'cat /data/* 2>/dev/null; echo %i >/data/%i; ip -4 -o addr show eth0; exec sleep 1000'";
+      const files = {
+        "data@.volume": "[Volume]",
+        "net@.network": "[Network]",
+        "group@.pod": "[Pod]\nNetwork=net@.network",
+        "shop@.container": `[Container]\nImage=${IMAGE}\nPod=group@.pod\nVolume=data@.volume:/data\nStopSignal=KILL\nExec=${app}`,
+      };
+      for (const [name, text] of Object.entries(files))
+        await machine.sh(
+          `mkdir -p /etc/containers/systemd; cat >/etc/containers/systemd/${name} <<'END'\n${text}\nEND`,
+        );
+      await machine.sh("rkt generate --output=/run/systemd/system; systemctl daemon-reload");
+      // The release before had one volume for all. Only the instance that has used it gets a copy.
+      const [shared, pod] = ["/var/lib/rkt/volumes/systemd-data@", "/var/lib/rkt/pods/named/shop@north"];
+      await machine.sh(`mkdir -p ${shared} /run/old /var/lib/rkt/pods/named; echo old >${shared}/old; ln -s /run/old ${pod}
       echo "--volume=v0,kind=host,source=${shared}" >/run/old/arguments`);
-    await machine.sh("systemctl start group-pod@north group-pod@south");
-    const log = async (name: string) =>
-      (await machine.sh(`journalctl --sync; journalctl -o cat -u shop@${name}`)).split("\n");
-    const addressOf = (lines: readonly string[]) => lines.map((line) => / inet (\S+) /.exec(line)?.[1]).find(Boolean);
-    for (const name of ["north", "south"]) await expect.poll(async () => addressOf(await log(name))).toBeDefined();
-    const [north, south] = [await log("north"), await log("south")];
-    expect(north).toContain("old");
-    expect(south).not.toContain("old");
-    expect(addressOf(north)).not.toBe(addressOf(south));
-    expect(await machine.sh("cd /var/lib/rkt/volumes; ls systemd-data-north systemd-data-south")).toBe(
-      "systemd-data-north:\nnorth\nold\n\nsystemd-data-south:\nsouth",
-    );
-    await machine.sh("systemctl stop group-pod@north group-pod@south; rm /etc/containers/systemd/*@.*");
-  }, 120_000);
+      await machine.sh("systemctl start group-pod@north group-pod@south");
+      const log = async (name: string) =>
+        (await machine.sh(`journalctl --sync; journalctl -o cat -u shop@${name}`)).split("\n");
+      const addressOf = (lines: readonly string[]) => lines.map((line) => / inet (\S+) /.exec(line)?.[1]).find(Boolean);
+      for (const name of ["north", "south"]) await expect.poll(async () => addressOf(await log(name))).toBeDefined();
+      const [north, south] = [await log("north"), await log("south")];
+      expect(north).toContain("old");
+      expect(south).not.toContain("old");
+      expect(addressOf(north)).not.toBe(addressOf(south));
+      expect(await machine.sh("cd /var/lib/rkt/volumes; ls systemd-data-north systemd-data-south")).toBe(
+        "systemd-data-north:\nnorth\nold\n\nsystemd-data-south:\nsouth",
+      );
+      await machine.sh("systemctl stop group-pod@north group-pod@south; rm /etc/containers/systemd/*@.*");
+    },
+    scaled(120_000),
+  );
 
-  it("run again with the container whose network they share, and after a program that ends by SIGTERM", async () => {
-    const loop = `sh -c 'trap "exit 143" TERM; while :; do sleep 0.05; done'`;
-    const restart = "[Service]\nRestart=on-failure";
-    await machine.sh(`mkdir -p /etc/containers/systemd; cd /etc/containers/systemd
+  it(
+    "run again with the container whose network they share, and after a program that ends by SIGTERM",
+    async () => {
+      const loop = `sh -c 'trap "exit 143" TERM; while :; do sleep 0.05; done'`;
+      const restart = "[Service]\nRestart=on-failure";
+      await machine.sh(`mkdir -p /etc/containers/systemd; cd /etc/containers/systemd
       printf '%s\n' '[Container]' Image=${IMAGE} ContainerName=tunnel "Exec=${loop.replaceAll('"', '\\"')}" ${restart.replace("\n", " ")} >vpn.container
       printf '%s\n' '[Container]' Image=${IMAGE} Network=container:tunnel 'Exec=sleep 1000' StopSignal=KILL >inner.container
       rkt generate --output=/run/systemd/system; systemctl daemon-reload; systemctl start inner`);
-    const show = (unit: string, key: string) => machine.sh(`systemctl show -P ${key} ${unit}`);
-    const addresses = async () =>
-      await machine.sh(`nsenter -n -t ${await show("inner", "MainPID")} ip -4 -o addr show eth0`);
-    const before = await addresses();
-    await machine.sh("rkt exec vpn kill 1");
-    await expect.poll(() => show("vpn", "NRestarts")).toBe("1");
-    await expect.poll(async () => await machine.sh("systemctl is-active vpn inner; true")).toBe("active\nactive");
-    await expect.poll(async () => await addresses().catch(() => before)).not.toBe(before);
-    expect(await machine.sh("systemctl stop vpn; systemctl is-active vpn; rm /etc/containers/systemd/*")).toBe(
-      "inactive",
-    );
-  }, 120_000);
+      const show = (unit: string, key: string) => machine.sh(`systemctl show -P ${key} ${unit}`);
+      const addresses = async () =>
+        await machine.sh(`nsenter -n -t ${await show("inner", "MainPID")} ip -4 -o addr show eth0`);
+      const before = await addresses();
+      await machine.sh("rkt exec vpn kill 1");
+      await expect.poll(() => show("vpn", "NRestarts")).toBe("1");
+      await expect.poll(async () => await machine.sh("systemctl is-active vpn inner; true")).toBe("active\nactive");
+      await expect.poll(async () => await addresses().catch(() => before)).not.toBe(before);
+      expect(await machine.sh("systemctl stop vpn; systemctl is-active vpn; rm /etc/containers/systemd/*")).toBe(
+        "inactive",
+      );
+    },
+    scaled(120_000),
+  );
 
   it("reload by a signal or a command", async () => {
     const app = `sh -c "trap 'echo reloaded' HUP; echo up; while :; do sleep 0.05; done"`;
@@ -343,24 +361,28 @@ Exec=sh -c 'echo "$$SCAN $$(hostname)"; exec sleep 1000'`,
     await machine.sh("rkt stop --force cache");
   });
 
-  it("fail to start while another pod publishes their port", async () => {
-    const lines = "PublishPort=8080:80\nExec=sleep 1000\nStopSignal=KILL";
-    const taken = (pod: string) => `8080/tcp is published by pod ${pod}: `;
-    const systemctl = async (words: string) => (await machine.shell(`systemctl ${words}`)).exitCode;
-    await start("one", lines);
-    await expect(start("two", lines)).rejects.toThrow(taken("one"));
-    expect(await machine.shell(`rkt run --pod-name=job --port=80:127.0.0.1:8080 ${IMAGE} -- true`)).toMatchObject({
-      exitCode: 254,
-      stderr: expect.stringContaining(taken("one")),
-    });
-    expect(await machine.sh("rkt status job 2>&1")).toContain('there is no pod "job"');
-    // From here on both pods are prepared.
-    expect(await systemctl("stop one")).toBe(0);
-    expect(await systemctl("start two")).toBe(0);
-    expect(await systemctl("start one")).toBe(1);
-    expect(await systemctl("stop two")).toBe(0);
-    await systemctl("start one two");
-    expect((await machine.sh("systemctl is-active one two")).split("\n").toSorted()).toEqual(["active", "failed"]);
-    await systemctl("stop one two");
-  }, 300_000);
+  it(
+    "fail to start while another pod publishes their port",
+    async () => {
+      const lines = "PublishPort=8080:80\nExec=sleep 1000\nStopSignal=KILL";
+      const taken = (pod: string) => `8080/tcp is published by pod ${pod}: `;
+      const systemctl = async (words: string) => (await machine.shell(`systemctl ${words}`)).exitCode;
+      await start("one", lines);
+      await expect(start("two", lines)).rejects.toThrow(taken("one"));
+      expect(await machine.shell(`rkt run --pod-name=job --port=80:127.0.0.1:8080 ${IMAGE} -- true`)).toMatchObject({
+        exitCode: 254,
+        stderr: expect.stringContaining(taken("one")),
+      });
+      expect(await machine.sh("rkt status job 2>&1")).toContain('there is no pod "job"');
+      // From here on both pods are prepared.
+      expect(await systemctl("stop one")).toBe(0);
+      expect(await systemctl("start two")).toBe(0);
+      expect(await systemctl("start one")).toBe(1);
+      expect(await systemctl("stop two")).toBe(0);
+      await systemctl("start one two");
+      expect((await machine.sh("systemctl is-active one two")).split("\n").toSorted()).toEqual(["active", "failed"]);
+      await systemctl("stop one two");
+    },
+    scaled(300_000),
+  );
 });

@@ -9,7 +9,7 @@ import {
   type PackageLock,
   selectHeld,
 } from "@keelson/image-builder/internal";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { Publisher } from "@keelson/update/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type NewestPackages, newestPackages } from "../src/archive.ts";
@@ -56,7 +56,7 @@ describe.skipIf(!hasTools)("the builder", () => {
       keyring: work.join("keyring.gpg"),
       signal: new AbortController().signal,
     });
-  }, 180_000);
+  }, scaled(180_000));
   afterAll(() => work[Symbol.asyncDispose]());
 
   it.each([

@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { ServicesContext } from "@keelson/fleet/internal";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import type { UnitStatus } from "@keelson/unit";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -208,7 +208,9 @@ it("keeps the day when the clock jumps by a year and returns", async () => {
   expect([steps.length, recent.length]).toEqual([3, 10]);
 });
 
-it("does not grow while services come and go, and sends a large history in parts", { timeout: 120_000 }, async () => {
+it("does not grow while services come and go, and sends a large history in parts", {
+  timeout: scaled(120_000),
+}, async () => {
   const machine = await start();
   machine.launch("once-1@1.service");
   for (let i = 0; i < STEPS + 30; i++) {

@@ -1,7 +1,7 @@
 import { listRetainedImages, listScheduledImages } from "@keelson/cluster-images/core";
 import * as disks from "@keelson/host/disk-pressure";
 import { makeImage, startRegistry } from "@keelson/images/testing";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { expect, it, vi } from "vitest";
 import { propose, TestCluster } from "../src/testing/test-cluster.ts";
 import { ImageCluster } from "./image-cluster.ts";
@@ -29,7 +29,7 @@ it("downloads an image without a digest that only a restore point uses", async (
     backups: [{ id: "1", atMs: 1, cause: "user", snapshot: "a".repeat(64), files: 0, sizeBytes: 0, stamp }],
   });
   await cluster.start("m1");
-  await expect.poll(() => cluster.listHolders(image), { timeout: 10_000 }).toEqual(["m1"]);
+  await expect.poll(() => cluster.listHolders(image), { timeout: scaled(10_000) }).toEqual(["m1"]);
 });
 
 it("needs the current and the previous image, and schedules only the current one", () => {

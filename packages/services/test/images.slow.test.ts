@@ -2,7 +2,7 @@ import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { listImageConditions, listImageFacts } from "@keelson/cluster-images/core";
 import * as disks from "@keelson/host/disk-pressure";
 import { digestOf, MANIFEST_TYPE, makeImage, startRegistry, type TestRegistry } from "@keelson/images/testing";
-import { type TempDir, tempDir } from "@keelson/testkit";
+import { scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { beforeEach, expect, it, vi } from "vitest";
 import { makeContentId } from "../src/testing/test-cluster.ts";
 import { ImageCluster } from "./image-cluster.ts";
@@ -14,7 +14,7 @@ let work: TempDir;
 let registry: TestRegistry;
 let cluster: ImageCluster;
 
-const soon = <T>(look: () => T) => expect.poll(look, { interval: 20, timeout: 30_000 });
+const soon = <T>(look: () => T) => expect.poll(look, { interval: 20, timeout: scaled(30_000) });
 /** Like `soon`, but each look is an hour after the last one. */
 const later = <T>(look: () => T) =>
   soon(() => {

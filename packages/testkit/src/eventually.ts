@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { TimeoutError } from "./errors.ts";
+import { scaled } from "./host-speed.ts";
 
 /** Options of {@link eventually}. */
 export interface EventuallyOptions {
-  /** Default 30 s: on a busy machine the start of a program alone takes several. */
+  /** The timeout on a fast host. A slower host gets more time. Default: 30 s. */
   readonly timeoutMs?: number;
   /** Pause after the first check; it doubles up to 250 ms. Default 5. */
   readonly pauseMs?: number;
@@ -21,7 +22,7 @@ export async function eventually<T>(
   check: () => T | Promise<T>,
   options: EventuallyOptions = {},
 ): Promise<Exclude<T, false | undefined | null>> {
-  const timeoutMs = options.timeoutMs ?? 30_000;
+  const timeoutMs = scaled(options.timeoutMs ?? 30_000);
   const deadlineMs = performance.now() + timeoutMs;
   let pauseMs = options.pauseMs ?? 5;
   for (;;) {

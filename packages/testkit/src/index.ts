@@ -14,6 +14,7 @@ export {
 } from "./figures.ts";
 export { withFileLock } from "./file-lock.ts";
 export { History, type Operation, type PendingOperation } from "./history.ts";
+export { hostSlowness, scaled } from "./host-speed.ts";
 export { kvModel } from "./kv-model.ts";
 export type {
   KvBasicInput,
@@ -44,7 +45,7 @@ export {
 export { readReadmeExample, runReadmeExample } from "./readme-example.ts";
 export { type RegisterInput, type RegisterOutput, registerModel } from "./register-model.ts";
 export { type RunSimOptions, type RunSimResult, runSim } from "./run-sim.ts";
-export { SeedFailedError, type SeedRun, type WithSeedsOptions, withSeeds } from "./seeds.ts";
+export { fewerIfQuick, SeedFailedError, type SeedRun, type WithSeedsOptions, withSeeds } from "./seeds.ts";
 export { SimClock, type SimClockOptions } from "./sim-clock.ts";
 export type { SimClockView, ViewOptions } from "./sim-clock-view.ts";
 export {

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { connect } from "node:net";
 import { ProgramError, TimeoutError } from "./errors.ts";
 import { eventually } from "./eventually.ts";
+import { scaled } from "./host-speed.ts";
 import { addGroup, removeGroup } from "./process-groups.ts";
 
 /** Options of {@link startProcess}. */
@@ -34,7 +35,7 @@ export function startProcess(file: string, args: readonly string[] = [], options
   return new ProcessHandle(file, args, options);
 }
 
-/** A program of a test. Disposing it kills its whole process group. */
+/** A program of a test. Disposing it kills its whole process group. Its timeouts grow with the slowness of the host. */
 export class ProcessHandle implements AsyncDisposable {
   readonly name: string;
   /** Resolves when the program and its output have ended. Rejects when it could not be started. */
@@ -99,7 +100,7 @@ export class ProcessHandle implements AsyncDisposable {
       }
       return undefined;
     };
-    return await this.#waitFor(find, timeoutMs, `a line matching ${pattern}`);
+    return await this.#waitFor(find, scaled(timeoutMs), `a line matching ${pattern}`);
   }
 
   /** Waits until something accepts connections on a port of 127.0.0.1. Fails when the program exits first. */
@@ -115,7 +116,8 @@ export class ProcessHandle implements AsyncDisposable {
   /** Waits until the program has ended. */
   async waitForExit(timeoutMs = 30_000): Promise<ProcessExit> {
     const timer = Promise.withResolvers<never>();
-    const handle = setTimeout(() => timer.reject(this.#timeout("its end", timeoutMs)), timeoutMs);
+    const limitMs = scaled(timeoutMs);
+    const handle = setTimeout(() => timer.reject(this.#timeout("its end", limitMs)), limitMs);
     try {
       return await Promise.race([this.exited, timer.promise]);
     } finally {

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, it, vi } from "vitest";
-import { withSeeds } from "./seeds.ts";
+import { fewerIfQuick, QUICK_VARIABLE, withSeeds } from "./seeds.ts";
 
 const outDir = mkdtempSync(join(tmpdir(), "keelson-seeds-"));
 afterEach(() => {
@@ -24,6 +24,13 @@ it("runs the seeds asked for, each with its own numbers", async () => {
   const seeds: number[] = [];
   await withSeeds("one", { seeds: 5, run: ({ seed }) => void seeds.push(seed) });
   expect(seeds).toEqual([77]);
+});
+
+it("runs only a few seeds in the quick tier", () => {
+  vi.stubEnv(QUICK_VARIABLE, "1");
+  expect([1, 60].map(fewerIfQuick)).toEqual([1, 3]);
+  vi.stubEnv(QUICK_VARIABLE, undefined);
+  expect([1, 60].map(fewerIfQuick)).toEqual([1, 60]);
 });
 
 it("reports how to repeat a failure and keeps its trace", async () => {

@@ -30,6 +30,18 @@ export class SeedFailedError extends CoreError<"ERR_SEED_FAILED"> {
   readonly code = "ERR_SEED_FAILED";
 }
 
+/** `npm test` sets this variable to `1` when it runs the whole quick tier. */
+export const QUICK_VARIABLE = "KEELSON_QUICK";
+const QUICK_SEEDS = 3;
+
+/**
+ * Returns the number of seeds for a simulation: a few in the quick tier, and `seeds` in every other run. The slow tier
+ * includes each test file that calls this function, so that all the seeds run there.
+ */
+export function fewerIfQuick(seeds: number): number {
+  return process.env[QUICK_VARIABLE] === "1" ? Math.min(seeds, QUICK_SEEDS) : seeds;
+}
+
 const TAIL_LINES = 20;
 const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
 

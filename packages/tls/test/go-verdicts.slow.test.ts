@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { goProgram } from "@keelson/testkit";
+import { goProgram, scaled } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { findRejection, parseVerdicts } from "../src/testing/verdicts.ts";
 
@@ -8,7 +8,7 @@ const go = await goProgram();
 if (!go.ok) process.stdout.write(`skipped: random chains beside Go: ${go.reason}\n`);
 const seed = process.env["SEED"] ?? "2";
 
-it.skipIf(!go.ok)(`verifies thousands of random chains as Go does (SEED=${seed})`, { timeout: 600_000 }, () => {
+it.skipIf(!go.ok)(`verifies thousands of random chains as Go does (SEED=${seed})`, { timeout: scaled(600_000) }, () => {
   const printed = execFileSync(join(go.ok ? go.bin : "", "go"), ["run", "verdicts.go", seed, "all"], {
     cwd: join(import.meta.dirname, "../testdata"),
     env: { ...process.env, CGO_ENABLED: "0", GOTOOLCHAIN: "local" },

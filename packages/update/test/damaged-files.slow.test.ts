@@ -1,7 +1,7 @@
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { SystemClock } from "@keelson/log";
-import { tempDir } from "@keelson/testkit";
+import { scaled, tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { expect, it } from "vitest";
 import { checkFiles } from "../src/check-files.ts";
@@ -43,7 +43,7 @@ it.each([
 
   await publisher.publish("2.0.0", { files });
   await expect
-    .poll(() => `${machine.booted.version} ${machine.updater?.agent.phase.state}`, { timeout: 60_000 })
+    .poll(() => `${machine.booted.version} ${machine.updater?.agent.phase.state}`, { timeout: scaled(60_000) })
     .toBe("2.0.0 idle");
   expect([await condition(), await check()]).toEqual([undefined, []]);
 });

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { SystemClock } from "@keelson/log";
 import { generateKeys, type KeyPair } from "@keelson/ostree";
-import { memoryDir } from "@keelson/testkit";
+import { memoryDir, scaled } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { AgentClient } from "../src/client/index.ts";
@@ -21,7 +21,7 @@ import { Publisher } from "../src/testing/publisher.ts";
 import { TestMachine } from "../src/testing/test-machine.ts";
 
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 400_000 });
-const PATIENTLY = { timeout: 100_000 };
+const PATIENTLY = { timeout: scaled(100_000) };
 
 let parts: AsyncDisposableStack;
 let publisher: Publisher;

@@ -1,5 +1,6 @@
 // Copies real databases under load. A copy is right if it starts, passes the database's own check, its sums agree, and it has all earlier commits.
 import { globSync } from "node:fs";
+import { scaled } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { describeUse, lacksPrograms, VolumeMachine } from "./machine.ts";
 
@@ -87,14 +88,14 @@ for n in range(10**7, 10**8): v = str(n).encode(); m[:] = v; os.pwrite(b, v, 0);
 
 describe.skipIf(lacksPrograms("python3", "mariadbd", "mariadb", `${POSTGRES}/initdb`))(
   "copies under load",
-  { timeout: 1_200_000 },
+  { timeout: scaled(1_200_000) },
   () => {
     const stack = new AsyncDisposableStack();
     const use = describeUse("db", "app.service");
     let machine: VolumeMachine;
     beforeAll(async () => {
       machine = await VolumeMachine.boot(stack);
-    }, 300_000);
+    }, scaled(300_000));
     afterAll(() => stack.disposeAsync());
     afterEach(() => machine.sh("systemctl stop 'app*'; rm -rf db /usr/local/bin/sync"));
 

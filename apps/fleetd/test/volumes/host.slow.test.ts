@@ -1,3 +1,4 @@
+import { scaled } from "@keelson/testkit";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { describeUse, lacksPrograms, VOLUMES, VolumeMachine } from "./machine.ts";
 
@@ -15,7 +16,7 @@ describe.skipIf(lacksPrograms("python3", "mkfs.xfs"))("the volumes of a machine 
   const sh = (script: string) => machine.sh(script);
   beforeAll(async () => {
     machine = await VolumeMachine.boot(stack);
-  }, 300_000);
+  }, scaled(300_000));
   afterAll(() => stack.disposeAsync());
   afterEach(async () => {
     // systemctl exits with 5 if a killed container is gone before it can be stopped.

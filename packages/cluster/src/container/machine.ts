@@ -41,6 +41,8 @@ export interface ContainerMachineOptions extends Omit<OsMachineOptions, "bootTim
   readonly network: MachineNetwork;
   /** Files for /etc, by relative path, such as `keelson/etcd.env`. */
   readonly etc: Readonly<Record<string, string>>;
+  /** Multiplies the timeout of a boot, for a slow or busy host. Default 1. */
+  readonly hostSlowness?: number | undefined;
 }
 
 /**
@@ -66,7 +68,7 @@ export class ContainerMachine extends OsMachine {
   constructor(options: ContainerMachineOptions) {
     const at = (name: string) => join(options.directory, name);
     super(
-      { ...options, bootTimeoutMs: BOOT_TIMEOUT_MS },
+      { ...options, bootTimeoutMs: BOOT_TIMEOUT_MS * (options.hostSlowness ?? 1) },
       { console: at("console.log"), journal: at("host/journal.log") },
     );
     this.#options = options;
@@ -139,7 +141,7 @@ export class ContainerMachine extends OsMachine {
   }
 
   async #waitUp(container: SystemdContainer): Promise<void> {
-    await container.waitBoot(BOOT_TIMEOUT_MS);
+    await container.waitBoot(this.bootTimeoutMs);
     this.#bootId = randomUUID();
   }
 

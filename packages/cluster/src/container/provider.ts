@@ -22,6 +22,8 @@ export interface ContainerProviderOptions {
   readonly directory?: string;
   /** Services of the host to offer to machines. */
   readonly services?: Services;
+  /** Multiplies the timeout of a boot, for a slow or busy host. Default 1. */
+  readonly hostSlowness?: number | undefined;
 }
 
 /** Returns the reason why this host cannot run containers, or undefined if it can. */
@@ -84,6 +86,7 @@ export class ContainerProvider implements MachineProvider {
           spec: node.spec,
           directory,
           rootfs,
+          hostSlowness: this.#options.hostSlowness,
           network: node.network,
           etcdUrl: `http://${node.hostAddress}:${ETCD_CLIENT_PORT}`,
           fleetUrl: `http://${node.hostAddress}:${FLEET_PORT}`,

@@ -84,6 +84,8 @@ export interface QemuProviderOptions {
   readonly services?: Services;
   /** Ports of the machines that the host can reach, besides those of etcd and fleet. With `tap` it reaches all. */
   readonly ports?: readonly number[];
+  /** Multiplies the timeout of a boot, for a slow or busy host. Default 1. */
+  readonly hostSlowness?: number | undefined;
   readonly onEvent?: (event: VmEvent) => void;
 }
 
@@ -227,7 +229,7 @@ export class QemuProvider implements MachineProvider {
       etcdUrl: apiOf(ETCD_CLIENT_PORT),
       fleetUrl: apiOf(FLEET_PORT),
       urlOf,
-      bootTimeoutMs: BOOT_TIMEOUT_MS[this.#acceleration],
+      bootTimeoutMs: BOOT_TIMEOUT_MS[this.#acceleration] * (options.hostSlowness ?? 1),
       onEvent: options.onEvent,
     });
   }

@@ -1,7 +1,7 @@
 import { Etcd } from "@keelson/etcd";
 import { Channel, Metadata } from "@keelson/grpc";
 import { Auth, Cluster, Lease, Watch } from "@keelson/proto";
-import { Prng, startUpstreamEtcd, upstreamEtcdServer } from "@keelson/testkit";
+import { Prng, scaled, startUpstreamEtcd, upstreamEtcdServer } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { adjust } from "./allowed.ts";
 import { type AuthStep, AuthSteps, NOBODY, STRANGER } from "./auth-steps.ts";
@@ -23,7 +23,7 @@ it.skipIf(!upstream.ok)(
   async () => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) await compare(seed);
   },
-  Math.max(60_000, STEPS * SEEDS * 50),
+  scaled(Math.max(60_000, STEPS * SEEDS * 50)),
 );
 
 async function compare(seed: number): Promise<void> {

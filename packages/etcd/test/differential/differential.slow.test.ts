@@ -1,6 +1,6 @@
 import { Etcd } from "@keelson/etcd";
 import { Channel } from "@keelson/grpc";
-import { startUpstreamEtcd, tempDir, upstreamEtcdServer } from "@keelson/testkit";
+import { scaled, startUpstreamEtcd, tempDir, upstreamEtcdServer } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { Comparison } from "./compare.ts";
 import { Target } from "./target.ts";
@@ -21,7 +21,7 @@ it.skipIf(!upstream.ok)(
   async () => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) await compare(seed);
   },
-  Math.max(60_000, STEPS * SEEDS * 50),
+  scaled(Math.max(60_000, STEPS * SEEDS * 50)),
 );
 
 async function compare(seed: number): Promise<void> {

@@ -1,5 +1,5 @@
 import type { KvStore } from "@keelson/storage";
-import { Prng, Trace, withSeeds } from "@keelson/testkit";
+import { Prng, scaled, Trace, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { logKey, META } from "../../src/core/keys.ts";
 import { type Handshake, NOTHING_KNOWN } from "../../src/core/peer-record.ts";
@@ -12,7 +12,7 @@ const SEEDS = 60;
 const SABOTAGE_SEEDS = 600;
 
 it("whole clusters: nothing acknowledged is lost, histories are linearizable, members are equal", {
-  timeout: 7_200_000,
+  timeout: scaled(7_200_000),
 }, async () => {
   const total = { operations: 0, acknowledged: 0, events: 0, emptyDisks: 0, oldDisks: 0 };
   const { seedsRun } = await withSeeds("etcd", {
@@ -75,14 +75,18 @@ const broken: [title: string, sabotage: Sabotage, paceMs: number, firstSeed: num
   ["reads are answered without ReadIndex", { readWithoutReadIndex: true }, 1_500, 1],
 ];
 
-it.each(broken)("a build in which %s is caught", { timeout: 600_000 }, async (title, sabotage, paceMs, firstSeed) => {
-  for (let seed = firstSeed; seed < firstSeed + SABOTAGE_SEEDS; seed++) {
-    try {
-      await simulate({ rng: new Prng(seed), trace: new Trace() }, { sabotage, paceMs });
-    } catch (error) {
-      process.stdout.write(`caught by seed ${seed}: ${title}: ${String((error as Error).message).split("\n")[0]}\n`);
-      return;
+it.each(broken)(
+  "a build in which %s is caught",
+  { timeout: scaled(600_000) },
+  async (title, sabotage, paceMs, firstSeed) => {
+    for (let seed = firstSeed; seed < firstSeed + SABOTAGE_SEEDS; seed++) {
+      try {
+        await simulate({ rng: new Prng(seed), trace: new Trace() }, { sabotage, paceMs });
+      } catch (error) {
+        process.stdout.write(`caught by seed ${seed}: ${title}: ${String((error as Error).message).split("\n")[0]}\n`);
+        return;
+      }
     }
-  }
-  expect.unreachable(`${SABOTAGE_SEEDS} seeds did not catch it`);
-});
+    expect.unreachable(`${SABOTAGE_SEEDS} seeds did not catch it`);
+  },
+);

@@ -2,6 +2,7 @@ import {
   type EtcdVersion,
   eventually,
   runProcess,
+  scaled,
   startUpstreamEtcd,
   type UpstreamEtcd,
   upstreamEtcdctl,
@@ -28,7 +29,7 @@ beforeAll(async () => {
   }
   theirs = await startUpstreamEtcd({ version: "3.5", members: 1, flags: ["--enable-v2"] });
   ours = await Etcd.start({ inMemory: true, enableV2: true });
-}, 300_000);
+}, scaled(300_000));
 
 afterAll(async () => {
   await ours?.close();

@@ -1,4 +1,4 @@
-import { startUpstreamEtcd, type UpstreamEtcd, upstreamEtcdServer } from "@keelson/testkit";
+import { scaled, startUpstreamEtcd, type UpstreamEtcd, upstreamEtcdServer } from "@keelson/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Etcd } from "../../src/index.ts";
 import { comparable, parseRequest, summary } from "./answers.ts";
@@ -14,7 +14,7 @@ beforeAll(async () => {
   if (found.ok) theirs = await startUpstreamEtcd({ version: "3.5", members: 1, flags: ["--enable-v2"] });
   else process.stderr.write(`skipped: the comparison with Debian's etcd: ${found.reason}\n`);
   ours = await Etcd.start({ inMemory: true, enableV2: true });
-}, 300_000);
+}, scaled(300_000));
 
 afterAll(async () => {
   await ours?.close();

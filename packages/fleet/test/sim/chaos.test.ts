@@ -1,8 +1,8 @@
-import { withSeeds } from "@keelson/testkit";
+import { scaled, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { chaosRun } from "../../src/testing/chaos.ts";
 
-it("fleet-chaos: converges after any sequence of faults", { timeout: 3_600_000 }, async () => {
+it("fleet-chaos: converges after any sequence of faults", { timeout: scaled(3_600_000) }, async () => {
   let cutPlans = 0;
   const { seedsRun } = await withSeeds("fleet-chaos", {
     seeds: 60,

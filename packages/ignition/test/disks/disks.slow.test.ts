@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { truncate, writeFile } from "node:fs/promises";
-import { memoryDir } from "@keelson/testkit";
+import { memoryDir, scaled } from "@keelson/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { CASES, imagesOf } from "./cases.ts";
 import { userModeLinux } from "./machine.ts";
@@ -27,7 +27,7 @@ beforeAll(async () => {
   } catch (cause) {
     throw new Error(`the machine ended without results:\n${printed.slice(-4000)}`, { cause });
   }
-}, 300_000);
+}, scaled(300_000));
 afterAll(() => dir[Symbol.asyncDispose]());
 
 it.skipIf(typeof machine === "string").each(CASES)("$name", ({ name }) => {

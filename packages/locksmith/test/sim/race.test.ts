@@ -1,5 +1,5 @@
 import type { Condition, Entry, Write } from "@keelson/coordination";
-import { type Prng, type Trace, withSeeds } from "@keelson/testkit";
+import { type Prng, scaled, type Trace, withSeeds } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import type { LockStore } from "../../src/store.ts";
 import { SimCluster, type SimCounts } from "../../src/testing/sim-cluster.ts";
@@ -33,7 +33,7 @@ async function race(rng: Prng, trace: Trace, breakStore?: (store: LockStore) => 
 
 describe("the race for the lock", () => {
   it("no two machines hold one slot, the queue is fair, dead holders block nobody forever, etcd keeps its quorum", {
-    timeout: 3_600_000,
+    timeout: scaled(3_600_000),
   }, async () => {
     const total: Record<string, number> = {};
     const startMs = performance.now();
@@ -76,7 +76,7 @@ describe("the race for the lock", () => {
     ["a queue that is ignored", /came earlier/, { entries: (entries) => entries.filter(isNotQueue) }],
     ["a lease that is trusted for too long", /believes that it holds/, { ttlFactor: 1.5 }],
     ["a quorum check that ignores leaving members", /of etcd/, { entries: (entries) => entries.map(asIfNobodyLeft) }],
-  ])("%s is caught", { timeout: 600_000 }, async (title, symptom, defect) => {
+  ])("%s is caught", { timeout: scaled(600_000) }, async (title, symptom, defect) => {
     const failures: string[] = [];
     await withSeeds(`broken: ${title}`, {
       seeds: 40,

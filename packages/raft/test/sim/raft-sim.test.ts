@@ -1,4 +1,4 @@
-import { Prng, withSeeds } from "@keelson/testkit";
+import { Prng, scaled, withSeeds } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import { SafetyViolation } from "./checker.ts";
 import { SimCluster, type TraceSink } from "./cluster.ts";
@@ -11,7 +11,7 @@ const QUIET_TICKS_MAX = 2_000;
 const seedsAsked = process.env["SIM_SEEDS"];
 
 describe("raft simulation", () => {
-  it("raft-sim", { timeout: seedsAsked === undefined ? 60_000 : 24 * 3_600_000 }, async () => {
+  it("raft-sim", { timeout: scaled(seedsAsked === undefined ? 60_000 : 24 * 3_600_000) }, async () => {
     let withoutLeader = 0;
     const { seedsRun } = await withSeeds("raft-sim", {
       seeds: 40,

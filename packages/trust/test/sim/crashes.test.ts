@@ -1,9 +1,9 @@
-import { withSeeds } from "@keelson/testkit";
+import { scaled, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { crashRun } from "../../src/testing/crashes.ts";
 
 it("trust-crashes: each machine that belongs to the cluster ends up with a certificate", {
-  timeout: 3_600_000,
+  timeout: scaled(3_600_000),
 }, async () => {
   let caBundle = 0;
   const { seedsRun } = await withSeeds("trust-crashes", {

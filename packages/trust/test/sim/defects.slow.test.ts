@@ -1,5 +1,5 @@
 import type { Entry } from "@keelson/coordination";
-import { Prng, Trace } from "@keelson/testkit";
+import { Prng, scaled, Trace } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import type { TrustStore } from "../../src/agent.ts";
 import { crashRun } from "../../src/testing/crashes.ts";
@@ -17,7 +17,7 @@ async function symptomOf(breakStore: (store: TrustStore) => TrustStore): Promise
 }
 
 it("notices that tokens count twice, if transactions are written without their conditions", {
-  timeout: 600_000,
+  timeout: scaled(600_000),
 }, async () => {
   const symptom = await symptomOf((store) => ({
     ...store,
@@ -26,7 +26,9 @@ it("notices that tokens count twice, if transactions are written without their c
   expect(symptom).toMatch(/a token has admitted two keys|two keys have the name/);
 });
 
-it("notices that revoked keys are accepted, if machines do not read of revocations", { timeout: 600_000 }, async () => {
+it("notices that revoked keys are accepted, if machines do not read of revocations", {
+  timeout: scaled(600_000),
+}, async () => {
   const blind = (entry: Entry) => ({ ...entry, value: entry.value.replace("revokedMs", "forgotten") });
   const symptom = await symptomOf((store) => ({
     ...store,

@@ -1,8 +1,8 @@
-import { withSeeds } from "@keelson/testkit";
+import { scaled, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { crashRun } from "../../src/testing/crashes.ts";
 
-it("update-crashes: everything may fail, then it converges", { timeout: 3_600_000 }, async () => {
+it("update-crashes: everything may fail, then it converges", { timeout: scaled(3_600_000) }, async () => {
   let trials = 0;
   const { seedsRun } = await withSeeds("update-crashes", {
     seeds: 150,

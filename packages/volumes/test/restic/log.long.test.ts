@@ -1,6 +1,6 @@
 // The tasks for log volumes, with the restic of Debian 12 and 13.
 import { dirname } from "node:path";
-import { upstreamPackage } from "@keelson/testkit";
+import { scaled, upstreamPackage } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import type { LogReplay, LogShipment, Snapshot, SnapshotSource } from "../../src/core/index.ts";
 import { findIncoming } from "../../src/files/layout.ts";
@@ -19,98 +19,102 @@ const SERVER = { serverId: "server" };
 const LOG = "log[1].tmp";
 
 // Each test goes on with the volume of the previous one.
-describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)("restic %s", { timeout: 600_000 }, (version) => {
-  const parts = new AsyncDisposableStack();
-  let lab: ResticLab;
-  let first: Snapshot;
+describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)(
+  "restic %s",
+  { timeout: scaled(600_000) },
+  (version) => {
+    const parts = new AsyncDisposableStack();
+    let lab: ResticLab;
+    let first: Snapshot;
 
-  const describeVolume = () => ({ id: "log", path: lab.dir.join(LOG) });
-  const inVolume = (script: string) => lab.sh(`cd '${LOG}'; ${script}`);
-  const listFiles = (path: string) => lab.sh(`find '${path}' -mindepth 1 -printf '%P\\n' | LC_ALL=C sort | xargs`);
+    const describeVolume = () => ({ id: "log", path: lab.dir.join(LOG) });
+    const inVolume = (script: string) => lab.sh(`cd '${LOG}'; ${script}`);
+    const listFiles = (path: string) => lab.sh(`find '${path}' -mindepth 1 -printf '%P\\n' | LC_ALL=C sort | xargs`);
 
-  async function ship(log: Partial<LogShipment> = {}): Promise<Snapshot> {
-    const task = { volumes: [describeVolume()], users: [], log: { series: "one", ...log }, ...SERVER };
-    return (await lab.run("worker", { type: "backup", ...task })).snapshots?.["log"] as Snapshot;
-  }
+    async function ship(log: Partial<LogShipment> = {}): Promise<Snapshot> {
+      const task = { volumes: [describeVolume()], users: [], log: { series: "one", ...log }, ...SERVER };
+      return (await lab.run("worker", { type: "backup", ...task })).snapshots?.["log"] as Snapshot;
+    }
 
-  async function restore(backup: Snapshot, replay?: LogReplay, source: SnapshotSource = SERVER): Promise<string> {
-    const volume = { ...describeVolume(), repository: "log", source, replay, ...backup };
-    await lab.run("location" in source ? "server" : "worker", { type: "restore", volumes: [volume] });
-    return findIncoming(volume, OPERATION);
-  }
+    async function restore(backup: Snapshot, replay?: LogReplay, source: SnapshotSource = SERVER): Promise<string> {
+      const volume = { ...describeVolume(), repository: "log", source, replay, ...backup };
+      await lab.run("location" in source ? "server" : "worker", { type: "restore", volumes: [volume] });
+      return findIncoming(volume, OPERATION);
+    }
 
-  beforeAll(async () => {
-    const restic = packages[version];
-    if (restic.ok) vi.stubEnv("PATH", `${dirname(restic.binary("restic"))}:${process.env["PATH"]}`);
-    parts.defer(() => void vi.unstubAllEnvs());
-    lab = parts.use(await ResticLab.start());
-    await lab.run("server", { type: "open-repositories", repositories: ["log"] });
-    await lab.sh(`install -d -o 999 -g 998 -m 750 '${LOG}'`);
-  });
-  afterAll(async () => await parts.disposeAsync());
+    beforeAll(async () => {
+      const restic = packages[version];
+      if (restic.ok) vi.stubEnv("PATH", `${dirname(restic.binary("restic"))}:${process.env["PATH"]}`);
+      parts.defer(() => void vi.unstubAllEnvs());
+      lab = parts.use(await ResticLab.start());
+      await lab.run("server", { type: "open-repositories", repositories: ["log"] });
+      await lab.sh(`install -d -o 999 -g 998 -m 750 '${LOG}'`);
+    });
+    afterAll(async () => await parts.disposeAsync());
 
-  it("deletes nothing in a volume that the service has not marked as its log", async () => {
-    await inVolume("touch -d '1 year ago' PG_VERSION");
-    const { inconsistency, files } = await ship({ deleteBeforeMs: Date.now() });
-    expect([inconsistency, files]).toEqual([expect.stringContaining("has not created the file keelson-log"), 1]);
-    await inVolume("rm PG_VERSION; touch keelson-log");
-  });
+    it("deletes nothing in a volume that the service has not marked as its log", async () => {
+      await inVolume("touch -d '1 year ago' PG_VERSION");
+      const { inconsistency, files } = await ship({ deleteBeforeMs: Date.now() });
+      expect([inconsistency, files]).toEqual([expect.stringContaining("has not created the file keelson-log"), 1]);
+      await inVolume("rm PG_VERSION; touch keelson-log");
+    });
 
-  it("leaves out temporary files and the request, and stores nothing if only those have changed", async () => {
-    await inVolume("mkdir a work.tmp; echo 1 >a/1; touch a/2.tmp top.tmp work.tmp/f keelson-replay");
-    first = await ship();
-    expect(first).toMatchObject({ files: 2, sizeBytes: 2, inconsistency: undefined });
-    expect(await listFiles(await restore(first))).toBe("a a/1 keelson-log\n");
-    await inVolume("rm -r work.tmp keelson-replay; echo more >a/2.tmp");
-    const stored = await lab.sh("ls backups/log/snapshots");
-    expect(await ship({ previous: { ...first, inconsistency: "an earlier failure" } })).toEqual(first);
-    expect(await lab.sh("ls backups/log/snapshots")).toBe(stored);
-    await inVolume("mv a/2.tmp a/2; rm top.tmp");
-    expect(await ship({ previous: first })).toMatchObject({ files: 3 });
-  });
+    it("leaves out temporary files and the request, and stores nothing if only those have changed", async () => {
+      await inVolume("mkdir a work.tmp; echo 1 >a/1; touch a/2.tmp top.tmp work.tmp/f keelson-replay");
+      first = await ship();
+      expect(first).toMatchObject({ files: 2, sizeBytes: 2, inconsistency: undefined });
+      expect(await listFiles(await restore(first))).toBe("a a/1 keelson-log\n");
+      await inVolume("rm -r work.tmp keelson-replay; echo more >a/2.tmp");
+      const stored = await lab.sh("ls backups/log/snapshots");
+      expect(await ship({ previous: { ...first, inconsistency: "an earlier failure" } })).toEqual(first);
+      expect(await lab.sh("ls backups/log/snapshots")).toBe(stored);
+      await inVolume("mv a/2.tmp a/2; rm top.tmp");
+      expect(await ship({ previous: first })).toMatchObject({ files: 3 });
+    });
 
-  it("deletes old files and long empty directories, but not during a replay, and follows no link", async () => {
-    await lab.sh("mkdir outside; touch -d '3 days ago' outside/f");
-    await inVolume(`mkdir empty b; touch b/3; ln -s ${lab.dir.join("outside")} link
+    it("deletes old files and long empty directories, but not during a replay, and follows no link", async () => {
+      await lab.sh("mkdir outside; touch -d '3 days ago' outside/f");
+      await inVolume(`mkdir empty b; touch b/3; ln -s ${lab.dir.join("outside")} link
       touch -d '3 days ago' a/1 empty b keelson-log keelson-replay`);
-    const deleteBeforeMs = Date.now() - 86_400_000;
-    await ship({ deleteBeforeMs });
-    expect(await listFiles(LOG)).toBe("a a/1 a/2 b b/3 empty keelson-log keelson-replay link\n");
-    await inVolume("rm keelson-replay");
-    await ship({ deleteBeforeMs });
-    expect(await listFiles(LOG)).toBe("a a/2 b b/3 keelson-log link\n");
-    await lab.sh(`test -e outside/f; rm '${LOG}/link'`);
-  });
+      const deleteBeforeMs = Date.now() - 86_400_000;
+      await ship({ deleteBeforeMs });
+      expect(await listFiles(LOG)).toBe("a a/1 a/2 b b/3 empty keelson-log keelson-replay link\n");
+      await inVolume("rm keelson-replay");
+      await ship({ deleteBeforeMs });
+      expect(await listFiles(LOG)).toBe("a a/2 b b/3 keelson-log link\n");
+      await lab.sh(`test -e outside/f; rm '${LOG}/link'`);
+    });
 
-  it("writes the request for the volume's owner", async () => {
-    const read = async (replay: LogReplay) =>
-      await lab.sh(`cd ${await restore(first, replay)}; stat -c %u keelson-replay; cat keelson-replay`);
-    expect(await read({ untilMs: 1_800_000_000_123 })).toBe("999\nuntil=2027-01-15T08:00:00.123Z\n");
-    expect(await read({})).toBe("999\nuntil=end\n");
-  });
+    it("writes the request for the volume's owner", async () => {
+      const read = async (replay: LogReplay) =>
+        await lab.sh(`cd ${await restore(first, replay)}; stat -c %u keelson-replay; cat keelson-replay`);
+      expect(await read({ untilMs: 1_800_000_000_123 })).toBe("999\nuntil=2027-01-15T08:00:00.123Z\n");
+      expect(await read({})).toBe("999\nuntil=end\n");
+    });
 
-  it("finds the newest snapshot of a series off-site, also for a worker", async () => {
-    const newest = await ship();
-    await inVolume("touch b/4");
-    const other = await ship({ series: "two" });
-    lab.locations["nas"] = { url: lab.dir.join("nas"), variables: {} };
-    const lists = [{ repository: "log", snapshots: [first, newest, other].map(({ snapshot }) => snapshot) }];
-    await lab.run("server", { type: "check-location", location: "nas", mayCreate: true });
-    await lab.run("server", { type: "upload", location: "nas", lists });
-    const fetched = { repository: "log", snapshots: [first.snapshot], location: "nas", series: "one" };
-    await lab.run("server", { type: "fetch", lists: [fetched] });
-    for (const source of [{ location: "nas" }, { ...SERVER, isFetched: true }])
-      expect(await listFiles(await restore(first, { series: "one" }, source))).toBe(
-        "a a/2 b b/3 keelson-log keelson-replay\n",
-      );
-    const pruned = { ...first, snapshot: "0".repeat(64), repository: "log", source: { location: "nas" } };
-    await expect(lab.run("server", { type: "verify", snapshots: [pruned] })).rejects.toThrow("does not contain");
-    await lab.run("server", { type: "verify", snapshots: [{ ...pruned, series: "one" }] });
-  });
+    it("finds the newest snapshot of a series off-site, also for a worker", async () => {
+      const newest = await ship();
+      await inVolume("touch b/4");
+      const other = await ship({ series: "two" });
+      lab.locations["nas"] = { url: lab.dir.join("nas"), variables: {} };
+      const lists = [{ repository: "log", snapshots: [first, newest, other].map(({ snapshot }) => snapshot) }];
+      await lab.run("server", { type: "check-location", location: "nas", mayCreate: true });
+      await lab.run("server", { type: "upload", location: "nas", lists });
+      const fetched = { repository: "log", snapshots: [first.snapshot], location: "nas", series: "one" };
+      await lab.run("server", { type: "fetch", lists: [fetched] });
+      for (const source of [{ location: "nas" }, { ...SERVER, isFetched: true }])
+        expect(await listFiles(await restore(first, { series: "one" }, source))).toBe(
+          "a a/2 b b/3 keelson-log keelson-replay\n",
+        );
+      const pruned = { ...first, snapshot: "0".repeat(64), repository: "log", source: { location: "nas" } };
+      await expect(lab.run("server", { type: "verify", snapshots: [pruned] })).rejects.toThrow("does not contain");
+      await lab.run("server", { type: "verify", snapshots: [{ ...pruned, series: "one" }] });
+    });
 
-  it("prepares an empty directory that the service can write to", async () => {
-    await lab.run("worker", { type: "restore", volumes: [], empty: [describeVolume()] });
-    const incoming = findIncoming(describeVolume(), OPERATION);
-    expect(await lab.sh(`ls -A ${incoming}; stat -c %u:%g:%a ${incoming}`)).toBe("999:998:750\n");
-  });
-});
+    it("prepares an empty directory that the service can write to", async () => {
+      await lab.run("worker", { type: "restore", volumes: [], empty: [describeVolume()] });
+      const incoming = findIncoming(describeVolume(), OPERATION);
+      expect(await lab.sh(`ls -A ${incoming}; stat -c %u:%g:%a ${incoming}`)).toBe("999:998:750\n");
+    });
+  },
+);
