@@ -6,6 +6,7 @@ export { type Counts, type Ejection, ResponseReport } from "./core/error-rates.t
 export { NoKeyError, NotYetError, ServiceError } from "./core/errors.ts";
 export { code, list, number, text, texts } from "./core/fields.ts";
 export { ImageReport } from "./core/images.ts";
+export { listNeededFeatures } from "./core/key-features.ts";
 export {
   ADDRESS_VARIABLE,
   contentsOf,
@@ -78,7 +79,6 @@ export {
   FENCE_MS_MAX,
   FENCE_MS_MIN,
   LOGINS_MAX,
-  listNewKeys,
   METADATA_KEY,
   PORTS_MAX,
   REDIRECT_STATUSES,

@@ -5,6 +5,7 @@ import { expect, it, vi } from "vitest";
 import { createDescriber } from "./api/describe.ts";
 import { parseRequest } from "./api/validation.ts";
 import { ServicesClient } from "./client.ts";
+import type { SimService } from "./testing/sim-services.ts";
 import { propose, TestCluster } from "./testing/test-cluster.ts";
 
 const cluster = new TestCluster()
@@ -22,7 +23,8 @@ const SERVICE = createDescriber({
 
 function answerWith(body: unknown) {
   const fleet = new FleetClient({ endpoint: "http://127.0.0.1:1" });
-  return { client: new ServicesClient(fleet), call: vi.spyOn(fleet, "call").mockResolvedValue(body) };
+  vi.spyOn(fleet, "features").mockResolvedValue(new Set());
+  return { client: new ServicesClient(fleet), fleet, call: vi.spyOn(fleet, "call").mockResolvedValue(body) };
 }
 
 it("gets codes next to the texts that a client of 0.4.0 looks for", async () => {
@@ -80,4 +82,15 @@ it("does not deploy a setting that a fleetd of 0.4.0 would drop", async () => {
   await expect(deploy(2)).rejects.toThrow("web: Parallelism= needs Keelson 0.5.0");
   expect(call.mock.calls).toMatchObject([["POST", "services", { isDryRun: true }]]);
   await expect(deploy()).resolves.toMatchObject({ changes: [] });
+});
+
+it("deploys a later setting only if the endpoint lists its feature", async () => {
+  const { client, fleet, call } = answerWith({ changes: [], warnings: [], displaced: [] });
+  const deploy = (service: Partial<SimService>) =>
+    client.deploy({ services: [Definition.parse(propose({ after: [], ...service }))] });
+  await expect(deploy({ backupLog: "/log" })).rejects.toThrow("web: BackupLog= needs Keelson 0.6.0");
+  expect(call.mock.calls).toMatchObject([["POST", "services", { isDryRun: true }]]);
+  await expect(deploy({ parallelism: 2 })).resolves.toMatchObject({ changes: [] });
+  vi.mocked(fleet.features).mockResolvedValue(new Set(["backupLogs"]));
+  await expect(deploy({ backupLog: "/log" })).resolves.toMatchObject({ changes: [] });
 });

@@ -1,5 +1,12 @@
 // For programs that talk to fleetd: nothing of the daemon is loaded.
-import { ApiError, type FleetClient, SERVICE_CALLS, type ServiceCall } from "@keelson/fleet/client";
+import {
+  ApiError,
+  FEATURES,
+  type FleetClient,
+  hasFeature,
+  SERVICE_CALLS,
+  type ServiceCall,
+} from "@keelson/fleet/client";
 import type {
   BackupStatusEntity,
   ChangesEntity,
@@ -58,18 +65,37 @@ export class ServicesClient {
     });
   }
 
-  /** Refuses settings that a fleetd of 0.4.0 would silently drop. A dry run shows whether it is one. */
+  /** Refuses settings that the fleetd at the endpoint would silently drop. */
   async deploy(request: CallInput<"deploy">): Promise<ChangesEntity> {
-    const { listNewKeys } = await import("@keelson/service-records/schemas");
-    const keys = request.services.flatMap(({ name, settings, places }) =>
-      listNewKeys(settings).map((key) => `${places[key] ?? name}: ${key}`),
-    );
-    const setting = request.isAtomic === true ? "--atomic" : keys[0];
-    if (setting !== undefined && (await this.call("deploy", { ...request, isDryRun: true })).displaced === undefined)
-      throw new ApiError(409, `${setting} needs Keelson 0.5.0 or later: upgrade fleetd at ${this.#client.endpoint}`);
+    await this.#checkFeatures(request);
     const warnings = await this.#checkNetworks(request);
     const result = await this.call("deploy", request);
     return { ...result, warnings: [...result.warnings, ...warnings] };
+  }
+
+  /** A fleetd checks the versions of all machines, but only for the settings that it knows. */
+  async #checkFeatures(request: CallInput<"deploy">): Promise<void> {
+    const { listNeededFeatures } = await import("@keelson/service-records/schemas");
+    const needs = request.services.flatMap((service) =>
+      listNeededFeatures(service).map(({ feature, key = FEATURES[feature].label }) => ({
+        feature,
+        subject: `${service.places[key] ?? service.name}: ${key}`,
+      })),
+    );
+    if (request.isAtomic === true) needs.unshift({ feature: "atomicDeploys", subject: "--atomic" });
+    if (needs.length === 0) return;
+    // If the endpoint knows the settings, this refuses them with the names of the outdated machines.
+    const { displaced } = await this.call("deploy", { ...request, isDryRun: true });
+    // Endpoints list their features since 0.6.0. Of the earlier ones, only 0.5.0 reports displaced units.
+    const oldestVersion = displaced === undefined ? "0.4.0" : "0.5.0";
+    const newer = needs.filter(({ feature }) => !hasFeature(oldestVersion, feature));
+    if (newer.length === 0) return;
+    const supported = await this.#client.features();
+    const missing = newer.find(({ feature }) => !supported.has(feature));
+    if (missing === undefined) return;
+    const { since } = FEATURES[missing.feature];
+    const remedy = `upgrade fleetd at ${this.#client.endpoint} and on all other machines`;
+    throw new ApiError(409, `${missing.subject} needs Keelson ${since} or later: ${remedy}`);
   }
 
   /** A fleetd of 0.5.0 drops the networks of a service. Refuses services that depend on them, and returns a warning for others. */

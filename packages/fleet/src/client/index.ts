@@ -14,7 +14,7 @@ export { formatCondition, type HealthCondition, isProblem } from "../core/condit
 export type { ClusterEvent } from "../core/events.ts";
 export { NO_DOCKER_ADVICE } from "../core/missing-unit.ts";
 export type { DesiredState } from "../core/model.ts";
-export type { Feature } from "../core/versions.ts";
+export { FEATURES, type Feature, hasFeature } from "../core/versions.ts";
 export { ApiError, ConfigError } from "../errors.ts";
 export { SERVICE_CALLS, type ServiceCall } from "../service-calls.ts";
 export { DEFAULT_ENDPOINT, FleetClient, type FleetClientOptions, parseEndpoint } from "./client.ts";

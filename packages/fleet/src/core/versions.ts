@@ -12,7 +12,10 @@ interface Requirement {
 const onMachines = (since: string, label: string): Requirement => ({ since, on: "machines", label });
 const onServers = (since: string, label: string): Requirement => ({ since, on: "servers", label });
 
-/** Add a row for each feature whose records an earlier release would misread, or would leave unfinished. */
+/**
+ * Add a row for each feature whose records an earlier release would misread, or would leave unfinished. Its release is
+ * the version in the root's package.json, which is always that of the next release.
+ */
 export const FEATURES = {
   accessLists: onMachines("0.5.0", "BasicAuth= or AllowIP="),
   accessLog: onMachines("0.5.0", "--access-log"),

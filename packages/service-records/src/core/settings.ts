@@ -173,18 +173,3 @@ export const SETTING_KEYS: Readonly<Record<keyof Settings, string>> = {
   backupLogCommand: "BackupLogCommand",
   migrate: "Migrate",
 };
-
-/** The settings that version 0.4.0 knows. It silently drops all others. */
-const SETTINGS_OF_0_4 = "replicas hosts certificate listeners aliases allowFrom surge timeoutMs schedule".split(" ");
-
-/** Newer settings that follow from files which version 0.4.0 has deployed. Those files must keep working during an upgrade. */
-const DROPPABLE_SETTINGS = ["networks", "nameServers", "ipv6Ports", "localNames", "withoutLogin"];
-
-/** Returns the keys that are set and that version 0.4.0 does not know, such as `Parallelism=`. */
-export function listNewKeys(settings: Partial<Settings>): string[] {
-  return Settings.keyof().options.flatMap((field) =>
-    settings[field] === undefined || [...SETTINGS_OF_0_4, ...DROPPABLE_SETTINGS].includes(field)
-      ? []
-      : `${SETTING_KEYS[field]}=`,
-  );
-}

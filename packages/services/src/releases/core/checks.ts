@@ -4,7 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { explainOutdated, replicaOptions } from "@keelson/service-records/core";
 import {
   isNameOfProject,
-  listNewKeys,
+  listNeededFeatures,
   replicaUnit,
   ServiceError,
   type ServiceRecord,
@@ -78,14 +78,11 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
 
   if (old.isJob !== runtime.isJob && record.good !== undefined)
     refuse("Type=", `cannot change between a job and a service: first run fleetctl destroy ${name}`);
-  for (const key of listNewKeys(settings)) {
-    const problem = explainOutdated(view, "tuningSettings", "is a new setting, which");
-    if (problem !== undefined) refuse(key, problem);
+  for (const { feature, key } of listNeededFeatures(proposal)) {
+    const label = key === undefined ? undefined : "is a new setting, which";
+    const problem = explainOutdated(view, feature, label);
+    if (problem !== undefined) refuse(key ?? "", problem);
   }
-  const ofLog = settings.backupLog && explainOutdated(view, "backupLogs", "is a new setting, which");
-  if (ofLog) refuse("BackupLog=", ofLog);
-  const ofArchives = runtime.archives && explainOutdated(view, "largeFiles");
-  if (ofArchives) refuse("", ofArchives);
   const ofHooks = runtime.compose?.hasHooks && explainOutdated(view, "hooks");
   if (ofHooks) refuse("", ofHooks);
   const ofProfile =
