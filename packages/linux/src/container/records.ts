@@ -1,5 +1,5 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { replaceFileSync } from "@keelson/host/files";
 import { isProcessAlive, readProcessStat } from "../proc.ts";
@@ -35,6 +35,8 @@ export function isRunning(key: ProcessKey): boolean {
 }
 
 export function writeRecord(directory: string, record: ContainerRecord): void {
+  // Programs of other users read settings in the parent, /run/keelson, so only the records are private.
+  mkdirSync(dirname(directory), { recursive: true, mode: 0o755 });
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   replaceFileSync(join(directory, `${record.name}.json`), JSON.stringify(record), { durable: false });
 }
