@@ -91,6 +91,6 @@ it("deploys a later setting only if the endpoint lists its feature", async () =>
   await expect(deploy({ backupLog: "/log" })).rejects.toThrow("web: BackupLog= needs Keelson 0.6.0");
   expect(call.mock.calls).toMatchObject([["POST", "services", { isDryRun: true }]]);
   await expect(deploy({ parallelism: 2 })).resolves.toMatchObject({ changes: [] });
-  vi.mocked(fleet.features).mockResolvedValue(new Set(["backupLogs"]));
+  vi.spyOn(fleet, "features").mockResolvedValue(new Set(["backupLogs"]));
   await expect(deploy({ backupLog: "/log" })).resolves.toMatchObject({ changes: [] });
 });
