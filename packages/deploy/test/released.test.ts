@@ -7,6 +7,7 @@ import { tempDir } from "@keelson/testkit";
 import { beforeAll, expect, it } from "vitest";
 import { type DeployHost, printProject, readComposeSpecs, readDefinitions, readProject } from "../src/index.ts";
 
+const RELEASES = ["0.4.0", "0.5.0", "0.6.0"];
 const TESTDATA = join(import.meta.dirname, "testdata");
 const host: DeployHost = {
   readFile: (path) => readFile(path, "utf8"),
@@ -30,11 +31,11 @@ beforeAll(async () => {
   };
 });
 
-it.each(["0.4.0", "0.5.0"])("prints a Compose project as release %s did", async (release) => {
+it.each(RELEASES)("prints a Compose project as release %s did", async (release) => {
   expect(await printProject(host, readShop(), listMachines)).toBe(await readRecorded(release, "print.txt"));
 });
 
-it.each(["0.4.0", "0.5.0"])("makes the same definitions as release %s", async (release) => {
+it.each(RELEASES)("makes the same definitions as release %s", async (release) => {
   const { definitions } = await readDefinitions(host, ["shop/app.container", "shop/worker.service"], {
     composeSpecs: await readComposeSpecs(readShop(), listMachines),
     existing: [],
@@ -44,7 +45,8 @@ it.each(["0.4.0", "0.5.0"])("makes the same definitions as release %s", async (r
   const recorded = (await readRecorded(release, "definitions.jsonl")).trim().split("\n");
   // Release 0.4.0 lacks `afterStart` and `entrypointWords`, and 0.5.0 lacks `runtime.compose`. None of them is part of a revision's hash.
   const ignored = release === "0.4.0" ? { entrypointWords: undefined } : {};
-  expect(definitions.map((one) => ({ ...one, ...ignored, runtime: { ...one.runtime, compose: undefined } }))).toEqual(
+  const ignoredRuntime = ["0.4.0", "0.5.0"].includes(release) ? { compose: undefined } : {};
+  expect(definitions.map((one) => ({ ...one, ...ignored, runtime: { ...one.runtime, ...ignoredRuntime } }))).toEqual(
     recorded.map((line) => ({ afterStart: [], ...JSON.parse(line) })),
   );
 });
