@@ -22,7 +22,7 @@ type ResticTask = Extract<Task, { type: keyof typeof HANDLERS }>;
 
 /** The machines `server` and `worker` in one process and one directory. Only the server has secrets. */
 export class ResticLab implements AsyncDisposable {
-  readonly backupKey: string = randomBytes(32).toString("hex");
+  backupKey: string = randomBytes(32).toString("hex");
   readonly locations: Record<string, Location> = {};
   readonly dir: TempDir;
   readonly caFile: string;
