@@ -85,7 +85,7 @@ const releasesImages =
   !args.some((arg) => /^(apt|archives|client|examples|libraries|manual|keelson-[a-z]+)$/.test(arg));
 const PACKAGES = {
   setup: [...ALL_PACKAGES, ...PAGE_PACKAGES, ...RELEASE_PACKAGES, ...TEST_PACKAGES, ...VOLUME_PACKAGES],
-  test: args.length === 0 ? [...VM_PACKAGES, ...LOADER_PACKAGES] : args.includes("arm64") ? ARM64_PACKAGES : [],
+  test: args[0] === "vms" ? [...VM_PACKAGES, ...LOADER_PACKAGES] : args.includes("arm64") ? ARM64_PACKAGES : [],
   bench: [...ALL_PACKAGES, "nghttp2-client"],
   dist: DIST_PACKAGES,
   release:

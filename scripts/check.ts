@@ -22,19 +22,10 @@ const STATIC_CHECKS: readonly Step[] = [
   ["tidy", [process.execPath, "scripts/tidy.ts"]],
 ];
 
-/** Runs every check that executes no code of the product. They have no timeouts, so they take the CPU time that tests beside them leave. */
-export const staticChecks = (): Promise<boolean> =>
-  stepsAtOnce(
-    STATIC_CHECKS.map(([title, argv]) => [title, ["nice", ...argv]]),
-    1,
-  );
-
-if (import.meta.main) {
-  const unitTests = ["vitest", "run", ...UNIT_OPTIONS, "--silent=passed-only", "--reporter=minimal"];
-  const steps: readonly Step[] = [["unit tests", unitTests], ...STATIC_CHECKS];
-  // The first of them takes most of a minute, and a step prints nothing before its end.
-  process.stderr.write(`running ${steps.map(([title]) => title).join(", ")}\n`);
-  // All at once, since none of them uses two cores the whole time. The longest comes first.
-  const ok = await stepsAtOnce(steps, 3);
-  process.exitCode = ok ? 0 : 1;
-}
+const unitTests = ["vitest", "run", ...UNIT_OPTIONS, "--silent=passed-only", "--reporter=minimal"];
+const steps: readonly Step[] = [["unit tests", unitTests], ...STATIC_CHECKS];
+// The first of them takes most of a minute, and a step prints nothing before its end.
+process.stderr.write(`running ${steps.map(([title]) => title).join(", ")}\n`);
+// All at once, since none of them uses two cores the whole time. The longest comes first.
+const ok = await stepsAtOnce(steps, 3);
+process.exitCode = ok ? 0 : 1;

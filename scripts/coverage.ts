@@ -29,7 +29,7 @@ const EXAMPLES = new Map([
       "sim/notifications",
       "sim/releases",
       "sim/repairs",
-      "sim/restore-points",
+      "sim/restore-points.slow",
       "sim/sessions",
       "image-health",
       "image-placement",
@@ -56,7 +56,7 @@ function planStep(name: string): Step {
   ];
   const flags = settings.map((setting) => `--coverage.${setting}`);
   const examples = EXAMPLES.get(name) ?? [];
-  if (examples.length > 0) flags.push("--project=integration");
+  if (examples.length > 0) flags.push("--project=integration", "--project=slow");
   return [
     `coverage of ${name}`,
     [

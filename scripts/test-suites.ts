@@ -13,8 +13,6 @@ export interface Suite {
   readonly files: readonly string[];
   /** Options of vitest. */
   readonly options: readonly string[];
-  /** Whether nothing else may run at the same time. */
-  readonly isAlone?: boolean;
 }
 
 /** The arguments name nothing that can be tested. */
@@ -34,6 +32,17 @@ const ALONE = /[/-]vms\.|\/(?:named-cluster|services-chaos|services-promises|web
 export const isUnitTest = (file: string): boolean => /^(?:[^/]+\/[^/]+\/src|scripts)\//.test(file);
 
 export const tierOf = (file: string): Tier => (/\.(slow|long)\.test\.ts$/.exec(file)?.[1] as Tier) ?? "quick";
+
+/** The test of `npm run test:vms`. */
+export const VMS_FILE = "e2e/scenarios/vms.slow.test.ts";
+
+const readTest = (file: string): string => readFileSync(resolve(ROOT, file), "utf8");
+
+/** Reports whether the slow tier runs a file. It also repeats the simulations that have only a few seeds in the quick tier. */
+export function isInSlowTier(file: string): boolean {
+  if (tierOf(file) === "quick") return readTest(file).includes("fewerIfQuick(");
+  return tierOf(file) === "slow";
+}
 
 /** Returns all test files of the repository. */
 export function testFiles(): string[] {
@@ -58,7 +67,7 @@ export function filesAt(path: string): string[] {
 
 /** Reports whether a file runs with the {@link NATIVE} options. Only Vite's loader can replace modules. */
 const isNative = (file: string): boolean =>
-  tierOf(file) === "quick" && !/\bvi\.(?:mock|doMock|resetModules)\(/.test(readFileSync(resolve(ROOT, file), "utf8"));
+  tierOf(file) === "quick" && !/\bvi\.(?:mock|doMock|resetModules)\(/.test(readTest(file));
 
 /** Returns the runs for some files. Those that need the whole host come last. */
 export function suitesOf(files: readonly string[], options: readonly string[] = []): Suite[] {
@@ -75,8 +84,8 @@ export function suitesOf(files: readonly string[], options: readonly string[] = 
   const workers = `--maxWorkers=${CORES + 1}`;
   return [
     { title: "quick tests", files: native, options: [workers, ...NATIVE] },
-    { title: "tests of programs", files: vite, options: [workers] },
-    { title: "tests that need the whole host", files: alone, options: ["--maxWorkers=1"], isAlone: true },
+    { title: "tests of programs", files: vite, options: [workers, "--isolate"] },
+    { title: "tests that need the whole host", files: alone, options: ["--maxWorkers=1"] },
   ]
     .filter((suite) => suite.files.length > 0)
     .map((suite) => ({ ...suite, options: [...suite.options, ...options] }));

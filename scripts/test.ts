@@ -1,6 +1,7 @@
 // Runs tests. The output ends with each failure and the line `N passed, N failed, N skipped`.
 //
-//   npm test                        the static checks and the quick tier
+//   npm test                        the quick tier
+//   npm run test:vms                three VMs, after building their image
 //   npm run test:slow [-- FOLDER]   the slow tier, or its files in a folder
 //   npm run test:long -- GROUP      a group of the long tier
 //   npm run test:long -- --list     the names of the groups as JSON
@@ -9,8 +10,8 @@
 //                                   files or folders; the first option and all after it go to vitest
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { staticChecks } from "./check.ts";
-import { isDryRun, killPrograms, ROOT, report, run, stepsAtOnce } from "./lib.ts";
+import { QUICK_VARIABLE } from "../packages/testkit/src/seeds.ts";
+import { isDryRun, killPrograms, ROOT, report, run } from "./lib.ts";
 import { findGroup, GROUPS, MAY_SKIP, MAY_SKIP_ALL } from "./test-groups.ts";
 import {
   type FileResult,
@@ -20,7 +21,18 @@ import {
   SUMMARY_VARIABLE,
   type Summary,
 } from "./test-reporter.ts";
-import { filesAt, isUnitTest, type Suite, suitesOf, type Tier, testFiles, tierOf, UsageError } from "./test-suites.ts";
+import {
+  filesAt,
+  isInSlowTier,
+  isUnitTest,
+  type Suite,
+  suitesOf,
+  type Tier,
+  testFiles,
+  tierOf,
+  UsageError,
+  VMS_FILE,
+} from "./test-suites.ts";
 
 /** What the arguments ask for. */
 interface Plan {
@@ -39,8 +51,10 @@ const countsRequests = (file: string): boolean =>
   /\/services-|^packages\/proxy\//.test(file) ||
   /\b(?:LoadProbe|CheckedLoad)\b/.test(readFileSync(join(ROOT, file), "utf8"));
 
-/** Duration above which a file of the quick tier is reported. Three files share two cores. */
-const QUICK_FILE_MS = 20_000;
+/** A file of the quick tier is reported if it takes more than this share of the time. */
+const QUICK_FILE_SHARE = 0.1;
+
+const NEXT_STEP = "To build the OS image and boot a cluster of three VMs, run this as root on Debian: npm run test:vms";
 
 /** The file in which `npm run verify` gets the result. The tests of this script must not write to it. */
 const SUMMARY_FILE = process.env[SUMMARY_VARIABLE];
@@ -56,11 +70,14 @@ const hasFailed = (result: FileResult): boolean => result.failures.length > 0;
 const nameOf = (result: FileResult): string => (result.file === undefined ? "vitest" : relative(ROOT, result.file));
 
 function plan(args: readonly string[]): Plan {
-  if (args.length === 0)
-    return { tier: "quick", suites: suitesOf(testFiles().filter((file) => tierOf(file) === "quick")) };
+  if (args.length === 0) {
+    const files = testFiles().filter((file) => tierOf(file) === "quick");
+    return { tier: "quick", suites: suitesOf(files), env: { [QUICK_VARIABLE]: "1" } };
+  }
+  if (args[0] === "vms" && args.length === 1) return { suites: suitesOf([VMS_FILE]) };
   if (args[0] === "slow" && args.length <= 2) {
     const files = args[1] === undefined ? testFiles() : filesAt(args[1]);
-    return { tier: "slow", suites: suitesOf(files.filter((file) => tierOf(file) === "slow")) };
+    return { tier: "slow", suites: suitesOf(files.filter(isInSlowTier)) };
   }
   if (args[0] === "long") {
     const [, name = ""] = args;
@@ -127,6 +144,16 @@ function unexpectedSkips(results: readonly FileResult[], tier: Tier): FileResult
     .map(({ file, skipped }) => failedFile(file, `skipped ${skipped} tests, which CI must run: the reason is above`));
 }
 
+/** Returns a line for each file that takes too long for the quick tier. */
+function describeSlowFiles(results: readonly FileResult[]): string[] {
+  const totalMs = results.reduce((sum, { tookMs }) => sum + tookMs, 0);
+  return results
+    .filter(({ tookMs }) => tookMs > totalMs * QUICK_FILE_SHARE)
+    .map(
+      (result) => `SLOW ${nameOf(result)} took ${Math.round(result.tookMs / 1000)} s: it may belong in the slow tier`,
+    );
+}
+
 function stop(signal: NodeJS.Signals): void {
   stoppedBy ??= signal;
   // A terminal sends Ctrl-C to all programs itself.
@@ -146,31 +173,16 @@ async function main(args: readonly string[]): Promise<boolean> {
   const summary: string[] = [];
   const failures: string[] = [];
   let retries: string[] = [];
-  const isWhole = tier === "quick" && !isDryRun();
-  // The build waits for downloads and uses one core. The test of VMs waits for it, and reports its errors.
-  const image = isWhole
-    ? stepsAtOnce([["image for VMs", [process.execPath, "e2e/harness/prepare-image.ts"]]], 1)
-    : null;
-  const checks = isWhole ? staticChecks() : null;
   for (const suite of suites) {
-    if (suite.isAlone) await checks;
     if (stoppedBy === undefined) results.push(...(await runSuite(suite, env)));
   }
-  await image;
-  if ((await checks) === false) failures.push("static checks\n     npm run check repeats them");
   if (tier === "slow" || tier === "long") {
     const repeated = await repeatFailed(results, planned);
     results = [...repeated.results];
     summary.push(...repeated.flaky.values());
     retries = [...repeated.flaky.keys()];
   }
-  if (tier === "quick") {
-    for (const result of results.filter(({ tookMs }) => tookMs > QUICK_FILE_MS)) {
-      if (/\/(?:sim|src)\/|^e2e\//.test(nameOf(result))) continue;
-      summary.push(`SLOW ${nameOf(result)} took ${Math.round(result.tookMs / 1000)} s: it may belong in the slow tier`);
-    }
-    summary.push("The slower tiers have not run. As root on Debian: npm run verify");
-  }
+  if (tier === "quick") summary.push(...describeSlowFiles(results));
   if (tier !== undefined && process.env["CI"] === "true") results.push(...unexpectedSkips(results, tier));
   for (const result of results)
     for (const { test = "the file itself", why } of result.failures)
@@ -179,6 +191,7 @@ async function main(args: readonly string[]): Promise<boolean> {
   for (const line of [...summary, ...failures.map((failure) => `FAIL ${failure}`)]) process.stderr.write(`${line}\n`);
   const sum = (key: "passed" | "skipped") => results.reduce((total, result) => total + result[key], 0);
   const counts = `${sum("passed")} passed, ${failures.length} failed, ${sum("skipped")} skipped\n`;
+  if (tier === "quick") process.stdout.write(`${NEXT_STEP}\n`);
   process.stdout.write(counts);
   if (SUMMARY_FILE !== undefined) writeFileSync(SUMMARY_FILE, JSON.stringify({ failures, retries } satisfies Summary));
   return failures.length === 0 && sum("passed") > 0;
@@ -189,7 +202,7 @@ try {
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
   process.stderr.write(
-    `${error.message}\nusage: npm test [-- unit | integration | PATH... [OPTION...]], npm run test:slow, npm run test:long -- GROUP\n`,
+    `${error.message}\nusage: npm test [-- unit | integration | PATH... [OPTION...]], npm run test:vms, npm run test:slow, npm run test:long -- GROUP\n`,
   );
   process.exitCode = 2;
 }

@@ -1,4 +1,4 @@
-// Unit tests of many files share one process (vitest.config.ts). This hook fails a file that changes the state of the process, because
+// Quick tests of many files share one process (vitest.config.ts). This hook fails a file that changes the state of the process, because
 // tests of other files could depend on the change.
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, vi } from "vitest";

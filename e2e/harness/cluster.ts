@@ -90,6 +90,12 @@ export class TestCluster extends ClusterFixture {
     }));
   }
 
+  /** Repeats an action until it succeeds, and returns its result. */
+  async eventually<T>(what: string, action: () => Promise<T>): Promise<T> {
+    const options = { timeoutMs: 60_000 * this.provider.slowness, everyMs: 1_000 };
+    return (await waitFor(what, async () => ({ result: await action() }), options)).result;
+  }
+
   /** Waits until `want` accepts the states of the units. */
   waitForUnits(what: string, want: (rows: readonly UnitRow[]) => boolean, timeoutMs = 60_000): Promise<UnitRow[]> {
     return waitFor(

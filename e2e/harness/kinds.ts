@@ -11,7 +11,7 @@ export function whyNot(kind: Kind): string | undefined {
   if (wanted !== undefined && !wanted.split(",").includes(kind)) return `KEELSON_E2E_KINDS=${wanted} excludes it`;
   if (kind === "process") return undefined;
   if (process.platform !== "linux") return "it needs Linux";
-  if (process.getuid?.() !== 0) return "mmdebstrap builds the image as root. To run it: sudo npm test";
+  if (process.getuid?.() !== 0) return "mmdebstrap builds the image as root. Run this command again with sudo";
   const missing = {
     container: ["mmdebstrap", "nsenter", "ip"],
     qemu: ["mmdebstrap", "qemu-system-x86_64"],

@@ -81,7 +81,7 @@ it("npm test runs only the files that are named", async () => {
   );
   // A folder has its slow files but not its long ones, and a file can be named without its tier.
   expect(await commandOf("packages/cluster/test")).toMatch(/^(?!.*\.long\.).*\/container\.slow\.test\.ts /);
-  expect(await commandOf("e2e/scenarios/qemu.test.ts")).toMatch(/^vitest run e2e\/scenarios\/qemu\.long\.test\.ts -/);
+  expect(await commandOf("e2e/scenarios/soak.test.ts")).toMatch(/^vitest run e2e\/scenarios\/soak\.long\.test\.ts -/);
 });
 
 it("npm test ends with each failure and its reason, also of files and runs that were killed", async () => {
@@ -143,7 +143,6 @@ it("npm run verify records each part, counts a killed or skipping one as failed,
     dir.join("scripts/bootstrap.mjs"),
     `if (process.argv.splice(2, 1)[0] === "test") await import("./test.ts");`,
   );
-  for (const name of ["host", "types"]) await symlink(join(ROOT, "packages", name), dir.join("packages", name));
   await writeFile(dir.join(".gitignore"), "*\n!changed\n");
   const commit = "git init -q; git -c user.name=test -c user.email=test@example.com commit -qm first --allow-empty";
   expect(await runProcess("sh", ["-ec", commit], { cwd: dir.path })).toMatchObject({ code: 0 });
@@ -186,6 +185,9 @@ async function repositoryWith(dir: TempDir, tests: Readonly<Record<string, strin
   for (const path of ["scripts", "vitest.config.ts", "package.json"])
     await cp(join(ROOT, path), dir.join(path), { recursive: true });
   await symlink(join(ROOT, "e2e/node_modules"), dir.join("node_modules"));
+  await mkdir(dir.join("packages"));
+  for (const name of ["host", "testkit", "types"])
+    await symlink(join(ROOT, "packages", name), dir.join("packages", name));
   for (const [path, text] of Object.entries(tests)) {
     await mkdir(dirname(dir.join("packages/x", path)), { recursive: true });
     await writeFile(dir.join("packages/x", path), `import { afterAll, it } from "vitest";\nvoid afterAll;\n${text}\n`);

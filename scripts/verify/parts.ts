@@ -18,7 +18,7 @@ export interface Part {
 export const isTier = (part: Part): boolean => part.paths === undefined;
 
 const TIERS: readonly Part[] = [
-  { name: "quick", minutes: 6, command: ["test"], isAlone: true, needsNoSetup: true },
+  { name: "quick", minutes: 2, command: ["test"], isAlone: true, needsNoSetup: true },
   { name: "coverage", minutes: 1, command: ["coverage"], isAlone: true, needsNoSetup: true },
   { name: "slow-packages", minutes: 11, command: ["test", "slow", "packages"], isAlone: true },
   { name: "slow-apps", minutes: 7, command: ["test", "slow", "apps"], isAlone: true },

@@ -1,5 +1,5 @@
 // Power cuts on a machine with two ESPs, either of which may vanish, return or turn read-only.
-import { Prng } from "@keelson/testkit";
+import { fewerIfQuick, Prng } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import { readEsp } from "../src/apply.ts";
 import { Bootlog } from "../src/bootlog.ts";
@@ -242,7 +242,9 @@ it.each<[string, (server: Server) => Promise<unknown>, (server: Server) => Promi
   expect([...seen].sort((a, b) => a - b)).toEqual(allowed);
 });
 
-it.each(Array.from({ length: 20 }, (_, i) => i + 1))("always boots a complete system with seed %i", async (seed) => {
+const SEEDS = Array.from({ length: fewerIfQuick(20) }, (_, i) => i + 1);
+
+it.each(SEEDS)("always boots a complete system with seed %i", async (seed) => {
   const random = new Prng(BigInt(seed));
   const server = await Server.create();
   let version = 1;

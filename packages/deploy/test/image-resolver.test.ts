@@ -4,7 +4,7 @@ import { writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tempDir } from "@keelson/testkit";
-import { expect, it, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { ImageResolver } from "../src/image-resolver.ts";
 
 it("moves a service to a new digest only when its machines would run another image", async () => {
@@ -42,6 +42,7 @@ it("moves a service to a new digest only when its machines would run another ima
   await using work = await tempDir("resolver");
   await writeFile(work.join("registries.conf"), `[[registry]]\nlocation = "${host}"\ninsecure = true\n`);
   vi.stubEnv("CONTAINERS_REGISTRIES_CONF", work.join("registries.conf"));
+  onTestFinished(() => void vi.unstubAllEnvs());
   const [name, { signal }] = [`${host}/db:17`, new AbortController()];
 
   push({ amd64: "1", arm64: "1", s390x: "1" });

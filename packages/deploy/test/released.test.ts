@@ -22,11 +22,12 @@ const listMachines = async () => [];
 beforeAll(async () => {
   // The owners and modes of files are part of a definition, and differ between checkouts.
   const directory = await tempDir("released");
+  const previous = process.cwd();
   process.chdir(directory.path);
   await cp(join(TESTDATA, "shop"), "shop", { recursive: true });
   for (const path of await readdir(".", { recursive: true })) if ((await stat(path)).isFile()) await chmod(path, 0o644);
   return async () => {
-    process.chdir("/");
+    process.chdir(previous);
     await directory[Symbol.asyncDispose]();
   };
 });

@@ -7,7 +7,7 @@ import { Worker } from "node:worker_threads";
 export const SLOWNESS_VARIABLE = "KEELSON_SLOWNESS";
 
 /** Timeouts in tests are written for two cores that together do this many rounds of {@link WORKLOAD} in a second. */
-const REFERENCE_ROUNDS_PER_SECOND = 20_000;
+const REFERENCE_ROUNDS_PER_SECOND = 24_000;
 const REFERENCE_CORES = 2;
 /** The measurement spans several periods of a CPU quota, which usually last 100 ms. */
 const MEASUREMENT_MS = 400;

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { expect, it } from "vitest";
 import { eventually } from "../src/eventually.ts";
+import { scaled } from "../src/host-speed.ts";
 import { freePort } from "../src/index.ts";
 import { runProcess, startProcess } from "../src/process-handle.ts";
 import { tempDir } from "../src/temp-dir.ts";
@@ -53,7 +54,10 @@ it("tries until a condition holds, and says what did not", async () => {
     throw new Error("not yet");
   };
   const error: unknown = await eventually(failing, { timeoutMs: 20, what: "peace" }).catch((e: unknown) => e);
-  expect(error).toMatchObject({ message: "peace did not come true within 20 ms", cause: { message: "not yet" } });
+  expect(error).toMatchObject({
+    message: `peace did not come true within ${scaled(20)} ms`,
+    cause: { message: "not yet" },
+  });
 });
 
 it("gives ports that are free and directories that vanish", async () => {

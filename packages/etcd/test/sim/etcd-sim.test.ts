@@ -1,5 +1,5 @@
 import type { KvStore } from "@keelson/storage";
-import { Prng, scaled, Trace, withSeeds } from "@keelson/testkit";
+import { fewerIfQuick, Prng, scaled, Trace, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { logKey, META } from "../../src/core/keys.ts";
 import { type Handshake, NOTHING_KNOWN } from "../../src/core/peer-record.ts";
@@ -16,7 +16,7 @@ it("whole clusters: nothing acknowledged is lost, histories are linearizable, me
 }, async () => {
   const total = { operations: 0, acknowledged: 0, events: 0, emptyDisks: 0, oldDisks: 0 };
   const { seedsRun } = await withSeeds("etcd", {
-    seeds: SEEDS,
+    seeds: fewerIfQuick(SEEDS),
     run: async (run) => {
       const stats = await simulate(run);
       for (const key of Object.keys(total) as (keyof typeof total)[]) total[key] += stats[key];

@@ -1,5 +1,5 @@
 import type { Condition, Entry, Write } from "@keelson/coordination";
-import { type Prng, scaled, type Trace, withSeeds } from "@keelson/testkit";
+import { fewerIfQuick, type Prng, scaled, type Trace, withSeeds } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import type { LockStore } from "../../src/store.ts";
 import { SimCluster, type SimCounts } from "../../src/testing/sim-cluster.ts";
@@ -38,7 +38,7 @@ describe("the race for the lock", () => {
     const total: Record<string, number> = {};
     const startMs = performance.now();
     const { seedsRun } = await withSeeds("race", {
-      seeds: 30,
+      seeds: fewerIfQuick(30),
       run: async ({ rng, trace }) => {
         for (const [name, n] of Object.entries(await race(rng, trace))) total[name] = (total[name] ?? 0) + n;
       },

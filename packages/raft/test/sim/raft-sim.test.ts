@@ -1,4 +1,4 @@
-import { Prng, scaled, withSeeds } from "@keelson/testkit";
+import { fewerIfQuick, Prng, scaled, withSeeds } from "@keelson/testkit";
 import { describe, expect, it } from "vitest";
 import { SafetyViolation } from "./checker.ts";
 import { SimCluster, type TraceSink } from "./cluster.ts";
@@ -14,8 +14,7 @@ describe("raft simulation", () => {
   it("raft-sim", { timeout: scaled(seedsAsked === undefined ? 60_000 : 24 * 3_600_000) }, async () => {
     let withoutLeader = 0;
     const { seedsRun } = await withSeeds("raft-sim", {
-      seeds: 40,
-      budgetMs: seedsAsked === undefined ? 4_000 : Number.POSITIVE_INFINITY,
+      seeds: fewerIfQuick(40),
       run: ({ rng, trace }) => {
         const cluster = new SimCluster(rng, trace);
         for (let i = 0; i < ROUGH_TICKS; i++) cluster.rough();

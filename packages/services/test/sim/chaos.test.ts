@@ -1,4 +1,4 @@
-import { Prng, type SeedRun, Trace, withSeeds } from "@keelson/testkit";
+import { fewerIfQuick, Prng, type SeedRun, Trace, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { chaosRun } from "../../src/testing/chaos.ts";
 import { runStalls } from "../../src/testing/stalls.ts";
@@ -10,7 +10,7 @@ const UNLIMITED = { timeout: 2_000_000_000 };
 async function simulate(name: string, runSeed: (run: SeedRun) => Promise<string[]>, expected: readonly string[]) {
   const counts = new Map<string, number>();
   const { seedsRun } = await withSeeds(name, {
-    seeds: 30,
+    seeds: fewerIfQuick(30),
     async run(run) {
       for (const type of await runSeed(run)) counts.set(type, (counts.get(type) ?? 0) + 1);
     },

@@ -1,4 +1,4 @@
-import { withSeeds } from "@keelson/testkit";
+import { fewerIfQuick, withSeeds } from "@keelson/testkit";
 import { expect, it, onTestFinished } from "vitest";
 import { describeData } from "../../src/data/core/notes.ts";
 import { dataRun } from "../../src/testing/data.ts";
@@ -25,7 +25,7 @@ it("services-data: a database never starts without its data or beside another wr
 }, async () => {
   const seen = new Set<string>();
   const { seedsRun } = await withSeeds("services-data", {
-    seeds: 20,
+    seeds: fewerIfQuick(20),
     async run(run) {
       for (const type of await dataRun(run)) seen.add(type);
     },

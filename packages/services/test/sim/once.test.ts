@@ -1,4 +1,4 @@
-import { withSeeds } from "@keelson/testkit";
+import { fewerIfQuick, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { fenceRun, scheduleRun } from "../../src/testing/once.ts";
 
@@ -8,7 +8,7 @@ it.each([
 ])("%s: %s, under any sequence of faults", { timeout: 2_000_000_000 }, async (name, _, simulate) => {
   let starts = 0;
   const { seedsRun } = await withSeeds(name, {
-    seeds: 15,
+    seeds: fewerIfQuick(15),
     run: async (run) => {
       starts += await simulate(run);
     },

@@ -1,4 +1,4 @@
-import { scaled, withSeeds } from "@keelson/testkit";
+import { fewerIfQuick, scaled, withSeeds } from "@keelson/testkit";
 import { expect, it } from "vitest";
 import { crashRun } from "../../src/testing/crashes.ts";
 
@@ -7,7 +7,7 @@ it("trust-crashes: each machine that belongs to the cluster ends up with a certi
 }, async () => {
   let caBundle = 0;
   const { seedsRun } = await withSeeds("trust-crashes", {
-    seeds: 5,
+    seeds: fewerIfQuick(5),
     run: async (run) => void (caBundle += (await crashRun(run)).caBundle - 1),
   });
   process.stdout.write(`trust-crashes: ${seedsRun} seeds, ${caBundle} new CAs\n`);

@@ -1,8 +1,8 @@
 import { chown, writeFile } from "node:fs/promises";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
-import { runTool } from "./run-tool.ts";
-import { sourceVersion } from "./source.ts";
+import { runTool } from "../src/run-tool.ts";
+import { sourceVersion } from "../src/source.ts";
 
 it("names the commit of a clone that belongs to another user than root", async ({ skip }) => {
   skip(process.getuid?.() !== 0, "only root can change the owner of a directory");
