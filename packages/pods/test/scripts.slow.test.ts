@@ -243,6 +243,12 @@ describe.skipIf(!isRoot)("rt-prepare", () => {
     expect(await asMachine(work.path, `${POD}prepare a b c`)).toBe(PREPARED);
   });
 
+  it("does not take a flag with a line break for two flags of the existing pod", async () => {
+    await using work = await tempDir("prepare");
+    const script = `${POD}printf '%s\\n' --user=0 --caps-add=all >$pod/arguments; prepare "$(cat $pod/arguments)"`;
+    expect(await asMachine(work.path, script)).toContain("rkt prepare");
+  });
+
   it("fails when a secret is missing, and does not take an argument of the app for one", async () => {
     await using work = await tempDir("prepare");
     const missing = `${POD}prepare --secret=db,type=env a -- --secret=x 2>&1 || echo $?`;

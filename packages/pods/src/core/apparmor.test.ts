@@ -7,7 +7,7 @@ import { parseRunArguments } from "./run-arguments.ts";
 
 const parse = (line: string) => parseRunArguments(["--net=none", ...line.split(" ")]).request;
 
-/** Returns the files of a pod by their paths. Its image has a label that asks for no profile. */
+/** Returns the files of a pod by their paths. The labels of its image ask for no profile and no seccomp filter. */
 function renderFiles(request: PodRequest): Map<string, string> {
   const run = { user: "", env: [], entrypoint: ["/web"], cmd: [], workingDir: "", exposedPorts: [], volumes: [] };
   const image = {
@@ -17,7 +17,7 @@ function renderFiles(request: PodRequest): Map<string, string> {
       architecture: "amd64",
       os: "linux",
       diffIds: [],
-      run: { ...run, labels: { [APPARMOR_ANNOTATION]: "unconfined" } },
+      run: { ...run, labels: { [APPARMOR_ANNOTATION]: "unconfined", "run.oci.seccomp_bpf_data": "", team: "a" } },
     },
     layers: [{ diffId: `sha256:${"1".repeat(64)}`, path: "/layer" }],
     files: { passwd: undefined, group: undefined },
@@ -29,6 +29,14 @@ function renderFiles(request: PodRequest): Map<string, string> {
 
 const findProfile = (request: PodRequest) =>
   /^APP_APPARMOR='(.*)'$/m.exec(renderFiles(request).get("apps/web/start") ?? "")?.[1];
+
+it("passes no label of an image to crun that crun would obey", () => {
+  const annotations = Object.keys(
+    JSON.parse(renderFiles(parse("web")).get("apps/web/config.json") ?? "{}").annotations,
+  );
+  expect(annotations).toContain("team");
+  expect(annotations).not.toContain("run.oci.seccomp_bpf_data");
+});
 
 describe("the AppArmor profile of an app", () => {
   it.each([

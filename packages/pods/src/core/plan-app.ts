@@ -57,8 +57,7 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
   const own = defaults.user.uid === 0 ? [] : capabilities.filter((name) => app.addedCapabilities?.includes(name));
   const groups = [...defaults.user.additionalGids, ...(app.isInOwnGroup === true ? [defaults.user.gid] : [])];
   const health = makeHealth(app.health, image.config.run.healthcheck);
-  // An image must not take the name of another container, or choose its own profile.
-  const { [NAME_ANNOTATION]: _name, [APPARMOR_ANNOTATION]: _profile, ...labels } = defaults.annotations;
+  const labels = Object.fromEntries(Object.entries(defaults.annotations).filter(([name]) => !isSetting(name)));
   return {
     name: context.name,
     image: { id: image.id, name: image.name, architecture: image.config.architecture },
@@ -99,6 +98,13 @@ export function planApp(app: AppRequest, image: PlanImage, context: AppContext):
     ...(app.secrets === undefined ? {} : { secrets: [...app.secrets] }),
   };
 }
+
+/** The annotations that crun obeys. For example, `run.oci.seccomp_bpf_data` replaces the seccomp filter: crun(1). */
+const RUNTIME_ANNOTATION = /^(?:run\.oci|org\.systemd\.property|org\.criu|module\.wasm\.image)[./]/;
+
+/** Reports whether an annotation changes how a container runs. An image must not choose that with its labels. */
+const isSetting = (annotation: string): boolean =>
+  annotation === NAME_ANNOTATION || annotation === APPARMOR_ANNOTATION || RUNTIME_ANNOTATION.test(annotation);
 
 function userOverride(app: AppRequest): { user?: string } {
   if (app.user === undefined && app.group === undefined) return {};

@@ -10,6 +10,9 @@ import { hasOtherIds } from "../core/user-namespace.ts";
 import { isMappedVolume } from "../core/volumes.ts";
 import { RequestError } from "../errors.ts";
 
+/** Paths at which a container could have created a link. `rt-sources` resolves them at each start. */
+const INSIDE_VOLUME = /^\/var\/lib\/rkt\/(?:volumes|projects\/[^/]+)\/[^/.][^/]*\/./;
+
 /**
  * Returns the plan with the volumes that this machine can give to its user namespace. A read-only volume whose file system has no idmapped mounts keeps the
  * IDs of the machine. A writable one is refused, because its new files would belong to a range that the next pod may not have.
@@ -33,7 +36,8 @@ export async function fitMappedFiles(
       continue;
     }
     // For an idmapped mount, crun does not follow a link such as /srv on Keelson OS.
-    const source = found.isSymbolicLink() ? await realpath(volume.source) : volume.source;
+    const isFollowed = found.isSymbolicLink() && !INSIDE_VOLUME.test(volume.source);
+    const source = isFollowed ? await realpath(volume.source) : volume.source;
     const { stdout } = await run([
       "unshare",
       "--mount",
