@@ -1,7 +1,8 @@
 // An image can declare a volume that the unit does not name. rkt keeps it in a directory of the unit, and names it after its mount point.
 
 const SCRATCH = /^\/(?:tmp|run|dev|proc|sys|var\/(?:tmp|run|lock|cache|log))(?:\/|$)/;
-const UNNAMED = /\/volumes\/\.units\/[^/]+\/([^/]+)$/;
+/** The last part is neither `.` nor `..`, which would contain other volumes. */
+const UNNAMED = /\/volumes\/\.units\/[^/]+\/(?!\.\.?$)([^/]+)$/;
 
 /** Reports whether a path in a container holds only temporary files, such as `/tmp` and `/var/cache/nginx`. */
 export function isScratchPath(path: string): boolean {

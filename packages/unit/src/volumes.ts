@@ -84,9 +84,12 @@ function cleanPath(path: string, unit: UnitNameInfo | undefined): string {
     .replace(/(.)\/$/, "$1");
 }
 
-function containerVolumes({ program: called, args }: StartCommand): string[] {
+function containerVolumes(command: StartCommand): string[] {
   // The service of a `.container` file passes the arguments of `rkt run` to rt-prepare.
-  const program = called === "rt-prepare" ? "rkt" : called;
+  const isPrepared = command.program === "rt-prepare";
+  const program = isPrepared ? "rkt" : command.program;
+  // It has one container, so all words after `--` are that container's command, even if they look like a volume.
+  const args = isPrepared ? runtimeArguments(command) : command.args;
   const named = Object.hasOwn(NAMED_VOLUMES, program) ? NAMED_VOLUMES[program] : undefined;
   if (named === undefined) return [];
   return args.flatMap((arg, i) => {

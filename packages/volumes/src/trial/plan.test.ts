@@ -34,6 +34,14 @@ function listMounts(result: ReturnType<typeof plan>): string[] {
   return typeof result === "string" ? [result] : result.prepare.filter((flag) => /^--(?:volume|mount)=/.test(flag));
 }
 
+it("takes the arguments of root's scripts from no other command, and not from the container's", () => {
+  const before = "ExecStartPre=/usr/lib/rkt/rt-create file /a 0:0 644 /b/rt-prepare x --insecure-options=seccomp";
+  expect(plan("-- /rt-exec x ../../../../volumes/db.1", before)).toMatchObject({
+    prepare: expect.arrayContaining(["image"]),
+    exec: ["db", "quiet"],
+  });
+});
+
 it("keeps the AppArmor profile, but no other annotation", () => {
   const result = plan("--annotation=rkt.container-name=db --annotation=rkt.apparmor=own");
   expect(typeof result !== "string" && result.prepare.filter((flag) => flag.startsWith("--annotation"))).toEqual([

@@ -88,9 +88,12 @@ function findCommand(options: readonly UnitOption[], script: string): string[] |
   for (const { name, value } of options) {
     if (!/^ExecStart(?:Pre)?$/.test(name) || !value.includes(script)) continue;
     const words = parseExec(unfoldValue(value)).flatMap(({ path, args }) => [path, ...args]);
-    const at = words.findIndex((word) => word.endsWith(`/${script}`));
+    // In ExecStartPre= only the program counts. Its arguments include the container's command, which can have any word.
+    const isProgram = (word: string) =>
+      name === "ExecStart" ? word.endsWith(`/${script}`) : !/^(?:\w+=|(?:.*\/)?env$)/.test(word);
+    const at = words.findIndex(isProgram);
     const recent = words.slice(0, at).flatMap((word) => /^RKT_FLAGS=(.+)/.exec(word)?.[1]?.split(" ") ?? []);
-    if (at >= 0) return [...recent, ...words.slice(at + 2)];
+    if (words[at]?.endsWith(`/${script}`) === true) return [...recent, ...words.slice(at + 2)];
   }
   return undefined;
 }

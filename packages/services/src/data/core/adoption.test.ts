@@ -28,6 +28,10 @@ it("keeps what an earlier attempt has pinned on the same machine", () => {
 it.each([
   [define("m2", ["/etc"]), "does not use all of those directories"],
   [define("m2", [UNNAMED.replace("db@", "other@")]), "does not use all of those directories"],
+  ...["..", ".", ""].map((name): [ReturnType<typeof define>, string] => [
+    define("m2", [UNNAMED.replace("%2Fdata", name)]),
+    "does not use all of those directories",
+  ]),
   [define("m9", [SHARED]), "does not allow that machine"],
   [define("m2", [SHARED], "StateDirectory=shared\n[X-Fleet]\nMachineID=m1"), "does not allow that machine"],
   [define("m2", [], "StateDirectory=shared\n[X-Fleet]\nPin=false"), "would also start on other machines"],

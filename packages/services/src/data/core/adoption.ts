@@ -16,8 +16,10 @@ export function pinAdopted(view: ServiceView, changes: readonly Change[]): PinCh
     return adopted.map(({ index, paths }) => {
       const unit = replicaUnit(name, index);
       const own = listVolumes(options, unit).map(({ path }) => path);
-      const isOwn = (path: string) =>
-        own.includes(path) || path === unnamedVolumePath(unit, unnamedVolumeTarget(path) ?? "");
+      const isOwn = (path: string) => {
+        const target = unnamedVolumeTarget(path);
+        return own.includes(path) || (target !== undefined && path === unnamedVolumePath(unit, target));
+      };
       if (!paths.every(isOwn)) throw refuse("the service does not use all of those directories");
       const required = requirementsOf(proposal);
       if (proposal.runtime.isGlobal || required.isPinned === false)
