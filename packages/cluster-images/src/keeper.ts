@@ -3,14 +3,15 @@ import { dirname, join } from "node:path";
 import { IMAGES_STATE } from "@keelson/fleet/internal";
 import { describeShortage, measureDisk } from "@keelson/host/disk-pressure";
 import { pathExists } from "@keelson/host/optional";
-import { BlobStore, copyImage, serveDistribution } from "@keelson/images/cluster";
+import { BlobStore, copyImage, readRegistryConfig, serveDistribution } from "@keelson/images/cluster";
 import { type ClusterTls, isPushed } from "@keelson/images/cluster-sources";
 import { type Descriptor, normalisePlatform } from "@keelson/oci";
 import type { Parts } from "@keelson/service-records";
 import { readRevision, readSavedService } from "@keelson/service-records";
 import type { ImageReport } from "@keelson/service-records/schemas";
-import { REGISTRY_AUTH } from "@keelson/service-records/schemas";
+import { type ImageConfig, REGISTRY_AUTH } from "@keelson/service-records/schemas";
 import { formatErrorChain } from "@keelson/types";
+import { describeForRecord } from "./core/config.ts";
 import { shortenImage } from "./core/health.ts";
 import { decideDuty, type ImageServer, listCopySources, listHolders, listImageServers } from "./core/placement.ts";
 import { isNeeded, listRetainedImages, type RetainedImage } from "./core/retained.ts";
@@ -29,6 +30,8 @@ const TAKEOVER_MS = 15_000;
 const GRACE_MS = 600_000;
 /** Time for which an action is reported. If it stayed, it would become an event again whenever this server regains its lease. */
 const ACTION_MS = 60_000;
+/** Time for a registry to return the configuration of an image. The client of the deploy waits for 10 seconds. */
+const CONFIG_MS = 5_000;
 const SCRUB_MS = 86_400_000;
 const [RETRY_MS_MIN, RETRY_MS_MAX] = [10_000, 3_600_000];
 /** Maximum number of downloads that run although no machine waits for them. */
@@ -99,6 +102,22 @@ export class ImageKeeper {
     const download = (name: string) => this.#startDownload(name);
     const onSent = (blob: Descriptor) => this.#queueVerification(blob);
     return serveDistribution({ store: this.#store, listReadable, download, onSent }, request, response);
+  }
+
+  /** Reads the configuration of an image from its registry. Returns undefined if that fails. */
+  async readConfig(image: string): Promise<ImageConfig | undefined> {
+    const { architectures } = this.#readCluster();
+    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(CONFIG_MS)]);
+    try {
+      const config = await readRegistryConfig({ image, architectures, signal, readAuth: () => this.#readAuth() });
+      return config && describeForRecord(config);
+    } catch (error) {
+      this.#options.logger.warn("the configuration of an image was not read", {
+        image,
+        error: formatErrorChain(error),
+      });
+      return undefined;
+    }
   }
 
   /** Starts what is due, without waiting for downloads. */
@@ -210,7 +229,7 @@ export class ImageKeeper {
   }
 
   async #download(retained: RetainedImage, signal: AbortSignal): Promise<void> {
-    const { view, registry, contents, machineId, tls, logger } = this.#options;
+    const { view, registry, machineId, tls, logger } = this.#options;
     const { id, name, image, deployedMs, savedFile } = retained;
     if (!name.includes("@")) {
       const { options } =
@@ -235,10 +254,7 @@ export class ImageKeeper {
         : listCopySources(servers, id, machineId),
       tls,
       signal,
-      async readAuth() {
-        const secret = view.get("secret", REGISTRY_AUTH);
-        return secret && (await contents.read(secret.content));
-      },
+      readAuth: () => this.#readAuth(),
       hasRoom: async (bytes) => (await this.#findShortage(HEADROOM[kind], bytes)) === undefined,
       onWarning: (text) => logger.warn(text, { image: name }),
     });
@@ -246,6 +262,12 @@ export class ImageKeeper {
     logger.info("stored an image for the cluster", { image: name });
     if (this.#coveredMs.delete(name))
       this.#noteAction("ImageCopied", `has copied ${shortenImage(name)}, because another server's copy is unavailable`);
+  }
+
+  async #readAuth(): Promise<Uint8Array | undefined> {
+    const { view, contents } = this.#options;
+    const secret = view.get("secret", REGISTRY_AUTH);
+    return secret && (await contents.read(secret.content));
   }
 
   #noteFailure(name: string, inputs: string, error: unknown): void {

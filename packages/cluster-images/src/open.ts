@@ -4,7 +4,7 @@ import { pathExists } from "@keelson/host/optional";
 import { type ClusterSources, isPushed } from "@keelson/images/cluster-sources";
 import type { Parts } from "@keelson/service-records";
 import { reconcileLoop } from "@keelson/service-records";
-import { ServiceError } from "@keelson/service-records/schemas";
+import { type ImageConfig, ServiceError } from "@keelson/service-records/schemas";
 import { formatErrorChain } from "@keelson/types";
 import type { BackedUpImages } from "@keelson/volumes";
 import { listImageServers, listPullSources } from "./core/placement.ts";
@@ -60,6 +60,11 @@ export class ClusterImages {
   async openReceiver(): Promise<ImageReceiver> {
     if (!this.#options.hasEngine) throw new ServiceError("only servers store images: connect to a server");
     return (await this.#openKeeper()).receiver;
+  }
+
+  /** Reads the configuration of an image from its registry. Returns undefined if that fails, and on a worker. */
+  async readConfig(image: string): Promise<ImageConfig | undefined> {
+    return this.#options.hasEngine ? await (await this.#openKeeper()).readConfig(image) : undefined;
   }
 
   /** Returns the part that passes a push on to another server. */

@@ -1,3 +1,4 @@
+import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import { PassThrough } from "node:stream";
 import { createZstdDecompress } from "node:zlib";
@@ -5,11 +6,14 @@ import { type BlobStore, ContentError, StoreError, Uploads } from "@keelson/imag
 import { isPushed, PUSHED_REGISTRY } from "@keelson/images/cluster-sources";
 import type { Descriptor } from "@keelson/oci";
 import { ServiceError } from "@keelson/service-records/schemas";
-import { formatErrorChain } from "@keelson/types";
+import { CoreError, formatErrorChain } from "@keelson/types";
 import type { BackedUpImages } from "@keelson/volumes";
 import type * as z from "zod";
 import type { BlobQuery, PushPlanEntity, PushPlanRequest, RestoreImageRequest } from "./entities.ts";
 import { countMissingBytes, explainShortage } from "./push-relay.ts";
+import { type PushedContents, readPush } from "./read-push.ts";
+
+type Contents = z.infer<typeof RestoreImageRequest>["contents"];
 
 interface Keeper {
   /** Returns why some more bytes of a pushed image do not fit, or undefined if they do. */
@@ -21,7 +25,7 @@ interface Keeper {
 /** Time between two searches for the remains of interrupted pushes. */
 const EXPIRY_MS = 3_600_000;
 
-/** Receives pushed images into a server's store. A project can reuse only the layers of its own images, so a digest reveals nothing of another's. */
+/** Receives pushed images into a server's store. A project can reuse only the blobs of its own images. */
 export class ImageReceiver {
   readonly #store: BlobStore;
   readonly #uploads: Uploads;
@@ -70,18 +74,31 @@ export class ImageReceiver {
     }
   }
 
+  /**
+   * Returns what the uploaded blobs of an image contain. Of the client's description, only the root's digest counts.
+   *
+   * @param architectures the CPU architectures of the cluster
+   * @throws ServiceError
+   */
+  async inspect(project: string, stated: Contents, architectures: readonly string[]): Promise<PushedContents> {
+    await this.#requireBlobs(project, stated);
+    const stored = this.#listStored(project);
+    const read = (blob: Descriptor) =>
+      readFile(stored.get(blob.digest) === blob.size ? this.#store.locate(blob) : this.#uploads.locate(project, blob));
+    try {
+      return await readPush({ ...stated, read }, architectures);
+    } catch (error) {
+      if (error instanceof ServiceError || !(error instanceof CoreError)) throw error;
+      throw new ServiceError(`the image is invalid: ${error.message}`);
+    }
+  }
+
   /** Turns uploaded blobs into an image of the store. @throws ServiceError */
-  async commit(
-    name: string,
-    image: z.infer<typeof RestoreImageRequest>["contents"],
-    deployedMs: number,
-  ): Promise<void> {
+  async commit(name: string, image: Contents, deployedMs: number): Promise<void> {
     const project = name.split("/")[1] ?? "";
     const { root, blobs, architectures } = image;
     await this.#keeper.add(name, async () => {
-      const missing = (await this.plan({ project, blobs })).findIndex((offset) => offset !== null);
-      if (missing >= 0 || !blobs.some(({ digest }) => digest === root))
-        throw new ServiceError(`the server lacks ${blobs[missing]?.digest ?? root} of the image: push it again`);
+      await this.#requireBlobs(project, image);
       for (const blob of blobs) await this.#store.linkBlob(blob, this.#uploads.locate(project, blob));
       await this.#store.addImage({ name, root, blobs, architectures, deployedMs });
     });
@@ -99,6 +116,12 @@ export class ImageReceiver {
     if (Math.abs(nowMs - this.#expiredMs) < EXPIRY_MS) return;
     this.#expiredMs = nowMs;
     await this.#uploads.expire(nowMs);
+  }
+
+  async #requireBlobs(project: string, { root, blobs }: Contents): Promise<void> {
+    const missing = (await this.plan({ project, blobs })).findIndex((offset) => offset !== null);
+    if (missing >= 0 || !blobs.some(({ digest }) => digest === root))
+      throw new ServiceError(`the server lacks ${blobs[missing]?.digest ?? root} of the image: push it again`);
   }
 
   /** Returns the sizes of the blobs of a project's images, by digest. */

@@ -7,12 +7,12 @@ import { formatBytes } from "@keelson/cli";
 import type { Build } from "@keelson/compose";
 import { createIndex, type OutgoingImage, openOutgoingImage } from "@keelson/images/internal";
 import type { ImagesEntity, PushedImageEntity, ServicesClient } from "@keelson/services/client";
-import { DEFAULT_PROJECT, namePushedImage, spellImage } from "@keelson/services/definition";
+import { DEFAULT_PROJECT, describeConfig, namePushedImage, spellImage } from "@keelson/services/definition";
 import { uploadBlobs } from "@keelson/services/push-client";
 import { CoreError } from "@keelson/types";
 import { ContainerTool } from "./container-tool.ts";
 import { DeployError } from "./host.ts";
-import { describeConfig, type ResolvedImage } from "./image-resolver.ts";
+import type { ResolvedImage } from "./image-resolver.ts";
 
 /** Time for a second server to copy an image: a minute, and more for a large one. */
 const [COPY_MS, COPY_BYTES_PER_MS, POLL_MS] = [60_000, 5_000, 200];

@@ -1,6 +1,6 @@
-import { inspectImage, type OutgoingImage, resolveDigest } from "@keelson/images/internal";
+import { inspectImage, resolveDigest } from "@keelson/images/internal";
 import type { ServiceEntity } from "@keelson/services/client";
-import { type Definition, PORTS_MAX } from "@keelson/services/definition";
+import { type Definition, describeConfig } from "@keelson/services/definition";
 import { CoreError } from "@keelson/types";
 import { memoize } from "./memoize.ts";
 
@@ -63,17 +63,6 @@ export class ImageResolver {
     const { config } = await this.#inspect(image);
     return { image, imageConfig: config && describeConfig(config) };
   }
-}
-
-/** Returns what a deploy needs from the configuration of an image. */
-export function describeConfig({ run }: OutgoingImage["config"]): NonNullable<Definition["imageConfig"]> {
-  const ports = run.exposedPorts.flatMap(({ port, protocol }) => (protocol === "tcp" ? port : [])).slice(0, PORTS_MAX);
-  return {
-    user: run.user,
-    dataDirectory: run.env.findLast((one) => one.startsWith("PGDATA="))?.slice("PGDATA=".length),
-    volumes: run.volumes.flatMap((path) => path.replace(/\/+$/, "") || []),
-    ports: ports.length === 0 ? undefined : ports,
-  };
 }
 
 const ifUnavailable =

@@ -1,7 +1,7 @@
 import type { Digest } from "@keelson/oci";
 import { formatReference, type ImageConfig, PlatformError, parseConfig } from "@keelson/oci";
 import { CLUSTER_SOURCES_FILE } from "./cluster/sources.ts";
-import type { PullSecurity } from "./registry/client.ts";
+import type { PullSecurity, RegistryClient } from "./registry/client.ts";
 import { findHome, type MachineClientOptions, openMachineClient } from "./registry/machine-client.ts";
 import { defaultPolicyPaths, PolicyFile } from "./registry/policy-file.ts";
 import { ImageNotFoundError } from "./store/errors.ts";
@@ -57,6 +57,16 @@ export async function inspectImage(
   signal?: AbortSignal,
 ): Promise<{ manifests: Digest[]; config: ImageConfig | undefined }> {
   using client = await openMachineClient({});
+  return await inspectWith(client, name, architectures, signal);
+}
+
+/** Does the work of {@link inspectImage} with a given client. */
+export async function inspectWith(
+  client: RegistryClient,
+  name: string,
+  architectures: readonly string[],
+  signal?: AbortSignal,
+): Promise<{ manifests: Digest[]; config: ImageConfig | undefined }> {
   return await client.byName(name, (reference) =>
     client.anywhere(reference, {}, async (endpoint) => {
       const manifests: Digest[] = [];

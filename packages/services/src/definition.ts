@@ -1,6 +1,6 @@
 // For programs that turn files into the definitions of services.
 
-export { namePushedImage, spellImage } from "@keelson/cluster-images/core";
+export { describeConfig, namePushedImage, spellImage } from "@keelson/cluster-images/core";
 export { PAGE_BYTES_MAX, SYNTAX } from "@keelson/proxy/core";
 export {
   ADDRESS_VARIABLE,

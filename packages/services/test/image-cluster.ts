@@ -128,6 +128,11 @@ export class ImageCluster implements AsyncDisposable {
     return listHolders(listImageServers(view), id).map(({ machineId }) => machineId);
   }
 
+  /** Lets a server read the configuration of an image from its registry. */
+  async readConfig(machineId: string, image: string) {
+    return await this.#machines.get(machineId)?.images.readConfig(image);
+  }
+
   async listBlobs(machineId: string): Promise<string[]> {
     return (await listOptional(this.#work.join(machineId, "images/blobs"))).map((name) => name.replace("-", ":"));
   }

@@ -3,10 +3,12 @@ import type { IncomingMessage } from "node:http";
 import { PassThrough, Readable } from "node:stream";
 import { ImageReceiver } from "@keelson/cluster-images";
 import { BlobStore } from "@keelson/images/cluster";
+import { createIndex, describeLayerImages } from "@keelson/images/internal";
+import { makeImage } from "@keelson/images/serve";
 import { digestOf } from "@keelson/images/testing";
 import type { Digest } from "@keelson/oci";
 import { tempDir } from "@keelson/testkit";
-import { beforeEach, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 
 const DATA = Buffer.alloc(100_000, "layer");
 const blob = { digest: digestOf(DATA) as Digest, size: DATA.length, mediaType: "application/octet-stream" };
@@ -65,4 +67,51 @@ it("accepts the same layer from several projects at once", async () => {
   for (const project of projects) await send(project, DATA);
   await Promise.all(projects.map(commit));
   expect(store.copies.size).toBe(4);
+});
+
+describe("the description of a pushed image", () => {
+  const image = makeImage({ entries: [], command: ["/app"], ports: ["8080/tcp"] });
+  const blobs = [...image.blobs].map(([digest, { length }]) => ({ digest, size: length, mediaType: "text/html" }));
+  const inspect = (stated: typeof blobs, architectures = ["amd64"], root = image.manifest) =>
+    receiver.inspect("shop", { root, blobs: stated, architectures: ["arm64"] }, architectures);
+
+  beforeEach(async () => {
+    await send("shop", DATA);
+    for (const [digest, bytes] of image.blobs)
+      await receiver.receive(
+        { project: "shop", offset: 0, digest, size: bytes.length },
+        asRequest(Readable.from([Buffer.from(bytes)])),
+      );
+  });
+
+  it("comes from its documents, whatever the client states", async () => {
+    const { contents, imageConfig } = await inspect([...blobs, blob]);
+    expect(imageConfig).toEqual({ user: "", volumes: [], ports: [8080] });
+    expect(contents.architectures).toEqual(["amd64"]);
+    expect(contents.blobs.map(({ digest }) => digest).sort()).toEqual([...image.blobs.keys()].sort());
+    expect(contents.blobs.map(({ mediaType }) => mediaType)).not.toContain("text/html");
+  });
+
+  it("is the same for blobs that the store already has", async () => {
+    const first = await inspect(blobs);
+    await receiver.commit(`fleet.internal/shop/web@${image.manifest}`, first.contents, 0);
+    expect(await inspect(blobs)).toEqual(first);
+  });
+
+  it("covers each architecture of an archive", async () => {
+    const images = describeLayerImages({ digest: blob.digest, size: blob.size, open: () => [DATA] });
+    const index = createIndex(images);
+    const parts = [...images.flatMap((one) => [...one.blobs, one.manifest]), index];
+    for (const part of parts)
+      await receiver.receive({ project: "shop", offset: 0, ...part }, asRequest(Readable.from(part.open())));
+    const { contents } = await inspect(parts, ["arm64"], index.digest);
+    expect(contents.architectures).toEqual(["amd64", "arm64"]);
+    expect(new Set(contents.blobs.map(({ digest }) => digest))).toEqual(new Set(parts.map(({ digest }) => digest)));
+  });
+
+  it("is refused if a blob is left out, if no machine can run it, or if it is no image", async () => {
+    await expect(inspect(blobs.slice(1))).rejects.toThrow("is not among its blobs");
+    await expect(inspect(blobs, ["arm64"])).rejects.toThrow("is built for amd64");
+    await expect(inspect([blob], ["amd64"], blob.digest)).rejects.toThrow("the image is invalid");
+  });
 });

@@ -60,6 +60,16 @@ it("downloads each blob once, even if two images share it and several machines p
   expect([await cluster.listBlobs("m2"), await cluster.listBlobs("m3")]).toEqual([digests, []]);
 });
 
+it("reads the configuration of an image from its registry, and nothing if the registry lacks it", async () => {
+  const changeConfig = (config: object) => ({ ...config, config: { User: "70", Volumes: { "/data/": {} } } });
+  const image = makeImage([BASE], { changeConfig });
+  registry.tags.set("db", image);
+  const name = `${registry.host}/web@${image.manifest}`;
+  expect(await cluster.readConfig("m1", name)).toEqual({ user: "70", volumes: ["/data"] });
+  registry.tags.clear();
+  expect(await cluster.readConfig("m1", name)).toBeUndefined();
+});
+
 it("replaces the copy of a lost server without the registry, and collects surplus and unused copies", async () => {
   const { name, config } = push("1");
   await deploy(name);

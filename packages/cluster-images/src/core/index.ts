@@ -1,4 +1,5 @@
 // The pure part.
+export { describeConfig } from "./config.ts";
 export { listImageConditions, listImageFacts } from "./health.ts";
 export {
   decideDuty,

@@ -1,6 +1,15 @@
-import { type Descriptor, type Digest, formatReference, PlatformError, parseReference } from "@keelson/oci";
+import {
+  type Descriptor,
+  type Digest,
+  formatReference,
+  type ImageConfig,
+  PlatformError,
+  parseReference,
+} from "@keelson/oci";
 import { forEachParallel, parseJsonObject } from "@keelson/types";
+import { inspectWith } from "../machine-images.ts";
 import { decodeAuthFile } from "../registry/auth-file.ts";
+import type { RegistryClient } from "../registry/client.ts";
 import { RegistryConfigError, RegistryError } from "../registry/errors.ts";
 import { openMachineClient } from "../registry/machine-client.ts";
 import { defaultPolicyPaths, PolicyFile } from "../registry/policy-file.ts";
@@ -24,23 +33,38 @@ const PARALLEL = 3;
 /** The sandbox of fleetd denies access to home directories, so only the system-wide settings apply. */
 const HOME = "/nonexistent";
 
-/** Copies an image from other servers, or else from its registry, with this machine's registry settings and policy. */
-export async function copyImage(store: BlobStore, request: CopyRequest): Promise<void> {
-  const name = formatReference(parseReference(request.image));
-  await requireRoom(request, 0);
-  const policy = await PolicyFile.load(defaultPolicyPaths(HOME));
-  using client = await openMachineClient({
+/** Returns a client with this machine's registry settings and the cluster's logins. */
+function openClusterClient(readAuth: CopyRequest["readAuth"]): Promise<RegistryClient> {
+  return openMachineClient({
     home: HOME,
     // Machines are waiting, and will try the registry themselves.
     retry: { retries: 2, delayMs: 200, delayMaxMs: 2_000 },
     extraCredentials: {
       async find(...wanted) {
-        const file = parseJsonObject(new TextDecoder().decode(await request.readAuth()));
+        const file = parseJsonObject(new TextDecoder().decode(await readAuth()));
         const found = await decodeAuthFile(file, "the secret registry-auth", process.env).find(...wanted);
         return found?.kind === "unusable" ? undefined : found;
       },
     },
   });
+}
+
+/** Reads the configuration of an image from its registry, for the first architecture that the image has. */
+export async function readRegistryConfig(
+  request: Pick<CopyRequest, "image" | "architectures" | "readAuth" | "signal">,
+): Promise<ImageConfig | undefined> {
+  const policy = await PolicyFile.load(defaultPolicyPaths(HOME));
+  policy?.checkImage(parseReference(request.image));
+  using client = await openClusterClient(request.readAuth);
+  return (await inspectWith(client, request.image, request.architectures, request.signal)).config;
+}
+
+/** Copies an image from other servers, or else from its registry, with this machine's registry settings and policy. */
+export async function copyImage(store: BlobStore, request: CopyRequest): Promise<void> {
+  const name = formatReference(parseReference(request.image));
+  await requireRoom(request, 0);
+  const policy = await PolicyFile.load(defaultPolicyPaths(HOME));
+  using client = await openClusterClient(request.readAuth);
   const copy = await client.byName(request.image, async (reference) => {
     if (formatReference(reference) !== name)
       throw new RegistryConfigError(`${request.image} is a short name, which must be written with its registry`);

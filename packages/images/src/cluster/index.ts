@@ -3,6 +3,6 @@
 export { ContentError } from "../registry/errors.ts";
 export { StoreError, StoreFullError } from "../store/errors.ts";
 export { BlobStore } from "./blob-store.ts";
-export { copyImage } from "./copy.ts";
+export { copyImage, readRegistryConfig } from "./copy.ts";
 export { serveDistribution } from "./distribution.ts";
 export { Uploads } from "./uploads.ts";

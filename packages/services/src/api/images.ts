@@ -88,17 +88,16 @@ export function createImageHandlers(parts: Parts, images: ClusterImages | undefi
       }
       const [key, pushedMs] = [findKey(request), clock.wallMs()];
       const image = parsing(() => namePushedImage(request.project, request.name, contents.root));
-      const { architectures, blobs } = contents;
-      if (!architectures.some((one) => listArchitectures(view).includes(one)))
-        throw new ServiceError(
-          `the image is built for ${architectures.join(", ")}, which no machine of the cluster has`,
-        );
-      await (await openReceiver()).commit(image, contents, pushedMs);
+      const receiver = await openReceiver();
+      const found = await receiver.inspect(request.project, contents, listArchitectures(view));
+      await receiver.commit(image, found.contents, pushedMs);
+      const { architectures, blobs } = found.contents;
       const sizeBytes = blobs.reduce((sum, { size }) => sum + size, 0);
       const record = {
         ...request,
         name: spellImage(request.name),
         image,
+        imageConfig: found.imageConfig,
         architectures,
         sizeBytes,
         pushedMs,
