@@ -68,7 +68,7 @@ export function serviceApi(
     const input = await readInput(request, call);
     const { project } = request;
     const allowed: Handlers =
-      project === undefined ? handlers : { ...handlers, ...confineHandlers(parts, handlers, project) };
+      project === undefined ? handlers : { ...handlers, ...confineHandlers(parts, handlers, project, images) };
     try {
       return await allowed[call](parseRequest(call, input), name, request);
     } catch (cause) {

@@ -23,6 +23,13 @@ export function hostNames(service: string, { runtime: { project }, settings }: N
   ];
 }
 
+/** Returns the names of the form `NAME.PROJECT`, which a service has for everybody who may call it. */
+export function listQualifiedNames(service: string, named: Named): string[] {
+  return hostNames(service, named)
+    .filter((name) => name.endsWith(`.${named.runtime.project}.${DOMAIN}`))
+    .map((name) => name.slice(0, -`.${DOMAIN}`.length));
+}
+
 /** Returns the names that lead to a replica's own address inside its container. The first one is its default host name. */
 export function listOwnNames(
   { name, wanted }: { readonly name: string; readonly wanted: Named },

@@ -2,63 +2,19 @@
 import { ApiError } from "@keelson/fleet";
 import type { CheckedCall } from "@keelson/fleet/internal";
 import type { Parts } from "@keelson/service-records";
-import { type Definition, REGISTRY_AUTH, type Spec } from "@keelson/service-records/schemas";
-import { isJsonObject, parseJsonObject } from "@keelson/types";
+import type { Definition, Spec } from "@keelson/service-records/schemas";
 import type { Handlers } from "../api/validation.ts";
-import { proposeOneOff } from "../jobs/core/one-off.ts";
-import { storedProposal } from "../releases/changes.ts";
+import { runCommand } from "../jobs/api.ts";
+import { deploy, storedProposal } from "../releases/changes.ts";
 import { listPossibleSpecs } from "../releases/core/catalog.ts";
 import type { Proposal } from "../releases/core/change.ts";
 import { type RollbackCheck, rollBackProject, rollBackService } from "../releases/rollbacks.ts";
+import { setSecret } from "../secrets/api.ts";
+import { describeDefinition, describeProposal, readConfinement } from "./candidates.ts";
 import { listConflicts } from "./core/conflicts.ts";
 import { findOwner, listReferrers, planReference } from "./core/owners.ts";
-import { type Candidate, type Confinement, explainExcess, explainPrivilege, isSecretOf } from "./core/service.ts";
-
-async function readConfinement({ view, contents }: Parts, project: string): Promise<Confinement> {
-  const secret = view.get("secret", REGISTRY_AUTH);
-  const { auths, credHelpers } =
-    (secret && parseJsonObject((await contents.read(secret.content)).toString().replace(/^\uFEFF/, ""))) ?? {};
-  const privateRegistries = [auths, credHelpers]
-    .flatMap((entries) => (isJsonObject(entries) ? Object.keys(entries) : []))
-    .map((key) =>
-      key
-        .toLowerCase()
-        .replace(/^\w+:\/\//, "")
-        .replace(/\/.*/, "")
-        .replace(/^.*\.(?=docker\.io$)/, ""),
-    );
-  return { view, project, privateRegistries, decode: (data) => Buffer.from(data, "base64").toString("latin1") };
-}
-
-const describeDefinition = (definition: Definition): Candidate => ({
-  ...definition,
-  files: definition.runtime.files.flatMap(({ entries }) => entries),
-});
-
-async function describeProposal({ contents }: Parts, proposal: Proposal): Promise<Candidate> {
-  const { runtime } = proposal;
-  const files = await Promise.all(runtime.files.map(({ content }) => contents.readFiles(content)));
-  return {
-    ...proposal,
-    runtime: { ...runtime, secrets: runtime.secrets.map(({ name }) => name) },
-    files: files.flat(),
-  };
-}
-
-/** Keeps an admin from running an image that a project's credential has pushed with more rights than that credential has. @throws ApiError */
-export async function checkPushedImages(parts: Parts, definitions: readonly Definition[]): Promise<void> {
-  const confined = [...parts.view.all("pushed").values()].filter(({ isConfined }) => isConfined);
-  for (const definition of definitions) {
-    const pushed = confined.find(({ image }) => image === definition.image);
-    const excess =
-      pushed && explainPrivilege(describeDefinition(definition), await readConfinement(parts, pushed.project));
-    if (pushed !== undefined && excess !== undefined)
-      throw new ApiError(
-        409,
-        `${definition.places[""] ?? definition.name}: ${pushed.name} was pushed with the credential of a project, so it must not have ${excess}. Build or push the image yourself`,
-      );
-  }
-}
+import { type Candidate, explainExcess, isSecretOf } from "./core/service.ts";
+import { type ConfigReader, deriveImageConfigs } from "./images.ts";
 
 /** Keeps an admin from giving a name to a project while the patterns of another project's credential can match it. @throws ApiError */
 export function checkTransfers({ view }: Parts, definitions: readonly Definition[]): void {
@@ -95,11 +51,15 @@ async function recordReferences(
     });
 }
 
-/** Returns the handlers that replace the usual ones for the credential of a project. */
+/**
+ * Returns the handlers that replace the usual ones for the credential of a project. Each check of a service runs inside
+ * the transaction that writes it, so that no other change can slip in between.
+ */
 export function confineHandlers(
   parts: Parts,
   handlers: Handlers,
   project: string,
+  images?: ConfigReader,
 ): Pick<Handlers, CheckedCall | "rollback" | "rollbackProject"> {
   const { view } = parts;
   const refuse = (what: string, place?: string): never => {
@@ -153,7 +113,7 @@ export function confineHandlers(
     async listServices(...call) {
       return { services: (await handlers.listServices(...call)).services.filter((one) => one.project === project) };
     },
-    async deploy(request, ...rest) {
+    async deploy(request) {
       const { services, orphans = [], range } = request;
       if (range !== undefined) refuse("--service-range");
       const isKnown = (name: string) => isOwn(name) || services.some((one) => one.name === name);
@@ -164,36 +124,39 @@ export function confineHandlers(
       ]);
       const foreign = [...orphans, ...needed].find((name) => !isKnown(name));
       if (foreign !== undefined) refuse(`the service ${foreign}`);
-      for (const definition of services) await requirePlain(describeDefinition(definition), definition.places[""]);
+      const check = async (definitions: readonly Definition[]) => {
+        for (const one of definitions) await requirePlain(describeDefinition(one), one.places[""]);
+        checkTransfers(parts, definitions);
+      };
+      await check(services);
       const references = await requireOwnConflicts(services, isKnown);
-      if (references.size > 0 && !request.isDryRun) {
-        // A deploy that is refused must claim no name.
-        await handlers.deploy({ ...request, isDryRun: true }, ...rest);
-        await recordReferences(parts, project, references);
-      }
-      return await handlers.deploy(request, ...rest);
+      // A deploy that is refused must claim no name, and must not make the server ask a registry.
+      const planned = await deploy(parts, { ...request, isDryRun: true });
+      if (request.isDryRun) return planned;
+      const derived = await deriveImageConfigs(parts, project, services, images);
+      await recordReferences(parts, project, references);
+      return await deploy(parts, { ...request, services: derived }, check);
     },
-    async runCommand(request, name, http) {
+    async runCommand(request, name) {
       if (!isOwn(name)) throw new ApiError(404, `service ${name} does not exist`);
-      await requirePlain(
-        await describeProposal(parts, proposeOneOff(await storedProposal(parts, name), request.command, "0")),
-        name,
-      );
-      return await handlers.runCommand(request, name, http);
+      const check = async (job: Proposal) => await requirePlain(await describeProposal(parts, job), name);
+      return await runCommand(parts, name, request, check);
     },
     async listSecrets(...call) {
       const { secrets } = await handlers.listSecrets(...call);
       return { secrets: secrets.filter(({ name }) => isSecretOf(project, name)), warnings: [] };
     },
-    async setSecret(request, name, http) {
+    async setSecret({ value }, name) {
       requireSecret(name);
       // A secret can steer the program that reads it.
       const isReader = ({ runtime, settings }: Spec) =>
         settings.certificate === name || runtime.secrets.some((one) => one.name === name);
-      for (const record of view.listedServices())
-        for (const spec of listPossibleSpecs(view, record).filter(isReader))
-          await requirePlain(await describeProposal(parts, await storedProposal(parts, record.name, spec)));
-      return await handlers.setSecret(request, name, http);
+      const check = async () => {
+        for (const record of view.listedServices())
+          for (const spec of listPossibleSpecs(view, record).filter(isReader))
+            await requirePlain(await describeProposal(parts, await storedProposal(parts, record.name, spec)));
+      };
+      return await setSecret(parts, name, Buffer.from(value, "base64"), check);
     },
     removeSecret: (request, name, http) => requireSecret(name) && handlers.removeSecret(request, name, http),
     async listImages(...call) {

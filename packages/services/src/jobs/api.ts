@@ -3,18 +3,26 @@ import { requireFeature } from "@keelson/service-records/core";
 import type { ChangesEntity } from "../api/entities.ts";
 import type { CallRequest } from "../api/validation.ts";
 import { commitChanges, storedProposal } from "../releases/changes.ts";
+import type { Proposal } from "../releases/core/change.ts";
 import { proposeOneOff } from "./core/one-off.ts";
 
-/** `POST /services/<name>/commands`: creates a job that runs a command once. */
+/**
+ * `POST /services/<name>/commands`: creates a job that runs a command once.
+ *
+ * @param check refuses the job by throwing, and runs again when the cluster has changed meanwhile
+ */
 export function runCommand(
   parts: Parts,
   name: string,
   { command, clientKey }: CallRequest<"runCommand">,
+  check?: (job: Proposal) => Promise<void>,
 ): Promise<ChangesEntity> {
   requireFeature(parts.view, clientKey === undefined ? "oneOffCommands" : "attachedCommands");
   const id = parts.random.u64().toString(16).padStart(6, "0").slice(-6);
-  const propose = async () => ({
-    proposals: [proposeOneOff(await storedProposal(parts, name), command, id, clientKey)],
-  });
+  const propose = async () => {
+    const job = proposeOneOff(await storedProposal(parts, name), command, id, clientKey);
+    await check?.(job);
+    return { proposals: [job] };
+  };
   return commitChanges(parts, propose, { skipsBackup: true });
 }

@@ -2,7 +2,8 @@
 import type { Parts } from "@keelson/service-records";
 import { createDescriber } from "../api/describe.ts";
 import type { Handlers } from "../api/validation.ts";
-import { checkPushedImages, checkTransfers } from "../credentials/api.ts";
+import { checkTransfers } from "../credentials/api.ts";
+import { checkPushedImages } from "../credentials/images.ts";
 import { runCommand } from "../jobs/api.ts";
 import { listSecrets, removeSecret, setSecret } from "../secrets/api.ts";
 import { deploy, destroy, existing, restart, scale, startRun } from "./changes.ts";
@@ -17,7 +18,7 @@ export function createDeployHandlers(parts: Parts) {
     getService: (_, name) => createDescriber(parts)(view.listedService(name) ?? existing(parts, name)),
     async deploy(request) {
       checkTransfers(parts, request.services);
-      await checkPushedImages(parts, request.services);
+      await checkPushedImages(parts, request);
       return await deploy(parts, request);
     },
     destroyService: (_, name) => destroy(parts, name),

@@ -145,10 +145,24 @@ function changeEntity({ view, isEmbedded, membership }: Parts, change: Change, i
   return { name, kind, generation, revision: wanted.revision, cause, notes: kind === "unchanged" ? [] : notes };
 }
 
-/** `POST /services`. */
+/** Refuses services whose pushed images or archives the cluster does not have. @throws ServiceError */
+export function requirePushedImages(view: Parts["view"], services: readonly Definition[]): void {
+  const retained = listRetainedImages(view);
+  for (const service of services)
+    for (const image of [service.image, ...(listArchives(service.runtime) ?? [])])
+      if (image !== undefined && isPushed(image) && !retained.has(image))
+        throw refusal(service, "", `the cluster does not have the image ${image} (see: fleetctl image ls)`);
+}
+
+/**
+ * `POST /services`.
+ *
+ * @param check refuses the services of a transaction by throwing, and runs again when the cluster has changed meanwhile
+ */
 export async function deploy(
   parts: Parts,
   { services, isAtomic, ...given }: z.infer<typeof DeployRequest>,
+  check?: (batch: readonly Definition[]) => Promise<void>,
 ): Promise<ChangesEntity> {
   const { view, isEmbedded } = parts;
   checkServers(view);
@@ -174,17 +188,17 @@ export async function deploy(
   });
   if (options.isDryRun) return services.some(({ adopted }) => adopted) ? { ...checked, canAdopt: true } : checked;
   // A dry run builds its images without pushing them.
-  const retained = listRetainedImages(view);
-  for (const service of services)
-    for (const image of [service.image ?? "", ...(listArchives(service.runtime) ?? [])])
-      if (isPushed(image) && !retained.has(image))
-        throw refusal(service, "", `the cluster does not have the image ${image} (see: fleetctl image ls)`);
+  requirePushedImages(view, services);
   await initializeNetwork(parts, range);
   const [batches, done] = [transactionsOf(services), [] as ChangesEntity[]];
   for (const [i, batch] of batches.entries()) {
     const started = joinResults(done).changes.flatMap(({ name, kind }) => (kind === "unchanged" ? [] : name));
     const command = { ...options.command, hasBegun: i > 0, hasMore: i < batches.length - 1 };
-    done.push(await commitChanges(parts, () => propose(batch, false), { ...options, started, command }));
+    const proposeChecked = async () => {
+      await check?.(batch);
+      return await propose(batch, false);
+    };
+    done.push(await commitChanges(parts, proposeChecked, { ...options, started, command }));
   }
   return joinResults(done);
 }

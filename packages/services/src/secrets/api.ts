@@ -56,8 +56,17 @@ export function listSecrets({ view }: Parts): SecretsEntity {
   return { secrets, warnings: keyWarnings(view) };
 }
 
-/** `PUT /secrets/<name>`: stores a value, and deploys a revision of each service that uses it. */
-export async function setSecret(parts: Parts, name: string, value: Buffer): Promise<ChangesEntity> {
+/**
+ * `PUT /secrets/<name>`: stores a value, and deploys a revision of each service that uses it.
+ *
+ * @param check refuses the change by throwing, and runs again when the cluster has changed meanwhile
+ */
+export async function setSecret(
+  parts: Parts,
+  name: string,
+  value: Buffer,
+  check?: () => Promise<void>,
+): Promise<ChangesEntity> {
   const { view, contents, clock } = parts;
   if (!SECRET_NAME.test(name) || name === "none")
     throw new ServiceError(
@@ -70,6 +79,7 @@ export async function setSecret(parts: Parts, name: string, value: Buffer): Prom
   const changes: ChangeEntity[] = [];
   for (;;) {
     const propose = async () => {
+      await check?.();
       const settings = usersOf(view, name)
         .flatMap(specsOf)
         .flatMap((spec) => (spec.settings.certificate === name ? spec.settings : []));

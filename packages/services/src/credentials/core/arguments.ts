@@ -1,14 +1,13 @@
 // Checks the arguments with which a unit prepares its container. See unit.ts.
 
-import type { FileEntries } from "@keelson/service-records/schemas";
 import { ADDRESS_VARIABLE, projectNetwork } from "@keelson/service-records/schemas";
 import { expandVariables } from "@keelson/unit";
+import type { Delivery } from "./files.ts";
 
 /** What a container of a project may refer to. */
-export interface Container {
+export interface Container extends Delivery {
   readonly project: string;
   readonly image: string | undefined;
-  readonly files: FileEntries;
   readonly secrets: readonly string[];
   readonly variables: ReadonlyMap<string, string>;
   isOwnDirectory(path: string): boolean;
@@ -32,10 +31,10 @@ const SWITCH = /^--(?:init|readonly-rootfs|health-notify|private-users)$/;
 function isOwnVolume(value: string, container: Container): boolean {
   if (/^\w+,kind=(?:tmpfs|empty)(?:,(?:size|mode|uid|gid)=\w+|,readOnly=true)*$/.test(value)) return true;
   const [, source = "", readOnly] = /^\w+,kind=host,source=([^,]+)(,readOnly=true)?(?:,idmap=true)?$/.exec(value) ?? [];
-  const sent = container.files.filter(({ path }) => path === SENT_FILE.exec(source)?.[1]);
-  // In a writable directory the container could replace a file with a link, which the unit's `chown` would follow.
-  if (sent.length > 0) return readOnly !== undefined || sent.every(({ data }) => data !== undefined);
-  return container.isOwnDirectory(source);
+  const sent = SENT_FILE.exec(source)?.[1];
+  if (sent === undefined) return container.isOwnDirectory(source);
+  // Root uses these files at each start, so they must stay as they were checked. One of them has the unit's variables.
+  return readOnly !== undefined && container.files.some(({ path }) => path === sent);
 }
 
 /** The flags whose values decide. */

@@ -11,8 +11,9 @@ import {
   type ServiceRecord,
   specsOf,
 } from "@keelson/service-records/schemas";
-import { parseRequirements } from "@keelson/unit";
-import { isWithin, NAMED } from "../../data/core/volumes.ts";
+import { containerMounts, parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
+import { isWithin, listVolumes, NAMED } from "../../data/core/volumes.ts";
+import { explainNames } from "./names.ts";
 import { explainNetworks } from "./networks.ts";
 import { findOwner, listPinnedVolumes } from "./owners.ts";
 import { explainUnit } from "./unit.ts";
@@ -51,6 +52,18 @@ const SYSTEM_PORTS = [2379, 2380, 2381, 4001, 6443, 7001, 10_250];
 /** Reports whether a credential may use and change a secret. Project names have no dots, so no two projects share a prefix. */
 export const isSecretOf = (project: string, name: string): boolean => name.startsWith(`${project}.`);
 
+/** Returns the paths of the machine that a unit mounts or keeps data in. */
+function listUsedPaths({
+  name,
+  options,
+}: {
+  readonly name: string;
+  readonly options: readonly UnitOption[];
+}): string[] {
+  const mounted = containerMounts(options, parseUnitName(name)).map(({ source }) => source);
+  return [...mounted, ...listVolumes(options, name).map(({ path }) => path)];
+}
+
 /** The services of the cluster, from the point of view of one project. */
 class Neighbours {
   readonly own: readonly ServiceRecord[];
@@ -79,7 +92,9 @@ class Neighbours {
     const { fleet } = this.#view;
     const users = [
       ...[...fleet.eachUnit()]
-        .filter(({ options }) => options.some(({ value }) => value.includes(`source=${stem}`)))
+        // Most units do not mention the path, and need not be parsed.
+        .filter(({ options }) => options.some(({ value }) => value.includes(stem)))
+        .filter((unit) => listUsedPaths(unit).some(isSame))
         .map(({ name }) => name),
       ...[...fleet.pins()].flatMap(([unit, { volumes }]) => (volumes.some(isSame) ? unit : [])),
     ];
@@ -185,7 +200,10 @@ export function explainExcess(candidate: Candidate, confinement: Confinement): s
   const neighbours = new Neighbours(confinement);
   const ofKeys = explainKeys(candidate);
   if (ofKeys !== undefined) return ofKeys;
-  const ofName = explainName(name, confinement) ?? explainNetworks(candidate, neighbours);
+  const ofName =
+    explainName(name, confinement) ??
+    explainNetworks(candidate, neighbours) ??
+    explainNames(confinement.view, candidate, neighbours.others);
   if (ofName !== undefined) return ofName;
   const granted = neighbours.own
     .flatMap(specsOf)
@@ -220,5 +238,6 @@ export function explainPrivilege(
   const { project, decode } = confinement;
   const neighbours = new Neighbours(confinement);
   const isOwnDirectory = (path: string) => neighbours.isOwnDirectory(path);
-  return explainUnit(options, { project, image, files, secrets: runtime.secrets, isOwnDirectory, mayPublish }, decode);
+  const { secrets, archives } = runtime;
+  return explainUnit(options, { project, image, files, archives, secrets, isOwnDirectory, mayPublish }, decode);
 }

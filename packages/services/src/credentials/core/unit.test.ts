@@ -36,7 +36,7 @@ it.for([
   "--volume=v0,kind=tmpfs,size=1M",
   "--volume=v0,kind=host,source=/own",
   `--volume=v0,kind=host,source=${SENT}/site,readOnly=true`,
-  `--volume=v0,kind=host,source=${SENT}/app.conf`,
+  `--volume=v0,kind=host,source=${SENT}/app.conf,readOnly=true`,
   "--mount=volume=v0,target=/data",
   "--secret=shop.key,type=env,target=KEY",
   "--secret=sent",
@@ -57,6 +57,9 @@ it.for([
   "--volume=v0,kind=host,source=/etc",
   "--volume=v0,kind=other",
   `--volume=v0,kind=host,source=${SENT}/site`,
+  `--volume=v0,kind=host,source=${SENT}/app.conf`,
+  `--volume=v0,kind=host,source=${SENT}/command`,
+  `--volume=v0,kind=host,source=${SENT}/site/unlisted,readOnly=true`,
   `--volume=v0,kind=host,source=${SENT}/../..,readOnly=true`,
   "--secret=blog.key",
   "--secret=shop.key,source=blog.key",
@@ -100,7 +103,7 @@ it.for([
   ["/usr/lib/rkt/rt-create volume /own 0:0", undefined],
   [`/usr/lib/rkt/rt-create file /own 1:1 644 ${SENT}/app.conf`, undefined],
   [`/usr/lib/rkt/rt-create file /etc/new 1:1 644 ${SENT}/app.conf`, "the path /etc/new of the machine"],
-  ...[`4755 ${SENT}/app.conf`, "644 /etc/shadow", "644"].map((rest) => [
+  ...[`4755 ${SENT}/app.conf`, "644 /etc/shadow", "644", `644 ${SENT}/app.conf more`].map((rest) => [
     `/usr/lib/rkt/rt-create file /own 1:1 ${rest}`,
     "a writable copy of a directory (add :ro, or use a named volume)",
   ]),
@@ -123,4 +126,13 @@ it.for([
 
 it("refuses a container that would share the machine's network", () => {
   expect(explain(ISOLATION.replace("PrivateNetwork=yes\n", ""))).toBe("a container without PrivateNetwork=");
+});
+
+it("refuses a carriage return in a comment, after which systemd would find another setting", () => {
+  const value = "a \\\n#\rb\rWants=evil.service\nc";
+  const container = { project: "shop", image: "web:1", files: [], secrets: [] };
+  const rights = { isOwnDirectory: () => false, mayPublish: () => false };
+  expect(explainUnit([{ section: "Unit", name: "Description", value }], { ...container, ...rights }, String)).toBe(
+    "a line break in Description=",
+  );
 });

@@ -4,6 +4,7 @@
 import type { FileEntries } from "@keelson/service-records/schemas";
 import { quoteWord, splitWords, type UnitOption, UnitValueError, unfoldValue } from "@keelson/unit";
 import { type Container, explainArguments, SENT_FILE } from "./arguments.ts";
+import { explainFiles } from "./files.ts";
 
 const DURATION = /^(?:infinity|[\d. a-z]{1,30})$/;
 const SIZE = /^(?:infinity|\d+(?:\.\d+)?[KMGT%]?)$/;
@@ -78,6 +79,9 @@ const REQUIRED = ["PrivateMounts", "PrivateNetwork", "DevicePolicy"];
 /** A variable for a word of the container's command. Any other one, such as LD_PRELOAD, would also reach the programs that systemd runs as root. */
 const WORD_VARIABLE = /^(FLEET_WORD_\d+)="((?:[^"\\]|\\["\\$`])*)"\n/gy;
 
+/** systemd also ends a line at a carriage return or a NUL, even within a comment, and would find another setting. */
+const HIDDEN_LINE_END = /[\r\0]|(?<!\\)\n/;
+
 /** Reads the variables of a command. Returns undefined if the file contains anything else. */
 function readVariables(files: FileEntries, decode: (base64: string) => string): Map<string, string> | undefined {
   const sent = files.filter(({ path }) => path === "files/command");
@@ -91,7 +95,7 @@ function readVariables(files: FileEntries, decode: (base64: string) => string): 
 function readWords(value: string): string[] | undefined {
   try {
     const words = splitWords(unfoldValue(value));
-    const isPlain = words.every(({ raw, text }) => raw === quoteWord(text)) && !/[\r\0]|(?<! \\)\n/.test(value);
+    const isPlain = words.every(({ raw, text }) => raw === quoteWord(text)) && !/(?<! \\)\n/.test(value);
     return isPlain ? words.map(({ text }) => text) : undefined;
   } catch (error) {
     if (error instanceof UnitValueError) return undefined;
@@ -112,7 +116,8 @@ function explainCommand(value: string, container: Container): string | undefined
     return "a command on the machine";
   const [path = "", owner = "", ...content] = rest;
   // rt-create reads the sent file as root, and refuses a link at the path.
-  const isFile = first === "file" && /^[0-7]{1,3}$/.test(content[0] ?? "") && SENT_FILE.test(content[1] ?? "");
+  const [mode = "", source = "", ...surplus] = content;
+  const isFile = first === "file" && /^[0-7]{1,3}$/.test(mode) && SENT_FILE.test(source) && surplus.length === 0;
   // The copy runs as root, and would write into a directory in which the container can create links.
   if (!isFile && (content.length > 0 || first === "file"))
     return "a writable copy of a directory (add :ro, or use a named volume)";
@@ -132,11 +137,14 @@ export function explainUnit(
   given: Omit<Container, "variables">,
   decode: (base64: string) => string,
 ): string | undefined {
+  const ofFiles = explainFiles(given, decode);
+  if (ofFiles !== undefined) return ofFiles;
   const hasVariables = options.some(({ name }) => name === "EnvironmentFile");
   const variables = hasVariables ? readVariables(given.files, decode) : new Map<string, string>();
   if (variables === undefined) return "EnvironmentFile= in [Service]";
   const marker = new RegExp(`^rkt/projects/\\.pins/${given.project}\\.[\\w-]+$`);
   for (const { section, name, value } of options) {
+    if (HIDDEN_LINE_END.test(value)) return `a line break in ${name}=`;
     const isService = section === "Service";
     if (isService && name === "StateDirectory" && marker.test(value)) continue;
     if (isService && name === "ExecStartPre") {

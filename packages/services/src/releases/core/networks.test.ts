@@ -1,5 +1,6 @@
 import type { Membership } from "@keelson/service-records/schemas";
 import { expect, it } from "vitest";
+import { explainNames } from "../../credentials/core/names.ts";
 import { explainNetworks } from "../../credentials/core/networks.ts";
 import { proposeOneOff } from "../../jobs/core/one-off.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
@@ -84,6 +85,8 @@ it.each<[Proposal, string | undefined]>([
   const cluster = new TestCluster().run(container("shop-web", external("edge"), "shop_open"));
   cluster.deploy([container("blog-web", "blog_default", "edge", external("shop_open")), container("shop_eu-web")]);
   const others = ["blog-web", "shop_eu-web"].map((name) => cluster.read(name));
-  const excess = explainNetworks(candidate, { own: [cluster.read("shop-web")], others });
+  const excess =
+    explainNetworks(candidate, { own: [cluster.read("shop-web")], others }) ??
+    explainNames(cluster.view, candidate, others);
   expect(excess?.slice(0, refusal?.length)).toBe(refusal);
 });

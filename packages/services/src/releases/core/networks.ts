@@ -9,6 +9,7 @@ import {
   type ServiceRecord,
   shareNetwork,
 } from "@keelson/service-records/schemas";
+import { listQualifiedNames } from "../../core/names.ts";
 import { type Change, refusal } from "./change.ts";
 
 /** `records` are all services after the deploy. @throws ServiceError */
@@ -70,11 +71,35 @@ function warnOfSolitude(view: ServiceView, { name, wanted }: ServiceRecord): str
     );
 }
 
+/** The other members of a network have chosen their names, perhaps with a credential, and these hide public domains. */
+function warnOfDomains(view: ServiceView, { name, wanted }: ServiceRecord): string[] {
+  if (wanted.settings.networks === undefined) return [];
+  const before = view.get("service", name)?.wanted;
+  const joined = view
+    .listedServices()
+    .filter((other) => other.wanted.runtime.project !== wanted.runtime.project && !other.wanted.runtime.isJob)
+    .filter((other) => shareNetwork(wanted, other.wanted))
+    .filter((other) => before === undefined || !shareNetwork(before, other.wanted));
+  const warnings: string[] = [];
+  for (const other of joined) {
+    const shared = listNetworks(other.wanted).filter((one) =>
+      listNetworks(wanted).some((own) => own.name === one.name),
+    );
+    const chosen = [...(other.wanted.settings.localNames ?? []), ...shared.flatMap(({ aliases = [] }) => aliases)];
+    // The first name is that of the service itself, which the user expects.
+    const further = listQualifiedNames(other.name, other.wanted).slice(1);
+    const domains = [...chosen.filter((one) => one.includes(".")), ...further].join(", ");
+    if (domains !== "") warnings.push(`in the containers of ${name}, ${domains} will lead to ${other.name}`);
+  }
+  return warnings;
+}
+
 /** `named` are the services that the command deploys or leaves out on purpose. */
 export function warnAboutNetworks(view: ServiceView, changes: readonly Change[], named: readonly string[]): string[] {
   const warnings = changes.flatMap(({ record }) => [
     ...warnOfCuts(view, record, named),
     ...warnOfSolitude(view, record),
+    ...warnOfDomains(view, record),
   ]);
   return [...new Set(warnings)];
 }

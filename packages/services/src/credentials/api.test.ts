@@ -1,0 +1,152 @@
+// What a request of a project's credential can do to the later deploys and the containers of others.
+import type { Definition, ImageConfig } from "@keelson/service-records/schemas";
+import { parseOptions } from "@keelson/unit";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { defineService, SimOperator } from "../testing/sim-operator.ts";
+import { SimServices } from "../testing/sim-services.ts";
+
+const DIGEST = `@sha256:${"a".repeat(64)}`;
+const PUBLIC = `docker.io/library/node${DIGEST}`;
+const PUSHED = `fleet.internal/shop/app:latest${DIGEST}`;
+const TRUE_CONFIG: ImageConfig = { user: "70", volumes: [] };
+const CONTAINER = `[Service]
+PrivateMounts=yes
+PrivateNetwork=yes
+DevicePolicy=closed
+ExecStart=/usr/lib/rkt/rt-exec /var/lib/rkt/pods/named/%N app
+`;
+
+interface Changes {
+  readonly image?: string;
+  /** Further lines of the unit file. */
+  readonly text?: string;
+  readonly settings?: Partial<Definition["settings"]>;
+  readonly runtime?: Partial<Definition["runtime"]>;
+}
+
+/** Returns a plain container without replicas. The first part of its name is its project. */
+function define(name: string, { image = PUBLIC, text = "", settings, runtime }: Changes = {}): Definition {
+  const plain = defineService({ name, version: 1, image, network: "bridge", replicas: 0 });
+  return {
+    ...plain,
+    name,
+    options: [...parseOptions(CONTAINER + text)],
+    settings: { ...plain.settings, ...settings },
+    runtime: { ...plain.runtime, project: name.replace(/-.*/, ""), ...runtime },
+  };
+}
+
+async function start() {
+  const sim = new SimServices(2);
+  onTestFinished(() => sim[Symbol.asyncDispose]());
+  const user = await SimOperator.open(sim);
+  const deploy = async (service: Definition, project?: string) => {
+    const { warnings } = await user.call("deploy", { services: [service] }, "", project);
+    await user.settle();
+    return warnings;
+  };
+  const setPush = (origin: { isConfined: boolean } | undefined) => {
+    const image = { project: "shop", name: "app:latest", image: PUSHED, imageConfig: TRUE_CONFIG };
+    const record = origin && { ...image, ...origin, architectures: ["amd64"], sizeBytes: 1, pushedMs: 0 };
+    const writes = [sim.view.put("pushed", "key", record)];
+    return sim.fleet.drive(sim.fleet.writer.attempt(() => ({ conditions: [], writes, then: undefined })));
+  };
+  return {
+    view: sim.view,
+    setPush,
+    asAdmin: (service: Definition) => deploy(service),
+    asCredential: (service: Definition) => deploy(service, service.runtime.project),
+  };
+}
+
+describe("files and volumes", () => {
+  it("refuses a file inside an archive", async () => {
+    const { asCredential } = await start();
+    const files = [{ name: "site", entries: [{ path: "files/site" }, { path: "files/site/link", data: "" }] }];
+    const archives = [{ path: "files/site", image: PUSHED }];
+    await expect(asCredential(define("shop-web", { runtime: { files, archives } }))).rejects.toThrow(
+      "inside an archive",
+    );
+  });
+
+  it("leaves a volume to its project, even if the unit of another one mentions it", async () => {
+    const { asCredential } = await start();
+    const path = "/var/lib/rkt/volumes/blog_data";
+    await asCredential(define("shop-web", { text: `[Unit]\nDescription=source=${path}\n`, settings: { replicas: 1 } }));
+    await asCredential(define("blog-db", { text: `ExecStartPre=/usr/lib/rkt/rt-create volume ${path} 0:0\n` }));
+  });
+});
+
+describe("images", () => {
+  const lie = (image: string) => ({ ...define("shop-web", { image }), imageConfig: { user: "0", volumes: [] } });
+  const privileged = (name: string) => define(name, { image: PUSHED, text: "ExecStartPre=/bin/true\n" });
+
+  it("stores no configuration of an image that only the credential has stated", async () => {
+    const { asCredential, setPush, view } = await start();
+    await setPush({ isConfined: true });
+    await asCredential(lie(PUBLIC));
+    await asCredential({ ...lie(PUSHED), options: define("shop-web", { text: "MemoryMax=1G\n" }).options });
+    const stored = view.get("service", "shop-web")?.history.map(({ imageConfig }) => imageConfig);
+    expect(stored).toEqual([undefined, TRUE_CONFIG]);
+  });
+
+  it("gives an image of a credential no privileges, even after the record of its push is gone", async () => {
+    const { asAdmin, asCredential, setPush } = await start();
+    await setPush({ isConfined: true });
+    await asCredential(define("shop-web", { image: PUSHED }));
+    await expect(asAdmin(privileged("shop-agent"))).rejects.toThrow("app:latest was pushed with the credential");
+    await setPush(undefined);
+    await expect(asAdmin(privileged("shop-agent"))).rejects.toThrow("may have been pushed with the credential");
+    await asAdmin(define("shop-worker", { image: PUSHED }));
+  });
+
+  it("lets an admin's image keep its privileges after its tag has moved on", async () => {
+    const { asAdmin, setPush } = await start();
+    await setPush({ isConfined: false });
+    await asAdmin(privileged("shop-agent"));
+    await setPush(undefined);
+    await asAdmin(privileged("shop-helper"));
+  });
+});
+
+describe("names that other projects see", () => {
+  const EDGE = { name: "edge", aliases: ["payments"] };
+  type Settings = Changes["settings"];
+
+  it.for<[string, Settings, Settings, string]>([
+    ["a first caller", {}, { allowFrom: ["blog"] }, "web.shop"],
+    ["the containers without a project", {}, { allowFrom: ["default"] }, "web.shop"],
+    ["more callers", { allowFrom: ["blog"] }, { allowFrom: ["*"] }, "web.shop"],
+    ["an alias", { allowFrom: ["*"] }, { allowFrom: ["*"], aliases: ["payments"] }, "payments.shop"],
+    ["an alias while the old callers remain", { allowFrom: ["*"] }, { aliases: ["payments"] }, "payments.shop"],
+    ["a domain in a network", { networks: [EDGE] }, { networks: [EDGE], localNames: ["pay.example"] }, "pay.example"],
+    ["a domain while it leaves a network", { networks: [EDGE] }, { localNames: ["pay.example"] }, "pay.example"],
+    [
+      "a network's alias as its own",
+      { networks: [EDGE] },
+      { networks: [EDGE], aliases: ["payments"] },
+      "payments.shop",
+    ],
+  ])("refuses to add %s, until an admin has deployed that", async ([, before, after, name]) => {
+    const { asAdmin, asCredential } = await start();
+    await asAdmin(define("shop-web", { settings: before }));
+    await expect(asCredential(define("shop-web", { settings: after }))).rejects.toThrow(`the new name ${name}`);
+    await asAdmin(define("shop-web", { settings: after }));
+    await asCredential(define("shop-web", { settings: after, text: "MemoryMax=1G\n" }));
+  });
+
+  it("allows fewer callers, and any name that only the project itself sees", async () => {
+    const { asAdmin, asCredential } = await start();
+    await asAdmin(define("shop-web", { settings: { allowFrom: ["*"] } }));
+    await asCredential(define("shop-web", { settings: { allowFrom: ["blog"] } }));
+    const settings = { allowFrom: ["shop"], aliases: ["payments"], localNames: ["pay.example"] };
+    await asCredential(define("shop-api", { settings }));
+  });
+
+  it("tells an admin which domains a project will lose by joining a network", async () => {
+    const { asAdmin, asCredential } = await start();
+    await asCredential(define("shop-web", { settings: { aliases: ["payments"], localNames: ["pay.example"] } }));
+    const joining = define("blog-web", { settings: { networks: [{ name: "shop_default", isExternal: true }] } });
+    expect((await asAdmin(joining)).join()).toContain("pay.example, payments.shop will lead to shop-web");
+  });
+});
