@@ -4,17 +4,16 @@ import { formatErrorChain } from "../packages/types/src/index.ts";
 import { isDryRun, run } from "./lib.ts";
 import { UsageError } from "./test-suites.ts";
 import { type Attempt, describeVerification, latest } from "./verify/attempts.ts";
-import { type Candidate, fitting, rankParts } from "./verify/choice.ts";
 import { runInPairs } from "./verify/pairs.ts";
-import { isTier, OUTSIDE, PARTS, type Part } from "./verify/parts.ts";
-import { changedSince, HOST, RECORD, readAttempts, readTree, readVerification } from "./verify/record.ts";
+import { OUTSIDE, PARTS, type Part, TIERS } from "./verify/parts.ts";
+import { RECORD, readAttempts, readTree, readVerification } from "./verify/record.ts";
 import { runPart } from "./verify/run-part.ts";
 
 const USAGE = `Usage: npm run verify [-- [OPTION...] [PART...]]
 
 Runs the named parts, or else all parts that this commit has not passed yet. "tiers" names all parts but the long ones.
 
-  --minutes N  end within N minutes; without names, choose the long parts that fit
+  --minutes N  stop after N minutes
   --dry-run    print what would run
   --list       print the parts with their last results
   --json       print the names of the parts, and of the groups that are left out
@@ -45,7 +44,8 @@ function parse(args: string[]) {
 }
 
 function partsNamed(name: string): Part[] {
-  const parts = PARTS.filter((part) => (name === "tiers" ? isTier(part) : part.name === name));
+  if (name === "tiers") return [...TIERS];
+  const parts = PARTS.filter((part) => part.name === name);
   if (parts.length > 0) return parts;
   throw new Error(`there is no part ${name}. The parts are ${PARTS.map((part) => part.name).join(", ")}`);
 }
@@ -77,32 +77,15 @@ async function printVerification(): Promise<boolean> {
   return verification.isComplete;
 }
 
-/** Returns the long parts that this commit has not passed, the most urgent first. */
-async function findCandidates(): Promise<Candidate[]> {
-  const { passed } = await readVerification();
-  const ranked = rankParts({ parts: PARTS, attempts: await readAttempts(), host: HOST, changedSince });
-  return ranked.filter(({ part }) => !passed.includes(part.name));
-}
-
-const formatCandidate = ({ part, reason, neededMinutes }: Candidate, isChosen: boolean): string =>
-  `${isChosen ? "chosen " : "no time"} ${part.name}: ${reason}, and it may need ${formatMinutes(neededMinutes)}`;
-
-/**
- * Runs parts until a signal or the deadline stops them, and prints their results. Returns whether all have passed.
- * @param fits reports whether there is still time for a part. One that is left out for this reason is no failure.
- */
-async function runParts(
-  parts: readonly Part[],
-  minutes: number | undefined,
-  fits = (_part: Part) => true,
-): Promise<boolean> {
+/** Runs parts until a signal or the deadline stops them, and prints their results. Returns whether all have passed. */
+async function runParts(parts: readonly Part[], minutes: number | undefined): Promise<boolean> {
   const stop = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => stop.abort(signal));
   if (minutes !== undefined) setTimeout(() => stop.abort("the deadline"), minutes * 60_000).unref();
   const attempts: Attempt[] = [];
   let setup: Promise<unknown> | undefined;
   const skipped = await runInPairs(parts, {
-    mayStart: (part) => !stop.signal.aborted && fits(part),
+    mayStart: () => !stop.signal.aborted,
     async run(part) {
       // Without its programs a part skips tests, and so it fails even if a failure of the setup is ignored here.
       if (part.needsNoSetup !== true) await (setup ??= run([process.execPath, "scripts/bootstrap.mjs", "setup"]));
@@ -116,30 +99,19 @@ async function runParts(
     print(`${attempt.part}: ${formatAttempt(attempt)}`);
     for (const failure of attempt.failures) print(`FAIL ${failure}`);
   }
-  const cause = stop.signal.aborted ? stop.signal.reason : "a lack of time";
-  if (skipped.length > 0) print(`Not started, because of ${cause}: ${skipped.map(({ name }) => name).join(", ")}.`);
+  if (skipped.length > 0)
+    print(`Not started, because of ${stop.signal.reason}: ${skipped.map(({ name }) => name).join(", ")}.`);
   return !stop.signal.aborted && attempts.every(({ result }) => result === "passed");
 }
 
 async function main({ named, ...options }: ReturnType<typeof parse>): Promise<boolean> {
   if (options.check) return await printVerification();
   const minutes = options.minutes === undefined ? undefined : Number(options.minutes);
-  const endMs = performance.now() + (minutes ?? 0) * 60_000;
   if (options.help) print(USAGE);
   else if (options.json) print(JSON.stringify({ parts: PARTS.map(({ name }) => name), outside: Object.keys(OUTSIDE) }));
   else if (options.list) {
     printParts(await readAttempts());
     await printVerification();
-  } else if (named.length === 0 && minutes !== undefined) {
-    const candidates = await findCandidates();
-    const chosen = fitting(candidates, minutes);
-    for (const candidate of candidates) print(formatCandidate(candidate, chosen.includes(candidate)));
-    if (!options["dry-run"]) {
-      // A part that was not chosen can still run, if the earlier ones end sooner than expected.
-      const needed = new Map(candidates.map(({ part, neededMinutes }) => [part, neededMinutes]));
-      const fits = (part: Part) => performance.now() + (needed.get(part) ?? 0) * 60_000 <= endMs;
-      return await runParts([...needed.keys()], minutes, fits);
-    }
   } else {
     const { passed } = await readVerification();
     const parts = named.length > 0 ? named : PARTS.filter(({ name }) => !passed.includes(name));

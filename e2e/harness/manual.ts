@@ -1,4 +1,5 @@
-import { readFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
+import { posix } from "node:path";
 import { ROOT } from "./tools.ts";
 
 /** The pages about a cluster with mTLS, from its start on Keelson OS. */
@@ -13,7 +14,11 @@ const MTLS_PAGES = [
 
 /** Returns a page of the manual, such as `start/os`. */
 export function readPage(page: string): string {
-  return readFileSync(`${ROOT}docs/${page}.md`, "utf8");
+  const file = posix.join("docs", `${page}.md`);
+  // `npm run verify` repeats a part when a page changes that the part has read.
+  const pagesRead = process.env["KEELSON_PAGES_READ"];
+  if (pagesRead !== undefined) appendFileSync(pagesRead, `${file}\n`);
+  return readFileSync(`${ROOT}${file}`, "utf8");
 }
 
 /** Returns the blocks of code on a page, without transcripts and diagrams. */

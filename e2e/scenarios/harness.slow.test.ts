@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { cp, mkdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
@@ -124,6 +125,8 @@ it("the slow tier repeats a failed file unless it tests durability, and in CI re
   expect([code, stdout.trimEnd().split("\n").at(-1)]).toEqual([1, "1 passed, 2 failed, 1 skipped"]);
 });
 
+const COMMIT = "git -c user.name=test -c user.email=test@example.com commit -qm change --allow-empty";
+
 it("npm run verify records each part, counts a killed or skipping one as failed, and continues there", async () => {
   await using dir = await tempDir("verify");
   await using record = await tempDir("record");
@@ -131,6 +134,7 @@ it("npm run verify records each part, counts a killed or skipping one as failed,
   await repositoryWith(dir, {
     "test/part.slow.test.ts": `import { readFileSync, writeFileSync } from "node:fs";
       const mode = readFileSync("${mode}", "utf8");
+      writeFileSync(process.env.KEELSON_PAGES_READ, "docs/read.md\\n");
       it("runs", () => { if (process.env.KEELSON_DEPLOYS) throw new Error("inherited"); });
       it.skipIf(mode === "skip")("may hang", async () => {
         if (mode !== "hang") return;
@@ -144,8 +148,9 @@ it("npm run verify records each part, counts a killed or skipping one as failed,
     `if (process.argv.splice(2, 1)[0] === "test") await import("./test.ts");`,
   );
   await writeFile(dir.join(".gitignore"), "*\n!changed\n");
-  const commit = "git init -q; git -c user.name=test -c user.email=test@example.com commit -qm first --allow-empty";
-  expect(await runProcess("sh", ["-ec", commit], { cwd: dir.path })).toMatchObject({ code: 0 });
+  const git = async (script: string) =>
+    expect(await runProcess("sh", ["-ec", script], { cwd: dir.path })).toMatchObject({ code: 0 });
+  await git(`git init -q; ${COMMIT}`);
   const env = { ...process.env, PATH, KEELSON_RECORD: record.path, KEELSON_DEPLOYS: "1" };
   const script = dir.join("scripts/verify.ts");
   const verify = (...args: string[]) => runProcess(process.execPath, [script, ...args], { env, timeoutMs: 180_000 });
@@ -178,6 +183,20 @@ it("npm run verify records each part, counts a killed or skipping one as failed,
   expect(await runIn("pass")).toMatchObject({ code: 0, stdout: expect.stringContaining("with uncommitted changes") });
   await rm(dir.join("changed"));
   expect(await isDue()).toBe(true);
+
+  // The part reads the READMEs of the packages and one page of the manual.
+  const commitPage = async (page: string) => {
+    await mkdir(dirname(dir.join(page)), { recursive: true });
+    await writeFile(dir.join(page), randomUUID());
+    await git(`git add --force ${page}; ${COMMIT}`);
+  };
+  for (const page of ["docs/read.md", "packages/x/README.md"]) {
+    expect(await runIn("pass")).toMatchObject({ code: 0 });
+    await commitPage("docs/unread.md");
+    expect(await isDue()).toBe(false);
+    await commitPage(page);
+    expect(await isDue()).toBe(true);
+  }
 });
 
 /** Makes a repository with the scripts of this one and a package `x` with some tests. Returns a function that runs `npm test` there. */

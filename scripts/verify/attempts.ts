@@ -1,4 +1,5 @@
 // What the recorded runs of parts prove. These functions are pure.
+import { ALL_DOCUMENTATION, isDocumentation } from "./documentation.ts";
 
 /** One run of a part. */
 export interface Attempt {
@@ -6,7 +7,7 @@ export interface Attempt {
   readonly commit: string;
   /** Whether the clone was exactly that commit from the start to the end. Otherwise the attempt proves nothing. */
   readonly isClean: boolean;
-  /** Names the computer, because durations apply only there. */
+  /** Names the computer on which the part ran. */
   readonly host: string;
   /** The time in ISO 8601. */
   readonly startedAt: string;
@@ -17,6 +18,8 @@ export interface Attempt {
   /** The test files that passed only when they were repeated. */
   readonly retries: readonly string[];
   readonly failures: readonly string[];
+  /** Prefixes of the documentation that the part has read. Older records lack this field, and count as having read all of it. */
+  readonly reads?: readonly string[];
 }
 
 /** What is known about one commit. A release publishes this. */
@@ -27,7 +30,7 @@ export interface Verification {
   readonly passed: readonly string[];
   readonly failed: readonly string[];
   readonly notRun: readonly string[];
-  /** All attempts, including failed ones that were followed by a pass. */
+  /** All attempts that apply to the commit, including failed ones that were followed by a pass. */
   readonly attempts: readonly Attempt[];
 }
 
@@ -38,9 +41,26 @@ export function latest(attempts: readonly Attempt[]): Attempt | undefined {
 
 const byStart = (a: Attempt, b: Attempt): number => Date.parse(a.startedAt) - Date.parse(b.startedAt);
 
+/** Returns the files in which the commit under test differs from another one, or undefined if that one is unknown. */
+export type ListChanges = (otherCommit: string) => readonly string[] | undefined;
+
+/** Reports whether an attempt still applies: nothing has changed since, except for documentation that it has not read. */
+function applies({ isClean, commit, reads = [ALL_DOCUMENTATION] }: Attempt, listChanges: ListChanges): boolean {
+  if (!isClean) return false;
+  const changes = listChanges(commit);
+  if (changes === undefined) return false;
+  const wasRead = (file: string) => reads.some((prefix) => file.startsWith(prefix));
+  return changes.every((file) => isDocumentation(file) && !wasRead(file));
+}
+
 /** Returns what the attempts prove about a commit that must pass `parts`. */
-export function verificationOf(commit: string, parts: readonly string[], all: readonly Attempt[]): Verification {
-  const attempts = all.filter((one) => one.commit === commit && one.isClean).toSorted(byStart);
+export function verificationOf(
+  commit: string,
+  parts: readonly string[],
+  all: readonly Attempt[],
+  listChanges: ListChanges,
+): Verification {
+  const attempts = all.filter((one) => applies(one, listChanges)).toSorted(byStart);
   const withResult = (result: Attempt["result"] | undefined) =>
     parts.filter((part) => attempts.findLast((one) => one.part === part)?.result === result);
   const passed = withResult("passed");

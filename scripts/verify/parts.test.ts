@@ -4,12 +4,12 @@ import { expect, it } from "vitest";
 import { ROOT } from "../lib.ts";
 import { findGroup, GROUPS, MAY_SKIP, MAY_SKIP_ALL } from "../test-groups.ts";
 import { testFiles, tierOf } from "../test-suites.ts";
-import { fitting } from "./choice.ts";
-import { isTier, OUTSIDE, PARTS } from "./parts.ts";
+import { ALL_DOCUMENTATION } from "./documentation.ts";
+import { OUTSIDE, PARTS, TIERS } from "./parts.ts";
 
 const files = testFiles();
 const grouped = Object.values(GROUPS).flatMap((group) => group.files);
-const longParts = PARTS.filter((part) => !isTier(part));
+const longParts = PARTS.filter((part) => !TIERS.includes(part));
 
 it("has every long file in a group", () => {
   expect(files.filter((file) => tierOf(file) === "long" && !grouped.includes(file))).toEqual([]);
@@ -27,7 +27,7 @@ it("has every slow file in a part", () => {
 });
 
 it("names only files that exist", () => {
-  const paths = [...grouped, ...MAY_SKIP, ...MAY_SKIP_ALL, ...longParts.flatMap((part) => part.paths ?? [])];
+  const paths = [...grouped, ...MAY_SKIP, ...MAY_SKIP_ALL];
   expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });
 
@@ -38,10 +38,18 @@ it("documents only tests that exist, and every group that is outside", () => {
   expect(Object.keys(OUTSIDE).filter((group) => !page.includes(`\`${group}\``))).toEqual([]);
 });
 
-it("gives a part at most 25 minutes, and all of them 280 minutes", () => {
+it("gives a part at most 25 minutes, and all of them 290 minutes", () => {
   expect(PARTS.filter(({ minutes }) => minutes > 25)).toEqual([]);
-  const planned = PARTS.map((part) => ({ part, neededMinutes: part.minutes }));
-  expect(fitting(planned, 280)).toHaveLength(PARTS.length);
+  const totalMinutes = PARTS.reduce((sum, { minutes, isAlone }) => sum + (isAlone ? minutes : minutes / 2), 0);
+  expect(totalMinutes).toBeLessThanOrEqual(290);
+});
+
+it("knows the long parts that read documentation without readPage", () => {
+  const readsDirectly = (file: string) =>
+    /ROOT(?:\}|, ")(?:docs|README)|readReadmeExample/.test(readFileSync(join(ROOT, file), "utf8"));
+  const readers = longParts.filter((part) => findGroup(part.name)?.files.some(readsDirectly));
+  expect(readers.map(({ name }) => name)).toContain("tutorial");
+  expect(readers.filter((part) => !part.reads?.includes(ALL_DOCUMENTATION))).toEqual([]);
 });
 
 it.each([

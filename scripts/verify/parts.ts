@@ -1,5 +1,6 @@
 // The parts of `npm run verify`, which are the tiers and most long groups, and the groups that it leaves out.
-import { GROUPS, type GroupName } from "../test-groups.ts";
+import type { GroupName } from "../test-groups.ts";
+import { ALL_DOCUMENTATION } from "./documentation.ts";
 
 export interface Part {
   readonly name: string;
@@ -11,90 +12,79 @@ export interface Part {
   readonly isAlone: boolean;
   /** Whether the part must pass on a host that `npm run setup` has not prepared. */
   readonly needsNoSetup?: boolean;
-  /** CI prefers a long part after a change to a file whose path begins with one of these. A tier has none, since every CI run includes it. */
-  readonly paths?: readonly string[];
+  /** Prefixes of the documentation that the part reads by other means than `readPage`, which reports its pages itself. */
+  readonly reads?: readonly string[];
 }
 
-export const isTier = (part: Part): boolean => part.paths === undefined;
-
-const TIERS: readonly Part[] = [
-  { name: "quick", minutes: 2, command: ["test"], isAlone: true, needsNoSetup: true },
+export const TIERS: readonly Part[] = [
+  { name: "check", minutes: 2, command: ["check"], isAlone: true, reads: [ALL_DOCUMENTATION] },
+  { name: "quick", minutes: 2, command: ["test"], isAlone: true, needsNoSetup: true, reads: [ALL_DOCUMENTATION] },
   { name: "coverage", minutes: 1, command: ["coverage"], isAlone: true, needsNoSetup: true },
-  { name: "slow-packages", minutes: 11, command: ["test", "slow", "packages"], isAlone: true },
-  { name: "slow-apps", minutes: 7, command: ["test", "slow", "apps"], isAlone: true },
-  { name: "slow-e2e", minutes: 16, command: ["test", "slow", "e2e"], isAlone: true },
+  { name: "slow-packages", minutes: 12, command: ["test", "slow", "packages"], isAlone: true, reads: ["packages/"] },
+  { name: "slow-apps", minutes: 7, command: ["test", "slow", "apps"], isAlone: true, reads: ["apps/", "docs/guides/"] },
+  { name: "slow-e2e", minutes: 17, command: ["test", "slow", "e2e"], isAlone: true, reads: [ALL_DOCUMENTATION] },
 ];
 
-/** Returns a part for each group in `budgets`. `subjects` are the folders, or the names of the packages, that these groups test. */
-function testing(subjects: string, budgets: Partial<Record<GroupName, number>>, isAlone = false): Part[] {
-  const folders = subjects.split(" ").map((path) => (path.includes("/") ? path : `packages/${path}/`));
-  return Object.entries(budgets).map(([name, minutes]) => ({
-    name,
-    command: ["test", "long", name],
-    minutes,
-    isAlone,
-    paths: [...folders, ...GROUPS[name as GroupName].files],
-  }));
+function long(name: GroupName, minutes: number, more: Partial<Pick<Part, "isAlone" | "reads">> = {}): Part {
+  return { name, command: ["test", "long", name], minutes, isAlone: false, ...more };
 }
 
-const ALONE = true;
-const SERVICES = "services fleet apps/fleetd/";
-const UPDATES = "update apps/updated/ boot ostree";
-
 const LONG: readonly Part[] = [
-  testing(`${SERVICES} proxy etcd raft coordination`, { chaos: 16 }),
-  // These two send requests at a high, fixed rate, however slow the host is. Next to another part, they may get too little CPU time for that.
-  testing(`${SERVICES} proxy deploy`, { "services-month": 11 }, ALONE),
-  testing("volumes services", { volumes: 8 }, ALONE),
-  testing(`${SERVICES} proxy deploy`, { "real-clients": 2, shortcuts: 2 }),
-  testing("compose deploy apps/fleetctl/ quadlet pods", {
-    "from-source": 5,
-    "services-data": 8,
-    "services-compose": 3,
-  }),
-  testing("compose deploy quadlet pods proxy e2e/differences/", { "docker-differences": 7 }),
-  testing("apps/fleetctl/src/takeover/ e2e/real-applications/", { takeover: 6, "takeover-faults": 6 }),
-  testing("compose deploy proxy", { "traefik-labels": 2 }),
-  testing(`${SERVICES} apps/fleetctl/ proxy`, { "services-keys": 7, "services-operations": 5 }),
-  testing(`${SERVICES} admin-server console`, { conditions: 20, "false-alarms": 6, notifications: 3 }),
-  testing("volumes services", { "volume-copies": 2, restic: 11 }),
-  testing("packages/services/src/backups/", { "backup-year": 3, "earlier-backups": 4 }),
-  testing("volumes services", { database: 4 }, ALONE),
-  testing("volumes services examples/patroni/", { patroni: 7 }),
-  testing("volumes services examples/postgres-pitr/", { pitr: 12 }),
-  testing("examples/postgres-pitr/", { "pitr-script": 3 }),
-  testing("services images", { "cluster-images": 4 }),
-  testing(`${SERVICES} etcd proxy trust`, {
-    "services-rolling-upgrade": 7,
-    "services-rolling-upgrade-0.5": 7,
-    "services-rolling-upgrade-0.6": 7,
-  }),
-  testing("packaging/ scripts/packaging/ scripts/release/", {
-    "debian-cluster": 7,
-    "debian-install": 4,
-    distribution: 7,
-  }),
-  testing("packaging/ docs/reference/manual-setup.md docs/reference/etcd.md docs/migrate/", { "manual-setup": 2 }),
-  testing("volumes apps/osctl/ apps/fleetctl/ docs/start/ docs/guides/ examples/", {
-    "disaster-drill": 13,
-    tutorial: 7,
-  }),
-  testing("etcd raft mvcc storage grpc", { etcd: 10 }),
-  testing("etcd etcd-client scripts/pack/", { "npm-packages": 9 }),
-  testing("trust tls admin-server admin-client apps/osctl/", { mtls: 7, "mtls-slips": 6, "mtls-timelines": 6 }),
-  testing("install ignition image-builder image/", { installer: 22 }),
-  testing("install image/live/ apps/osctl/src/site/ scripts/pack/", { "rented-server": 12 }),
-  testing("install boot image/flavors/metal/", { "mirror-uefi": 25 }),
-  testing(`${UPDATES} vm image/`, { "power-cut-update": 12 }),
-  testing("ignition vm image/", { "power-cut-first-boot": 6 }),
-  testing("update admin-server pods image/", { "self-care": 6 }),
-  testing("etcd storage vm", { "power-cut-etcd": 7 }),
-  testing(`${UPDATES} image/`, { "rollback-bios": 15, "rollback-uefi": 12 }),
-  testing(`${UPDATES} ${SERVICES} locksmith proxy etcd image/`, { "services-update": 6 }, ALONE),
-  testing(`${UPDATES} pods image/`, { confinement: 18 }),
-  testing("release image-builder apps/update-server/", { "release-gate": 24 }),
-  testing("cri apps/crid/ pods", { kubernetes: 12 }, ALONE),
-].flat();
+  long("backup-year", 3),
+  long("chaos", 16),
+  long("cluster-images", 4),
+  long("conditions", 20),
+  long("confinement", 18),
+  long("database", 4, { isAlone: true }),
+  long("debian-cluster", 7),
+  long("debian-install", 4),
+  long("disaster-drill", 13),
+  long("distribution", 7, { reads: [ALL_DOCUMENTATION] }),
+  long("docker-differences", 7),
+  long("earlier-backups", 4),
+  long("etcd", 10),
+  long("false-alarms", 6),
+  long("from-source", 5),
+  long("installer", 22),
+  long("kubernetes", 12, { isAlone: true }),
+  long("manual-setup", 2),
+  long("mirror-uefi", 25),
+  long("mtls", 7),
+  long("mtls-slips", 6),
+  long("mtls-timelines", 6),
+  long("notifications", 3),
+  long("npm-packages", 9, { reads: [ALL_DOCUMENTATION] }),
+  long("patroni", 7),
+  long("pitr", 12),
+  long("pitr-script", 3),
+  long("power-cut-etcd", 7),
+  long("power-cut-first-boot", 6),
+  long("power-cut-update", 12),
+  long("real-clients", 2),
+  long("release-gate", 24),
+  long("rented-server", 12),
+  long("restic", 11),
+  long("rollback-bios", 15),
+  long("rollback-uefi", 12),
+  long("self-care", 6),
+  long("services-compose", 3),
+  long("services-data", 8),
+  long("services-keys", 7),
+  // This part and `volumes` send requests at a high rate. Next to another part, they may get too little CPU time for that.
+  long("services-month", 11, { isAlone: true }),
+  long("services-operations", 5),
+  long("services-rolling-upgrade", 7),
+  long("services-rolling-upgrade-0.5", 7),
+  long("services-rolling-upgrade-0.6", 7),
+  long("services-update", 6, { isAlone: true }),
+  long("shortcuts", 2),
+  long("takeover", 6),
+  long("takeover-faults", 6),
+  long("traefik-labels", 2),
+  long("tutorial", 7, { reads: [ALL_DOCUMENTATION] }),
+  long("volume-copies", 2),
+  long("volumes", 8, { isAlone: true }),
+];
 
 /** The parts in the order in which they start. Short ones come last, so that both cores are busy until the end. */
 export const PARTS: readonly Part[] = [
@@ -106,7 +96,7 @@ const SOAK = "It is a soak test.";
 const OLD = "It upgrades from a release before 0.4.0.";
 const THREE_VMS = "It needs three VMs.";
 const EMULATION = "Emulated machines take too long for it, and it tests details rather than a promise of the README.";
-const VARIANT = "It is a further variant of a story that a part tells.";
+const VARIANT = "It tests further cases of a story that a part tells.";
 
 /** The groups that a release need not pass, with the reasons. */
 export const OUTSIDE: Readonly<Partial<Record<GroupName, string>>> = {

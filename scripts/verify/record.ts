@@ -1,10 +1,10 @@
 // The record of `npm run verify`: a directory with one file for each attempt. Runs never share a file, and records are merged by copying.
-import { execFileSync } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { availableParallelism, cpus, homedir, hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { makeDirectories, replaceFile } from "../../packages/host/src/files.ts";
 import { listOptional } from "../../packages/host/src/optional.ts";
+import { findCommit, git, listChangedFiles } from "../git.ts";
 import { ROOT } from "../lib.ts";
 import { type Attempt, type Verification, verificationOf } from "./attempts.ts";
 import { PARTS } from "./parts.ts";
@@ -14,24 +14,9 @@ export const RECORD = resolve(ROOT, process.env["KEELSON_RECORD"] ?? join(CACHE,
 
 export const HOST = `${hostname()} (${availableParallelism()} × ${cpus()[0]?.model})`;
 
-/** How many commits count as recent, if the last pass of a part is unknown. */
-const RECENT_COMMITS = 20;
-
-const git = (...args: string[]): string =>
-  execFileSync("git", args, { cwd: ROOT, encoding: "utf8", stdio: "pipe", maxBuffer: 2 ** 26 }).trim();
-
 /** Returns the commit of the clone, and whether its files are exactly that commit. */
 export function readTree(): Pick<Attempt, "commit" | "isClean"> {
   return { commit: git("rev-parse", "HEAD"), isClean: git("status", "--porcelain", "--untracked-files=normal") === "" };
-}
-
-/** Returns the files that differ from a commit. Without a commit that this clone has, returns the files of the recent commits. */
-export function changedSince(commit: string | undefined): string[] {
-  const isKnown = commit !== undefined && git("rev-list", "--ignore-missing", "--no-walk", commit) !== "";
-  const files = isKnown
-    ? git("diff", "--name-only", commit)
-    : git("log", `--max-count=${RECENT_COMMITS}`, "--name-only", "--format=");
-  return [...new Set(files.split("\n"))];
 }
 
 /** Writes an attempt durably, in place of its earlier state. */
@@ -62,5 +47,10 @@ export async function readAttempts(): Promise<Attempt[]> {
 export async function readVerification(): Promise<Verification> {
   const { commit, isClean } = readTree();
   const names = PARTS.map(({ name }) => name);
-  return verificationOf(commit, names, isClean ? await readAttempts() : []);
+  const attempts = isClean ? await readAttempts() : [];
+  const known = [...new Set(attempts.map((attempt) => attempt.commit))].filter(
+    (other) => findCommit(other) !== undefined,
+  );
+  const changes = new Map(known.map((other) => [other, listChangedFiles(other)]));
+  return verificationOf(commit, names, attempts, (other) => changes.get(other));
 }

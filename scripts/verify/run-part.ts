@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { killPrograms, run } from "../lib.ts";
 import { SUMMARY_VARIABLE, type Summary } from "../test-reporter.ts";
 import type { Attempt } from "./attempts.ts";
+import { PAGES_VARIABLE } from "./documentation.ts";
 import type { Part } from "./parts.ts";
 import { HOST, readTree, saveAttempt } from "./record.ts";
 
@@ -24,6 +25,7 @@ export async function runPart(part: Part, signal: AbortSignal): Promise<Attempt>
     result: "failed",
     retries: [],
     failures: ["it has not finished"],
+    reads: part.reads ?? [],
   };
   await saveAttempt(started);
   const startedMs = performance.now();
@@ -33,7 +35,7 @@ export async function runPart(part: Part, signal: AbortSignal): Promise<Attempt>
     setTimeout(() => killPrograms("SIGKILL"), STOP_MS).unref();
   };
   signal.addEventListener("abort", stop);
-  const summary = await runCommand(part.command, signal);
+  const { summary, pages } = await runCommand(part.command, signal);
   signal.removeEventListener("abort", stop);
 
   const failures = [...summary.failures];
@@ -46,21 +48,37 @@ export async function runPart(part: Part, signal: AbortSignal): Promise<Attempt>
     ...(signal.aborted ? {} : { seconds: Math.round((performance.now() - startedMs) / 1000) }),
     retries: summary.retries,
     failures,
+    reads: [...(part.reads ?? []), ...pages],
   };
   await saveAttempt(ended);
   return ended;
 }
 
+interface CommandResult {
+  readonly summary: Summary;
+  /** The pages of the manual that the tests have read with `readPage`. */
+  readonly pages: readonly string[];
+}
+
 /** Runs a script of package.json, as npm does. With `CI=true`, a skipped test is a failure. */
-async function runCommand(command: readonly string[], signal: AbortSignal): Promise<Summary> {
+async function runCommand(command: readonly string[], signal: AbortSignal): Promise<CommandResult> {
   await using directory = await mkdtempDisposable(join(tmpdir(), "keelson-verify-"));
-  const file = join(directory.path, "summary.json");
-  await writeFile(file, JSON.stringify({ failures: [], retries: [] } satisfies Summary));
+  const summaryFile = join(directory.path, "summary.json");
+  const pagesFile = join(directory.path, "pages");
+  const empty: Summary = { failures: [], retries: [] };
+  await writeFile(summaryFile, JSON.stringify(empty));
+  await writeFile(pagesFile, "");
   const unset = Object.keys(process.env).filter((name) => TEST_VARIABLE.test(name) && !INHERITED.test(name));
-  const env = { ...Object.fromEntries(unset.map((name) => [name, undefined])), CI: "true", [SUMMARY_VARIABLE]: file };
-  if (signal.aborted) return { failures: [], retries: [] };
+  const env = {
+    ...Object.fromEntries(unset.map((name) => [name, undefined])),
+    CI: "true",
+    [SUMMARY_VARIABLE]: summaryFile,
+    [PAGES_VARIABLE]: pagesFile,
+  };
+  if (signal.aborted) return { summary: empty, pages: [] };
   const { exitCode } = await run([process.execPath, "scripts/bootstrap.mjs", ...command], { env });
-  const summary = JSON.parse(await readFile(file, "utf8")) as Summary;
-  if (exitCode === 0 || summary.failures.length > 0) return summary;
-  return { ...summary, failures: [`${command.join(" ")} ended with exit code ${exitCode}`] };
+  const summary = JSON.parse(await readFile(summaryFile, "utf8")) as Summary;
+  const pages = [...new Set((await readFile(pagesFile, "utf8")).match(/.+/g))];
+  if (exitCode === 0 || summary.failures.length > 0) return { summary, pages };
+  return { summary: { ...summary, failures: [`${command.join(" ")} ended with exit code ${exitCode}`] }, pages };
 }
