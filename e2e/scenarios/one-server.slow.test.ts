@@ -58,7 +58,7 @@ describe.skipIf(reason !== undefined)("one Debian server", () => {
     const { host } = serviceAddress({ s3: 443 }, "s3");
     const s3 = parts.use(await startS3Server(storage.join("s3"), ca.issue("s3", { hosts: [host] })));
     s3Address = `${host}:${s3.port}`;
-    servers = parts.use(await ReleaseServers.create(["old", "new"], { s3: s3.port }));
+    servers = parts.use(await ReleaseServers.create(["old", "second", "new"], { s3: s3.port }));
     const { site } = servers;
     await copyFile(ca.caFile, site.work.join("disk/s3-ca.crt"));
     await copyFile(findProgram("busybox") ?? "busybox", site.work.join("disk/busybox"));
@@ -97,6 +97,18 @@ describe.skipIf(reason !== undefined)("one Debian server", () => {
   it("runs an application after the four commands of the README", async () => {
     await on("old", fourCommands);
     await poll("old", "curl -fsS -m 5 http://127.0.0.1:8080/").toBe("Hello from Keelson\n");
+  });
+
+  it("admits a further server with the install script and osctl join, and removes it again", async () => {
+    const [install] = fourCommands.split("\n");
+    await on("old", "cp join.token /disk");
+    await servers.boot("second", "bookworm");
+    await on("second", `${install}\nosctl join /disk/join.token`);
+    await poll("second", "fleetctl list-machines --no-legend | wc -l").toBe("2\n");
+    await poll("second", "curl -fsS -m 5 http://127.0.0.1:8080/").toBe("Hello from Keelson\n");
+    await on("old", "osctl cluster remove second");
+    await servers.destroy("second");
+    await poll("old", "fleetctl list-machines --no-legend | wc -l").toBe("1\n");
   });
 
   it("keeps the name and the log of a destroyed service from the credential of another project", async () => {
