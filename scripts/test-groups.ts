@@ -22,7 +22,7 @@ const TABLE = {
   arm64: { files: e2e("arm64.long") },
   "awkward-applications": { files: e2e("awkward-applications.long") },
   "backup-year": { files: ["packages/services/test/sim/backup-year.long.test.ts"] },
-  chaos: { files: e2e("services-chaos.slow") },
+  chaos: { files: e2e("services-chaos.long") },
   clouds: { files: e2e("clouds.long") },
   "cluster-images": { files: e2e("cluster-images.long") },
   conditions: { files: e2e("conditions.long") },

@@ -27,7 +27,7 @@ export const NATIVE = ["--experimental.viteModuleRunner=false", "--experimental.
 export const UNIT_OPTIONS = ["--project=unit", `--maxWorkers=${CORES}`, ...NATIVE];
 
 /** Files that need the whole host: they boot emulated VMs, or must lose no request with the timeouts that users get. */
-const ALONE = /[/-]vms\.|\/(?:named-cluster|services-chaos|services-promises|web-demo)\./;
+const ALONE = /[/-]vms\.|\/(?:named-cluster|services-promises|web-demo)\./;
 
 export const isUnitTest = (file: string): boolean => /^(?:[^/]+\/[^/]+\/src|scripts)\//.test(file);
 

@@ -3,6 +3,8 @@
 //   npm test                        the quick tier
 //   npm run test:vms                three VMs, after building their image
 //   npm run test:slow [-- FOLDER]   the slow tier, or its files in a folder
+//   npm run test:slow -- --changed [BASE]
+//                                   the slow files that CI runs for the changes since the commit BASE
 //   npm run test:long -- GROUP      a group of the long tier
 //   npm run test:long -- --list     the names of the groups as JSON
 //   npm test -- unit                the unit tests; `integration` is the quick and slow tests in `test/` of all packages
@@ -11,6 +13,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { QUICK_VARIABLE } from "../packages/testkit/src/seeds.ts";
+import { findBase } from "./ci/base.ts";
+import { chooseFiles } from "./ci/files.ts";
+import { listChangedFiles } from "./git.ts";
 import { isDryRun, killPrograms, ROOT, report, run } from "./lib.ts";
 import { findGroup, GROUPS, MAY_SKIP, MAY_SKIP_ALL } from "./test-groups.ts";
 import {
@@ -75,6 +80,12 @@ function plan(args: readonly string[]): Plan {
     return { tier: "quick", suites: suitesOf(files), env: { [QUICK_VARIABLE]: "1" } };
   }
   if (args[0] === "vms" && args.length === 1) return { suites: suitesOf([VMS_FILE]) };
+  if (args[0] === "slow" && args[1] === "--changed" && args.length <= 3) {
+    const base = findBase(args[2]);
+    const files = chooseFiles(testFiles().filter(isInSlowTier), listChangedFiles(base));
+    process.stderr.write(`${files.length} slow files test the promises, and the changes since ${base.slice(0, 8)}\n`);
+    return { tier: "slow", suites: suitesOf(files) };
+  }
   if (args[0] === "slow" && args.length <= 2) {
     const files = args[1] === undefined ? testFiles() : filesAt(args[1]);
     return { tier: "slow", suites: suitesOf(files.filter(isInSlowTier)) };

@@ -13,4 +13,4 @@ jobs:
     uses: ./.github/workflows/run.yml
     with:
       name: ci
-      command: .ci/run
+      command: .ci/run ${{ github.event.pull_request.base.sha || github.event.before }}
