@@ -1,4 +1,4 @@
-// Release 0.5.0 makes backups on S3. This release restores them on a new server, and keeps them when the old one is upgraded.
+// An earlier release makes backups on S3. This release restores them on a new server, and keeps them when the old one is upgraded.
 import { copyFile } from "node:fs/promises";
 import { serviceAddress } from "@keelson/cluster";
 import { startS3Server, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
@@ -9,9 +9,12 @@ import { keepEvidenceOfFailures } from "../harness/evidence.ts";
 import { blockWith } from "../harness/manual.ts";
 
 const reason = whyNoServers() ?? (await whyNoStorageServers());
-if (reason !== undefined) process.stdout.write(`skipped: the backups of release 0.5.0: ${reason}\n`);
+if (reason !== undefined) process.stdout.write(`skipped: the backups of earlier releases: ${reason}\n`);
 
-const RELEASE = "d5316283";
+const RELEASES = [
+  ["0.5.0", "d5316283"],
+  ["0.6.0", "6aa2e497"],
+] as const;
 const writeProject = (version: number) => `cat >compose.yaml <<END
 name: shop
 services:
@@ -28,7 +31,9 @@ END`;
 const inDatabase = (script: string) => `fleetctl exec shop-db -- sh -ec 'cd /data; ${script}' </dev/null`;
 const READ = inDatabase("busybox cat schema rows");
 
-describe.skipIf(reason !== undefined)("the backups of release 0.5.0", { timeout: 900_000 }, () => {
+const describeEach = describe.skipIf(reason !== undefined).each(RELEASES);
+
+describeEach("the backups of release %s", { timeout: 900_000 }, (release, commit) => {
   const parts = new AsyncDisposableStack();
   let servers: DebianServers;
   let backups: { id: string; cause: string }[];
@@ -45,12 +50,12 @@ describe.skipIf(reason !== undefined)("the backups of release 0.5.0", { timeout:
     const s3 = parts.use(await startS3Server(storage.join("s3"), ca.issue("s3", { hosts: [host] })));
     servers = parts.use(await DebianServers.create({ s3: s3.port }));
     await copyFile(ca.caFile, servers.disk.join("s3-ca.crt"));
-    await buildEarlierPackages(RELEASE, servers.disk.join("earlier"), PACKAGES);
+    await buildEarlierPackages(commit, servers.disk.join("earlier"), PACKAGES);
     await servers.install("m1", "bookworm", { packages: "earlier" });
     const location = `s3:https://${host}:${serviceAddress({ s3: s3.port }, "s3").port}/backups/prod`;
     await on(
       "m1",
-      `fleetctl version | grep 0.5.0; osctl cluster init --servers 1 >join.token
+      `fleetctl version | grep ${release}; osctl cluster init --servers 1 >join.token
       ${writeProject(1)}
       fleetctl deploy compose.yaml; echo '${blockWith("# s3.env", "guides/backups")}' >s3.env
       fleetctl backup configure --to ${location} --env-file s3.env --cacert /disk/s3-ca.crt >/disk/prod.backup-key
@@ -61,7 +66,7 @@ describe.skipIf(reason !== undefined)("the backups of release 0.5.0", { timeout:
     backups = await listBackups();
   }, 1_500_000);
   afterAll(async () => await parts.disposeAsync(), 300_000);
-  keepEvidenceOfFailures("earlier-backups", () => servers);
+  keepEvidenceOfFailures(`earlier-backups-${release}`, () => servers);
 
   it("come back on a new server, with the key file of that release", async () => {
     await servers.install("m2", "trixie");
@@ -84,8 +89,10 @@ describe.skipIf(reason !== undefined)("the backups of release 0.5.0", { timeout:
     );
     expect(snapshots.match(/^[0-9a-f]{64}$/gm)).toHaveLength(kept.length);
     await on("m1", `fleetctl backup restore shop_db --id ${backups.find(({ cause }) => cause === "user")?.id}`);
-    // The migration uses the volume too, so it starts again on the restored data.
-    await poll("m1", READ).toBe("schema 2\nrows 1\n");
+    // The migration uses the volume too. If 0.5.0 has deployed it, it starts again on the restored data. Since 0.6.0,
+    // a container that has ended stays ended.
+    const schema = release === "0.5.0" ? 2 : 1;
+    await poll("m1", READ).toBe(`schema ${schema}\nrows 1\n`);
   });
 
   it("are followed by restore points, which plain restic reads with the same key file", async () => {
@@ -99,5 +106,13 @@ describe.skipIf(reason !== undefined)("the backups of release 0.5.0", { timeout:
       restic --cacert /disk/s3-ca.crt dump --quiet --no-lock latest /shop_db/rows`,
     );
     expect(files).toMatch(/rows 4\n$/);
+  });
+
+  // The backups of 0.5.0 do not name the release that was running.
+  if (release === "0.5.0") return;
+  it("bring back the project's release together with its data", async () => {
+    const first = backups.find(({ cause }) => cause === "user");
+    expect(await on("m1", `fleetctl backup restore shop --id ${first?.id}`)).toContain("restored release 1");
+    expect(await on("m1", READ)).toBe("schema 1\nrows 1\n");
   });
 });
