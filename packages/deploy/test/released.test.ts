@@ -4,7 +4,7 @@ import { chmod, cp, readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { readQuadletFiles } from "@keelson/quadlet";
 import { tempDir } from "@keelson/testkit";
-import { beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { type DeployHost, printProject, readComposeSpecs, readDefinitions, readProject } from "../src/index.ts";
 
 const RELEASES = ["0.4.0", "0.5.0", "0.6.0"];
@@ -19,18 +19,16 @@ const readRecorded = (release: string, name: string) => readFile(join(TESTDATA, 
 const readShop = () => readProject(host, {}, { paths: ["shop"] });
 const listMachines = async () => [];
 
+const previous = process.cwd();
 beforeAll(async () => {
   // The owners and modes of files are part of a definition, and differ between checkouts.
   const directory = await tempDir("released");
-  const previous = process.cwd();
   process.chdir(directory.path);
   await cp(join(TESTDATA, "shop"), "shop", { recursive: true });
   for (const path of await readdir(".", { recursive: true })) if ((await stat(path)).isFile()) await chmod(path, 0o644);
-  return async () => {
-    process.chdir(previous);
-    await directory[Symbol.asyncDispose]();
-  };
+  return () => directory[Symbol.asyncDispose]();
 });
+afterAll(() => process.chdir(previous));
 
 it.each(RELEASES)("prints a Compose project as release %s did", async (release) => {
   expect(await printProject(host, readShop(), listMachines)).toBe(await readRecorded(release, "print.txt"));
