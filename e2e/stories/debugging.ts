@@ -14,10 +14,16 @@ export function describeDebugging(getCluster: () => ServiceSite): void {
   describe("an admin", { timeout: scaled(90_000) }, () => {
     const parts = new AsyncDisposableStack();
     let site: MtlsSite;
+    /** The stopped pods of an earlier story. */
+    let earlier: readonly string[];
+    const listLeftovers = async () => (await site.machine("m1").exec(LEFTOVERS)).stdout.split("\n");
     const expectNoLeftovers = () =>
       expect
-        .poll(async () => (await site.machine("m1").exec(LEFTOVERS)).stdout, { timeout: scaled(45_000), interval: 500 })
-        .toBe("");
+        .poll(async () => (await listLeftovers()).filter((line) => !earlier.includes(line)), {
+          timeout: scaled(45_000),
+          interval: 500,
+        })
+        .toEqual([]);
     const startSleeper = async (...flags: string[]) => {
       const command = ["sh", "-c", "busybox setsid busybox sleep 987 & echo up; busybox sleep 987"];
       const client = parts.use(
@@ -30,6 +36,7 @@ export function describeDebugging(getCluster: () => ServiceSite): void {
     beforeAll(async () => {
       const cluster = getCluster();
       ({ site } = cluster);
+      earlier = await listLeftovers();
       await cluster.registry.push("tools:1", { command: ["/bin/sh"] });
     });
     afterAll(() => parts.disposeAsync());
