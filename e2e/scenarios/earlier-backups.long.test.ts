@@ -1,7 +1,7 @@
 // An earlier release makes backups on S3. This release restores them on a new server, and keeps them when the old one is upgraded.
 import { copyFile } from "node:fs/promises";
 import { serviceAddress } from "@keelson/cluster";
-import { startS3Server, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
+import { scaled, startS3Server, TestCa, tempDir, whyNoStorageServers } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DebianServers, PACKAGES, whyNoServers } from "../harness/debian-servers.ts";
 import { buildEarlierPackages } from "../harness/earlier.ts";
@@ -39,7 +39,7 @@ describeEach("the backups of release %s", { timeout: 900_000 }, (release, commit
   let backups: { id: string; cause: string }[];
   const on = (name: string, script: string) => servers.on(name, script);
   const poll = (name: string, script: string) =>
-    expect.poll(() => on(name, script), { interval: 2_000, timeout: 240_000 });
+    expect.poll(() => on(name, script), { interval: 2_000, timeout: scaled(240_000) });
   const listBackups = async (): Promise<typeof backups> =>
     JSON.parse(await on("m1", "fleetctl backup list shop_db -o json"));
 
@@ -64,8 +64,8 @@ describeEach("the backups of release %s", { timeout: 900_000 }, (release, commit
       fleetctl deploy compose.yaml; ${inDatabase("echo rows 3 >rows")}; fleetctl backup run`,
     );
     backups = await listBackups();
-  }, 1_500_000);
-  afterAll(async () => await parts.disposeAsync(), 300_000);
+  }, scaled(1_500_000));
+  afterAll(async () => await parts.disposeAsync(), scaled(300_000));
   keepEvidenceOfFailures(`earlier-backups-${release}`, () => servers);
 
   it("come back on a new server, with the key file of that release", async () => {

@@ -41,7 +41,7 @@ const LONG: readonly Part[] = [
   long("disaster-drill", 13),
   long("distribution", 7, { reads: [ALL_DOCUMENTATION] }),
   long("docker-differences", 7),
-  long("earlier-backups", 4),
+  long("earlier-backups", 10),
   long("etcd", 10),
   long("false-alarms", 6),
   long("from-source", 5),
