@@ -361,7 +361,8 @@ describe("a hostile registry", () => {
     expect(error?.message).toMatch(trick.says ?? /./);
     const added = (await snapshot(dir.path)).filter((line) => !before.includes(line));
     const isKept = trick.keepsLayers === true;
-    expect(added.filter((line) => !(isKept && line.startsWith("/store/layers/")))).toEqual([]);
+    const isOfLayer = (line: string) => /^\/store\/(?:layers\/|blobs\/\S+\.erofs\.from-)/.test(line);
+    expect(added.filter((line) => !(isKept && isOfLayer(line)))).toEqual([]);
     expect(await snapshot(dir.path)).toEqual([...before, ...added].sort());
     expect(registry.seen.length - requestsBefore).toBeLessThanOrEqual(trick.requestsMax ?? 100);
     registry.misbehave = undefined;

@@ -4,12 +4,13 @@ import { type FileHandle, link, open, readFile, rename, rm } from "node:fs/promi
 import { join } from "node:path";
 import { makeDirectories, replaceFile, syncPath } from "@keelson/host/files";
 import { isMissing, listOptional } from "@keelson/host/optional";
-import { type Descriptor, type Digest, digestFileName, isVerifiable } from "@keelson/oci";
+import { type Descriptor, type Digest, digestFileName, isVerifiable, parseReference } from "@keelson/oci";
 import { parseJsonObject } from "@keelson/types";
 import * as z from "zod";
 import { DigestCheck, sha256 } from "../registry/blob.ts";
 import { ContentError } from "../registry/errors.ts";
 import { fileSize } from "../store/layout.ts";
+import { findOrigin } from "../store/origins.ts";
 
 /** An image of which a {@link BlobStore} has all blobs. */
 export interface ImageCopy {
@@ -51,6 +52,8 @@ export class BlobStore {
   readonly #root: string;
   readonly #copies = new Map<string, ImageCopy>();
   readonly #writes = new Map<Digest, Promise<unknown>>();
+  /** The blobs that each origin has delivered since the last sweep, including those of unfinished images. */
+  readonly #delivered = new Map<string, Set<Digest>>();
   #flushing: Promise<unknown> = Promise.resolve();
 
   private constructor(root: string) {
@@ -85,17 +88,25 @@ export class BlobStore {
     return missing;
   }
 
-  /** Verifies and stores a blob, unless it exists. Of concurrent calls for one blob, only one reads its content. @throws ContentError */
+  /**
+   * Verifies and stores a blob, unless it exists. Of concurrent calls for one blob and origin, only one reads it.
+   *
+   * @param origin must deliver the blob once even if it exists, so that no image gets a blob by naming its digest
+   * @throws ContentError
+   */
   async addBlob(
     blob: Descriptor,
     read: () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
     checkRoom: CheckRoom,
+    origin?: string,
   ): Promise<void> {
     while (this.#writes.has(blob.digest) || this.#writes.size >= WRITES_MAX) await Promise.race(this.#writes.values());
     const done = Promise.withResolvers<void>();
     this.#writes.set(blob.digest, done.promise);
     try {
       if ((await this.listMissing([blob])).length > 0) await this.#write(blob, read(), checkRoom);
+      else if (origin !== undefined && !this.#hasDelivered(origin, blob)) await this.#check(blob, read());
+      if (origin !== undefined) this.#delivered.getOrInsert(origin, new Set()).add(blob.digest);
     } finally {
       this.#writes.delete(blob.digest);
       done.resolve();
@@ -130,6 +141,7 @@ export class BlobStore {
 
   /** Deletes the blobs that no image uses. No image may be added meanwhile. */
   async sweep(): Promise<void> {
+    this.#delivered.clear();
     const used = new Set(this.listBlobs().map((blob) => digestFileName(blob.digest)));
     for (const name of await listOptional(join(this.#root, "blobs")))
       if (!used.has(name)) await rm(join(this.#root, "blobs", name), { force: true });
@@ -156,6 +168,21 @@ export class BlobStore {
     const damaged = [...this.#copies.values()].filter(({ blobs }) => blobs.some((one) => one.digest === blob.digest));
     for (const { name } of damaged) await this.removeImage(name);
     return damaged.map(({ name }) => name);
+  }
+
+  #hasDelivered(origin: string, { digest }: Descriptor): boolean {
+    if (this.#delivered.get(origin)?.has(digest) === true) return true;
+    const users = this.#copies.values().filter(({ blobs }) => blobs.some((one) => one.digest === digest));
+    return users.some(({ name }) => findOrigin(parseReference(name)) === origin);
+  }
+
+  async #check(blob: Descriptor, chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
+    const check = new DigestCheck(blob.digest, blob.size);
+    for await (const chunk of chunks) {
+      check.update(chunk);
+      this.receivedBytes += chunk.length;
+    }
+    check.finish();
   }
 
   async #write(

@@ -14,6 +14,7 @@ import { RegistryConfigError, RegistryError } from "../registry/errors.ts";
 import { openMachineClient } from "../registry/machine-client.ts";
 import { defaultPolicyPaths, PolicyFile } from "../registry/policy-file.ts";
 import { StoreFullError } from "../store/errors.ts";
+import { findOrigin } from "../store/origins.ts";
 import type { BlobStore, ImageCopy } from "./blob-store.ts";
 import { type ClusterPull, type PullSource, pullFromAnySource } from "./pull.ts";
 import { ServerClient } from "./server-client.ts";
@@ -86,16 +87,19 @@ async function requireRoom({ hasRoom }: CopyRequest, bytes: number): Promise<voi
 
 async function addBlobs(
   store: BlobStore,
-  { client, endpoint }: PullSource,
+  { client, endpoint, reference }: PullSource,
   blobs: readonly Descriptor[],
   request: CopyRequest,
 ): Promise<void> {
   const missing = await store.listMissing(blobs);
   const checkRoom = (bytes: number) => requireRoom(request, bytes);
   await checkRoom(missing.reduce((sum, { size }) => sum + size, 0));
-  await forEachParallel(missing, PARALLEL, (blob) =>
-    store.addBlob(blob, () => (blob.data ? [blob.data] : client.readBlob(endpoint, blob, request.signal)), checkRoom),
-  );
+  // A server offers only images whose origin has delivered every blob.
+  const origin = client instanceof ServerClient ? undefined : findOrigin(reference);
+  await forEachParallel(blobs, PARALLEL, (blob) => {
+    const read = () => (blob.data ? [blob.data] : client.readBlob(endpoint, blob, request.signal));
+    return store.addBlob(blob, read, checkRoom, origin);
+  });
 }
 
 /** Fetches the manifests of an image, and returns everything that machines of the requested architectures pull. */

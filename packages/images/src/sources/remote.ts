@@ -19,7 +19,7 @@ export interface RemoteRequest {
   readonly endpoint: Endpoint;
   readonly reference: ImageReference;
   readonly platform: Platform;
-  /** Returns a config that is already in the store. */
+  /** Returns a config that the store already has from the image's origin. */
   readonly readKnown: (id: Digest) => Promise<Uint8Array | undefined>;
   readonly signal: AbortSignal | undefined;
 }

@@ -80,22 +80,27 @@ export async function writeLayerFile(
   }
 }
 
-async function unpack(
+/** Verifies the digest of a blob and its diff id, and writes nothing. @throws ContentError, LayerError */
+export async function verifyLayerBlob(input: LayerInput, budget: Budget, signal?: AbortSignal): Promise<void> {
+  await readTar(input, limitTar(input, budget), signal, async () => {});
+}
+
+/** Returns the maximum size of a layer's tar. */
+function limitTar({ blobBytes }: LayerInput, budget: Budget): number {
+  // Images of databases have files of zeros, which are a thousandth when they are compressed.
+  const freeBytes = Math.max(EXPANSION_FREE_BYTES, Math.floor(budget.left / 2));
+  return Math.min(TAR_BYTES_MAX, freeBytes + EXPANSION_MAX * blobBytes);
+}
+
+/** Passes a layer's tar to `take`, verifies its diff id, and returns its size. */
+async function readTar(
   input: LayerInput,
-  limits: LayerLimits,
-  budget: Budget,
-  output: OutputFile,
-  signal?: AbortSignal,
-): Promise<Omit<WrittenLayer, "size">> {
+  tarBytesMax: number,
+  signal: AbortSignal | undefined,
+  take: (chunk: Uint8Array) => Promise<void>,
+): Promise<number> {
   const hash = createHash("sha256");
   assert(input.diffId.startsWith("sha256:"), "the diff id was checked", { diffId: input.diffId });
-  // Images of databases have files of zeros, which are a thousandth when they are compressed.
-  const tarBytesMax = Math.min(
-    TAR_BYTES_MAX,
-    Math.max(EXPANSION_FREE_BYTES, Math.floor(budget.left / 2)) + EXPANSION_MAX * input.blobBytes,
-  );
-  // The holes of sparse files expand like compressed data.
-  const builder = new LayerBuilder((bytes) => output.append(bytes), { sparseBytesMax: tarBytesMax, ...limits });
   let tarBytes = 0;
   await eachUnpacked(input, signal, async (chunk) => {
     tarBytes += chunk.length;
@@ -104,13 +109,29 @@ async function unpack(
       throw new LayerError("limit", text);
     }
     hash.update(chunk);
-    builder.push(chunk);
-    await output.drain();
+    await take(chunk);
   });
   const found = `sha256:${hash.digest("hex")}`;
   if (found !== input.diffId) {
     throw new ContentError("diff-id", `the unpacked layer is ${found}, but the image's config states ${input.diffId}`);
   }
+  return tarBytes;
+}
+
+async function unpack(
+  input: LayerInput,
+  limits: LayerLimits,
+  budget: Budget,
+  output: OutputFile,
+  signal?: AbortSignal,
+): Promise<Omit<WrittenLayer, "size">> {
+  const tarBytesMax = limitTar(input, budget);
+  // The holes of sparse files expand like compressed data.
+  const builder = new LayerBuilder((bytes) => output.append(bytes), { sparseBytesMax: tarBytesMax, ...limits });
+  const tarBytes = await readTar(input, tarBytesMax, signal, async (chunk) => {
+    builder.push(chunk);
+    await output.drain();
+  });
   const built = builder.finish();
   await output.drain();
   await output.finish(built.patches);

@@ -7,8 +7,9 @@ import { Budget } from "./budget.ts";
 import { Claim } from "./claims.ts";
 import { StoreError } from "./errors.ts";
 import { scratchName, writeDurably } from "./files.ts";
-import { writeLayerFile } from "./layer-file.ts";
+import { verifyLayerBlob, writeLayerFile } from "./layer-file.ts";
 import { fileSize, layerFileName, type StoreLayout } from "./layout.ts";
+import type { Receipts } from "./origins.ts";
 import type { Records } from "./records.ts";
 import type { ImageProgress, ImageSource, SourceLayer } from "./source.ts";
 import { removeScratch, sweep } from "./sweep.ts";
@@ -17,6 +18,8 @@ import { removeScratch, sweep } from "./sweep.ts";
 export interface PutOptions {
   /** Full names of the image; empty for an image that only has its id. */
   readonly names: readonly string[];
+  /** What the image's origin has delivered before. Undefined for an import, which may use every stored layer. */
+  readonly receipts: Receipts | undefined;
   readonly limits: LayerLimits;
   /** Number of layers that are fetched concurrently. */
   readonly parallel: number;
@@ -54,6 +57,7 @@ export async function putImage(
     const tarBytes = await fetchMissing(layout, source, options);
     for (const diffId of tarBytes.keys()) fresh.add(layerFileName(diffId));
     await writeDocuments(layout, records, source, { claim, tarBytes, names: options.names });
+    await options.receipts?.add(digestFileName(source.id));
   } catch (error) {
     // The layers are valid, but the image could not be recorded.
     if (fresh.size > 0)
@@ -109,7 +113,7 @@ function checkSource(source: ImageSource): void {
   }
 }
 
-/** Fetches the missing layers and returns them with the sizes of their tars. */
+/** Fetches the layers that the store lacks or has only from other origins. Returns the tar sizes of the new ones. */
 async function fetchMissing(
   layout: StoreLayout,
   source: ImageSource,
@@ -121,9 +125,11 @@ async function fetchMissing(
   onProgress?.({ kind: "resolved", id: source.id, layers: source.layers.length, blobBytes });
   const all = new Map(source.layers.map((layer) => [layer.diffId, layer]));
   for (let round = 0; round < ROUNDS_MAX; round++) {
-    const missing: SourceLayer[] = [];
+    const missing: WantedLayer[] = [];
     for (const layer of all.values()) {
-      if ((await fileSize(layout.layer(layer.diffId))) === undefined) missing.push(layer);
+      const isStored = (await fileSize(layout.layer(layer.diffId))) !== undefined;
+      const isDelivered = (await options.receipts?.has(layerFileName(layer.diffId))) ?? true;
+      if (!isStored || !isDelivered) missing.push({ layer, isStored });
       else if (round === 0) {
         onProgress?.({ kind: "layer-exists", diffId: layer.diffId });
         await touchFile(layout.layer(layer.diffId));
@@ -145,9 +151,15 @@ async function touchFile(path: string): Promise<void> {
   await utimes(path, now, now).catch(() => {});
 }
 
+/** A layer to fetch. If it is stored already, the download is only verified. */
+interface WantedLayer {
+  readonly layer: SourceLayer;
+  readonly isStored: boolean;
+}
+
 async function fetchLayers(
   layout: StoreLayout,
-  layers: readonly SourceLayer[],
+  layers: readonly WantedLayer[],
   options: PutOptions,
   tarBytes: Map<Digest, number>,
 ): Promise<void> {
@@ -158,18 +170,27 @@ async function fetchLayers(
     options.reserveBytes,
   );
   // An unpacked layer is rarely smaller than its blob, so a blob that does not fit is not fetched.
-  budget.check(layers.reduce((sum, layer) => sum + layer.blobBytes, 0));
+  budget.check(layers.reduce((sum, { layer, isStored }) => sum + (isStored ? 0 : layer.blobBytes), 0));
   // The first failure aborts the other layers, and this waits for them.
   const stop = new AbortController();
   const both = signal === undefined ? stop.signal : AbortSignal.any([signal, stop.signal]);
   const done: { scratch: string; place: string }[] = [];
+  const delivered: Digest[] = [];
   const pending = [...layers];
   const work = async () => {
-    for (let layer = pending.shift(); layer !== undefined; layer = pending.shift()) {
-      const scratch = join(layout.directory("tmp"), scratchName("layer"));
-      const chunks = counted(layer, both, onProgress);
+    for (let next = pending.shift(); next !== undefined; next = pending.shift()) {
+      const { layer, isStored } = next;
       const { diffId, blobBytes } = layer;
-      const written = await writeLayerFile(scratch, { diffId, blobBytes, chunks }, options.limits, budget, both);
+      const input = { diffId, blobBytes, chunks: counted(layer, both, onProgress) };
+      if (isStored) {
+        await verifyLayerBlob(input, budget, both);
+        delivered.push(diffId);
+        onProgress?.({ kind: "layer-exists", diffId });
+        continue;
+      }
+      const scratch = join(layout.directory("tmp"), scratchName("layer"));
+      const written = await writeLayerFile(scratch, input, options.limits, budget, both);
+      delivered.push(diffId);
       done.push({ scratch, place: layout.layer(layer.diffId) });
       tarBytes.set(layer.diffId, written.tarBytes);
       if (written.skippedDevice !== undefined) {
@@ -190,6 +211,7 @@ async function fetchLayers(
   await Promise.all(workers);
   if (failure === undefined || isWorthKeeping(failure.error, signal)) {
     for (const { scratch, place } of done) await rename(scratch, place);
+    for (const diffId of delivered) await options.receipts?.add(layerFileName(diffId));
   } else {
     for (const { scratch } of done) await rm(scratch, { force: true });
   }

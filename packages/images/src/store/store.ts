@@ -25,6 +25,7 @@ import { remoteSource } from "../sources/remote.ts";
 import { ImageInUseError, ImageNotFoundError, StoreError } from "./errors.ts";
 import { verifyLayerFile } from "./layer-file.ts";
 import { fileSize, layerFileName, STORE_ROOT, StoreLayout } from "./layout.ts";
+import { findOrigin, Receipts } from "./origins.ts";
 import { type PutOptions, putImage } from "./put.ts";
 import { type ImageRecord, type NameRecord, Records } from "./records.ts";
 import type { ImageProgress, ImageSource } from "./source.ts";
@@ -134,7 +135,7 @@ export class ImageStore {
   }
 
   /**
-   * Pulls an image by name. Layers in the store are not fetched again.
+   * Pulls an image by name. Layers that the store has from the same repository are not fetched again.
    *
    * @throws ImageReferenceError, RegistryError, ContentError, LayerError, PlatformError, ImageDocumentError, StoreFullError. The store is then
    *   unchanged, except that complete layers stay after a network error.
@@ -156,10 +157,12 @@ export class ImageStore {
       cluster.servers.length > 0 &&
       reference.digest === undefined &&
       (await this.list()).some(({ names }) => names.includes(name));
+    const receipts = new Receipts(this.#layout, findOrigin(reference));
+    const readKnown = async (id: Digest) =>
+      (await receipts.has(digestFileName(id))) ? await this.#knownConfig(id) : undefined;
     return await pullFromAnySource({ ...request, ...cluster, client, reference, isUpdate, onWarning }, async (from) => {
-      const readKnown = (id: Digest) => this.#knownConfig(id);
       const source = await remoteSource({ ...from, platform, readKnown, signal: request.signal });
-      return await this.#put(source, [name], request);
+      return await this.#put(source, [name], request, receipts);
     });
   }
 
@@ -200,9 +203,15 @@ export class ImageStore {
     return result;
   }
 
-  async #put(source: ImageSource, names: readonly string[], request: StoreRequest): Promise<StoredImage> {
+  async #put(
+    source: ImageSource,
+    names: readonly string[],
+    request: StoreRequest,
+    receipts?: Receipts,
+  ): Promise<StoredImage> {
     const options: PutOptions = {
       names,
+      receipts,
       limits: this.#options.limits ?? {},
       parallel: request.parallel ?? 3,
       bytesMax: this.#options.bytesMax ?? Number.POSITIVE_INFINITY,

@@ -7,6 +7,7 @@ import { readClaims, SWEEP } from "./claims.ts";
 import { StoreFullError } from "./errors.ts";
 import { asStoreError, isOwnerAlive, scratchName } from "./files.ts";
 import { fileSize, layerFileName, type StoreLayout } from "./layout.ts";
+import { findSubject } from "./origins.ts";
 import type { Records } from "./records.ts";
 
 /** Directories whose files are removed when no image needs them. */
@@ -43,7 +44,8 @@ async function sweepMarked(layout: StoreLayout, records: Records, options: Sweep
   const taken: { place: string; scratch: string; name: string }[] = [];
   for (const directory of SWEPT) {
     for (const name of await layout.list(directory)) {
-      if (needed.has(name) || (options.only !== undefined && !options.only.has(name))) continue;
+      const subject = findSubject(name);
+      if (needed.has(subject) || (options.only !== undefined && !options.only.has(subject))) continue;
       const place = join(layout.directory(directory), name);
       if (!(await isOlderThan(place, options.graceMs))) continue;
       const scratch = join(layout.directory("tmp"), `${scratchName("taken")}.${directory}.${name}`);
@@ -56,7 +58,7 @@ async function sweepMarked(layout: StoreLayout, records: Records, options: Sweep
   const neededNow = await neededFiles(layout, records, options);
   let freed = 0;
   for (const { place, scratch, name } of taken) {
-    if (neededNow.has(name)) await putBack(scratch, place);
+    if (neededNow.has(findSubject(name))) await putBack(scratch, place);
     else {
       freed += (await fileSize(scratch)) ?? 0;
       await rm(scratch, { force: true });

@@ -103,7 +103,8 @@ describe("next to the project blog", () => {
     hosts: [{ host: "blog.example", prefix: "" }],
     listeners: [{ port: 2525, target: 80 }],
   };
-  const { view } = new TestCluster().run(propose(blog, { project: "blog" }));
+  const api = propose({ name: "blog-api", image: `registry.example:5000/api${DIGEST}` }, { project: "blog" });
+  const { view } = new TestCluster().run(propose(blog, { project: "blog" })).run(api);
 
   function explain({
     settings,
@@ -167,6 +168,7 @@ describe("next to the project blog", () => {
     ["port 2379", { settings: { listeners: [{ port: 2379, target: 80 }] } }],
     ["the image", { image: `fleet.internal/blog/web${DIGEST}` }],
     ["the image", { image: `ghcr.io/team/blog${DIGEST}` }],
+    ["the image", { image: `registry.example-5000/api${DIGEST}` }],
     ["the image", { image: `private.example/any${DIGEST}` }],
     ["the image", { image: "docker.io/library/node:24" }],
   ])("refuses %s", (message, changes) => {

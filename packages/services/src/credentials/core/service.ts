@@ -1,5 +1,5 @@
 // What the credential of a project may deploy: containers that reach neither their machine nor what belongs to another project.
-import { isPushed, PUSHED_REGISTRY } from "@keelson/images/cluster-sources";
+import { formatClusterRepository, isPushed, PUSHED_REGISTRY } from "@keelson/images/cluster-sources";
 import { ImageReferenceError, parseReference } from "@keelson/oci";
 import { DNS_PORT } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
@@ -166,6 +166,13 @@ function mayUseImage(
   if (isPushed(image))
     return image.startsWith(`${PUSHED_REGISTRY}/${project}/`) || isUsedBy(own, (one) => one === image);
   const isSame = (other: string | undefined) => locateImage(other) === location;
+  // The servers offer `host:5000/app` and `host-5000/app` under one name, and so would mix up their blobs.
+  const nameOnServers = (one: string) => formatClusterRepository(parseReference(one));
+  const isNamesake = (other: string | undefined) => {
+    const found = locateImage(other);
+    return found !== undefined && found !== location && nameOnServers(found) === nameOnServers(location);
+  };
+  if (isUsedBy(others, isNamesake)) return false;
   if (location.startsWith("docker.io/library/") || isUsedBy(own, isSame)) return true;
   return !isUsedBy(others, isSame) && !privateRegistries.some((registry) => location.startsWith(`${registry}/`));
 }
