@@ -74,6 +74,73 @@ it.skipIf(!isRoot)("rt-create updates a file in place until a container changes 
   expect(await shell(work.path, script)).toBe("one\ntwo\ntwo\n5 640\nthree\nwritten\nwritten\nrefused\n");
 });
 
+describe.skipIf(!isRoot)("rt-create inside a volume", () => {
+  const VOLUME = `v=/var/lib/rkt/projects/shop/data; mkdir -p $v/sub /run/private /run/sent $T/bin
+    echo old >/run/private/file; chmod 600 /run/private/file; echo old >/run/sent/file\n`;
+
+  // Each case replaces one name with a link just before rt-create runs a program, as a running container could.
+  it.for([
+    ["the parent of a new directory", "", "rm", "sub", "", "directory $v/sub/new 5:6 /run/sent"],
+    ["a new directory", "", "chown", "sub/.new-new", "", "directory $v/sub/new 5:6 /run/sent"],
+    [
+      "an existing directory",
+      "directory $v/sub/new 0:0 /run/sent",
+      "b2sum",
+      "sub/new",
+      "",
+      "directory $v/sub/new 5:6 /run/sent",
+    ],
+    ["the parent of a new file", "", "b2sum", "sub", "", "file $v/sub/new 5:6 666 /run/sent/file"],
+    ["a new file", "", "chown", "sub/.new-new", "/file", "file $v/sub/new 5:6 666 /run/sent/file"],
+    [
+      "an existing file",
+      "file $v/sub/new 0:0 644 /run/sent/file",
+      "cp",
+      "sub/new",
+      "/file",
+      "file $v/sub/new 5:6 666 /run/sent/file",
+    ],
+  ])("follows no link that replaces %s", async ([, first, program, name, target, command]) => {
+    await using work = await tempDir("swap");
+    const script = `${VOLUME}
+      if [ -n "${first}" ]; then $S/rt-create ${first}; fi
+      echo new >/run/sent/file
+      cat >$T/swap <<END
+#!/bin/sh
+mv -T $v/${name} $v/moved && ln -s /run/private${target} $v/${name}
+exec $(command -v ${program}) "\\$@"
+END
+      describe() { stat -c '%n %u %a' /run/private /run/private/*; cat /run/private/file; }
+      describe >$T/before
+      install $T/swap $T/bin/${program}
+      RKT_MODE=a+rwX $S/rt-create ${command} >/dev/null 2>&1 || true
+      describe | diff $T/before - || true
+      readlink $v/${name}`;
+    expect(await shell(work.path, script)).toBe(`/run/private${target}\n`);
+  });
+
+  it("follows no link in a file system that is mounted in the volume", async () => {
+    await using work = await tempDir("nested");
+    const script = `${VOLUME}
+      disk="$v/a disk"; mkdir "$disk"; mount -t tmpfs t "$disk"
+      printf '#!/bin/sh\\nrmdir "%s" && ln -s /run/private "%s"\\n' "$disk/sub" "$disk/sub" >$T/bin/rm; chmod +x $T/bin/rm
+      $S/rt-create directory "$disk/sub/new" 5:6 2>/dev/null || echo refused; ls /run/private`;
+    expect(await shell(work.path, script)).toBe("refused\nfile\n");
+  });
+
+  it("updates files behind links that stay in the volume, and leaves no mount", async () => {
+    await using work = await tempDir("inside");
+    const script = `${VOLUME}
+      ln -s sub $v/link; mv $v /run/disk; ln -s /run/disk $v; findmnt >$T/mounts
+      for text in one two; do
+        echo $text >/run/sent/file
+        $S/rt-create directory $v/link/a/b 5:6 /run/sent; $S/rt-create file $v/link/c 5:6 640 /run/sent/file
+      done
+      findmnt | diff $T/mounts -; cd /run/disk/sub; ls -A a/b; cat a/b/file c`;
+    expect(await shell(work.path, script)).toBe("file\ntwo\ntwo\n");
+  });
+});
+
 it.skipIf(!isRoot)("rt-create sets the mode of a new directory, but not of one that exists", async () => {
   await using work = await tempDir("mode");
   const script = `mkdir -m 700 /var/lib/old
