@@ -1,6 +1,7 @@
 export { ACCESS_KINDS, type Access, type AccessKind, findGuard, resolveAccess } from "./access.ts";
 export { addressAt, ipv4Number, locateReplica, SERVICE_SUBNETS, serviceAddress, subnetsOverlap } from "./addresses.ts";
 export { createPlainGroup, identifyGroup, nameDefaultNetwork } from "./callers.ts";
+export { nameFiles } from "./names.ts";
 export { NO_OUTCOMES, type Outcomes, subtractOutcomes, sumOutcomes } from "./outcomes.ts";
 export { SYNTAX } from "./syntax.ts";
 export {

@@ -65,6 +65,8 @@ export interface ProxiedService {
   readonly names: readonly string[];
   /** Further host names, which only the containers in its networks know. */
   readonly localNames?: readonly string[];
+  /** The entries of `names`, `localNames` and network aliases that an admin has deployed. Default: all. */
+  readonly approvedNames?: readonly string[];
   /** The ports that accept connections at its address, in addition to those from {@link DYNAMIC_PORT_MIN} on. Default: all. */
   readonly openPorts?: readonly number[];
   /** The container on this machine to which the kernel forwards some ports, past the proxy. */

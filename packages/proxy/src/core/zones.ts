@@ -16,6 +16,22 @@ function findProject({ names }: Named): { project: string | undefined; own: stri
   return { project: labels[0]?.[1], own: labels.map(([name = ""]) => name) };
 }
 
+/**
+ * Returns a service without the names that only the credential of its project has chosen. For callers of other
+ * projects, such a name must neither hide a public domain nor compete for a short name.
+ */
+function keepApprovedNames(service: ProxiedService): ProxiedService {
+  const { approvedNames, names, localNames, networks } = service;
+  if (approvedNames === undefined) return service;
+  const isApproved = (name: string) => approvedNames.includes(name);
+  return {
+    ...service,
+    names: names.filter(isApproved),
+    localNames: localNames?.filter(isApproved),
+    networks: networks?.map((network) => ({ ...network, aliases: network.aliases?.filter(isApproved) })),
+  };
+}
+
 /** Adds `NAME.NETWORK`. */
 const withNetwork = (names: readonly string[], network: string): string[] =>
   [...names, ...names.map((name) => `${name}.${network.toLowerCase()}`)].filter((name) => SYNTAX.host.test(name));
@@ -61,6 +77,7 @@ export const summarizeNames = memoize((service: ProxiedService): string => {
     address,
     names,
     localNames,
+    service.approvedNames,
     networks,
     callers,
     routes,
@@ -133,9 +150,13 @@ export function createGroupZone(services: readonly ProxiedService[], caller: Gro
   const hidden = (caller.isInternal === true ? services : own).filter((service) => !mayCall(caller, service));
   const zone = new Map(cluster);
   for (const name of createClusterZone(hidden).keys()) zone.delete(name);
+  const approved = others.map(keepApprovedNames);
+  const isHarmless = (name: string) => !name.includes(".") || name.endsWith(`.${DOMAIN}`);
   const parts = [
-    createNetworkZone(others, caller),
-    listQualifiedNames(services, caller),
+    createNetworkZone(approved, caller),
+    // An admin has shared the network so that its members find each other, and these names hide no domain.
+    [...createNetworkZone(others, caller)].filter(([name]) => isHarmless(name)),
+    listQualifiedNames([...approved, ...own], caller),
     createClusterZone(own.filter((service) => mayCall(caller, service))),
     createNetworkZone(own, caller),
   ];
@@ -145,9 +166,10 @@ export function createGroupZone(services: readonly ProxiedService[], caller: Gro
 
 /**
  * Returns the further names for callers whose project is unknown, such as containers in the network of the machine. They get a short name if only one
- * service of the cluster has it.
+ * service of the cluster has it. Only the names that an admin has deployed count.
  */
-export function createSharedZone(services: readonly ProxiedService[]): Zone {
+export function createSharedZone(all: readonly ProxiedService[]): Zone {
+  const services = all.map(keepApprovedNames);
   const claims = services.flatMap((service) => findProject(service).own.map((name) => ({ name, service })));
   const unique = Map.groupBy(claims, ({ name }) => name)
     .values()

@@ -143,6 +143,8 @@ export const ServiceRecord = z.object({
   atomic: z.object({ id: z.string(), before: Spec.optional() }).optional(),
   /** Set for the job of `fleetctl run SERVICE -- COMMAND`, which is destroyed after its run. */
   isOneOff: z.boolean().optional(),
+  /** The host names that an admin has deployed. Missing until the credential of a project adds another one. */
+  approvedNames: z.array(z.string()).optional(),
   /** Set by `fleetctl maintenance on`. It outlasts deploys. */
   maintenance: Maintenance.optional(),
   /** Set by `fleetctl stop`, until a start, a restart or a deploy. */

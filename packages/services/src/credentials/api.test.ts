@@ -1,9 +1,11 @@
 // What a request of a project's credential can do to the later deploys and the containers of others.
+import { nameFiles } from "@keelson/proxy/core";
 import type { Definition, ImageConfig } from "@keelson/service-records/schemas";
 import { parseOptions } from "@keelson/unit";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { defineService, SimOperator } from "../testing/sim-operator.ts";
 import { SimServices } from "../testing/sim-services.ts";
+import { tableOf } from "../traffic/core/table.ts";
 
 const DIGEST = `@sha256:${"a".repeat(64)}`;
 const PUBLIC = `docker.io/library/node${DIGEST}`;
@@ -51,7 +53,20 @@ async function start() {
     const writes = [sim.view.put("pushed", "key", record)];
     return sim.fleet.drive(sim.fleet.writer.attempt(() => ({ conditions: [], writes, then: undefined })));
   };
+  /** Returns the services to which a name leads, in a project's containers or else in the machine's network. */
+  const resolve = (host: string, project?: string) => {
+    const subnets: Record<string, string> = project === undefined ? {} : { "10.90.0.0/24": project };
+    const local = { machineId: "m1", nowMs: 0, peerPort: undefined, replicas: new Map(), subnets, previous: undefined };
+    const table = tableOf(sim.view, local);
+    const files = nameFiles(table, "/dns");
+    const lines = files.get(`${project === undefined ? "dnsmasq" : files.get("projects")}.hosts`)?.split("\n") ?? [];
+    const addresses = lines.map((line) => line.split(" ")).filter((words) => words.includes(host));
+    const isMember = (address: string) => addresses.some(([one]) => one?.startsWith(address.slice(0, -1)));
+    return table.services.filter(({ address }) => isMember(address)).map(({ name }) => name);
+  };
   return {
+    user,
+    resolve,
     view: sim.view,
     setPush,
     asAdmin: (service: Definition) => deploy(service),
@@ -142,11 +157,55 @@ describe("names that other projects see", () => {
     const settings = { allowFrom: ["shop"], aliases: ["payments"], localNames: ["pay.example"] };
     await asCredential(define("shop-api", { settings }));
   });
+});
+
+describe("names that only a credential has chosen", () => {
+  const networks = [{ name: "shop_default", aliases: ["api.example"] }];
+  const shop = define("shop-web", { settings: { aliases: ["payments"], localNames: ["pay.example"], networks } });
+  const joining = define("blog-app", { settings: { networks: [{ name: "shop_default", isExternal: true }] } });
+  const DOMAINS = ["pay.example", "api.example", "web.shop", "payments.shop", "1.payments"];
+
+  it("hide no domain from a project that joins their network, until an admin deploys them", async () => {
+    const { asAdmin, asCredential, resolve } = await start();
+    const listCaptured = (project: string) => DOMAINS.filter((one) => resolve(one, project).length > 0);
+    await asCredential(shop);
+    expect((await asAdmin(joining)).join()).toContain("payments.shop will not lead to shop-web until an admin deploys");
+    expect([listCaptured("blog"), listCaptured("shop")]).toEqual([[], DOMAINS]);
+    expect(resolve("web", "blog")).toEqual(["shop-web"]);
+    await asAdmin(shop);
+    await asCredential({ ...shop, options: define("shop-web", { text: "MemoryMax=1G\n" }).options });
+    expect(listCaptured("blog")).toEqual(DOMAINS);
+  });
 
   it("tells an admin which domains a project will lose by joining a network", async () => {
-    const { asAdmin, asCredential } = await start();
-    await asCredential(define("shop-web", { settings: { aliases: ["payments"], localNames: ["pay.example"] } }));
-    const joining = define("blog-web", { settings: { networks: [{ name: "shop_default", isExternal: true }] } });
-    expect((await asAdmin(joining)).join()).toContain("pay.example, payments.shop will lead to shop-web");
+    const { asAdmin } = await start();
+    await asAdmin(shop);
+    expect((await asAdmin(joining)).join()).toContain("pay.example, api.example, payments.shop will lead to shop-web");
+  });
+
+  it("neither take a short name in the machine's network, nor make it ambiguous", async () => {
+    const { asAdmin, asCredential, resolve } = await start();
+    await asCredential(define("shop-db"));
+    expect([resolve("db"), resolve("db", "shop"), resolve("shop-db")]).toEqual([[], ["shop-db"], ["shop-db"]]);
+    await asAdmin(define("blog-db"));
+    await asAdmin(define("blog-cache"));
+    await asAdmin(define("shop-web"));
+    await asCredential(define("shop-web", { settings: { aliases: ["cache"] } }));
+    expect(["db", "cache", "web"].map((name) => resolve(name))).toEqual([["blog-db"], ["blog-cache"], ["shop-web"]]);
+  });
+
+  it("are not approved by a restart, a later deploy without them, or a rollback", async () => {
+    const { user, asAdmin, asCredential, resolve } = await start();
+    await asCredential(shop);
+    await user.call("restart", {}, "shop-web");
+    await user.settle();
+    await asAdmin(define("shop-web"));
+    await user.call("rollback", {}, "shop-web");
+    await user.settle();
+    expect([resolve("payments", "shop"), resolve("payments"), resolve("web")]).toEqual([
+      ["shop-web"],
+      [],
+      ["shop-web"],
+    ]);
   });
 });

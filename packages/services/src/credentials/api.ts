@@ -131,11 +131,11 @@ export function confineHandlers(
       await check(services);
       const references = await requireOwnConflicts(services, isKnown);
       // A deploy that is refused must claim no name, and must not make the server ask a registry.
-      const planned = await deploy(parts, { ...request, isDryRun: true });
+      const planned = await deploy(parts, { ...request, author: "credential", isDryRun: true });
       if (request.isDryRun) return planned;
       const derived = await deriveImageConfigs(parts, project, services, images);
       await recordReferences(parts, project, references);
-      return await deploy(parts, { ...request, services: derived }, check);
+      return await deploy(parts, { ...request, author: "credential", services: derived }, check);
     },
     async runCommand(request, name) {
       if (!isOwn(name)) throw new ApiError(404, `service ${name} does not exist`);

@@ -19,7 +19,7 @@ export function createDeployHandlers(parts: Parts) {
     async deploy(request) {
       checkTransfers(parts, request.services);
       await checkPushedImages(parts, request);
-      return await deploy(parts, request);
+      return await deploy(parts, { ...request, author: "admin" });
     },
     destroyService: (_, name) => destroy(parts, name),
     scale: (request, name) => scale(parts, name, request.replicas),

@@ -161,7 +161,7 @@ export function requirePushedImages(view: Parts["view"], services: readonly Defi
  */
 export async function deploy(
   parts: Parts,
-  { services, isAtomic, ...given }: z.infer<typeof DeployRequest>,
+  { services, isAtomic, ...given }: z.infer<typeof DeployRequest> & Required<Pick<PlanOptions, "author">>,
   check?: (batch: readonly Definition[]) => Promise<void>,
 ): Promise<ChangesEntity> {
   const { view, isEmbedded } = parts;

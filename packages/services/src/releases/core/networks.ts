@@ -1,5 +1,6 @@
 // Checks the networks of a deploy against the rest of the cluster.
 import { FEATURES, type Finding, WHOLE_CLUSTER } from "@keelson/fleet/internal";
+import { DOMAIN } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { explainOutdated } from "@keelson/service-records/core";
 import {
@@ -71,7 +72,7 @@ function warnOfSolitude(view: ServiceView, { name, wanted }: ServiceRecord): str
     );
 }
 
-/** The other members of a network have chosen their names, perhaps with a credential, and these hide public domains. */
+/** The names with a dot that other members of a network have hide public domains, if an admin has deployed them. */
 function warnOfDomains(view: ServiceView, { name, wanted }: ServiceRecord): string[] {
   if (wanted.settings.networks === undefined) return [];
   const before = view.get("service", name)?.wanted;
@@ -86,10 +87,18 @@ function warnOfDomains(view: ServiceView, { name, wanted }: ServiceRecord): stri
       listNetworks(wanted).some((own) => own.name === one.name),
     );
     const chosen = [...(other.wanted.settings.localNames ?? []), ...shared.flatMap(({ aliases = [] }) => aliases)];
-    // The first name is that of the service itself, which the user expects.
-    const further = listQualifiedNames(other.name, other.wanted).slice(1);
-    const domains = [...chosen.filter((one) => one.includes(".")), ...further].join(", ");
-    if (domains !== "") warnings.push(`in the containers of ${name}, ${domains} will lead to ${other.name}`);
+    const qualified = listQualifiedNames(other.name, other.wanted);
+    const dotted = [...chosen.filter((one) => one.includes(".")), ...qualified];
+    const isApproved = (one: string) =>
+      other.approvedNames?.includes(qualified.includes(one) ? `${one}.${DOMAIN}` : one) ?? true;
+    // The first qualified name is that of the service itself, which the user expects.
+    const shown = dotted.filter((one) => isApproved(one) && one !== qualified[0]).join(", ");
+    const withheld = dotted.filter((one) => !isApproved(one)).join(", ");
+    if (shown !== "") warnings.push(`in the containers of ${name}, ${shown} will lead to ${other.name}`);
+    if (withheld !== "")
+      warnings.push(
+        `in the containers of ${name}, ${withheld} will not lead to ${other.name} until an admin deploys ${other.name}, because a project's credential has chosen them`,
+      );
   }
   return warnings;
 }

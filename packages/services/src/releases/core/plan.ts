@@ -7,6 +7,7 @@ import {
   TRANSACTION_SERVICES_MAX,
 } from "@keelson/service-records/schemas";
 import { enableBackups, planDeployBackup, planEndOfHolds } from "../../backups/core/deploys.ts";
+import { type Author, recordApproval } from "../../credentials/core/approval.ts";
 import { pinAdopted } from "../../data/core/adoption.ts";
 import { type DataOptions, guardData } from "../../data/core/guard.ts";
 import { pinHomes } from "../../data/core/homes.ts";
@@ -33,6 +34,8 @@ export interface PlanOptions extends DataOptions {
   readonly adjustment?: Adjustment;
   /** Default: a deploy without options, in one transaction. */
   readonly command?: Command;
+  /** Set for a deploy of files. */
+  readonly author?: Author;
   readonly mayRevert?: boolean;
   readonly skipsBackup?: boolean;
   /** See `ChangeOptions.isRestore`. The orphans are destroyed at once, since they must not run on the restored data. */
@@ -154,6 +157,7 @@ function draftChanges(
     skipsBackup,
     isRestore,
     command,
+    author,
   }: PlanOptions & { readonly range: string },
   records: Map<string, ServiceRecord>,
   releases: ReleaseDrafts | undefined,
@@ -177,9 +181,10 @@ function draftChanges(
       history: findPruned(view, proposal)?.history,
     });
     const enabled = enableBackups(change, skipsBackup);
+    const record = recordApproval(enabled.record, records.get(name) ?? findPruned(view, proposal), author);
     taken.add(address);
-    records.set(name, enabled.record);
-    return enabled;
+    records.set(name, record);
+    return { ...enabled, record };
   });
 }
 

@@ -154,6 +154,7 @@ function serviceOf(
     address,
     names: [...new Set(specs.flatMap((spec) => hostNames(name, spec)))],
     localNames: [...new Set(specs.flatMap(({ settings }) => settings.localNames ?? []))],
+    approvedNames: record.approvedNames,
     openPorts: findOpenPorts(view, { name, routes, slots, holdUntilMs }, local),
     networks: listNetworks(record.wanted),
     callers: [...new Set(specs.flatMap(({ settings }) => settings.allowFrom))],
