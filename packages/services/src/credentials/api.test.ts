@@ -32,7 +32,7 @@ function define(name: string, { image = PUBLIC, text = "", settings, runtime }: 
   return {
     ...plain,
     name,
-    options: [...parseOptions(CONTAINER + text)],
+    options: [...parseOptions(`${CONTAINER}ExecStartPre=/usr/lib/rkt/rt-prepare %N --net=none ${image}\n${text}`)],
     settings: { ...plain.settings, ...settings },
     runtime: { ...plain.runtime, project: name.replace(/-.*/, ""), ...runtime },
   };
@@ -100,7 +100,10 @@ describe("images", () => {
     const { asCredential, setPush, view } = await start();
     await setPush({ isConfined: true });
     await asCredential(lie(PUBLIC));
-    await asCredential({ ...lie(PUSHED), options: define("shop-web", { text: "MemoryMax=1G\n" }).options });
+    await asCredential({
+      ...lie(PUSHED),
+      options: define("shop-web", { image: PUSHED, text: "MemoryMax=1G\n" }).options,
+    });
     const stored = view.get("service", "shop-web")?.history.map(({ imageConfig }) => imageConfig);
     expect(stored).toEqual([undefined, TRUE_CONFIG]);
   });

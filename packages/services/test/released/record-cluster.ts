@@ -108,7 +108,8 @@ function describeBlog(version: number, behaviour?: Behaviour): Definition[] {
 /** Returns a service that the credential of `docs` may deploy. */
 function describeDocs(name: string, image: string, more = ""): Definition {
   const plain = defineService({ name, version: 1, image, network: "bridge", replicas: 1 });
-  return { ...moveTo("docs", plain), options: [...parseOptions(PLAIN_CONTAINER + more)] };
+  const prepare = `ExecStartPre=/usr/lib/rkt/rt-prepare %N --net=none ${image}\n`;
+  return { ...moveTo("docs", plain), options: [...parseOptions(PLAIN_CONTAINER + prepare + more)] };
 }
 
 // Each start and each second changes the content of a unit's volumes.

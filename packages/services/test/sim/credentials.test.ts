@@ -7,17 +7,18 @@ import { planOwners } from "../../src/credentials/core/owners.ts";
 import { defineService, SimOperator } from "../../src/testing/sim-operator.ts";
 import { SimServices } from "../../src/testing/sim-services.ts";
 
+const IMAGE = `docker.io/library/node@sha256:${"a".repeat(64)}`;
 const CONTAINER = `[Service]
 PrivateMounts=yes
 PrivateNetwork=yes
 DevicePolicy=closed
+ExecStartPre=/usr/lib/rkt/rt-prepare %N --net=none ${IMAGE}
 ExecStart=/usr/lib/rkt/rt-exec /var/lib/rkt/pods/named/%N app
 `;
 
 /** Returns a plain container without replicas. */
 function define(project: string, name: string, conflicts?: string): Definition {
-  const image = `docker.io/library/node@sha256:${"a".repeat(64)}`;
-  const plain = defineService({ name, version: 1, image, network: "bridge", replicas: 0 });
+  const plain = defineService({ name, version: 1, image: IMAGE, network: "bridge", replicas: 0 });
   const options = parseOptions(CONTAINER + (conflicts === undefined ? "" : `[X-Fleet]\nConflicts=${conflicts}\n`));
   return { ...plain, name: `${project}-${name}`, options: [...options], runtime: { ...plain.runtime, project } };
 }
@@ -58,6 +59,14 @@ it("refuses every conflict that could match another project", async () => {
       /may not use Conflicts=.*as in shop-web@\*/,
     );
   await asCredential("shop", define("shop", "web", "%p@* shop-db@*.service"), define("shop", "db"));
+});
+
+it("refuses a unit that would start the pod of an earlier revision", async () => {
+  const { asCredential, asAdmin } = await start();
+  const web = define("shop", "web");
+  await asAdmin(web);
+  const options = web.options.filter(({ name }) => name !== "ExecStartPre");
+  await expect(asCredential("shop", { ...web, options })).rejects.toThrow("a unit that does not run rt-prepare");
 });
 
 it("keeps a pattern that an admin has deployed, in that service only", async () => {

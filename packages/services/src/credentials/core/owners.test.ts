@@ -33,6 +33,7 @@ class Cluster extends TestCluster {
       DevicePolicy: "closed",
       ...(volume === undefined ? {} : { ExecStartPre: `/usr/lib/rkt/rt-create directory ${NAMED}${volume} 1:1` }),
     }).map(([key, value]) => ({ section: "Service", name: key, value }));
+    options.push({ section: "Service", name: "ExecStartPre", value: `/usr/lib/rkt/rt-prepare %N --net=none ${IMAGE}` });
     return explainExcess(
       { name, image: IMAGE, options, files: [], settings, runtime: { ...runtime, secrets: [] } },
       { view: this.view, project, privateRegistries: [], decode: String },

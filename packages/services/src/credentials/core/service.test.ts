@@ -117,14 +117,15 @@ describe("next to the project blog", () => {
     options?: Candidate["options"];
   }) {
     const plain = propose({ name: "shop-web" }, { project: "shop", isContainer: true, network: "bridge" });
+    const { image = `docker.io/library/node${DIGEST}`, options = ISOLATION } = rest;
+    const prepare = `/usr/lib/rkt/rt-prepare %N --net=none ${image}`;
     const candidate: Candidate = {
       name: plain.name,
-      image: `docker.io/library/node${DIGEST}`,
-      options: ISOLATION,
+      image,
+      options: [...options, { section: "Service", name: "ExecStartPre", value: prepare }],
       files: [],
       settings: { ...plain.settings, ...settings },
       runtime: { ...plain.runtime, secrets: [], ...runtime },
-      ...rest,
     };
     return explainExcess(candidate, { view, project: "shop", privateRegistries: ["private.example"], decode: String });
   }

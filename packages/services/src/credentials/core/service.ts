@@ -16,7 +16,7 @@ import { isWithin, listVolumes, NAMED } from "../../data/core/volumes.ts";
 import { explainNames } from "./names.ts";
 import { explainNetworks } from "./networks.ts";
 import { findOwner, listPinnedVolumes } from "./owners.ts";
-import { explainUnit } from "./unit.ts";
+import { explainUnit, preparesPod } from "./unit.ts";
 
 /** A service as a client sends it, or as a revision has it. */
 export interface Candidate extends Pick<Definition, "name" | "image"> {
@@ -233,7 +233,8 @@ export function explainExcess(candidate: Candidate, confinement: Confinement): s
     one.startsWith(`${PUSHED_REGISTRY}/${project}/`) && locateImage(one) !== undefined;
   const archive = runtime.archives?.find((one) => !isOwnArchive(one.image));
   if (archive !== undefined) return `the files in ${archive.image}, which may be another project's`;
-  return explainPrivilege(candidate, confinement, (port) => neighbours.mayPublish(port));
+  const privilege = explainPrivilege(candidate, confinement, (port) => neighbours.mayPublish(port));
+  return privilege ?? (preparesPod(candidate.options) ? undefined : "a unit that does not run rt-prepare");
 }
 
 /** Returns what a service has with which its container could reach the machine or the data of others, or undefined. */

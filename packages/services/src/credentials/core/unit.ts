@@ -8,6 +8,7 @@ import { explainFiles } from "./files.ts";
 
 const DURATION = /^(?:infinity|[\d. a-z]{1,30})$/;
 const SIZE = /^(?:infinity|\d+(?:\.\d+)?[KMGT%]?)$/;
+const PREPARE = "/usr/lib/rkt/rt-prepare";
 const POD = "/var/lib/rkt/pods/named/%N";
 /** Without `--privileged`, hooks have only the rights of their container. */
 const hooks = (kind: string) => `/usr/lib/rkt/rt-hooks ${POD} ${kind} %t/fleet/files/%n/files/${kind}`;
@@ -103,11 +104,22 @@ function readWords(value: string): string[] | undefined {
   }
 }
 
-function explainCommand(value: string, container: Container): string | undefined {
+/** Returns the program of a command line and its arguments, without the wrapper that sets the time zone. */
+function readCommand(value: string): string[] {
   const words = readWords(value) ?? [];
   const isWrapped = words[0] === "/usr/bin/env" && /^RKT_FLAGS=--timezone=[\w/+-]+$/.test(words[1] ?? "");
-  const [program, first = "", ...rest] = words.slice(isWrapped ? 2 : 0);
-  if (program === "/usr/lib/rkt/rt-prepare" && first === "%N") return explainArguments(rest, container);
+  return words.slice(isWrapped ? 2 : 0);
+}
+
+/** Reports whether a unit prepares its pod. The pod of an earlier revision may have privileges. */
+export function preparesPod(options: readonly UnitOption[]): boolean {
+  const commands = options.filter(({ section, name }) => section === "Service" && name === "ExecStartPre");
+  return commands.some(({ value }) => readCommand(value)[0] === PREPARE);
+}
+
+function explainCommand(value: string, container: Container): string | undefined {
+  const [program, first = "", ...rest] = readCommand(value);
+  if (program === PREPARE && first === "%N") return explainArguments(rest, container);
   if (program === "/usr/lib/rkt/rt-net" && first === "add" && rest.join() === POD) return undefined;
   const isOwnerOrMode = program === "/bin/chown" ? /^\d+:\d+$/.test(first) : /^[0-7]{1,3}$/.test(first);
   if (/^\/bin\/ch(?:own|mod)$/.test(program ?? "") && isOwnerOrMode && rest.every((path) => SENT_FILE.test(path)))
