@@ -109,7 +109,7 @@ async function define(
   const after = takeDependencies(spec, runtime.project, batch.services).filter((other) => other !== name);
   for (const entry of spec.entries("Install")) spec.edit(entry, undefined);
   if (runtime.isJob) prepareJob(spec);
-  const { image, imageConfig } = (await batch.pin(name)) ?? {};
+  const { image, imageConfig, isImageConfined } = (await batch.pin(name)) ?? {};
   if (!batch.existing.some((one) => one.name === name)) checkPostgresMount(spec, imageConfig);
   const { project } = runtime;
   const deployed = batch.existing.find((one) => one.name === name)?.archives ?? [];
@@ -144,6 +144,7 @@ async function define(
         : listOptions(spec.result),
     image,
     imageConfig,
+    isImageConfined,
     entrypointWords: spec.extras.entrypointWords ?? countEntrypointWords(spec),
     runtime: {
       ...runtime,

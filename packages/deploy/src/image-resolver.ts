@@ -10,16 +10,21 @@ const ARCHITECTURES = ["amd64", "arm64"];
 /** What the cluster knows about the image of a service. */
 export type Deployed = Pick<ServiceEntity, "name" | "image" | "history" | "architectures" | "archives" | "volumes">;
 
-export type ResolvedImage = Pick<Definition, "imageConfig"> & { image: string };
+export type ResolvedImage = Pick<Definition, "imageConfig" | "isImageConfined"> & { image: string };
 
-/** Reports whether a recorded image, such as `docker.io/library/redis:7@sha256:…`, has the name and tag in a file, such as `redis:7`. */
-function hasTag(recorded: string, name: string): boolean {
+/**
+ * Reports whether a recorded image, such as `docker.io/library/redis:7@sha256:…`, has the name and tag in a file, such
+ * as `redis:7`. A name without a registry matches any registry that an admin's client has found for it.
+ */
+function hasTag(recorded: string, name: string, isConfined: boolean): boolean {
   const spell = (text: string) =>
     text
       .replace(/@.*/, "")
       .replace(/^docker\.io\/library\//, "docker.io/")
       .replace(/:latest$/, "");
-  return [spell(recorded), spell(recorded).replace(/^[^/]+\//, "")].includes(spell(name.replace(/^library\//, "")));
+  const wanted = spell(name.replace(/^library\//, ""));
+  if (/^(?:[^/]*[.:][^/]*|localhost)\//.test(name)) return spell(recorded) === wanted;
+  return spell(recorded).replace(isConfined ? /^docker\.io\// : /^[^/]+\//, "") === wanted;
 }
 
 /** Asks registries about the images of one deploy, once for each. */
@@ -42,9 +47,10 @@ export class ImageResolver {
    */
   async resolve(service: string, name: string, { keepsTag = false } = {}): Promise<ResolvedImage> {
     if (name.includes("@")) return await this.#describe(name).catch(ifUnavailable({ image: name }));
-    const recorded = this.#deployed.find((one) => one.name === service)?.image;
-    const previous = recorded?.includes("@") && hasTag(recorded, name) ? recorded : undefined;
-    if (previous !== undefined && keepsTag) return await this.resolve(service, previous);
+    const { image: recorded, history = [] } = this.#deployed.find((one) => one.name === service) ?? {};
+    const isImageConfined = history.findLast((entry) => entry.image === recorded)?.isImageConfined;
+    const previous = recorded?.includes("@") && hasTag(recorded, name, isImageConfined === true) ? recorded : undefined;
+    if (previous !== undefined && keepsTag) return { ...(await this.resolve(service, previous)), isImageConfined };
     const latest = await this.resolveDigest(name);
     if (previous === undefined || previous === latest) return await this.#describe(latest);
     const { manifests } = await this.#inspect(latest);

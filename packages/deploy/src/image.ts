@@ -68,6 +68,15 @@ export class Images {
 
   /** Edits `Image=` of a file, and returns it. */
   async pin(spec: ServiceSpec, service: string, project: string): Promise<ResolvedImage | undefined> {
+    const pinned = await this.#pin(spec, service, project);
+    if (pinned === undefined || pinned.isImageConfined === true) return pinned;
+    // The file has led to this image, so it does not matter that a credential has chosen the same one.
+    const entries = this.#options.existing.flatMap(({ history }) => history);
+    const isAlsoConfined = entries.some(({ image, isImageConfined }) => image === pinned.image && isImageConfined);
+    return isAlsoConfined ? { ...pinned, isImageConfined: false } : pinned;
+  }
+
+  async #pin(spec: ServiceSpec, service: string, project: string): Promise<ResolvedImage | undefined> {
     const { image: override, isResolving, pusher } = this.#options;
     for (const entry of spec.values("Container", "AutoUpdate")) {
       spec.warn(entry, "has no effect: a new image is a deploy");
@@ -89,13 +98,13 @@ export class Images {
     }
     const policy = spec.values("Container", "Pull").at(-1)?.value;
     const isLocal = image.startsWith("localhost/") || policy === "never";
-    let imageConfig: ResolvedImage["imageConfig"];
+    let resolved: ResolvedImage | undefined;
     if (/[%$]/.test(image)) spec.warn(entry, "is resolved by each machine, since it has a variable; see --image");
     else if (isResolving && !isLocal && spec.errors.length === 0) {
       try {
-        ({ image, imageConfig } = await this.#resolver.resolve(service, image, {
-          keepsTag: policy === "missing" && image !== override,
-        }));
+        const keepsTag = policy === "missing" && image !== override;
+        resolved = await this.#resolver.resolve(service, image, { keepsTag });
+        image = resolved.image;
       } catch (error) {
         if (!(error instanceof CoreError)) throw error;
         const ofRegistry =
@@ -110,6 +119,6 @@ export class Images {
     if ((image.includes("@") && !isLocal) || (policy === "missing" && spec.format === "compose"))
       for (const pull of spec.values("Container", "Pull")) spec.edit(pull, undefined);
     spec.edit(entry, image);
-    return { image, imageConfig };
+    return resolved ?? { image };
   }
 }

@@ -65,3 +65,19 @@ it("moves a service to a new digest only when its machines would run another ima
   documents.delete(first.image.replace(/.*@/, ""));
   expect(await resolve(["amd64"])).not.toEqual(first);
 });
+
+it("keeps an image that a credential has chosen only from the registry that the file means, and says so", async () => {
+  const resolve = (repository: string, name: string, isImageConfined?: true) => {
+    const image = `${repository}@sha256:${"e".repeat(64)}`;
+    const imageConfig = { user: "", volumes: [] };
+    const history = [{ image, imageConfig, isImageConfined, revision: 1, createdMs: 0, cause: "" }];
+    const resolver = new ImageResolver([{ name: "db", image, history }], new AbortController().signal);
+    vi.spyOn(resolver, "resolveDigest").mockRejectedValue(new Error("asked the registry"));
+    return resolver.resolve("db", name, { keepsTag: true });
+  };
+  expect(await resolve("docker.io/acme/db:1", "acme/db:1", true)).toMatchObject({ isImageConfined: true });
+  expect(await resolve("a.test/acme/db:1", "a.test/acme/db:1", true)).toMatchObject({ isImageConfined: true });
+  expect((await resolve("a.test/acme/db:1", "acme/db:1")).isImageConfined).toBeUndefined();
+  await expect(resolve("a.test/acme/db:1", "acme/db:1", true)).rejects.toThrow("asked the registry");
+  await expect(resolve("a.test/b.test/db:1", "b.test/db:1")).rejects.toThrow("asked the registry");
+});

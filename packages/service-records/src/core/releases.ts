@@ -32,6 +32,7 @@ export const SavedService = RevisionRecord.omit({ safeguards: true }).extend({
   settings: Settings,
   image: z.string().optional(),
   imageConfig: ImageConfig.optional(),
+  isImageConfined: z.literal(true).optional(),
   entrypointWords: z.int().optional(),
   dependsOn: z.array(name).optional(),
 });

@@ -35,6 +35,11 @@ export const Definition = z.object({
   image: z.string().max(1_024).optional(),
   /** Missing if the client has not asked the registry. */
   imageConfig: ImageConfig.optional(),
+  /**
+   * True if the client has kept an image that a project's credential had chosen, and false if the client has found the
+   * same image by its own file. Default: as in the service's history. The statement of a credential is ignored.
+   */
+  isImageConfined: z.boolean().optional(),
   runtime: Runtime.extend({
     files: list(z.object({ name: z.string().max(300), entries: FileEntries })),
     secrets: list(secretName),

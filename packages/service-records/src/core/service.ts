@@ -51,6 +51,8 @@ export const HistoryEntry = z.object({
   cause: z.string(),
   image: z.string().optional(),
   imageConfig: ImageConfig.optional(),
+  /** Set if only the credential of the project has chosen the image. Missing in version 0.6.0. */
+  isImageConfined: z.literal(true).optional(),
   /** The images of `Runtime.archives`. */
   archives: z.array(z.string()).optional(),
   /** See `Definition.entrypointWords`. Missing in version 0.4.0. */
@@ -147,6 +149,8 @@ export const ServiceRecord = z.object({
   approvedNames: z.array(z.string()).optional(),
   /** Set by `fleetctl maintenance on`. It outlasts deploys. */
   maintenance: Maintenance.optional(),
+  /** The values of `Host=` that an admin has deployed. Missing until the project's credential adds another value. */
+  approvedHosts: z.array(z.string()).optional(),
   /** Set by `fleetctl stop`, until a start, a restart or a deploy. */
   isStopped: z.literal(true).optional(),
   /** What ran before a rollback of the stopped service. Its `good` revision has not run on the present data. */

@@ -187,6 +187,8 @@ const RevisionEntity = z.object({
   imageConfig: z
     .object({ volumes: z.array(text), user: text, dataDirectory: text.optional(), ports: z.array(number).optional() })
     .optional(),
+  /** Set if the credential of a project has chosen the image. Missing in 0.6.0. */
+  isImageConfined: z.boolean().optional(),
   /** The number of the command in its project. Missing in 0.4.0. */
   release: number.optional(),
   outcome: code("deployed", "failed").optional(),

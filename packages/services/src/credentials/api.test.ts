@@ -127,6 +127,127 @@ describe("images", () => {
   });
 });
 
+describe("a service with privileges", () => {
+  const PRIVILEGED = "ExecStartPre=/bin/true\n";
+  const hostile = define("shop-agent", { settings: { backupCommand: ["touch", "/host/file"] } });
+
+  it.for<[string, Changes]>([
+    ["a command on the machine", { text: PRIVILEGED }],
+    ["a program outside a container", { runtime: { isContainer: false } }],
+  ])("gets no settings from a credential while it has %s", async ([privilege, changes]) => {
+    const { asAdmin, asCredential } = await start();
+    await asAdmin(define("shop-agent", changes));
+    await expect(asCredential(hostile)).rejects.toThrow(`may not change a service that has ${privilege}`);
+    await asAdmin(define("shop-agent"));
+    await asCredential(hostile);
+  });
+
+  it("gets no rollback from a credential, and no deploy while a revert could bring its privileges back", async () => {
+    const { user, asAdmin, asCredential } = await start();
+    await asCredential(hostile);
+    await asAdmin({ ...define("shop-agent", { text: PRIVILEGED }), isImageConfined: false });
+    await expect(user.call("rollback", {}, "shop-agent", "shop")).rejects.toThrow("may not change a service");
+    await user.call("deploy", { services: [define("shop-agent")], isAtomic: true });
+    await expect(asCredential(hostile)).rejects.toThrow("may not change a service");
+  });
+
+  it("gets no image that a credential has chosen, until an admin's own file leads to that image", async () => {
+    const { user, asAdmin, asCredential } = await start();
+    const privileged = define("shop-agent", { text: PRIVILEGED });
+    await asCredential({ ...define("shop-agent"), isImageConfined: false });
+    await user.call("restart", {}, "shop-agent");
+    await asAdmin(define("shop-agent", { text: "MemoryMax=1G\n" }));
+    await expect(asAdmin(privileged)).rejects.toThrow("has chosen the image");
+    await expect(asAdmin({ ...privileged, name: "shop-agent-run-1" })).rejects.toThrow("has chosen the image");
+    const { history } = await user.call("getService", {}, "shop-agent");
+    expect(history.map(({ isImageConfined }) => isImageConfined)).toEqual([true, true, true]);
+    await asAdmin({ ...privileged, isImageConfined: false });
+    await asAdmin(define("shop-agent", { text: `${PRIVILEGED}MemoryMax=1G\n` }));
+  });
+
+  it("gets no image that its client has kept from a credential's service, even if that service is gone", async () => {
+    const { asAdmin } = await start();
+    const kept = { ...define("shop-agent", { text: PRIVILEGED }), isImageConfined: true };
+    await expect(asAdmin(kept)).rejects.toThrow("has chosen the image");
+  });
+});
+
+describe("a service without replicas", () => {
+  const publish = (name: string, port: number) => define(name, { text: `[X-Fleet]\nReserve=port=${port}\n` });
+  const mount = (name: string, volume: string): Definition => {
+    const source = `--volume=v0,kind=host,source=/var/lib/rkt/volumes/${volume}`;
+    const prepare = `/usr/lib/rkt/rt-prepare %N --net=none ${source} ${PUBLIC} --mount=volume=v0,target=/data`;
+    return { ...define(name), options: [...parseOptions(`${CONTAINER}ExecStartPre=${prepare}\n`)] };
+  };
+
+  it("keeps its ports for its project", async () => {
+    const { asAdmin, asCredential } = await start();
+    await asAdmin(publish("blog-db", 5432));
+    await asAdmin(define("blog-web", { settings: { ipv6Ports: [{ port: 8080, target: 80 }] } }));
+    await asAdmin(publish("shop-mail", 25));
+    for (const port of [5432, 8080])
+      await expect(asCredential(publish("shop-web", port))).rejects.toThrow(`may not use port ${port}`);
+    await asCredential(publish("shop-mail", 25));
+  });
+
+  it.for([
+    ["shop-web", "shop_eu-db"],
+    ["shop_eu-db", "shop-web"],
+  ] as const)("keeps the volume of %s from %s, whose volume has the same directory", async ([first, second]) => {
+    const { asAdmin, asCredential } = await start();
+    await asCredential(mount(first, "shop_eu_data"));
+    await expect(asAdmin(mount(second, "shop_eu_data"))).rejects.toThrow(`shop_eu_data belongs to ${first}`);
+    await expect(asCredential(mount(second, "shop_eu_data"))).rejects.toThrow(/may not use .*shop_eu_data/);
+    await asAdmin(mount(second, "shop_eu_other"));
+    await asAdmin(mount("blog-web", "shop_eu_data"));
+  });
+});
+
+describe("a host that two projects share", () => {
+  const serve = (name: string, host: string, prefix: string, settings: Changes["settings"] = {}) =>
+    define(name, {
+      settings: { hosts: [{ host, prefix }], ...settings },
+      runtime: { ports: [{ port: 80, isHttp: true }] },
+    });
+  const allow = (network: string) => ({ allowedClients: [{ network }] });
+
+  it.for(["www.example.com", "*.example.com"])("keeps the lists of %s that another project inherits", async (host) => {
+    const { user, asAdmin, asCredential } = await start();
+    const shop = serve("shop-web", host, "", allow("192.0.2.0/24"));
+    await asAdmin(shop);
+    await asAdmin(serve("blog-web", "www.example.com", "/blog"));
+    const changes = [
+      () => asCredential(serve("shop-web", host, "")),
+      () => asCredential(serve("shop-web", host, "", allow("192.0.2.1"))),
+      () => asCredential(define("shop-web")),
+      () => user.call("destroyService", {}, "shop-web", "shop"),
+      () => user.call("deploy", { services: [define("shop-b")], orphans: ["shop-web"], isPruning: true }, "", "shop"),
+    ];
+    for (const change of changes) await expect(change()).rejects.toThrow("www.example.com/blog of another project");
+    await asCredential({ ...shop, options: define("shop-web", { text: "MemoryMax=1G\n" }).options });
+  });
+
+  it("keeps its certificate, and lets a credential restrict a path that encloses no other project", async () => {
+    const { user, asAdmin, asCredential } = await start();
+    await asAdmin(serve("blog-web", "example.com", ""));
+    await asAdmin(serve("shop-web", "example.com", "/shop"));
+    const plainText = serve("shop-web", "example.com", "/shop", { certificate: "none" });
+    await expect(asCredential(plainText)).rejects.toThrow("may not change Certificate= for example.com");
+    await asCredential(serve("shop-web", "example.com", "/shop", allow("192.0.2.1")));
+    await user.call("destroyService", {}, "shop-web", "shop");
+  });
+
+  it("leaves no path with a credential, until an admin has deployed that path", async () => {
+    const { asAdmin, asCredential } = await start();
+    const login = serve("shop-web", "blog.example.com", "/login");
+    const blog = serve("blog-web", "blog.example.com", "");
+    await asCredential(login);
+    await expect(asAdmin(blog)).rejects.toThrow("requests for blog.example.com/login would go to shop-web");
+    await asAdmin(login);
+    await asAdmin(blog);
+  });
+});
+
 describe("names that other projects see", () => {
   const EDGE = { name: "edge", aliases: ["payments"] };
   type Settings = Changes["settings"];

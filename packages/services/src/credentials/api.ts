@@ -10,14 +10,16 @@ import { listPossibleSpecs } from "../releases/core/catalog.ts";
 import type { Proposal } from "../releases/core/change.ts";
 import { type RollbackCheck, rollBackProject, rollBackService } from "../releases/rollbacks.ts";
 import { setSecret } from "../secrets/api.ts";
-import { describeDefinition, describeProposal, readConfinement } from "./candidates.ts";
+import { describeDefinition, describeLiveRevisions, describeProposal, readConfinement } from "./candidates.ts";
 import { listConflicts } from "./core/conflicts.ts";
+import { explainSharedHosts, findClaimedPath, findSharedCertificate } from "./core/hosts.ts";
 import { findOwner, listReferrers, planReference } from "./core/owners.ts";
-import { type Candidate, explainExcess, isSecretOf } from "./core/service.ts";
+import { type Candidate, explainExcess, explainPrivilege, isSecretOf } from "./core/service.ts";
 import { type ConfigReader, deriveImageConfigs } from "./images.ts";
+import { checkVolumeNames } from "./volumes.ts";
 
 /** Keeps an admin from giving a name to a project while the patterns of another project's credential can match it. @throws ApiError */
-export function checkTransfers({ view }: Parts, definitions: readonly Definition[]): void {
+function checkTransfers({ view }: Parts, definitions: readonly Definition[]): void {
   for (const { name, runtime, places } of definitions) {
     const project = view.get("owner", name)?.project;
     const [referrer] = project === runtime.project ? [] : listReferrers(view, name);
@@ -27,6 +29,20 @@ export function checkTransfers({ view }: Parts, definitions: readonly Definition
         `${places[""] ?? name}: the name ${name} belongs to the project ${project}, whose service ${referrer} has had it in Conflicts=. Choose another name, or destroy ${referrer} first`,
       );
   }
+}
+
+/** Keeps a deploy from taking a name, a path or a volume on which another project has a claim. @throws ApiError */
+export async function checkNeighbours(parts: Parts, definitions: readonly Definition[]): Promise<void> {
+  checkTransfers(parts, definitions);
+  for (const definition of definitions) {
+    const claimed = findClaimedPath(parts.view, definition);
+    if (claimed !== undefined)
+      throw new ApiError(
+        409,
+        `${definition.places[""] ?? definition.name}: requests for ${claimed.path} would go to ${claimed.service}, because the credential of its project has chosen that path. Remove that Host=, or approve it by deploying ${claimed.service} as an admin`,
+      );
+  }
+  await checkVolumeNames(parts, definitions);
 }
 
 /** Returns the conflicts that a service does not have yet. It keeps those that an admin has deployed. */
@@ -60,15 +76,36 @@ export function confineHandlers(
   handlers: Handlers,
   project: string,
   images?: ConfigReader,
-): Pick<Handlers, CheckedCall | "rollback" | "rollbackProject"> {
+): Pick<Handlers, CheckedCall | "rollback" | "rollbackProject" | "destroyService"> {
   const { view } = parts;
-  const refuse = (what: string, place?: string): never => {
-    const text = `the credential of the project ${project} may not use ${what}. An admin can do this`;
+  const forbid = (action: string, place?: string): never => {
+    const text = `the credential of the project ${project} may not ${action}. An admin can do this`;
     throw new ApiError(403, place === undefined ? text : `${place}: ${text}`);
   };
+  const refuse = (what: string, place?: string): never => forbid(`use ${what}`, place);
   const requirePlain = async (candidate: Candidate, place = candidate.name) => {
     const excess = explainExcess(candidate, await readConfinement(parts, project));
     if (excess !== undefined) refuse(excess, place);
+  };
+  /** Without `settings`, the service is to be destroyed. */
+  const requireSameHosts = (name: string, settings?: Candidate["settings"], place = name) => {
+    const shared = explainSharedHosts(view, { project, name }, settings);
+    if (shared !== undefined) forbid(`change ${shared}`, place);
+  };
+  /** New settings, such as `BackupCommand=`, apply at once to the replicas of earlier revisions. */
+  const requireChange = async (candidate: Candidate, place = candidate.name) => {
+    await requirePlain(candidate, place);
+    requireSameHosts(candidate.name, candidate.settings, place);
+    const record = view.listedService(candidate.name);
+    if (record === undefined) return;
+    const predecessors = record.takeover.flatMap(({ unit }) => view.fleet.unit(unit) ?? []);
+    if (predecessors.some(({ requirements }) => requirements.service === undefined))
+      forbid("change a service that is taking over units", place);
+    const confinement = await readConfinement(parts, project);
+    for (const revision of await describeLiveRevisions(parts, record)) {
+      const privilege = explainPrivilege(revision, confinement);
+      if (privilege !== undefined) forbid(`change a service that has ${privilege}`, place);
+    }
   };
   const isOwn = (name: string) => view.listedService(name)?.wanted.runtime.project === project;
   const requireProject = <Request extends { project: string }>(request: Request): Request =>
@@ -93,11 +130,12 @@ export function confineHandlers(
   /** An earlier revision may be an admin's, so a rollback gets the checks of a deploy. */
   const confineRollback = async <Result>(rollBack: (check: RollbackCheck) => Promise<Result>) => {
     const references = new Map<string, string[]>();
-    const result = await rollBack(async (changed) => {
+    const result = await rollBack(async (changed, orphans = []) => {
+      for (const name of orphans) requireSameHosts(name);
       const isKnown = (name: string) =>
         isOwn(name) || findOwner(view, name) === project || changed.some((one) => one.name === name);
       for (const proposal of changed) {
-        await requirePlain(await describeProposal(parts, proposal));
+        await requireChange(await describeProposal(parts, proposal));
         const foreign = proposal.dependsOn?.find((name) => !isKnown(name));
         if (foreign !== undefined) refuse(`the service ${foreign}`, proposal.name);
       }
@@ -110,6 +148,10 @@ export function confineHandlers(
   return {
     rollback: (request, name) => confineRollback((check) => rollBackService(parts, name, request, check)),
     rollbackProject: (request, name) => confineRollback((check) => rollBackProject(parts, name, request, check)),
+    destroyService(request, name, http) {
+      requireSameHosts(name);
+      return handlers.destroyService(request, name, http);
+    },
     async listServices(...call) {
       return { services: (await handlers.listServices(...call)).services.filter((one) => one.project === project) };
     },
@@ -125,8 +167,9 @@ export function confineHandlers(
       const foreign = [...orphans, ...needed].find((name) => !isKnown(name));
       if (foreign !== undefined) refuse(`the service ${foreign}`);
       const check = async (definitions: readonly Definition[]) => {
-        for (const one of definitions) await requirePlain(describeDefinition(one), one.places[""]);
-        checkTransfers(parts, definitions);
+        for (const one of definitions) await requireChange(describeDefinition(one), one.places[""]);
+        for (const name of request.isPruning ? orphans : []) requireSameHosts(name);
+        await checkNeighbours(parts, definitions);
       };
       await check(services);
       const references = await requireOwnConflicts(services, isKnown);
@@ -153,8 +196,12 @@ export function confineHandlers(
         settings.certificate === name || runtime.secrets.some((one) => one.name === name);
       const check = async () => {
         for (const record of view.listedServices())
-          for (const spec of listPossibleSpecs(view, record).filter(isReader))
+          for (const spec of listPossibleSpecs(view, record).filter(isReader)) {
             await requirePlain(await describeProposal(parts, await storedProposal(parts, record.name, spec)));
+            const host = findSharedCertificate(view, project, spec.settings);
+            if (host !== undefined && spec.settings.certificate === name)
+              forbid(`change the certificate of ${host}, which another project also uses`, record.name);
+          }
       };
       return await setSecret(parts, name, Buffer.from(value, "base64"), check);
     },

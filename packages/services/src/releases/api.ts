@@ -2,7 +2,8 @@
 import type { Parts } from "@keelson/service-records";
 import { createDescriber } from "../api/describe.ts";
 import type { Handlers } from "../api/validation.ts";
-import { checkTransfers } from "../credentials/api.ts";
+import { checkNeighbours } from "../credentials/api.ts";
+import { checkChosenImages } from "../credentials/chosen-images.ts";
 import { checkPushedImages } from "../credentials/images.ts";
 import { runCommand } from "../jobs/api.ts";
 import { listSecrets, removeSecret, setSecret } from "../secrets/api.ts";
@@ -17,9 +18,10 @@ export function createDeployHandlers(parts: Parts) {
     listServices: () => ({ services: view.listedServices().map(createDescriber(parts)) }),
     getService: (_, name) => createDescriber(parts)(view.listedService(name) ?? existing(parts, name)),
     async deploy(request) {
-      checkTransfers(parts, request.services);
+      await checkNeighbours(parts, request.services);
       await checkPushedImages(parts, request);
-      return await deploy(parts, { ...request, author: "admin" });
+      await checkChosenImages(parts, request.services);
+      return await deploy(parts, { ...request, author: "admin" }, (batch) => checkNeighbours(parts, batch));
     },
     destroyService: (_, name) => destroy(parts, name),
     scale: (request, name) => scale(parts, name, request.replicas),

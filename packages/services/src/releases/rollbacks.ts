@@ -13,8 +13,8 @@ import { competesWith } from "./core/checks.ts";
 import { listMembers } from "./core/history.ts";
 import { type Rollback, RollbackPlanner } from "./core/rollback.ts";
 
-/** Refuses a rollback by throwing. It gets the services that would change, and runs again when the cluster has changed meanwhile. */
-export type RollbackCheck = (changed: readonly Proposal[]) => Promise<void>;
+/** Refuses a rollback by throwing. It gets the changed and the pruned services, and runs again after a conflict. */
+export type RollbackCheck = (changed: readonly Proposal[], orphans?: readonly string[]) => Promise<void>;
 
 function listChanged({ view, clock }: Parts, proposals: readonly Proposal[]): Proposal[] {
   const options = { address: "", mayRevert: true, nowMs: clock.wallMs(), isRollback: true };
@@ -65,10 +65,10 @@ export async function rollBackProject(
     rollback = new RollbackPlanner(view, project, revisions).planProject(done.length > 0 ? rollback?.number : release);
     const together = rollback.proposals.map((proposal) => revive(parts, proposal));
     const left = together.filter(({ name }) => !joinResults(done).changes.some((change) => change.name === name));
-    await check?.(listChanged(parts, left));
+    const orphans = listSuccessors(parts, project, together);
+    await check?.(listChanged(parts, left), orphans);
     hasMore = left.length > TRANSACTION_SERVICES_MAX;
     const command = { id, cause: rollback.cause, isAtomic: true, hasBegun: done.length > 0, hasMore };
-    const orphans = listSuccessors(parts, project, together);
     return {
       proposals: left.slice(0, TRANSACTION_SERVICES_MAX),
       options: { command, together, orphans, isPruning: true },

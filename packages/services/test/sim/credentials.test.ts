@@ -124,7 +124,7 @@ it.for([
   const { user, asCredential, asAdmin, view } = await start();
   await user.setSecret("shop.key", "first");
   await asAdmin(defineReader("web", "host"));
-  await asCredential("shop", defineReader("web", "bridge"));
+  await asAdmin(defineReader("web", "bridge"));
   await expect(user.call(call, {}, name, "shop")).rejects.toThrow(/^shop-web: .* the network of the machine/);
   await asAdmin(define("shop", "web", "*-app@*"));
   await asCredential("shop", define("shop", "web"));
@@ -147,7 +147,7 @@ it("refuses to change a secret while a revert could give it to an admin's revisi
   const setSecret = () => user.call("setSecret", { value: btoa("second") }, "shop.key", "shop");
   await user.setSecret("shop.key", "first");
   await asAdmin(defineReader("web", "host"));
-  await user.call("deploy", { services: [defineReader("web", "bridge")], isAtomic: true }, "", "shop");
+  await user.call("deploy", { services: [defineReader("web", "bridge")], isAtomic: true });
   await expect(setSecret()).rejects.toThrow("the network of the machine");
   await sim.fleet.until("the rollout is complete", () => view.get("service", "shop-web")?.phase === "deployed");
   await expect(setSecret()).rejects.toThrow("the network of the machine");

@@ -23,7 +23,8 @@ const settingsHashes = new WeakMap<Spec, string>();
 function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | undefined) {
   const { name, history } = record;
   const { revision, runtime, settings } = spec;
-  const { image, imageConfig, entrypointWords, archives } = history.find((entry) => entry.revision === revision) ?? {};
+  const { image, imageConfig, isImageConfined, entrypointWords, archives } =
+    history.find((entry) => entry.revision === revision) ?? {};
   const hash = findHash(record, revision) ?? "";
   const ofSettings = settingsHashes.getOrInsertComputed(spec, () => hashValue(settings));
   return {
@@ -34,7 +35,7 @@ function draftService(record: ServiceRecord, spec: Spec, dependsOn: string[] | u
       archives,
       contents: contentsOf(runtime),
     },
-    draft: { name, revision, runtime, settings, image, imageConfig, entrypointWords, dependsOn },
+    draft: { name, revision, runtime, settings, image, imageConfig, isImageConfined, entrypointWords, dependsOn },
     number: spec.release ?? 0,
   };
 }

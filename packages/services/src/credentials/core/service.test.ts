@@ -77,6 +77,7 @@ const FIELDS: Record<keyof Definition, "yes" | "only its own"> = {
   home: "yes",
   image: "only its own",
   imageConfig: "yes",
+  isImageConfined: "yes",
   isOneOff: "yes",
   name: "only its own",
   options: "only its own",
@@ -127,7 +128,13 @@ describe("next to the project blog", () => {
       settings: { ...plain.settings, ...settings },
       runtime: { ...plain.runtime, secrets: [], ...runtime },
     };
-    return explainExcess(candidate, { view, project: "shop", privateRegistries: ["private.example"], decode: String });
+    return explainExcess(candidate, {
+      view,
+      project: "shop",
+      privateRegistries: ["private.example"],
+      usages: [],
+      decode: String,
+    });
   }
 
   it.each([

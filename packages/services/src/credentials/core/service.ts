@@ -13,6 +13,7 @@ import {
 } from "@keelson/service-records/schemas";
 import { containerMounts, parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
 import { isWithin, listVolumes, NAMED } from "../../data/core/volumes.ts";
+import { widenHost } from "./hosts.ts";
 import { explainNames } from "./names.ts";
 import { explainNetworks } from "./networks.ts";
 import { findOwner, listPinnedVolumes } from "./owners.ts";
@@ -26,11 +27,21 @@ export interface Candidate extends Pick<Definition, "name" | "image"> {
   readonly files: FileEntries;
 }
 
+/** What one revision of a service uses on its machines. */
+export interface Usage {
+  readonly service: string;
+  readonly project: string;
+  /** The host ports, as `[IP:]PORT/PROTOCOL`. */
+  readonly ports: readonly string[];
+  readonly paths: readonly string[];
+}
+
 export interface Confinement {
   readonly view: ServiceView;
   readonly project: string;
   /** The registries for which the cluster has a login. */
   readonly privateRegistries: readonly string[];
+  readonly usages: readonly Usage[];
   readonly decode: (base64: string) => string;
 }
 
@@ -53,7 +64,7 @@ const SYSTEM_PORTS = [2379, 2380, 2381, 4001, 6443, 7001, 10_250];
 export const isSecretOf = (project: string, name: string): boolean => name.startsWith(`${project}.`);
 
 /** Returns the paths of the machine that a unit mounts or keeps data in. */
-function listUsedPaths({
+export function listUsedPaths({
   name,
   options,
 }: {
@@ -64,19 +75,25 @@ function listUsedPaths({
   return [...mounted, ...listVolumes(options, name).map(({ path }) => path)];
 }
 
+/** Returns the host ports that the proxy opens for a service. */
+const listProxyPorts = ({ listeners, ipv6Ports = [] }: Candidate["settings"]): number[] =>
+  [...listeners, ...ipv6Ports].map(({ port }) => port);
+
 /** The services of the cluster, from the point of view of one project. */
 class Neighbours {
   readonly own: readonly ServiceRecord[];
   readonly others: readonly ServiceRecord[];
   readonly #view: ServiceView;
   readonly #project: string;
+  readonly #usages: readonly Usage[];
 
-  constructor({ view, project }: Confinement) {
+  constructor({ view, project, usages }: Confinement) {
     const all = view.listedServices();
     this.own = all.filter(({ wanted }) => wanted.runtime.project === project);
     this.others = all.filter((record) => !this.own.includes(record));
     this.#view = view;
     this.#project = project;
+    this.#usages = usages;
   }
 
   /** `shop_x_data` may also be the volume `data` of the project `shop_x`, so a name alone is not enough. */
@@ -105,6 +122,7 @@ class Neighbours {
     ];
     return (
       users.every((unit) => this.#isOwnUnit(unit)) &&
+      this.#usages.every(({ project, paths }) => project === this.#project || !paths.some(isSame)) &&
       !projects.some((other) => other.length > this.#project.length && path.startsWith(`${NAMED}${other}_`))
     );
   }
@@ -112,10 +130,14 @@ class Neighbours {
   /** Low ports, and those that others use, are allowed only if the project already has them. */
   mayPublish(port: number): boolean {
     const uses = (records: readonly ServiceRecord[]) =>
-      records.flatMap(specsOf).some(({ settings }) => settings.listeners.some((one) => one.port === port));
-    const publishers = [...this.#view.fleet.eachUnit()]
-      .filter(({ requirements }) => requirements.ports?.some((one) => Number(/(\d+)\/\w+$/.exec(one)?.[1]) === port))
-      .map(({ name }) => this.#isOwnUnit(name));
+      records.flatMap(specsOf).some(({ settings }) => listProxyPorts(settings).includes(port));
+    const hasPort = (ports: readonly string[] = []) =>
+      ports.some((one) => Number(/(\d+)\/\w+$/.exec(one)?.[1]) === port);
+    const units = [...this.#view.fleet.eachUnit()].filter(({ requirements }) => hasPort(requirements.ports));
+    const publishers = [
+      ...units.map(({ name }) => this.#isOwnUnit(name)),
+      ...this.#usages.filter(({ ports }) => hasPort(ports)).map(({ project }) => project === this.#project),
+    ];
     if (uses(this.own) || publishers.includes(true)) return true;
     const isReserved = !(port >= 1_024) || SYSTEM_PORTS.includes(port) || (port >= 49_153 && port <= DNS_PORT);
     return !isReserved && !uses(this.others) && publishers.length === 0;
@@ -126,9 +148,8 @@ class Neighbours {
     const listHosts = (records: readonly ServiceRecord[]) =>
       records.flatMap(specsOf).flatMap(({ settings }) => settings.hosts);
     if (listHosts(this.own).some((one) => one.host === host && one.prefix === prefix)) return true;
-    const widen = (name: string) => name.replace(/^[^.]+/, "*");
     return !listHosts(this.others).some(
-      (one) => one.host === host || one.host === widen(host) || widen(one.host) === host,
+      (one) => one.host === host || one.host === widenHost(host) || widenHost(one.host) === host,
     );
   }
 
@@ -182,6 +203,10 @@ function explainKeys({ runtime, settings }: Candidate): string | undefined {
     Object.entries(fields).find(([field, value]) => value !== undefined && !allowed.includes(field))?.[0];
   const field = findUnlisted(settings, ALLOWED_SETTINGS) ?? findUnlisted(runtime, ALLOWED_RUNTIME);
   if (field !== undefined) return `${SETTING_KEYS[field as keyof typeof SETTING_KEYS] ?? field}=`;
+  return explainRuntime(runtime);
+}
+
+function explainRuntime(runtime: Candidate["runtime"]): string | undefined {
   if (!runtime.isContainer) return "a program outside a container";
   return runtime.network === "host" ? "the network of the machine" : undefined;
 }
@@ -224,8 +249,7 @@ export function explainExcess(candidate: Candidate, confinement: Confinement): s
   // A port in Reserve= keeps its other users off the machine, and would count as one that the project already has.
   const reserved =
     parseRequirements(candidate.options.filter((one) => one.name === "Reserve")).requirements.ports ?? [];
-  const opened = [...settings.listeners, ...(settings.ipv6Ports ?? [])];
-  const ports = [...opened.map((one) => one.port), ...reserved.map((one) => Number.parseInt(one, 10))];
+  const ports = [...listProxyPorts(settings), ...reserved.map((one) => Number.parseInt(one, 10))];
   const port = ports.find((one) => !neighbours.mayPublish(one));
   if (port !== undefined) return `port ${port}, which is reserved or in use`;
   if (!mayUseImage(image, confinement, neighbours)) return `the image ${image}, which may be another project's`;
@@ -247,5 +271,6 @@ export function explainPrivilege(
   const neighbours = new Neighbours(confinement);
   const isOwnDirectory = (path: string) => neighbours.isOwnDirectory(path);
   const { secrets, archives } = runtime;
-  return explainUnit(options, { project, image, files, archives, secrets, isOwnDirectory, mayPublish }, decode);
+  const container = { project, image, files, archives, secrets, isOwnDirectory, mayPublish };
+  return explainUnit(options, container, decode) ?? explainRuntime(runtime);
 }

@@ -68,7 +68,7 @@ function awaitClient(options: readonly UnitOption[], key: string): UnitOption[] 
  * @throws ServiceError
  */
 export function proposeOneOff<R extends Proposal["runtime"] | Definition["runtime"]>(
-  source: Source & Pick<Definition, "image" | "imageConfig" | "settings"> & { readonly runtime: R },
+  source: Source & Pick<Definition, "image" | "imageConfig" | "isImageConfined" | "settings"> & { readonly runtime: R },
   command: readonly string[],
   id: string,
   clientKey?: string,
@@ -101,6 +101,7 @@ export function proposeOneOff<R extends Proposal["runtime"] | Definition["runtim
     },
     image,
     imageConfig,
+    isImageConfined: source.isImageConfined,
     cause: `one-off command in ${name}`,
     isOneOff: true,
   };

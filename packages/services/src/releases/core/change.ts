@@ -35,6 +35,8 @@ export interface Proposal {
   readonly settings: Settings;
   readonly image: string | undefined;
   readonly imageConfig?: ImageConfig;
+  /** See `Definition.isImageConfined`. */
+  readonly isImageConfined?: boolean;
   /** See `Definition.entrypointWords`. */
   readonly entrypointWords?: number;
   /** For the history. Default: what has changed. */

@@ -181,7 +181,8 @@ function draftChanges(
       history: findPruned(view, proposal)?.history,
     });
     const enabled = enableBackups(change, skipsBackup);
-    const record = recordApproval(enabled.record, records.get(name) ?? findPruned(view, proposal), author);
+    const old = records.get(name) ?? findPruned(view, proposal);
+    const record = recordApproval(enabled.record, { ...proposal, old, author });
     taken.add(address);
     records.set(name, record);
     return { ...enabled, record };
