@@ -28,8 +28,12 @@ const CAPABILITY =
 /** The flags without a value. Any other flag would take the next word. */
 const SWITCH = /^--(?:init|readonly-rootfs|health-notify|private-users)$/;
 
+/** A tmpfs without the options `suid` and `dev`. */
+const TMPFS =
+  /^\w+,kind=tmpfs(?:,(?:(?:size|mode|uid|gid)=\w+|readOnly=true|r[ow]|(?:no)?exec|nosuid|nodev|noatime))*$/;
+
 function isOwnVolume(value: string, container: Container): boolean {
-  if (/^\w+,kind=(?:tmpfs|empty)(?:,(?:size|mode|uid|gid)=\w+|,readOnly=true)*$/.test(value)) return true;
+  if (TMPFS.test(value) || /^\w+,kind=empty(?:,(?:size|mode|uid|gid)=\w+|,readOnly=true)*$/.test(value)) return true;
   const [, source = "", readOnly] = /^\w+,kind=host,source=([^,]+)(,readOnly=true)?(?:,idmap=true)?$/.exec(value) ?? [];
   const sent = SENT_FILE.exec(source)?.[1];
   if (sent === undefined) return container.isOwnDirectory(source);
@@ -42,7 +46,8 @@ const CHECKED: Readonly<Record<string, (value: string, container: Container) => 
   net: (value, { project }) =>
     value === "none" ||
     value.replace(/(?:;ALIAS=[\w.-]+)*$/, "") === `${projectNetwork(project)}:IP=\${${ADDRESS_VARIABLE}}`,
-  port: (value, container) => container.mayPublish(Number(/^\d+-(?:tcp|udp):(?:[\d.]+:)?(\d+)$/.exec(value)?.[1])),
+  port: (value, container) =>
+    container.mayPublish(Number(/^\d+-(?:tcp|udp):(?:[\d.]+:|\[[\da-f:]+\]:)?(\d+)$/.exec(value)?.[1])),
   volume: isOwnVolume,
   mount: (value) => /^volume=\w+,target=[^,$]+$/.test(value),
   secret: (value, { secrets, files }) => {

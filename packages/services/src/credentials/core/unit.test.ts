@@ -33,7 +33,10 @@ it.for([
   "--user=0",
   "--net=none",
   "--port=80-tcp:8080",
+  "--port=80-tcp:[::1]:8080",
   "--volume=v0,kind=tmpfs,size=1M",
+  "--volume=v0,kind=tmpfs,rw,noexec,nosuid",
+  "--volume=v0,kind=tmpfs,exec",
   "--volume=v0,kind=host,source=/own",
   `--volume=v0,kind=host,source=${SENT}/site,readOnly=true`,
   `--volume=v0,kind=host,source=${SENT}/app.conf,readOnly=true`,
@@ -54,6 +57,9 @@ it.for([
   "--constructor=x",
   "--net=host",
   "--port=22-tcp:22",
+  "--port=22-tcp:[::8080]:22",
+  "--volume=v0,kind=tmpfs,dev",
+  "--volume=v0,kind=tmpfs,suid",
   "--volume=v0,kind=host,source=/etc",
   "--volume=v0,kind=other",
   `--volume=v0,kind=host,source=${SENT}/site`,
@@ -80,6 +86,7 @@ it.for([
     undefined,
   ],
   [`ExecStart=/usr/lib/rkt/rt-attach serve %N ${"0".repeat(64)} /bin/sh`, "ExecStart= in [Service]"],
+  ["[Unit]\nRequiresMountsFor=/var/lib/rkt/../../../srv", 'the path "/var/lib/rkt/../../../srv" of the machine'],
   ["PrivateNetwork=no", "PrivateNetwork= in [Service]"],
   ["[Socket]\nListenStream=22", "ListenStream= in [Socket]"],
 ])("checks the line %s", ([line, problem]) => {
@@ -126,6 +133,18 @@ it.for([
 
 it("refuses a container that would share the machine's network", () => {
   expect(explain(ISOLATION.replace("PrivateNetwork=yes\n", ""))).toBe("a container without PrivateNetwork=");
+});
+
+it.for([
+  [`${PREPARE} --net=none web:1`, undefined],
+  [`${PREPARE} ${NETWORK} web:1 -- --net=none`, "a container without PrivateNetwork="],
+  [`${PREPARE} --net=none web:1\nExecStartPre=${PREPARE} ${NETWORK} web:1`, "a container without PrivateNetwork="],
+  [
+    `${PREPARE} --net=none web:1\nExecStartPre=/usr/lib/rkt/rt-net add /var/lib/rkt/pods/named/%N`,
+    "a container without PrivateNetwork=",
+  ],
+])("needs PrivateNetwork= only for a container with a network: %s", ([command, problem]) => {
+  expect(explain(`${ISOLATION.replace("PrivateNetwork=yes\n", "")}ExecStartPre=${command}\n`)).toBe(problem);
 });
 
 it("refuses a carriage return in a comment, after which systemd would find another setting", () => {

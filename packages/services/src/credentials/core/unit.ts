@@ -19,7 +19,8 @@ export const UNIT_KEYS: Readonly<Record<string, Readonly<Record<string, RegExp>>
     Description: /^[^\\]*$/,
     Wants: /^network-online\.target$/,
     After: /^network-online\.target$/,
-    RequiresMountsFor: /^(?:(?:\/var\/(?:lib|cache)\/rkt|%t\/fleet\/files)\/[\w./%@+-]+(?: |$))+$/,
+    RequiresMountsFor:
+      /^(?!.*\/\.\.(?:[/ ]|$))(?:(?:\/var\/(?:lib|cache)\/rkt|%t\/fleet\/files)\/[\w./%@+-]+(?: |$))+$/,
   },
   Service: {
     Type: /^(?:exec|notify|oneshot)$/,
@@ -117,6 +118,17 @@ export function preparesPod(options: readonly UnitOption[]): boolean {
   return commands.some(({ value }) => readCommand(value)[0] === PREPARE);
 }
 
+/** Reports whether a unit's container has no network. It then gets an empty namespace from crun instead of systemd. */
+function isOffline(options: readonly UnitOption[]): boolean {
+  const commands = options.filter(({ name }) => name === "ExecStartPre").map(({ value }) => readCommand(value));
+  const flags = commands
+    .filter(([program]) => program === PREPARE)
+    .flatMap((words) => (words.includes("--") ? words.slice(0, words.indexOf("--")) : words));
+  const networks = flags.filter((flag) => flag.startsWith("--net="));
+  const isConnected = commands.some(([program]) => program === "/usr/lib/rkt/rt-net");
+  return !isConnected && networks.length > 0 && networks.every((flag) => flag === "--net=none");
+}
+
 function explainCommand(value: string, container: Container): string | undefined {
   const [program, first = "", ...rest] = readCommand(value);
   if (program === PREPARE && first === "%N") return explainArguments(rest, container);
@@ -169,6 +181,7 @@ export function explainUnit(
     const line = unfoldValue(value).replaceAll(/ +/g, " ");
     if (pattern?.test(line) !== true || /\p{Cc}/u.test(line)) return describeKey(section, name, line);
   }
-  const missing = REQUIRED.find((key) => !options.some(({ section, name }) => section === "Service" && name === key));
+  const required = REQUIRED.filter((key) => key !== "PrivateNetwork" || !isOffline(options));
+  const missing = required.find((key) => !options.some(({ section, name }) => section === "Service" && name === key));
   return missing && `a container without ${missing}=`;
 }
