@@ -38,6 +38,14 @@ function define(name: string, { image = PUBLIC, text = "", settings, runtime }: 
   };
 }
 
+/** Returns a plain container with a named volume. */
+function mount(name: string, volume: string, changes: Changes = {}): Definition {
+  const source = `--volume=v0,kind=host,source=/var/lib/rkt/volumes/${volume}`;
+  const prepare = `/usr/lib/rkt/rt-prepare %N --net=none ${source} ${PUBLIC} --mount=volume=v0,target=/data`;
+  const options = [...parseOptions(`${CONTAINER}ExecStartPre=${prepare}\n${changes.text ?? ""}`)];
+  return { ...define(name, changes), options };
+}
+
 async function start() {
   const sim = new SimServices(2);
   onTestFinished(() => sim[Symbol.asyncDispose]());
@@ -174,11 +182,6 @@ describe("a service with privileges", () => {
 
 describe("a service without replicas", () => {
   const publish = (name: string, port: number) => define(name, { text: `[X-Fleet]\nReserve=port=${port}\n` });
-  const mount = (name: string, volume: string): Definition => {
-    const source = `--volume=v0,kind=host,source=/var/lib/rkt/volumes/${volume}`;
-    const prepare = `/usr/lib/rkt/rt-prepare %N --net=none ${source} ${PUBLIC} --mount=volume=v0,target=/data`;
-    return { ...define(name), options: [...parseOptions(`${CONTAINER}ExecStartPre=${prepare}\n`)] };
-  };
 
   it("keeps its ports for its project", async () => {
     const { asAdmin, asCredential } = await start();
@@ -235,6 +238,25 @@ describe("a host that two projects share", () => {
     await expect(asCredential(plainText)).rejects.toThrow("may not change Certificate= for example.com");
     await asCredential(serve("shop-web", "example.com", "/shop", allow("192.0.2.1")));
     await user.call("destroyService", {}, "shop-web", "shop");
+  });
+
+  it.for([
+    ["www.example.com", "/login", "*.example.com"],
+    ["www.example.com", "", "*.example.com"],
+    ["*.example.com", "/login", "www.example.com"],
+  ] as const)("needs an approval of %s%s before an admin deploys %s", async ([host, prefix, added]) => {
+    const { asAdmin, asCredential } = await start();
+    await asCredential(serve("shop-web", host, prefix));
+    await expect(asAdmin(serve("blog-web", added, ""))).rejects.toThrow(`${host}${prefix} would go to shop-web`);
+    await asAdmin(serve("shop-web", host, prefix));
+    await asAdmin(serve("blog-web", added, ""));
+  });
+
+  it("keeps a path claimed while an atomic deploy may return to it", async () => {
+    const { user, asAdmin, asCredential } = await start();
+    await asCredential(serve("shop-web", "example.com", "/login"));
+    await user.call("deploy", { services: [define("shop-web")], isAtomic: true }, "", "shop");
+    await expect(asAdmin(serve("blog-web", "example.com", ""))).rejects.toThrow("example.com/login would go to");
   });
 
   it("leaves no path with a credential, until an admin has deployed that path", async () => {
@@ -331,5 +353,114 @@ describe("names that only a credential has chosen", () => {
       [],
       ["shop-web"],
     ]);
+  });
+});
+
+describe("a definition that fleetctl does not write", () => {
+  const ONESHOT = {
+    text: "Type=oneshot\n",
+    runtime: { isJob: true, ports: [], healthPath: undefined },
+  } satisfies Changes;
+  const OFFLINE = { network: "none", ports: [], healthPath: undefined } satisfies Changes["runtime"];
+  const schedule = { cron: "0 3 * * *", zone: "UTC" };
+
+  it("is refused if its fields contradict its unit file", async () => {
+    const { asCredential } = await start();
+    const cases: [Changes, string][] = [
+      [{ runtime: { network: "none", ports: [{ port: 9000, isHttp: true }] } }, "a port in a container without"],
+      [{ runtime: OFFLINE, settings: { ipv6Ports: [{ port: 9000, target: 80 }] } }, "PublishIPv6="],
+      [
+        { runtime: OFFLINE, text: "ExecStartPre=/usr/lib/rkt/rt-net add /var/lib/rkt/pods/named/%N\n" },
+        "a container that declares none",
+      ],
+      [{ runtime: { isJob: true } }, "a job needs Type=oneshot"],
+      [{ settings: { backupLive: ["/data/../etc"] } }, "BackupLive= is not"],
+      [{ settings: { nameServers: ["127.0.0.53"] } }, "NameServer=127.0.0.53"],
+      [{ settings: { nameServers: ["0:0::ffff:7f00:1"] } }, "NameServer="],
+      [{ settings: { migrate: true }, text: "[X-Fleet]\nMachineID=m1\n" }, "with MachineID="],
+      [{ settings: { backupLog: "/etc" } }, "BackupLog= is not the mount point"],
+      [{ settings: { backup: { ...schedule, cron: "never" } } }, "Backup= is not"],
+      [{ settings: { migrate: true }, runtime: { isGlobal: true } }, "Migrate= cannot be used"],
+    ];
+    for (const [changes, message] of cases)
+      await expect(asCredential(define("shop-web", changes))).rejects.toThrow(message);
+    await asCredential(define("shop-web", { runtime: OFFLINE }));
+  });
+
+  it("is a one-off command only if it is a new job that runs once", async () => {
+    const { asCredential } = await start();
+    await asCredential(define("shop-job", ONESHOT));
+    const scheduled = define("shop-x", { ...ONESHOT, settings: { schedule } });
+    for (const service of [define("shop-x"), scheduled, define("shop-job", ONESHOT)])
+      await expect(asCredential({ ...service, isOneOff: true })).rejects.toThrow("a one-off command must be");
+  });
+});
+
+describe("the rights that a project keeps", () => {
+  it("include a port only for its protocol and address", async () => {
+    const { asAdmin, asCredential } = await start();
+    const publish = (name: string, port: string) =>
+      define(name, { text: `ExecStartPre=/usr/lib/rkt/rt-prepare %N --net=none --port=80-${port} ${PUBLIC}\n` });
+    await asAdmin(publish("shop-dns", "udp:127.0.0.1:53"));
+    await asCredential(publish("shop-game", "udp:8300"));
+    await asAdmin(publish("blog-web", "tcp:8300"));
+    for (const port of ["tcp:127.0.0.1:53", "udp:53", "udp:0.0.0.0:53", "tcp:8300"])
+      await expect(asCredential(publish("shop-web", port))).rejects.toThrow(`may not use --port=80-${port}`);
+    await asCredential(publish("shop-dns", "udp:127.0.0.1:53"));
+  });
+
+  it("include no numeric name, which could be a replica of another service", async () => {
+    const { asCredential } = await start();
+    for (const service of [define("shop-web", { settings: { aliases: ["1"] } }), define("shop-1")])
+      await expect(asCredential(service)).rejects.toThrow("the name 1.shop.fleet.internal");
+  });
+
+  it("include an ambiguous volume without a pin only after an admin has deployed it", async () => {
+    const { user, asAdmin, asCredential } = await start();
+    const unpinned = { text: "[X-Fleet]\nPin=false\n" };
+    await asCredential(mount("shop-web", "shop_eu_data"));
+    for (const changes of [unpinned, { runtime: { isGlobal: true } }])
+      await expect(asCredential(mount("shop-a", "shop_eu_data", changes))).rejects.toThrow("also fit another project");
+    const forgetting = { services: [define("shop-web")], forgetData: ["shop_eu_data"] };
+    await expect(user.call("deploy", forgetting, "", "shop")).rejects.toThrow("--forget-data for shop_eu_data");
+    await expect(user.call("rollback", forgetting, "shop-web", "shop")).rejects.toThrow("--forget-data");
+    await asCredential(mount("shop-a", "shop_eu-data", unpinned));
+    await asAdmin(mount("shop-b", "shop_eu_cache", unpinned));
+    await asCredential(mount("shop-b", "shop_eu_cache", unpinned));
+  });
+});
+
+it("keeps a network internal while another project relies on that", async () => {
+  const { user, asAdmin, asCredential } = await start();
+  const member = define("shop-web", { settings: { networks: [{ name: "shop_back", isInternal: true }] } });
+  await asAdmin(member);
+  await asAdmin(define("blog-web", { settings: { networks: [{ name: "shop_back", isExternal: true }] } }));
+  await expect(asCredential(define("shop-web"))).rejects.toThrow("the internal network shop_back");
+  await expect(user.call("destroyService", {}, "shop-web", "shop")).rejects.toThrow("the internal network shop_back");
+  await asCredential(member);
+});
+
+describe("the volume of a service with privileges", () => {
+  const vpn = (volume: string) => ({
+    ...mount("shop-vpn", volume, { text: "ExecStartPre=/bin/true\n" }),
+    isImageConfined: false,
+  });
+
+  it.for([
+    ["shop_scripts", "shop_scripts"],
+    ["shop_scripts/bin", "shop_scripts"],
+    ["shop_scripts.%i", "shop_scripts.2"],
+  ] as const)("is %s, so a credential cannot mount %s", async ([volume, wanted]) => {
+    const { asAdmin, asCredential } = await start();
+    await asAdmin(vpn(volume));
+    await expect(asCredential(mount("shop-web", wanted))).rejects.toThrow("the privileged service shop-vpn");
+    await asCredential(mount("shop-web", "shop_data"));
+  });
+
+  it("cannot be one that a credential's service already uses", async () => {
+    const { asAdmin, asCredential } = await start();
+    await asCredential(mount("shop-web", "shop_scripts"));
+    await expect(asAdmin(vpn("shop_scripts"))).rejects.toThrow("must not share /var/lib/rkt/volumes/shop_scripts");
+    await asAdmin(mount("shop-worker", "shop_scripts"));
   });
 });

@@ -4,19 +4,29 @@ import type { CheckedCall } from "@keelson/fleet/internal";
 import type { Parts } from "@keelson/service-records";
 import type { Definition, Spec } from "@keelson/service-records/schemas";
 import type { Handlers } from "../api/validation.ts";
+import { NAMED } from "../data/core/volumes.ts";
 import { runCommand } from "../jobs/api.ts";
 import { deploy, storedProposal } from "../releases/changes.ts";
-import { listPossibleSpecs } from "../releases/core/catalog.ts";
 import type { Proposal } from "../releases/core/change.ts";
 import { type RollbackCheck, rollBackProject, rollBackService } from "../releases/rollbacks.ts";
 import { setSecret } from "../secrets/api.ts";
 import { describeDefinition, describeLiveRevisions, describeProposal, readConfinement } from "./candidates.ts";
 import { listConflicts } from "./core/conflicts.ts";
+import { explainContradiction } from "./core/consistency.ts";
+import { isAmbiguous } from "./core/directories.ts";
 import { explainSharedHosts, findClaimedPath, findSharedCertificate } from "./core/hosts.ts";
+import { explainInternalNetworks } from "./core/networks.ts";
 import { findOwner, listReferrers, planReference } from "./core/owners.ts";
 import { type Candidate, explainExcess, explainPrivilege, isSecretOf } from "./core/service.ts";
+import { listLiveSpecs } from "./core/specs.ts";
 import { type ConfigReader, deriveImageConfigs } from "./images.ts";
+import { checkSharedDirectories } from "./shared-directories.ts";
 import { checkVolumeNames } from "./volumes.ts";
+
+/** A request that can have `--forget-data`. */
+interface Forgetting {
+  readonly forgetData?: readonly string[];
+}
 
 /** Keeps an admin from giving a name to a project while the patterns of another project's credential can match it. @throws ApiError */
 function checkTransfers({ view }: Parts, definitions: readonly Definition[]): void {
@@ -31,8 +41,19 @@ function checkTransfers({ view }: Parts, definitions: readonly Definition[]): vo
   }
 }
 
+/** Commands for a whole project skip one-off commands, so no service may pose as one. @throws ApiError */
+function checkOneOffs({ view }: Parts, definitions: readonly Definition[]): void {
+  for (const { name, runtime, settings, places } of definitions.filter(({ isOneOff }) => isOneOff)) {
+    const record = view.listedService(name);
+    const replacesService = record !== undefined && record.isOneOff !== true;
+    if (runtime.isJob !== true || settings.schedule !== undefined || replacesService)
+      throw new ApiError(400, `${places[""] ?? name}: a one-off command must be a new job without Schedule=`);
+  }
+}
+
 /** Keeps a deploy from taking a name, a path or a volume on which another project has a claim. @throws ApiError */
 export async function checkNeighbours(parts: Parts, definitions: readonly Definition[]): Promise<void> {
+  checkOneOffs(parts, definitions);
   checkTransfers(parts, definitions);
   for (const definition of definitions) {
     const claimed = findClaimedPath(parts.view, definition);
@@ -43,6 +64,7 @@ export async function checkNeighbours(parts: Parts, definitions: readonly Defini
       );
   }
   await checkVolumeNames(parts, definitions);
+  await checkSharedDirectories(parts, definitions);
 }
 
 /** Returns the conflicts that a service does not have yet. It keeps those that an admin has deployed. */
@@ -88,14 +110,15 @@ export function confineHandlers(
     if (excess !== undefined) refuse(excess, place);
   };
   /** Without `settings`, the service is to be destroyed. */
-  const requireSameHosts = (name: string, settings?: Candidate["settings"], place = name) => {
-    const shared = explainSharedHosts(view, { project, name }, settings);
+  const requireSameForOthers = (name: string, settings?: Candidate["settings"], place = name) => {
+    const shared =
+      explainSharedHosts(view, { project, name }, settings) ?? explainInternalNetworks(view, name, settings);
     if (shared !== undefined) forbid(`change ${shared}`, place);
   };
   /** New settings, such as `BackupCommand=`, apply at once to the replicas of earlier revisions. */
   const requireChange = async (candidate: Candidate, place = candidate.name) => {
     await requirePlain(candidate, place);
-    requireSameHosts(candidate.name, candidate.settings, place);
+    requireSameForOthers(candidate.name, candidate.settings, place);
     const record = view.listedService(candidate.name);
     if (record === undefined) return;
     const predecessors = record.takeover.flatMap(({ unit }) => view.fleet.unit(unit) ?? []);
@@ -106,6 +129,11 @@ export function confineHandlers(
       const privilege = explainPrivilege(revision, confinement);
       if (privilege !== undefined) forbid(`change a service that has ${privilege}`, place);
     }
+  };
+  /** The files of a forgotten volume remain, and only its pin keeps a later project from adopting them. */
+  const requireKeptPins = ({ forgetData = [] }: Forgetting) => {
+    const volume = forgetData.map((one) => one.replace(NAMED, "")).find((one) => !/[/:]/.test(one) && isAmbiguous(one));
+    if (volume !== undefined) refuse(`--forget-data for ${volume}, whose underscores also fit another project`);
   };
   const isOwn = (name: string) => view.listedService(name)?.wanted.runtime.project === project;
   const requireProject = <Request extends { project: string }>(request: Request): Request =>
@@ -128,10 +156,11 @@ export function confineHandlers(
     return references;
   };
   /** An earlier revision may be an admin's, so a rollback gets the checks of a deploy. */
-  const confineRollback = async <Result>(rollBack: (check: RollbackCheck) => Promise<Result>) => {
+  const confineRollback = async <Result>(request: Forgetting, rollBack: (check: RollbackCheck) => Promise<Result>) => {
+    requireKeptPins(request);
     const references = new Map<string, string[]>();
     const result = await rollBack(async (changed, orphans = []) => {
-      for (const name of orphans) requireSameHosts(name);
+      for (const name of orphans) requireSameForOthers(name);
       const isKnown = (name: string) =>
         isOwn(name) || findOwner(view, name) === project || changed.some((one) => one.name === name);
       for (const proposal of changed) {
@@ -146,10 +175,11 @@ export function confineHandlers(
     return result;
   };
   return {
-    rollback: (request, name) => confineRollback((check) => rollBackService(parts, name, request, check)),
-    rollbackProject: (request, name) => confineRollback((check) => rollBackProject(parts, name, request, check)),
+    rollback: (request, name) => confineRollback(request, (check) => rollBackService(parts, name, request, check)),
+    rollbackProject: (request, name) =>
+      confineRollback(request, (check) => rollBackProject(parts, name, request, check)),
     destroyService(request, name, http) {
-      requireSameHosts(name);
+      requireSameForOthers(name);
       return handlers.destroyService(request, name, http);
     },
     async listServices(...call) {
@@ -158,6 +188,7 @@ export function confineHandlers(
     async deploy(request) {
       const { services, orphans = [], range } = request;
       if (range !== undefined) refuse("--service-range");
+      requireKeptPins(request);
       const isKnown = (name: string) => isOwn(name) || services.some((one) => one.name === name);
       const needed = services.flatMap(({ after, afterStart = [], dependsOn = [] }) => [
         ...after,
@@ -166,9 +197,13 @@ export function confineHandlers(
       ]);
       const foreign = [...orphans, ...needed].find((name) => !isKnown(name));
       if (foreign !== undefined) refuse(`the service ${foreign}`);
+      for (const one of services) {
+        const problem = explainContradiction(one, parts.clock.wallMs());
+        if (problem !== undefined) throw new ApiError(400, `${one.places[""] ?? one.name}: ${problem}`);
+      }
       const check = async (definitions: readonly Definition[]) => {
         for (const one of definitions) await requireChange(describeDefinition(one), one.places[""]);
-        for (const name of request.isPruning ? orphans : []) requireSameHosts(name);
+        for (const name of request.isPruning ? orphans : []) requireSameForOthers(name);
         await checkNeighbours(parts, definitions);
       };
       await check(services);
@@ -196,7 +231,7 @@ export function confineHandlers(
         settings.certificate === name || runtime.secrets.some((one) => one.name === name);
       const check = async () => {
         for (const record of view.listedServices())
-          for (const spec of listPossibleSpecs(view, record).filter(isReader)) {
+          for (const spec of listLiveSpecs(view, record).filter(isReader)) {
             await requirePlain(await describeProposal(parts, await storedProposal(parts, record.name, spec)));
             const host = findSharedCertificate(view, project, spec.settings);
             if (host !== undefined && spec.settings.certificate === name)

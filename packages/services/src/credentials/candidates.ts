@@ -1,10 +1,32 @@
 // Gathers the inputs of the checks in core/service.ts.
 import { type Parts, readRevision } from "@keelson/service-records";
-import { type Definition, REGISTRY_AUTH, type ServiceRecord } from "@keelson/service-records/schemas";
+import { type Definition, REGISTRY_AUTH, ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { isJsonObject, parseJsonObject } from "@keelson/types";
 import type { Proposal } from "../releases/core/change.ts";
-import type { Candidate, Confinement } from "./core/service.ts";
+import { type Candidate, type Confinement, hasOwnPrivileges, type Usage } from "./core/service.ts";
 import { listLiveRevisions, readUsages } from "./revisions.ts";
+
+const decode = (data: string) => Buffer.from(data, "base64").toString("latin1");
+
+/** A revision never changes, so its files are read only once for each usage. */
+const verdicts = new WeakMap<Usage, boolean>();
+
+/** Returns the usages of a project's revisions that have both directories and privileges. */
+async function listPrivileged(parts: Parts, project: string, usages: readonly Usage[]): Promise<Usage[]> {
+  const own = usages.filter((usage) => usage.project === project && usage.paths.length > 0);
+  for (const usage of own.filter((one) => !verdicts.has(one))) {
+    const record = parts.view.listedService(usage.service);
+    if (record === undefined) continue;
+    try {
+      verdicts.set(usage, hasOwnPrivileges(await describeRevision(parts, record, usage.revision), { project, decode }));
+    } catch (error) {
+      // The service has just been destroyed.
+      if (!(error instanceof ServiceError)) throw error;
+    }
+  }
+  // A revision that cannot be read may have privileges.
+  return own.filter((usage) => verdicts.get(usage) !== false);
+}
 
 /** Returns what the checks need to know about the cluster. */
 export async function readConfinement(parts: Parts, project: string): Promise<Confinement> {
@@ -22,8 +44,8 @@ export async function readConfinement(parts: Parts, project: string): Promise<Co
         .replace(/^.*\.(?=docker\.io$)/, ""),
     );
   const usages = await readUsages(parts, view.listedServices());
-  const decode = (data: string) => Buffer.from(data, "base64").toString("latin1");
-  return { view, project, privateRegistries, usages, decode };
+  const privileged = await listPrivileged(parts, project, usages);
+  return { view, project, privateRegistries, usages, privileged, decode };
 }
 
 /** Returns a service as a client has sent it. */
@@ -45,13 +67,15 @@ export async function describeProposal({ contents }: Parts, proposal: Proposal):
   };
 }
 
+async function describeRevision(parts: Parts, record: ServiceRecord, revision: number): Promise<Candidate> {
+  const { name, wanted, history } = record;
+  const { options, runtime = wanted.runtime } = await readRevision(parts.registry.store, parts.view, name, revision);
+  const image = history.find((entry) => entry.revision === revision)?.image;
+  return await describeProposal(parts, { name, options, runtime, settings: wanted.settings, image });
+}
+
 /** Returns each revision that a service runs or may return to. @throws ServiceError */
 export async function describeLiveRevisions(parts: Parts, record: ServiceRecord): Promise<Candidate[]> {
-  const { name, wanted, history } = record;
-  const describe = async (revision: number) => {
-    const { options, runtime = wanted.runtime } = await readRevision(parts.registry.store, parts.view, name, revision);
-    const image = history.find((entry) => entry.revision === revision)?.image;
-    return await describeProposal(parts, { name, options, runtime, settings: wanted.settings, image });
-  };
-  return await Promise.all(listLiveRevisions(parts, record).map(describe));
+  const revisions = listLiveRevisions(parts, record);
+  return await Promise.all(revisions.map((revision) => describeRevision(parts, record, revision)));
 }

@@ -7,7 +7,7 @@ import type { Parts } from "@keelson/service-records";
 import { DEFAULT_PROJECT, type Definition, type ImageConfig } from "@keelson/service-records/schemas";
 import { requirePushedImages, storedProposal } from "../releases/changes.ts";
 import { describeDefinition, describeProposal, readConfinement } from "./candidates.ts";
-import { type Confinement, explainPrivilege } from "./core/service.ts";
+import { type Confinement, explainPrivilege, hasOwnPrivileges } from "./core/service.ts";
 
 /** Reports whether a stored revision runs an image with privileges, which only an admin can have decided. */
 async function hasRunWithPrivileges(parts: Parts, image: string, confinement: Confinement): Promise<boolean> {
@@ -15,7 +15,7 @@ async function hasRunWithPrivileges(parts: Parts, image: string, confinement: Co
     if (phase === "destroying") continue;
     for (const { revision } of history.filter((entry) => entry.image === image)) {
       const proposal = await storedProposal(parts, name, { ...wanted, revision });
-      if (explainPrivilege(await describeProposal(parts, proposal), confinement) !== undefined) return true;
+      if (hasOwnPrivileges(await describeProposal(parts, proposal), confinement)) return true;
     }
   }
   return false;

@@ -3,16 +3,10 @@
 import { ApiError } from "@keelson/fleet";
 import type { Parts } from "@keelson/service-records";
 import { type Definition, replicaUnit } from "@keelson/service-records/schemas";
-import { NAMED } from "../data/core/volumes.ts";
+import { isAmbiguous, listOwnVolumes } from "./core/directories.ts";
 import { findOwner, listPinnedVolumes } from "./core/owners.ts";
 import { listUsedPaths } from "./core/service.ts";
 import { readUsages } from "./revisions.ts";
-
-/** Returns the names of the volumes that begin with the name of a project, without the number of a replica. */
-function listOwnVolumes(project: string, paths: readonly string[]): string[] {
-  const own = paths.filter((path) => path.startsWith(`${NAMED}${project}_`));
-  return own.map((path) => path.slice(NAMED.length).replace(/(?:\.\d+)?(?:\/.*)?$/, ""));
-}
 
 /** Returns the services that use a volume as their project's own, including destroyed services whose data remains. */
 async function listUsers(parts: Parts, volume: string): Promise<{ service: string; project: string }[]> {
@@ -30,8 +24,7 @@ async function listUsers(parts: Parts, volume: string): Promise<{ service: strin
 export async function checkVolumeNames(parts: Parts, definitions: readonly Definition[]): Promise<void> {
   for (const { name, options, runtime, places } of definitions) {
     const volumes = listOwnVolumes(runtime.project, listUsedPaths({ name: replicaUnit(name, 1), options }));
-    // A name with one underscore fits only one project.
-    for (const volume of new Set(volumes.filter((one) => /_.*_/.test(one)))) {
+    for (const volume of new Set(volumes.filter(isAmbiguous))) {
       const users = await listUsers(parts, volume);
       const [first] = users;
       if (first !== undefined && !users.some(({ project }) => project === runtime.project))

@@ -3,6 +3,7 @@
 import { ADDRESS_VARIABLE, projectNetwork } from "@keelson/service-records/schemas";
 import { expandVariables } from "@keelson/unit";
 import type { Delivery } from "./files.ts";
+import type { HostPort } from "./ports.ts";
 
 /** What a container of a project may refer to. */
 export interface Container extends Delivery {
@@ -11,7 +12,7 @@ export interface Container extends Delivery {
   readonly secrets: readonly string[];
   readonly variables: ReadonlyMap<string, string>;
   isOwnDirectory(path: string): boolean;
-  mayPublish(port: number): boolean;
+  mayPublish(port: number, binding: Omit<HostPort, "port">): boolean;
 }
 
 /** A file that was sent with the service, with its path among the entries. No part of the path is `.` or `..`. */
@@ -46,8 +47,10 @@ const CHECKED: Readonly<Record<string, (value: string, container: Container) => 
   net: (value, { project }) =>
     value === "none" ||
     value.replace(/(?:;ALIAS=[\w.-]+)*$/, "") === `${projectNetwork(project)}:IP=\${${ADDRESS_VARIABLE}}`,
-  port: (value, container) =>
-    container.mayPublish(Number(/^\d+-(?:tcp|udp):(?:[\d.]+:|\[[\da-f:]+\]:)?(\d+)$/.exec(value)?.[1])),
+  port: (value, container) => {
+    const [, protocol = "tcp", address, port] = /^\d+-(tcp|udp):(?:([\d.]+|\[[\da-f:]+\]):)?(\d+)$/.exec(value) ?? [];
+    return container.mayPublish(Number(port), { protocol, address });
+  },
   volume: isOwnVolume,
   mount: (value) => /^volume=\w+,target=[^,$]+$/.test(value),
   secret: (value, { secrets, files }) => {

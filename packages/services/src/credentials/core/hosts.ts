@@ -1,8 +1,9 @@
 // Projects can share a host, each with its own paths. A path inherits the access lists of the paths that enclose it,
 // and a host has one certificate. So only an admin may change these, or leave a path with a project's credential.
 import type { ServiceView } from "@keelson/service-records/core";
-import { type Definition, type ServiceRecord, specsOf } from "@keelson/service-records/schemas";
+import type { Definition, ServiceRecord } from "@keelson/service-records/schemas";
 import { buildRules, isSamePlace } from "../../traffic/core/host-rules.ts";
+import { listLiveSpecs } from "./specs.ts";
 
 type Settings = Definition["settings"];
 type Place = Settings["hosts"][number];
@@ -10,19 +11,23 @@ type Place = Settings["hosts"][number];
 export const formatPlace = ({ host, prefix }: Place): string => host + prefix;
 
 /** Returns the wildcard that matches a host. */
-export const widenHost = (host: string): string => host.replace(/^[^.]+/, "*");
+const widenHost = (host: string): string => host.replace(/^[^.]+/, "*");
+
+/** Reports whether two places have a host in common, even if only through a wildcard. */
+export const sharesHost = (a: Place, b: Place): boolean =>
+  a.host === b.host || a.host === widenHost(b.host) || widenHost(a.host) === b.host;
 
 const hasPathOf = (outer: Place, inner: Place): boolean => `${inner.prefix}/`.startsWith(`${outer.prefix}/`);
 
-const listPlaces = (record: ServiceRecord): Place[] =>
-  [record.wanted, ...specsOf(record)].flatMap(({ settings }) => settings.hosts);
+const listPlaces = (view: ServiceView, records: readonly ServiceRecord[]): Place[] =>
+  records.flatMap((record) => listLiveSpecs(view, record)).flatMap(({ settings }) => settings.hosts);
 
 const listOthers = (view: ServiceView, project: string): ServiceRecord[] =>
   view.listedServices().filter(({ wanted }) => wanted.runtime.project !== project);
 
 /** Returns a host of another project to which the `Certificate=` of a service applies. */
 export function findSharedCertificate(view: ServiceView, project: string, settings: Settings): string | undefined {
-  return listCertifiedHosts(settings, listOthers(view, project).flatMap(listPlaces))[0];
+  return listCertifiedHosts(settings, listPlaces(view, listOthers(view, project)))[0];
 }
 
 function listCertifiedHosts({ hosts, certificate }: Settings, foreign: readonly Place[]): string[] {
@@ -63,25 +68,25 @@ export function explainSharedHosts(
   { project, name }: { readonly project: string; readonly name: string },
   settings: Settings | undefined,
 ): string | undefined {
-  const foreign = listOthers(view, project).flatMap(listPlaces);
+  const foreign = listPlaces(view, listOthers(view, project));
   const record = view.listedService(name);
   const before = describeInfluence(record?.phase === "destroying" ? undefined : record?.wanted.settings, foreign);
   const after = describeInfluence(settings, foreign);
   return [...before.keys(), ...after.keys()].find((part) => before.get(part) !== after.get(part));
 }
 
-/** Returns a path within a new `Host=` of a service that only another project's credential has chosen. */
+/** Returns a path on the host of a new `Host=` that only another project's credential has chosen. */
 export function findClaimedPath(
   view: ServiceView,
   { runtime, settings }: Pick<Definition, "runtime" | "settings">,
 ): { service: string; path: string } | undefined {
   const own = view.listedServices().filter(({ wanted }) => wanted.runtime.project === runtime.project);
-  const present = own.flatMap(listPlaces);
+  const present = listPlaces(view, own);
   const added = settings.hosts.filter((place) => !present.some((one) => isSamePlace(one, place)));
-  const isWithinAdded = (place: Place) =>
-    added.some((one) => one.host === place.host && one.prefix !== place.prefix && hasPathOf(one, place));
+  // Two services with the same place are a conflict that no approval resolves, and that every deploy checks.
+  const isNextToAdded = (place: Place) => added.some((one) => sharesHost(one, place) && !isSamePlace(one, place));
   for (const other of listOthers(view, runtime.project).filter(({ phase }) => phase !== "destroying")) {
-    const paths = listPlaces(other).filter(isWithinAdded).map(formatPlace);
+    const paths = listPlaces(view, [other]).filter(isNextToAdded).map(formatPlace);
     const path = paths.find((one) => other.approvedHosts?.includes(one) === false);
     if (path !== undefined) return { service: other.name, path };
   }

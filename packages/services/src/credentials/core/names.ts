@@ -56,6 +56,10 @@ export function explainNames(
   const record = view.listedService(candidate.name);
   const present = record === undefined ? [] : [record.wanted];
   const possible = record === undefined ? [] : listPossibleSpecs(view, record);
+  const held = possible.flatMap((spec) => hostNames(candidate.name, spec));
+  // `1.shop.fleet.internal` is also the first replica of a service that is called `shop`.
+  const numeric = hostNames(candidate.name, candidate).find((name) => /^\d+\./.test(name) && !held.includes(name));
+  if (numeric !== undefined) return `the name ${numeric}, which can also be a replica of another service`;
   const list = (specs: readonly Member[]) => listShown(candidate.name, specs, others);
   const afterDeploy = findAdded(list(present), list([candidate]));
   const added = afterDeploy ?? findAdded(list(possible), list([...possible, candidate]));

@@ -36,7 +36,7 @@ class Cluster extends TestCluster {
     options.push({ section: "Service", name: "ExecStartPre", value: `/usr/lib/rkt/rt-prepare %N --net=none ${IMAGE}` });
     return explainExcess(
       { name, image: IMAGE, options, files: [], settings, runtime: { ...runtime, secrets: [] } },
-      { view: this.view, project, privateRegistries: [], usages: [], decode: String },
+      { view: this.view, project, privateRegistries: [], usages: [], privileged: [], decode: String },
     );
   }
 }

@@ -26,9 +26,9 @@ export function findOwner(view: ServiceView, name: string): string | undefined {
 /** Returns the volumes that the pins of replicas list, by service. */
 export function listPinnedVolumes(view: ServiceView): Map<string, string[]> {
   const found = new Map<string, string[]>();
-  for (const [unit, { volumes }] of view.fleet.pins()) {
+  for (const [unit, { volumes, created }] of view.fleet.pins()) {
     const service = parseReplicaUnit(unit)?.service;
-    if (service !== undefined) found.getOrInsert(service, []).push(...volumes);
+    if (service !== undefined) found.getOrInsert(service, []).push(...volumes, ...created);
   }
   return found;
 }

@@ -105,7 +105,12 @@ describe("next to the project blog", () => {
     listeners: [{ port: 2525, target: 80 }],
   };
   const api = propose({ name: "blog-api", image: `registry.example:5000/api${DIGEST}` }, { project: "blog" });
-  const { view } = new TestCluster().run(propose(blog, { project: "blog" })).run(api);
+  const front = propose({ name: "shop-front" }, { project: "shop" });
+  const certified = { ...front, settings: { ...front.settings, certificate: "wildcard" } };
+  const { view } = new TestCluster()
+    .run(propose(blog, { project: "blog" }))
+    .run(api)
+    .run(certified);
 
   function explain({
     settings,
@@ -133,6 +138,7 @@ describe("next to the project blog", () => {
       project: "shop",
       privateRegistries: ["private.example"],
       usages: [],
+      privileged: [],
       decode: String,
     });
   }
@@ -147,6 +153,7 @@ describe("next to the project blog", () => {
       },
     },
     { runtime: { secrets: ["shop.key"] } },
+    { settings: { certificate: "wildcard" } },
     { runtime: { archives: [{ path: "files/site", image: `fleet.internal/shop/files:1${DIGEST}` }] } },
     reserve("memory=1G port=8000/udp"),
     { image: `fleet.internal/shop/web${DIGEST}` },
@@ -165,6 +172,8 @@ describe("next to the project blog", () => {
       "the files in",
       { runtime: { archives: [{ path: "files/site", image: `fleet.internal/blog/files:1${DIGEST}` }] } },
     ],
+    ["the secret none", { runtime: { secrets: ["none"] } }],
+    ["the secret wildcard", { runtime: { secrets: ["wildcard"] } }],
     ["the secret registry-auth", { settings: { certificate: "registry-auth" } }],
     ["the host blog.example", { settings: { hosts: [{ host: "blog.example", prefix: "/login" }] } }],
     ["the host *.example", { settings: { hosts: [{ host: "*.example", prefix: "" }] } }],

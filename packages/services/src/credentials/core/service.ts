@@ -1,23 +1,27 @@
 // What the credential of a project may deploy: containers that reach neither their machine nor what belongs to another project.
 import { formatClusterRepository, isPushed, PUSHED_REGISTRY } from "@keelson/images/cluster-sources";
 import { ImageReferenceError, parseReference } from "@keelson/oci";
-import { DNS_PORT } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import {
   type Definition,
   type FileEntries,
   parseReplicaUnit,
+  replicaUnit,
   SETTING_KEYS,
   type ServiceRecord,
-  specsOf,
+  type Spec,
 } from "@keelson/service-records/schemas";
 import { containerMounts, parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
 import { isWithin, listVolumes, NAMED } from "../../data/core/volumes.ts";
-import { widenHost } from "./hosts.ts";
+import type { Container } from "./arguments.ts";
+import { isAmbiguous, isFileCopy, isProjectDirectory, liesInDirectory, listOwnVolumes } from "./directories.ts";
+import { sharesHost } from "./hosts.ts";
 import { explainNames } from "./names.ts";
 import { explainNetworks } from "./networks.ts";
 import { findOwner, listPinnedVolumes } from "./owners.ts";
-import { explainUnit, preparesPod } from "./unit.ts";
+import { type HostPort, listProxyPorts, mayUsePort, parseHostPort } from "./ports.ts";
+import { listGrantingSpecs, listLiveSpecs } from "./specs.ts";
+import { explainUnit, isOffline, preparesPod } from "./unit.ts";
 
 /** A service as a client sends it, or as a revision has it. */
 export interface Candidate extends Pick<Definition, "name" | "image"> {
@@ -30,10 +34,12 @@ export interface Candidate extends Pick<Definition, "name" | "image"> {
 /** What one revision of a service uses on its machines. */
 export interface Usage {
   readonly service: string;
+  readonly revision: number;
   readonly project: string;
   /** The host ports, as `[IP:]PORT/PROTOCOL`. */
   readonly ports: readonly string[];
   readonly paths: readonly string[];
+  readonly isPinned: boolean;
 }
 
 export interface Confinement {
@@ -42,6 +48,8 @@ export interface Confinement {
   /** The registries for which the cluster has a login. */
   readonly privateRegistries: readonly string[];
   readonly usages: readonly Usage[];
+  /** The usages of the project's own revisions that have privileges. */
+  readonly privileged: readonly Usage[];
   readonly decode: (base64: string) => string;
 }
 
@@ -56,9 +64,6 @@ export const ALLOWED_RUNTIME: readonly string[] =
   "project isContainer isGlobal network ports healthPath drainMs isJob spread fenceMs compose files secrets archives".split(
     " ",
   );
-
-/** Ports of etcd and Kubernetes. A published port would capture their traffic. */
-const SYSTEM_PORTS = [2379, 2380, 2381, 4001, 6443, 7001, 10_250];
 
 /** Reports whether a credential may use and change a secret. Project names have no dots, so no two projects share a prefix. */
 export const isSecretOf = (project: string, name: string): boolean => name.startsWith(`${project}.`);
@@ -75,9 +80,12 @@ export function listUsedPaths({
   return [...mounted, ...listVolumes(options, name).map(({ path }) => path)];
 }
 
-/** Returns the host ports that the proxy opens for a service. */
-const listProxyPorts = ({ listeners, ipv6Ports = [] }: Candidate["settings"]): number[] =>
-  [...listeners, ...ipv6Ports].map(({ port }) => port);
+/** Reports whether the pins of a service record its volumes. */
+export const isPinned = ({
+  options,
+  runtime,
+}: Pick<Candidate, "options"> & { runtime: { isGlobal: boolean } }): boolean =>
+  !runtime.isGlobal && parseRequirements(options).requirements.isPinned !== false;
 
 /** The services of the cluster, from the point of view of one project. */
 class Neighbours {
@@ -98,12 +106,8 @@ class Neighbours {
 
   /** `shop_x_data` may also be the volume `data` of the project `shop_x`, so a name alone is not enough. */
   isOwnDirectory(path: string): boolean {
-    // The copies of files that replicas may write. Project names have no dots.
-    if (new RegExp(`^/var/cache/rkt/files/${this.#project}\\.[\\w-]+\\.%i\\.[\\w.-]+$`).test(path)) return true;
-    const [volume, directory] = [`${NAMED}${this.#project}_`, `/var/lib/rkt/projects/${this.#project}/`];
-    const prefix = [volume, directory].find((one) => path.startsWith(one));
-    // No subdirectory, because the container of its parent could turn it into a link.
-    if (prefix === undefined || !/^\w[\w.-]*(?:\.%i)?$/.test(path.slice(prefix.length))) return false;
+    if (isFileCopy(this.#project, path)) return true;
+    if (!isProjectDirectory(this.#project, path)) return false;
     const stem = path.replace(/%i$/, "");
     const isSame = (other: string) => (stem === path ? isWithin(other, path) : other.startsWith(stem));
     const { fleet } = this.#view;
@@ -127,30 +131,32 @@ class Neighbours {
     );
   }
 
-  /** Low ports, and those that others use, are allowed only if the project already has them. */
-  mayPublish(port: number): boolean {
-    const uses = (records: readonly ServiceRecord[]) =>
-      records.flatMap(specsOf).some(({ settings }) => listProxyPorts(settings).includes(port));
-    const hasPort = (ports: readonly string[] = []) =>
-      ports.some((one) => Number(/(\d+)\/\w+$/.exec(one)?.[1]) === port);
-    const units = [...this.#view.fleet.eachUnit()].filter(({ requirements }) => hasPort(requirements.ports));
-    const publishers = [
-      ...units.map(({ name }) => this.#isOwnUnit(name)),
-      ...this.#usages.filter(({ ports }) => hasPort(ports)).map(({ project }) => project === this.#project),
-    ];
-    if (uses(this.own) || publishers.includes(true)) return true;
-    const isReserved = !(port >= 1_024) || SYSTEM_PORTS.includes(port) || (port >= 49_153 && port <= DNS_PORT);
-    return !isReserved && !uses(this.others) && publishers.length === 0;
+  mayPublish(wanted: HostPort): boolean {
+    const ofProxy = (specs: readonly Spec[]) => specs.flatMap(({ settings }) => listProxyPorts(settings));
+    const own = ofProxy(this.listOwnSpecs());
+    const foreign = ofProxy(this.#listOtherSpecs());
+    for (const { name, requirements } of this.#view.fleet.eachUnit())
+      if (requirements.ports !== undefined)
+        (this.#isOwnUnit(name) ? own : foreign).push(...requirements.ports.map(parseHostPort));
+    for (const { project, ports } of this.#usages)
+      (project === this.#project ? own : foreign).push(...ports.map(parseHostPort));
+    return mayUsePort(wanted, own, foreign);
   }
 
   /** A longer path or a more specific name would take requests away from the other project. */
-  mayUseHost({ host, prefix }: Definition["settings"]["hosts"][number]): boolean {
-    const listHosts = (records: readonly ServiceRecord[]) =>
-      records.flatMap(specsOf).flatMap(({ settings }) => settings.hosts);
-    if (listHosts(this.own).some((one) => one.host === host && one.prefix === prefix)) return true;
-    return !listHosts(this.others).some(
-      (one) => one.host === host || one.host === widenHost(host) || widenHost(one.host) === host,
-    );
+  mayUseHost(place: Definition["settings"]["hosts"][number]): boolean {
+    const listHosts = (specs: readonly Spec[]) => specs.flatMap(({ settings }) => settings.hosts);
+    if (listHosts(this.listOwnSpecs()).some((one) => one.host === place.host && one.prefix === place.prefix))
+      return true;
+    return !listHosts(this.#listOtherSpecs()).some((one) => sharesHost(one, place));
+  }
+
+  listOwnSpecs(): Spec[] {
+    return listGrantingSpecs(this.#view, this.own);
+  }
+
+  #listOtherSpecs(): Spec[] {
+    return this.others.flatMap((record) => listLiveSpecs(this.#view, record));
   }
 
   /** The unit of a destroyed service belongs to the project that is recorded for its name. */
@@ -211,6 +217,39 @@ function explainRuntime(runtime: Candidate["runtime"]): string | undefined {
   return runtime.network === "host" ? "the network of the machine" : undefined;
 }
 
+/** A replica without a network gets the address 127.0.0.1, at which the proxy would reach the machine itself. */
+function explainOffline({ options, runtime }: Candidate): string | undefined {
+  if (runtime.network !== "none") return undefined;
+  if (runtime.ports.length > 0) return "a port in a container without a network";
+  return isOffline(options) ? undefined : "a network in a container that declares none";
+}
+
+/** The proxy reads the secret of a `Certificate=`. That does not let the project's containers read the private key. */
+function findForeignSecret(
+  { runtime, settings }: Candidate,
+  project: string,
+  own: readonly Spec[],
+): string | undefined {
+  const mounted = own.flatMap((spec) => spec.runtime.secrets.map(({ name }) => name));
+  const certificates = ["none", ...own.map((spec) => spec.settings.certificate)];
+  const { certificate = "none" } = settings;
+  const needed = certificates.includes(certificate) ? runtime.secrets : [...runtime.secrets, certificate];
+  return needed.find((name) => !isSecretOf(project, name) && !mounted.includes(name));
+}
+
+/** Nothing records a volume without a pin after its service is gone, so a later project could adopt its files. */
+function explainUnpinnedVolumes(candidate: Candidate, { project, usages }: Confinement): string | undefined {
+  if (isPinned(candidate)) return undefined;
+  const present = usages.filter((usage) => usage.project === project && !usage.isPinned).flatMap(({ paths }) => paths);
+  const paths = listUsedPaths({ name: replicaUnit(candidate.name, 1), options: candidate.options });
+  const volume = listOwnVolumes(project, paths).find(
+    (one) => isAmbiguous(one) && !listOwnVolumes(project, present).includes(one),
+  );
+  return (
+    volume && `the volume ${volume} in a global or unpinned service, because its underscores also fit another project`
+  );
+}
+
 /** A first deploy takes over the units of its name, and the volumes of these units and of a destroyed service. */
 function explainName(name: string, { view, project }: Confinement): string | undefined {
   const owner = findOwner(view, name);
@@ -237,40 +276,64 @@ export function explainExcess(candidate: Candidate, confinement: Confinement): s
     explainNetworks(candidate, neighbours) ??
     explainNames(confinement.view, candidate, neighbours.others);
   if (ofName !== undefined) return ofName;
-  const granted = neighbours.own
-    .flatMap(specsOf)
-    .flatMap((spec) => [spec.settings.certificate, ...spec.runtime.secrets.map((one) => one.name)]);
-  const secret = [...runtime.secrets, settings.certificate ?? "none"].find(
-    (one) => one !== "none" && !isSecretOf(project, one) && !granted.includes(one),
-  );
+  const secret = findForeignSecret(candidate, project, neighbours.listOwnSpecs());
   if (secret !== undefined) return `the secret ${secret}, whose name does not begin with "${project}."`;
   const host = settings.hosts.find((one) => !neighbours.mayUseHost(one));
   if (host !== undefined) return `the host ${host.host}, which another project has`;
   // A port in Reserve= keeps its other users off the machine, and would count as one that the project already has.
   const reserved =
     parseRequirements(candidate.options.filter((one) => one.name === "Reserve")).requirements.ports ?? [];
-  const ports = [...listProxyPorts(settings), ...reserved.map((one) => Number.parseInt(one, 10))];
-  const port = ports.find((one) => !neighbours.mayPublish(one));
-  if (port !== undefined) return `port ${port}, which is reserved or in use`;
+  const ports = [...listProxyPorts(settings), ...reserved.map(parseHostPort)];
+  if (runtime.network === "none" && settings.ipv6Ports?.length) return "PublishIPv6= in a container without a network";
+  const taken = ports.find((one) => !neighbours.mayPublish(one));
+  if (taken !== undefined) return `port ${taken.port}, which is reserved or in use`;
   if (!mayUseImage(image, confinement, neighbours)) return `the image ${image}, which may be another project's`;
   const isOwnArchive = (one: string) =>
     one.startsWith(`${PUSHED_REGISTRY}/${project}/`) && locateImage(one) !== undefined;
   const archive = runtime.archives?.find((one) => !isOwnArchive(one.image));
   if (archive !== undefined) return `the files in ${archive.image}, which may be another project's`;
-  const privilege = explainPrivilege(candidate, confinement, (port) => neighbours.mayPublish(port));
-  return privilege ?? (preparesPod(candidate.options) ? undefined : "a unit that does not run rt-prepare");
+  const mayPublish: Container["mayPublish"] = (port, binding) => neighbours.mayPublish({ port, ...binding });
+  return (
+    explainPrivilege(candidate, confinement, mayPublish) ??
+    explainUnpinnedVolumes(candidate, confinement) ??
+    (preparesPod(candidate.options) ? undefined : "a unit that does not run rt-prepare")
+  );
+}
+
+function explainContainer(
+  candidate: Candidate,
+  { project, decode }: Pick<Confinement, "project" | "decode">,
+  rights: Pick<Container, "isOwnDirectory" | "mayPublish">,
+): string | undefined {
+  const { options, runtime, image, files } = candidate;
+  const container = { project, image, files, archives: runtime.archives, secrets: runtime.secrets, ...rights };
+  return explainUnit(options, container, decode) ?? explainRuntime(runtime) ?? explainOffline(candidate);
+}
+
+/** Reports whether a service has privileges of its own, whichever other services use its directories. */
+export function hasOwnPrivileges(candidate: Candidate, confinement: Pick<Confinement, "project" | "decode">): boolean {
+  const { project } = confinement;
+  const isOwnDirectory = (path: string) => isFileCopy(project, path) || isProjectDirectory(project, path);
+  return explainContainer(candidate, confinement, { isOwnDirectory, mayPublish: () => true }) !== undefined;
 }
 
 /** Returns what a service has with which its container could reach the machine or the data of others, or undefined. */
 export function explainPrivilege(
-  { options, runtime, image, files }: Candidate,
+  candidate: Candidate,
   confinement: Confinement,
-  mayPublish = (_port: number) => true,
+  mayPublish: Container["mayPublish"] = () => true,
 ): string | undefined {
-  const { project, decode } = confinement;
+  const { name, options } = candidate;
+  // Files can steer a privileged container, and even a read-only mount gives access to its sockets.
+  const findSharer = (directory: string) =>
+    confinement.privileged.find(
+      ({ service, paths }) => service !== name && paths.some((path) => liesInDirectory(path, directory)),
+    );
+  for (const path of listUsedPaths({ name: replicaUnit(name, 1), options })) {
+    const sharer = findSharer(path);
+    if (sharer !== undefined) return `the path ${path}, which it shares with the privileged service ${sharer.service}`;
+  }
   const neighbours = new Neighbours(confinement);
-  const isOwnDirectory = (path: string) => neighbours.isOwnDirectory(path);
-  const { secrets, archives } = runtime;
-  const container = { project, image, files, archives, secrets, isOwnDirectory, mayPublish };
-  return explainUnit(options, container, decode) ?? explainRuntime(runtime);
+  const isOwnDirectory = (path: string) => findSharer(path) === undefined && neighbours.isOwnDirectory(path);
+  return explainContainer(candidate, confinement, { isOwnDirectory, mayPublish });
 }

@@ -119,7 +119,7 @@ export function preparesPod(options: readonly UnitOption[]): boolean {
 }
 
 /** Reports whether a unit's container has no network. It then gets an empty namespace from crun instead of systemd. */
-function isOffline(options: readonly UnitOption[]): boolean {
+export function isOffline(options: readonly UnitOption[]): boolean {
   const commands = options.filter(({ name }) => name === "ExecStartPre").map(({ value }) => readCommand(value));
   const flags = commands
     .filter(([program]) => program === PREPARE)
