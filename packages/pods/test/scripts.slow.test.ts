@@ -250,6 +250,13 @@ describe.skipIf(!isRoot)("a new volume", () => {
     expect(await volume(script)).toEqual(["killed", "seed", "seed", "sub"]);
   });
 
+  it.for(["seed", "sub"])("is not filled through a link at %s that an interrupted copy has left", async (name) => {
+    const script = `mkdir -p $volumes/db $volumes/.filled /run/private/sub; echo old >/run/private/seed
+      : >$root/data/sub/file; : >$volumes/.filled/.db; ln -s /run/private/${name} $volumes/db/${name}
+      fill 2>/dev/null || :; cat /run/private/seed; stat -c %u /run/private/*; ls /run/private/sub`;
+    expect(await volume(script)).toEqual(["old", "0", "0"]);
+  });
+
   it("is filled by one of several pods that start at the same time", async () => {
     const script = "for i in 1 2 3 4; do fill & done; wait; ls $volumes/db; ls -A $volumes/.filled";
     expect(await volume(script)).toEqual(["seed", "sub", "db"]);
