@@ -463,4 +463,11 @@ describe("the volume of a service with privileges", () => {
     await expect(asAdmin(vpn("shop_scripts"))).rejects.toThrow("must not share /var/lib/rkt/volumes/shop_scripts");
     await asAdmin(mount("shop-worker", "shop_scripts"));
   });
+
+  it("cannot be one that a credential's unit writes to without mounting it", async () => {
+    const { asAdmin, asCredential } = await start();
+    const text = "ExecStartPre=/usr/lib/rkt/rt-create directory /var/lib/rkt/volumes/shop_scripts 0:0\n";
+    await asCredential(define("shop-web", { text }));
+    await expect(asAdmin(vpn("shop_scripts"))).rejects.toThrow("must not share /var/lib/rkt/volumes/shop_scripts");
+  });
 });

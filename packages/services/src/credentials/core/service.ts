@@ -21,7 +21,7 @@ import { explainNetworks } from "./networks.ts";
 import { findOwner, listPinnedVolumes } from "./owners.ts";
 import { type HostPort, listProxyPorts, mayUsePort, parseHostPort } from "./ports.ts";
 import { listGrantingSpecs, listLiveSpecs } from "./specs.ts";
-import { explainUnit, isOffline, preparesPod } from "./unit.ts";
+import { explainUnit, isOffline, listCreatedPaths, preparesPod } from "./unit.ts";
 
 /** A service as a client sends it, or as a revision has it. */
 export interface Candidate extends Pick<Definition, "name" | "image"> {
@@ -68,7 +68,7 @@ export const ALLOWED_RUNTIME: readonly string[] =
 /** Reports whether a credential may use and change a secret. Project names have no dots, so no two projects share a prefix. */
 export const isSecretOf = (project: string, name: string): boolean => name.startsWith(`${project}.`);
 
-/** Returns the paths of the machine that a unit mounts or keeps data in. */
+/** Returns the paths of the machine that a unit mounts, writes to or keeps data in. */
 export function listUsedPaths({
   name,
   options,
@@ -77,7 +77,9 @@ export function listUsedPaths({
   readonly options: readonly UnitOption[];
 }): string[] {
   const mounted = containerMounts(options, parseUnitName(name)).map(({ source }) => source);
-  return [...mounted, ...listVolumes(options, name).map(({ path }) => path)];
+  const { instance = "" } = parseUnitName(name);
+  const created = listCreatedPaths(options).map((path) => path.replaceAll("%i", instance));
+  return [...mounted, ...created, ...listVolumes(options, name).map(({ path }) => path)];
 }
 
 /** Reports whether the pins of a service record its volumes. */

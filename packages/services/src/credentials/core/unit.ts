@@ -148,6 +148,13 @@ function explainCommand(value: string, container: Container): string | undefined
   return container.isOwnDirectory(path) && /^\d+:\d+$/.test(owner) ? undefined : `the path ${path} of the machine`;
 }
 
+/** Returns the files and directories that a unit creates or updates on the machine before each start. */
+export function listCreatedPaths(options: readonly UnitOption[]): string[] {
+  const commands = options.filter(({ name }) => name === "ExecStartPre").map(({ value }) => readCommand(value));
+  const creations = commands.filter(([program]) => program === "/usr/lib/rkt/rt-create");
+  return creations.map(([, , path]) => path).filter((path): path is string => path?.startsWith("/") === true);
+}
+
 function describeKey(section: string, name: string, line: string): string {
   const isOwn = (path: string) => UNIT_KEYS["Unit"]?.["RequiresMountsFor"]?.test(path);
   const path = name === "RequiresMountsFor" ? line.split(" ").find((one) => !isOwn(one)) : undefined;
