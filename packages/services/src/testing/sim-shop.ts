@@ -3,10 +3,8 @@ import type { BackupSettings } from "@keelson/service-records/schemas";
 import { Prng } from "@keelson/testkit";
 import type { CallInput } from "../api/validation.ts";
 import { listOpenRestores } from "../backups/core/holds.ts";
-import { markLost } from "../backups/core/recovery.ts";
-import { suspend } from "../backups/core/settings.ts";
 import type { WantedTime } from "../backups/projects/core/points.ts";
-import { planProjectRecovery } from "../backups/projects/core/recovery.ts";
+import { loseCluster } from "./sim-disaster.ts";
 import { type FileService, PROJECT, SimOperator } from "./sim-operator.ts";
 import type { Behaviour } from "./sim-services.ts";
 import { OFF_SITE, SimVolumes } from "./sim-volumes.ts";
@@ -95,27 +93,7 @@ export class SimShop implements AsyncDisposable {
 
   /** Loses the machines with the project's volumes and all backups inside the cluster, and recovers as `--from-backup` does. */
   async recover(wanted: WantedTime = {}): Promise<void> {
-    const { sim } = this;
-    const lost = [...sim.view.all("volume").values()].map(({ machineId }) => machineId);
-    await sim.decide(({ view }, change) => {
-      const settings = view.single("backup");
-      if (settings) change.putSingle("backup", suspend(settings));
-    });
-    for (const machine of sim.fleet.machines) if (lost.includes(machine.id)) machine.kill();
-    for (const key of sim.disks.repositories.keys())
-      if (!key.startsWith("off-site")) sim.disks.repositories.delete(key);
-    await sim.fleet.run(10_000);
-    const wait = (waitUntilMs: number) => ({ clusterId: "", waitUntilMs, ...wanted });
-    await sim.decide(({ view }, change) => {
-      const settings = view.single("backup");
-      change.updateVolumes([...view.all("volume").keys()], markLost);
-      if (settings) change.putSingle("backup", { ...settings, recovery: wait(Number.MAX_SAFE_INTEGER) });
-    });
-    await sim.decide((situation, change) => {
-      const settings = situation.view.single("backup");
-      change.put("restore", PROJECT, planProjectRecovery(situation, PROJECT, wanted));
-      if (settings) change.putSingle("backup", { ...settings, recovery: wait(0) });
-    });
+    await loseCluster(this.sim, wanted);
     await this.settle();
   }
 

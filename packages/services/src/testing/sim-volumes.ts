@@ -42,7 +42,7 @@ export class SimVolumes extends SimServices {
     rng = new Prng(1),
   ): Promise<SimVolumes> {
     const sim = new SimVolumes(4, rng);
-    const { fleet, view } = sim;
+    const { fleet } = sim;
     sim.onStart = ({ id }, unit, content) => {
       sim.#mounts.set(unit, [...simulateMounts(unit, content).values()]);
       sim.#write(id, unit);
@@ -51,10 +51,19 @@ export class SimVolumes extends SimServices {
       for (const { id, manager } of fleet.machines) for (const unit of manager.running()) sim.#write(id, unit);
     });
     fleet.registry.subscribe(() => sim.#noteCommits());
-    await fleet.until("all machines are registered", () => view.fleet.machines().length === 4);
-    await sim.decide(({ nowMs: createdMs }, change) => {
+    await sim.configure(settings);
+    await sim.complete(...services);
+    await sim.settle();
+    return sim;
+  }
+
+  /** Makes the first three machines servers, and turns on backups. */
+  async configure(settings: Partial<BackupSettings>): Promise<void> {
+    const { fleet, view } = this;
+    await fleet.until("all machines are registered", () => view.fleet.machines().length === fleet.machines.length);
+    await this.decide(({ nowMs: createdMs }, change) => {
       const recipient = `age1${"q".repeat(58)}`;
-      for (const id of ["m1", "m2", "m3"]) change.put("holder", id, { recipient, version: "0.5.0" });
+      for (const { id } of fleet.machines.slice(0, 3)) change.put("holder", id, { recipient, version: "0.5.0" });
       change.putSingle("keyring", { keys: [], holders: [recipient], recovery: [], file: "" });
       change.putSingle("backup", {
         createdMs,
@@ -65,9 +74,6 @@ export class SimVolumes extends SimServices {
         ...settings,
       });
     });
-    await sim.complete(...services);
-    await sim.settle();
-    return sim;
   }
 
   get situation(): Situation {

@@ -1,0 +1,116 @@
+// Who gets through each host and path, and which service owns it.
+import type { HostRule, Table } from "@keelson/proxy/core";
+import { unqualify } from "../file.ts";
+import { type Check, findOnly, hasSucceeded, listDoomed, type Model, type Rest, type Typed } from "../model.ts";
+import { isServing, listEndpoints, listServers, type Observation } from "../observation.ts";
+import { demand } from "../promises.ts";
+import type { Service } from "../script.ts";
+import { listRules, type Verdicts, visit } from "../visitors.ts";
+
+/** Returns the rules of a file, followed by those that the ingress has for all other services. */
+function combineRules(file: readonly Service[], { table }: Observation, without: readonly string[] = []): HostRule[] {
+  const replaced = [...file.map(({ name }) => name), ...without];
+  const others = (table?.ingress?.hosts ?? []).filter(({ service }) => !replaced.includes(unqualify(service)));
+  return [...file.flatMap(listRules), ...others];
+}
+
+function listHostNames(now: Observation, service: string): string {
+  const status = now.services.get(service);
+  const urls = status === undefined ? [] : listEndpoints(status).filter((text) => text.startsWith("http"));
+  return [...new Set(urls.map((url) => new URL(url).host))].sort().join();
+}
+
+export class HostCheck implements Check {
+  readonly #model: Model;
+  /** The visitors whom a deploy has asked to admit, as long as that deploy may still take effect. */
+  readonly #invited = new Set<string>();
+  /** The last verdicts of each ingress machine. */
+  readonly #verdicts = new Map<string, Verdicts>();
+  /** The visitors whom each service has refused when it last had their path. */
+  readonly #refused = new Map<string, Set<string>>();
+
+  constructor(model: Model) {
+    this.#model = model;
+  }
+
+  onAccepted(typed: Typed): void {
+    const { command, before } = typed;
+    if (command.verb !== "deploy") return;
+    const doomed = listDoomed(typed);
+    const names = command.file.map(({ name }) => name);
+    const earlier = [...this.#model.latest.values()].filter(({ name }) => ![...names, ...doomed].includes(name));
+    this.#invite(combineRules(command.file, before));
+    this.#invite(combineRules(command.file, before, doomed));
+    // The deploys of other services may still be under way.
+    if (!typed.wasAtRest) this.#invite(combineRules([...command.file, ...earlier], before, doomed));
+  }
+
+  onTable(machineId: string, { ingress }: Table): void {
+    if (ingress === undefined) return;
+    const before = this.#verdicts.get(machineId);
+    const verdicts = visit(ingress.hosts);
+    this.#verdicts.set(machineId, verdicts);
+    for (const [visitor, { service, isAdmitted }] of verdicts) {
+      const refused = this.#refused.getOrInsertComputed(service, () => new Set());
+      const last = before?.get(visitor);
+      const wasRefused = last === undefined ? refused.has(visitor) : !last.isAdmitted;
+      const isIntruder = isAdmitted && wasRefused && !this.#invited.has(visitor);
+      demand(!isIntruder, "host-access", `${visitor} was refused, and now reaches ${service}`);
+      if (isAdmitted) refused.delete(visitor);
+      else refused.add(visitor);
+    }
+  }
+
+  verify(rest: Rest): void {
+    this.#verifyOwners(rest.now);
+    const only = findOnly(rest);
+    if (only === undefined || !hasSucceeded(only, rest.now)) return;
+    if (only.command.verb === "deploy") this.#verifyDeploy(only.command.file, rest.now);
+    if (["rollback", "restore", "undo"].includes(only.command.verb)) this.#verifyHostNames(only.before, rest.now);
+  }
+
+  learn({ now }: Rest): void {
+    // The deploy of a service that is paused or has no replicas may go on later.
+    if (listServers(now).every(([name]) => isServing(now, name))) this.#invited.clear();
+  }
+
+  #invite(rules: readonly HostRule[]): void {
+    for (const [visitor, { isAdmitted }] of visit(rules)) if (isAdmitted) this.#invited.add(visitor);
+  }
+
+  #verifyOwners(now: Observation): void {
+    const owners = new Map<string, string>();
+    for (const [name, status] of now.services) {
+      for (const endpoint of listEndpoints(status)) {
+        const owner = owners.getOrInsert(endpoint, name);
+        demand(owner === name, "one-owner", `both ${owner} and ${name} have ${endpoint}`);
+      }
+    }
+  }
+
+  #verifyDeploy(file: readonly Service[], now: Observation): void {
+    if (now.table === undefined || !file.every(({ name, keys }) => keys.job || isServing(now, name))) return;
+    const expected = visit(combineRules(file, now));
+    const found = visit(now.table.ingress?.hosts);
+    const describe = (verdicts: Verdicts, visitor: string) => {
+      const verdict = verdicts.get(visitor);
+      return verdict?.isAdmitted ? verdict.service : "nothing";
+    };
+    for (const visitor of new Set([...expected.keys(), ...found.keys()])) {
+      const reached = describe(found, visitor);
+      const wanted = describe(expected, visitor);
+      demand(reached === wanted, "exact-access", `${visitor} reaches ${reached} instead of ${wanted}`);
+    }
+  }
+
+  #verifyHostNames(before: Observation, now: Observation): void {
+    // A service that returns may take its hosts back.
+    if ([...now.services.keys()].some((name) => !before.services.has(name))) return;
+    for (const [name] of listServers(now)) {
+      if (!isServing(before, name)) continue;
+      const had = listHostNames(before, name);
+      const has = listHostNames(now, name);
+      demand(had === has, "rollback-hosts", `${name} had [${had}], and now has [${has}]`);
+    }
+  }
+}

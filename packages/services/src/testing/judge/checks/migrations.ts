@@ -1,0 +1,77 @@
+// Which code starts on which schema. The schema is the version of the last migration that the rows have had.
+import type { Cluster } from "../cluster.ts";
+import { isJob } from "../file.ts";
+import type { Ledger } from "../ledger.ts";
+import type { Check, Model, Typed } from "../model.ts";
+import type { Unit } from "../observation.ts";
+import { demand } from "../promises.ts";
+import { hasFlag, type Service } from "../script.ts";
+
+const MIGRATION = "migrate";
+
+const needsMigration = ({ keys }: Service): boolean => keys.after?.includes(MIGRATION) === true;
+
+export class MigrationCheck implements Check {
+  readonly #cluster: Cluster;
+  readonly #model: Model;
+  readonly #ledger: Ledger;
+  /** The schemas that each version may start on, by `SERVICE VERSION`. Code that needs no migration is missing. */
+  readonly #schemas = new Map<string, Set<number>>();
+  /** The working version that each service has started last. */
+  readonly #lastRun = new Map<string, number>();
+
+  constructor(cluster: Cluster, model: Model, ledger: Ledger) {
+    this.#cluster = cluster;
+    this.#model = model;
+    this.#ledger = ledger;
+  }
+
+  fits(service: string, version: number): boolean {
+    return this.#schemas.get(`${service} ${version}`)?.has(this.#ledger.readSchema()) ?? true;
+  }
+
+  onAccepted(typed: Typed): void {
+    const { verb, words } = typed.command;
+    if (verb === "deploy") this.#acceptDeploy(typed);
+    const isVolumeRestore = (verb === "restore" || verb === "undo") && words.length > 0;
+    if (!isVolumeRestore && !hasFlag(typed.command, "force")) return;
+    const versions = [0, ...this.#model.deployed.filter(isJob).map(({ version }) => version)];
+    for (const schemas of this.#schemas.values()) for (const version of versions) schemas.add(version);
+  }
+
+  onStart({ kind, service, version, isBroken }: Unit): void {
+    if (kind === "job" && service === MIGRATION && !isBroken) this.#migrate(version);
+    if (kind !== "server") return;
+    const evidence = `${service} v${version} starts on the schema of migration ${this.#ledger.readSchema()}`;
+    demand(this.fits(service, version), "code-fits-data", evidence);
+    if (!isBroken) this.#lastRun.set(service, version);
+  }
+
+  #acceptDeploy({ command, before, wasAtRest }: Typed): void {
+    const { file } = command;
+    const migration = file.find(({ name }) => name === MIGRATION);
+    const isRepeated = before.services.get(MIGRATION)?.image === `${MIGRATION}:${migration?.version}`;
+    const pending = wasAtRest ? undefined : this.#model.latest.get(MIGRATION);
+    for (const { name, version } of file.filter(needsMigration)) {
+      const schemas = this.#schemas.getOrInsertComputed(`${name} ${version}`, () => new Set());
+      if (migration !== undefined) schemas.add(migration.version);
+      // Without a migration to wait for, the deploy confirms that the code may run on the data as it is.
+      if (migration === undefined || isRepeated) schemas.add(this.#ledger.readSchema());
+      if (migration === undefined && pending !== undefined) schemas.add(pending.version);
+    }
+    if (migration === undefined) return;
+    // A migration that is deployed on its own is meant for the code that the user has deployed last.
+    for (const { name, version } of this.#model.latest.values())
+      if (!file.some((one) => one.name === name)) this.#allow(name, version, migration.version);
+  }
+
+  #migrate(schema: number): void {
+    for (const { service, version } of this.#cluster.listUnits()) this.#allow(service, version, schema);
+    for (const [service, version] of this.#lastRun) this.#allow(service, version, schema);
+    this.#ledger.migrate(schema);
+  }
+
+  #allow(service: string, version: number, schema: number): void {
+    this.#schemas.get(`${service} ${version}`)?.add(schema);
+  }
+}

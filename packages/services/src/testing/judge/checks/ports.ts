@@ -1,0 +1,58 @@
+// Which `Listen=` ports and published ports are open.
+import type { Table } from "@keelson/proxy/core";
+import { isJob, unqualify } from "../file.ts";
+import { type Check, findOnly, hasSucceeded, type Rest, type Typed } from "../model.ts";
+import { isServing, listReplicas, type Observation, type Unit } from "../observation.ts";
+import { demand } from "../promises.ts";
+import type { Service } from "../script.ts";
+
+const listWantedPorts = ({ keys }: Service): string[] => [...(keys.listen ?? []), ...(keys.publish ?? [])].sort();
+
+export function listOpenPorts(now: Observation, name: string): string[] {
+  const listeners = (now.table?.ingress?.listeners ?? []).filter(({ service }) => unqualify(service) === name);
+  const published = listReplicas(now, name).flatMap(({ publishedPorts }) => publishedPorts);
+  return [...new Set([...listeners.map(({ port }) => String(port)), ...published])].sort();
+}
+
+export class PortCheck implements Check {
+  /** The ports that each service had when it last served at a rest, and those that deploys have asked for since. */
+  readonly #allowed = new Map<string, Set<string>>();
+
+  onAccepted({ command }: Typed): void {
+    for (const service of command.file) {
+      const allowed = this.#allowed.getOrInsertComputed(service.name, () => new Set());
+      for (const port of listWantedPorts(service)) allowed.add(port);
+    }
+  }
+
+  onTable(_machineId: string, { ingress }: Table): void {
+    for (const { service, port } of ingress?.listeners ?? []) this.#requireAllowed(unqualify(service), String(port));
+  }
+
+  onStart({ service, publishedPorts }: Unit): void {
+    for (const port of publishedPorts) this.#requireAllowed(service, port);
+  }
+
+  verify(rest: Rest): void {
+    const { now } = rest;
+    const only = findOnly(rest);
+    if (only === undefined || now.table === undefined || !hasSucceeded(only, now)) return;
+    for (const service of only.command.file) {
+      if (isJob(service) || !isServing(now, service.name)) continue;
+      const open = listOpenPorts(now, service.name).join();
+      const wanted = listWantedPorts(service).join();
+      demand(open === wanted, "exact-access", `${service.name} has the ports [${open}] instead of [${wanted}]`);
+    }
+  }
+
+  learn({ now }: Rest): void {
+    if (now.table === undefined) return;
+    for (const name of now.services.keys())
+      if (isServing(now, name)) this.#allowed.set(name, new Set(listOpenPorts(now, name)));
+  }
+
+  #requireAllowed(service: string, port: string): void {
+    const isAllowed = this.#allowed.get(service)?.has(port) === true;
+    demand(isAllowed, "port-access", `port ${port} was closed, and now leads to ${service}`);
+  }
+}

@@ -1,0 +1,157 @@
+// What a rollback returns to. The check keeps its own history of the states in which it has seen the project.
+
+import { isJob, readNumber } from "../file.ts";
+import { type Check, findOnly, hasSucceeded, isProjectRestore, type Model, type Rest, type Typed } from "../model.ts";
+import { describeCode, formatCode, isServing, isSettled, listServers, type Observation } from "../observation.ts";
+import { demand } from "../promises.ts";
+import { hasFlag, readFlag, type Service } from "../script.ts";
+import { visit } from "../visitors.ts";
+import { listOpenPorts } from "./ports.ts";
+
+/** A state is `doubtful` if the manual leaves open whether a rollback stops there. */
+interface State {
+  readonly outcome: "successful" | "doubtful" | "failed";
+  readonly seen: Observation;
+}
+
+const describeFile = (service: Service): string => formatCode(service.version, readNumber(service, "limit"));
+
+const makesRelease = ({ command }: Typed): boolean =>
+  ["deploy", "rollback", "destroy", "upgrade"].includes(command.verb) || isProjectRestore(command);
+
+const isSingleDeploy = ({ command }: Typed): boolean =>
+  hasFlag(command, "only") && command.file.length === 1 && !hasFlag(command, "atomic");
+
+/** Returns the services of a state, or only the one that a rollback names. */
+function listCompared(seen: Observation, only: string | undefined): string[] {
+  const names = listServers(seen).map(([name]) => name);
+  return only === undefined ? names : names.filter((name) => name === only);
+}
+
+/** Reports whether the project runs the code of a state, apart from services that have no replicas now. */
+function isAt(now: Observation, seen: Observation, only: string | undefined): boolean {
+  return listCompared(seen, only).every((name) => {
+    if (!now.services.has(name)) return false;
+    return !isServing(now, name) || describeCode(now, name) === describeCode(seen, name);
+  });
+}
+
+const describeState = (seen: Observation, only: string | undefined): string =>
+  listCompared(seen, only)
+    .map((name) => `${name} ${describeCode(seen, name)}`)
+    .join(", ");
+
+/** Reports whether a service refuses somebody now whom it has admitted in an earlier state. */
+function isNarrower(now: Observation, seen: Observation, name: string): boolean {
+  const open = listOpenPorts(now, name);
+  if (listOpenPorts(seen, name).some((port) => !open.includes(port))) return true;
+  const verdicts = visit(now.table?.ingress?.hosts);
+  return [...visit(seen.table?.ingress?.hosts)].some(([visitor, then]) => {
+    const verdict = verdicts.get(visitor);
+    return then.service === name && then.isAdmitted && verdict?.service === name && !verdict.isAdmitted;
+  });
+}
+
+export class RollbackCheck implements Check {
+  readonly #model: Model;
+  /** The states since the last one that the check could not follow, the oldest first. */
+  #states: State[] = [];
+  /** The file of each release that a deploy has made. */
+  readonly #files = new Map<number, readonly Service[]>();
+
+  constructor(model: Model) {
+    this.#model = model;
+  }
+
+  onAccepted({ command, answer }: Typed): void {
+    // The numbers of releases and revisions may be used again after these.
+    if (command.verb === "destroy" || command.verb === "upgrade") this.#files.clear();
+    if (command.verb === "deploy" && answer.release !== undefined && !answer.isUnchanged)
+      this.#files.set(answer.release, command.file);
+  }
+
+  verify(rest: Rest): void {
+    const { now } = rest;
+    const only = findOnly(rest);
+    if (only?.command.verb !== "rollback" || !hasSucceeded(only, now) || now.table === undefined) return;
+    const [service] = only.command.words;
+    const number = readFlag(only.command, "to");
+    for (const name of listCompared(now, service)) this.#verifyTyped(now, name);
+    if (number === undefined) this.#verifyDefault(only, now, service);
+    else if (service === undefined) this.#verifyRelease(now, Number(number));
+  }
+
+  learn({ typed, now }: Rest): void {
+    const changes = typed.filter(makesRelease);
+    const [first] = changes;
+    if (first === undefined) return;
+    const isClear =
+      listServers(now).every(([name]) => isServing(now, name)) && [...now.services.values()].every(isSettled);
+    const isFollowed = changes.every(({ command }) => command.verb === "deploy" || command.verb === "rollback");
+    if (!isClear || !isFollowed) this.#states = [];
+    else if (changes.length > 1) this.#learnOverlap(changes, now);
+    else if (hasSucceeded(first, now)) this.#push(first.answer.isUnchanged ? "doubtful" : "successful", now);
+    else this.#push(typed.length === 1 ? "failed" : "doubtful", now);
+  }
+
+  #push(outcome: State["outcome"], seen: Observation): void {
+    this.#states.push({ outcome, seen });
+  }
+
+  /** When the deploys of different single services overlap, each has its own outcome. */
+  #learnOverlap(changes: readonly Typed[], now: Observation): void {
+    const services = changes.flatMap(({ command }) => command.file);
+    const isSeparate = new Set(services.map(({ name }) => name)).size === services.length;
+    const isPlain = changes.every((one) => isSingleDeploy(one) && !one.answer.isUnchanged) && !services.some(isJob);
+    const succeeded = services.filter((service) => describeCode(now, service.name) === describeFile(service));
+    if (!isSeparate || !isPlain || succeeded.length > 1) this.#states = [];
+    if (isSeparate && isPlain) this.#push(succeeded.length > 0 ? "successful" : "failed", now);
+  }
+
+  #verifyTyped(now: Observation, name: string): void {
+    if (!isServing(now, name)) return;
+    const code = describeCode(now, name);
+    const isTyped = this.#model.listFiles(name).some((service) => describeFile(service) === code);
+    demand(isTyped, "rollback-target", `${name} runs ${code}, which no file has asked for`);
+  }
+
+  #verifyRelease(now: Observation, release: number): void {
+    for (const service of this.#files.get(release) ?? []) {
+      if (isJob(service) || !isServing(now, service.name)) continue;
+      const code = describeCode(now, service.name);
+      const evidence = `${service.name} runs ${code}, but release ${release} has ${describeFile(service)}`;
+      demand(code === describeFile(service), "rollback-target", evidence);
+    }
+  }
+
+  /**
+   * Returns the states that a rollback may choose, or undefined if its target lies before the known states. A state
+   * with the present code may still differ in something else, such as a host name, so there can be several.
+   */
+  #listTargets(before: Observation, service: string | undefined): Observation[] | undefined {
+    const targets: Observation[] = [];
+    // The last state is the present one.
+    for (const { outcome, seen } of this.#states.slice(0, -1).toReversed()) {
+      // In a release that has failed as a whole, a single service may still have run.
+      if (outcome === "failed" && service === undefined) continue;
+      targets.push(seen);
+      if (outcome === "successful" && !isAt(before, seen, service)) return targets;
+    }
+    return undefined;
+  }
+
+  #verifyDefault({ before, answer }: Typed, now: Observation, service: string | undefined): void {
+    if (!listServers(before).every(([name]) => isServing(before, name))) return;
+    const targets = this.#listTargets(before, service);
+    if (targets === undefined) return;
+    const expected = targets.map((seen) => describeState(seen, service)).join("; or ");
+    const isRight = targets.some((seen) => isAt(now, seen, service));
+    demand(isRight, "rollback-target", `it has returned to ${describeState(now, service)} instead of ${expected}`);
+    for (const name of listCompared(now, service)) {
+      if (!isServing(now, name) || !targets.every((seen) => isNarrower(now, seen, name))) continue;
+      const status = now.services.get(name);
+      const notes = [answer.warnings, status?.warnings, status?.failure?.kept].flatMap((texts) => texts ?? []);
+      demand(notes.length > 0, "kept-is-named", `${name} admits fewer visitors than it did then, without a warning`);
+    }
+  }
+}

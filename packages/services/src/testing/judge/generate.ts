@@ -1,0 +1,201 @@
+// Writes the random script of a seed.
+import { Prng } from "@keelson/testkit";
+import { hasData, isJob } from "./file.ts";
+import { Project } from "./project.ts";
+import { type Command, parseCommand, type Service } from "./script.ts";
+import { writeRenames, writeRestoreCrashes, writeYear } from "./stories.ts";
+import { EXTRA_STEPS, type Step, THEMES, type Trait } from "./themes.ts";
+
+const PAUSES = ["300ms", "1500ms", "3s", "5s", "20s"];
+
+class Writer {
+  readonly script: Command[] = [];
+  readonly #rng: Prng;
+  readonly #traits: ReadonlySet<Trait>;
+  readonly #project: Project;
+  readonly #machines: string[];
+  #releases = 0;
+  #secrets = 0;
+
+  constructor(seed: number, rng: Prng, traits: ReadonlySet<Trait>) {
+    this.#rng = rng;
+    this.#traits = traits;
+    this.#project = new Project(rng, traits);
+    const count = traits.has("machines") ? rng.between(2, 3) : 1;
+    this.#machines = Array.from({ length: count }, (_, index) => `m${index + 1}`);
+    this.#add(`cluster --machines=${count} --seed=${seed}${traits.has("volumes") ? " --backups" : ""}`);
+    this.#addDeploy([], this.#project.file);
+    if (traits.has("volumes")) this.#add(rng.pick(["backup", "wait 2h"]));
+    else if (rng.chance(0.05)) this.#add("upgrade from 0.5.0");
+  }
+
+  write(step: Step): void {
+    const rng = this.#rng;
+    const steps: Record<Step, () => void> = {
+      deploy: () => this.#deploy(true),
+      "deploy again": () => this.#deploy(false),
+      "deploy one": () => this.#deployOne(this.#pickServer().name, this.#chooseBlocking()),
+      "deploy several": () => this.#deploySeveral(),
+      rollback: () => this.#rollBack(),
+      "rollback one": () => this.#type(`rollback ${this.#pickServer().name}`),
+      scale: () => this.#scale(),
+      stop: () => this.#stop(),
+      restart: () => this.#type(rng.pick(["restart", `restart ${this.#pickServer().name}`])),
+      secret: () => this.#type(`secret set ${++this.#secrets}`),
+      run: () => this.#type(`run ${this.#pickServer().name}`),
+      destroy: () => this.#type(`destroy ${rng.pick(this.#project.file).name}`),
+      backup: () => this.#type("backup"),
+      restore: () => this.#type(`restore --point=${rng.between(1, 4)}`),
+      "restore one": () => this.#restoreVolume(),
+      undo: () => this.#type("undo"),
+      days: () => this.#add(`wait ${rng.pick(["2h", "1d", "3d"])}`),
+      move: () => this.#type(`move ${rng.pick(this.#project.file.filter(hasData)).name} ${rng.pick(this.#machines)}`),
+      drain: () => this.#drain(),
+      crash: () => this.#crash(),
+      lose: () => this.#lose(),
+      trouble: () => this.#add(rng.pick(["disks full", "disks free", "offsite down", "offsite up"])),
+    };
+    steps[step]();
+  }
+
+  #add(line: string): void {
+    this.script.push(parseCommand(line));
+  }
+
+  #addDeploy(flags: readonly string[], file: readonly Service[]): void {
+    this.#releases++;
+    this.script.push({ verb: "deploy", words: [], flags, file });
+    if (flags.includes("--no-block")) this.#pause();
+  }
+
+  #pause(): void {
+    if (this.#rng.chance(0.8)) this.#add(`wait ${this.#rng.pick(PAUSES)}`);
+  }
+
+  #chooseBlocking(): string[] {
+    return this.#rng.chance(this.#traits.has("overlaps") ? 0.5 : 0.05) ? ["--no-block"] : [];
+  }
+
+  /** Adds a command that may overlap with the next one. */
+  #type(line: string): void {
+    const flags = this.#chooseBlocking();
+    this.#add([line, ...flags].join(" "));
+    if (flags.length > 0) this.#pause();
+  }
+
+  #pickServer(): Service {
+    return this.#rng.pick(this.#project.file.filter((service) => !isJob(service)));
+  }
+
+  #deploy(isEdited: boolean): void {
+    const rng = this.#rng;
+    if (isEdited) this.#project.edit();
+    const flags = this.#chooseBlocking();
+    // Without failures, these flags would only cost time.
+    if (rng.chance(this.#traits.has("failures") ? 0.4 : 0.05)) flags.push(rng.pick(["--atomic", "--no-revert"]));
+    if (rng.chance(this.#traits.has("membership") ? 0.85 : 0.1)) flags.push("--prune");
+    this.#addDeploy(flags, this.#project.file);
+  }
+
+  #deployOne(name: string, flags: readonly string[]): void {
+    this.#addDeploy([...flags, "--only"], this.#project.editOne(name));
+  }
+
+  /** Each service has its own pipeline. */
+  #deploySeveral(): void {
+    for (const { name } of this.#rng.shuffle(this.#project.file)) this.#deployOne(name, ["--no-block"]);
+    this.#add("wait");
+  }
+
+  #rollBack(): void {
+    const rng = this.#rng;
+    const words = ["rollback"];
+    if (rng.chance(0.3)) words.push(`--to=${rng.between(1, this.#releases)}`);
+    if (this.#traits.has("migrations") && rng.chance(0.1)) words.push("--force");
+    this.#type(words.join(" "));
+    this.#releases++;
+  }
+
+  #scale(): void {
+    const rng = this.#rng;
+    const service = rng.chance(0.9) ? this.#pickServer() : rng.pick(this.#project.file);
+    const scaleUp = () => this.#type(`scale ${service.name} ${rng.between(1, this.#project.limitReplicas(service))}`);
+    if (isJob(service) || rng.chance(0.6)) return scaleUp();
+    this.#type(`scale ${service.name} 0`);
+    this.#maybeInterrupt();
+    if (rng.chance(0.8)) scaleUp();
+  }
+
+  #stop(): void {
+    const rng = this.#rng;
+    const target = rng.pick(["", this.#pickServer().name]);
+    this.#type(`stop ${target}`);
+    this.#maybeInterrupt();
+    if (rng.chance(0.8)) this.#type(`${rng.pick(["start", "start", "restart"])} ${target}`);
+  }
+
+  /** Sometimes types another command before the second half of a pair, such as a stop and a start. */
+  #maybeInterrupt(): void {
+    if (this.#rng.chance(0.5)) this.write(this.#rng.pick(["deploy", "deploy", "rollback", "secret"] as const));
+  }
+
+  #restoreVolume(): void {
+    const volume = this.#rng.pick(this.#project.file.flatMap(({ keys }) => keys.volume ?? []));
+    this.#type(`restore ${volume} --point=${this.#rng.between(1, 3)}`);
+    if (this.#rng.chance(0.3)) this.#type(`undo ${volume}`);
+  }
+
+  #drain(): void {
+    const machine = this.#rng.pick(this.#machines);
+    this.#add(`drain ${machine}`);
+    this.#pause();
+    this.#maybeInterrupt();
+    this.#add(`undrain ${machine}`);
+  }
+
+  #crash(): void {
+    const rng = this.#rng;
+    const target = rng.pick(["controller", "deployer", rng.pick(this.#machines)]);
+    if (rng.chance(0.4)) this.#add(`crash controller --after-commits=${rng.below(15)}`);
+    else this.#add(`${rng.pick(["crash", "crash", "reboot"])} ${target} --for=${rng.pick(["100ms", "2s", "20s"])}`);
+  }
+
+  /** The first machine stays, because it is the only ingress machine of a cluster without backups. */
+  #lose(): void {
+    if (this.#machines.length > 2) this.#add(`lose machine ${this.#machines.pop()}`);
+  }
+}
+
+function writeCommands(seed: number, rng: Prng): Command[] {
+  const themes = rng.shuffle(THEMES).slice(0, rng.pick([1, 1, 1, 2, 2, 3]));
+  const traits = new Set(themes.flatMap((theme) => theme.traits));
+  const extras = rng.shuffle(EXTRA_STEPS).slice(0, rng.between(0, 2));
+  const steps = [...themes.flatMap((theme) => theme.steps), ...extras];
+  const writer = new Writer(seed, rng, traits);
+  for (let count = rng.between(4, 9); count > 0; count--) writer.write(rng.pick(steps));
+  return writer.script;
+}
+
+/** Most seeds mix themes. A few tell the stories that are short enough. */
+function writeAny(seed: number, rng: Prng): Command[] {
+  if (rng.chance(0.04)) return writeRenames(seed, rng);
+  if (rng.chance(0.01)) return writeRestoreCrashes(seed, rng);
+  if (rng.chance(0.01)) return writeYear(seed, rng, 10);
+  return writeCommands(seed, rng);
+}
+
+const WRITERS = {
+  commands: writeAny,
+  data: writeRenames,
+  restores: writeRestoreCrashes,
+  year: (seed: number, rng: Prng) => writeYear(seed, rng, 365),
+};
+
+/** The names are those of `npm run sim`. */
+export type Profile = keyof typeof WRITERS;
+
+export const isProfile = (name: string): name is Profile => Object.hasOwn(WRITERS, name);
+
+export function generateScript(seed: number, profile: Profile = "commands"): Command[] {
+  return WRITERS[profile](seed, new Prng(seed).fork("script"));
+}

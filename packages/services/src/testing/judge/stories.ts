@@ -1,0 +1,107 @@
+// Random scripts with a fixed plot, for situations that a mix of themes would rarely reach.
+import type { Prng } from "@keelson/testkit";
+import { type Command, parseCommand } from "./script.ts";
+
+const RESTORE_PHASES = ["preparing", "stopping", "switching", "releasing", "starting"];
+
+/** Returns the deploy of a shop, each of whose versions has a migration that its application needs. */
+function deployShop(version: number, isFailing = false): string {
+  const migration = `migrate v${version} job after=db${isFailing ? " fails" : ""}`;
+  return `deploy db v1 volume=rows secret; ${migration}; web v${version} volume=uploads after=migrate`;
+}
+
+/** An operator edits, renames and drains a database while its machines fail, and never gives up its data. */
+export function writeRenames(seed: number, rng: Prng): Command[] {
+  const isNamed = rng.chance(0.6);
+  const layout = isNamed ? "declares volume=rows" : "declares";
+  const lines = [`cluster --machines=3 --seed=${seed}`, `deploy db v1 ${layout}`];
+  let name = "db";
+  for (let version = 2; version < 10; version++) {
+    const machine = rng.pick(["m1", "m1", "m2", "m3"]);
+    const downtime = `--for=${rng.between(500, 9_000)}ms`;
+    lines.push(
+      rng.pick(["wait 1s", `drain ${machine}`, `reboot ${machine} ${downtime}`, `crash ${machine} ${downtime}`]),
+    );
+    const renamed = `db${version} v${version} replicas=1 ${layout}`;
+    const head = `${name} v${version}`;
+    const service = rng.pick([
+      `${head} replicas=1 ${layout} ${rng.pick(["", "", "fails", "unready"])}`,
+      renamed,
+      `${head} declares volume=rows${version}`,
+      `${head} declares`,
+      `${head} declares volume=rows mount=/other`,
+      `${head} ${isNamed ? "volume=rows" : ""}`,
+      `${head} replicas=0 ${layout}`,
+    ]);
+    // An unnamed volume cannot follow its service to a new name, so the cluster refuses that.
+    if (service === renamed && isNamed) name = `db${version}`;
+    lines.push(`deploy --no-block --prune ${service}`, `wait ${rng.below(20_000)}ms`, `undrain ${machine}`);
+  }
+  lines.push("wait", `deploy --prune ${name} v99 replicas=1 ${layout}`);
+  return lines.map(parseCommand);
+}
+
+/** Restores a project back and forth, while a machine fails in some phase of each restore. */
+export function writeRestoreCrashes(seed: number, rng: Prng): Command[] {
+  const lines = [`cluster --machines=4 --backups --seed=${seed}`];
+  for (const version of [1, 2, 3]) lines.push(deployShop(version), "wait 1h");
+  for (let round = 0; round < 6; round++) {
+    const target = rng.pick(["controller", `m${rng.between(1, 4)}`]);
+    lines.push(`restore --no-block --point=${rng.between(1, 8)}`);
+    lines.push(`wait until ${rng.pick(RESTORE_PHASES)}`, `wait ${rng.below(300)}ms`);
+    lines.push(`${rng.pick(["crash", "reboot"])} ${target} --for=${rng.pick(["2s", "60s"])}`, "wait");
+    if (rng.chance(0.3)) lines.push("undo");
+  }
+  // Whatever has failed, a last restore brings the project back.
+  lines.push("restore");
+  return lines.map(parseCommand);
+}
+
+/** A fault that begins at random, and lasts up to ten days. */
+class Spell {
+  #daysLeft = 0;
+  readonly #begin: string;
+  readonly #end: string;
+
+  constructor(begin: string, end: string) {
+    this.#begin = begin;
+    this.#end = end;
+  }
+
+  get isActive(): boolean {
+    return this.#daysLeft > 0;
+  }
+
+  /** Returns the commands for the next day. */
+  advance(rng: Prng): string[] {
+    if (this.isActive) return --this.#daysLeft === 0 ? [this.#end] : [];
+    if (!rng.chance(0.03)) return [];
+    this.#daysLeft = rng.between(1, 10);
+    return [this.#begin];
+  }
+}
+
+/** Days of deploys, failed migrations, full disks, outages of the off-site location and restores, and then a disaster. */
+export function writeYear(seed: number, rng: Prng, days: number): Command[] {
+  const lines = [`cluster --machines=4 --backups --seed=${seed}`, deployShop(1), "wait 1h"];
+  const outage = new Spell("offsite down", "offsite up");
+  const fullDisks = new Spell("disks full", "disks free");
+  let version = 1;
+  for (let day = 0; day < days; day++) {
+    lines.push(...outage.advance(rng), ...fullDisks.advance(rng), "wait 23h");
+    if (rng.chance(0.25)) {
+      const failures = rng.chance(0.25) ? rng.between(1, 4) : 0;
+      version++;
+      for (let attempt = 0; attempt < Math.max(failures, 1); attempt++) lines.push(deployShop(version, failures > 0));
+    } else if (!outage.isActive && rng.chance(0.07)) {
+      lines.push(`restore --point=${rng.between(1, 60)}`);
+      if (rng.chance(0.3)) lines.push("undo");
+    }
+    lines.push("wait 1h");
+  }
+  lines.push("offsite up", "disks free", "wait 1d");
+  // The backups of the last deploy may not have left the cluster.
+  if (rng.chance(0.5)) lines.push("offsite down");
+  lines.push(deployShop(version + 1), "offsite up", "disaster");
+  return lines.map(parseCommand);
+}
