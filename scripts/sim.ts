@@ -11,10 +11,11 @@ const SIMULATIONS: Record<string, { folder: string; test: string }> = {
   services: { folder: "packages/services", test: "services-chaos" },
   stalls: { folder: "packages/services", test: "services-stalls" },
   commands: { folder: "packages/services", test: "services-commands" },
+  // These three run the judge of `commands` on scripts with a fixed plot.
   data: { folder: "packages/services", test: "services-data" },
-  volumes: { folder: "packages/services", test: "services-volumes" },
   restores: { folder: "packages/services", test: "services-restore-crashes" },
   year: { folder: "packages/services", test: "services-backup-year" },
+  volumes: { folder: "packages/services", test: "services-volumes" },
   fences: { folder: "packages/services", test: "services-fences" },
   schedules: { folder: "packages/services", test: "services-schedules" },
   update: { folder: "packages/update", test: "update-crashes" },

@@ -2,7 +2,6 @@ import { fewerIfQuick, Prng, type SeedRun, Trace, withSeeds } from "@keelson/tes
 import { expect, it } from "vitest";
 import { chaosRun } from "../../src/testing/chaos.ts";
 import { runStalls } from "../../src/testing/stalls.ts";
-import { runUserCommands } from "../../src/testing/user-commands.ts";
 
 const UNLIMITED = { timeout: 2_000_000_000 };
 
@@ -27,15 +26,6 @@ it("services-chaos: deploys keep their budget and end, under any sequence of fau
 it("services-stalls: the last ready replica never stops, and the cluster settles", UNLIMITED, async () => {
   expect(await simulate("services-stalls", runStalls, ["displaced", "replica drained"])).toEqual([]);
 });
-
-it(
-  "services-commands: rollbacks return what was deployed, commands run once, restrictions stay",
-  UNLIMITED,
-  async () => {
-    const expected = ["rollback completed", "restriction kept", "one-off command started", "controller crashed"];
-    expect(await simulate("services-commands", runUserCommands, expected)).toEqual([]);
-  },
-);
 
 it("keeps the last replica on a drained machine when a new controller finds its surge replica waiting", async () => {
   // etcd returns together with two stalled machines, and the controller is elected before the engine has placed the surge replica.

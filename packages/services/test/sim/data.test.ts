@@ -1,7 +1,5 @@
-import { fewerIfQuick, withSeeds } from "@keelson/testkit";
 import { expect, it, onTestFinished } from "vitest";
 import { describeData } from "../../src/data/core/notes.ts";
-import { dataRun } from "../../src/testing/data.ts";
 import { proposalOf, type SimService, SimServices } from "../../src/testing/sim-services.ts";
 
 const UNNAMED: SimService = { name: "db", version: 1, replicas: 1, declared: ["/data"] };
@@ -19,20 +17,6 @@ async function start(...services: SimService[]) {
   };
   return { sim, fleet, deploy, record: (name = "db") => sim.view.get("service", name) };
 }
-
-it("services-data: a database never starts without its data or beside another writer", {
-  timeout: 2_000_000_000,
-}, async () => {
-  const seen = new Set<string>();
-  const { seedsRun } = await withSeeds("services-data", {
-    seeds: fewerIfQuick(20),
-    async run(run) {
-      for (const type of await dataRun(run)) seen.add(type);
-    },
-  });
-  const expected = ["renamed service accepted", "renamed service refused", "renamed volume refused"];
-  expect([...seen]).toEqual(expect.arrayContaining(seedsRun < 20 ? ["start"] : expected));
-});
 
 it.each([
   ["a named volume", NAMED, "rows"],

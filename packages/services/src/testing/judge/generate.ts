@@ -1,24 +1,28 @@
 // Writes the random script of a seed.
 import { Prng } from "@keelson/testkit";
-import { hasData, isJob } from "./file.ts";
+import { hasData, isBroken, isJob } from "./file.ts";
 import { Project } from "./project.ts";
 import { type Command, parseCommand, type Service } from "./script.ts";
 import { writeRenames, writeRestoreCrashes, writeYear } from "./stories.ts";
 import { EXTRA_STEPS, type Step, THEMES, type Trait } from "./themes.ts";
 
-const PAUSES = ["300ms", "1500ms", "3s", "5s", "20s"];
+const PAUSES = ["300ms", "1s", "2s", "5s", "12s"];
 
 class Writer {
   readonly script: Command[] = [];
   readonly #rng: Prng;
   readonly #traits: ReadonlySet<Trait>;
+  readonly #steps: readonly Step[];
   readonly #project: Project;
   readonly #machines: string[];
+  /** The service that the next command is about. Default: any. */
+  #suspect: Service | undefined;
   #releases = 0;
   #secrets = 0;
 
-  constructor(seed: number, rng: Prng, traits: ReadonlySet<Trait>) {
+  constructor(seed: number, rng: Prng, traits: ReadonlySet<Trait>, steps: readonly Step[]) {
     this.#rng = rng;
+    this.#steps = steps;
     this.#traits = traits;
     this.#project = new Project(rng, traits);
     const count = traits.has("machines") ? rng.between(2, 3) : 1;
@@ -84,7 +88,7 @@ class Writer {
   }
 
   #pickServer(): Service {
-    return this.#rng.pick(this.#project.file.filter((service) => !isJob(service)));
+    return this.#suspect ?? this.#rng.pick(this.#project.file.filter((service) => !isJob(service)));
   }
 
   #deploy(isEdited: boolean): void {
@@ -94,7 +98,19 @@ class Writer {
     // Without failures, these flags would only cost time.
     if (rng.chance(this.#traits.has("failures") ? 0.4 : 0.05)) flags.push(rng.pick(["--atomic", "--no-revert"]));
     if (rng.chance(this.#traits.has("membership") ? 0.85 : 0.1)) flags.push("--prune");
-    this.#addDeploy(flags, this.#project.file);
+    const { file } = this.#project;
+    this.#addDeploy(flags, file);
+    const broken = file.filter((service) => isBroken(service) && !isJob(service));
+    if (broken.length > 0 && rng.chance(0.6)) this.#react(rng.pick(broken));
+  }
+
+  /** A worried operator tries some other command on the service that fails. */
+  #react(service: Service): void {
+    const reactions = this.#steps.filter((step) => !step.startsWith("deploy"));
+    if (reactions.length === 0) return;
+    this.#suspect = service;
+    this.write(this.#rng.pick(reactions));
+    this.#suspect = undefined;
   }
 
   #deployOne(name: string, flags: readonly string[]): void {
@@ -110,7 +126,7 @@ class Writer {
   #rollBack(): void {
     const rng = this.#rng;
     const words = ["rollback"];
-    if (rng.chance(0.3)) words.push(`--to=${rng.between(1, this.#releases)}`);
+    if (rng.chance(this.#traits.has("membership") ? 0.6 : 0.25)) words.push(`--to=${rng.between(1, this.#releases)}`);
     if (this.#traits.has("migrations") && rng.chance(0.1)) words.push("--force");
     this.#type(words.join(" "));
     this.#releases++;
@@ -171,7 +187,7 @@ function writeCommands(seed: number, rng: Prng): Command[] {
   const traits = new Set(themes.flatMap((theme) => theme.traits));
   const extras = rng.shuffle(EXTRA_STEPS).slice(0, rng.between(0, 2));
   const steps = [...themes.flatMap((theme) => theme.steps), ...extras];
-  const writer = new Writer(seed, rng, traits);
+  const writer = new Writer(seed, rng, traits, steps);
   for (let count = rng.between(4, 9); count > 0; count--) writer.write(rng.pick(steps));
   return writer.script;
 }

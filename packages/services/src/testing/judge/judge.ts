@@ -10,6 +10,7 @@ import { PortCheck } from "./checks/ports.ts";
 import { ReplicaCheck } from "./checks/replicas.ts";
 import { RollbackCheck } from "./checks/rollbacks.ts";
 import { Cluster } from "./cluster.ts";
+import { isBroken } from "./file.ts";
 import { Ledger } from "./ledger.ts";
 import { type Check, hasSucceeded, Model, type Rest, type Typed } from "./model.ts";
 import { typeCommand } from "./operator.ts";
@@ -44,7 +45,8 @@ export interface Failure {
 
 class Judge {
   readonly events: string[] = [];
-  lastVerb: Verb = "cluster";
+  /** The last accepted command that is not a fault. */
+  lastCommand = "cluster";
   readonly #cluster: Cluster;
   readonly #transcript: Transcript;
   readonly #model = new Model();
@@ -93,13 +95,11 @@ class Judge {
 
   async run(command: Command): Promise<void> {
     if (command.verb === "wait") return await this.#wait(command);
-    const isFault = FAULTS.includes(command.verb);
-    if (!isFault) this.lastVerb = command.verb;
     const typed = await this.#type(command);
     if (typed.answer.refusal !== undefined) {
       const after = await this.#cluster.observe();
       for (const check of this.#checks) check.onRefused?.(typed, after);
-    } else if (!isFault && !hasFlag(command, "no-block")) await this.#rest();
+    } else if (!FAULTS.includes(command.verb) && !hasFlag(command, "no-block")) await this.#rest();
   }
 
   async #type(command: Command): Promise<Typed> {
@@ -107,6 +107,8 @@ class Judge {
     const delayed: (() => void)[] = [];
     this.#delayed = delayed;
     const accept = (typed: Typed) => {
+      if (!FAULTS.includes(command.verb))
+        this.lastCommand = command.file.some(isBroken) ? "broken deploy" : command.verb;
       for (const check of this.#checks) check.onAccepted?.(typed);
       this.#model.accept(typed);
       // Full disks and an outage of the off-site location are conditions, which start no work.
@@ -205,7 +207,7 @@ export async function runScript(script: readonly Command[]): Promise<Result> {
     const error =
       cause instanceof BrokenPromise ? cause : new BrokenPromise("no-error", formatErrorChain(cause), { cause });
     transcript.add(`BROKEN: ${error.message}`);
-    const failure = { error, label: `${error.promise} after ${judge.lastVerb}`, length };
+    const failure = { error, label: `${error.promise} after ${judge.lastCommand}`, length };
     return { transcript: transcript.toString(), events: judge.events, failure };
   }
 }

@@ -8,6 +8,7 @@ import { HOSTS } from "./visitors.ts";
 const PLACES = HOSTS.flatMap((host) => [host, `${host}/api`]);
 const USERS = [undefined, ["ann"], ["bob"], ["ann", "bob"]];
 const ORIGINS = [undefined, undefined, ["office"], ["vpn"], ["office", "vpn"]];
+const HOST_EDITS = ["users", "users", "lists", "domain", "give", "drop"] as const;
 const LISTEN_PORTS = ["8000", "8001"];
 /** The services that get traffic, each with the port that it may publish. */
 const PUBLISHED_PORTS: Readonly<Record<string, string>> = { web: "9000", api: "9001", front: "9002" };
@@ -21,6 +22,8 @@ interface Draft {
 export class Project {
   readonly #rng: Prng;
   readonly #traits: ReadonlySet<Trait>;
+  /** The ways in which this user changes hosts. With only a few, the rarer faults are not hidden by common ones. */
+  readonly #hostEdits: readonly (typeof HOST_EDITS)[number][];
   #drafts: Draft[] = [];
   /** Each edit has a number, which becomes the version of the services that it changes. */
   #number = 1;
@@ -28,6 +31,7 @@ export class Project {
   constructor(rng: Prng, traits: ReadonlySet<Trait>) {
     this.#rng = rng;
     this.#traits = traits;
+    this.#hostEdits = rng.shuffle(HOST_EDITS).slice(0, rng.between(1, 3));
     const hasMigrations = traits.has("migrations");
     if (traits.has("volumes")) {
       const db = this.#add("db");
@@ -44,8 +48,8 @@ export class Project {
     if (hasMigrations) web.keys.after = ["migrate"];
     if (traits.has("volumes") && rng.chance(0.3)) web.keys.volume = ["uploads"];
     if (!traits.has("volumes") && rng.chance(0.7)) this.#add("api");
-    if (!hasMigrations && this.#drafts.length > 1 && rng.chance(0.2))
-      web.keys.after = [this.#listOthers(web)[0] ?? "db"];
+    const other = this.#drafts.find((draft) => draft !== web);
+    if (!hasMigrations && other !== undefined && rng.chance(0.2)) web.keys.after = [other.name];
   }
 
   get file(): Service[] {
@@ -70,7 +74,7 @@ export class Project {
       if (!isJob(draft)) this.#setCount(draft);
     }
     if (this.#traits.has("hosts")) for (let count = rng.between(1, 2); count > 0; count--) this.#changeHosts();
-    if (this.#traits.has("ports")) this.#changePorts();
+    if (this.#traits.has("ports")) this.#togglePort(rng.pick(this.#listPublic()));
   }
 
   /** Gives one service a new version, and returns it. */
@@ -78,10 +82,6 @@ export class Project {
     this.#number++;
     for (const draft of this.#drafts) if (draft.name === name) this.#renew(draft);
     return this.file.filter((service) => service.name === name);
-  }
-
-  #listOthers(draft: Draft): string[] {
-    return this.#drafts.filter((other) => other !== draft).map(({ name }) => name);
   }
 
   #listPublic(): Draft[] {
@@ -100,8 +100,9 @@ export class Project {
     const free = PLACES.filter((place) => !this.#drafts.some(({ keys }) => keys.host?.includes(place)));
     const near = free.filter((place) => place.split("/")[0] === home.split("/")[0]);
     const place = rng.pick(near.length > 0 && rng.chance(0.7) ? near : [...free, undefined]);
-    if (place !== undefined) this.#giveHost(draft, place);
-    if (rng.chance(place?.includes("/") ? 0.25 : 0.75)) this.#changeLists(draft);
+    if (place !== undefined) this.#assign(draft, "host", place);
+    if (rng.chance(place?.includes("/") ? 0.25 : 0.75))
+      this.#changeList(draft, rng.pick(["users", "users", "from"] as const));
     return draft;
   }
 
@@ -110,7 +111,7 @@ export class Project {
     draft.version = this.#number;
     delete draft.keys.fails;
     delete draft.keys.unready;
-    if (!this.#traits.has("failures") || !rng.chance(0.35)) return;
+    if (!this.#traits.has("failures") || !rng.chance(0.4)) return;
     // On a volume, a replica that is not ready pauses the deploy, which blocks most other commands.
     const isUnready = !isJob(draft) && rng.chance(hasData(draft) ? 0.15 : 0.5);
     draft.keys[isUnready ? "unready" : "fails"] = [];
@@ -138,32 +139,24 @@ export class Project {
     }
   }
 
-  #giveHost(draft: Draft, place: string): void {
-    this.#assign(draft, "host", place);
-  }
-
   #changeHosts(): void {
     const rng = this.#rng;
     const draft = rng.pick(this.#listPublic());
-    const edit = rng.pick(["lists", "lists", "lists", "domain", "give", "give", "drop"]);
-    if (edit === "lists") this.#changeLists(draft);
-    if (edit === "give") this.#giveHost(draft, rng.pick(PLACES));
+    const edit = rng.pick(this.#hostEdits);
+    if (edit === "users") this.#changeList(draft, "users");
+    if (edit === "lists") this.#changeList(draft, rng.pick(["users", "from", "admin"] as const));
+    if (edit === "give") this.#assign(draft, "host", rng.pick(PLACES));
     if (edit === "drop") this.#assign(undefined, "host", rng.pick(PLACES));
     if (edit !== "domain") return;
     const swap = (place: string) => (place.startsWith("a.") ? place.replace("a.", "b.") : place.replace("b.", "a."));
     for (const { keys } of this.#drafts) if (keys.host !== undefined) keys.host = keys.host.map(swap);
   }
 
-  #changeLists({ keys }: Draft): void {
-    const key = this.#rng.pick(["users", "users", "users", "from", "admin"] as const);
+  #changeList({ keys }: Draft, key: "users" | "from" | "admin"): void {
     const choices = (key === "from" ? ORIGINS : USERS).filter((list) => list?.join() !== keys[key]?.join());
     const list = this.#rng.pick(choices);
     if (list === undefined) delete keys[key];
     else keys[key] = list;
-  }
-
-  #changePorts(): void {
-    this.#togglePort(this.#rng.pick(this.#listPublic()));
   }
 
   #togglePort(draft: Draft): void {

@@ -2,6 +2,7 @@
 
 const PROMISES = {
   "host-access": "only a deploy lets a refused visitor through a host and path",
+  "returning-access": "a service that gets a path back admits nobody whom it has refused there",
   "port-access": "only a deploy opens a port",
   "exact-access": "after a deploy, exactly the visitors that its file admits get through",
   "kept-is-named": "a rollback names the restrictions that it keeps",

@@ -53,7 +53,10 @@ export const THEMES: readonly Theme[] = [
   { traits: ["failures"], steps: ["deploy", "deploy several", "rollback"] },
   { traits: ["secrets", "failures"], steps: ["deploy", "deploy", "secret", "secret", "restart"] },
   { traits: ["migrations", "secrets"], steps: ["deploy", "deploy", "rollback", "secret"] },
-  { traits: ["migrations", "volumes"], steps: ["deploy", "deploy", "restore", "rollback", "undo"] },
+  {
+    traits: ["migrations", "volumes"],
+    steps: ["deploy", "deploy", "restore", "restore", "rollback", "rollback", "undo"],
+  },
   { traits: ["volumes", "failures"], steps: ["deploy", "deploy", "deploy again", "restart", "days"] },
   { traits: ["volumes", "machines"], steps: ["deploy", "backup", "restore one", "move", "drain", "trouble"] },
   { traits: ["machines", "overlaps"], steps: ["deploy", "crash", "crash", "run", "lose"] },

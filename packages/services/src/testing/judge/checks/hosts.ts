@@ -26,7 +26,7 @@ export class HostCheck implements Check {
   readonly #invited = new Set<string>();
   /** The last verdicts of each ingress machine. */
   readonly #verdicts = new Map<string, Verdicts>();
-  /** The visitors whom each service has refused when it last had their path. */
+  /** The visitors whom each service has refused at the last rest at which it had their path. */
   readonly #refused = new Map<string, Set<string>>();
 
   constructor(model: Model) {
@@ -51,13 +51,13 @@ export class HostCheck implements Check {
     const verdicts = visit(ingress.hosts);
     this.#verdicts.set(machineId, verdicts);
     for (const [visitor, { service, isAdmitted }] of verdicts) {
-      const refused = this.#refused.getOrInsertComputed(service, () => new Set());
+      const refused = this.#listRefused(service);
       const last = before?.get(visitor);
       const wasRefused = last === undefined ? refused.has(visitor) : !last.isAdmitted;
       const isIntruder = isAdmitted && wasRefused && !this.#invited.has(visitor);
-      demand(!isIntruder, "host-access", `${visitor} was refused, and now reaches ${service}`);
+      const promise = last === undefined ? "returning-access" : "host-access";
+      demand(!isIntruder, promise, `${visitor} was refused, and now reaches ${service}`);
       if (isAdmitted) refused.delete(visitor);
-      else refused.add(visitor);
     }
   }
 
@@ -70,8 +70,14 @@ export class HostCheck implements Check {
   }
 
   learn({ now }: Rest): void {
+    for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts))
+      if (!isAdmitted) this.#listRefused(service).add(visitor);
     // The deploy of a service that is paused or has no replicas may go on later.
     if (listServers(now).every(([name]) => isServing(now, name))) this.#invited.clear();
+  }
+
+  #listRefused(service: string): Set<string> {
+    return this.#refused.getOrInsertComputed(service, () => new Set());
   }
 
   #invite(rules: readonly HostRule[]): void {

@@ -41,10 +41,20 @@ const describeState = (seen: Observation, only: string | undefined): string =>
     .map((name) => `${name} ${describeCode(seen, name)}`)
     .join(", ");
 
+function listHosts({ table }: Observation): string {
+  const rules = table?.ingress?.hosts ?? [];
+  return rules
+    .map(({ service, host, prefix }) => `${service} ${host}${prefix}`)
+    .sort()
+    .join();
+}
+
 /** Reports whether a service refuses somebody now whom it has admitted in an earlier state. */
 function isNarrower(now: Observation, seen: Observation, name: string): boolean {
   const open = listOpenPorts(now, name);
   if (listOpenPorts(seen, name).some((port) => !open.includes(port))) return true;
+  // A host that was added since stays, and may pass its lists on. That is not a kept restriction.
+  if (listHosts(now) !== listHosts(seen)) return false;
   const verdicts = visit(now.table?.ingress?.hosts);
   return [...visit(seen.table?.ingress?.hosts)].some(([visitor, then]) => {
     const verdict = verdicts.get(visitor);
