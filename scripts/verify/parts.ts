@@ -30,7 +30,7 @@ function long(name: GroupName, minutes: number, more: Partial<Pick<Part, "isAlon
 }
 
 const LONG: readonly Part[] = [
-  long("backup-year", 3),
+  long("backup-year", 5),
   long("chaos", 16),
   long("cluster-images", 4),
   long("conditions", 20),

@@ -40,6 +40,8 @@ class Writer {
       "deploy again": () => this.#deploy(false),
       "deploy one": () => this.#deployOne(this.#pickServer().name, this.#chooseBlocking()),
       "deploy several": () => this.#deploySeveral(),
+      "deploy and regret": () => this.#deployAndRegret(),
+      "prune and regret": () => this.#pruneAndRegret(),
       rollback: () => this.#rollBack(),
       "rollback one": () => this.#type(`rollback ${this.#pickServer().name}`),
       scale: () => this.#scale(),
@@ -49,7 +51,7 @@ class Writer {
       run: () => this.#type(`run ${this.#pickServer().name}`),
       destroy: () => this.#type(`destroy ${rng.pick(this.#project.file).name}`),
       backup: () => this.#type("backup"),
-      restore: () => this.#type(`restore --point=${rng.between(1, 4)}`),
+      restore: () => this.#restore(),
       "restore one": () => this.#restoreVolume(),
       undo: () => this.#type("undo"),
       days: () => this.#add(`wait ${rng.pick(["2h", "1d", "3d"])}`),
@@ -77,7 +79,7 @@ class Writer {
   }
 
   #chooseBlocking(): string[] {
-    return this.#rng.chance(this.#traits.has("overlaps") ? 0.5 : 0.05) ? ["--no-block"] : [];
+    return this.#rng.chance(this.#traits.has("overlaps") ? 0.6 : 0.05) ? ["--no-block"] : [];
   }
 
   /** Adds a command that may overlap with the next one. */
@@ -123,6 +125,31 @@ class Writer {
     this.#add("wait");
   }
 
+  /** The deploy succeeds, but the user does not like the new version. */
+  #deployAndRegret(): void {
+    this.#project.edit(false);
+    this.#addDeploy([], this.#project.file);
+    this.#type("rollback");
+    this.#releases++;
+  }
+
+  /** The user leaves a service out by mistake, and goes back to some release that had it. */
+  #pruneAndRegret(): void {
+    const { name } = this.#pickServer();
+    const rest = this.#project.file.filter((service) => service.name !== name);
+    if (rest.length === 0) return;
+    const release = this.#rng.between(1, this.#releases);
+    this.#addDeploy(["--prune"], rest);
+    this.#type(`rollback --to=${release}`);
+    this.#releases++;
+  }
+
+  /** If a restore does not help, the user may try to go back further. */
+  #restore(): void {
+    this.#type(`restore --point=${this.#rng.between(1, 4)}`);
+    if (this.#rng.chance(0.25)) this.#rollBack();
+  }
+
   #rollBack(): void {
     const rng = this.#rng;
     const words = ["rollback"];
@@ -136,7 +163,7 @@ class Writer {
     const rng = this.#rng;
     const service = rng.chance(0.9) ? this.#pickServer() : rng.pick(this.#project.file);
     const scaleUp = () => this.#type(`scale ${service.name} ${rng.between(1, this.#project.limitReplicas(service))}`);
-    if (isJob(service) || rng.chance(0.6)) return scaleUp();
+    if (isJob(service) || rng.chance(0.65)) return scaleUp();
     this.#type(`scale ${service.name} 0`);
     this.#maybeInterrupt();
     if (rng.chance(0.8)) scaleUp();
@@ -195,8 +222,8 @@ function writeCommands(seed: number, rng: Prng): Command[] {
 /** Most seeds mix themes. A few tell the stories that are short enough. */
 function writeAny(seed: number, rng: Prng): Command[] {
   if (rng.chance(0.04)) return writeRenames(seed, rng);
-  if (rng.chance(0.01)) return writeRestoreCrashes(seed, rng);
-  if (rng.chance(0.01)) return writeYear(seed, rng, 10);
+  if (rng.chance(0.004)) return writeRestoreCrashes(seed, rng);
+  if (rng.chance(0.004)) return writeYear(seed, rng, 10);
   return writeCommands(seed, rng);
 }
 

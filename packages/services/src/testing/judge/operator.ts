@@ -26,7 +26,7 @@ function fromChanges({ changes, deployments, warnings }: ChangesEntity): Answer 
   return { release: deployments?.[0]?.release, warnings, isUnchanged };
 }
 
-const fromOperations = ({ operations }: { operations: OperationEntity[] }): Answer => ({
+const fromOperations = ({ operations }: { operations: readonly OperationEntity[] }): Answer => ({
   operation: operations[0]?.id,
 });
 

@@ -47,7 +47,7 @@ export class Project {
     const web = this.#add("web");
     if (hasMigrations) web.keys.after = ["migrate"];
     if (traits.has("volumes") && rng.chance(0.3)) web.keys.volume = ["uploads"];
-    if (!traits.has("volumes") && rng.chance(0.7)) this.#add("api");
+    if (traits.has("two services") || (!traits.has("volumes") && rng.chance(0.6))) this.#add("api");
     const other = this.#drafts.find((draft) => draft !== web);
     if (!hasMigrations && other !== undefined && rng.chance(0.2)) web.keys.after = [other.name];
   }
@@ -62,14 +62,14 @@ export class Project {
   }
 
   /** Edits the whole file. */
-  edit(): void {
+  edit(mayFail = true): void {
     const rng = this.#rng;
     this.#number++;
     if (this.#traits.has("membership") && rng.chance(0.5)) this.#changeMembers();
     const isRelease = rng.chance(0.6);
     for (const draft of this.#drafts) {
       const chance = draft.name === "db" ? 0.5 : isRelease ? 1 : 0.3;
-      if (isBroken(draft) || rng.chance(chance)) this.#renew(draft);
+      if (isBroken(draft) || rng.chance(chance)) this.#renew(draft, mayFail);
       if (!isJob(draft) && rng.chance(0.15)) draft.keys.limit = [String(this.#number)];
       if (!isJob(draft)) this.#setCount(draft);
     }
@@ -80,7 +80,7 @@ export class Project {
   /** Gives one service a new version, and returns it. */
   editOne(name: string): Service[] {
     this.#number++;
-    for (const draft of this.#drafts) if (draft.name === name) this.#renew(draft);
+    for (const draft of this.#drafts) if (draft.name === name) this.#renew(draft, true);
     return this.file.filter((service) => service.name === name);
   }
 
@@ -106,12 +106,12 @@ export class Project {
     return draft;
   }
 
-  #renew(draft: Draft): void {
+  #renew(draft: Draft, mayFail: boolean): void {
     const rng = this.#rng;
     draft.version = this.#number;
     delete draft.keys.fails;
     delete draft.keys.unready;
-    if (!this.#traits.has("failures") || !rng.chance(0.4)) return;
+    if (!mayFail || !this.#traits.has("failures") || !rng.chance(0.4)) return;
     // On a volume, a replica that is not ready pauses the deploy, which blocks most other commands.
     const isUnready = !isJob(draft) && rng.chance(hasData(draft) ? 0.15 : 0.5);
     draft.keys[isUnready ? "unready" : "fails"] = [];

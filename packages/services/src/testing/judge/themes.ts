@@ -2,6 +2,7 @@
 
 /** What a project has, and how its user deploys it. */
 export type Trait =
+  | "two services"
   | "hosts"
   | "ports"
   | "secrets"
@@ -18,6 +19,8 @@ export type Step =
   | "deploy again"
   | "deploy one"
   | "deploy several"
+  | "deploy and regret"
+  | "prune and regret"
   | "rollback"
   | "rollback one"
   | "scale"
@@ -44,15 +47,15 @@ export interface Theme {
 }
 
 export const THEMES: readonly Theme[] = [
-  { traits: ["hosts", "failures"], steps: ["deploy", "deploy", "deploy", "deploy one"] },
+  { traits: ["two services", "hosts", "failures"], steps: ["deploy", "deploy", "deploy", "deploy one"] },
   { traits: ["hosts", "membership", "failures"], steps: ["deploy", "deploy", "deploy", "rollback"] },
-  { traits: ["hosts", "membership"], steps: ["deploy", "deploy", "deploy", "rollback", "rollback"] },
+  { traits: ["two services", "hosts"], steps: ["deploy", "deploy", "prune and regret"] },
   { traits: ["hosts", "membership", "volumes"], steps: ["deploy", "deploy", "backup", "restore", "restore", "undo"] },
   { traits: ["ports"], steps: ["deploy", "deploy", "rollback", "rollback one"] },
   { traits: ["failures", "overlaps"], steps: ["deploy", "deploy", "scale", "scale", "stop"] },
-  { traits: ["failures"], steps: ["deploy", "deploy several", "rollback"] },
+  { traits: ["two services", "failures"], steps: ["deploy several", "deploy several", "deploy and regret"] },
   { traits: ["secrets", "failures"], steps: ["deploy", "deploy", "secret", "secret", "restart"] },
-  { traits: ["migrations", "secrets"], steps: ["deploy", "deploy", "rollback", "secret"] },
+  { traits: ["migrations", "secrets"], steps: ["deploy", "deploy and regret", "deploy and regret", "secret"] },
   {
     traits: ["migrations", "volumes"],
     steps: ["deploy", "deploy", "restore", "restore", "rollback", "rollback", "undo"],
