@@ -6,7 +6,7 @@ import { planProjectRecovery } from "../backups/projects/core/recovery.ts";
 import { PROJECT } from "./sim-operator.ts";
 import type { SimVolumes } from "./sim-volumes.ts";
 
-/** Loses the machines with volumes and all backups inside the cluster, and begins to recover as `--from-backup` does. */
+/** Loses the machines with volumes and the backups inside the cluster, and starts a recovery like `--from-backup`. */
 export async function loseCluster(
   sim: SimVolumes,
   wanted: WantedTime,

@@ -2,9 +2,30 @@
 import { assert } from "@keelson/types";
 
 const VERBS = [
-  ...["cluster", "deploy", "rollback", "scale", "stop", "start", "restart", "secret", "run", "destroy"],
-  ...["backup", "restore", "undo", "move", "drain", "undrain"],
-  ...["wait", "crash", "reboot", "lose", "disks", "offsite", "upgrade", "disaster"],
+  "cluster",
+  "deploy",
+  "rollback",
+  "scale",
+  "stop",
+  "start",
+  "restart",
+  "secret",
+  "run",
+  "destroy",
+  "backup",
+  "restore",
+  "undo",
+  "move",
+  "drain",
+  "undrain",
+  "wait",
+  "crash",
+  "reboot",
+  "lose",
+  "disks",
+  "offsite",
+  "upgrade",
+  "disaster",
 ] as const;
 export type Verb = (typeof VERBS)[number];
 
@@ -18,13 +39,26 @@ export interface Service {
 
 const KEYS = [
   // The process exits at once, or never listens.
-  ...["fails", "unready"],
+  "fails",
+  "unready",
   // `limit` stands for any setting that changes without a new revision.
-  ...["job", "after", "replicas", "limit", "secret"],
+  "job",
+  "after",
+  "replicas",
+  "limit",
+  "secret",
   // `admin` lists the users of the path /admin, and `from` the admitted addresses.
-  ...["host", "users", "admin", "from", "listen", "publish"],
+  "host",
+  "users",
+  "admin",
+  "from",
+  "listen",
+  "publish",
   // With `declares`, the image declares /data as a volume. `mount` is the mount point of `volume`, by default /data.
-  ...["volume", "declares", "mount", "log"],
+  "volume",
+  "declares",
+  "mount",
+  "log",
 ] as const;
 export type Key = (typeof KEYS)[number];
 

@@ -81,7 +81,7 @@ class Spell {
   }
 }
 
-/** Days of deploys, failed migrations, full disks, outages of the off-site location and restores, and then a disaster. */
+/** Days of deploys, failed migrations, full disks, off-site outages and restores, and then a disaster. */
 export function writeYear(seed: number, rng: Prng, days: number): Command[] {
   const lines = [`cluster --machines=4 --backups --seed=${seed}`, deployShop(1), "wait 1h"];
   const outage = new Spell("offsite down", "offsite up");
