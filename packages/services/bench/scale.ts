@@ -14,7 +14,7 @@ import { ServiceView } from "@keelson/service-records/core";
 import { renderFigures, saveFigures, tempDir } from "@keelson/testkit";
 import { forEachParallel, silentLogger } from "@keelson/types";
 import { planDeploy } from "../src/releases/core/plan.ts";
-import { Rollouts } from "../src/replicas/controller/rollouts.ts";
+import { Rollouts } from "../src/releases/rollouts.ts";
 import { proposalOf } from "../src/testing/sim-services.ts";
 
 const [MACHINES, SERVICES, REPLICAS] = [1_000, 200, 50];

@@ -2,9 +2,9 @@ import { FleetClient } from "@keelson/fleet/client";
 import { Definition } from "@keelson/service-records/schemas";
 import { Prng, SimClock } from "@keelson/testkit";
 import { expect, it, vi } from "vitest";
-import { createDescriber } from "./api/describe.ts";
 import { parseRequest } from "./api/validation.ts";
 import { ServicesClient } from "./client.ts";
+import { createDescriber } from "./monitoring/describe.ts";
 import type { SimService } from "./testing/sim-services.ts";
 import { propose, TestCluster } from "./testing/test-cluster.ts";
 

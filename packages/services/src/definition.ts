@@ -34,9 +34,9 @@ export {
   explainUnpinned,
   readUnitSettings,
 } from "./backups/core/unit-settings.ts";
+export { requirementsOf } from "./core/proposal.ts";
 export { explainUnit } from "./credentials/core/unit.ts";
 export { isData, listMachinePaths, listUnnamedTargets, listVolumes, nameVolume, overlap } from "./data/core/volumes.ts";
 export { proposeOneOff } from "./jobs/core/one-off.ts";
 export { parseSchedule } from "./jobs/core/parse-schedule.ts";
-export { requirementsOf } from "./releases/core/change.ts";
 export { secretFiles } from "./secrets/core/secret-files.ts";

@@ -24,14 +24,20 @@ import {
 } from "@keelson/service-records";
 import { explainUnreadable, ServiceView } from "@keelson/service-records/core";
 import type { OpenVolumeHost } from "@keelson/volumes";
-import { serviceApi } from "./api/handlers.ts";
+import { HealthWatch } from "./agent/health-watch.ts";
+import { LastStateWriter } from "./agent/last-state.ts";
+import { MachineHost } from "./agent/machine-host.ts";
+import { openVolumes } from "./agent/open-volumes.ts";
+import { ProxyChecks } from "./agent/proxy-checks.ts";
+import { proxyKeyReader } from "./agent/proxy-keys.ts";
+import { ProxySync } from "./agent/proxy-sync.ts";
+import { Replicas } from "./agent/replicas.ts";
 import { controlVolumes } from "./backups/controller.ts";
 import { requireSettings } from "./backups/keys.ts";
 import { formatVolumeMetrics, listVolumeFacts } from "./backups/monitoring.ts";
-import { openVolumes } from "./backups/open.ts";
-import { suspendIfRestored } from "./backups/recover.ts";
 import { readSituation } from "./backups/situation.ts";
 import { trackOwners } from "./credentials/controller.ts";
+import { serviceApi } from "./handlers/index.ts";
 import { trackMembers } from "./machines/controller.ts";
 import { ServiceConditions } from "./monitoring/conditions/index.ts";
 import { serviceFacts } from "./monitoring/facts.ts";
@@ -39,19 +45,14 @@ import { openHistory } from "./monitoring/history/index.ts";
 import { serviceMetrics } from "./monitoring/metrics.ts";
 import { TrafficLog } from "./monitoring/traffic-log.ts";
 import { Deployments } from "./releases/controller.ts";
-import { HealthWatch } from "./replicas/agent/health-watch.ts";
-import { LastStateWriter } from "./replicas/agent/last-state.ts";
-import { MachineHost } from "./replicas/agent/machine-host.ts";
-import { Replicas } from "./replicas/agent/replicas.ts";
+import { Rollouts } from "./releases/rollouts.ts";
 import { completeHandovers } from "./replicas/controller/handovers.ts";
 import { expirePermits } from "./replicas/controller/permits.ts";
 import { repairReplicas } from "./replicas/controller/repairs.ts";
-import { Rollouts } from "./replicas/controller/rollouts.ts";
 import { explainDrain } from "./replicas/drain.ts";
+import { controlProjectRestores } from "./restores/controller.ts";
+import { suspendIfRestored } from "./restores/recover.ts";
 import { maintainKeys } from "./secrets/controller.ts";
-import { ProxyChecks } from "./traffic/agent/proxy-checks.ts";
-import { proxyKeyReader } from "./traffic/agent/proxy-keys.ts";
-import { ProxySync } from "./traffic/agent/proxy-sync.ts";
 import { maintainCertificates } from "./traffic/certificates/controller.ts";
 import { ejectOutliers } from "./traffic/ejections.ts";
 
@@ -254,6 +255,7 @@ async function serveAsKeyHolder(parts: Parts, signal: AbortSignal): Promise<void
       ejectOutliers(parts, view, term),
       expirePermits(parts, view, term),
       controlVolumes(parts, term, () => requireSettings(parts)),
+      controlProjectRestores(parts, term),
       maintainKeys(parts, term),
       maintainCertificates(parts, term),
     ]);

@@ -17,15 +17,15 @@ import type { AcmeSettings } from "@keelson/service-records/schemas";
 import { freePort, type ProcessHandle, startProcess, TestCa, tempDir, upstreamPackage } from "@keelson/testkit";
 import { silentLogger as logger } from "@keelson/types";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { certificateEntities } from "../src/api/describe.ts";
 import { DEFAULT_RETENTION } from "../src/backups/core/retention.ts";
+import { setIngress } from "../src/handlers/ingress.ts";
 import { changeOf } from "../src/releases/core/change.ts";
 import { proposalOf } from "../src/testing/sim-services.ts";
 import { AcmeClient } from "../src/traffic/certificates/acme.ts";
 import { parseCertificate } from "../src/traffic/certificates/certificate.ts";
 import { maintainCertificates } from "../src/traffic/certificates/controller.ts";
+import { certificateEntities } from "../src/traffic/certificates/describe.ts";
 import { checkChallenge } from "../src/traffic/certificates/self-check.ts";
-import { setIngress } from "../src/traffic/ingress-api.ts";
 
 const pebble = await upstreamPackage("pebble", "trixie");
 if (!pebble.ok) process.stdout.write(`skipped: ACME: ${pebble.reason}\n`);

@@ -5,9 +5,9 @@ import { ServiceView } from "@keelson/service-records/core";
 import { tempDir } from "@keelson/testkit";
 import { silentLogger } from "@keelson/types";
 import { expect, it, onTestFinished } from "vitest";
+import { listResumable } from "../src/agent/core/last-state.ts";
+import { LastStateWriter } from "../src/agent/last-state.ts";
 import { orderMove } from "../src/backups/core/orders.ts";
-import { LastStateWriter } from "../src/replicas/agent/last-state.ts";
-import { listResumable } from "../src/replicas/core/last-state.ts";
 import { DATABASE, SimVolumes } from "../src/testing/sim-volumes.ts";
 import { tableOf } from "../src/traffic/core/table.ts";
 

@@ -3,7 +3,7 @@ import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tempDir } from "@keelson/testkit";
 import { expect, it } from "vitest";
-import { MachineHost } from "../src/replicas/agent/machine-host.ts";
+import { MachineHost } from "../src/agent/machine-host.ts";
 import { proposalOf } from "../src/testing/sim-services.ts";
 
 const openHost = (directory: string) => MachineHost.open(directory, new Set(), () => "240.0.0.0/12");

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { expect, it } from "vitest";
-import { probePort } from "../src/replicas/agent/port-probe.ts";
+import { probePort } from "../src/agent/port-probe.ts";
 
 async function listen(respond: (socket: Socket) => void) {
   const server = createServer((socket) => socket.on("error", () => {}).once("data", () => respond(socket)));

@@ -6,9 +6,9 @@ import { describeReceivers, listReceiverConditions, removeReceiver, resumeReceiv
 import type { Parts } from "@keelson/service-records";
 import { freePort } from "@keelson/testkit";
 import { expect, it, onTestFinished } from "vitest";
-import { isCopy } from "../src/backups/core/copy.ts";
 import { requireSettings } from "../src/backups/keys.ts";
-import { importKey } from "../src/backups/recover.ts";
+import { isCopy } from "../src/core/copy.ts";
+import { importKey } from "../src/restores/recover.ts";
 import { startServer } from "./receiver-harness.ts";
 
 async function listen(status = 200, headers = {}, body?: string) {

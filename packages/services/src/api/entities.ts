@@ -14,13 +14,13 @@ import {
   texts,
 } from "@keelson/service-records/schemas";
 import * as z from "zod";
-import { OperationEntity, VolumeEntity } from "../backups/entities.ts";
+import { OperationEntity, VolumeEntity } from "./backup-entities.ts";
 
 export * from "@keelson/cluster-images/entities";
 export * from "@keelson/notifications/entities";
 export { DeployRequest, IngressRequest } from "@keelson/service-records/schemas";
-export * from "../backups/entities.ts";
-export { HistoryEntity, HistoryQuery, ReplicaStats, StatsEntity, StatsQuery } from "../monitoring/history/entities.ts";
+export * from "./backup-entities.ts";
+export { HistoryEntity, HistoryQuery, ReplicaStats, StatsEntity, StatsQuery } from "./history-entities.ts";
 
 export const Empty = z.object({});
 /** Today's server sends no body. The client ignores one. */

@@ -16,7 +16,6 @@ import { stepOperation } from "./core/step.ts";
 import { startTidy } from "./core/tidy.ts";
 import { Transaction } from "./core/transaction.ts";
 import { expireOperations, expireRestores, recordVolumes, refreshVolumes } from "./core/upkeep.ts";
-import { controlProjectRestores } from "./projects/controller.ts";
 import { saveReleases } from "./saved-releases.ts";
 import { readSituation, type SituationContext } from "./situation.ts";
 
@@ -56,11 +55,7 @@ export async function controlVolumes(
   term: Term,
   prepare: () => Promise<unknown>,
 ): Promise<void> {
-  await Promise.all([
-    runOperations(context, term),
-    keepUp(context, term, prepare),
-    controlProjectRestores(context, term),
-  ]);
+  await Promise.all([runOperations(context, term), keepUp(context, term, prepare)]);
 }
 
 async function commit(term: Term, { conditions, writes }: Transaction): Promise<boolean> {

@@ -5,7 +5,7 @@ import type { Parts, Term } from "@keelson/service-records";
 import { readRevision } from "@keelson/service-records";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { SavedService } from "@keelson/service-records/schemas";
-import { listMembers } from "../releases/core/history.ts";
+import { listMembers } from "../core/history.ts";
 import { listOpenRestores } from "./core/holds.ts";
 import { listCurrentDrafts, listUnusedReleases, type ReleaseDraft } from "./core/saved.ts";
 

@@ -2,7 +2,7 @@
 import { type Parts, readRevision } from "@keelson/service-records";
 import { type Definition, REGISTRY_AUTH, ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { isJsonObject, parseJsonObject } from "@keelson/types";
-import type { Proposal } from "../releases/core/change.ts";
+import type { Proposal } from "../core/proposal.ts";
 import { type Candidate, type Confinement, hasOwnPrivileges, type Usage } from "./core/service.ts";
 import { listLiveRevisions, readUsages } from "./revisions.ts";
 

@@ -3,8 +3,8 @@ import { type Parts, readRevision } from "@keelson/service-records";
 import { replicaInfo } from "@keelson/service-records/core";
 import { replicaUnit, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { forEachParallel } from "@keelson/types";
-import { requirementsOf } from "../releases/core/change.ts";
-import { instancesOf } from "../replicas/core/rollout/observe.ts";
+import { requirementsOf } from "../core/proposal.ts";
+import { instancesOf } from "../core/units.ts";
 import { isPinned, listUsedPaths, type Usage } from "./core/service.ts";
 import { listLiveSpecs } from "./core/specs.ts";
 

@@ -1,8 +1,9 @@
 import { gauge } from "@keelson/fleet/internal";
 import type { Parts } from "@keelson/service-records";
-import { certificateEntities, createDescriber } from "../api/describe.ts";
 import type { ServiceEntity } from "../api/entities.ts";
 import { hasSucceeded } from "../jobs/core/runs.ts";
+import { certificateEntities } from "../traffic/certificates/describe.ts";
+import { createDescriber } from "./describe.ts";
 
 /** Returns the state of all services in the text format of Prometheus. */
 export function serviceMetrics(parts: Parts): string {

@@ -2,7 +2,8 @@ import type { Fact } from "@keelson/fleet/internal";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { RepairRecord } from "@keelson/service-records/schemas";
 import { replicaUnit, SURGE } from "@keelson/service-records/schemas";
-import { instancesOf, readCurrentState } from "../replicas/core/rollout/observe.ts";
+import { instancesOf } from "../core/units.ts";
+import { readCurrentState } from "../replicas/core/rollout/observe.ts";
 
 /** Returns the facts about automatic copies, restarts and moves, and about boots without a quorum. */
 export function* listRepairFacts(view: ServiceView): Iterable<Fact> {

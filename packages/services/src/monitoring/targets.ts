@@ -5,7 +5,7 @@ import { parseReplicaUnit, SURGE } from "@keelson/service-records/schemas";
 import type { Labels } from "@keelson/types/metrics";
 import type { TargetsQuery } from "../api/entities.ts";
 import { routesOf } from "../core/names.ts";
-import { instancesOf } from "../replicas/core/rollout/observe.ts";
+import { instancesOf } from "../core/units.ts";
 import { isSpare } from "../replicas/core/rollout/spares.ts";
 
 /** `GET /prometheus?service=&port=`: the replicas, ready or not, for `http_sd_configs`. Without `port`, each has its first HTTP port. */

@@ -1,9 +1,9 @@
 import type { Fact } from "@keelson/fleet/internal";
 import type { ServiceView } from "@keelson/service-records/core";
 import { formatDuration } from "@keelson/types";
+import { instancesOf } from "../core/units.ts";
 import { isReady } from "../replicas/core/health/report.ts";
 import { failsOpen } from "../replicas/core/health-check.ts";
-import { instancesOf } from "../replicas/core/rollout/observe.ts";
 
 /** Returns the facts about ejected replicas, and about services that fail open. */
 export function* listTrafficFacts(view: ServiceView): Iterable<Fact> {

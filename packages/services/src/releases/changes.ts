@@ -21,9 +21,10 @@ import {
   type Spec,
 } from "@keelson/service-records/schemas";
 import type * as z from "zod";
-import { keyWarnings } from "../api/describe.ts";
 import type { ChangeEntity, ChangesEntity } from "../api/entities.ts";
 import { describeProtection } from "../backups/core/deploys.ts";
+import { keyWarnings } from "../core/key-warnings.ts";
+import { type Change, type Proposal, refusal } from "../core/proposal.ts";
 import { describeData } from "../data/core/notes.ts";
 import { readCurrentFiles } from "../data/current-files.ts";
 import { activeRun, withRun } from "../jobs/core/runs.ts";
@@ -31,7 +32,6 @@ import { findMachineZone } from "../jobs/machine-zones.ts";
 import { certificateProblem } from "../traffic/certificates/certificate.ts";
 import { listNetworkWarnings } from "../traffic/core/network.ts";
 import { initializeNetwork, proposeRange } from "../traffic/network-api.ts";
-import { type Change, type Proposal, refusal } from "./core/change.ts";
 import { checkServers } from "./core/checks.ts";
 import { describeAtomicity, describeEffect, listDifferences } from "./core/effects.ts";
 import { type PlanOptions, planDeploy, transactionsOf } from "./core/plan.ts";

@@ -3,9 +3,9 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import type { ReleaseEntity, ServiceEntity } from "../api/entities.ts";
-import { findDeployment, isOpen, readOwn } from "./core/catalog.ts";
-import { listMembers, listReleases, type PastRelease } from "./core/history.ts";
-import { observeOlderAtomic } from "./core/older-records.ts";
+import { findDeployment, isOpen, readOwn } from "../core/catalog.ts";
+import { listMembers, listReleases, type PastRelease } from "../core/history.ts";
+import { observeOlderAtomic } from "../core/older-versions.ts";
 import { explainIrreversible } from "./core/undo.ts";
 
 /** `GET /projects/<name>/releases`. */

@@ -5,11 +5,11 @@ import { requireFeature } from "@keelson/service-records/core";
 import { type ServiceRecord, TRANSACTION_SERVICES_MAX } from "@keelson/service-records/schemas";
 import type { ChangesEntity } from "../api/entities.ts";
 import type { CallRequest } from "../api/validation.ts";
+import { addDependencies, isPartOf, listPrerequisites, sortForStart } from "../core/catalog.ts";
+import type { Proposal } from "../core/proposal.ts";
 import { hasFailedForGood } from "../replicas/core/rollout/ends.ts";
 import { commitChanges, existing, joinResults, storedProposal } from "./changes.ts";
-import { addDependencies, isPartOf } from "./core/catalog.ts";
-import type { Proposal } from "./core/change.ts";
-import { listPrerequisites, markStopped, sortForStart } from "./core/stopping.ts";
+import { markStopped } from "./core/stopping.ts";
 
 /** Returns the named services of a project, by default all. Each comes after those that it needs. @throws ApiError */
 function choose(parts: Parts, project: string, names: readonly string[] | undefined): ServiceRecord[] {

@@ -2,11 +2,11 @@
 import type { Parts } from "@keelson/service-records";
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
+import { findDeployment, isOpen } from "../core/catalog.ts";
 import { readCurrentFiles } from "../data/current-files.ts";
 import { findMachineZone } from "../jobs/machine-zones.ts";
 import { readState } from "../replicas/core/rollout/states.ts";
 import { refreshSecrets, storedProposal } from "./changes.ts";
-import { findDeployment, isOpen } from "./core/catalog.ts";
 import { type DeployPlan, planDeploy } from "./core/plan.ts";
 
 /** Reports whether the revert of a deploy has left a service with an earlier value of a secret. A task is left alone, since it would run again. */

@@ -6,11 +6,12 @@ import { requireFeature } from "@keelson/service-records/core";
 import { contentsOf, ServiceError, TRANSACTION_SERVICES_MAX } from "@keelson/service-records/schemas";
 import type { ChangesEntity } from "../api/entities.ts";
 import type { CallRequest } from "../api/validation.ts";
+import { listMembers } from "../core/history.ts";
+import { type Proposal } from "../core/proposal.ts";
 import { findRivals } from "../data/core/writers.ts";
 import { commitChanges, drawCommandId, existing, joinResults, type Proposed, refreshSecrets } from "./changes.ts";
-import { changeOf, type Proposal } from "./core/change.ts";
+import { changeOf } from "./core/change.ts";
 import { competesWith } from "./core/checks.ts";
-import { listMembers } from "./core/history.ts";
 import { type Rollback, RollbackPlanner } from "./core/rollback.ts";
 
 /** Refuses a rollback by throwing. It gets the changed and the pruned services, and runs again after a conflict. */

@@ -11,10 +11,10 @@ import {
   specsOf,
   TRANSACTION_SERVICES_MAX,
 } from "@keelson/service-records/schemas";
-import { keyWarnings } from "../api/describe.ts";
 import type { ChangeEntity, ChangesEntity, SecretsEntity } from "../api/entities.ts";
+import { findDependencies } from "../core/catalog.ts";
+import { keyWarnings } from "../core/key-warnings.ts";
 import { commitChanges, storedProposal } from "../releases/changes.ts";
-import { findDependencies } from "../releases/core/catalog.ts";
 import { checkServers } from "../releases/core/checks.ts";
 import { certificateProblem } from "../traffic/certificates/certificate.ts";
 import { checkRegistryAuth } from "./core/registry-auth.ts";

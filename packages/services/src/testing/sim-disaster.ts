@@ -1,8 +1,8 @@
 // The loss of a simulated cluster, and its recovery from the off-site location.
 import { markLost } from "../backups/core/recovery.ts";
 import { suspend } from "../backups/core/settings.ts";
-import type { WantedTime } from "../backups/projects/core/points.ts";
-import { planProjectRecovery } from "../backups/projects/core/recovery.ts";
+import type { WantedTime } from "../restores/core/points.ts";
+import { planProjectRecovery } from "../restores/core/recovery.ts";
 import { PROJECT } from "./sim-operator.ts";
 import type { SimVolumes } from "./sim-volumes.ts";
 

@@ -1,6 +1,6 @@
 import type { FakeUnitManager } from "@keelson/fleet/testing";
 import type { Clock } from "@keelson/types";
-import { hasEnded } from "../replicas/agent/fence.ts";
+import { hasEnded } from "../agent/fence.ts";
 
 /** `fleet-fence@` on a machine whose clock runs at its own rate. Its units ignore SIGTERM, so each runs until the last moment. */
 export class SimFences {

@@ -5,10 +5,10 @@ import type { Parts } from "@keelson/service-records";
 import type { Definition, ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { crc32, VERSION } from "@keelson/types";
 import { type CallInput, type CallResponse, type Handlers, parseRequest, parseResponse } from "../api/validation.ts";
-import { createVolumeHandlers } from "../backups/api.ts";
+import { isOpen } from "../core/catalog.ts";
 import { confineHandlers } from "../credentials/api.ts";
-import { createDeployHandlers } from "../releases/api.ts";
-import { isOpen } from "../releases/core/catalog.ts";
+import { createDeployHandlers } from "../handlers/deploys.ts";
+import { createVolumeHandlers } from "../handlers/volumes.ts";
 import { proposalOf, type SimService, type SimServices } from "./sim-services.ts";
 import { makeContentId, makeRecipient } from "./test-cluster.ts";
 

@@ -9,22 +9,23 @@ import { NoKeyError } from "@keelson/service-records/schemas";
 import { Prng } from "@keelson/testkit";
 import { type Clock, sleep } from "@keelson/types";
 import { parseOptions, type UnitManager } from "@keelson/unit";
-import { VolumeAgent } from "../backups/agent.ts";
+import { HealthWatch } from "../agent/health-watch.ts";
+import type { AgentState, ReplicaHost } from "../agent/host.ts";
+import { ProxyChecks } from "../agent/proxy-checks.ts";
+import { ProxySync } from "../agent/proxy-sync.ts";
+import { Replicas } from "../agent/replicas.ts";
+import { VolumeAgent } from "../agent/volumes.ts";
 import { controlVolumes } from "../backups/controller.ts";
+import type { Proposal } from "../core/proposal.ts";
 import { readCurrentFiles } from "../data/current-files.ts";
 import { serviceFacts } from "../monitoring/facts.ts";
 import { Deployments } from "../releases/controller.ts";
-import type { Proposal } from "../releases/core/change.ts";
 import { type PlanOptions, planDeploy } from "../releases/core/plan.ts";
-import { HealthWatch } from "../replicas/agent/health-watch.ts";
-import type { AgentState, ReplicaHost } from "../replicas/agent/host.ts";
-import { Replicas } from "../replicas/agent/replicas.ts";
+import { Rollouts } from "../releases/rollouts.ts";
 import { completeHandovers } from "../replicas/controller/handovers.ts";
 import { expirePermits } from "../replicas/controller/permits.ts";
 import { repairReplicas } from "../replicas/controller/repairs.ts";
-import { Rollouts } from "../replicas/controller/rollouts.ts";
-import { ProxyChecks } from "../traffic/agent/proxy-checks.ts";
-import { ProxySync } from "../traffic/agent/proxy-sync.ts";
+import { controlProjectRestores } from "../restores/controller.ts";
 import type { SimDisks } from "./sim-disks.ts";
 import { SimFences } from "./sim-fences.ts";
 import type { SimProxyChecks } from "./sim-proxy-checks.ts";
@@ -334,10 +335,11 @@ export class SimServices implements AsyncDisposable {
         this.leader = machine;
         const crashing = crashAfterCommits(term);
         const skewed = this.skewClock(clock, () => this.skewsMs.get(machine) ?? 0);
+        const ofVolumes = { ...context, clock: skewed, view, membership: this.membership };
         return Promise.all([
           new Rollouts({ ...context, clock: skewed, membership: this.membership }, view, crashing).run(),
-          disk &&
-            controlVolumes({ ...context, clock: skewed, view, membership: this.membership }, crashing, async () => {}),
+          disk && controlVolumes(ofVolumes, crashing, async () => {}),
+          disk && controlProjectRestores(ofVolumes, crashing),
           completeHandovers(context, view, crashing),
           repairReplicas(context, view, crashing),
           expirePermits(context, view, crashing),

@@ -13,7 +13,7 @@ import type { Collections, Runtime, ServiceRecord, Singletons } from "@keelson/s
 import { replicaUnit } from "@keelson/service-records/schemas";
 import { assert, VERSION } from "@keelson/types";
 import type { UnitOption } from "@keelson/unit";
-import type { Proposal } from "../releases/core/change.ts";
+import type { Proposal } from "../core/proposal.ts";
 import { type DeployPlan, type PlanOptions, planDeploy } from "../releases/core/plan.ts";
 import { advance } from "../replicas/core/rollout/states.ts";
 import { proposalOf, type SimService } from "./sim-services.ts";

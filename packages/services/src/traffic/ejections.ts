@@ -2,9 +2,9 @@ import { runDuties, type ServicesContext } from "@keelson/fleet/internal";
 import type { Term } from "@keelson/service-records";
 import { reconcileLoop } from "@keelson/service-records";
 import type { ServiceView } from "@keelson/service-records/core";
+import { OutlierDetector } from "../replicas/core/error-rates/ejections.ts";
+import { readReports } from "../replicas/core/error-rates/reports.ts";
 import { observe } from "../replicas/core/rollout/observe.ts";
-import { OutlierDetector } from "./core/error-rates/ejections.ts";
-import { readReports } from "./core/error-rates/reports.ts";
 
 /** Ejects the replicas whose error rate stands out, and lets them return, during one term. */
 export function ejectOutliers(context: ServicesContext, view: ServiceView, term: Term): Promise<void> {

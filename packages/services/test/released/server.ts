@@ -7,10 +7,10 @@ import {
   parseRequest,
   parseResponse,
 } from "../../src/api/validation.ts";
-import { createVolumeHandlers } from "../../src/backups/api.ts";
+import { isOpen } from "../../src/core/catalog.ts";
 import { confineHandlers } from "../../src/credentials/api.ts";
-import { createDeployHandlers } from "../../src/releases/api.ts";
-import { isOpen } from "../../src/releases/core/catalog.ts";
+import { createDeployHandlers } from "../../src/handlers/deploys.ts";
+import { createVolumeHandlers } from "../../src/handlers/volumes.ts";
 import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
 
 type Call = keyof ReturnType<typeof createDeployHandlers> | keyof ReturnType<typeof createVolumeHandlers>;

@@ -1,6 +1,6 @@
 // Releases, deployments and rollbacks, through the real handlers and controllers.
 import { expect, it, onTestFinished } from "vitest";
-import { listDeployments } from "../../src/releases/core/catalog.ts";
+import { listDeployments } from "../../src/core/catalog.ts";
 import { planDeploy } from "../../src/releases/core/plan.ts";
 import { type FileService, PROJECT, SimOperator } from "../../src/testing/sim-operator.ts";
 import { proposalOf, SimServices } from "../../src/testing/sim-services.ts";

@@ -1,12 +1,12 @@
 import { listOpen } from "@keelson/service-records/core";
 import type { OperationRecord } from "@keelson/service-records/schemas";
 import { expect, it, onTestFinished } from "vitest";
+import { readSavedServices } from "../../src/agent/saved-units.ts";
 import { orderBackups, orderRestore } from "../../src/backups/core/orders.ts";
 import { DAY_MS, HOUR_MS } from "../../src/backups/core/policy.ts";
 import { readPhase } from "../../src/backups/core/queue.ts";
 import { listSavedFiles, orderBrowse, orderExec } from "../../src/backups/core/session-orders.ts";
 import { describeBackupStatus } from "../../src/backups/describe.ts";
-import { readSavedServices } from "../../src/backups/saved-units.ts";
 import { SimOperator } from "../../src/testing/sim-operator.ts";
 import { DATABASE, OFF_SITE, SimVolumes } from "../../src/testing/sim-volumes.ts";
 

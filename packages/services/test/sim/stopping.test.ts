@@ -1,6 +1,6 @@
 // `fleetctl stop`, `start` and `restart`, through the real handlers and controllers.
 import { expect, it, onTestFinished } from "vitest";
-import { listStoredReleases } from "../../src/releases/core/catalog.ts";
+import { listStoredReleases } from "../../src/core/catalog.ts";
 import { type FileService, PROJECT, SimOperator } from "../../src/testing/sim-operator.ts";
 import { SimServices } from "../../src/testing/sim-services.ts";
 

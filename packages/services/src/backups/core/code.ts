@@ -4,9 +4,9 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { replicaInfo } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec, VolumeRecord } from "@keelson/service-records/schemas";
 import { hashOptions } from "@keelson/unit";
-import { listStoredReleases } from "../../releases/core/catalog.ts";
-import { isWaitingForData } from "../../replicas/core/rollout/model.ts";
-import { instancesOf } from "../../replicas/core/rollout/observe.ts";
+import { listStoredReleases } from "../../core/catalog.ts";
+import { findRunningSpec, isMigration, isWaitingForData } from "../../core/service.ts";
+import { instancesOf } from "../../core/units.ts";
 import { listHeld } from "./holds.ts";
 import { findService, listUsers } from "./usage.ts";
 
@@ -18,20 +18,6 @@ export const hashValue = (value: unknown): string =>
   hashOptions([{ section: "", name: "", value: JSON.stringify(value) }]).slice(0, 16);
 
 const isMember = ({ phase, isOneOff }: ServiceRecord): boolean => phase !== "destroying" && isOneOff !== true;
-
-/** Reports whether a job runs once for each deploy, as a migration does. */
-export const isMigration = ({ runtime, settings }: Pick<Spec, "runtime" | "settings">): boolean =>
-  runtime.isJob === true && settings.schedule === undefined;
-
-/** Returns what a service has last run completely. Undefined for a new service that has not got that far. */
-export function findRunningSpec({ phase, failure, wanted, good, lastRun }: ServiceRecord): Spec | undefined {
-  if (lastRun !== undefined) return lastRun;
-  // A failed deploy that is not reverted leaves its replicas where they are.
-  const hasStayed =
-    !wanted.runtime.isJob &&
-    (phase === "failed" || (phase === "paused" && wanted.hasVolumes && failure?.unit !== undefined));
-  return hasStayed && failure?.data !== "starting" ? wanted : good;
-}
 
 const listOwners = (view: ServiceView, volume: VolumeRecord): ServiceRecord[] =>
   [...new Set(listUsers(view, volume).flatMap((unit) => findService(view, unit) ?? []))].filter(isMember);

@@ -5,10 +5,10 @@ import { explainOutdated, hasCurrentDefaults, listOpen } from "@keelson/service-
 import type { DeployBackup, ServiceRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
+import { findDependencies } from "../../core/catalog.ts";
+import { type Change, type Proposal, requirementsOf } from "../../core/proposal.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
 import { listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
-import { findDependencies } from "../../releases/core/catalog.ts";
-import { type Change, type Proposal, requirementsOf } from "../../releases/core/change.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
 import { isHolding, listHeld } from "./holds.ts";
 import { isLogVolume } from "./log-volumes.ts";

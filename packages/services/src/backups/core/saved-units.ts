@@ -7,8 +7,8 @@ import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
 import { unnamedVolumeTarget } from "@keelson/unit";
 import type { VolumeUser } from "@keelson/volumes/core";
+import { findHash, readOwn } from "../../core/catalog.ts";
 import { isWithin, listVolumes } from "../../data/core/volumes.ts";
-import { findHash, readOwn } from "../../releases/core/catalog.ts";
 import { findOwner, findService, formatName, listPins, listTouching } from "./usage.ts";
 
 /** Returns what a unit's service ran when a backup was made, if that is known. */

@@ -3,9 +3,10 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { SavedRelease, SavedService, ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { contentsOf } from "@keelson/service-records/schemas";
-import { findHash, listStoredReleases, readOwn } from "../../releases/core/catalog.ts";
-import { listMembers } from "../../releases/core/history.ts";
-import { findProject, findRunningSpec, hashCode, hashValue } from "./code.ts";
+import { findHash, listStoredReleases, readOwn } from "../../core/catalog.ts";
+import { listMembers } from "../../core/history.ts";
+import { findRunningSpec } from "../../core/service.ts";
+import { findProject, hashCode, hashValue } from "./code.ts";
 import { listOpenRestores } from "./holds.ts";
 
 /** The part of a `SavedService` that the view has. The rest is in its revision. */

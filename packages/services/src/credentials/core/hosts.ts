@@ -1,14 +1,13 @@
 // Projects can share a host, each with its own paths. A path inherits the access lists of the paths that enclose it,
 // and a host has one certificate. So only an admin may change these, or leave a path with a project's credential.
+
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Definition, ServiceRecord } from "@keelson/service-records/schemas";
-import { buildRules, isSamePlace } from "../../traffic/core/host-rules.ts";
+import { buildRules, formatPlace, isSamePlace } from "../../traffic/core/host-rules.ts";
 import { listLiveSpecs } from "./specs.ts";
 
 type Settings = Definition["settings"];
 type Place = Settings["hosts"][number];
-
-export const formatPlace = ({ host, prefix }: Place): string => host + prefix;
 
 /** Returns the wildcard that matches a host. */
 const widenHost = (host: string): string => host.replace(/^[^.]+/, "*");

@@ -3,8 +3,8 @@
 import { listLocalNames } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
+import { listPossibleSpecs } from "../../core/catalog.ts";
 import { hostNames, listQualifiedNames, type Named } from "../../core/names.ts";
-import { listPossibleSpecs } from "../../releases/core/catalog.ts";
 import { listSharedNetworks } from "./networks.ts";
 
 /** The part of a service that decides which names it has, and who sees them. */

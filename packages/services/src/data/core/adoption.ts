@@ -3,7 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaUnit } from "@keelson/service-records/schemas";
 import { unnamedVolumePath, unnamedVolumeTarget } from "@keelson/unit";
-import { type Change, refusal, requirementsOf } from "../../releases/core/change.ts";
+import { type Change, refusal, requirementsOf } from "../../core/proposal.ts";
 import { changePin, type PinChange } from "./pins.ts";
 import { listVolumes } from "./volumes.ts";
 

@@ -2,7 +2,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaUnit } from "@keelson/service-records/schemas";
-import { type Change, type Proposal, requirementsOf } from "../../releases/core/change.ts";
+import { type Change, type Proposal, requirementsOf } from "../../core/proposal.ts";
 import { changePin, type PinChange } from "./pins.ts";
 
 const listPinning = (proposal: Proposal): readonly string[] => requirementsOf(proposal).volumes ?? [];

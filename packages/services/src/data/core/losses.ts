@@ -1,5 +1,5 @@
 import { containerMounts, parseUnitName, unnamedVolumeTarget } from "@keelson/unit";
-import type { Proposal } from "../../releases/core/change.ts";
+import type { Proposal } from "../../core/proposal.ts";
 import { isWithin, listVolumes, overlap, type StoredVolume } from "./volumes.ts";
 
 export type Revision = Pick<Proposal, "options" | "imageConfig">;

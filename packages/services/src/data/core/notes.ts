@@ -2,7 +2,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { explainOutdated } from "@keelson/service-records/core";
 import { replicaUnit } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
-import { type Proposal, requirementsOf } from "../../releases/core/change.ts";
+import { type Proposal, requirementsOf } from "../../core/proposal.ts";
 import { isWithin, listMachinePaths, listStoredVolumes, listUnnamedTargets, listVolumes, overlap } from "./volumes.ts";
 
 /** Returns why the unnamed volumes of a service do not pin it; undefined if they do. */

@@ -5,7 +5,7 @@ import { replicaInfo } from "@keelson/service-records/core";
 import { LIST_MAX, parseReplicaUnit, type ServiceRecord, SURGE } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
 import { unnamedVolumeTarget } from "@keelson/unit";
-import { instancesOf } from "../../replicas/core/rollout/observe.ts";
+import { instancesOf } from "../../core/units.ts";
 
 /** A write of a pin, and the condition that nobody else has changed the pin. */
 export interface PinChange {

@@ -2,7 +2,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { readContainerFacts } from "@keelson/service-records/core";
 import { nameInProject, replicaUnit } from "@keelson/service-records/schemas";
 import { startCommands, type UnitOption } from "@keelson/unit";
-import type { Proposal } from "../../releases/core/change.ts";
+import type { Proposal } from "../../core/proposal.ts";
 import { listVolumes, overlap } from "./volumes.ts";
 
 /** A service or unit that writes to a volume which another service is about to get. */

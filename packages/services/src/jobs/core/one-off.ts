@@ -4,7 +4,7 @@ import { readContainerFacts } from "@keelson/service-records/core";
 import type { ContainerFacts, Definition } from "@keelson/service-records/schemas";
 import { nameInProject, ServiceError, serviceName } from "@keelson/service-records/schemas";
 import { FLEET_SECTION, quoteWord, type UnitOption } from "@keelson/unit";
-import type { Proposal } from "../../releases/core/change.ts";
+import type { Proposal } from "../../core/proposal.ts";
 
 /** The settings of a job's container. They come last, and so override those of the service. */
 const JOB_SETTINGS = Object.entries({

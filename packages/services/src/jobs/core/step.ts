@@ -1,9 +1,8 @@
 import type { Run, ServiceRecord } from "@keelson/service-records/schemas";
 import { RUN, replicaUnit } from "@keelson/service-records/schemas";
 import { formatDuration } from "@keelson/types";
-import { settleStopped } from "../../releases/core/stopping.ts";
 import type { Observation, Step, Timers } from "../../replicas/core/rollout/model.ts";
-import { advance } from "../../replicas/core/rollout/states.ts";
+import { advance, settleStopped } from "../../replicas/core/rollout/states.ts";
 import { act, destroy, hasWaitedEnough } from "../../replicas/core/rollout/step.ts";
 import type { RunUnit } from "./observe.ts";
 import { activeRun, findExpiryMs, updateRun, withRun } from "./runs.ts";

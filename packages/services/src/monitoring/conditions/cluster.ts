@@ -4,15 +4,15 @@ import { type Finding, WHOLE_CLUSTER } from "@keelson/fleet/internal";
 import { listReceiverConditions } from "@keelson/notifications";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
-import { certificateEntities } from "../../api/describe.ts";
 import type { CertificateEntity } from "../../api/entities.ts";
 import { listClusterProblems, listVolumeProblems, type Problem } from "../../backups/core/health.ts";
 import { WEEK_MS } from "../../backups/core/policy.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { formatName } from "../../backups/core/usage.ts";
+import { addDependencies } from "../../core/catalog.ts";
 import { listBarredFindings } from "../../machines/core/members.ts";
-import { addDependencies } from "../../releases/core/catalog.ts";
 import { listNetworkFindings } from "../../releases/core/networks.ts";
+import { certificateEntities } from "../../traffic/certificates/describe.ts";
 import { listMaintenanceFindings } from "../maintenance.ts";
 import { assessReplicas, isDown } from "./replicas.ts";
 

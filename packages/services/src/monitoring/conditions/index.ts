@@ -1,8 +1,8 @@
 import type { Finding, MachineFinding } from "@keelson/fleet/internal";
 import type { Parts } from "@keelson/service-records";
 import { parseReplicaUnit } from "@keelson/service-records/schemas";
+import type { HealthWatch } from "../../agent/health-watch.ts";
 import { readSituation } from "../../backups/situation.ts";
-import type { HealthWatch } from "../../replicas/agent/health-watch.ts";
 import type { TrafficLog } from "../traffic-log.ts";
 import { listClusterFindings } from "./cluster.ts";
 import { isDown } from "./replicas.ts";

@@ -4,9 +4,10 @@ import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { SURGE, specsOf } from "@keelson/service-records/schemas";
 import { listHolding } from "../../backups/core/queue.ts";
 import { listTouching, readVolumes } from "../../backups/core/usage.ts";
+import { instancesOf } from "../../core/units.ts";
 import { isFaulty } from "../../replicas/core/health/report.ts";
 import type { Replica } from "../../replicas/core/rollout/model.ts";
-import { conditionOf, instancesOf, observe, readCurrentState } from "../../replicas/core/rollout/observe.ts";
+import { conditionOf, observe, readCurrentState } from "../../replicas/core/rollout/observe.ts";
 import { positionsOf } from "../../replicas/core/rollout/replace.ts";
 
 /** Longer than a single crash stays visible in the state of a replica. */

@@ -2,8 +2,8 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { makeDirectories, replaceFile } from "@keelson/host/files";
+import { HistoryStep } from "../../api/history-entities.ts";
 import { STEP_MS, STEPS } from "./core/steps.ts";
-import { HistoryStep } from "./entities.ts";
 
 /** Far more than the largest step needs. */
 const TEXT_BYTES_MAX = 4 << 20;

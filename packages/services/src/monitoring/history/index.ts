@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import type { Parts } from "@keelson/service-records";
+import type { AgentState } from "../../agent/host.ts";
 import type { Handlers } from "../../api/validation.ts";
 import { listOffline } from "../../machines/core/members.ts";
-import type { AgentState } from "../../replicas/agent/host.ts";
 import type { TrafficLog } from "../traffic-log.ts";
 import { HistoryFiles } from "./files.ts";
 import { Meters } from "./meters.ts";

@@ -4,7 +4,8 @@ import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import type { Clock, UnitName } from "@keelson/types";
 import type { UnitStatus } from "@keelson/unit";
-import type { Installed } from "../../replicas/agent/host.ts";
+import type { Installed } from "../../agent/host.ts";
+import type { ReplicaStats, Row, StatsEntity } from "../../api/history-entities.ts";
 import {
   compareUsage,
   findGroup,
@@ -15,7 +16,6 @@ import {
   readUsage,
 } from "./core/control-group.ts";
 import { mergeRows } from "./core/steps.ts";
-import type { ReplicaStats, Row, StatsEntity } from "./entities.ts";
 
 export interface MeteredReplica extends Pick<Installed, "hash" | "revision"> {
   readonly runtime: Pick<Installed["runtime"], "project" | "network" | "isJob">;

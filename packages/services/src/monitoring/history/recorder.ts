@@ -1,6 +1,7 @@
 import type { ServicesContext } from "@keelson/fleet/internal";
 import { formatErrorChain } from "@keelson/types";
 import type { UnitManager } from "@keelson/unit";
+import type { HistoryEntity, HistoryStep } from "../../api/history-entities.ts";
 import type { TrafficLog } from "../traffic-log.ts";
 import {
   extendStep,
@@ -12,7 +13,6 @@ import {
   startOfStep,
   TrafficCursor,
 } from "./core/steps.ts";
-import type { HistoryEntity, HistoryStep } from "./entities.ts";
 import type { HistoryFiles } from "./files.ts";
 import type { Meters } from "./meters.ts";
 

@@ -1,9 +1,9 @@
 import { ApiError, type FleetClient } from "@keelson/fleet/client";
 import { forEachParallel } from "@keelson/types";
+import type { HistoryStep } from "../../api/history-entities.ts";
 import { type ServiceEntity, ServicesClient } from "../../client.ts";
 import { identifyRow, RECENT_MS, STEPS, startOfDay } from "./core/steps.ts";
 import { describeDay, describeRecent, type IndexedStep, summarizeDay, type TrafficSeries } from "./core/timeline.ts";
-import type { HistoryStep } from "./entities.ts";
 
 /** The pause between two questions to each machine. */
 const PAUSE_MS = 15_000;

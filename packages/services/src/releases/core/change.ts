@@ -16,63 +16,15 @@ import {
 } from "@keelson/service-records/schemas";
 import { crc32 } from "@keelson/types";
 import { FLEET_SECTION, hashOptions, parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
-import { findRunningSpec } from "../../backups/core/code.ts";
+import { type Change, type Proposal, requirementsOf } from "../../core/proposal.ts";
+import { findRunningSpec, isWaitingForData } from "../../core/service.ts";
 import { listUnnamedTargets } from "../../data/core/volumes.ts";
 import { nextTick } from "../../jobs/core/schedule.ts";
 import type { FindZone } from "../../jobs/core/time-zone.ts";
 import { carryCompletions, hasFailedForGood } from "../../replicas/core/rollout/ends.ts";
-import { isWaitingForData } from "../../replicas/core/rollout/model.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
 
 const REVISIONS_KEPT = 10;
-
-/** What a service is to become. */
-export interface Proposal {
-  readonly name: string;
-  readonly options: readonly UnitOption[];
-  readonly container?: ContainerFacts;
-  readonly runtime: Runtime;
-  readonly settings: Settings;
-  readonly image: string | undefined;
-  readonly imageConfig?: ImageConfig;
-  /** See `Definition.isImageConfined`. */
-  readonly isImageConfined?: boolean;
-  /** See `Definition.entrypointWords`. */
-  readonly entrypointWords?: number;
-  /** For the history. Default: what has changed. */
-  readonly cause?: string;
-  readonly after?: readonly string[];
-  /** See `Definition.dependsOn`. Default: as before. */
-  readonly dependsOn?: readonly string[];
-  readonly afterStart?: readonly string[];
-  readonly reliesOnRestarts?: boolean;
-  readonly isOneOff?: boolean;
-  /** Whether a restart discards the files of the containers. */
-  readonly isRecreating?: boolean;
-  /** See `Definition.home`. */
-  readonly home?: string;
-  /** See `Definition.adopted`. */
-  readonly adopted?: Definition["adopted"];
-  /** See `Definition.places`. */
-  readonly places?: Readonly<Record<string, string>>;
-}
-
-export interface Change {
-  readonly proposal: Proposal;
-  /** `underway`: an earlier command has asked for the same. `settings`: no replica is replaced. */
-  readonly kind: "unchanged" | "underway" | "settings" | "revision";
-  readonly record: ServiceRecord;
-  readonly cause: string;
-}
-
-/** Returns an error that begins with the place of a setting, such as `Host=shop.example`, or without one with the file. */
-export function refusal(
-  { name, places = {} }: Pick<Proposal, "name" | "places">,
-  setting: string,
-  text: string,
-): ServiceError {
-  return new ServiceError(`${places[setting] ?? places[""] ?? name}: ${setting === "" ? "" : `${setting} `}${text}`);
-}
 
 /** Returns the first free address from a hash of the name, so a service that is created again usually gets its old one. */
 export function freeAddress(name: string, range: string, taken: ReadonlySet<string>): string {
@@ -266,14 +218,6 @@ function continueDeploy({ phase, mayRevert, mayExit, afterStart, atomic }: Servi
 function dropOldest(history: readonly HistoryEntry[], needed: readonly (number | undefined)[]): HistoryEntry[] {
   const oldest = history.slice(0, -REVISIONS_KEPT).find(({ revision }) => !needed.includes(revision));
   return history.filter((entry) => entry !== oldest);
-}
-
-/** Returns the requirements of a replica. */
-export function requirementsOf({ name, options, runtime }: Pick<Proposal, "name" | "options" | "runtime">, index = 1) {
-  return parseRequirements(
-    replicaOptions({ options: [...options], runtime }, 0),
-    parseUnitName(replicaUnit(name, index)),
-  ).requirements;
 }
 
 function specOf(proposal: Proposal, revision: number): Spec {

@@ -14,8 +14,8 @@ import {
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
 import { hostNames, routesOf } from "../../core/names.ts";
+import { type Change, type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
 import { findAccessFeature, findIngressProblem } from "../../traffic/core/host-rules.ts";
-import { type Change, type Proposal, refusal, requirementsOf } from "./change.ts";
 
 type Claimant = Pick<Spec, "runtime" | "settings">;
 

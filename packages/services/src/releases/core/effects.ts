@@ -1,7 +1,7 @@
 // What `fleetctl deploy --dry-run` says about a change.
 import { HOLD_MS } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Change, Proposal } from "./change.ts";
+import type { Change, Proposal } from "../../core/proposal.ts";
 import { explainIrreversible } from "./undo.ts";
 
 /** Describes what a change does to the running replicas and their traffic. */

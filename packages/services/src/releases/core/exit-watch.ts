@@ -3,8 +3,8 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/schemas";
+import { instancesOf } from "../../core/units.ts";
 import { CLEAN_EXIT } from "../../replicas/core/health/readiness.ts";
-import { instancesOf } from "../../replicas/core/rollout/observe.ts";
 import { OBSERVE_MS } from "./record.ts";
 
 type Crash = NonNullable<DeploymentRecord["failure"]>;

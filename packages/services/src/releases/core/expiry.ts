@@ -1,7 +1,7 @@
 // Decides which releases, deployments and pruned services a project no longer needs.
 import type { Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
-import { isOpen, listDeployments, listStoredReleases, nameRelease } from "./catalog.ts";
+import { isOpen, listDeployments, listStoredReleases, nameRelease } from "../../core/catalog.ts";
 
 const RELEASES_KEPT = 10;
 /** A rollback needs the current release and the one before it, however many attempts have failed since. */

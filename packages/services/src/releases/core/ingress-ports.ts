@@ -5,8 +5,8 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
-import { instancesOf } from "../../replicas/core/rollout/observe.ts";
-import { type Change, refusal, requirementsOf } from "./change.ts";
+import { type Change, refusal, requirementsOf } from "../../core/proposal.ts";
+import { instancesOf } from "../../core/units.ts";
 
 interface Conflict {
   readonly port: number;

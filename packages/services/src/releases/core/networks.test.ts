@@ -1,11 +1,11 @@
 import type { Membership } from "@keelson/service-records/schemas";
 import { expect, it } from "vitest";
+import type { Proposal } from "../../core/proposal.ts";
 import { explainNames } from "../../credentials/core/names.ts";
 import { explainNetworks } from "../../credentials/core/networks.ts";
 import { proposeOneOff } from "../../jobs/core/one-off.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
-import type { Proposal } from "./change.ts";
 import { listNetworkFindings } from "./networks.ts";
 
 function container(name: string, ...networks: (string | Membership)[]): Proposal {

@@ -11,7 +11,7 @@ import {
   shareNetwork,
 } from "@keelson/service-records/schemas";
 import { listQualifiedNames } from "../../core/names.ts";
-import { type Change, refusal } from "./change.ts";
+import { type Change, refusal } from "../../core/proposal.ts";
 
 /** `records` are all services after the deploy. @throws ServiceError */
 export function checkNetworks(view: ServiceView, records: readonly ServiceRecord[], changes: readonly Change[]): void {

@@ -7,15 +7,16 @@ import {
   TRANSACTION_SERVICES_MAX,
 } from "@keelson/service-records/schemas";
 import { enableBackups, planDeployBackup, planEndOfHolds } from "../../backups/core/deploys.ts";
-import { type Author, recordApproval } from "../../credentials/core/approval.ts";
+import { listPinnedRevisions } from "../../core/catalog.ts";
+import { type Change, type Proposal, refusal } from "../../core/proposal.ts";
 import { pinAdopted } from "../../data/core/adoption.ts";
 import { type DataOptions, guardData } from "../../data/core/guard.ts";
 import { pinHomes } from "../../data/core/homes.ts";
 import type { FindZone } from "../../jobs/core/time-zone.ts";
 import { type AccessRow, listAccess, warnAboutAccess } from "../../traffic/core/access/access-changes.ts";
 import { listHostRules, listWantedRules } from "../../traffic/core/host-rules.ts";
-import { listPinnedRevisions } from "./catalog.ts";
-import { type Adjustment, type Change, changeOf, freeAddress, type Proposal, refusal } from "./change.ts";
+import { type Author, recordApproval } from "./approval.ts";
+import { type Adjustment, changeOf, freeAddress } from "./change.ts";
 import { checkAccess, checkCluster, checkRange, checkService, competesWith } from "./checks.ts";
 import { checkIngressPorts } from "./ingress-ports.ts";
 import { checkNetworks, warnAboutNetworks } from "./networks.ts";

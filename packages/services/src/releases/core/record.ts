@@ -15,10 +15,10 @@ import {
   nameRelease,
   readCurrentSpec,
   readOwn,
-} from "./catalog.ts";
-import type { Change, Proposal } from "./change.ts";
-import { listMembers } from "./history.ts";
-import { adoptRelease, findLastNumber } from "./older-records.ts";
+} from "../../core/catalog.ts";
+import { listMembers } from "../../core/history.ts";
+import { adoptRelease, findLastNumber } from "../../core/older-versions.ts";
+import type { Change, Proposal } from "../../core/proposal.ts";
 import { explainIrreversible } from "./undo.ts";
 
 /** How long an atomic deploy watches its services after their rollouts, and how long a replica must run after a crash. */

@@ -5,12 +5,12 @@ import { replicaOptions } from "@keelson/service-records/core";
 import type { Revisions } from "@keelson/service-records/schemas";
 import { type RevisionRecord, ServiceError, type ServiceRecord, Settings } from "@keelson/service-records/schemas";
 import { hashOptions } from "@keelson/unit";
+import { awaitsPruning, findHash, listStoredReleases, readOwn } from "../../core/catalog.ts";
+import { listMembers, listReleases, type PastRelease } from "../../core/history.ts";
+import type { Proposal } from "../../core/proposal.ts";
 import { keepNetworks } from "../../traffic/core/access/restrictions.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
-import { awaitsPruning, findHash, listStoredReleases, readOwn } from "./catalog.ts";
-import type { Proposal } from "./change.ts";
 import { restoreSettings } from "./earlier-settings.ts";
-import { listMembers, listReleases, type PastRelease } from "./history.ts";
 
 /** An earlier state of one service. */
 type Target = PastRelease["services"][string];

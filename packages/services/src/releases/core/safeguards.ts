@@ -1,10 +1,10 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaUnit } from "@keelson/service-records/schemas";
 import { REPLICA_SECTION, type UnitOption, unnamedVolumeTarget } from "@keelson/unit";
+import type { Proposal } from "../../core/proposal.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
 import { listStoredVolumes, listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
 import { findAwaitedPorts } from "../../replicas/core/awaited-ports.ts";
-import type { Proposal } from "./change.ts";
 
 /** Lines that journald accepts from a replica in 30 s. Its default of 10,000 drops most of a burst. */
 const LOG_BURST = 100_000;

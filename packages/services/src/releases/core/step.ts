@@ -2,8 +2,8 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/schemas";
-import { isWaitingForData } from "../../replicas/core/rollout/model.ts";
-import { findDeployment, nameRelease, readOwn } from "./catalog.ts";
+import { findDeployment, nameRelease, readOwn } from "../../core/catalog.ts";
+import { isWaitingForData } from "../../core/service.ts";
 import type { ExitWatch } from "./exit-watch.ts";
 import { undoService } from "./undo.ts";
 

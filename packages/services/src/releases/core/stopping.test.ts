@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { sortForStart } from "../../core/catalog.ts";
 import { stepJob } from "../../jobs/core/step.ts";
 import { findBuiltInZone } from "../../jobs/core/time-zone.ts";
 import { observe } from "../../replicas/core/rollout/observe.ts";
@@ -6,7 +7,7 @@ import { positionsOf } from "../../replicas/core/rollout/replace.ts";
 import { stepService } from "../../replicas/core/rollout/step.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
 import type { PlanOptions } from "./plan.ts";
-import { markStopped, sortForStart } from "./stopping.ts";
+import { markStopped } from "./stopping.ts";
 
 const TIMERS = { idleMs: 0, readyMs: 0 };
 const stop = (cluster: TestCluster, name = "web") => cluster.put("service", name, markStopped(cluster.read(name), 5));

@@ -5,9 +5,9 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, replicaUnit, SURGE } from "@keelson/service-records/schemas";
 import { containerMounts, isScratchPath } from "@keelson/unit";
+import { type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
+import { instancesOf } from "../../core/units.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
-import { instancesOf } from "../../replicas/core/rollout/observe.ts";
-import { type Proposal, refusal, requirementsOf } from "./change.ts";
 
 /** Plans how a new service replaces the units of `fleetctl start` that have its name. @throws ServiceError if data could be left behind */
 export function planTakeover(

@@ -2,10 +2,11 @@ import { runDuties, type ServicesContext } from "@keelson/fleet/internal";
 import type { Term } from "@keelson/service-records";
 import { reconcileLoop } from "@keelson/service-records";
 import type { ServiceView } from "@keelson/service-records/core";
+import { instancesOf } from "../../core/units.ts";
 import { planEviction } from "../core/repair/handover.ts";
 import { canMove, mayRepair } from "../core/repair/policy.ts";
 import { findLastingFailure, type Reported, stepRepairs } from "../core/repair/step.ts";
-import { instancesOf, readCurrentState } from "../core/rollout/observe.ts";
+import { readCurrentState } from "../core/rollout/observe.ts";
 
 /** Minimum interval of the rounds. A crash loop changes the registry several times a second. */
 const ROUND_MS = 2_000;

@@ -2,7 +2,7 @@
 
 import type { ReplicaInfo } from "@keelson/service-records/core";
 import { PORTS_MAX } from "@keelson/service-records/schemas";
-import type { Proposal } from "../../releases/core/change.ts";
+import type { Proposal } from "../../core/proposal.ts";
 import { NOTHING_LISTENS } from "./health/readiness.ts";
 
 type AwaitedPorts = Required<Pick<ReplicaInfo, "awaitedPorts" | "loopbackPorts">>;

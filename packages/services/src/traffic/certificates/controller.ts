@@ -2,7 +2,7 @@ import { runDuties } from "@keelson/fleet/internal";
 import type { Term } from "@keelson/service-records";
 import { reconcileLoop } from "@keelson/service-records";
 import { isReadable } from "@keelson/service-records/core";
-import { isCopy } from "../../backups/core/copy.ts";
+import { isCopy } from "../../core/copy.ts";
 import { acmeHosts, certificateContents } from "../core/certificates.ts";
 import { newPrivateKey, thumbprintOf } from "./acme.ts";
 import { parseCertificate } from "./certificate.ts";

@@ -133,3 +133,5 @@ export function findIngressProblem({ settings, runtime }: Spec): [key: string, r
     return ["HealthPath=", "cannot be used with GRPC=true: use HealthCmd= with a program such as grpc_health_probe"];
   return undefined;
 }
+
+export const formatPlace = ({ host, prefix }: Scope): string => host + prefix;

@@ -3,7 +3,7 @@ import { locateReplica, type ProxiedService, type Relay, type Table } from "@kee
 import type { ServiceView } from "@keelson/service-records/core";
 import { parseReplicaUnit, replicaUnit, type ServiceRecord } from "@keelson/service-records/schemas";
 import type { MachineId, UnitName } from "@keelson/types";
-import { instancesOf } from "../../replicas/core/rollout/observe.ts";
+import { instancesOf } from "../../core/units.ts";
 
 type LocalReplicas = ReadonlyMap<UnitName, { readonly address: string; readonly usesUdp?: boolean }>;
 

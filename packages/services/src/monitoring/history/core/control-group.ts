@@ -1,5 +1,5 @@
 // Interprets the files of a control group of version 2. A file that is missing, as without its controller, is empty, and its figures are undefined.
-import type { ReplicaStats, Row } from "../entities.ts";
+import type { ReplicaStats, Row } from "../../../api/history-entities.ts";
 
 /** Returns the text of a file in one control group. */
 export type ReadGroupFile = (name: string) => string;

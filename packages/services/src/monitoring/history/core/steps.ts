@@ -1,5 +1,5 @@
 import type { TrafficEntity } from "../../../api/entities.ts";
-import type { HistoryStep, Row } from "../entities.ts";
+import type { HistoryStep, Row } from "../../../api/history-entities.ts";
 
 /** The pause between two measurements, and the time for which each one is kept. */
 export const ROUND_MS = 30_000;

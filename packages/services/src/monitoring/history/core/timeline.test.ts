@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Row } from "../entities.ts";
+import type { Row } from "../../../api/history-entities.ts";
 import { identifyRow, STEP_MS, STEPS } from "./steps.ts";
 import { describeDay, describeRecent, type IndexedStep, type MachineHistory, summarizeDay } from "./timeline.ts";
 

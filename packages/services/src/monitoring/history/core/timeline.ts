@@ -1,5 +1,5 @@
 // Joins the histories of all machines into the graphs of one service.
-import type { HistoryStep, Row } from "../entities.ts";
+import type { HistoryStep, Row } from "../../../api/history-entities.ts";
 import { add, highest, identifyRow, ROUND_MS, STEP_MS, STEPS, startOfDay, startOfStep } from "./steps.ts";
 
 /** A step whose rows can be found by `identifyRow`. */

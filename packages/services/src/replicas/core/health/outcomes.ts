@@ -2,13 +2,7 @@
 import { type Outcomes, subtractOutcomes } from "@keelson/proxy/core";
 import type { Counts, ResponseReport } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
-import {
-  calculateRate,
-  hasManyErrors,
-  isMostlyFailing,
-  MARGIN,
-  sumCounts,
-} from "../../../traffic/core/error-rates/compare.ts";
+import { calculateRate, hasManyErrors, isMostlyFailing, MARGIN, sumCounts } from "../error-rates/compare.ts";
 
 /** A window reaches back until it has this many responses, but no further than `WINDOW_MS`. */
 const [WINDOW_RESPONSES, LATEST_RESPONSES] = [200, 5];

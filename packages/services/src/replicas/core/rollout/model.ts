@@ -5,10 +5,6 @@ import type { MachineId, Revision, UnitName } from "@keelson/types";
 /** Reports whether a good revision is the wanted one, and no deploy is under way. */
 export const isSettled = (phase: ServiceRecord["phase"]): boolean => phase === "deployed" || phase === "reverted";
 
-/** Reports whether a deploy has paused because a replica is still starting on its volume. It continues when the replica is ready. */
-export const isWaitingForData = ({ phase, failure }: ServiceRecord): boolean =>
-  phase === "paused" && failure?.data === "starting";
-
 /** Reports whether a replica of the wanted revision has stayed ready, so that the others may get that revision. */
 export const isProven = ({ wanted, good, proven }: ServiceRecord): boolean =>
   wanted.revision === good?.revision || wanted.revision === proven;

@@ -5,24 +5,17 @@ import { replicaInfo } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, SURGE } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
+import { listStoppedDependents } from "../../../core/catalog.ts";
+import { instancesOf } from "../../../core/units.ts";
 import { listVolumes } from "../../../data/core/volumes.ts";
-import { listStoppedDependents } from "../../../releases/core/stopping.ts";
-import { readReports } from "../../../traffic/core/error-rates/reports.ts";
-import { compareRevisions, isCanaryDoubtful } from "../../../traffic/core/error-rates/revisions.ts";
+import { readReports } from "../error-rates/reports.ts";
+import { compareRevisions, isCanaryDoubtful } from "../error-rates/revisions.ts";
 import { isReady } from "../health/report.ts";
 import { failsOpen } from "../health-check.ts";
 import { mayHaveStandIn } from "../repair/handover.ts";
 import type { Observation, Replica } from "./model.ts";
 import { isSettled } from "./model.ts";
 import { countRoomForSpares } from "./spares.ts";
-
-/** Returns the instances of a template. */
-export function* instancesOf({ fleet }: ServiceView, prefix: string): Iterable<UnitRecord> {
-  for (const unit of fleet.unitsAfter(`${prefix}@`)) {
-    if (!unit.name.startsWith(`${prefix}@`)) return;
-    if (unit.name.endsWith(".service")) yield unit;
-  }
-}
 
 /** Returns what the machine of a unit reports about its present unit file. A worker may write a state for any unit, so no other machine counts. */
 export function readCurrentState({ fleet }: ServiceView, unit: UnitRecord | undefined): StateRecord | undefined {

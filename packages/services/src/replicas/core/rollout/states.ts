@@ -2,9 +2,9 @@
 
 import type { Failure, HistoryEntry, ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { assert } from "@keelson/types";
+import { isWaitingForData } from "../../../core/service.ts";
 import { keepNetworks, keepRestrictions, type Restricted } from "../../../traffic/core/access/restrictions.ts";
 import { listHostRules } from "../../../traffic/core/host-rules.ts";
-import { isWaitingForData } from "./model.ts";
 
 /** The states, each with the `phase` that is stored for it. Other fields of the record distinguish the states that share a phase. */
 const PHASES = {
@@ -130,3 +130,7 @@ function startRevert(record: ServiceRecord, failure: Failure | undefined): Parti
 function noteOutcome({ history, wanted }: ServiceRecord, outcome: HistoryEntry["outcome"]): HistoryEntry[] {
   return history.map((entry) => (entry.revision === wanted.revision ? { ...entry, outcome } : entry));
 }
+
+/** A change of a stopped service, such as a new secret or a rollback, has no replica to wait for. */
+export const settleStopped = (record: ServiceRecord): ServiceRecord =>
+  record.phase === "deploying" || record.phase === "reverting" ? advance(record, "complete") : record;

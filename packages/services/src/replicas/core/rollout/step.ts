@@ -1,11 +1,10 @@
 import type { ServiceRecord } from "@keelson/service-records/schemas";
-import { settleStopped } from "../../../releases/core/stopping.ts";
-import { CONFIRM_MS } from "../../../traffic/core/error-rates/compare.ts";
+import { CONFIRM_MS } from "../error-rates/compare.ts";
 import { noteEnds } from "./ends.ts";
 import { findFailure, findStarting } from "./failure.ts";
 import { type Action, isProven, isSettled, type Observation, readMinReadyMs, type Step, type Timers } from "./model.ts";
 import { isSuspended, type Position, positionsOf, replaceReplicas } from "./replace.ts";
-import { advance, type RolloutState, readState } from "./states.ts";
+import { advance, type RolloutState, readState, settleStopped } from "./states.ts";
 
 /** Time for which a service waits for a dependency in `afterStart` that runs but is not ready. */
 const STARTED_MS = 30_000;

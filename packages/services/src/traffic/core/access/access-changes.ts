@@ -1,6 +1,7 @@
 // What a deploy says about access: the resulting table, and a warning for everything that becomes reachable for more people.
+
 import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule, resolveAccess } from "@keelson/proxy/core";
-import { isSamePlace } from "../host-rules.ts";
+import { formatPlace, isSamePlace } from "../host-rules.ts";
 
 /** Who may reach a host and path. A missing list admits everybody. */
 export interface AccessRow {
@@ -9,8 +10,6 @@ export interface AccessRow {
   readonly users?: string[];
   readonly networks?: string[];
 }
-
-const formatPlace = ({ host, prefix }: HostRule): string => host + prefix;
 
 /** Returns a row for each host of some services, or none if all of them are open to everybody. */
 export function listAccess(rules: readonly HostRule[], services: readonly string[]): AccessRow[] {

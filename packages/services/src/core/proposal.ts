@@ -1,0 +1,69 @@
+// What a command asks a service to become.
+import { replicaOptions } from "@keelson/service-records/core";
+import {
+  type ContainerFacts,
+  type Definition,
+  type ImageConfig,
+  type Runtime,
+  replicaUnit,
+  ServiceError,
+  type ServiceRecord,
+  type Settings,
+} from "@keelson/service-records/schemas";
+import { parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
+
+/** What a service is to become. */
+export interface Proposal {
+  readonly name: string;
+  readonly options: readonly UnitOption[];
+  readonly container?: ContainerFacts;
+  readonly runtime: Runtime;
+  readonly settings: Settings;
+  readonly image: string | undefined;
+  readonly imageConfig?: ImageConfig;
+  /** See `Definition.isImageConfined`. */
+  readonly isImageConfined?: boolean;
+  /** See `Definition.entrypointWords`. */
+  readonly entrypointWords?: number;
+  /** For the history. Default: what has changed. */
+  readonly cause?: string;
+  readonly after?: readonly string[];
+  /** See `Definition.dependsOn`. Default: as before. */
+  readonly dependsOn?: readonly string[];
+  readonly afterStart?: readonly string[];
+  readonly reliesOnRestarts?: boolean;
+  readonly isOneOff?: boolean;
+  /** Whether a restart discards the files of the containers. */
+  readonly isRecreating?: boolean;
+  /** See `Definition.home`. */
+  readonly home?: string;
+  /** See `Definition.adopted`. */
+  readonly adopted?: Definition["adopted"];
+  /** See `Definition.places`. */
+  readonly places?: Readonly<Record<string, string>>;
+}
+
+export interface Change {
+  readonly proposal: Proposal;
+  /** `underway`: an earlier command has asked for the same. `settings`: no replica is replaced. */
+  readonly kind: "unchanged" | "underway" | "settings" | "revision";
+  readonly record: ServiceRecord;
+  readonly cause: string;
+}
+
+/** Returns an error that begins with the place of a setting, such as `Host=shop.example`, or without one with the file. */
+export function refusal(
+  { name, places = {} }: Pick<Proposal, "name" | "places">,
+  setting: string,
+  text: string,
+): ServiceError {
+  return new ServiceError(`${places[setting] ?? places[""] ?? name}: ${setting === "" ? "" : `${setting} `}${text}`);
+}
+
+/** Returns the requirements of a replica. */
+export function requirementsOf({ name, options, runtime }: Pick<Proposal, "name" | "options" | "runtime">, index = 1) {
+  return parseRequirements(
+    replicaOptions({ options: [...options], runtime }, 0),
+    parseUnitName(replicaUnit(name, index)),
+  ).requirements;
+}

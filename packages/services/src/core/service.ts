@@ -1,0 +1,20 @@
+// Answers questions about the record of one service.
+import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
+
+/** Reports whether a deploy has paused because a replica is still starting on its volume. It continues when the replica is ready. */
+export const isWaitingForData = ({ phase, failure }: ServiceRecord): boolean =>
+  phase === "paused" && failure?.data === "starting";
+
+/** Reports whether a job runs once for each deploy, as a migration does. */
+export const isMigration = ({ runtime, settings }: Pick<Spec, "runtime" | "settings">): boolean =>
+  runtime.isJob === true && settings.schedule === undefined;
+
+/** Returns what a service has last run completely. Undefined for a new service that has not got that far. */
+export function findRunningSpec({ phase, failure, wanted, good, lastRun }: ServiceRecord): Spec | undefined {
+  if (lastRun !== undefined) return lastRun;
+  // A failed deploy that is not reverted leaves its replicas where they are.
+  const hasStayed =
+    !wanted.runtime.isJob &&
+    (phase === "failed" || (phase === "paused" && wanted.hasVolumes && failure?.unit !== undefined));
+  return hasStayed && failure?.data !== "starting" ? wanted : good;
+}

@@ -1,0 +1,41 @@
+// The calls that list, deploy and change services. They need only etcd and the cluster key, so the simulator makes them too.
+import type { Parts } from "@keelson/service-records";
+import type { Handlers } from "../api/validation.ts";
+import { checkNeighbours } from "../credentials/api.ts";
+import { checkChosenImages } from "../credentials/chosen-images.ts";
+import { checkPushedImages } from "../credentials/images.ts";
+import { createDescriber } from "../monitoring/describe.ts";
+import { deploy, destroy, existing, restart, scale, startRun } from "../releases/changes.ts";
+import { describeReleases } from "../releases/describe.ts";
+import { restartProject, startProject, stopProject } from "../releases/lifecycle.ts";
+import { runCommand } from "../releases/one-off.ts";
+import { rollBackProject, rollBackService } from "../releases/rollbacks.ts";
+import { listSecrets, removeSecret, setSecret } from "../secrets/api.ts";
+
+export function createDeployHandlers(parts: Parts) {
+  const { view } = parts;
+  return {
+    listServices: () => ({ services: view.listedServices().map(createDescriber(parts)) }),
+    getService: (_, name) => createDescriber(parts)(view.listedService(name) ?? existing(parts, name)),
+    async deploy(request) {
+      await checkNeighbours(parts, request.services);
+      await checkPushedImages(parts, request);
+      await checkChosenImages(parts, request.services);
+      return await deploy(parts, { ...request, author: "admin" }, (batch) => checkNeighbours(parts, batch));
+    },
+    destroyService: (_, name) => destroy(parts, name),
+    scale: (request, name) => scale(parts, name, request.replicas),
+    restart: ({ isRecreating }, name) => restart(parts, name, isRecreating),
+    rollback: (request, name) => rollBackService(parts, name, request),
+    rollbackProject: (request, name) => rollBackProject(parts, name, request),
+    stopProject: (request, name) => stopProject(parts, name, request),
+    startProject: (request, name) => startProject(parts, name, request),
+    restartProject: (request, name) => restartProject(parts, name, request),
+    listReleases: (_, project) => ({ releases: describeReleases(view, project) }),
+    runCommand: (request, name) => runCommand(parts, name, request),
+    startRun: (_, name) => startRun(parts, name),
+    listSecrets: () => listSecrets(parts),
+    setSecret: ({ value }, name) => setSecret(parts, name, Buffer.from(value, "base64")),
+    removeSecret: (_, name) => removeSecret(parts, name),
+  } satisfies Partial<Handlers>;
+}

@@ -1,0 +1,226 @@
+// Turns the command to restore a project, or to undo that, into a record and the operations on its volumes.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import { listOpen } from "@keelson/service-records/core";
+import type { Choice, OperationRecord, ProjectRestore, Undoable, VolumeRecord } from "@keelson/service-records/schemas";
+import { ServiceError } from "@keelson/service-records/schemas";
+import { findProject } from "../../backups/core/code.ts";
+import { isHolding, listHeld } from "../../backups/core/holds.ts";
+import { addLogs, findRestoredSet } from "../../backups/core/log-volumes.ts";
+import { chooseTarget, isGone, isOnline } from "../../backups/core/machines.ts";
+import { toChoice } from "../../backups/core/moments.ts";
+import { matchUsers, matchVolumes } from "../../backups/core/names.ts";
+import { enqueue, orderBackups, type UserOrder } from "../../backups/core/orders.ts";
+import type { Situation, Transaction } from "../../backups/core/transaction.ts";
+import { findGroup, formatName, listPins, readVolumes } from "../../backups/core/usage.ts";
+import { listMembers } from "../../core/history.ts";
+import { describePlan } from "./plan-text.ts";
+import { choosePoint, chooseTime, isComplete, listPoints, listSavedProjects, type RestorePoint } from "./points.ts";
+
+type Request = OperationRecord["request"];
+
+/** Reports whether a name means a project. A volume or a service of the same name comes first. */
+export function isProjectName(situation: Situation, name: string): boolean {
+  const { view } = situation;
+  const isKnown = listSavedProjects(view).includes(name) || listMembers(view, name).length > 0;
+  return isKnown && matchVolumes(situation, name).length + matchUsers(situation, name).length === 0;
+}
+
+/** Returns what a point puts into today's volumes. A log that was turned on later starts empty. */
+export function listChoices(view: ServiceView, { selections, release }: RestorePoint): Choice[] {
+  const taken = new Set(Object.keys(release.volumes));
+  const isFree = (one: VolumeRecord) =>
+    !taken.has(one.id) &&
+    listPins(view, one).length > 0 &&
+    (findProject(view, one) ?? release.project) === release.project;
+  const choices = selections.map((selection) => {
+    const { volume } = selection;
+    // If the service was started again without its data, it has a new volume at the same path.
+    const others = listPins(view, volume).length > 0 ? [] : [...view.all("volume").values()];
+    const heir = others.find((one) => one.path === volume.path && isFree(one)) ?? volume;
+    taken.add(heir.id);
+    return toChoice(selection, heir);
+  });
+  const ids = choices.map(({ volume }) => volume);
+  const logs = addLogs(view, readVolumes(view, ids)).filter(
+    (one) => !ids.includes(one.id) && findRestoredSet(view, one)?.log.id === one.id,
+  );
+  return [...choices, ...logs.map(({ id }) => ({ volume: id }))].sort((a, b) => a.volume.localeCompare(b.volume));
+}
+
+/** Returns the services that a project has now, and those that it had in a saved release. */
+export function listAllServices(view: ServiceView, project: string, release = ""): string[] {
+  const names = listMembers(view, project).map(({ name }) => name);
+  return [...new Set([...names, ...Object.keys(view.get("saved", release)?.services ?? {})])].sort();
+}
+
+/** Returns one operation for each machine. Only the volumes of a machine that is offline go to `request.machineId`. @throws ServiceError */
+function orderOperations(situation: Situation, choices: readonly Choice[], request: Request): UserOrder[] {
+  const { view } = situation;
+  const targets = readVolumes(
+    view,
+    choices.map(({ volume }) => volume),
+  );
+  const isHome = ({ isLost, machineId }: VolumeRecord) => !isLost && isOnline(view, machineId);
+  if (request.machineId !== undefined && targets.every(isHome))
+    throw new ServiceError("no volume of the project is on a machine that is offline: leave out --machine");
+  const forgetData = request.forgetData?.flatMap((name) => matchVolumes(situation, name).map(({ id }) => id));
+  const groups = Map.groupBy(targets, ({ machineId, isRemoved }) => `${machineId} ${isRemoved}`);
+  return Array.from(groups.values(), (own): UserOrder => {
+    const [first] = own as [VolumeRecord];
+    const common = { choices: choices.filter(({ volume }) => own.some(({ id }) => id === volume)) };
+    if (isHome(first)) return { kind: "restore", volumes: own, request: { ...common, isInPlace: request.isInPlace } };
+    const group = findGroup(view, first.machineId, first.isRemoved ? [] : own.map(({ path }) => path));
+    const isFree = first.isLost === true || first.isRemoved === true || isGone(situation, first.machineId);
+    const machineId = request.machineId ?? (isFree ? chooseTarget(view, group, undefined) : undefined);
+    const volumes = [...new Set([...own, ...group.volumes])];
+    return { kind: "restore", volumes, request: { ...common, machineId, forgetData, isForced: request.isForced } };
+  });
+}
+
+/** Returns the record of a restore, without its operations. @throws ServiceError */
+export function draftRestore(situation: Situation, project: string, request: Request): ProjectRestore {
+  const { view, nowMs, createId } = situation;
+  if (request.from !== undefined) throw new ServiceError(`${project} is a project, but --from works only for a volume`);
+  const atMs = chooseTime(view, project, request);
+  const point = choosePoint(view, project, { backup: request.backup, atMs });
+  const [choices, services] = [listChoices(view, point), listAllServices(view, project, point.name)];
+  const last = view.get("restore", project);
+  return {
+    id: createId(),
+    project,
+    kind: "restore",
+    cause: "user",
+    createdMs: nowMs,
+    phase: "preparing",
+    atMs: point.atMs,
+    plan: describePlan(situation, point, { choices, scope: services, atMs }),
+    release: point.name,
+    // After a restore that has failed halfway, the volumes do not belong together.
+    canUndo: last === undefined || !isHolding(last),
+    choices,
+    operations: [],
+    services,
+  };
+}
+
+/** A restore may be replaced while it only waits for its services or for a machine, since that may never end. */
+function requireIdle(view: ServiceView, project: string): void {
+  const { id, phase, operations = [], end } = view.get("restore", project) ?? {};
+  const isWorking = phase === "releasing" || listOpen(view).some((operation) => operations.includes(operation.id));
+  if (end === undefined && isWorking)
+    throw new ServiceError(
+      `${project} is already being restored, by the operation ${id} (see: fleetctl volume operations)`,
+    );
+}
+
+function store(situation: Situation, change: Transaction, draft: ProjectRestore, orders: readonly UserOrder[]) {
+  const last = situation.view.get("restore", draft.project);
+  // The services must not start in between.
+  const heldServices = last && listHeld(last);
+  const operations = orders.map((order) => enqueue(situation, change, order).id);
+  const restore = { ...draft, operations, heldServices, earlier: last && findUndoable(situation.view, last) };
+  change.put("restore", draft.project, restore);
+  return restore;
+}
+
+/** Starts the restore of a project. A repeated command gets the one that is under way. @throws ServiceError */
+export function orderProjectRestore(
+  situation: Situation,
+  change: Transaction,
+  project: string,
+  request: Request,
+): ProjectRestore {
+  const draft = draftRestore(situation, project, request);
+  const last = situation.view.get("restore", project);
+  const isRepeated = last?.cause === "user" && JSON.stringify(last.choices) === JSON.stringify(draft.choices);
+  if (isRepeated && last.end === undefined && !last.isCancelled) return last;
+  requireIdle(situation.view, project);
+  return store(situation, change, draft, orderOperations(situation, draft.choices, request));
+}
+
+/** Returns the volumes to which a restore has given new data. */
+export const listReplaced = (view: ServiceView, { choices, operations }: Undoable): VolumeRecord[] =>
+  readVolumes(
+    view,
+    choices.map(({ volume }) => volume),
+  ).filter(({ replaced }) => operations.includes(replaced?.operation ?? ""));
+
+function findUndoable(view: ServiceView, restore: ProjectRestore): Undoable | undefined {
+  const { createdMs, previous, canUndo, choices, operations, earlier } = restore;
+  return listReplaced(view, restore).length > 0 ? { createdMs, previous, canUndo, choices, operations } : earlier;
+}
+
+/** Returns the project whose restore an undo of some name means. Its volumes cannot return without its release. */
+export function findUndoneProject(situation: Situation, name: string): string | undefined {
+  const { view } = situation;
+  if (isProjectName(situation, name)) return name;
+  const named = [...matchVolumes(situation, name), ...matchUsers(situation, name)];
+  const isLast = (operations: readonly string[]) =>
+    named.some(({ oldCopies }) => operations.includes(oldCopies.at(-1)?.operation ?? ""));
+  return [...view.all("restore").values()].find((one) => isLast(findUndoable(view, one)?.operations ?? []))?.project;
+}
+
+/** Starts the return of a project to the data and the release from before its last restore. @throws ServiceError */
+export function orderProjectUndo(
+  situation: Situation,
+  change: Transaction,
+  project: string,
+  request: Request,
+): ProjectRestore {
+  const { view, nowMs, createId } = situation;
+  const last = view.get("restore", project);
+  if (last?.kind === "undo" && last.end === undefined && !last.isCancelled) return last;
+  requireIdle(view, project);
+  const undone = last && findUndoable(view, last);
+  if (last === undefined || undone?.canUndo !== true)
+    throw new ServiceError(`${project} has no restore that can be undone (see: fleetctl backup list ${project})`);
+  const volumes = listReplaced(view, undone);
+  // A volume that a failed restore has not reached needs no undo. One that was replaced again cannot have it.
+  const lacking = readVolumes(
+    view,
+    undone.choices.map(({ volume }) => volume),
+  ).find(({ oldCopies, replaced: { operation = "", atMs = 0 } = {} }) =>
+    undone.operations.includes(operation) ? oldCopies.at(-1)?.operation !== operation : atMs > undone.createdMs,
+  );
+  if (lacking !== undefined)
+    throw new ServiceError(
+      `the volume ${formatName(lacking)} no longer has its data from before the restore of ${project}. Use a restore point instead (see: fleetctl backup list ${project})`,
+    );
+  const draft: ProjectRestore = {
+    id: createId(),
+    project,
+    kind: "undo",
+    cause: "user",
+    createdMs: nowMs,
+    phase: "preparing",
+    atMs: undone.createdMs,
+    plan: [],
+    release: undone.previous,
+    canUndo: !isHolding(last),
+    choices: volumes.map(({ id }) => ({ volume: id })),
+    operations: [],
+    services: listAllServices(view, project, undone.previous),
+  };
+  const groups = Map.groupBy(volumes, ({ replaced }) => replaced?.operation).values();
+  return store(
+    situation,
+    change,
+    draft,
+    Array.from(groups, (own) => ({ kind: "undo", volumes: own, request })),
+  );
+}
+
+/** Orders restore tests. The volumes of a project are tested with the backups that its restore would take. @throws ServiceError */
+export function orderTests(situation: Situation, names: readonly string[], request: Request): UserOrder[] {
+  const { view } = situation;
+  const chosen = names.flatMap((name) => {
+    const points = isProjectName(situation, name) ? listPoints(view, name, chooseTime(view, name, request)) : [];
+    const point = points.findLast(isComplete);
+    return point === undefined ? [] : listChoices(view, point);
+  });
+  return orderBackups(situation, "test", names, request).map((order) => {
+    const choices = chosen.filter(({ volume }) => order.volumes.some(({ id }) => id === volume));
+    return choices.length === 0 ? order : { ...order, request: { ...request, choices } };
+  });
+}

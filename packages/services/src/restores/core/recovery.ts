@@ -1,0 +1,73 @@
+// Chooses a restore point for each project of a cluster that was started from a backup.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import type { ProjectRestore } from "@keelson/service-records/schemas";
+import { listDependents, readCode } from "../../backups/core/code.ts";
+import { isConsistent } from "../../backups/core/moments.ts";
+import { draftRelease } from "../../backups/core/saved.ts";
+import type { Situation } from "../../backups/core/transaction.ts";
+import { readVolumes } from "../../backups/core/usage.ts";
+import { listMembers } from "../../core/history.ts";
+import { listAllServices, listChoices } from "./orders.ts";
+import { describePlan } from "./plan-text.ts";
+import { chooseTime, isComplete, listPoints, type RestorePoint, type WantedTime } from "./points.ts";
+
+/**
+ * Returns the services that must return to the release of a point. The cluster's state is usually newer than its data, and its other changes are
+ * wanted. So only the services that could have changed a volume since go back, together with those that they have replaced.
+ */
+function listOutpaced(view: ServiceView, { release }: RestorePoint): string[] {
+  const changed = readVolumes(view, Object.keys(release.volumes)).filter(
+    (volume) => (readCode(view, volume) ?? release.volumes[volume.id]) !== release.volumes[volume.id],
+  );
+  const dependents = changed.flatMap((volume) => listDependents(view, volume).map(({ name }) => name));
+  const pruned = Object.keys(release.services).filter((name) => !view.get("service", name) && view.get("pruned", name));
+  const own = dependents.filter((name) => view.get("service", name)?.wanted.runtime.project === release.project);
+  return own.length === 0 ? [] : [...new Set([...own, ...pruned])].sort();
+}
+
+/** Reports whether a project had services at some time. */
+function hasExisted(view: ServiceView, { release }: RestorePoint, atMs: number): boolean {
+  const isLater = (name: string) => (view.get("owner", name)?.destroyedMs ?? 0) > atMs;
+  return listMembers(view, release.project).length > 0 || Object.keys(release.services).some(isLater);
+}
+
+/** Reports whether a server of Keelson 0.5.0 has made newer backups. They belong to no restore point, but they are all that the operator has. */
+const isOvertaken = ({ selections, atMs: pointMs }: RestorePoint, atMs: number): boolean =>
+  selections.some(({ volume }) =>
+    volume.backups.some((one) => !one.stamp && isConsistent(one) && one.atMs > pointMs && one.atMs <= atMs),
+  );
+
+/** Returns the restore of a project, or undefined if each of its volumes just gets its last backup. */
+export function planProjectRecovery(
+  situation: Situation,
+  project: string,
+  wanted: WantedTime = {},
+): ProjectRestore | undefined {
+  const { view, nowMs, createId } = situation;
+  const atMs = chooseTime(view, project, wanted) ?? Infinity;
+  const point = listPoints(view, project, atMs).findLast(isComplete);
+  if (point === undefined || !hasExisted(view, point, atMs) || isOvertaken(point, atMs)) return undefined;
+  const isWhole = atMs !== Infinity && draftRelease(view, project).name !== point.name;
+  const services = isWhole ? listAllServices(view, project, point.name) : listOutpaced(view, point);
+  // Unless the release returns, a volume that is no longer used is only restored on request.
+  const choices = listChoices(view, point).filter(
+    ({ volume }) => services.length > 0 || readVolumes(view, [volume]).some((one) => readCode(view, one) !== undefined),
+  );
+  if (choices.length === 0) return undefined;
+  return {
+    id: createId(),
+    project,
+    kind: "restore",
+    cause: "recovery",
+    createdMs: nowMs,
+    phase: "stopping",
+    atMs: point.atMs,
+    plan: describePlan(situation, point, { choices, scope: services, atMs }),
+    release: point.name,
+    canUndo: false,
+    choices,
+    operations: [],
+    services,
+  };
+}

@@ -1,0 +1,114 @@
+// Deploys the saved release of a restore, once its data is in place. The services have no replicas then, so they start as in a first deploy.
+
+import type { Condition, Write } from "@keelson/coordination";
+import type { ServiceView } from "@keelson/service-records/core";
+import { isReadable } from "@keelson/service-records/core";
+import type { ProjectRestore, SavedService } from "@keelson/service-records/schemas";
+import { ServiceError, Settings } from "@keelson/service-records/schemas";
+import { formatInstant } from "../../backups/core/sources.ts";
+import type { Situation } from "../../backups/core/transaction.ts";
+import { readOwn } from "../../core/catalog.ts";
+import type { Proposal } from "../../core/proposal.ts";
+import type { Revision } from "../../data/core/losses.ts";
+import { listStoredVolumes } from "../../data/core/volumes.ts";
+import { restoreSettings } from "../../releases/core/earlier-settings.ts";
+import { planDeploy } from "../../releases/core/plan.ts";
+import { keepNetworks } from "../../traffic/core/access/restrictions.ts";
+import { listHostRules } from "../../traffic/core/host-rules.ts";
+
+/** The number of services that one transaction deploys, and the number that it destroys. */
+const BATCH_MAX = 15;
+const SECRETS_MAX = 100;
+
+/** What the deploy needs from the data prefix. */
+export interface ReleaseFiles {
+  readonly saved: readonly SavedService[];
+  /** See `DataOptions.current`. */
+  readonly current: ReadonlyMap<string, Revision>;
+}
+
+/** Returns the services that one needs, directly or through others. A migration in between does not run, and so cannot make it wait. */
+function listNeeded({ dependsOn = [] }: SavedService, all: readonly SavedService[]): string[] {
+  const found = new Set(dependsOn);
+  for (const name of found) for (const next of all.find((one) => one.name === name)?.dependsOn ?? []) found.add(next);
+  return [...found];
+}
+
+/** As in a rollback, a service keeps today's secrets, host names, restrictions and number of replicas. @throws ServiceError */
+function propose(
+  view: ServiceView,
+  { project, release = "" }: ProjectRestore,
+  service: SavedService,
+  all: readonly SavedService[],
+): Proposal {
+  const { name, runtime, image } = service;
+  const record = view.get("service", name);
+  const live = record?.phase === "destroying" || record?.wanted.runtime.project !== project ? undefined : record;
+  const restored = restoreSettings(name, service.settings, live?.wanted.settings, listHostRules(view.listedServices()));
+  const { settings } = keepNetworks(restored, live?.wanted.settings ?? service.settings);
+  const secrets = runtime.secrets.map((secret) => ({
+    name: secret.name,
+    content:
+      view.get("secret", secret.name)?.content ??
+      readOwn(view.get("saved", release)?.secrets ?? {}, secret.name) ??
+      secret.content,
+  }));
+  const lost = [...secrets, ...runtime.files].find(
+    ({ content }) => !isReadable(view, content) || view.get("content", content) === undefined,
+  );
+  if (lost !== undefined) throw new ServiceError(`${name} needs ${lost.name}, which the cluster can no longer read`);
+  const after = listNeeded(service, all).filter((other) => other !== name);
+  const order = { after, afterStart: after, reliesOnRestarts: true };
+  return { ...service, image, runtime: { ...runtime, secrets }, settings: Settings.parse(settings), ...order };
+}
+
+const describeCause = ({ kind, atMs }: ProjectRestore): string =>
+  kind === "undo" ? "undo of a restore" : `restore to ${formatInstant(atMs)}`;
+
+function planBatch(situation: Situation, restore: ProjectRestore, files: ReleaseFiles, isDryRun: boolean) {
+  const { view, nowMs, findZone } = situation;
+  const { id, services, remaining = services } = restore;
+  const cause = describeCause(restore);
+  // A service comes after all that it needs.
+  const together = files.saved
+    .map((service) => ({ ...propose(view, restore, service, files.saved), cause }))
+    .sort((a, b) => (a.after?.length ?? 0) - (b.after?.length ?? 0));
+  const limit = isDryRun ? Infinity : BATCH_MAX;
+  const proposals = together.filter(({ name }) => remaining.includes(name)).slice(0, limit);
+  const orphans = remaining.filter((name) => !together.some((one) => one.name === name)).slice(0, limit);
+  const left = remaining.filter((name) => !orphans.includes(name) && !proposals.some((one) => one.name === name));
+  const command = { id, cause, hasBegun: remaining.length < services.length, hasMore: left.length > 0 };
+  // A volume that the release does not use stays on its machine, and the plan has said so.
+  const forgetData = services.flatMap((name) => listStoredVolumes(view, name).map(({ path }) => path));
+  const options = { command, together, orphans, forgetData, current: files.current, nowMs, findZone, isDryRun };
+  return { ...planDeploy(view, proposals, { ...options, isPruning: true, skipsBackup: true, isRestore: true }), left };
+}
+
+/** @throws ServiceError if the release could not be deployed now */
+export function checkRelease(situation: Situation, restore: ProjectRestore, files: ReleaseFiles): void {
+  planBatch(situation, restore, files, true);
+}
+
+/** Returns the next transaction of the phase `releasing`. @throws ServiceError */
+export function planRelease(
+  situation: Situation,
+  restore: ProjectRestore,
+  files: ReleaseFiles,
+): { conditions: Condition[]; writes: Write[] } {
+  const { view, nowMs } = situation;
+  const guards = [view.unchanged("cluster", "serial"), view.unchanged("restore", restore.project)];
+  const serial = view.putSingle("serial", {});
+  const secrets = Object.entries(view.get("saved", restore.release ?? "")?.secrets ?? {})
+    .filter(([name]) => view.get("secret", name) === undefined)
+    .map(([name, content]) => view.put("secret", name, { content, updatedMs: nowMs }));
+  if (secrets.length > 0) return { conditions: guards, writes: [...secrets.slice(0, SECRETS_MAX), serial] };
+  const { conditions, writes, left } = planBatch(situation, restore, files, false);
+  const next: ProjectRestore =
+    left.length > 0
+      ? { ...restore, remaining: left }
+      : { ...restore, phase: "starting", remaining: undefined, heldServices: undefined };
+  return {
+    conditions: [...guards, ...conditions],
+    writes: [...writes, serial, view.put("restore", restore.project, next)],
+  };
+}

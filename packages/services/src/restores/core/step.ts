@@ -1,0 +1,199 @@
+// The state machine of the restore of a project. docs/internals/restore-points.md describes its phases.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import type { OperationRecord, ProjectRestore } from "@keelson/service-records/schemas";
+import { listRecoveryChoices } from "../../backups/core/holds.ts";
+import { isConsistent } from "../../backups/core/moments.ts";
+import { MINUTE_MS } from "../../backups/core/policy.ts";
+import { canCancel, readPhase } from "../../backups/core/queue.ts";
+import { findSavedRelease } from "../../backups/core/saved.ts";
+import { formatInstant } from "../../backups/core/sources.ts";
+import { type Situation, Transaction } from "../../backups/core/transaction.ts";
+import { formatName, readVolumes } from "../../backups/core/usage.ts";
+import { listMembers } from "../../core/history.ts";
+import { isWaitingForData } from "../../core/service.ts";
+import { instancesOf } from "../../core/units.ts";
+import { activeRun, updateRun } from "../../jobs/core/runs.ts";
+import { observe } from "../../replicas/core/rollout/observe.ts";
+import { listAllServices, listReplaced } from "./orders.ts";
+
+/** One transaction removes this many replicas of this many services. */
+const REMOVALS_MAX = 6;
+const JOB_WAIT_MS = 10 * MINUTE_MS;
+
+interface Step extends Situation {
+  readonly change: Transaction;
+  readonly restore: ProjectRestore;
+}
+
+export const listChildren = (view: ServiceView, { operations }: ProjectRestore): OperationRecord[] =>
+  operations.flatMap((id) => view.get("operation", id) ?? []);
+
+const listVolumes = (view: ServiceView, { choices }: ProjectRestore) =>
+  readVolumes(
+    view,
+    choices.map(({ volume }) => volume),
+  );
+
+function update({ change, restore }: Step, fields: Partial<ProjectRestore>): void {
+  change.put("restore", restore.project, { ...restore, ...fields });
+}
+
+function finish(step: Step, isSuccess: boolean, message: string): void {
+  update(step, { phase: "ended", end: { atMs: step.nowMs, isSuccess, message } });
+}
+
+/** Returns a restore that has failed after it has replaced data. Its services stay stopped. */
+export function markStuck(restore: ProjectRestore, atMs: number, reason: string): ProjectRestore {
+  const { project, canUndo } = restore;
+  const undo = canUndo ? `return with fleetctl volume undo ${project}, ` : "";
+  const message = `${reason}. The services stay stopped, because the data may not fit their release. You can ${undo}repeat the restore, or start them with a deploy`;
+  return { ...restore, end: { atMs, isSuccess: false, message } };
+}
+
+/** Returns the next writes for a restore that has not ended. The phase `releasing` needs more than the view, and is in release.ts. */
+export function stepRestore(situation: Situation, restore: ProjectRestore): Transaction {
+  const step = { ...situation, restore, change: new Transaction(situation.view) };
+  if (restore.phase === "starting") awaitServices(step);
+  else if (restore.phase !== "releasing" && !handleFailure(step)) PHASES[restore.phase](step);
+  return step.change;
+}
+
+const PHASES = { preparing: awaitData, stopping: awaitStop, switching: awaitSwitch, ended() {} };
+
+/** Reports whether the restore was cancelled, or an operation has ended without replacing its volumes. The others are then cancelled too. */
+function handleFailure(step: Step): boolean {
+  const { view, change, restore, nowMs } = step;
+  const [children, replaced] = [listChildren(view, restore), listReplaced(view, restore)];
+  // A restore in place deletes the data before it has the new one.
+  const hasSwitched = (id: string) =>
+    replaced.some((volume) => volume.replaced?.operation === id && volume.incoming?.savedAs === undefined);
+  const isOver = (id: string) =>
+    view.get("operation", id)?.end !== undefined || view.get("operation", id) === undefined;
+  const failed = restore.operations.find((id) => isOver(id) && !hasSwitched(id));
+  if (failed === undefined && !restore.isCancelled) return false;
+  const open = children.filter(({ end }) => end === undefined);
+  for (const child of open.filter((one) => canCancel(one) && !one.isCancelled))
+    change.put("operation", child.id, { ...child, isCancelled: true });
+  if (open.length > 0) return true;
+  const { subject, end } = children.find(({ id, isCancelled }) => !isCancelled && !hasSwitched(id)) ?? {};
+  const reason = end === undefined ? "cancelled" : `${subject}: ${end.message}`;
+  if (replaced.length === 0) finish(step, false, `${reason}. Neither the data nor the release was changed`);
+  else
+    update(
+      step,
+      markStuck(restore, nowMs, `${reason}. Only ${replaced.map(formatName).join(", ")} got the other data`),
+    );
+  return true;
+}
+
+/** Returns a job of the project that is running. It may be sending mail, so it gets some time to end. */
+export const findRunningJob = (view: ServiceView, { project }: ProjectRestore): string | undefined =>
+  view.listedServices().find((record) => record.wanted.runtime.project === project && activeRun(record))?.name;
+
+/** The services keep running until the data of all volumes is ready beside the present one. */
+function awaitData(step: Step): void {
+  const { view, change, restore } = step;
+  const { project, release } = restore;
+  const children = listChildren(view, restore);
+  if (children.some((child) => readPhase(child) !== "wait")) return;
+  const waitedMs = step.nowMs - Math.max(...children.map(({ phaseMs = 0 }) => phaseMs));
+  if (findRunningJob(view, restore) !== undefined && Math.abs(waitedMs) < JOB_WAIT_MS) return;
+  const previous = findSavedRelease(view, project);
+  if (previous === undefined && listMembers(view, project).length > 0) return;
+  // A deploy that is being planned must see the hold.
+  change.putSingle("serial", {});
+  update(step, { phase: "stopping", previous, services: listAllServices(view, project, release) });
+}
+
+/**
+ * Removes the replicas, and ends the runs of jobs. Reports whether nothing of the services runs any more. The pins and the volumes stay, and the
+ * rollouts create the replicas again when the hold ends.
+ */
+function stopServices(step: Step): boolean {
+  const { view, change, restore, nowMs } = step;
+  const records = restore.services.flatMap((name) => view.get("service", name) ?? []);
+  const due = records.flatMap((record) => {
+    const units = Array.from(instancesOf(view, record.name), ({ name }) => name);
+    return units.length > 0 || activeRun(record) !== undefined ? { record, units } : [];
+  });
+  for (const { record, units } of due.slice(0, REMOVALS_MAX)) {
+    for (const unit of units.slice(0, REMOVALS_MAX)) change.removeUnit(unit);
+    // The write also defeats a step of the rollout that has not seen the hold yet.
+    const end = { atMs: nowMs, failure: "was stopped for a restore" };
+    change.put("service", record.name, activeRun(record) === undefined ? record : updateRun(record, { end }));
+  }
+  if (due.length > 0) update(step, {});
+  return due.length === 0 && records.every((record) => observe(view, record).stopping.length === 0);
+}
+
+function awaitStop(step: Step): void {
+  if (stopServices(step)) update(step, { phase: "switching" });
+}
+
+function awaitSwitch(step: Step): void {
+  const { view, restore } = step;
+  if (!stopServices(step)) return;
+  const volumes = listVolumes(view, restore);
+  const awaited = listRecoveryChoices(view).map(({ volume }) => volume);
+  if (volumes.some(({ id, incoming }) => incoming !== undefined || awaited.includes(id))) return;
+  if (listChildren(view, restore).some(({ end }) => end === undefined)) return;
+  if (!volumes.some(({ replaced }) => (replaced?.atMs ?? 0) >= restore.createdMs) && restore.cause === "recovery")
+    finish(step, true, "its volumes were not replaced, so it keeps its release");
+  else if (restore.services.length === 0) finish(step, true, "its release fits the restored data");
+  else update(step, { phase: "releasing", remaining: restore.services });
+}
+
+/** Returns the services that a restore has deployed, and that are not ready yet. */
+export const listStarting = (view: ServiceView, { services }: ProjectRestore): string[] =>
+  services.filter((name) => {
+    const record = view.get("service", name);
+    return record !== undefined && (["deploying", "destroying"].includes(record.phase) || isWaitingForData(record));
+  });
+
+function describeWayBack(view: ServiceView, restore: ProjectRestore): string {
+  const { project, canUndo, createdMs } = restore;
+  const volumes = listReplaced(view, restore);
+  // A restore in place has made backups instead of old copies, and the last of those is a restore point with all of them.
+  const all = volumes.flatMap(({ backups }) => backups.filter(({ replacedMs = 0 }) => replacedMs >= createdMs));
+  if (!all.every(isConsistent))
+    return ". The previous restore had not replayed its log yet; to return to its data, repeat it";
+  const [saved] = all.sort((a, b) => b.atMs - a.atMs);
+  if (saved !== undefined)
+    return `. To return to the previous data, run fleetctl backup restore ${project} --in-place --id ${saved.id}`;
+  const hasCopies = canUndo && volumes.every(({ oldCopies }) => oldCopies.length > 0);
+  return hasCopies
+    ? `. The previous data is kept for 7 days; to return to it, run fleetctl volume undo ${project}`
+    : "";
+}
+
+/** A restore does not undo `fleetctl stop`. */
+function describeStopped(view: ServiceView, { project, services }: ProjectRestore): string {
+  const stopped = services.filter((name) => view.get("service", name)?.isStopped);
+  if (stopped.length === 0) return "";
+  const subject = stopped.length === listMembers(view, project).length ? project : stopped.join(", ");
+  const verb = subject === project || stopped.length === 1 ? "stays" : "stay";
+  return `; ${subject} ${verb} stopped until you run fleetctl start ${project}`;
+}
+
+function awaitServices(step: Step): void {
+  const { view, restore } = step;
+  if (listStarting(view, restore).length > 0) return;
+  const { kind, atMs } = restore;
+  const failures = restore.services.flatMap((name) => {
+    const { failure } = view.get("service", name) ?? {};
+    return failure === undefined ? [] : { name, ...failure };
+  });
+  const failure = failures.find(({ unit }) => unit !== undefined) ?? failures[0];
+  const number = view.get("saved", restore.release ?? "")?.number;
+  const done =
+    kind === "undo"
+      ? `returned to the data and the release from before ${formatInstant(atMs)}`
+      : `restored release ${number} and its data`;
+  const outcome = failure === undefined ? "" : `, but ${failure.name} has failed: ${failure.reason}`;
+  finish(
+    step,
+    failure === undefined,
+    `${done}${outcome}${describeStopped(view, restore)}${describeWayBack(view, restore)}`,
+  );
+}
