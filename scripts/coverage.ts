@@ -11,6 +11,7 @@ const CORES = new Map([
     globSync(
       [
         "packages/services/src/{,*/,monitoring/history/}core",
+        "packages/services/src/gate",
         "packages/{service-records,cluster-images,notifications,machine-guard}/src/core",
       ],
       { cwd: ROOT },

@@ -112,8 +112,10 @@ export function addServiceCommands(add: Add, program: Command): void {
         ...blocking(f),
         forgetData: text(f["forgetData"])?.split(","),
         skipsBackup: f["backup"] === false,
+        isForced: f["force"] === true,
       }),
     )
+      .option("--force", "start the earlier code even if it has never run with the present migrations")
       .addOption(forgetData())
       .option(...NO_BACKUP),
   );

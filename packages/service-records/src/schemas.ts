@@ -4,6 +4,7 @@ export { type AcmeSettings, type CertificateRecord } from "./core/certificates.t
 export { type EndedReplica } from "./core/compose.ts";
 export { type Counts, type Ejection, ResponseReport } from "./core/error-rates.ts";
 export { NoKeyError, NotYetError, ServiceError } from "./core/errors.ts";
+export type { Exposure } from "./core/exposure.ts";
 export { code, list, number, text, texts } from "./core/fields.ts";
 export { ImageReport } from "./core/images.ts";
 export { listNeededFeatures } from "./core/key-features.ts";
@@ -69,6 +70,7 @@ export {
   type Failure,
   type HistoryEntry,
   type ImageConfig,
+  type PublishedPort,
   RevisionRecord,
   type Revisions,
   type Run,

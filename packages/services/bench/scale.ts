@@ -13,7 +13,7 @@ import { whileElected } from "@keelson/service-records";
 import { ServiceView } from "@keelson/service-records/core";
 import { renderFigures, saveFigures, tempDir } from "@keelson/testkit";
 import { forEachParallel, silentLogger } from "@keelson/types";
-import { planDeploy } from "../src/releases/core/plan.ts";
+import { planDeploy } from "../src/releases/core/commands/deploy.ts";
 import { Rollouts } from "../src/releases/rollouts.ts";
 import { proposalOf } from "../src/testing/sim-services.ts";
 

@@ -119,8 +119,9 @@ export class ServicesClient {
     revision: number | undefined,
     forgetData?: readonly string[],
     skipsBackup?: boolean,
+    isForced?: boolean,
   ): Promise<ChangesEntity> {
-    return this.call("rollback", { revision, forgetData: forgetData?.slice(), skipsBackup }, name);
+    return this.call("rollback", { revision, forgetData: forgetData?.slice(), skipsBackup, isForced }, name);
   }
 
   /** Returns the releases of a project, the oldest first. Returns undefined if this fleetd stores none, as in version 0.5.0. */

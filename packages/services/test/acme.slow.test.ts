@@ -19,8 +19,9 @@ import { silentLogger as logger } from "@keelson/types";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { DEFAULT_RETENTION } from "../src/backups/core/retention.ts";
 import { setIngress } from "../src/handlers/ingress.ts";
-import { changeOf } from "../src/releases/core/change.ts";
 import { proposalOf } from "../src/testing/sim-services.ts";
+import { TestCluster } from "../src/testing/test-cluster.ts";
+import { writeService } from "../src/testing/write-service.ts";
 import { AcmeClient } from "../src/traffic/certificates/acme.ts";
 import { parseCertificate } from "../src/traffic/certificates/certificate.ts";
 import { maintainCertificates } from "../src/traffic/certificates/controller.ts";
@@ -118,13 +119,9 @@ async function startCluster() {
   await write({ type: "put", key: view.keys.state("proxy", "m1"), value: JSON.stringify(proxy) });
   const deploy = (certificate?: string) => {
     const proposal = proposalOf({ version: 1, hosts: [{ host: HOST, prefix: "" }], certificate });
-    return write(
-      view.put(
-        "service",
-        "web",
-        changeOf(undefined, proposal, { address: "240.1.0.0", mayRevert: true, nowMs: 0 }).record,
-      ),
-    );
+    const planned = new TestCluster();
+    planned.deploy(proposal);
+    return write(writeService(view, planned.read()));
   };
   const record = () => view.get("certificate", HOST);
   /** Waits for a certificate other than `previous`, and returns its content. */

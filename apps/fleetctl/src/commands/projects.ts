@@ -88,14 +88,20 @@ export async function showReleases(
   return 0;
 }
 
+export interface RollbackFlags extends Following {
+  readonly forgetData?: readonly string[];
+  readonly skipsBackup?: boolean;
+  readonly isForced?: boolean;
+}
+
 /** Runs `fleetctl rollback` for a project. */
 export async function rollBackProject(
   context: Context,
   { name }: ProjectTarget,
   release: number | undefined,
-  { forgetData, skipsBackup, ...following }: Following & { forgetData?: readonly string[]; skipsBackup?: boolean },
+  { forgetData, skipsBackup, isForced, ...following }: RollbackFlags,
 ): Promise<number> {
-  const request = { release, forgetData: forgetData?.slice(), skipsBackup };
+  const request = { release, forgetData: forgetData?.slice(), skipsBackup, isForced };
   const started = await context.services.call("rollbackProject", request, name);
   if (started.changes.length === 0) context.io.out(`${name}: no service has to change\n`);
   return await follow(context, started, following);

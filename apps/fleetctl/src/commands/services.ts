@@ -13,7 +13,7 @@ import { POLL_MAX_MS, patiently } from "../wait.ts";
 import { findHiddenProblems } from "./conditions.ts";
 import { describeCertificate } from "./ingress.ts";
 import { EXIT_NOT_ACTIVE } from "./inspect.ts";
-import { rollBackProject, showReleases } from "./projects.ts";
+import { type RollbackFlags, rollBackProject, showReleases } from "./projects.ts";
 
 /** Runs `fleetctl history`. */
 export async function history(context: Context, name: string, isJson: boolean): Promise<number> {
@@ -41,7 +41,7 @@ export async function history(context: Context, name: string, isJson: boolean): 
 export async function rollback(
   context: Context,
   [arg = "", given, ...more]: readonly string[],
-  following: Following & { readonly forgetData?: readonly string[]; readonly skipsBackup?: boolean },
+  following: RollbackFlags,
 ): Promise<number> {
   if (more.length > 0 || (given !== undefined && !/^[1-9]\d{0,8}$/.test(given)))
     throw new CommandError(
@@ -52,7 +52,7 @@ export async function rollback(
     return await rollBackProject(context, target, given === undefined ? undefined : Number(given), following);
   const { name, history: entries, revision: current } = target.service;
   const request = (revision: number | undefined) =>
-    context.services.rollback(name, revision, following.forgetData, following.skipsBackup);
+    context.services.rollback(name, revision, following.forgetData, following.skipsBackup, following.isForced);
   const started = await request(given === undefined ? undefined : Number(given)).catch((error: unknown) => {
     if (given !== undefined || !(error instanceof ApiError) || error.status !== 400) throw error;
     // A fleetd of release 0.5.0 leaves the choice to the client.
@@ -144,6 +144,7 @@ export async function serviceStatus(
     ["Failure", service.failure && describeFailure(service)],
     ...service.certificates.map((certificate) => ["TLS", describeCertificate(certificate)]),
     ...problems.map((problem) => ["Problem", plainText(formatCondition(problem))]),
+    ...(service.amendments ?? []).map((note) => ["Note", note]),
     ...service.warnings.map((warning) => ["Warning", warning]),
   ];
   const rows = replicas.map((one) => [

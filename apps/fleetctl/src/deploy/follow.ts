@@ -124,7 +124,8 @@ async function followOne(
     if (phase !== "deployed") {
       io.err(`${name}: ${outcomeOf(service)}`);
       const { kept = [] } = service.failure ?? {};
-      if (kept.length > 0)
+      for (const note of service.amendments ?? []) io.err(`WARNING: ${note}`);
+      if (service.amendments === undefined && kept.length > 0)
         io.err(`WARNING: ${name} keeps the new ${kept.join(" and ")}, because only a deploy lifts a restriction`);
       backup?.suggestRestore(service);
       return job !== undefined || phase === "reverted" || (phase === "paused" && ready > 0) ? 1 : EXIT_DOWN;

@@ -60,7 +60,8 @@ export const SERVICE_HELP = {
       the last deploy that changed the service. Restarts, scaling and new secrets do not count as deploys.
 
       The service keeps its number of replicas, its host names, and the current values of fleetctl secret set. The data
-      in its volumes is not rolled back. A rollback never lifts a restriction such as BasicAuth= or AllowIP=.
+      in its volumes is not rolled back. A rollback never lifts a restriction such as BasicAuth= or AllowIP=, and never
+      opens a port that is closed.
 
       If you name a project, all of its services return to an earlier release in one atomic deploy, including those
       that --prune has destroyed. Jobs such as migrations do not run again.`,

@@ -9,7 +9,7 @@ export type Access = Pick<HostRule, AccessKind>;
 type Place = Pick<HostRule, "host" | "prefix">;
 
 /** Returns the rules that enclose a place, the nearest first. A wildcard counts only if the host has no rule for its root. */
-function listEnclosing(rules: readonly HostRule[], { host, prefix }: Place): HostRule[] {
+export function listEnclosing<Rule extends Place>(rules: readonly Rule[], { host, prefix }: Place): Rule[] {
   const listOf = (name: string) =>
     rules
       .filter((rule) => rule.host === name && `${prefix}/`.startsWith(`${rule.prefix}/`))

@@ -1,4 +1,4 @@
-export { ACCESS_KINDS, type Access, type AccessKind, findGuard, resolveAccess } from "./access.ts";
+export { ACCESS_KINDS, type Access, type AccessKind, findGuard, listEnclosing, resolveAccess } from "./access.ts";
 export { addressAt, ipv4Number, locateReplica, SERVICE_SUBNETS, serviceAddress, subnetsOverlap } from "./addresses.ts";
 export { createPlainGroup, identifyGroup, nameDefaultNetwork } from "./callers.ts";
 export { nameFiles } from "./names.ts";

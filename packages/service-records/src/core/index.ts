@@ -5,4 +5,4 @@ export { grantName, isReadable } from "./content-keys.ts";
 export { listOpen, listSavedUnits } from "./operations.ts";
 export { type ReplicaInfo, replicaInfo, replicaOptions } from "./replica-unit.ts";
 export { explainOutdated, hasCurrentDefaults, requireFeature } from "./versions.ts";
-export { explainUnreadable, ServiceView } from "./view.ts";
+export { type AdmittedService, explainUnreadable, type OpenKind, ServiceView } from "./view.ts";

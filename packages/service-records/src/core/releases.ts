@@ -11,6 +11,8 @@ const ReleasedService = z.object({
   settings: Settings,
   /** The services that it needs. Missing if Keelson 0.5.0 or earlier has deployed it. */
   dependsOn: z.array(name).optional(),
+  /** The `code` that the service was running when the release began, or null if none. Missing in version 0.6.0. */
+  previousCode: z.string().nullable().optional(),
 });
 export type ReleasedService = z.infer<typeof ReleasedService>;
 

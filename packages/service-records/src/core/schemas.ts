@@ -4,6 +4,7 @@ import { SYNTAX } from "@keelson/proxy/core";
 import * as z from "zod";
 import { Acme, CertificateRecord } from "./certificates.ts";
 import { EjectionRecord, ResponseReport } from "./error-rates.ts";
+import { ExposureRecord } from "./exposure.ts";
 import { ImageReport } from "./images.ts";
 import { Ledger, NotificationSettings } from "./notifications.ts";
 import { DeploymentRecord, ReleaseRecord, SavedRelease } from "./releases.ts";
@@ -31,6 +32,7 @@ export const COLLECTIONS = {
   restore: ProjectRestore,
   /** By service: its last record before `--prune` destroyed it. Its revisions stay for as long as a release lists it. */
   pruned: ServiceRecord,
+  exposure: ExposureRecord,
   /** By service, also after it is destroyed: the project that its name belongs to. See confinement/owners.ts. */
   owner: z.object({
     project: name,

@@ -7,6 +7,22 @@ import { Runtime, Settings } from "./settings.ts";
 import { contentId, list, name, options, port, subnet } from "./syntax.ts";
 import { DeployBackup } from "./volumes.ts";
 
+/** What the gate has changed in the settings that a user has asked for. The next deploy of the service ends that. */
+const Amendments = z.object({
+  /** The restrictions that would have been lifted, such as `AllowIP= for shop.example/admin`. */
+  kept: z.array(z.string()),
+  /** The ports that would have been opened again. */
+  closed: z.array(z.string()),
+  /** The hosts and ports that a reverted service has taken back. */
+  lost: z.array(z.string()),
+  /** The entries of `hosts` that exist only to keep a restriction. Another service may take them. */
+  hosts: z.array(z.object({ host: z.string(), prefix: z.string() })),
+});
+
+/** `port` is the machine's, as `[IP:]PORT/PROTOCOL`. `target` is the container's, such as `80-tcp`. */
+export const PublishedPort = z.object({ port: z.string(), target: z.string().optional() });
+export type PublishedPort = z.infer<typeof PublishedPort>;
+
 export const Spec = z.object({
   revision: z.int().min(1),
   /** The number of the release that it belongs to. Missing if Keelson 0.5.0 or earlier wrote it. */
@@ -20,6 +36,9 @@ export const Spec = z.object({
   /** Why a deploy starts no surge replica. */
   noSurge: z.string().optional(),
   machineMetadata: z.record(z.string(), z.array(z.string())),
+  /** The ports that its unit file opens on the machines of its replicas. Missing in version 0.6.0. */
+  published: z.array(PublishedPort).optional(),
+  amendments: Amendments.optional(),
 });
 export type Spec = z.infer<typeof Spec>;
 
@@ -65,8 +84,10 @@ export const HistoryEntry = z.object({
   layer: z.string().optional(),
   /** Of the unit file without its revision number. */
   hash: z.string(),
+  /** Identifies its code. A restart, a new secret and a rollback keep it. Missing in version 0.6.0. */
+  code: z.string().optional(),
   contents: z.array(contentId),
-  /** Undefined while it is being deployed, and after it was superseded. */
+  /** Undefined while it is being deployed, after it was superseded, and while it has no replicas to try it. */
   outcome: z.enum(["deployed", "failed"]).optional(),
 });
 export type HistoryEntry = z.infer<typeof HistoryEntry>;
@@ -139,6 +160,8 @@ export const ServiceRecord = z.object({
   backup: DeployBackup.optional(),
   /** The ids of the backups before each attempt since the last successful deploy, the oldest attempt first. They do not expire. Missing in 0.5.0. */
   protectedBackups: z.array(z.array(z.string())).optional(),
+  /** Set if one of those attempts has failed after it had run on the data. Missing in version 0.6.0. */
+  mayHaveMigrated: z.literal(true).optional(),
   /** Set if a restore has deployed it. That says nothing about the data, so `protectedBackups` stay. */
   isRestored: z.boolean().optional(),
   /** Written only by version 0.5.0, for `--atomic`. If a service with the same `id` fails, this one returns to `before`. */
@@ -153,7 +176,10 @@ export const ServiceRecord = z.object({
   approvedHosts: z.array(z.string()).optional(),
   /** Set by `fleetctl stop`, until a start, a restart or a deploy. */
   isStopped: z.literal(true).optional(),
-  /** What ran before a rollback of the stopped service. Its `good` revision has not run on the present data. */
+  /**
+   * Set if it has got its code while it had no replicas, so that `good` is untried. This is what has last run, or the
+   * untried revision itself if nothing has.
+   */
   lastRun: Spec.optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;

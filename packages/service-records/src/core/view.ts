@@ -13,6 +13,18 @@ import { restoreUnknownFields } from "./unknown-fields.ts";
 type Kind = keyof Collections | "cluster";
 type Unchanged = Extract<Condition, { modRevision: unknown }>;
 
+/** The kinds of records that any code may write. The records of services must pass the gate. */
+export type OpenKind = Exclude<keyof Collections, "service">;
+
+declare const admitted: unique symbol;
+
+/** The next record of a service, or undefined to delete it. Only the gate in @keelson/services creates such a value. */
+export interface AdmittedService {
+  readonly name: string;
+  readonly record: ServiceRecord | undefined;
+  readonly [admitted]: true;
+}
+
 /** Explains why this fleetd leaves a record alone. */
 export const explainUnreadable = (name: string): string =>
   `this fleetd cannot read the record of ${name}, which a later release has probably written: upgrade this machine, or use an upgraded server`;
@@ -125,9 +137,12 @@ export class ServiceView {
   }
 
   /** Returns the write of a record; undefined deletes it. */
-  put<K extends keyof Collections>(kind: K, name: string, record: Collections[K] | undefined): Write {
-    if (record === undefined) return { type: "delete", key: this.key(kind, name) };
-    return this.#replace(kind, name, COLLECTIONS[kind], record);
+  put<K extends OpenKind>(kind: K, name: string, record: Collections[K] | undefined): Write {
+    return this.#put(kind, name, record);
+  }
+
+  putService({ name, record }: AdmittedService): Write {
+    return this.#put("service", name, record);
   }
 
   putSingle<N extends keyof Singletons>(name: N, record: Singletons[N]): Write {
@@ -143,6 +158,11 @@ export class ServiceView {
     if (kind === VOLUMES_STATE || kind === IMAGES_STATE) return this.keys.state(kind, name);
     if (kind === "permit") return `${this.keys.prefix}states/${PERMIT_PREFIX}${name}`;
     return `${this.keys.prefix}services/${kind}/${name}`;
+  }
+
+  #put(kind: keyof Collections, name: string, record: object | undefined): Write {
+    if (record === undefined) return { type: "delete", key: this.key(kind, name) };
+    return this.#replace(kind, name, COLLECTIONS[kind], record);
   }
 
   /** Returns the write of a record, together with the unknown fields of the stored one. @throws ServiceError */

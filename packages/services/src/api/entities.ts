@@ -33,11 +33,15 @@ export const ScaleRequest = Settings.pick({ replicas: true });
 export const RestartRequest = z.object({ isRecreating: z.boolean().optional() });
 /** Some services of a project, by their full names. Default: all. */
 export const MembersRequest = z.object({ services: z.array(text).min(1).max(1_000).optional() });
-export const RollbackRequest = DeployRequest.pick({ forgetData: true, skipsBackup: true }).extend({
+const RollbackOptions = DeployRequest.pick({ forgetData: true, skipsBackup: true }).extend({
+  /** `--force`: the code may start even if it has never run with the present migrations. Unknown to 0.6.0. */
+  isForced: z.boolean().optional(),
+});
+export const RollbackRequest = RollbackOptions.extend({
   /** Default: the last successful state that differs from the present one. A fleetd of 0.5.0 requires it. */
   revision: z.int().min(1).optional(),
 });
-export const ProjectRollbackRequest = DeployRequest.pick({ forgetData: true, skipsBackup: true }).extend({
+export const ProjectRollbackRequest = RollbackOptions.extend({
   release: z.int().min(0).optional(),
 });
 export const CommandRequest = z.object({
@@ -247,6 +251,8 @@ export const ServiceEntity = z.object({
   endpoints: texts,
   /** Empty if all its hosts are public. Missing in 0.5.0. */
   access: list(AccessEntity).optional(),
+  /** How it differs from its file, because a revert, a rollback or a restore has kept a restriction. Missing in 0.6.0. */
+  amendments: texts.optional(),
   certificates: list(CertificateEntity),
   warnings: texts,
   /** The warnings again, each with a code. Missing in 0.4.0. */

@@ -50,28 +50,6 @@ export const readCurrentSpec = ({ phase, failure, wanted, good = wanted }: Servi
 export const findHash = ({ history }: ServiceRecord, revision: number): string | undefined =>
   history.find((entry) => entry.revision === revision)?.hash;
 
-/** Returns the services that a service needs directly. Undefined if no deploy of this version has recorded them. */
-export function findDependencies(view: ServiceView, name: string): readonly string[] | undefined {
-  const project = view.get("service", name)?.wanted.runtime.project ?? "";
-  return readOwn(listStoredReleases(view, project).at(-1)?.services ?? {}, name)?.dependsOn;
-}
-
-/** Returns the given services, and all that they need directly or through others. */
-export function addDependencies(view: ServiceView, names: readonly string[]): Set<string> {
-  const found = new Set(names);
-  for (const name of found) for (const next of findDependencies(view, name) ?? []) found.add(next);
-  return found;
-}
-
-/** Reports whether other services need a service while it needs none, as with a database. */
-export function startsAlone(view: ServiceView, record: ServiceRecord): boolean {
-  if (findDependencies(view, record.name)?.length) return false;
-  const { services = {} } = listStoredReleases(view, record.wanted.runtime.project).at(-1) ?? {};
-  return (
-    record.startsAlone === true || Object.values(services).some(({ dependsOn }) => dependsOn?.includes(record.name))
-  );
-}
-
 /** Returns the revisions of a service that a rollback or an open deployment may still need. */
 export function listPinnedRevisions(view: ServiceView, project: string, name: string): number[] {
   return [
@@ -80,30 +58,6 @@ export function listPinnedRevisions(view: ServiceView, project: string, name: st
   ];
 }
 
-/** Returns the specs that a service has, and those to which an unfinished atomic deploy may return it. */
-export function listPossibleSpecs(view: ServiceView, record: ServiceRecord): Spec[] {
-  const deployment = findDeployment(view, record);
-  const before = deployment && isOpen(deployment) ? readOwn(deployment.services, record.name)?.before : undefined;
-  return [record.wanted, record.good, before, record.atomic?.before].filter((spec) => spec !== undefined);
-}
-
 /** Looks up a service in a record. A service may be called `constructor`. */
 export const readOwn = <T>(services: Readonly<Record<string, T>>, name: string): T | undefined =>
   Object.hasOwn(services, name) ? services[name] : undefined;
-
-/** Returns the services that one needs, directly or through others. Services that need each other have no order. */
-export const listPrerequisites = (view: ServiceView, name: string): string[] =>
-  [...addDependencies(view, [name])].filter((other) => !addDependencies(view, [other]).has(name));
-
-/** Sorts services so that each comes after all that it needs. */
-export function sortForStart(view: ServiceView, names: readonly string[]): string[] {
-  const depths = new Map(names.map((name) => [name, addDependencies(view, [name]).size]));
-  return names.toSorted((a, b) => (depths.get(a) ?? 0) - (depths.get(b) ?? 0));
-}
-
-/** Returns the stopped services that need a stopped one. It keeps its replicas until theirs have ended. */
-export function listStoppedDependents(view: ServiceView, { name, wanted }: ServiceRecord): string[] {
-  return [...view.all("service").values()]
-    .filter((other) => other.isStopped === true && other.wanted.runtime.project === wanted.runtime.project)
-    .flatMap((other) => (listPrerequisites(view, other.name).includes(name) ? other.name : []));
-}

@@ -1,9 +1,15 @@
 // All releases of a project, whichever version of Keelson has deployed them.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/schemas";
-import { isPartOf, listStoredReleases, nameRelease } from "./catalog.ts";
-import { adoptRelease, deriveReleases, hasOlderSucceeded, type KnownRelease } from "./older-versions.ts";
+import type { DeploymentRecord, ServiceRecord, Spec } from "@keelson/service-records/schemas";
+import { findDeployment, isOpen, isPartOf, listStoredReleases, nameRelease, readOwn } from "./catalog.ts";
+import {
+  adoptRelease,
+  deriveReleases,
+  findOlderFallback,
+  hasOlderSucceeded,
+  type KnownRelease,
+} from "./older-versions.ts";
 
 export interface PastRelease extends KnownRelease {
   /** Undefined if Keelson 0.5.0 or earlier has deployed it. */
@@ -28,4 +34,11 @@ export function listReleases(view: ServiceView, project: string): PastRelease[] 
         : deployment.phase === "deployed" || deployment.phase === "pruning";
     return { ...release, deployment, hasSucceeded };
   }).sort((a, b) => a.number - b.number);
+}
+
+/** Returns the specs that a service has, and those to which an unfinished atomic deploy may return it. */
+export function listPossibleSpecs(view: ServiceView, record: ServiceRecord): Spec[] {
+  const deployment = findDeployment(view, record);
+  const before = deployment && isOpen(deployment) ? readOwn(deployment.services, record.name)?.before : undefined;
+  return [record.wanted, record.good, before, findOlderFallback(record)].filter((spec) => spec !== undefined);
 }

@@ -9,6 +9,7 @@ import {
   ServiceError,
   type ServiceRecord,
   type Settings,
+  type Spec,
 } from "@keelson/service-records/schemas";
 import { parseRequirements, parseUnitName, type UnitOption } from "@keelson/unit";
 
@@ -41,13 +42,23 @@ export interface Proposal {
   readonly adopted?: Definition["adopted"];
   /** See `Definition.places`. */
   readonly places?: Readonly<Record<string, string>>;
+  /** See `HistoryEntry.code`. Set if it is a stored revision. */
+  readonly code?: string;
+  /** See `Spec.amendments`. Set if it has the settings that the service has now. */
+  readonly amendments?: Spec["amendments"];
 }
 
+/** A proposal, and the record that its service gets. */
+export interface Proposed {
+  readonly proposal: Proposal;
+  readonly record: ServiceRecord;
+}
+
+/** What a command does to one service. */
 export interface Change {
   readonly proposal: Proposal;
   /** `underway`: an earlier command has asked for the same. `settings`: no replica is replaced. */
   readonly kind: "unchanged" | "underway" | "settings" | "revision";
-  readonly record: ServiceRecord;
   readonly cause: string;
 }
 

@@ -6,9 +6,10 @@ import type { Definition, Spec } from "@keelson/service-records/schemas";
 import type { Handlers } from "../api/validation.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { NAMED } from "../data/core/volumes.ts";
-import { deploy, storedProposal } from "../releases/changes.ts";
+import { deploy } from "../releases/deploy.ts";
 import { runCommand } from "../releases/one-off.ts";
 import { type RollbackCheck, rollBackProject, rollBackService } from "../releases/rollbacks.ts";
+import { storedProposal } from "../releases/stored.ts";
 import { setSecret } from "../secrets/api.ts";
 import { describeDefinition, describeLiveRevisions, describeProposal, readConfinement } from "./candidates.ts";
 import { listConflicts } from "./core/conflicts.ts";
@@ -209,11 +210,11 @@ export function confineHandlers(
       await check(services);
       const references = await requireOwnConflicts(services, isKnown);
       // A deploy that is refused must claim no name, and must not make the server ask a registry.
-      const planned = await deploy(parts, { ...request, author: "credential", isDryRun: true });
+      const planned = await deploy(parts, { ...request, sender: "credential", isDryRun: true });
       if (request.isDryRun) return planned;
       const derived = await deriveImageConfigs(parts, project, services, images);
       await recordReferences(parts, project, references);
-      return await deploy(parts, { ...request, author: "credential", services: derived }, check);
+      return await deploy(parts, { ...request, sender: "credential", services: derived }, check);
     },
     async runCommand(request, name) {
       if (!isOwn(name)) throw new ApiError(404, `service ${name} does not exist`);

@@ -5,7 +5,8 @@ import { ApiError } from "@keelson/fleet";
 import { isPushed } from "@keelson/images/cluster-sources";
 import type { Parts } from "@keelson/service-records";
 import { DEFAULT_PROJECT, type Definition, type ImageConfig } from "@keelson/service-records/schemas";
-import { requirePushedImages, storedProposal } from "../releases/changes.ts";
+import { requirePushedImages } from "../releases/deploy.ts";
+import { storedProposal } from "../releases/stored.ts";
 import { describeDefinition, describeProposal, readConfinement } from "./candidates.ts";
 import { type Confinement, explainPrivilege, hasOwnPrivileges } from "./core/service.ts";
 

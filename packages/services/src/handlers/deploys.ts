@@ -5,11 +5,12 @@ import { checkNeighbours } from "../credentials/api.ts";
 import { checkChosenImages } from "../credentials/chosen-images.ts";
 import { checkPushedImages } from "../credentials/images.ts";
 import { createDescriber } from "../monitoring/describe.ts";
-import { deploy, destroy, existing, restart, scale, startRun } from "../releases/changes.ts";
+import { deploy } from "../releases/deploy.ts";
 import { describeReleases } from "../releases/describe.ts";
-import { restartProject, startProject, stopProject } from "../releases/lifecycle.ts";
-import { runCommand } from "../releases/one-off.ts";
+import { destroy, restart, restartProject, scale, startProject, stopProject } from "../releases/lifecycle.ts";
+import { runCommand, startRun } from "../releases/one-off.ts";
 import { rollBackProject, rollBackService } from "../releases/rollbacks.ts";
+import { existing } from "../releases/stored.ts";
 import { listSecrets, removeSecret, setSecret } from "../secrets/api.ts";
 
 export function createDeployHandlers(parts: Parts) {
@@ -21,7 +22,7 @@ export function createDeployHandlers(parts: Parts) {
       await checkNeighbours(parts, request.services);
       await checkPushedImages(parts, request);
       await checkChosenImages(parts, request.services);
-      return await deploy(parts, { ...request, author: "admin" }, (batch) => checkNeighbours(parts, batch));
+      return await deploy(parts, { ...request, sender: "admin" }, (batch) => checkNeighbours(parts, batch));
     },
     destroyService: (_, name) => destroy(parts, name),
     scale: (request, name) => scale(parts, name, request.replicas),

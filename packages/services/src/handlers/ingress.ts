@@ -8,8 +8,10 @@ import { ServiceError } from "@keelson/service-records/schemas";
 import { findAddressOwner } from "../agent/proxy-sync.ts";
 import type { IngressEntity } from "../api/entities.ts";
 import { COPY_WARNING, isCopy } from "../core/copy.ts";
-import { existing } from "../releases/changes.ts";
-import { checkIngressMachines } from "../releases/core/ingress-ports.ts";
+import { admit } from "../gate/gate.ts";
+import { checkIngressMachines } from "../gate/ingress-ports.ts";
+import { NextState } from "../gate/next-state.ts";
+import { existing } from "../releases/stored.ts";
 import { certificateEntities } from "../traffic/certificates/describe.ts";
 import { acmeHosts } from "../traffic/core/certificates.ts";
 
@@ -95,8 +97,9 @@ export async function setMaintenance(
     const record = existing(parts, name);
     if (maintenance !== undefined && record.wanted.settings.hosts.length === 0)
       throw new ServiceError(`${name} has no Host=, so the ingress has no requests to answer for it`);
-    const writes = [view.put("service", name, { ...record, maintenance })];
-    return { conditions: [view.unchanged("service", name)], writes, then: undefined };
+    const next = new NextState(view, "command");
+    next.update(name, { maintenance });
+    return { ...admit(next), then: undefined };
   });
 }
 

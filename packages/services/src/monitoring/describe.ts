@@ -12,6 +12,7 @@ import { COPY_WARNING, isCopy } from "../core/copy.ts";
 import { keyWarnings } from "../core/key-warnings.ts";
 import { hostNames, routesOf } from "../core/names.ts";
 import { isWithin, listStoredVolumes, nameVolume, type StoredVolume } from "../data/core/volumes.ts";
+import { describeAmendments } from "../gate/amendments.ts";
 import { dueMsOf } from "../jobs/core/schedule.ts";
 import { describeAtomicDeploy } from "../releases/describe.ts";
 import { CLEAN_EXIT } from "../replicas/core/health/readiness.ts";
@@ -103,11 +104,12 @@ export function createDescriber(
       },
       endpoints: wanted.runtime.isJob ? [] : endpointsOf(view, record, machineId, secure),
       access: wanted.settings.hosts.length === 0 ? undefined : listAccess(rules, [name]),
+      amendments: wanted.amendments && describeAmendments(record),
       certificates: certificates.filter(({ host }) => wanted.settings.hosts.some((rule) => rule.host === host)),
       warnings: problems.map(({ message }) => message),
       problems,
       history: history.map(
-        ({ hash: _hash, contents: _contents, entrypointWords: _words, layer: _layer, ...entry }) => entry,
+        ({ hash: _hash, code: _code, contents: _contents, entrypointWords: _words, layer: _layer, ...entry }) => entry,
       ),
     };
   };

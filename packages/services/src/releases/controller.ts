@@ -4,10 +4,11 @@ import { reconcileLoop } from "@keelson/service-records";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import { isOpen } from "../core/catalog.ts";
-import { observeOlderAtomic } from "../core/older-versions.ts";
+import { findOlderFallback, observeOlderAtomic } from "../core/older-versions.ts";
+import { type Admitted, admit, admitStep } from "../gate/gate.ts";
+import { NextState } from "../gate/next-state.ts";
 import { ExitWatch } from "./core/exit-watch.ts";
 import { planExpiry } from "./core/expiry.ts";
-import { planPruning } from "./core/prune.ts";
 import { stepDeployment } from "./core/step.ts";
 import { undoService } from "./core/undo.ts";
 import { hasRevertedSecrets, planSecretRefresh } from "./reverted-secrets.ts";
@@ -38,9 +39,7 @@ export class Deployments {
       await runDuties(
         [
           ...Array.from(view.all("deployment").keys(), (name) => () => this.#step(name)),
-          ...[...view.all("service").values()].flatMap((record) =>
-            record.atomic ? () => this.#undoOlder(record) : [],
-          ),
+          ...[...view.all("service").values()].filter(findOlderFallback).map((record) => () => this.#undoOlder(record)),
           ...Array.from(view.all("service").keys(), (name) => () => this.#refreshSecrets(name)),
           () => this.#expire(),
         ],
@@ -57,22 +56,16 @@ export class Deployments {
     if (before === undefined || (!isOpen(before) && before.phase !== "failed")) return;
     const { deployment, undone = [], pruned = [] } = stepDeployment(view, before, this.#measure(name, before));
     if (deployment === before && undone.length + pruned.length === 0) return;
-    const orphans = pruned.map((orphan) => planPruning(view, orphan));
-    const records = [...undone, ...orphans.map(({ record }) => record)];
+    const next = new NextState(view, "controller");
+    for (const record of undone) next.put(record);
+    for (const orphan of pruned) next.prune(orphan.name);
     // Every command rewrites the serial, so a step that has not seen the last one is refused.
-    const conditions = [
-      view.unchanged("cluster", "serial"),
-      view.unchanged("deployment", name),
-      ...records.map((record) => view.unchanged("service", record.name)),
-    ];
-    const writes = [
-      view.put("deployment", name, deployment),
-      ...records.map((record) => view.put("service", record.name, record)),
-      ...orphans.map(({ write }) => write),
-      // A command that is being planned must see these changes, too.
-      ...(records.length > 0 ? [view.putSingle("serial", {})] : []),
-    ];
-    if (!(await this.#term.commit(conditions, writes))) return;
+    next.add({ conditions: [view.unchanged("cluster", "serial"), view.unchanged("deployment", name)] });
+    next.add({ writes: [view.put("deployment", name, deployment)] });
+    const records = [...undone, ...pruned].map((record) => next.get(record.name));
+    // A command that is being planned must see these changes, too.
+    if (records.length > 0) next.add({ writes: [view.putSingle("serial", {})] });
+    if (!(await this.#commit(admit(next)))) return;
     const { project, release, phase, failure } = deployment;
     const services = records.map((record) => `${record.name} ${record.phase}`).join(", ") || undefined;
     this.#context.logger.info("project controller changed deployment", { project, release, phase, services, failure });
@@ -92,9 +85,12 @@ export class Deployments {
     const view = this.#view;
     const { failed } = observeOlderAtomic(view, record);
     const reason = `the deploy is atomic, and ${failed} has failed`;
-    const undone = failed && undoService(view, record, record.atomic?.before, { reason });
-    if (undone && record === view.get("service", record.name))
-      await this.#term.commit([view.unchanged("service", record.name)], [view.put("service", record.name, undone)]);
+    const undone = failed && undoService(view, record, findOlderFallback(record), { reason });
+    if (undone && record === view.get("service", record.name)) await this.#commit(admitStep(view, undone));
+  }
+
+  #commit({ conditions, writes }: Admitted): Promise<boolean> {
+    return this.#term.commit(conditions, writes);
   }
 
   async #refreshSecrets(name: string): Promise<void> {
@@ -104,7 +100,7 @@ export class Deployments {
     const serial = view.unchanged("cluster", "serial");
     const plan = await planSecretRefresh({ ...this.#context, view }, record);
     if (plan === undefined) this.#outdated.add(record);
-    else await this.#term.commit([serial, ...plan.conditions], [...plan.writes, view.putSingle("serial", {})]);
+    else await this.#term.commit([serial, ...plan.conditions], plan.writes);
   }
 
   async #expire(): Promise<void> {

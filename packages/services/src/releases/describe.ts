@@ -5,7 +5,7 @@ import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/s
 import type { ReleaseEntity, ServiceEntity } from "../api/entities.ts";
 import { findDeployment, isOpen, readOwn } from "../core/catalog.ts";
 import { listMembers, listReleases, type PastRelease } from "../core/history.ts";
-import { observeOlderAtomic } from "../core/older-versions.ts";
+import { findOlderFallback, observeOlderAtomic } from "../core/older-versions.ts";
 import { explainIrreversible } from "./core/undo.ts";
 
 /** `GET /projects/<name>/releases`. */
@@ -51,10 +51,9 @@ export function describeAtomicDeploy(
   view: ServiceView,
   record: ServiceRecord,
 ): Pick<ServiceEntity, "isUnderway" | "waitsFor"> {
-  if (record.atomic !== undefined)
-    return {
-      isUnderway: observeOlderAtomic(view, record).isOpen && !explainIrreversible(view, record, record.atomic.before),
-    };
+  const older = findOlderFallback(record);
+  if (older !== undefined)
+    return { isUnderway: observeOlderAtomic(view, record).isOpen && !explainIrreversible(view, record, older) };
   const deployment = findDeployment(view, record);
   if (deployment?.isAtomic !== true || !isOpen(deployment) || record.wanted.release !== deployment.release) return {};
   const { phase, services, observeMs } = deployment;

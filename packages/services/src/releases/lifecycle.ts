@@ -1,15 +1,53 @@
-// The calls that stop, start and restart the services of a project. They make no release.
+// The calls that scale, stop, start, restart and destroy services. They make no release.
 import { ApiError } from "@keelson/fleet";
 import type { Parts } from "@keelson/service-records";
 import { requireFeature } from "@keelson/service-records/core";
-import { type ServiceRecord, TRANSACTION_SERVICES_MAX } from "@keelson/service-records/schemas";
+import { ServiceError, type ServiceRecord, TRANSACTION_SERVICES_MAX } from "@keelson/service-records/schemas";
 import type { ChangesEntity } from "../api/entities.ts";
 import type { CallRequest } from "../api/validation.ts";
-import { addDependencies, isPartOf, listPrerequisites, sortForStart } from "../core/catalog.ts";
+import { isPartOf } from "../core/catalog.ts";
+import { addDependencies, listPrerequisites, sortForStart } from "../core/dependencies.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { hasFailedForGood } from "../replicas/core/rollout/ends.ts";
-import { commitChanges, existing, joinResults, storedProposal } from "./changes.ts";
-import { markStopped } from "./core/stopping.ts";
+import { commit, describeResult, joinResults, readCircumstances } from "./commit.ts";
+import { planRestart, planScale, planStart } from "./core/commands/adjustments.ts";
+import { checkStoppable, planDestroy, planStop } from "./core/commands/removal.ts";
+import { existing, storedProposal } from "./stored.ts";
+
+/** `PUT /services/<name>/scale`. */
+export async function scale(parts: Parts, name: string, replicas: number): Promise<ChangesEntity> {
+  const plan = await commit(parts, async () => {
+    const at = await readCircumstances(parts, [name]);
+    return planScale(parts.view, await storedProposal(parts, name), replicas, at);
+  });
+  return await describeResult(parts, plan);
+}
+
+const describeRestart = (isRecreating: boolean | undefined) => ({
+  cause: isRecreating ? "restart in new containers" : "restart",
+  isRecreating,
+});
+
+/** `POST /services/<name>/restart`. */
+export async function restart(parts: Parts, name: string, isRecreating?: boolean): Promise<ChangesEntity> {
+  if (existing(parts, name).wanted.runtime.isJob) throw new ServiceError(`${name} is a job: use fleetctl run ${name}`);
+  const plan = await commit(parts, async () => {
+    const at = await readCircumstances(parts, [name]);
+    const stored = await storedProposal(parts, name);
+    return planRestart(parts.view, [{ ...stored, ...describeRestart(isRecreating) }], at);
+  });
+  return await describeResult(parts, plan);
+}
+
+/** `DELETE /services/<name>`. */
+export async function destroy(parts: Parts, name: string): Promise<void> {
+  const { view } = parts;
+  await commit(parts, () => {
+    // The client of version 0.5.0 destroys the orphans itself, and may find that the cluster was quicker.
+    const isPruned = view.get("service", name) === undefined && view.get("pruned", name) !== undefined;
+    return isPruned ? { conditions: [], writes: [] } : planDestroy(view, existing(parts, name).name);
+  });
+}
 
 /** Returns the named services of a project, by default all. Each comes after those that it needs. @throws ApiError */
 function choose(parts: Parts, project: string, names: readonly string[] | undefined): ServiceRecord[] {
@@ -21,49 +59,47 @@ function choose(parts: Parts, project: string, names: readonly string[] | undefi
   return sortForStart(parts.view, [...new Set(names ?? members)]).map((name) => existing(parts, name));
 }
 
-/** `POST /projects/<name>/stop`. The rollouts remove the replicas. */
+/** `POST /projects/<name>/stop`. */
 export async function stopProject(
   parts: Parts,
   project: string,
   { services }: CallRequest<"stopProject">,
 ): Promise<undefined> {
-  const { view, writer, clock, keyring } = parts;
+  const { view, clock } = parts;
   requireFeature(view, "stoppedServices");
-  for (let hasMore = true; hasMore; )
-    hasMore = await writer.attempt(async () => {
-      const serial = view.unchanged("cluster", "serial");
-      // In a large project, a service must not be marked before those that it has to wait for.
-      const due = choose(parts, project, services)
-        .toReversed()
-        .map((record) => ({ wasStopped: record.isStopped, record: markStopped(record, clock.wallMs()) }))
-        .sort((a, b) => Number(a.wasStopped ?? false) - Number(b.wasStopped ?? false));
-      const batch = due.slice(0, TRANSACTION_SERVICES_MAX).map(({ record }) => record);
-      const conditions = [serial, ...batch.map(({ name }) => view.unchanged("service", name))];
-      const writes = [...batch.map((record) => view.put("service", record.name, record)), view.putSingle("serial", {})];
-      // Without the key there is no controller.
-      await keyring.require();
-      return { conditions, writes, then: due.slice(batch.length).some(({ wasStopped }) => wasStopped !== true) };
-    });
+  const plan = () => {
+    // In a large project, a service must not be marked before those that it has to wait for.
+    const all = choose(parts, project, services).toReversed();
+    const running = all.filter(({ isStopped }) => isStopped !== true);
+    for (const service of running) checkStoppable(service);
+    const batch = [...running, ...all.filter(({ isStopped }) => isStopped)].slice(0, TRANSACTION_SERVICES_MAX);
+    return { ...planStop(view, batch, clock.wallMs()), hasMore: running.length > batch.length };
+  };
+  for (let hasMore = true; hasMore; ) ({ hasMore } = await commit(parts, plan));
 }
 
 /** Changes services in as many transactions as it takes. Each rollout waits for those of the services that it needs. */
 async function adjust(
   parts: Parts,
   records: readonly ServiceRecord[],
-  adjustment: "start" | "restart",
+  planBatch: typeof planStart,
   fields: Pick<Proposal, "cause" | "isRecreating">,
 ): Promise<ChangesEntity> {
+  const propose = async ({ name, wanted }: ServiceRecord): Promise<Proposal> => ({
+    ...(await storedProposal(parts, name)),
+    ...fields,
+    after: listPrerequisites(parts.view, name),
+    reliesOnRestarts: wanted.runtime.compose !== undefined,
+  });
   const done: ChangesEntity[] = [];
   for (let first = 0; first < records.length; first += TRANSACTION_SERVICES_MAX) {
-    const propose = async ({ name, wanted }: ServiceRecord): Promise<Proposal> => ({
-      ...(await storedProposal(parts, name)),
-      ...fields,
-      after: listPrerequisites(parts.view, name),
-      reliesOnRestarts: wanted.runtime.compose !== undefined,
-    });
     const batch = records.slice(first, first + TRANSACTION_SERVICES_MAX);
-    const proposeAll = async () => ({ proposals: await Promise.all(batch.map(propose)) });
-    done.push(await commitChanges(parts, proposeAll, { adjustment }));
+    const names = batch.map(({ name }) => name);
+    const plan = await commit(parts, async () => {
+      const at = await readCircumstances(parts, names);
+      return planBatch(parts.view, await Promise.all(batch.map(propose)), at);
+    });
+    done.push(await describeResult(parts, plan));
   }
   return joinResults(done);
 }
@@ -81,7 +117,7 @@ export function startProject(
     (record) =>
       needed.has(record.name) && (record.isStopped || record.phase === "deploying" || hasFailedForGood(record)),
   );
-  return adjust(parts, due, "start", { cause: "start" });
+  return adjust(parts, due, planStart, { cause: "start" });
 }
 
 /** `POST /projects/<name>/restart`. Jobs do not run, but a stopped one gets its schedule back. */
@@ -91,11 +127,10 @@ export async function restartProject(
   { isRecreating }: CallRequest<"restartProject">,
 ): Promise<ChangesEntity> {
   const records = choose(parts, project, undefined);
-  const cause = isRecreating ? "restart in new containers" : "restart";
   const servers = records.filter(({ wanted }) => !wanted.runtime.isJob);
   const jobs = records.filter(({ wanted, isStopped }) => wanted.runtime.isJob && isStopped);
   return joinResults([
-    await adjust(parts, servers, "restart", { cause, isRecreating }),
-    await adjust(parts, jobs, "start", { cause: "start" }),
+    await adjust(parts, servers, planRestart, describeRestart(isRecreating)),
+    await adjust(parts, jobs, planStart, { cause: "start" }),
   ]);
 }

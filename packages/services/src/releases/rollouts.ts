@@ -4,12 +4,14 @@ import type { Parts, Term } from "@keelson/service-records";
 import { readRevision, reconcileLoop } from "@keelson/service-records";
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaOptions } from "@keelson/service-records/core";
-import type { RevisionRecord } from "@keelson/service-records/schemas";
+import type { RevisionRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import { RUN, replicaUnit, SURGE } from "@keelson/service-records/schemas";
 import { forEachParallel } from "@keelson/types";
 import { isWaitingForVolumes } from "../backups/core/queue.ts";
 import { findCopyEndMs } from "../core/copy.ts";
 import { isOnlyPin, pinUnnamedVolumes } from "../data/core/pins.ts";
+import { admit } from "../gate/gate.ts";
+import { NextState } from "../gate/next-state.ts";
 import { observeRun, type RunUnit } from "../jobs/core/observe.ts";
 import { activeRun } from "../jobs/core/runs.ts";
 import { dueMsOf } from "../jobs/core/schedule.ts";
@@ -94,15 +96,17 @@ export class Rollouts {
       ? stepJob(seen, unit, timers, this.#context.clock.wallMs(), findMachineZone)
       : stepService(seen, timers);
     if (record === before && all.length === 0) return;
-    const actions = all.slice(0, ACTIONS_MAX);
+    const next = new NextState(view, "controller");
     // Each step rewrites the record, so one whose request arrives late, or that saw an old view, is refused.
-    const conditions = [view.unchanged("service", name), ...actions.flatMap(({ unit }) => view.unchangedUnit(unit))];
-    const writes: Write[] = [view.put("service", name, record)];
-    if (record === undefined && view.get("pruned", name) === undefined)
-      writes.push({ type: "deletePrefix", prefix: view.dataKey(`revisions/${name}/`) });
-    // The volumes of a one-off job belong to the service that it was made from. If that has never run, it needs the job's pin to find them.
-    if (record === undefined && before.isOneOff === true && !isOnlyPin(view.fleet.pins(), replicaUnit(name, RUN)))
-      writes.push({ type: "delete", key: view.keys.pin(replicaUnit(name, RUN)) });
+    if (record === undefined) next.remove(name);
+    else next.put(record);
+    if (record === undefined) next.add({ writes: this.#listLeftovers(before) });
+    const { conditions, writes } = admit(next);
+    // If the gate has amended the step, the next round decides again what the replicas need.
+    const admitted = next.find(name);
+    const actions = admitted === record ? all.slice(0, ACTIONS_MAX) : [];
+    if (writes.length === 0) return;
+    conditions.push(...actions.flatMap(({ unit }) => view.unchangedUnit(unit)));
     const number = actions.find((action) => action.do === "put")?.revision;
     const revision =
       number === undefined ? { options: [] } : await readRevision(this.#context.registry.store, view, name, number);
@@ -112,11 +116,23 @@ export class Rollouts {
     if (!(await this.#term.commit(conditions, [...distinct.values()]))) return;
     this.#context.logger.info("deployment controller changed service", {
       service: name,
-      phase: record?.phase ?? "destroyed",
-      revision: record?.wanted.revision,
+      phase: admitted?.phase ?? "destroyed",
+      revision: admitted?.wanted.revision,
       actions: actions.map((action) => `${action.do} ${action.unit}`).join(", "),
-      failure: record?.failure === before.failure ? undefined : record?.failure,
+      failure: admitted?.failure === before.failure ? undefined : admitted?.failure,
     });
+  }
+
+  /** Returns the writes that delete what a destroyed service no longer needs. */
+  #listLeftovers({ name, isOneOff }: ServiceRecord): Write[] {
+    const view = this.#view;
+    const writes: Write[] = [];
+    if (view.get("pruned", name) === undefined)
+      writes.push({ type: "deletePrefix", prefix: view.dataKey(`revisions/${name}/`) });
+    // The volumes of a one-off job belong to the service that it was made from. If that has never run, it needs the job's pin to find them.
+    if (isOneOff === true && !isOnlyPin(view.fleet.pins(), replicaUnit(name, RUN)))
+      writes.push({ type: "delete", key: view.keys.pin(replicaUnit(name, RUN)) });
+    return writes;
   }
 
   #timers(

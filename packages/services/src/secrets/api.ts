@@ -8,14 +8,16 @@ import {
   SECRET_NAME,
   ServiceError,
   type ServiceRecord,
+  type Spec,
   specsOf,
   TRANSACTION_SERVICES_MAX,
 } from "@keelson/service-records/schemas";
 import type { ChangeEntity, ChangesEntity, SecretsEntity } from "../api/entities.ts";
-import { findDependencies } from "../core/catalog.ts";
 import { keyWarnings } from "../core/key-warnings.ts";
-import { commitChanges, storedProposal } from "../releases/changes.ts";
+import { commit, describeResult, readCircumstances } from "../releases/commit.ts";
 import { checkServers } from "../releases/core/checks.ts";
+import { planSecrets } from "../releases/core/commands/adjustments.ts";
+import { storedProposal } from "../releases/stored.ts";
 import { certificateProblem } from "../traffic/certificates/certificate.ts";
 import { checkRegistryAuth } from "./core/registry-auth.ts";
 
@@ -31,11 +33,21 @@ function usersOf(view: ServiceView, name: string): ServiceRecord[] {
   );
 }
 
-/** Returns the services that have another value of a secret. */
+const hasOtherValue = ({ runtime }: Spec, name: string, content: string): boolean =>
+  runtime.secrets.some((one) => one.name === name && one.content !== content);
+
+/** Returns the services that are asked to run with another value of a secret. */
 function outdatedUsers(view: ServiceView, name: string, content: string): string[] {
-  return usersOf(view, name).flatMap((record) =>
-    record.wanted.runtime.secrets.some((one) => one.name === name && one.content !== content) ? record.name : [],
-  );
+  const outdated = usersOf(view, name).filter(({ wanted }) => hasOtherValue(wanted, name, content));
+  return outdated.map((record) => record.name);
+}
+
+/** Returns the services that may still run with another value. In a deploy that is paused or slow, the old replicas do. */
+function listLaggingUsers(view: ServiceView, name: string, content: string): string[] {
+  const isLagging = (record: ServiceRecord) => specsOf(record).some((spec) => hasOtherValue(spec, name, content));
+  return usersOf(view, name)
+    .filter(isLagging)
+    .map((record) => record.name);
 }
 
 /** `GET /secrets`. No call returns a value. */
@@ -43,7 +55,7 @@ export function listSecrets({ view }: Parts): SecretsEntity {
   const problemOf = (name: string, content: string) => {
     const key = view.single("keyring")?.keys.find(({ id }) => id === keyIdOf(content));
     if (key === undefined) return "its key is lost: set it again";
-    const outdated = outdatedUsers(view, name, content);
+    const outdated = listLaggingUsers(view, name, content);
     if (outdated.length > 0) return `an earlier value is still used by ${outdated.join(", ")}`;
     return key.isExposed ? "a removed server could read it, so change its value" : undefined;
   };
@@ -95,26 +107,18 @@ export async function setSecret(
         throw new ServiceError(`the secret ${name} is a certificate of the ingress, but the new value ${problem}`);
       const draft = await contents.draft(value);
       const due = outdatedUsers(view, name, draft.id).filter((user) => !changes.some((done) => done.name === user));
-      const stored = await Promise.all(
-        due.slice(0, TRANSACTION_SERVICES_MAX).map((user) => storedProposal(parts, user)),
-      );
-      const proposals = stored.map(({ runtime, ...rest }) => ({
-        ...rest,
-        // A job runs again, so it waits for its database as it does in a deploy.
-        after: runtime.isJob && findDependencies(view, rest.name),
-        runtime: {
-          ...runtime,
-          secrets: runtime.secrets.map((one) => (one.name === name ? { name, content: draft.id } : one)),
-        },
-      }));
+      const names = due.slice(0, TRANSACTION_SERVICES_MAX);
+      const at = await readCircumstances(parts, names);
+      const stored = await Promise.all(names.map((user) => storedProposal(parts, user)));
+      const renewed = stored.map(({ runtime, ...rest }) => {
+        const secrets = runtime.secrets.map((one) => (one.name === name ? { name, content: draft.id } : one));
+        return { ...rest, runtime: { ...runtime, secrets } };
+      });
       const isSame = view.get("secret", name)?.content === draft.id;
-      return {
-        proposals,
-        drafts: [draft],
-        write: isSame ? undefined : view.put("secret", name, { content: draft.id, updatedMs: clock.wallMs() }),
-      };
+      const writes = isSame ? [] : [view.put("secret", name, { content: draft.id, updatedMs: clock.wallMs() })];
+      return { ...planSecrets(view, renewed, at, writes), drafts: [draft] };
     };
-    const batch = await commitChanges(parts, propose, { adjustment: "secret" });
+    const batch = await describeResult(parts, await commit(parts, propose));
     changes.push(...batch.changes);
     if (batch.changes.length < TRANSACTION_SERVICES_MAX) return { ...batch, changes };
   }
@@ -123,11 +127,10 @@ export async function setSecret(
 /** `DELETE /secrets/<name>`. */
 export async function removeSecret(parts: Parts, name: string): Promise<void> {
   const { view } = parts;
-  const propose = async () => {
+  await commit(parts, () => {
     if (view.get("secret", name) === undefined) throw new ApiError(404, `secret ${name} does not exist`);
     const users = usersOf(view, name).map((user) => user.name);
     if (users.length > 0) throw new ServiceError(`the secret ${name} is used by ${users.join(", ")}`);
-    return { proposals: [], write: view.put("secret", name, undefined) };
-  };
-  await commitChanges(parts, propose, { adjustment: "secret" });
+    return { conditions: [], writes: [view.put("secret", name, undefined), view.putSingle("serial", {})] };
+  });
 }

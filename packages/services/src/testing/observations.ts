@@ -1,16 +1,15 @@
 // Builds the input of the controller for table tests.
 
 import type { ServiceRecord } from "@keelson/service-records/schemas";
-import { changeOf } from "../releases/core/change.ts";
 import type { Action, Observation, Replica } from "../replicas/core/rollout/model.ts";
-import { advance } from "../replicas/core/rollout/states.ts";
 import { proposalOf, type SimService } from "./sim-services.ts";
+import { TestCluster } from "./test-cluster.ts";
 
 /** Returns the record of `web` at the start of a deploy from revision 1 to revision 2. */
 export function makeRecord(service: Partial<SimService> = {}, changes: Partial<ServiceRecord> = {}): ServiceRecord {
-  const deploy = (old: ServiceRecord | undefined, version: number) =>
-    changeOf(old, proposalOf({ ...service, version }), { address: "240.1.0.0", mayRevert: true, nowMs: 0 }).record;
-  return { ...deploy(advance(deploy(undefined, 1), "complete"), 2), ...changes };
+  const cluster = new TestCluster().run(proposalOf({ ...service, version: 1 }));
+  cluster.deploy(proposalOf({ ...service, version: 2 }));
+  return { ...cluster.read(), ...changes };
 }
 
 const TRAITS: Readonly<Record<string, Partial<Replica>>> = {

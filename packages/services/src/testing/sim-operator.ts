@@ -1,4 +1,5 @@
 // A user of a simulated cluster. Its commands go through the real handlers of the API, and only the encryption is left out.
+
 import type { IncomingMessage } from "node:http";
 import type { Write } from "@keelson/coordination";
 import type { Parts } from "@keelson/service-records";
@@ -11,6 +12,7 @@ import { createDeployHandlers } from "../handlers/deploys.ts";
 import { createVolumeHandlers } from "../handlers/volumes.ts";
 import { proposalOf, type SimService, type SimServices } from "./sim-services.ts";
 import { makeContentId, makeRecipient } from "./test-cluster.ts";
+import { writeService } from "./write-service.ts";
 
 export const PROJECT = "shop";
 
@@ -136,11 +138,11 @@ export class SimOperator {
   /** Turns the project's records into those that Keelson 0.5.0 would have written for the same commands. */
   async forgetReleases(): Promise<void> {
     const { fleet, view } = this.#sim;
-    const strip = (spec: Spec) => ({ ...spec, release: undefined });
+    const strip = (spec: Spec) => ({ ...spec, release: undefined, published: undefined });
     const writes = this.listServices().map((record) => {
-      const history = record.history.map((entry) => ({ ...entry, origin: undefined }));
-      const { name, wanted, good } = record;
-      return view.put("service", name, { ...record, history, wanted: strip(wanted), good: good && strip(good) });
+      const history = record.history.map((entry) => ({ ...entry, origin: undefined, code: undefined }));
+      const { wanted, good } = record;
+      return writeService(view, { ...record, history, wanted: strip(wanted), good: good && strip(good) });
     });
     for (const kind of ["release", "deployment"] as const)
       writes.push(...[...view.all(kind).keys()].map((name) => view.put(kind, name, undefined)));

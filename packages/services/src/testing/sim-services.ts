@@ -20,7 +20,7 @@ import type { Proposal } from "../core/proposal.ts";
 import { readCurrentFiles } from "../data/current-files.ts";
 import { serviceFacts } from "../monitoring/facts.ts";
 import { Deployments } from "../releases/controller.ts";
-import { type PlanOptions, planDeploy } from "../releases/core/plan.ts";
+import { type DeployOptions, planDeploy } from "../releases/core/commands/deploy.ts";
 import { Rollouts } from "../releases/rollouts.ts";
 import { completeHandovers } from "../replicas/controller/handovers.ts";
 import { expirePermits } from "../replicas/controller/permits.ts";
@@ -186,7 +186,7 @@ export class SimServices implements AsyncDisposable {
   }
 
   /** Starts deploys, as the API does. */
-  async deploy(services: readonly SimService[], options: Omit<PlanOptions, "nowMs"> = {}): Promise<void> {
+  async deploy(services: readonly SimService[], options: Omit<DeployOptions, "nowMs"> = {}): Promise<void> {
     const { writer, registry, clock } = this.fleet;
     const proposals = services.map(proposalOf);
     const names = [...proposals.map(({ name }) => name), ...(options.orphans ?? [])];

@@ -8,13 +8,16 @@ import {
   SERVICES_METADATA,
   unitFileWrites,
 } from "@keelson/fleet/internal";
-import { replicaOptions, ServiceView } from "@keelson/service-records/core";
+import { type OpenKind, replicaOptions, ServiceView } from "@keelson/service-records/core";
 import type { Collections, Runtime, ServiceRecord, Singletons } from "@keelson/service-records/schemas";
 import { replicaUnit } from "@keelson/service-records/schemas";
 import { assert, VERSION } from "@keelson/types";
 import type { UnitOption } from "@keelson/unit";
 import type { Proposal } from "../core/proposal.ts";
-import { type DeployPlan, type PlanOptions, planDeploy } from "../releases/core/plan.ts";
+import { type Admitted, admitStep } from "../gate/gate.ts";
+import { type DeployOptions, planDeploy } from "../releases/core/commands/deploy.ts";
+import { planRestore } from "../releases/core/commands/restore.ts";
+import { type Circumstances, type Plan } from "../releases/core/plan.ts";
 import { advance } from "../replicas/core/rollout/states.ts";
 import { proposalOf, type SimService } from "./sim-services.ts";
 
@@ -53,7 +56,8 @@ export class TestCluster {
   }
 
   put<K extends keyof Collections>(kind: K, name: string, record: Collections[K] | undefined): this {
-    return this.apply(this.view.put(kind, name, record));
+    // A test may set up any record of a service, without the gate.
+    return this.apply(this.view.put(kind as OpenKind, name, record as Collections[OpenKind]));
   }
 
   putSingle<N extends keyof Singletons>(name: N, record: Singletons[N]): this {
@@ -105,12 +109,32 @@ export class TestCluster {
   }
 
   /** Records a deploy, as the API does. */
-  deploy(given: Proposal | readonly Proposal[], options: Partial<PlanOptions> = {}): DeployPlan {
+  deploy(given: Proposal | readonly Proposal[], options: Partial<DeployOptions> = {}): Plan {
     const proposals = [given].flat();
     const plan = planDeploy(this.view, proposals, { nowMs: 0, current: this.#current, ...options });
     this.apply(...plan.writes);
     for (const proposal of proposals) this.#current.set(proposal.name, proposal);
     return plan;
+  }
+
+  /** Records any other command. */
+  command<T extends Admitted>(plan: (view: ServiceView, at: Circumstances) => T): T {
+    const planned = plan(this.view, { nowMs: 0, current: this.#current });
+    this.apply(...planned.writes);
+    return planned;
+  }
+
+  /** Records the last step of a project's restore. */
+  restore(...proposals: Proposal[]): Plan {
+    const command = { id: "restore", cause: "restore" };
+    const options = { project: "default", command, together: proposals };
+    return this.command((view, at) => planRestore(view, proposals, { ...at, ...options }));
+  }
+
+  /** Records that a rollout has succeeded or failed, as its controller does. */
+  end(name: string, event: "complete" | "fail"): this {
+    this.command((view) => admitStep(view, advance(this.read(name), event, { reason: "it has exited" })));
+    return this;
   }
 
   /** Records a deploy that has succeeded, with all replicas ready on one machine. */

@@ -140,7 +140,9 @@ describe.each(["0.6.0"])("a cluster of release %s", async (release) => {
 
   it("rolls a project back, and brings back the service that was pruned", async () => {
     const { server, listRunning } = await boot(stored);
-    await server.call("rollbackProject", { release: 1 }, "shop");
+    // Two migrations have run since.
+    await expect(server.call("rollbackProject", { release: 1 }, "shop")).rejects.toThrow("add --force");
+    await server.call("rollbackProject", { release: 1, isForced: true }, "shop");
     await server.settle("shop");
     expect([await listRunning("shop-web"), await listRunning("shop-mailer")]).toEqual([["v1"], ["v1"]]);
   });

@@ -259,7 +259,8 @@ it("removes only an unused volume, and keeps its backups until they are named", 
   await backUp();
   await sim.complete({ ...DATABASE, replicas: 0 });
   await expect(remove("volume")).rejects.toThrow("rows is used by db@1");
-  await sim.decide((_, change) => change.put("service", "db", undefined));
+  const writes = [{ type: "delete", key: sim.view.key("service", "db") } as const];
+  await sim.fleet.drive(sim.fleet.writer.attempt(() => ({ conditions: [], writes, then: undefined })));
   await sim.skip(400 * DAY_MS);
   expect(sim.disks.directories.size).toBe(1);
   expect(await remove("volume")).toContain("Its backups are kept");

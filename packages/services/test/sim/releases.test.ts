@@ -1,9 +1,10 @@
 // Releases, deployments and rollbacks, through the real handlers and controllers.
 import { expect, it, onTestFinished } from "vitest";
 import { listDeployments } from "../../src/core/catalog.ts";
-import { planDeploy } from "../../src/releases/core/plan.ts";
+import { planDeploy } from "../../src/releases/core/commands/deploy.ts";
 import { type FileService, PROJECT, SimOperator } from "../../src/testing/sim-operator.ts";
 import { proposalOf, SimServices } from "../../src/testing/sim-services.ts";
+import { writeService } from "../../src/testing/write-service.ts";
 
 const ROOT = { host: "shop.example", prefix: "" };
 const OFFICE = [{ network: "192.0.2.0/24" }];
@@ -268,7 +269,7 @@ it("finishes an atomic deploy that Keelson 0.5.0 has begun", async () => {
   await user.forgetReleases();
   const writes = user
     .listServices()
-    .map((record) => sim.view.put("service", record.name, { ...record, atomic: { id: "a", before: record.good } }));
+    .map((record) => writeService(sim.view, { ...record, atomic: { id: "a", before: record.good } }));
   await sim.fleet.drive(sim.fleet.writer.attempt(() => ({ conditions: [], writes, then: undefined })));
   await user.settle();
   await sim.fleet.until("the worker is reverted", () => read("worker")?.phase === "reverted");

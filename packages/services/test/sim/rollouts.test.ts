@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from "vitest";
 import { hasSucceeded } from "../../src/jobs/core/runs.ts";
-import { planDeploy } from "../../src/releases/core/plan.ts";
+import { planDeploy } from "../../src/releases/core/commands/deploy.ts";
 import { proposalOf, type SimService, SimServices } from "../../src/testing/sim-services.ts";
 
 const VOLUME = "StateDirectory=data";

@@ -1,12 +1,12 @@
 // The backup before a deploy, and what a deploy tells the user about backups and reboots.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import { explainOutdated, hasCurrentDefaults, listOpen } from "@keelson/service-records/core";
-import type { DeployBackup, ServiceRecord, VolumeRecord } from "@keelson/service-records/schemas";
+import { explainOutdated, listOpen } from "@keelson/service-records/core";
+import type { DeployBackup, ProjectRestore, ServiceRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, replicaUnit, ServiceError } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
-import { findDependencies } from "../../core/catalog.ts";
-import { type Change, type Proposal, requirementsOf } from "../../core/proposal.ts";
+import { findDependencies } from "../../core/dependencies.ts";
+import { type Change, type Proposal, type Proposed, requirementsOf } from "../../core/proposal.ts";
 import { explainNotKept } from "../../data/core/notes.ts";
 import { listUnnamedTargets, listVolumes } from "../../data/core/volumes.ts";
 import { advance } from "../../replicas/core/rollout/states.ts";
@@ -22,14 +22,6 @@ import { formatName, isCopyable, isManaged, listUsers, readVolumes } from "./usa
 /** Bounds `protectedBackups`. The earliest attempts are kept, because later ones may have backed up damaged data. */
 const PROTECTED_ATTEMPTS_MAX = 10;
 
-/** Turns on the defaults of this version for a service, even if its file is unchanged. `--no-backup` also releases a deploy that is waiting. */
-export function enableBackups(change: Change, skipsBackup = false): Change {
-  const { record } = change;
-  const backup = skipsBackup && record.backup?.isPending ? undefined : record.backup;
-  const isSame = hasCurrentDefaults(record) && backup === record.backup;
-  return isSame ? change : { ...change, record: { ...record, hasBackups: true, backup } };
-}
-
 /**
  * Returns the backup that a change needs. A job or a new image may migrate the data of its own service, and that of the services which it needs.
  *
@@ -37,7 +29,7 @@ export function enableBackups(change: Change, skipsBackup = false): Change {
  */
 export function planDeployBackup(
   view: ServiceView,
-  { proposal, kind, record }: Change,
+  { proposal, kind, record }: Change & Proposed,
   all: readonly Change[],
 ): DeployBackup | undefined {
   const { name, image, runtime, settings } = proposal;
@@ -64,21 +56,35 @@ export function planDeployBackup(
   return error === undefined ? { volumes, isPending: true } : { volumes, isPending: false, error };
 }
 
+/** Returns the restore that keeps a service stopped, if there is one. */
+function findHold(view: ServiceView, { name, runtime }: Proposal): ProjectRestore | undefined {
+  const restore = view.get("restore", runtime.project);
+  if (restore === undefined || !isHolding(restore)) return undefined;
+  // A recovery may wait long for a volume, and stops only some of a project's services.
+  return restore.cause === "recovery" && !listHeld(restore).includes(name) ? undefined : restore;
+}
+
+const refuseHeld = ({ project }: ProjectRestore): ServiceError =>
+  new ServiceError(`${project} is stopped for a restore (see: fleetctl volume operations)`);
+
+/** Refuses to change services that the restore of their project has stopped. @throws ServiceError */
+export function requireNoHolds(view: ServiceView, proposals: readonly Proposal[]): void {
+  const restore = proposals.map((proposal) => findHold(view, proposal)).find((one) => one !== undefined);
+  if (restore !== undefined) throw refuseHeld(restore);
+}
+
 /**
- * Refuses to change services that the restore of their project has stopped. If that restore has failed, a deploy is the operator's decision to run
- * on the data as it is, and the returned transaction lets the services start.
+ * Lets the services of a restore that has failed start again, because the operator has decided to run them on the data
+ * as it is.
  *
- * @throws ServiceError
+ * @throws ServiceError if the restore has not ended
  */
-export function planEndOfHolds(view: ServiceView, proposals: readonly Proposal[], isDeploy: boolean): Transaction {
+export function planEndOfHolds(view: ServiceView, proposals: readonly Proposal[]): Transaction {
   const change = new Transaction(view);
-  for (const { name, runtime, isOneOff } of proposals) {
-    const restore = view.get("restore", runtime.project);
-    if (restore === undefined || !isHolding(restore)) continue;
-    // A recovery may wait long for a volume, and stops only some of a project's services.
-    if (restore.cause === "recovery" && !listHeld(restore).includes(name)) continue;
-    if (restore.end === undefined || !isDeploy || isOneOff)
-      throw new ServiceError(`${restore.project} is stopped for a restore (see: fleetctl volume operations)`);
+  for (const proposal of proposals) {
+    const restore = findHold(view, proposal);
+    if (restore === undefined) continue;
+    if (restore.end === undefined || proposal.isOneOff) throw refuseHeld(restore);
     change.put("restore", restore.project, { ...restore, phase: "ended", heldServices: undefined });
   }
   return change;
@@ -89,7 +95,7 @@ export function backUpForDeploys(situation: Situation, change: Transaction): voi
   for (const record of situation.view.all("service").values()) {
     if (record.phase !== "deploying" || record.backup?.isPending !== true) continue;
     const next = (record.backup.operations === undefined ? start : settle)(situation, change, record, record.backup);
-    if (next !== record) return change.put("service", record.name, next);
+    if (next !== record) return change.putService(next);
   }
 }
 

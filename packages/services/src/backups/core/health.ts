@@ -5,6 +5,7 @@ import { hasCurrentDefaults } from "@keelson/service-records/core";
 import type { Backup, BackupSettings, VolumeRecord } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { COPY_WARNING } from "../../core/copy.ts";
+import { mayHaveMigrated } from "../../core/older-versions.ts";
 import { suggestRestores } from "./choice-text.ts";
 import { isHolding } from "./holds.ts";
 import { isLogVolume } from "./log-volumes.ts";
@@ -162,10 +163,9 @@ function listProtected({ view, nowMs }: Situation, volume: VolumeRecord): Proble
     const report = nowMs - loss.atMs < LOSS_ERROR_MS ? raise : warn;
     return report(`it seems to have lost its data, because ${loss.message}. ${offer(backup)}`);
   });
-  const migrations = [...view.all("service").values()].flatMap(({ name, wanted, failure, protectedBackups }) => {
+  const migrations = [...view.all("service").values()].filter(mayHaveMigrated).flatMap(({ name, protectedBackups }) => {
     const first = backups.find(({ id }) => protectedBackups?.[0]?.includes(id));
-    const mayHaveMigrated = failure?.unit !== undefined && (wanted.runtime.isJob || failure.data === "changed");
-    return first && mayHaveMigrated ? warn(`the failed deploy of ${name} may have changed it. ${offer(first)}`) : [];
+    return first ? warn(`the failed deploy of ${name} may have changed it. ${offer(first)}`) : [];
   });
   return [...losses.slice(-1), ...migrations.slice(0, 1)];
 }

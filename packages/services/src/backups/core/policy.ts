@@ -5,7 +5,7 @@ import { hasCurrentDefaults } from "@keelson/service-records/core";
 import type { Runtime, Settings, VolumeRecord } from "@keelson/service-records/schemas";
 import { crc32, type UnitName } from "@keelson/types";
 import type { VolumeUser } from "@keelson/volumes/core";
-import { startsAlone } from "../../core/catalog.ts";
+import { startsAlone } from "../../core/dependencies.ts";
 import { isWithin } from "../../data/core/volumes.ts";
 import { nextTick } from "../../jobs/core/schedule.ts";
 import { isLogVolume } from "./log-volumes.ts";

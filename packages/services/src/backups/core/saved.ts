@@ -5,7 +5,7 @@ import type { SavedRelease, SavedService, ServiceRecord, Spec } from "@keelson/s
 import { contentsOf } from "@keelson/service-records/schemas";
 import { findHash, listStoredReleases, readOwn } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
-import { findRunningSpec } from "../../core/service.ts";
+import { findRunningSpec } from "../../core/progress.ts";
 import { findProject, hashCode, hashValue } from "./code.ts";
 import { listOpenRestores } from "./holds.ts";
 

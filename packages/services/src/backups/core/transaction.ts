@@ -1,8 +1,15 @@
 import type { Condition, Write } from "@keelson/coordination";
-import type { ServiceView } from "@keelson/service-records/core";
-import type { BackupSettings, Collections, Singletons, VolumeRecord } from "@keelson/service-records/schemas";
+import type { OpenKind, ServiceView } from "@keelson/service-records/core";
+import type {
+  BackupSettings,
+  Collections,
+  ServiceRecord,
+  Singletons,
+  VolumeRecord,
+} from "@keelson/service-records/schemas";
 import type { MachineId, UnitName } from "@keelson/types";
 import { changePin } from "../../data/core/pins.ts";
+import { admitStep } from "../../gate/gate.ts";
 import type { FindZone } from "../../jobs/core/time-zone.ts";
 
 /** Everything on which a decision about volumes depends. */
@@ -40,8 +47,15 @@ export class Transaction {
   }
 
   /** Replaces a record; undefined deletes it. */
-  put<Kind extends keyof Collections>(kind: Kind, name: string, record: Collections[Kind] | undefined): void {
+  put<Kind extends OpenKind>(kind: Kind, name: string, record: Collections[Kind] | undefined): void {
     this.#add(this.#view.unchanged(kind, name), this.#view.put(kind, name, record));
+  }
+
+  /** Replaces the record of a service, together with whatever the gate adds. */
+  putService(record: ServiceRecord): void {
+    const { conditions, writes } = admitStep(this.#view, record);
+    for (const condition of conditions) this.require(condition);
+    for (const write of writes) this.#write(write);
   }
 
   putSingle<Name extends keyof Singletons>(name: Name, record: Singletons[Name]): void {
@@ -97,6 +111,10 @@ export class Transaction {
 
   #add(condition: Condition, write: Write): void {
     this.require(condition);
+    this.#write(write);
+  }
+
+  #write(write: Write): void {
     this.#writes.set("key" in write ? write.key : write.prefix, write);
   }
 }

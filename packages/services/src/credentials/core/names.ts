@@ -3,7 +3,7 @@
 import { listLocalNames } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
-import { listPossibleSpecs } from "../../core/catalog.ts";
+import { listPossibleSpecs } from "../../core/history.ts";
 import { hostNames, listQualifiedNames, type Named } from "../../core/names.ts";
 import { listSharedNetworks } from "./networks.ts";
 

@@ -1,7 +1,7 @@
 // Selects the specs of services that decide what a project holds against others, and what its credential may use.
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
-import { listPossibleSpecs } from "../../core/catalog.ts";
+import { listPossibleSpecs } from "../../core/history.ts";
 
 /** Returns the specs that a service has, and those to which it may return without a deploy. */
 export const listLiveSpecs = (view: ServiceView, record: ServiceRecord): Spec[] =>

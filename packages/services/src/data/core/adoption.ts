@@ -3,12 +3,12 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaUnit } from "@keelson/service-records/schemas";
 import { unnamedVolumePath, unnamedVolumeTarget } from "@keelson/unit";
-import { type Change, refusal, requirementsOf } from "../../core/proposal.ts";
+import { type Proposed, refusal, requirementsOf } from "../../core/proposal.ts";
 import { changePin, type PinChange } from "./pins.ts";
 import { listVolumes } from "./volumes.ts";
 
 /** Pins replicas to the data that the client has put on their `home`. @throws ServiceError if one could not run there */
-export function pinAdopted(view: ServiceView, changes: readonly Change[]): PinChange[] {
+export function pinAdopted(view: ServiceView, changes: readonly Proposed[]): PinChange[] {
   return changes.flatMap(({ proposal, record }) => {
     const { name, options, home: machineId = "", adopted = [] } = proposal;
     const refuse = (reason: string) =>

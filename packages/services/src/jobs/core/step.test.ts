@@ -69,7 +69,8 @@ it("reverts after a failed run or dependency, without running the good revision 
     (hasFailed) => step(NEW, undefined, {}, { dependency: { name: "db", hasFailed } }).record?.phase,
   );
   expect(phases).toEqual(["deploying", "reverting"]);
-  expect(step(advance(NEW, "fail", { reason: "" })).record).toMatchObject({ phase: "reverted", runs: undefined });
+  const { phase, runs } = step(advance(NEW, "fail", { reason: "" })).record ?? {};
+  expect([phase, runs]).toEqual(["reverted", undefined]);
 });
 
 it("makes one run of missed ticks, and skips a tick during a run", () => {

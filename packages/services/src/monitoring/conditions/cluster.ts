@@ -9,7 +9,7 @@ import { listClusterProblems, listVolumeProblems, type Problem } from "../../bac
 import { WEEK_MS } from "../../backups/core/policy.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { formatName } from "../../backups/core/usage.ts";
-import { addDependencies } from "../../core/catalog.ts";
+import { addDependencies } from "../../core/dependencies.ts";
 import { listBarredFindings } from "../../machines/core/members.ts";
 import { listNetworkFindings } from "../../releases/core/networks.ts";
 import { certificateEntities } from "../../traffic/certificates/describe.ts";

@@ -12,7 +12,7 @@ import type { Proposal } from "../../core/proposal.ts";
 import { formatPlace } from "../../traffic/core/host-rules.ts";
 
 /** Who has sent the files of a deploy. */
-export type Author = "admin" | "credential";
+export type Sender = "admin" | "credential";
 
 function listNames(service: string, spec: Spec): string[] {
   // A job gets no traffic, and so has no name.
@@ -23,10 +23,10 @@ function listNames(service: string, spec: Spec): string[] {
 
 const listHosts = ({ settings }: Spec): string[] => settings.hosts.map(formatPlace);
 
-/** A change of one service. `author` is undefined if it brings no files, as in a rollback, which approves nothing. */
+/** A change of one service. `sender` is undefined if it brings no files, as in a rollback, which approves nothing. */
 interface Step extends Pick<Proposal, "image" | "isImageConfined"> {
   readonly old: ServiceRecord | undefined;
-  readonly author: Author | undefined;
+  readonly sender: Sender | undefined;
 }
 
 /** Returns the new record of a service with its `approvedNames`, its `approvedHosts`, and the origin of its image. */
@@ -42,23 +42,23 @@ export function recordApproval(record: ServiceRecord, step: Step): ServiceRecord
 
 function listApproved(
   wanted: Spec,
-  { old, author }: Step,
+  { old, sender }: Step,
   stored: string[] | undefined,
   list: (spec: Spec) => string[],
 ): string[] | undefined {
-  if (author === undefined) return stored;
+  if (sender === undefined) return stored;
   const present = old === undefined ? [] : [old.wanted, ...specsOf(old)].flatMap(list);
   const approved = stored ?? [...new Set(present)];
   const added = list(wanted).filter((one) => !approved.includes(one));
   if (added.length === 0) return stored;
-  if (author === "credential") return approved;
+  if (sender === "credential") return approved;
   return stored === undefined ? undefined : [...new Set([...stored, ...added])];
 }
 
 /** An image keeps its origin through later revisions, until an admin's client states another one. */
-function markImage(history: HistoryEntry[], { old, author, image, isImageConfined: stated }: Step): HistoryEntry[] {
+function markImage(history: HistoryEntry[], { old, sender, image, isImageConfined: stated }: Step): HistoryEntry[] {
   const known = old?.history.findLast((entry) => entry.image === image);
-  const chosen = author === "credential" ? known === undefined || undefined : stated;
+  const chosen = sender === "credential" ? known === undefined || undefined : stated;
   const isImageConfined = (chosen ?? known?.isImageConfined) || undefined;
   const isOutdated = (entry: HistoryEntry) => entry.image === image && entry.isImageConfined !== isImageConfined;
   if (!history.some(isOutdated)) return history;

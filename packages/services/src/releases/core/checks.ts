@@ -1,5 +1,5 @@
 import { reservedBy, SERVICES_METADATA, shortage } from "@keelson/fleet/internal";
-import { DNS_PORT, DOMAIN, type HostRule, ipv4Number } from "@keelson/proxy/core";
+import { DNS_PORT, type HostRule, ipv4Number } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { explainOutdated, replicaOptions } from "@keelson/service-records/core";
 import {
@@ -8,16 +8,13 @@ import {
   replicaUnit,
   ServiceError,
   type ServiceRecord,
-  type Spec,
-  specsOf,
 } from "@keelson/service-records/schemas";
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
 import { hostNames, routesOf } from "../../core/names.ts";
-import { type Change, type Proposal, refusal, requirementsOf } from "../../core/proposal.ts";
+import { type Change, type Proposal, type Proposed, refusal, requirementsOf } from "../../core/proposal.ts";
+import { type NextState } from "../../gate/next-state.ts";
 import { findAccessFeature, findIngressProblem } from "../../traffic/core/host-rules.ts";
-
-type Claimant = Pick<Spec, "runtime" | "settings">;
 
 /** The first of fleet's own ports. */
 const API_PORT = 49153;
@@ -49,7 +46,7 @@ export function checkRange(view: ServiceView, range: string): void {
 }
 
 /** Checks one service by itself. @throws ServiceError */
-export function checkService(view: ServiceView, { proposal, record, kind }: Change): void {
+export function checkService(view: ServiceView, { proposal, record, kind }: Change & Proposed): void {
   const { name, runtime, settings } = proposal;
   const refuse = (setting: string, text: string): never => {
     throw refusal(proposal, setting, text);
@@ -162,7 +159,7 @@ function checkJob(proposal: Proposal, { tick }: ServiceRecord): void {
 }
 
 /** Refuses access lists that a machine of the cluster would not enforce. `rules` are those of all services after the deploy. @throws ServiceError */
-export function checkAccess(view: ServiceView, changes: readonly Change[], rules: readonly HostRule[]): void {
+export function checkAccess(view: ServiceView, changes: readonly Proposed[], rules: readonly HostRule[]): void {
   if (changes.length === 0 || view.fleet.supports("nearestAccess")) return;
   for (const { proposal, record } of changes) {
     const feature = findAccessFeature(record.wanted, rules);
@@ -172,66 +169,13 @@ export function checkAccess(view: ServiceView, changes: readonly Change[], rules
   }
 }
 
-/** Returns what only one service can have, each with the setting that asks for it. */
-function claimsOf(name: string, spec: Claimant): [claim: string, setting: string][] {
-  const { hosts, listeners, aliases, localNames = [] } = spec.settings;
-  const ofName = (host: string) =>
-    aliases.filter((alias) => alias === host.split(".")[0]).map((alias) => `Alias=${alias}`)[0] ?? "";
-  return [
-    ...hostNames(name, spec).map((host): [string, string] => [`the name ${host}`, ofName(host)]),
-    ...localNames.map((host): [string, string] => [
-      `the name ${host}.${spec.runtime.project}.${DOMAIN}`,
-      `LocalName=${host}`,
-    ]),
-    ...hosts.map(({ host, prefix }): [string, string] => [`the host ${host}${prefix}`, `Host=${host}${prefix}`]),
-    ...listeners.map(({ port }): [string, string] => [`port ${port}`, `Listen=${port}`]),
-  ];
+/** Refuses services that would wait for each other. @throws ServiceError */
+export function checkOrder(next: NextState, proposal: Proposal): void {
+  const awaited = new Set(next.get(proposal.name).after);
+  for (const name of awaited) for (const other of next.find(name)?.after ?? []) awaited.add(other);
+  if (awaited.has(proposal.name))
+    throw refusal(proposal, "After=", `has a cycle among ${[...awaited].sort().join(", ")}`);
 }
 
-/** Reports whether a proposal needs a name, a host or a port that an existing service has. */
-export function competesWith(view: ServiceView, other: ServiceRecord, proposal: Proposal): boolean {
-  const stripAddress = (port: string) => port.replace(/.*:/, "").replace("/tcp", "");
-  const list = (name: string, specs: readonly Claimant[], published: readonly string[] = []) =>
-    new Set([
-      ...specs.flatMap((spec) => claimsOf(name, spec)).map(([claim]) => claim),
-      ...specs.flatMap(({ settings }) =>
-        settings.hosts.length > 0 && name === proposal.name ? ["port 80", "port 443"] : [],
-      ),
-      ...published.map((port) => `port ${stripAddress(port)}`),
-    ]);
-  const taken = list(other.name, specsOf(other), view.fleet.unit(replicaUnit(other.name, 1))?.requirements.ports);
-  return !taken.isDisjointFrom(list(proposal.name, [proposal], requirementsOf(proposal).ports));
-}
-
-/** Checks the changed services against each other and against the rest. @throws ServiceError */
-export function checkCluster(records: ReadonlyMap<string, ServiceRecord>, changes: readonly Change[]): void {
-  const changed = new Set(changes.map(({ record }) => record.name));
-  const owners = new Map<string, string>();
-  const all = [...records.values()].filter(({ phase }) => phase !== "destroying");
-  for (const record of all.filter(({ name }) => !changed.has(name)))
-    for (const [claim] of specsOf(record).flatMap((spec) => claimsOf(record.name, spec)))
-      owners.set(claim, record.name);
-  const isWebPort = ({ port }: { readonly port: number }) => port === 80 || port === 443;
-  const withHost = all.find(({ wanted }) => wanted.settings.hosts.length > 0);
-  const onWebPort = all.find(({ wanted }) => wanted.settings.listeners.some(isWebPort));
-  for (const { proposal, record } of changes) {
-    for (const [claim, setting] of claimsOf(record.name, record.wanted)) {
-      const owner = owners.getOrInsert(claim, record.name);
-      if (owner !== record.name)
-        throw refusal(proposal, setting, `conflicts with the service ${owner}, which has ${claim}`);
-    }
-    const listener = proposal.settings.listeners.find(isWebPort);
-    if (listener !== undefined && withHost !== undefined)
-      throw refusal(
-        proposal,
-        `Listen=${listener.port}`,
-        `is a port that the ingress uses, because ${withHost.name} has Host=`,
-      );
-    if (proposal.settings.hosts.length > 0 && onWebPort !== undefined)
-      throw refusal(proposal, "Host=", `needs ports 80 and 443, but ${onWebPort.name} uses one of them in Listen=`);
-    const awaited = new Set(record.after);
-    for (const name of awaited) for (const next of records.get(name)?.after ?? []) awaited.add(next);
-    if (awaited.has(record.name))
-      throw refusal(proposal, "After=", `has a cycle among ${[...awaited].sort().join(", ")}`);
-  }
-}
+export const refuseOneOff = ({ name }: ServiceRecord): ServiceError =>
+  new ServiceError(`${name} is a one-off command, which runs only once: use fleetctl run to start another`);

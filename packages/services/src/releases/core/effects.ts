@@ -1,11 +1,16 @@
 // What `fleetctl deploy --dry-run` says about a change.
+
 import { HOLD_MS } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Change, Proposal } from "../../core/proposal.ts";
+import type { Proposal } from "../../core/proposal.ts";
+import { type PlannedChange } from "./plan.ts";
 import { explainIrreversible } from "./undo.ts";
 
 /** Describes what a change does to the running replicas and their traffic. */
-export function describeEffect({ kind, record: { wanted, good } }: Change, isStopped = false): string | undefined {
+export function describeEffect(
+  { kind, record: { wanted, good } }: PlannedChange,
+  isStopped = false,
+): string | undefined {
   if (kind === "unchanged" || kind === "underway") return undefined;
   const { runtime, settings, noSurge, hasVolumes } = wanted;
   if (runtime.isJob) return settings.schedule === undefined && kind === "revision" ? "runs once" : "does not run now";
@@ -21,7 +26,7 @@ export function describeEffect({ kind, record: { wanted, good } }: Change, isSto
 }
 
 /** Describes what happens to a service if another one fails in an atomic deploy. */
-export function describeAtomicity(view: ServiceView, { record, kind }: Change): string[] {
+export function describeAtomicity(view: ServiceView, { record, kind }: PlannedChange): string[] {
   const isAffected = kind === "revision" && record.good !== undefined;
   const reason = isAffected ? explainIrreversible(view, record, record.good) : undefined;
   return reason === undefined ? [] : [`is not reverted if another service fails, because ${reason}`];

@@ -1,4 +1,4 @@
-// Decides which releases, deployments and pruned services a project no longer needs.
+// Decides which releases, deployments, pruned services and exposures a project no longer needs.
 import type { Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
 import { isOpen, listDeployments, listStoredReleases, nameRelease } from "../../core/catalog.ts";
@@ -39,5 +39,16 @@ export function planExpiry(view: ServiceView): Write[] {
     const isListed = listStoredReleases(view, wanted.runtime.project).some((one) => Object.hasOwn(one.services, name));
     return isListed ? [] : [[removal, { type: "deletePrefix", prefix: view.dataKey(`revisions/${name}/`) }]];
   });
-  return [...ofReleases, ...ofPruned].slice(0, WRITES_MAX / 2).flat();
+  // A restore can bring back the services of a project that has been destroyed.
+  const restorable = new Set(
+    view
+      .all("saved")
+      .values()
+      .map(({ project }) => project),
+  );
+  const forgotten = [...view.all("exposure").keys()].filter(
+    (project) => !inUse.has(project) && !restorable.has(project),
+  );
+  const ofExposures = forgotten.map((project) => [view.put("exposure", project, undefined)]);
+  return [...ofReleases, ...ofPruned, ...ofExposures].slice(0, WRITES_MAX / 2).flat();
 }

@@ -4,7 +4,6 @@ import type { Proposal } from "../../core/proposal.ts";
 import { explainNames } from "../../credentials/core/names.ts";
 import { explainNetworks } from "../../credentials/core/networks.ts";
 import { proposeOneOff } from "../../jobs/core/one-off.ts";
-import { advance } from "../../replicas/core/rollout/states.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
 import { listNetworkFindings } from "./networks.ts";
 
@@ -54,7 +53,7 @@ it("warns of an external network in which a service finds nobody", () => {
 it("keeps the new networks when a deploy is reverted", () => {
   const cluster = new TestCluster().run(container("shop-web"));
   cluster.deploy(container("shop-web", JAIL));
-  expect(advance(cluster.read("shop-web"), "fail", { reason: "exited" })).toMatchObject({
+  expect(cluster.end("shop-web", "fail").read("shop-web")).toMatchObject({
     wanted: { settings: { networks: [JAIL] } },
     failure: { kept: ["networks"] },
   });

@@ -11,10 +11,14 @@ import {
   shareNetwork,
 } from "@keelson/service-records/schemas";
 import { listQualifiedNames } from "../../core/names.ts";
-import { type Change, refusal } from "../../core/proposal.ts";
+import { type Proposed, refusal } from "../../core/proposal.ts";
 
 /** `records` are all services after the deploy. @throws ServiceError */
-export function checkNetworks(view: ServiceView, records: readonly ServiceRecord[], changes: readonly Change[]): void {
+export function checkNetworks(
+  view: ServiceView,
+  records: readonly ServiceRecord[],
+  changes: readonly Proposed[],
+): void {
   const all = records.map(({ wanted }) => wanted);
   if (all.every(({ settings }) => settings.networks === undefined)) return;
   const owners = Map.groupBy(
@@ -104,7 +108,7 @@ function warnOfDomains(view: ServiceView, { name, wanted }: ServiceRecord): stri
 }
 
 /** `named` are the services that the command deploys or leaves out on purpose. */
-export function warnAboutNetworks(view: ServiceView, changes: readonly Change[], named: readonly string[]): string[] {
+export function warnAboutNetworks(view: ServiceView, changes: readonly Proposed[], named: readonly string[]): string[] {
   const warnings = changes.flatMap(({ record }) => [
     ...warnOfCuts(view, record, named),
     ...warnOfSolitude(view, record),

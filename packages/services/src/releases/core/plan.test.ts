@@ -1,8 +1,9 @@
 import { Definition, type ServiceRecord } from "@keelson/service-records/schemas";
 import { expect, it } from "vitest";
 import { makeContentId, propose, TestCluster } from "../../testing/test-cluster.ts";
-import { transactionsOf } from "./plan.ts";
+import { planRestart } from "./commands/adjustments.ts";
 import { chooseSafeguards } from "./safeguards.ts";
+import { transactionsOf } from "./transactions.ts";
 
 const contents = [{ name: "a", content: makeContentId(1) }];
 
@@ -21,7 +22,7 @@ it.each<[Partial<ServiceRecord>, string, string]>([
   [{ phase: "paused", failure: { reason: "", data: "starting" } }, "underway", "deploying"],
   [{ phase: "reverted", isReverted: true, failure: { reason: "" } }, "unchanged", "deployed"],
   [{ phase: "failed", good: undefined }, "revision", "deploying"],
-  [{ phase: "destroying" }, "settings", "deploying"],
+  [{ phase: "destroying" }, "revision", "deploying"],
 ])("treats the same file after %j as %s", (before, kind, phase) => {
   const cluster = new TestCluster().run().update(before);
   expect([cluster.deploy(propose()).changes[0]?.kind, cluster.read().phase, cluster.read().failure]).toEqual([
@@ -42,7 +43,7 @@ it.each([
 
 it("keeps ten revisions, the good one, and those that a release lists", () => {
   const cluster = new TestCluster().run();
-  const restart = () => cluster.deploy({ ...propose({ version: 2 }), cause: "restart" }, { adjustment: "restart" });
+  const restart = () => cluster.command((view, at) => planRestart(view, [propose({ version: 2 })], at));
   cluster.deploy(propose({ version: 2 }));
   for (let count = 0; count < 10; count++) restart();
   expect(restart().writes.filter(({ type }) => type === "delete")).toEqual([

@@ -1,57 +1,35 @@
-import { type Condition, TXN_OPS_MAX, type Write } from "@keelson/coordination";
-import type { ServiceView } from "@keelson/service-records/core";
-import {
-  type Definition,
-  ServiceError,
-  type ServiceRecord,
-  TRANSACTION_SERVICES_MAX,
-} from "@keelson/service-records/schemas";
-import { enableBackups, planDeployBackup, planEndOfHolds } from "../../backups/core/deploys.ts";
-import { listPinnedRevisions } from "../../core/catalog.ts";
-import { type Change, type Proposal, refusal } from "../../core/proposal.ts";
-import { pinAdopted } from "../../data/core/adoption.ts";
-import { type DataOptions, guardData } from "../../data/core/guard.ts";
-import { pinHomes } from "../../data/core/homes.ts";
+// Takes the state that a command has proposed through the gate, and describes the result.
+import type { Condition, Write } from "@keelson/coordination";
+import { TXN_OPS_MAX } from "@keelson/coordination";
+import { ServiceError } from "@keelson/service-records/schemas";
+import { requireNoHolds } from "../../backups/core/deploys.ts";
+import type { Change, Proposed } from "../../core/proposal.ts";
+import type { DataOptions } from "../../data/core/guard.ts";
+import { describeAmendments } from "../../gate/amendments.ts";
+import { admit } from "../../gate/gate.ts";
+import type { NextState } from "../../gate/next-state.ts";
 import type { FindZone } from "../../jobs/core/time-zone.ts";
 import { type AccessRow, listAccess, warnAboutAccess } from "../../traffic/core/access/access-changes.ts";
 import { listHostRules, listWantedRules } from "../../traffic/core/host-rules.ts";
-import { type Author, recordApproval } from "./approval.ts";
-import { type Adjustment, changeOf, freeAddress } from "./change.ts";
-import { checkAccess, checkCluster, checkRange, checkService, competesWith } from "./checks.ts";
-import { checkIngressPorts } from "./ingress-ports.ts";
+import { checkAccess, checkOrder, checkService } from "./checks.ts";
 import { checkNetworks, warnAboutNetworks } from "./networks.ts";
-import { planPruning } from "./prune.ts";
-import { type Command, ReleaseDrafts } from "./record.ts";
-import { chooseSafeguards } from "./safeguards.ts";
-import { planTakeover } from "./takeover.ts";
+import { addPrerequisites, isEffective, type RolloutOptions } from "./prerequisites.ts";
+import type { ReleaseDrafts } from "./record.ts";
 
 /** Below etcd's default limit of a request. */
 const TRANSACTION_BYTES_MAX = 1_400_000;
 
-export interface PlanOptions extends DataOptions {
+/** What every command needs to know besides the view. */
+export interface Circumstances extends Pick<DataOptions, "current"> {
   readonly nowMs: number;
   readonly findZone?: FindZone;
-  /** Set for a change that makes no release. */
-  readonly adjustment?: Adjustment;
-  /** Default: a deploy without options, in one transaction. */
-  readonly command?: Command;
-  /** Set for a deploy of files. */
-  readonly author?: Author;
-  readonly mayRevert?: boolean;
-  readonly skipsBackup?: boolean;
-  /** See `ChangeOptions.isRestore`. The orphans are destroyed at once, since they must not run on the restored data. */
-  readonly isRestore?: boolean;
-  readonly range?: string;
-  /** The services that earlier transactions of the same deploy have changed. */
-  readonly started?: readonly string[];
-  /** All services of the command, which may take several transactions. */
-  readonly together?: readonly Pick<Proposal, "name" | "options" | "imageConfig" | "dependsOn">[];
-  /** The plan is only checked, and need not fit into a transaction. */
-  readonly isDryRun?: boolean;
 }
 
-export interface DeployPlan {
-  readonly changes: readonly Change[];
+export type PlannedChange = Change & Proposed;
+
+/** One transaction of a command. The controllers do the rest. */
+export interface Plan {
+  readonly changes: readonly PlannedChange[];
   /** The orphans that the transaction destroys, because other services need their volumes, names or ports. */
   readonly displaced: readonly string[];
   /** The deployments that carry out the command, including one that an earlier command has begun for the same files. */
@@ -63,195 +41,95 @@ export interface DeployPlan {
   readonly writes: Write[];
 }
 
-/** Returns the one transaction that starts the deploys of several services. The controllers do the rest. @throws ServiceError */
-export function planDeploy(view: ServiceView, proposals: readonly Proposal[], options: PlanOptions): DeployPlan {
-  const { range = view.range, nowMs, adjustment, together = proposals } = options;
-  checkRange(view, range);
-  const records = new Map(view.listedServices().map((record) => [record.name, record]));
-  const writes: Write[] = range === view.range ? [] : [view.putSingle("range", { subnet: range })];
-  const releases = adjustment === undefined ? new ReleaseDrafts(view, options.command) : undefined;
-  const drafts = draftChanges(view, proposals, { ...options, range }, records, releases);
-  const changes = drafts.map((change): Change => {
-    if (change.kind === "unchanged" || change.kind === "underway") return change;
-    checkService(view, change);
-    const planned = planRollout(view, change, drafts, records, options);
-    records.set(planned.record.name, planned.record);
-    writes.push(...planned.writes, ...listRevisionWrites(view, change));
-    return { ...change, record: planned.record };
-  });
-  const effective = changes.filter(({ kind }) => kind === "revision" || kind === "settings");
-  const guarded = guardData(
-    view,
-    effective.map(({ proposal }) => proposal),
-    { ...options, together },
-  );
-  const orphans = [...new Set(options.isPruning ? options.orphans : [])]
-    .flatMap((name) => records.get(name) ?? [])
-    .filter(({ name, phase }) => phase !== "destroying" && !together.some((one) => one.name === name));
-  const displaced = orphans.filter(
-    (orphan) =>
-      options.isRestore === true ||
-      guarded.displaced.includes(orphan.name) ||
-      effective.some((one) => competesWith(view, orphan, one.proposal)),
-  );
-  for (const orphan of displaced) {
-    const pruned = planPruning(view, orphan);
-    records.set(orphan.name, pruned.record);
-    writes.push(pruned.write);
-  }
-  const hold = options.isRestore ? undefined : planEndOfHolds(view, proposals, adjustment === undefined);
-  checkCluster(records, changes);
-  checkIngressPorts(view, [...records.values()], effective);
-  const later = orphans.filter((orphan) => !displaced.includes(orphan));
-  const recorded = releases?.finish(records, changes, { declared: together, orphans: later, nowMs });
-  for (const member of recorded?.members ?? []) records.set(member.name, member);
-  const rules = listWantedRules([...records.values()].filter((record) => !later.includes(record)));
-  if (releases !== undefined) {
-    checkAccess(view, effective, rules);
-    checkNetworks(view, [...records.values()], effective);
-  }
-  const named = [...together.map(({ name }) => name), ...(options.orphans ?? [])];
-  const names = [...proposals, ...displaced].map(({ name }) => name);
-  const touched = [...effective.map(({ proposal }) => proposal), ...orphans].map(({ name }) => name);
+export interface ReleaseOptions extends RolloutOptions {
+  /** The plan is only checked, and need not fit into a transaction. */
+  readonly isDryRun?: boolean;
+}
+
+/** Finishes a command that makes no release, such as scaling. @throws ServiceError */
+export function planAdjustment(next: NextState, changes: readonly Change[]): Plan {
+  requireNoHolds(next.view, listProposals(changes));
+  prepare(next, changes, {});
+  const transaction = admit(next);
+  return requireFit({ ...describe(next, changes), ...transaction, deployments: [] });
+}
+
+/** Finishes a deploy, a rollback or a restore. @throws ServiceError */
+export function planRelease(
+  next: NextState,
+  releases: ReleaseDrafts,
+  changes: readonly Change[],
+  options: ReleaseOptions,
+): Plan {
+  prepare(next, changes, options);
+  releases.enroll(next, changes);
+  const admitted = admit(next);
+  // A release records the services as the gate has left them.
+  const recorded = releases.record(next);
+  const described = describe(next, changes);
   const plan = {
-    changes,
-    displaced: displaced.map(({ name }) => name),
-    deployments: recorded?.deployments ?? [],
-    access: listAccess(rules, names),
-    warnings: releases
-      ? [
-          ...warnAboutAccess(listHostRules(view.listedServices()), rules, touched),
-          ...warnAboutNetworks(view, effective, named),
-        ]
-      : [],
+    ...described,
+    deployments: recorded.deployments,
+    warnings: [...checkExposure(next, described.changes.filter(isEffective)), ...described.warnings],
+    conditions: [...admitted.conditions, ...recorded.conditions],
+    writes: [...admitted.writes, ...recorded.writes],
   };
-  const adopted = pinAdopted(view, effective);
-  if (options.isDryRun) return { ...plan, writes: [], conditions: [] };
-  // A transaction can write each key only once, so the last change of a pin wins.
-  const pinChanges = [...guarded.pins, ...pinHomes(view, effective), ...adopted];
-  const pins = [...new Map(pinChanges.map((pin) => [pin.unit, pin])).values()];
-  for (const name of names)
-    if (records.get(name) !== view.get("service", name)) writes.push(view.put("service", name, records.get(name)));
-  writes.push(...(recorded?.writes ?? []), ...pins.map(({ write }) => write), ...(hold?.writes ?? []));
-  // The caller may add two writes.
-  if (writes.length > TXN_OPS_MAX - 2 || JSON.stringify(writes).length > TRANSACTION_BYTES_MAX)
-    throw new ServiceError(`${proposals.length} services are too many for one transaction: deploy them in two steps`);
-  const conditions = [
-    ...names.map((name) => view.unchanged("service", name)),
-    ...(recorded?.conditions ?? []),
-    ...pins.map(({ condition }) => condition),
-    ...(hold?.conditions ?? []),
-  ];
-  return { ...plan, writes, conditions };
+  return options.isDryRun === true ? { ...plan, conditions: [], writes: [] } : requireFit(plan);
 }
 
-/** Returns what each proposal changes, and puts the new records into `records`. */
-function draftChanges(
-  view: ServiceView,
-  proposals: readonly Proposal[],
-  {
-    nowMs,
-    findZone,
-    adjustment,
-    range,
-    mayRevert = true,
-    skipsBackup,
-    isRestore,
-    command,
-    author,
-  }: PlanOptions & { readonly range: string },
-  records: Map<string, ServiceRecord>,
-  releases: ReleaseDrafts | undefined,
-): Change[] {
-  const taken = new Set(records.values().map(({ address }) => address));
-  return proposals.map((proposal, i) => {
-    const { name, runtime, isOneOff } = proposal;
-    if (proposals.findIndex((other) => other.name === name) !== i)
-      throw refusal(proposal, "", `another file also defines the service ${name}`);
-    const address = records.get(name)?.address ?? freeAddress(name, range, taken);
-    const change = changeOf(records.get(name), proposal, {
-      address,
-      mayRevert,
-      nowMs,
-      findZone,
-      adjustment,
-      isRestore,
-      isRollback: command?.cause !== undefined,
-      release: isOneOff ? undefined : releases?.numberOf(runtime.project),
-      pinned: listPinnedRevisions(view, runtime.project, name),
-      history: findPruned(view, proposal)?.history,
-    });
-    const enabled = enableBackups(change, skipsBackup);
-    const old = records.get(name) ?? findPruned(view, proposal);
-    const record = recordApproval(enabled.record, { ...proposal, old, author });
-    taken.add(address);
-    records.set(name, record);
-    return { ...enabled, record };
-  });
+const listProposals = (changes: readonly Change[]) => changes.map(({ proposal }) => proposal);
+
+const addRecords = (next: NextState, changes: readonly Change[]): PlannedChange[] =>
+  changes.map((change) => ({ ...change, record: next.get(change.proposal.name) }));
+
+function prepare(next: NextState, changes: readonly Change[], options: RolloutOptions): void {
+  const { view } = next;
+  for (const change of addRecords(next, changes.filter(isEffective))) checkService(view, change);
+  addPrerequisites(next, changes, options);
+  for (const { proposal } of changes) checkOrder(next, proposal);
+  // An answer of "unchanged" must be true as well.
+  next.add({ conditions: changes.map(({ proposal }) => view.unchanged("service", proposal.name)) });
 }
 
-function findPruned(view: ServiceView, { name, runtime }: Proposal): ServiceRecord | undefined {
-  const pruned = view.get("pruned", name);
-  return pruned?.wanted.runtime.project === runtime.project ? pruned : undefined;
+/** Returns the rules that the ingress has when the command has succeeded. */
+function listFinalRules(next: NextState) {
+  const orphans = next.listOrphans();
+  return listWantedRules(next.list().filter((record) => !orphans.includes(record)));
 }
 
-/** Adds what the rollout of a service must wait for, and what it must tolerate. */
-function planRollout(
-  view: ServiceView,
-  change: Change,
-  all: readonly Change[],
-  records: ReadonlyMap<string, ServiceRecord>,
-  { skipsBackup, started = [], forgetData, isRestore, adjustment }: PlanOptions,
-): { record: ServiceRecord; writes: readonly Write[] } {
-  const { proposal } = change;
-  const { after = change.record.after } = proposal;
-  // In a deploy of several transactions, an earlier service may have failed by now.
-  const underway = after.filter((other) => records.get(other)?.phase === "deploying" || started.includes(other));
-  // An adjustment continues the deploy, so it must not release new code whose migration has failed.
-  const awaited = adjustment === undefined ? [] : change.record.after;
-  const record = {
-    ...change.record,
-    backup: skipsBackup ? undefined : planDeployBackup(view, change, all),
-    after: change.record.phase === "deployed" ? [] : [...new Set([...awaited, ...underway])],
-  };
-  const afterStart = proposal.afterStart?.filter((other) => records.get(other)?.good === undefined) ?? [];
-  if (afterStart.length > 0) record.afterStart = afterStart;
-  const isFirst = record.good === undefined && record.takeover.length === 0 && !isRestore;
-  const { takeover = record.takeover, writes = [] } = isFirst ? planTakeover(view, proposal, forgetData) : {};
-  const meetsDowntime =
-    record.after.length === 0 &&
-    all.some((other) => other !== change && other.kind === "revision" && other.record.wanted.noSurge !== undefined);
-  if (proposal.reliesOnRestarts === true && takeover.length === 0 && (record.good === undefined || meetsDowntime))
-    record.mayExit = true;
-  return { record: { ...record, takeover }, writes };
+function describe(
+  next: NextState,
+  changes: readonly Change[],
+): Pick<Plan, "changes" | "displaced" | "access" | "warnings"> {
+  const warnings: string[] = [];
+  const displaced: string[] = [];
+  for (const { name, before, after } of next.listDifferences()) {
+    if (after === undefined) continue;
+    if (after.phase === "destroying" && before?.phase !== "destroying") displaced.push(name);
+    if (after.wanted.amendments !== before?.wanted.amendments) warnings.push(...describeAmendments(after));
+  }
+  const names = changes.map(({ proposal }) => proposal.name);
+  return { changes: addRecords(next, changes), displaced, access: listAccess(listFinalRules(next), names), warnings };
 }
 
-/** Returns the writes that store the new revision of a service, and delete the one that has expired. */
-function listRevisionWrites(view: ServiceView, { proposal, kind, record }: Change): Write[] {
-  const { name, options, container, runtime, settings } = proposal;
-  const { history = [] } = view.get("service", name) ?? findPruned(view, proposal) ?? {};
-  const writes = history
-    .filter(({ revision }) => !record.history.some((kept) => kept.revision === revision))
-    .map(({ revision }): Write => ({ type: "delete", key: view.dataKey(`revisions/${name}/${revision}`) }));
-  if (kind !== "revision") return writes;
-  const safeguards = chooseSafeguards(view, proposal, record.history.at(-1)?.layer);
-  const value = JSON.stringify({ options, container, runtime, safeguards, settings });
-  return [...writes, { type: "put", key: view.dataKey(`revisions/${name}/${record.requested}`), value }];
-}
-
-/** Splits a deploy into transactions. No service comes before one that it waits for. */
-export function transactionsOf(services: readonly Definition[]): (readonly Definition[])[] {
-  if (services.length <= TRANSACTION_SERVICES_MAX) return [services];
-  const left = new Map(services.map((service) => [service.name, service]));
-  const visit = (name: string): Definition[] => {
-    const service = left.get(name);
-    left.delete(name);
-    return service === undefined ? [] : [...service.after.flatMap(visit), service];
-  };
+/** Refuses what some machine could not enforce, and returns warnings about access and networks. @throws ServiceError */
+function checkExposure(next: NextState, changes: readonly PlannedChange[]): string[] {
+  const { view, consent } = next;
+  const { together = [], orphans = [], isPruning } = consent;
+  const rules = listFinalRules(next);
+  checkAccess(view, changes, rules);
+  checkNetworks(view, next.list(), changes);
+  const touched = [...changes.map(({ record }) => record.name), ...(isPruning ? orphans : [])];
   return [
-    ...Map.groupBy(
-      services.flatMap(({ name }) => visit(name)),
-      (_, i) => Math.floor(i / TRANSACTION_SERVICES_MAX),
-    ).values(),
+    ...warnAboutAccess(listHostRules(view.listedServices()), rules, touched),
+    ...warnAboutNetworks(view, changes, [...together.map(({ name }) => name), ...orphans]),
   ];
+}
+
+function requireFit(plan: Plan): Plan {
+  const { writes, changes } = plan;
+  // The caller may add one write.
+  if (writes.length >= TXN_OPS_MAX || JSON.stringify(writes).length > TRANSACTION_BYTES_MAX)
+    throw new ServiceError(`${changes.length} services are too many for one transaction: deploy them in two steps`);
+  return plan;
 }

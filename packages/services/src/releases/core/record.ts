@@ -1,11 +1,11 @@
-// Adds a release and its deployment to the transaction of a deploy or a rollback.
+// Adds a release and its deployment to the transaction of a deploy, a rollback or a restore.
+
 import type { Condition, Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ReleasedService, ReleaseRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import {
   awaitsPruning,
-  findDependencies,
   findDeployment,
   findHash,
   isOpen,
@@ -16,9 +16,14 @@ import {
   readCurrentSpec,
   readOwn,
 } from "../../core/catalog.ts";
+import { findDependencies } from "../../core/dependencies.ts";
 import { listMembers } from "../../core/history.ts";
-import { adoptRelease, findLastNumber } from "../../core/older-versions.ts";
-import type { Change, Proposal } from "../../core/proposal.ts";
+import { adoptRelease, findLastNumber, joinOlderSpec, leaveOlderAtomic } from "../../core/older-versions.ts";
+import { findRunningSpec } from "../../core/progress.ts";
+import type { Change } from "../../core/proposal.ts";
+import { findCode } from "../../core/revisions.ts";
+import type { NextState } from "../../gate/next-state.ts";
+import { isEffective } from "./prerequisites.ts";
 import { explainIrreversible } from "./undo.ts";
 
 /** How long an atomic deploy watches its services after their rollouts, and how long a replica must run after a crash. */
@@ -28,7 +33,7 @@ export const OBSERVE_MS = 45_000;
 export interface Command {
   /** The same for all transactions of the command. */
   readonly id: string;
-  /** Set for a rollback, such as `rollback to release 4`. */
+  /** Set unless it is a deploy, such as `rollback to release 4`. */
   readonly cause?: string;
   readonly isAtomic?: boolean;
   /** Set if the command has had earlier transactions, and if further ones follow. */
@@ -36,32 +41,28 @@ export interface Command {
   readonly hasMore?: boolean;
 }
 
-type Declared = Pick<Proposal, "name" | "dependsOn">;
-
-interface Context {
-  /** All services that the command names. */
-  readonly declared: readonly Declared[];
-  /** The services that `--prune` destroys after the rollout. */
-  readonly orphans: readonly ServiceRecord[];
-  readonly nowMs: number;
-}
-
 interface Recorded {
-  /** The records of the services that take part in the deployments. */
-  readonly members: ServiceRecord[];
   readonly deployments: { project: string; release: number }[];
   readonly conditions: Condition[];
   readonly writes: Write[];
 }
 
+const readProject = ({ wanted }: ServiceRecord): string => wanted.runtime.project;
+
+const isBegunBy = ({ id }: DeploymentRecord, command: Command): boolean =>
+  command.hasBegun === true && id === command.id;
+
 /** The releases that one transaction of a command makes. */
 export class ReleaseDrafts {
   readonly #view: ServiceView;
   readonly #command: Command;
+  readonly #nowMs: number;
   readonly #drafts = new Map<string, ReleaseDraft>();
 
-  constructor(view: ServiceView, command: Command = { id: "" }) {
-    [this.#view, this.#command] = [view, command];
+  constructor(view: ServiceView, command: Command, nowMs: number) {
+    this.#view = view;
+    this.#command = command;
+    this.#nowMs = nowMs;
   }
 
   /** Returns the number that the release of a project gets, if it needs one. @throws ServiceError */
@@ -69,22 +70,21 @@ export class ReleaseDrafts {
     return this.#open(project).number;
   }
 
-  /** @param records all services as they will be after the transaction */
-  finish(records: ReadonlyMap<string, ServiceRecord>, changes: readonly Change[], context: Context): Recorded {
-    const own = changes.filter(({ record }) => record.isOneOff !== true);
-    const orphans = this.#command.hasMore ? [] : context.orphans;
-    const begun = [...this.#view.all("deployment").values()].filter((one) => isBegunBy(one, this.#command));
-    const projectOf = ({ wanted }: ServiceRecord) => wanted.runtime.project;
-    const projects = [...own.map(({ record }) => record), ...orphans].map(projectOf);
-    const parts = Array.from(new Set([...projects, ...begun.map(({ project }) => project)]), (project) =>
-      this.#open(project).finish(
-        records,
-        own.filter(({ record }) => projectOf(record) === project),
-        { ...context, orphans: orphans.filter((orphan) => projectOf(orphan) === project) },
-      ),
-    );
+  /** Decides which services take part in the deployments, and marks their records. */
+  enroll(next: NextState, changes: readonly Change[]): void {
+    const members = changes.filter(({ proposal }) => proposal.isOneOff !== true);
+    for (const orphan of this.#command.hasMore ? [] : next.listOrphans()) this.#open(readProject(orphan));
+    for (const one of this.#view.all("deployment").values()) if (isBegunBy(one, this.#command)) this.#open(one.project);
+    for (const [project, draft] of this.#drafts) {
+      const own = members.filter(({ proposal }) => proposal.runtime.project === project);
+      draft.enroll(next, own);
+    }
+  }
+
+  /** Returns the writes of the releases and their deployments. */
+  record(next: NextState): Recorded {
+    const parts = Array.from(this.#drafts.values(), (draft) => draft.record(next, this.#nowMs));
     return {
-      members: parts.flatMap(({ members }) => members),
       deployments: parts.flatMap(({ deployments }) => deployments),
       conditions: parts.flatMap(({ conditions }) => conditions),
       writes: parts.flatMap(({ writes }) => writes),
@@ -96,9 +96,6 @@ export class ReleaseDrafts {
   }
 }
 
-const isBegunBy = ({ id }: DeploymentRecord, command: Command): boolean =>
-  command.hasBegun === true && id === command.id;
-
 /** The release that a command is about to make in one project. */
 class ReleaseDraft {
   readonly number: number;
@@ -108,10 +105,15 @@ class ReleaseDraft {
   /** The deployment, if an earlier transaction of the command has begun it. */
   readonly #begun: DeploymentRecord | undefined;
   readonly #adopted: ReleaseRecord | undefined;
+  #changes: readonly Change[] = [];
+  /** Undefined if the command only repeats the current release. */
+  #members: readonly Change[] | undefined;
 
   /** @throws ServiceError */
   constructor(view: ServiceView, project: string, command: Command) {
-    [this.#view, this.#project, this.#command] = [view, project, command];
+    this.#view = view;
+    this.#project = project;
+    this.#command = command;
     const members = listMembers(view, project);
     this.#begun = listDeployments(view, project).find((one) => isBegunBy(one, command));
     if (this.#begun !== undefined && this.#begun.phase !== "recording")
@@ -121,113 +123,125 @@ class ReleaseDraft {
     this.number = this.#begun?.release ?? Math.max(last, 0) + 1;
   }
 
-  /** Returns the writes for the changes and the orphans of this project. There are none if the command repeats the current release. */
-  finish(
-    records: ReadonlyMap<string, ServiceRecord>,
-    changes: readonly Change[],
-    { declared, orphans, nowMs }: Context,
-  ): Recorded {
-    const [view, project, number] = [this.#view, this.#project, this.number];
-    if (!this.#isNeeded(changes, orphans)) {
-      const last = listDeployments(view, project).at(-1);
-      const isRepeated = orphans.length > 0 || changes.some(({ record }) => findDeployment(view, record) === last);
-      const deployments = last && isOpen(last) && isRepeated ? [{ project, release: last.release }] : [];
-      return { members: [], deployments, conditions: [], writes: [] };
-    }
-    // What an older server has deployed is part of the previous release, and a revert must say so.
-    const members = changes
-      .filter((change) => this.#takesPart(change))
-      .map(({ record: { good, ...rest }, ...change }) => ({
-        ...change,
-        record: { ...rest, good: good && { ...good, release: good.release ?? number - 1 } },
-      }));
-    const { id, cause, isAtomic, hasMore } = this.#command;
-    const services = {
-      ...this.#begun?.services,
-      ...Object.fromEntries(members.map((change) => [change.record.name, this.#describe(change)])),
+  enroll(next: NextState, changes: readonly Change[]): void {
+    this.#changes = changes;
+    if (!this.#isNeeded(next)) return;
+    this.#members = changes.filter((change) => this.#takesPart(change, next.get(change.proposal.name)));
+    for (const { proposal } of this.#members) next.put(joinRelease(this.#view, next.get(proposal.name), this.number));
+    // The release must take its turn with other commands, even if it changes no service.
+    next.add({ writes: [this.#view.putSingle("serial", {})] });
+  }
+
+  record(next: NextState, nowMs: number): Recorded {
+    const view = this.#view;
+    const project = this.#project;
+    if (this.#members === undefined) return { deployments: this.#findRepeated(next), conditions: [], writes: [] };
+    const name = nameRelease(project, this.number);
+    const writes = [view.put("deployment", name, this.#createDeployment(next, this.#members))];
+    if (this.#adopted !== undefined)
+      writes.push(view.put("release", nameRelease(project, this.#adopted.number), this.#adopted));
+    if (this.#command.hasMore !== true) writes.push(view.put("release", name, this.#createRelease(next, nowMs)));
+    return {
+      deployments: [{ project, release: this.number }],
+      conditions: [view.unchanged("deployment", name)],
+      writes,
     };
-    const canRevert = Object.entries(services).some(([name, { before }]) => {
-      const record = records.get(name);
-      return record !== undefined && explainIrreversible(view, record, before) === undefined;
+  }
+
+  /** Returns the services that `--prune` destroys after the rollout. */
+  #listOrphans(next: NextState): ServiceRecord[] {
+    return this.#command.hasMore ? [] : next.listOrphans().filter((orphan) => readProject(orphan) === this.#project);
+  }
+
+  /** Returns the deployment that an earlier command has begun for the same files, so that the client can follow it. */
+  #findRepeated(next: NextState): Recorded["deployments"] {
+    const last = listDeployments(this.#view, this.#project).at(-1);
+    if (last === undefined || !isOpen(last)) return [];
+    const isPart = ({ proposal }: Change) => findDeployment(this.#view, next.get(proposal.name)) === last;
+    const isRepeated = this.#listOrphans(next).length > 0 || this.#changes.some(isPart);
+    return isRepeated ? [{ project: this.#project, release: last.release }] : [];
+  }
+
+  #isNeeded(next: NextState): boolean {
+    const view = this.#view;
+    if (this.#begun !== undefined) return true;
+    const last = listDeployments(view, this.#project).at(-1);
+    const isBeingPruned = ({ name, generation }: ServiceRecord) =>
+      last !== undefined && isOpen(last) && readOwn(last.orphans, name) === generation;
+    if (!this.#listOrphans(next).every(isBeingPruned)) return true;
+    return this.#changes.some((change) => {
+      const { name, dependsOn } = change.proposal;
+      const record = next.get(name);
+      if (isEffective(change) || awaitsPruning(view, record)) return true;
+      if (dependsOn !== undefined && dependsOn.join() !== (findDependencies(view, name) ?? []).join()) return true;
+      // After a failure, the same files make a release that can succeed.
+      if (last?.failure !== undefined && Object.hasOwn(last.services, name)) return true;
+      const gainsAtomic = this.#command.isAtomic === true && findDeployment(view, record)?.isAtomic !== true;
+      return change.kind === "underway" && gainsAtomic;
     });
-    const deployment: DeploymentRecord = {
-      project,
-      release: number,
+  }
+
+  /** An unchanged service takes part if it was about to be pruned, or if its last deployment is open or has failed because of it. */
+  #takesPart({ kind }: Change, record: ServiceRecord): boolean {
+    if (kind !== "unchanged" || awaitsPruning(this.#view, record)) return true;
+    const last = findDeployment(this.#view, record);
+    return last !== undefined && (isOpen(last) || last.failure?.service === record.name);
+  }
+
+  #createDeployment(next: NextState, members: readonly Change[]): DeploymentRecord {
+    const { id, cause, isAtomic, hasMore } = this.#command;
+    const services = { ...this.#begun?.services };
+    for (const change of members)
+      services[change.proposal.name] = this.#describe(change, next.get(change.proposal.name));
+    const canRevert = Object.entries(services).some(([name, { before }]) => {
+      const record = next.find(name);
+      return record !== undefined && explainIrreversible(this.#view, record, before) === undefined;
+    });
+    return {
+      project: this.#project,
+      release: this.number,
       id,
       phase: hasMore ? "recording" : "rolling-out",
       isAtomic,
       // A crash after a rollback is no reason to return to what the user has just left.
       observeMs: canRevert && cause === undefined ? OBSERVE_MS : undefined,
       services,
-      orphans: Object.fromEntries(orphans.map(({ name, generation }) => [name, generation])),
-    };
-    const remaining = [...records.values()].filter((one) => isPartOf(one, project) && !orphans.includes(one));
-    const entries = remaining.map((record) => [record.name, this.#snapshot(record, declared)] as const);
-    const release = { project, number, createdMs: nowMs, cause, services: Object.fromEntries(entries) };
-    const name = nameRelease(project, number);
-    const releases = [...(this.#adopted ? [this.#adopted] : []), ...(hasMore ? [] : [release])];
-    return {
-      members: members.map(({ record }) => joinRelease(view, record, number)),
-      deployments: [{ project, release: number }],
-      conditions: [view.unchanged("deployment", name)],
-      writes: [
-        view.put("deployment", name, deployment),
-        ...releases.map((one) => view.put("release", nameRelease(project, one.number), one)),
-      ],
+      orphans: Object.fromEntries(this.#listOrphans(next).map(({ name, generation }) => [name, generation])),
     };
   }
 
-  #isNeeded(changes: readonly Change[], orphans: readonly ServiceRecord[]): boolean {
-    const [view, project] = [this.#view, this.#project];
-    const last = listDeployments(view, project).at(-1);
-    const known = (name: string) => findDependencies(view, name) ?? [];
-    const isNew = ({ kind, proposal }: Change) =>
-      kind === "revision" ||
-      kind === "settings" ||
-      (proposal.dependsOn ?? known(proposal.name)).join() !== known(proposal.name).join();
-    const isPruned = ({ name, generation }: ServiceRecord) =>
-      last !== undefined && isOpen(last) && readOwn(last.orphans, name) === generation;
-    // After a failure, the same files make a release that can succeed.
-    const hasFailed = ({ record }: Change) => last?.failure !== undefined && Object.hasOwn(last.services, record.name);
-    const gainsAtomic = ({ kind, record }: Change) =>
-      kind === "underway" && this.#command.isAtomic === true && findDeployment(view, record)?.isAtomic !== true;
-    return (
-      this.#begun !== undefined ||
-      !orphans.every(isPruned) ||
-      changes.some(
-        (change) => isNew(change) || hasFailed(change) || gainsAtomic(change) || awaitsPruning(view, change.record),
-      )
-    );
-  }
-
-  /** A service that stays as it is takes part if it was about to be pruned, or if its last deployment has not ended or has failed because of it. */
-  #takesPart({ kind, record }: Change): boolean {
-    if (kind !== "unchanged" || awaitsPruning(this.#view, record)) return true;
-    const last = findDeployment(this.#view, record);
-    return last !== undefined && (isOpen(last) || last.failure?.service === record.name);
-  }
-
-  #describe({ kind, record, cause }: Change): DeploymentRecord["services"][string] {
+  #describe({ kind, cause }: Change, record: ServiceRecord): DeploymentRecord["services"][string] {
+    const entry = { revision: record.wanted.revision, cause: kind === "unchanged" ? "unchanged" : cause };
+    if (this.#command.isAtomic !== true) return entry;
     const last = findDeployment(this.#view, record);
     // If this deploy fails too, it returns to the state before the unfinished one, and not to a half of it.
     const inherited = last && isOpen(last) && last.isAtomic ? readOwn(last.services, record.name)?.before : undefined;
-    const before = this.#command.isAtomic ? (inherited ?? (kind === "unchanged" ? undefined : record.good)) : undefined;
-    return { revision: record.wanted.revision, cause: kind === "unchanged" ? "unchanged" : cause, before };
+    return { ...entry, before: inherited ?? (kind === "unchanged" ? undefined : record.good) };
   }
 
-  #snapshot(record: ServiceRecord, declared: readonly Declared[]): ReleasedService {
-    const { revision, settings } = readCurrentSpec(record);
-    const named = declared.find(({ name }) => name === record.name);
-    const known = readOwn(listStoredReleases(this.#view, this.#project).at(-1)?.services ?? {}, record.name);
-    const dependsOn = named?.dependsOn?.slice() ?? known?.dependsOn;
-    return { revision, hash: findHash(record, revision) ?? "", settings, dependsOn };
+  #createRelease(next: NextState, createdMs: number): ReleaseRecord {
+    const project = this.#project;
+    const orphans = this.#listOrphans(next);
+    const remaining = next.list().filter((record) => isPartOf(record, project) && !orphans.includes(record));
+    const known = listStoredReleases(this.#view, project).at(-1)?.services ?? {};
+    const describe = (record: ServiceRecord): [string, ReleasedService] => {
+      const { name } = record;
+      const { revision, settings } = readCurrentSpec(record);
+      const declared = next.consent.together?.find((one) => one.name === name)?.dependsOn;
+      const dependsOn = declared?.slice() ?? readOwn(known, name)?.dependsOn;
+      const previousCode = findCode(record, findRunningSpec(record)?.revision) ?? null;
+      return [name, { revision, hash: findHash(record, revision) ?? "", settings, dependsOn, previousCode }];
+    };
+    const services = Object.fromEntries(remaining.map(describe));
+    return { project, number: this.number, createdMs, cause: this.#command.cause, services };
   }
 }
 
 /** Marks the wanted state of a service as that of a release. If its rollout is already complete, so is its part of the deployment. */
 function joinRelease(view: ServiceView, record: ServiceRecord, release: number): ServiceRecord {
   const wanted = { ...record.wanted, release };
+  const good = record.phase === "deployed" ? wanted : record.good && joinOlderSpec(record.good, release - 1);
   // An earlier deployment prunes only the generation that it has seen.
   const generation = record.generation + Number(awaitsPruning(view, record));
-  return { ...record, generation, wanted, good: record.phase === "deployed" ? wanted : record.good, atomic: undefined };
+  return { ...leaveOlderAtomic(record), generation, wanted, good };
 }

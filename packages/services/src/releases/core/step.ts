@@ -3,7 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import { findDeployment, nameRelease, readOwn } from "../../core/catalog.ts";
-import { isWaitingForData } from "../../core/service.ts";
+import { isWaitingForData } from "../../core/progress.ts";
 import type { ExitWatch } from "./exit-watch.ts";
 import { undoService } from "./undo.ts";
 
@@ -16,10 +16,13 @@ const LOOP_CRASHES = 2;
 
 type Failure = NonNullable<DeploymentRecord["failure"]>;
 
-/** A service of a deployment. It is `superseded` if a later command has changed or destroyed it. */
+/**
+ * A service of a deployment. It is `superseded` if a later command has changed or destroyed it, and `untried` if it was
+ * scaled to 0 before its new code had run.
+ */
 type Member = { readonly name: string } & (
   | { readonly state: "superseded" }
-  | { readonly state: "pending" | "done" | "failed"; readonly record: ServiceRecord }
+  | { readonly state: "pending" | "done" | "untried" | "failed"; readonly record: ServiceRecord }
 );
 
 export interface DeploymentStep {
@@ -48,11 +51,18 @@ function readMember(view: ServiceView, deployment: DeploymentRecord, name: strin
   )
     return { name, state: "superseded" };
   const { wanted, good, phase } = record;
-  if (good?.release === deployment.release) return { name, state: "done", record };
+  if (good?.release === deployment.release)
+    return { name, state: isUntried(view, deployment, record) ? "untried" : "done", record };
   const isUndecided = phase === "deploying" || isWaitingForData(record);
   if (wanted.release === deployment.release) return { name, state: isUndecided ? "pending" : "failed", record };
   // The service is back at an earlier release, unless a server of Keelson 0.5.0 has changed it.
   return wanted.release === undefined ? { name, state: "superseded" } : { name, state: "failed", record };
+}
+
+function isUntried(view: ServiceView, { project, release }: DeploymentRecord, record: ServiceRecord): boolean {
+  if (record.lastRun === undefined || record.isStopped) return false;
+  const released = readOwn(view.get("release", nameRelease(project, release))?.services ?? {}, record.name);
+  return released !== undefined && released.settings.replicas > 0;
 }
 
 const listServices = (view: ServiceView, deployment: DeploymentRecord): Member[] =>
@@ -145,7 +155,7 @@ function judge(
 
 const isComplete = (view: ServiceView, deployment: DeploymentRecord): boolean =>
   deployment.phase !== "recording" &&
-  listServices(view, deployment).every(({ state }) => state === "done" || state === "superseded");
+  listServices(view, deployment).every(({ state }) => state !== "pending" && state !== "failed");
 
 /** An orphan stays if a later command has changed it, or has taken one of the services that replace it to another release. */
 function prune(view: ServiceView, deployment: DeploymentRecord, members: readonly Member[]): DeploymentStep {
@@ -162,20 +172,15 @@ function prune(view: ServiceView, deployment: DeploymentRecord, members: readonl
 function revert(view: ServiceView, deployment: DeploymentRecord, members: readonly Member[]): DeploymentStep {
   const { failure, services } = deployment;
   const records = members.flatMap((member) => (member.state === "superseded" ? [] : member.record));
-  const released = view.get("release", nameRelease(deployment.project, deployment.release))?.services ?? {};
   const undone = records.flatMap((record) => {
     const { name, wanted } = record;
     const before = readOwn(services, name)?.before;
     if (before === undefined || (wanted.release ?? 0) <= (before.release ?? 0)) return [];
-    // A replica count that the operator has set since is not part of the release.
-    const { replicas } = wanted.settings;
-    const isScaled = (readOwn(released, name)?.settings.replicas ?? replicas) !== replicas;
-    const target = isScaled ? { ...before, settings: { ...before.settings, replicas } } : before;
     const reason = `the deploy is atomic, and ${failure?.service === undefined ? failure?.reason : `${failure.service} has failed`}`;
     const { unit, machineId } = failure ?? {};
     const isCulprit = failure?.service === name && failure.isLate === true;
     return (
-      undoService(view, record, target, isCulprit ? { reason: failure.reason, unit, machineId } : { reason }) ?? []
+      undoService(view, record, before, isCulprit ? { reason: failure.reason, unit, machineId } : { reason }) ?? []
     );
   });
   if (undone.length > 0) return { deployment, undone: undone.slice(0, SERVICES_MAX) };

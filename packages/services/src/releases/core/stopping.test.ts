@@ -1,16 +1,19 @@
 import { expect, it } from "vitest";
-import { sortForStart } from "../../core/catalog.ts";
+import { sortForStart } from "../../core/dependencies.ts";
 import { stepJob } from "../../jobs/core/step.ts";
 import { findBuiltInZone } from "../../jobs/core/time-zone.ts";
 import { observe } from "../../replicas/core/rollout/observe.ts";
 import { positionsOf } from "../../replicas/core/rollout/replace.ts";
 import { stepService } from "../../replicas/core/rollout/step.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
-import type { PlanOptions } from "./plan.ts";
-import { markStopped } from "./stopping.ts";
+import { planRestart, planScale, planSecrets, planStart } from "./commands/adjustments.ts";
+import { planStop } from "./commands/removal.ts";
 
 const TIMERS = { idleMs: 0, readyMs: 0 };
-const stop = (cluster: TestCluster, name = "web") => cluster.put("service", name, markStopped(cluster.read(name), 5));
+function stop(cluster: TestCluster, name = "web"): TestCluster {
+  cluster.command((view) => planStop(view, [cluster.read(name)], 5));
+  return cluster;
+}
 const step = (cluster: TestCluster, name: string) => stepService(observe(cluster.view, cluster.read(name)), TIMERS);
 
 it("keeps a database until the replicas of the stopped service that needs it have ended", () => {
@@ -29,17 +32,18 @@ it("does not let services that need each other wait for each other", () => {
   expect([step(cluster, "db").actions.length, step(cluster, "web").actions.length]).toEqual([1, 1]);
 });
 
-it.each<[string, Partial<PlanOptions>, true | undefined]>([
-  ["a deploy", {}, undefined],
-  ["a start", { adjustment: "start" }, undefined],
-  ["a restart", { adjustment: "restart" }, undefined],
-  ["scaling", { adjustment: "scale" }, true],
-  ["a secret", { adjustment: "secret" }, true],
-  ["a rollback", { command: { id: "a", cause: "rollback" } }, true],
-  ["a restore", { isRestore: true }, true],
-])("after %s with %j, isStopped is %s", (_, options, isStopped) => {
+const WEB = propose({ replicas: 2 });
+
+it.each<[string, true | undefined, (cluster: TestCluster) => unknown]>([
+  ["a deploy", undefined, (cluster) => cluster.deploy(WEB)],
+  ["a start", undefined, (cluster) => cluster.command((view, at) => planStart(view, [WEB], at))],
+  ["a restart", undefined, (cluster) => cluster.command((view, at) => planRestart(view, [WEB], at))],
+  ["scaling", true, (cluster) => cluster.command((view, at) => planScale(view, WEB, 1, at))],
+  ["a secret", true, (cluster) => cluster.command((view, at) => planSecrets(view, [WEB], at))],
+  ["a restore", true, (cluster) => cluster.restore(WEB)],
+])("after %s, isStopped is %s", (_, isStopped, run) => {
   const cluster = stop(new TestCluster().run());
-  cluster.deploy(propose({ replicas: 2 }), options);
+  run(cluster);
   expect(cluster.read()).toMatchObject({ phase: "deploying" });
   expect(cluster.read().isStopped).toBe(isStopped);
   expect(step(cluster, "web").record?.phase).toBe(isStopped ? "deployed" : "deploying");
@@ -54,7 +58,7 @@ it("refuses while a new revision is on trial", () => {
 it("ends the run of a job, and starts none for a new secret", () => {
   const cluster = new TestCluster().run(propose({ isJob: true, replicas: 0 }));
   stop(cluster.update({ runs: [{ number: 1, revision: 1, cause: "manual", createdMs: 0 }] }));
-  cluster.deploy(propose({ isJob: true, replicas: 1, version: 2 }), { adjustment: "secret" });
+  cluster.command((view, at) => planSecrets(view, [propose({ isJob: true, replicas: 1, version: 2 })], at));
   const { record } = stepJob(observe(cluster.view, cluster.read()), undefined, TIMERS, 9, findBuiltInZone);
   expect(record).toMatchObject({ phase: "deployed", runs: [{ end: { atMs: 5, failure: "was stopped" } }] });
 });

@@ -3,18 +3,21 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Failure, ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
+import { explainNoWayBack } from "../../gate/way-back.ts";
 import { mayAdvance, undoRelease } from "../../replicas/core/rollout/states.ts";
 
 /** Why a service keeps its new revision when an atomic deploy fails. Undefined if it returns to `before`. */
 export function explainIrreversible(
   view: ServiceView,
-  { name, wanted }: ServiceRecord,
+  service: ServiceRecord,
   before: Spec | undefined,
 ): string | undefined {
+  const { name, wanted } = service;
   if (before === undefined) return "it has no earlier revision";
   if (wanted.runtime.isJob && wanted.settings.schedule === undefined) return "a job that has run cannot be undone";
   const hasData = wanted.hasVolumes || before.hasVolumes || listStoredVolumes(view, name).length > 0;
-  return hasData ? "the new revision may have changed the data in its volumes" : undefined;
+  if (hasData) return "the new revision may have changed the data in its volumes";
+  return explainNoWayBack(view, service, before);
 }
 
 /** Returns the record with which a service begins to return to `before`, or undefined if it cannot. */

@@ -4,17 +4,16 @@ import type { Condition, Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
 import { isReadable } from "@keelson/service-records/core";
 import type { ProjectRestore, SavedService } from "@keelson/service-records/schemas";
-import { ServiceError, Settings } from "@keelson/service-records/schemas";
+import { ServiceError } from "@keelson/service-records/schemas";
 import { formatInstant } from "../../backups/core/sources.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { readOwn } from "../../core/catalog.ts";
 import type { Proposal } from "../../core/proposal.ts";
+import { findCode } from "../../core/revisions.ts";
 import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
-import { restoreSettings } from "../../releases/core/earlier-settings.ts";
-import { planDeploy } from "../../releases/core/plan.ts";
-import { keepNetworks } from "../../traffic/core/access/restrictions.ts";
-import { listHostRules } from "../../traffic/core/host-rules.ts";
+import { planRestore } from "../../releases/core/commands/restore.ts";
+import { keepPlace } from "../../releases/core/today.ts";
 
 /** The number of services that one transaction deploys, and the number that it destroys. */
 const BATCH_MAX = 15;
@@ -34,18 +33,14 @@ function listNeeded({ dependsOn = [] }: SavedService, all: readonly SavedService
   return [...found];
 }
 
-/** As in a rollback, a service keeps today's secrets, host names, restrictions and number of replicas. @throws ServiceError */
+/** As in a rollback, a service keeps today's secrets, host names and number of replicas. @throws ServiceError */
 function propose(
   view: ServiceView,
-  { project, release = "" }: ProjectRestore,
+  { release = "" }: ProjectRestore,
   service: SavedService,
   all: readonly SavedService[],
 ): Proposal {
   const { name, runtime, image } = service;
-  const record = view.get("service", name);
-  const live = record?.phase === "destroying" || record?.wanted.runtime.project !== project ? undefined : record;
-  const restored = restoreSettings(name, service.settings, live?.wanted.settings, listHostRules(view.listedServices()));
-  const { settings } = keepNetworks(restored, live?.wanted.settings ?? service.settings);
   const secrets = runtime.secrets.map((secret) => ({
     name: secret.name,
     content:
@@ -59,7 +54,14 @@ function propose(
   if (lost !== undefined) throw new ServiceError(`${name} needs ${lost.name}, which the cluster can no longer read`);
   const after = listNeeded(service, all).filter((other) => other !== name);
   const order = { after, afterStart: after, reliesOnRestarts: true };
-  return { ...service, image, runtime: { ...runtime, secrets }, settings: Settings.parse(settings), ...order };
+  const code = findSavedCode(view, name, readOwn(view.get("saved", release)?.services ?? {}, name)?.hash);
+  return keepPlace(view, { ...service, image, runtime: { ...runtime, secrets }, code, ...order });
+}
+
+/** Returns the id under which the history of a service knows the saved code, if it still does. */
+function findSavedCode(view: ServiceView, name: string, hash: string | undefined): string | undefined {
+  const record = view.get("service", name) ?? view.get("pruned", name);
+  return record && findCode(record, record.history.find((entry) => entry.hash === hash)?.revision);
 }
 
 const describeCause = ({ kind, atMs }: ProjectRestore): string =>
@@ -67,7 +69,7 @@ const describeCause = ({ kind, atMs }: ProjectRestore): string =>
 
 function planBatch(situation: Situation, restore: ProjectRestore, files: ReleaseFiles, isDryRun: boolean) {
   const { view, nowMs, findZone } = situation;
-  const { id, services, remaining = services } = restore;
+  const { id, project, services, remaining = services } = restore;
   const cause = describeCause(restore);
   // A service comes after all that it needs.
   const together = files.saved
@@ -81,7 +83,7 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   // A volume that the release does not use stays on its machine, and the plan has said so.
   const forgetData = services.flatMap((name) => listStoredVolumes(view, name).map(({ path }) => path));
   const options = { command, together, orphans, forgetData, current: files.current, nowMs, findZone, isDryRun };
-  return { ...planDeploy(view, proposals, { ...options, isPruning: true, skipsBackup: true, isRestore: true }), left };
+  return { ...planRestore(view, proposals, { ...options, project }), left };
 }
 
 /** @throws ServiceError if the release could not be deployed now */
@@ -109,6 +111,6 @@ export function planRelease(
       : { ...restore, phase: "starting", remaining: undefined, heldServices: undefined };
   return {
     conditions: [...guards, ...conditions],
-    writes: [...writes, serial, view.put("restore", restore.project, next)],
+    writes: [...writes, view.put("restore", restore.project, next)],
   };
 }

@@ -11,8 +11,9 @@ import { formatInstant } from "../../backups/core/sources.ts";
 import { type Situation, Transaction } from "../../backups/core/transaction.ts";
 import { formatName, readVolumes } from "../../backups/core/usage.ts";
 import { listMembers } from "../../core/history.ts";
-import { isWaitingForData } from "../../core/service.ts";
+import { isWaitingForData } from "../../core/progress.ts";
 import { instancesOf } from "../../core/units.ts";
+import { describeAmendments } from "../../gate/amendments.ts";
 import { activeRun, updateRun } from "../../jobs/core/runs.ts";
 import { observe } from "../../replicas/core/rollout/observe.ts";
 import { listAllServices, listReplaced } from "./orders.ts";
@@ -121,7 +122,7 @@ function stopServices(step: Step): boolean {
     for (const unit of units.slice(0, REMOVALS_MAX)) change.removeUnit(unit);
     // The write also defeats a step of the rollout that has not seen the hold yet.
     const end = { atMs: nowMs, failure: "was stopped for a restore" };
-    change.put("service", record.name, activeRun(record) === undefined ? record : updateRun(record, { end }));
+    change.putService(activeRun(record) === undefined ? record : updateRun(record, { end }));
   }
   if (due.length > 0) update(step, {});
   return due.length === 0 && records.every((record) => observe(view, record).stopping.length === 0);
@@ -176,6 +177,12 @@ function describeStopped(view: ServiceView, { project, services }: ProjectRestor
   return `; ${subject} ${verb} stopped until you run fleetctl start ${project}`;
 }
 
+/** A restore does not lift restrictions. */
+function describeKept(view: ServiceView, { project }: ProjectRestore): string {
+  const notes = listMembers(view, project).flatMap(describeAmendments);
+  return notes.map((note) => `. ${note}`).join("");
+}
+
 function awaitServices(step: Step): void {
   const { view, restore } = step;
   if (listStarting(view, restore).length > 0) return;
@@ -194,6 +201,6 @@ function awaitServices(step: Step): void {
   finish(
     step,
     failure === undefined,
-    `${done}${outcome}${describeStopped(view, restore)}${describeWayBack(view, restore)}`,
+    `${done}${outcome}${describeStopped(view, restore)}${describeKept(view, restore)}${describeWayBack(view, restore)}`,
   );
 }

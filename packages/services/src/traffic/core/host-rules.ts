@@ -1,4 +1,5 @@
 // Turns the settings of services into the rules of the ingress.
+
 import type { Feature } from "@keelson/fleet/internal";
 import { ACCESS_KINDS, type AccessKind, type HostRule, resolveAccess } from "@keelson/proxy/core";
 import {
@@ -9,6 +10,7 @@ import {
   type Spec,
 } from "@keelson/service-records/schemas";
 import { routesOf } from "../../core/names.ts";
+import { predatesInheritance } from "../../core/older-versions.ts";
 import { intersectAccess } from "./access/access-lists.ts";
 
 type Scope = Settings["hosts"][number];
@@ -42,8 +44,8 @@ function buildRule(service: string, host: Scope, settings: Settings): HostRule {
   const isOff = settings.withoutLogin?.some((place) => isSamePlace(place, host)) === true;
   const allowedClients = selectList(host, settings.allowedClients)?.map(({ network }) => network);
   const logins = isOff ? undefined : selectList(host, settings.logins)?.map(({ user, hash }) => ({ user, hash }));
-  // Version 0.5.0 documented that such a path is open, so an upgrade alone must not close it.
-  const wasOpen = settings.withoutLogin === undefined && host.prefix !== "" && (allowedClients ?? logins) === undefined;
+  // An upgrade alone must not close a path.
+  const wasOpen = predatesInheritance(settings) && host.prefix !== "" && (allowedClients ?? logins) === undefined;
   return {
     ...host,
     service,

@@ -210,8 +210,7 @@ it("keeps the maintenance page of a service whose record cannot be read", () => 
   const maintenance = { page: "back soon", exempt: [] };
   const cluster = start("m1").update({ maintenance });
   const previous = build(cluster);
-  const write = cluster.view.put("service", "web", cluster.read());
-  cluster.set("key" in write ? write.key : "", "{}");
+  cluster.set(cluster.view.key("service", "web"), "{}");
   expect(cluster.view.unreadableServices()).toEqual(["web"]);
   expect(build(cluster, previous).ingress?.maintenance).toEqual({ web: maintenance });
 });

@@ -1,5 +1,6 @@
 import type { Runtime, ServiceRecord } from "@keelson/service-records/schemas";
 import { expect, it } from "vitest";
+import { planRestart } from "../../../releases/core/commands/adjustments.ts";
 import { makeObservation, makeRecord } from "../../../testing/observations.ts";
 import { propose, TestCluster } from "../../../testing/test-cluster.ts";
 import { hasEnded } from "./ends.ts";
@@ -72,8 +73,8 @@ it("deploys the same file again only if a container has failed for good, and kee
 
 it("keeps the files through a restart, but not through a change or a restart in new containers", () => {
   const cluster = new TestCluster().run(compose());
-  cluster.deploy(compose(), { adjustment: "restart" });
-  cluster.deploy({ ...compose(), isRecreating: true }, { adjustment: "restart" });
+  cluster.command((view, at) => planRestart(view, [compose()], at));
+  cluster.command((view, at) => planRestart(view, [{ ...compose(), isRecreating: true }], at));
   cluster.deploy(compose("always"));
   cluster.deploy(compose("always", 2));
   expect(listLayers(cluster)).toEqual(["1-0", "1-0", "3-0", "4-0", "5-0"]);
@@ -86,7 +87,7 @@ it("leaves a service of version 0.5.0 alone until its file changes", () => {
 
 it("does not repeat a task on restored data", () => {
   const cluster = new TestCluster().run(compose()).update({ ended: [end(1, 0), end(1, 1, 2)] });
-  cluster.deploy(compose(), { isRestore: true });
+  cluster.restore(compose());
   expect(cluster.read().ended).toEqual([end(2, 0)]);
 });
 

@@ -5,7 +5,7 @@ import { replicaInfo } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, SURGE } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
-import { listStoppedDependents } from "../../../core/catalog.ts";
+import { listStoppedDependents } from "../../../core/dependencies.ts";
 import { instancesOf } from "../../../core/units.ts";
 import { listVolumes } from "../../../data/core/volumes.ts";
 import { readReports } from "../error-rates/reports.ts";

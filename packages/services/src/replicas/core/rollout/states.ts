@@ -2,9 +2,9 @@
 
 import type { Failure, HistoryEntry, ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { assert } from "@keelson/types";
-import { isWaitingForData } from "../../../core/service.ts";
-import { keepNetworks, keepRestrictions, type Restricted } from "../../../traffic/core/access/restrictions.ts";
-import { listHostRules } from "../../../traffic/core/host-rules.ts";
+import { leaveOlderAtomic, mayHaveMigrated } from "../../../core/older-versions.ts";
+import { isWaitingForData, wantsReplicas } from "../../../core/progress.ts";
+import { findCode, hasRun } from "../../../core/revisions.ts";
 
 /** The states, each with the `phase` that is stored for it. Other fields of the record distinguish the states that share a phase. */
 const PHASES = {
@@ -94,37 +94,36 @@ export const mayAdvance = (record: ServiceRecord, event: RolloutEvent): boolean 
 
 /** Returns the record of a service that begins to return to what it was before an atomic deploy. */
 export function undoRelease(record: ServiceRecord, before: Spec, failure: Failure): ServiceRecord {
-  const { settings, kept } = returnTo(record, before);
-  const undone = { ...record, good: { ...before, settings }, atomic: undefined };
-  return advance(undone, "undo", kept.length > 0 ? { ...failure, kept } : failure);
+  return advance({ ...leaveOlderAtomic(record), good: before }, "undo", failure);
 }
 
-/** Returns the settings with which a service goes back to an earlier state. */
-function returnTo(record: ServiceRecord, { settings }: Spec): Restricted {
-  return keepNetworks(keepRestrictions(record.name, settings, listHostRules([record])), record.wanted.settings);
-}
-
+/** A service without replicas completes its rollout without trying the code, which then proves nothing. */
 function acceptRevision(record: ServiceRecord): Partial<ServiceRecord> {
-  // Scaling the good revision says nothing about the data that a failed revision has left.
-  const isProof = record.wanted.revision !== record.good?.revision && record.isRestored !== true;
-  const protectedBackups = isProof ? undefined : record.protectedBackups;
-  const history = noteOutcome(record, "deployed");
-  return { good: record.wanted, failure: undefined, after: [], takeover: [], history, protectedBackups };
+  const accepted = { good: record.wanted, failure: undefined, after: [], takeover: [] };
+  if (record.lastRun !== undefined) return accepted;
+  const protection = endsProtection(record) ? { protectedBackups: undefined, mayHaveMigrated: undefined } : {};
+  return { ...accepted, ...protection, history: noteOutcome(record, "deployed") };
+}
+
+/** Only new code that has run shows that the data is fine. Old code also runs on what a failed deploy has damaged. */
+function endsProtection(record: ServiceRecord): boolean {
+  const { wanted, isRestored, backup, protectedBackups = [] } = record;
+  if (isRestored === true || !wantsReplicas(record)) return false;
+  const isOnlyAttempt = protectedBackups.flat().every((id) => backup?.operations?.includes(id));
+  return (isOnlyAttempt && record.mayHaveMigrated !== true) || !hasRun(record, findCode(record, wanted.revision));
 }
 
 /** If only settings were changed, the revision itself is still good. */
 function rejectRevision(record: ServiceRecord, failure: Failure | undefined): Partial<ServiceRecord> {
   const isGood = record.wanted.revision === record.good?.revision;
-  return { failure, history: isGood ? record.history : noteOutcome(record, "failed") };
+  const history = isGood ? record.history : noteOutcome(record, "failed");
+  const isDataAtRisk = record.protectedBackups !== undefined && mayHaveMigrated({ ...record, failure });
+  return { failure, history, mayHaveMigrated: isDataAtRisk || undefined };
 }
 
-/** The failed deploy may have added a restriction, and only another deploy lifts it. */
+/** The gate then keeps the restrictions that the failed deploy has added. */
 function startRevert(record: ServiceRecord, failure: Failure | undefined): Partial<ServiceRecord> {
-  const rejected = { ...rejectRevision(record, failure), isReverted: true, after: [] };
-  if (record.good === undefined) return rejected;
-  const { settings, kept } = returnTo(record, record.good);
-  const good = { ...record.good, settings };
-  return { ...rejected, good, wanted: good, failure: failure && kept.length > 0 ? { ...failure, kept } : failure };
+  return { ...rejectRevision(record, failure), isReverted: true, after: [], wanted: record.good ?? record.wanted };
 }
 
 function noteOutcome({ history, wanted }: ServiceRecord, outcome: HistoryEntry["outcome"]): HistoryEntry[] {

@@ -1,10 +1,12 @@
 // Which `Listen=` ports and published ports are open.
+
 import type { Table } from "@keelson/proxy/core";
 import { isJob, unqualify } from "../file.ts";
 import { type Check, findOnly, hasSucceeded, type Rest, type Typed } from "../model.ts";
 import { isServing, listReplicas, type Observation, type Unit } from "../observation.ts";
 import { demand } from "../promises.ts";
 import type { Service } from "../script.ts";
+import { visit } from "../visitors.ts";
 
 const listWantedPorts = ({ keys }: Service): string[] => [...(keys.listen ?? []), ...(keys.publish ?? [])].sort();
 
@@ -47,8 +49,14 @@ export class PortCheck implements Check {
 
   learn({ now }: Rest): void {
     if (now.table === undefined) return;
-    for (const name of now.services.keys())
-      if (isServing(now, name)) this.#allowed.set(name, new Set(listOpenPorts(now, name)));
+    const { listeners = [], hosts } = now.table.ingress ?? {};
+    const refusals = [...visit(hosts).values()].filter(({ isAdmitted }) => !isAdmitted);
+    for (const name of now.services.keys()) {
+      if (!isServing(now, name)) continue;
+      // A port that is open anyway may return to a service that refuses nobody.
+      const movable = refusals.some(({ service }) => service === name) ? [] : listeners;
+      this.#allowed.set(name, new Set([...listOpenPorts(now, name), ...movable.map(({ port }) => String(port))]));
+    }
   }
 
   #requireAllowed(service: string, port: string): void {

@@ -1,5 +1,5 @@
 // Compares access lists. Two networks either nest or have nothing in common.
-import type { Access } from "@keelson/proxy/core";
+import type { Access, AccessKind } from "@keelson/proxy/core";
 
 const formatBits = (value: number, width: number): string => value.toString(2).padStart(width, "0");
 const spellIpv4 = (address: string): string =>
@@ -47,4 +47,20 @@ export function intersectAccess(wanted: Access, inForce: Access): Access {
     logins: combine(wanted.logins, inForce.logins, () => logins.filter(({ user }) => users.includes(user))),
     allowedClients: combine(wanted.allowedClients, inForce.allowedClients, () => intersectNetworks(networks, allowed)),
   };
+}
+
+/** Reports whether one list admits a client whom the list in force refuses. */
+export function isWider(wanted: Access, inForce: Access, kind: AccessKind): boolean {
+  if (inForce[kind] === undefined || wanted[kind] === undefined) return inForce[kind] !== undefined;
+  const { logins = [], allowedClients = [] } = inForce;
+  return kind === "logins"
+    ? wanted.logins?.some(({ user, hash }) => !logins.some((one) => one.user === user && one.hash === hash)) === true
+    : wanted.allowedClients?.some((network) => !isCovered(network, allowedClients)) === true;
+}
+
+/** Reports whether some user and some address are on the lists of both. */
+export function haveCommonClient(a: Access, b: Access): boolean {
+  const users = a.logins?.filter(({ user }) => b.logins?.some((one) => one.user === user) !== false);
+  const networks = a.allowedClients && b.allowedClients && intersectNetworks(a.allowedClients, b.allowedClients);
+  return users?.length !== 0 && networks?.length !== 0;
 }

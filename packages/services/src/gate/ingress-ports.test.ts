@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { propose, TestCluster } from "../../testing/test-cluster.ts";
+import { propose, TestCluster } from "../testing/test-cluster.ts";
 import { checkIngressMachines } from "./ingress-ports.ts";
 
 const site = propose({ name: "site", hosts: [{ host: "shop.example", prefix: "" }] });

@@ -1,13 +1,9 @@
-// Answers questions about the record of one service.
+// Reads how far the rollout of a service has got.
 import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
 
 /** Reports whether a deploy has paused because a replica is still starting on its volume. It continues when the replica is ready. */
 export const isWaitingForData = ({ phase, failure }: ServiceRecord): boolean =>
   phase === "paused" && failure?.data === "starting";
-
-/** Reports whether a job runs once for each deploy, as a migration does. */
-export const isMigration = ({ runtime, settings }: Pick<Spec, "runtime" | "settings">): boolean =>
-  runtime.isJob === true && settings.schedule === undefined;
 
 /** Returns what a service has last run completely. Undefined for a new service that has not got that far. */
 export function findRunningSpec({ phase, failure, wanted, good, lastRun }: ServiceRecord): Spec | undefined {
@@ -18,3 +14,7 @@ export function findRunningSpec({ phase, failure, wanted, good, lastRun }: Servi
     (phase === "failed" || (phase === "paused" && wanted.hasVolumes && failure?.unit !== undefined));
   return hasStayed && failure?.data !== "starting" ? wanted : good;
 }
+
+/** Reports whether the user wants the service to run at all. */
+export const wantsReplicas = ({ isStopped, wanted }: ServiceRecord): boolean =>
+  isStopped !== true && (wanted.runtime.isGlobal || wanted.settings.replicas > 0);

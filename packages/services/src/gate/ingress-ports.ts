@@ -5,8 +5,8 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
-import { type Change, refusal, requirementsOf } from "../../core/proposal.ts";
-import { instancesOf } from "../../core/units.ts";
+import { type Proposed, refusal, requirementsOf } from "../core/proposal.ts";
+import { instancesOf } from "../core/units.ts";
 
 interface Conflict {
   readonly port: number;
@@ -31,7 +31,7 @@ const listPlaces = (view: ServiceView, service: string): Place[] =>
   }));
 
 /** A service stays with its replicas and its data. A new one can land on any machine that it allows. */
-function predictPlaces(view: ServiceView, { proposal, record }: Change): Place[] {
+function predictPlaces(view: ServiceView, { proposal, record }: Proposed): Place[] {
   const { ports, volumes = [], machineId: prefix = "" } = requirementsOf(proposal);
   if (ports === undefined) return [];
   const pins = Array.from(view.fleet.pins(), ([, pin]) => pin);
@@ -56,7 +56,7 @@ function listConflicts(
   view: ServiceView,
   records: readonly ServiceRecord[],
   ingress: readonly MachineId[],
-  changes: readonly Change[] = [],
+  changes: readonly Proposed[] = [],
 ): Conflict[] {
   const live = records.filter(({ phase }) => phase !== "destroying");
   const opened = Map.groupBy(live.flatMap(listIngressPorts), ({ port }) => `${port}/tcp`);
@@ -86,7 +86,7 @@ const suggestRemedy = ({ publisher, setting }: Conflict): string =>
 export function checkIngressPorts(
   view: ServiceView,
   records: readonly ServiceRecord[],
-  changes: readonly Change[],
+  changes: readonly Proposed[],
 ): void {
   const conflict = findNew(view, listConflicts(view, records, view.ingressMachines, changes));
   if (conflict === undefined) return;

@@ -1,0 +1,30 @@
+// Who could reach the services of a project before they gave up their hosts and ports.
+import * as z from "zod";
+import { PublishedPort } from "./service.ts";
+import { Settings } from "./settings.ts";
+import { name, port } from "./syntax.ts";
+
+/** All ways to reach one service. */
+const Exposure = Settings.pick({ allowFrom: true, networks: true }).extend({
+  service: name,
+  /** Each has the lists that apply to it, including those that it inherits. */
+  hosts: z.array(
+    z.object({
+      host: z.string(),
+      prefix: z.string(),
+      logins: z.array(z.object({ user: z.string(), hash: z.string() })).optional(),
+      allowedClients: z.array(z.string()).optional(),
+    }),
+  ),
+  /** The ports of `Listen=` and `PublishIPv6=`. */
+  ports: z.array(port),
+  /** Missing if they are unknown. */
+  published: z.array(PublishedPort).optional(),
+});
+export type Exposure = z.infer<typeof Exposure>;
+
+/**
+ * `services/exposure/<project>`: the exposure of each service just before it last lost a host, or was destroyed. The
+ * oldest comes first. It limits what a revert, a rollback or a restore may bring back.
+ */
+export const ExposureRecord = z.object({ services: z.array(Exposure) });

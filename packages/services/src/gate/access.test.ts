@@ -1,0 +1,219 @@
+import { resolveAccess } from "@keelson/proxy/core";
+import { Settings } from "@keelson/service-records/schemas";
+import { expect, it } from "vitest";
+import { planDestroy } from "../releases/core/commands/removal.ts";
+import { keepPlace } from "../releases/core/today.ts";
+import { propose, TestCluster } from "../testing/test-cluster.ts";
+import { listAccess, warnAboutAccess } from "../traffic/core/access/access-changes.ts";
+import { intersectNetworks } from "../traffic/core/access/access-lists.ts";
+import { buildRules } from "../traffic/core/host-rules.ts";
+import { listRulesInForce } from "./exposure.ts";
+import { admit } from "./gate.ts";
+import { NextState } from "./next-state.ts";
+
+const parsePlace = (text: string) => ({ host: text.replace(/\/.*/, ""), prefix: text.replace(/^[^/]*/, "") });
+
+/** Reads hosts such as `a a/admin:ann,10.0.0.0/8`, in which each host is followed by its own users and networks. */
+function parse(text: string, more: Partial<Settings> = {}): Settings {
+  const entries = (text.match(/\S+/g) ?? []).map((word) => {
+    const [place = "", items = ""] = word.split(":");
+    return { scope: parsePlace(place), items: items.match(/[^,]+/g) ?? [] };
+  });
+  const select = (pattern: RegExp) =>
+    entries.flatMap(({ scope, items }) => items.filter((item) => pattern.test(item)).map((item) => ({ scope, item })));
+  const logins = select(/^(?!off)[a-z]/).map(({ scope, item }) => ({
+    scope,
+    user: item,
+    hash: `{SHA}${"a".repeat(27)}=`,
+  }));
+  const networks = select(/^\d/).map(({ scope, item }) => ({ scope, network: item }));
+  return {
+    ...propose().settings,
+    hosts: entries.map(({ scope }) => scope),
+    logins: logins.length === 0 ? undefined : logins,
+    allowedClients: networks.length === 0 ? undefined : networks,
+    withoutLogin: select(/^off$/).map(({ scope }) => scope),
+    ...more,
+  };
+}
+
+const format = (settings: Settings): string =>
+  listAccess(buildRules("web", settings), ["web"])
+    .map(({ place, users = [], networks = [] }) => `${place}:${[...users, ...networks].join()}`.replace(/:$/, ""))
+    .join(" ");
+
+const define = (name: string, text: string, version = 1) => ({ ...propose({ name, version }), settings: parse(text) });
+
+/** Returns a service to earlier settings, as a rollback and a restore do. */
+function restore(then: Settings, now: Settings) {
+  const cluster = new TestCluster().run({ ...propose(), settings: now });
+  cluster.restore(keepPlace(cluster.view, { ...propose(), settings: then }));
+  const { settings, amendments } = cluster.read().wanted;
+  return { settings, kept: amendments?.kept ?? [] };
+}
+
+/** Returns the users whom the ingress admits at a place. */
+function listUsers({ view }: TestCluster, place: string): string {
+  const { logins } = resolveAccess(listRulesInForce(view.listedServices()), parsePlace(place));
+  return logins?.map(({ user }) => user).join() ?? "everybody";
+}
+
+function destroy(cluster: TestCluster, name: string): TestCluster {
+  cluster.command((view) => planDestroy(view, name));
+  const next = new NextState(cluster.view, "controller");
+  next.remove(name);
+  return cluster.apply(...admit(next).writes);
+}
+
+it.for([
+  ["web", "api", "new/api"],
+  ["api", "web", "old/api"],
+] as const)("keeps an inherited password when a host is renamed, and only %s fails", ([failed, other, place]) => {
+  const cluster = new TestCluster().run(define("web", "old:ann")).run(define("api", "old/api"));
+  cluster.deploy([define("web", "new:ann", 2), define("api", "new/api", 2)]);
+  cluster.end(other, "complete").end(failed, "fail");
+  expect(listUsers(cluster, place)).toBe("ann");
+  expect(cluster.read("api").wanted.amendments?.kept).toEqual([`BasicAuth= for ${place}`]);
+});
+
+it("does not open a path between the old and the new rules of a deploy", () => {
+  const cluster = new TestCluster().run(define("api", "old/api"));
+  cluster.deploy(define("web", "old:ann"));
+  cluster.deploy([define("web", "new:ann", 2), define("api", "new/api", 2)]);
+  expect(listUsers(cluster, "old/api")).toBe("ann");
+});
+
+it("lifts a restriction when the deploy that has asked for that completes", () => {
+  const cluster = new TestCluster().run(define("web", "a:ann")).run(define("api", "a/api"));
+  cluster.deploy(define("web", "a", 2));
+  expect(listUsers(cluster, "a/api")).toBe("ann");
+  expect(listUsers(cluster.end("web", "complete"), "a/api")).toBe("everybody");
+});
+
+it("does not let a restore finish a deploy that was about to lift a restriction", () => {
+  const cluster = new TestCluster().run(define("web", "a:ann"));
+  cluster.deploy(define("web", "a", 2));
+  cluster.restore(define("web", "a"));
+  expect(listUsers(cluster.end("web", "complete"), "a")).toBe("ann");
+});
+
+it("keeps the password of a path that falls to another service, until a deploy claims the path again", () => {
+  const cluster = new TestCluster().run(define("web", "a")).run(define("admin", "a/admin:ann"));
+  expect([listUsers(destroy(cluster, "admin"), "a/admin"), listUsers(cluster, "a")]).toEqual(["ann", "everybody"]);
+  cluster.deploy(define("admin", "a/admin:bob"));
+  expect([listUsers(cluster, "a/admin"), cluster.read().wanted.settings.hosts.length]).toEqual(["bob", 1]);
+});
+
+it("refuses to bring back a path if nobody may use it both then and now", () => {
+  const admin = define("admin", "a/admin:bob");
+  const cluster = new TestCluster().run(define("web", "a:ann")).run(admin);
+  destroy(cluster, "admin").deploy(define("web", "a:ann", 2));
+  expect(() => cluster.end("web", "complete").restore(admin)).toThrow("admin would admit visitors at a/admin");
+});
+
+it.each(["a:bob", "renamed:bob"])("does not readmit a user to a service that was destroyed with %s", (last) => {
+  const first = define("web", "a:ann,bob");
+  const cluster = new TestCluster().run(first);
+  cluster.deploy(define("web", last, 2));
+  destroy(cluster.end("web", "complete"), "web").restore(first);
+  expect(listUsers(cluster, "a")).toBe("bob");
+});
+
+it.each([
+  [[8000], [], []],
+  [[8000], [9000], [9000]],
+  [[8000], [8000, 9000], [8000]],
+])("gives a service that had the ports %j and has %j the ports %j", (then, now, expected) => {
+  const listen = (ports: number[]) => parse("", { listeners: ports.map((port) => ({ port, target: 80 })) });
+  expect(restore(listen(then), listen(now)).settings.listeners.map(({ port }) => port)).toEqual(expected);
+});
+
+it.each([
+  ["", []],
+  ["--port=80-tcp:9000", ["9000/tcp"]],
+  ["--port=90-tcp:9000", []],
+  ["--port=80-tcp:127.0.0.1:8000", ["127.0.0.1:8000/tcp"]],
+  ["--port=80-tcp:8000", ["8000/tcp"]],
+])("returns from %j to a container that has published port 8000 with %j", (now, expected) => {
+  const publish = (flags: string) =>
+    propose({ replicas: 1, text: `ExecStartPre=/rt-prepare image ${flags} -- serve` }, { network: "bridge" });
+  const cluster = new TestCluster().run(publish(now));
+  cluster.restore(keepPlace(cluster.view, publish("--port=80-tcp:8000")));
+  expect(cluster.read().wanted.published?.map(({ port }) => port)).toEqual(expected);
+});
+
+it("refuses to return to a port in the machine's network", () => {
+  const cluster = new TestCluster().run();
+  const earlier = propose({ ports: [{ port: 8080, isHttp: true }] });
+  expect(() => cluster.restore(earlier)).toThrow("would open port 8080/tcp");
+});
+
+it.each([
+  ["restores a list", "a:ann", "a", "a:ann", 0],
+  ["keeps a list", "a", "a:ann", "a:ann", 1],
+  ["keeps out a user who was removed", "a:ann,bob", "a:bob", "a:bob", 1],
+  ["removes a user who was added", "a:ann", "a:ann,bob", "a:ann", 0],
+  ["keeps the current list if the two have nobody in common", "a:ann", "a:bob", "a:bob", 1],
+  ["takes the narrower network", "a:10.0.0.0/8", "a:10.1.0.0/16,192.0.2.1", "a:10.1.0.0/16", 1],
+  ["combines the two kinds", "a:ann", "a:10.0.0.0/8", "a:ann,10.0.0.0/8", 1],
+  ["brings back a path with its list", "a a/admin:ann", "a", "a a/admin:ann", 0],
+  ["does not let that list replace one in force", "a a/admin:ann", "a:bob", "a:bob a/admin:bob", 2],
+  ["does not turn a password off", "a:ann a/hook:off", "a:ann a/hook", "a:ann a/hook:ann", 1],
+  ["keeps a path open that both releases leave open", "a a/hook", "a:ann a/hook:off", "a:ann a/hook", 1],
+  ["protects a renamed host", "old:ann old/admin:bob", "new", "new:ann new/admin:bob", 0],
+  ["needs no list without hosts", "a:ann", "", "", 0],
+])("a rollback %s", (_, then, now, expected, keptCount) => {
+  const { settings, kept } = restore(parse(then), parse(now));
+  expect([format(Settings.parse(settings)), kept.length]).toEqual([expected, keptCount]);
+});
+
+it.each([
+  [["*"], ["blog"], ["blog"], true],
+  [["blog"], ["*"], ["blog"], false],
+  [["blog", "mail"], ["mail", "wiki"], ["mail"], true],
+])("a rollback to AllowFrom=%j from %j admits %j", (then, now, allowFrom, isKept) => {
+  const { settings, kept } = restore(parse("", { allowFrom: then }), parse("", { allowFrom: now }));
+  expect([settings.allowFrom, kept.includes("AllowFrom=")]).toEqual([allowFrom, isKept]);
+});
+
+it("keeps the redirect of a host that was added later", () => {
+  const redirects = [{ scope: parsePlace("www"), to: "https://a", status: 308 as const }];
+  expect(restore(parse("a"), parse("a www", { redirects })).settings.redirects).toEqual(redirects);
+});
+
+it("shortens lists that would not fit into a record, and opens no host", () => {
+  const hosts = Array.from({ length: 30 }, (_, i) => `h${i}`).join(" ");
+  const allowedClients = Array.from({ length: 30 }, (_, i) => ({ network: `10.0.0.${i}` }));
+  const settings = Settings.parse(restore(parse(hosts), parse(hosts, { allowedClients })).settings);
+  expect(settings.hosts.filter((host) => !resolveAccess(buildRules("web", settings), host).allowedClients)).toEqual([]);
+});
+
+it.each([
+  [["2001:db8::/32"], ["2001:db8:1::/48", "2001:db9::1"], ["2001:db8:1::/48"]],
+  [
+    ["::/0", "10.0.0.0/8"],
+    ["::ffff:10.0.0.1", "10.0.0.0/8"],
+    ["10.0.0.0/8", "::ffff:10.0.0.1"],
+  ],
+  [["0.0.0.0/0"], ["::1"], []],
+])("intersects %j and %j", (a, b, expected) => {
+  expect(intersectNetworks(a, b)).toEqual(expected);
+});
+
+it.each([
+  ["a:ann", "a", ["a BECOMES PUBLIC: it no longer asks for a password"]],
+  ["a:ann,10.0.0.1", "a:10.0.0.1", ["a no longer asks for a password"]],
+  ["a a/admin:ann", "a", ["a/admin BECOMES PUBLIC: it no longer asks for a password"]],
+  ["old:ann", "new", ["new BECOMES PUBLIC: it no longer asks for a password"]],
+  ["a:ann a/admin:bob", "a:ann", []],
+  ["a:ann", "", []],
+])("warns about a deploy from %j to %j", (before, after, expected) => {
+  expect(warnAboutAccess(buildRules("web", parse(before)), buildRules("web", parse(after)), ["web"])).toEqual(expected);
+});
+
+it("warns when a path that release 0.5.0 left open begins to inherit a list", () => {
+  const before = buildRules("web", parse("a:ann a/hook", { withoutLogin: undefined }));
+  expect(warnAboutAccess(before, buildRules("web", parse("a:ann a/hook")), ["web"])).toEqual([
+    "a/hook now inherits a restriction from a. To keep it open, add BasicAuth=a/hook off",
+  ]);
+});

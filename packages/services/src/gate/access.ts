@@ -1,0 +1,80 @@
+// The rule: only a deploy widens access. Everything else keeps the restrictions that are in force, and says so.
+
+import type { Exposure } from "@keelson/service-records/schemas";
+import { ServiceError, type ServiceRecord, type Settings, type Spec } from "@keelson/service-records/schemas";
+import { isAlreadyOpen } from "../core/published-ports.ts";
+import { amend, amendBoth } from "./amendments.ts";
+import { changesExposure, findLastExposure, listProxyPorts } from "./exposure.ts";
+import { keepHostsRestricted } from "./host-access.ts";
+import type { Difference, NextState } from "./next-state.ts";
+
+type Listeners = Settings["listeners"];
+
+/** @throws ServiceError */
+export function keepAccessRestricted(next: NextState): void {
+  const differences = next.listDifferences().filter(changesExposure);
+  if (differences.length === 0) return;
+  if (next.author !== "deploy") keepServicesRestricted(next, differences);
+  keepHostsRestricted(next, differences);
+}
+
+/** Limits the ports of services, and the containers that may call them. @throws ServiceError */
+function keepServicesRestricted(next: NextState, differences: readonly Difference[]): void {
+  const open = next.view.listedServices().flatMap(listOpenPorts);
+  for (const { name, before, after } of differences) {
+    if (after === undefined || after.phase === "destroying") continue;
+    const last = findLastExposure(next.view, after.wanted.runtime.project, name);
+    if (last === undefined) continue;
+    checkPublished(after, last);
+    // A port may return from another service, unless it would lead around a password or an address list.
+    const isRestricted = last.hosts.some(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined);
+    const ports = new Set([...last.ports, ...(isRestricted ? [] : open)]);
+    const limit = { ports, present: before?.wanted.settings };
+    const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
+    next.put(amendBoth(after, restrict));
+  }
+}
+
+const listOpenPorts = ({ wanted, good = wanted }: ServiceRecord): number[] => [good, wanted].flatMap(listProxyPorts);
+
+/** A published port is part of the unit file, which the gate cannot change. @throws ServiceError */
+function checkPublished({ name, wanted }: ServiceRecord, { published }: Exposure): void {
+  const closed = published && wanted.published?.find((port) => !isAlreadyOpen(port, published));
+  if (closed !== undefined)
+    throw new ServiceError(
+      `this version of ${name} would open port ${closed.port} of its machines, which is closed now. Only a deploy can open a port, so deploy the earlier files instead`,
+    );
+}
+
+/** Drops the listeners that are closed now. If a deploy has only renumbered one, its present number stays. */
+function keepPortsClosed(spec: Spec, limit: { ports: ReadonlySet<number>; present: Settings | undefined }): Spec {
+  const { listeners, ipv6Ports } = spec.settings;
+  const closed = listProxyPorts(spec).filter((port) => !limit.ports.has(port));
+  if (closed.length === 0) return spec;
+  const restrict = (wanted: Listeners, present: Listeners = []) => {
+    const dropped = wanted.filter(({ port }) => closed.includes(port));
+    const isRenumbered = ({ port, target }: Listeners[number]) =>
+      dropped.some((one) => one.target === target) && !wanted.some((one) => one.port === port);
+    return [...wanted.filter((one) => !dropped.includes(one)), ...present.filter(isRenumbered)];
+  };
+  const settings = {
+    ...spec.settings,
+    listeners: restrict(listeners, limit.present?.listeners),
+    ipv6Ports: ipv6Ports && restrict(ipv6Ports, limit.present?.ipv6Ports),
+  };
+  return amend(spec, settings, { closed: closed.map(String) });
+}
+
+/** Admits only the projects that `AllowFrom=` admits now. */
+function keepCallers(spec: Spec, { allowFrom: admitted }: Exposure): Spec {
+  const wanted = spec.settings.allowFrom;
+  if (admitted.includes("*") || wanted.every((project) => admitted.includes(project))) return spec;
+  const allowFrom = wanted.includes("*") ? admitted : wanted.filter((project) => admitted.includes(project));
+  return amend(spec, { ...spec.settings, allowFrom }, { kept: ["AllowFrom="] });
+}
+
+/** Earlier networks could lift a separation. They could also cut the service off, since the others stay where they are. */
+function keepNetworks(spec: Spec, { networks }: Exposure): Spec {
+  if (JSON.stringify(networks) === JSON.stringify(spec.settings.networks)) return spec;
+  return amend(spec, { ...spec.settings, networks }, { kept: ["networks"] });
+}

@@ -1,0 +1,17 @@
+// The rule: no data is left behind, or gets a second writer.
+import { pinAdopted } from "../data/core/adoption.ts";
+import { guardData } from "../data/core/guard.ts";
+import { pinHomes } from "../data/core/homes.ts";
+import type { NextState } from "./next-state.ts";
+
+/** Stops an orphan whose volume another service takes, and pins each service to its data. @throws ServiceError */
+export function keepDataSafe(next: NextState): void {
+  const { view, consent } = next;
+  const proposals = [...next.proposals.values()];
+  const guarded = guardData(view, proposals, consent);
+  for (const name of new Set(guarded.displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
+
+  const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));
+  const pins = [...guarded.pins, ...pinHomes(view, changes), ...pinAdopted(view, changes)];
+  for (const { condition, write } of pins) next.add({ conditions: [condition], writes: [write] });
+}

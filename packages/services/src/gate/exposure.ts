@@ -1,0 +1,99 @@
+// The exposure of a service is every way to reach it. The gate remembers it when the service gives it up.
+import { type HostRule, resolveAccess } from "@keelson/proxy/core";
+import type { ServiceView } from "@keelson/service-records/core";
+import { type Exposure, type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
+import { findOlderPruned, readPublished } from "../core/older-versions.ts";
+import { isSamePlace, listHostRules } from "../traffic/core/host-rules.ts";
+import type { Difference, NextState } from "./next-state.ts";
+
+/** The number of services whose exposure a project remembers. */
+const REMEMBERED_MAX = 100;
+
+/** Returns the rules that the ingress has for some services. */
+export const listRulesInForce = (records: readonly ServiceRecord[]): HostRule[] =>
+  listHostRules(records.filter((record) => specsOf(record).length > 0));
+
+/** Returns the ports that a spec asks the proxies to open. */
+export const listProxyPorts = ({ settings }: Spec): number[] =>
+  [...settings.listeners, ...(settings.ipv6Ports ?? [])].map(({ port }) => port);
+
+/** Returns who can reach a service. `rules` are those of all services. */
+export function readExposure(view: ServiceView, record: ServiceRecord, rules: readonly HostRule[]): Exposure {
+  const { name, wanted, good = wanted } = record;
+  const specs = [good, wanted];
+  const hosts = rules
+    .filter(({ service }) => service === name)
+    .map(({ host, prefix }) => {
+      const { logins, allowedClients } = resolveAccess(rules, { host, prefix });
+      return { host, prefix, logins: logins?.slice(), allowedClients: allowedClients?.slice() };
+    });
+  const published = specs.map((spec) => readPublished(view, name, spec)).filter((ports) => ports !== undefined);
+  return {
+    service: name,
+    hosts,
+    ports: [...new Set(specs.flatMap(listProxyPorts))],
+    published: published.length === 0 ? undefined : published.flat(),
+    allowFrom: [...new Set(specs.flatMap(({ settings }) => settings.allowFrom))],
+    networks: wanted.settings.networks,
+  };
+}
+
+/** Returns the exposure that a service had before it last lost a host, or before it was destroyed. */
+export function recallExposure(view: ServiceView, project: string, name: string): Exposure | undefined {
+  const remembered = view.get("exposure", project)?.services.find(({ service }) => service === name);
+  if (remembered !== undefined) return remembered;
+  const pruned = findOlderPruned(view, project, name);
+  return pruned && readExposure(view, pruned, listRulesInForce([pruned, ...view.listedServices()]));
+}
+
+/** Returns the exposure that a service has now, or else the last one that it had. */
+export function findLastExposure(view: ServiceView, project: string, name: string): Exposure | undefined {
+  const record = view.listedService(name);
+  if (record?.wanted.runtime.project !== project) return recallExposure(view, project, name);
+  return readExposure(view, record, listRulesInForce(view.listedServices()));
+}
+
+/** Reports whether a change could affect who reaches a service, or which names it has. */
+export function changesExposure({ before, after }: Difference): boolean {
+  if (before === undefined || after === undefined) return true;
+  if ((before.phase === "destroying") !== (after.phase === "destroying")) return true;
+  if (specsOf(before).length === 0 || specsOf(after).length === 0)
+    return specsOf(before).length !== specsOf(after).length;
+  const isSame = (a: Spec, b: Spec) => a === b || summarize(a) === summarize(b);
+  // A rollback can take the place of a deploy that is about to lift a restriction.
+  if (before.wanted.release !== after.wanted.release && !isSame(after.wanted, after.good ?? after.wanted)) return true;
+  return !isSame(before.wanted, after.wanted) || !isSame(before.good ?? before.wanted, after.good ?? after.wanted);
+}
+
+function summarize({ settings, published = [] }: Spec): string {
+  const { hosts, logins, withoutLogin, allowedClients, listeners, ipv6Ports } = settings;
+  const { aliases, localNames, allowFrom, networks } = settings;
+  const ofIngress = [hosts, logins, withoutLogin, allowedClients, listeners, ipv6Ports];
+  return JSON.stringify([ofIngress, aliases, localNames, allowFrom, networks, published]);
+}
+
+/** Stores the exposure of the services that lose a host or their record. */
+export function rememberExposure(next: NextState): void {
+  const { view } = next;
+  const losers = next.listDifferences().filter(losesExposure);
+  if (losers.length === 0) return;
+  const rules = listRulesInForce(view.listedServices());
+  const records = losers.map(({ before }) => before).filter((record) => record !== undefined);
+  for (const [project, own] of Map.groupBy(records, ({ wanted }) => wanted.runtime.project)) {
+    const stored = view.get("exposure", project)?.services ?? [];
+    const others = stored.filter(({ service }) => !own.some(({ name }) => name === service));
+    const services = [...others, ...own.map((record) => readExposure(view, record, rules))].slice(-REMEMBERED_MAX);
+    next.add({
+      conditions: [view.unchanged("exposure", project)],
+      writes: [view.put("exposure", project, { services })],
+    });
+  }
+}
+
+function losesExposure({ before, after }: Difference): boolean {
+  if (before === undefined || before.wanted.runtime.isJob) return false;
+  if (after === undefined) return true;
+  const listHosts = (record: ServiceRecord) => specsOf(record).flatMap(({ settings }) => settings.hosts);
+  const remaining = listHosts(after);
+  return listHosts(before).some((place) => !remaining.some((one) => isSamePlace(one, place)));
+}

@@ -1,0 +1,78 @@
+// The rule: code starts only on data that it fits.
+//
+// The data has the form that its migrations have given it. Code fits if a release has listed it together with the
+// migration that has last run. It also fits the next migration, because it was still serving while that one ran.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import { type ReleaseRecord, ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
+import { listStoredReleases, nameRelease, readOwn } from "../core/catalog.ts";
+import { readPreviousCode } from "../core/older-versions.ts";
+import { findRunningSpec } from "../core/progress.ts";
+import { findCode, findReleasedCode, isMigration } from "../core/revisions.ts";
+import { advance } from "../replicas/core/rollout/states.ts";
+import type { NextState } from "./next-state.ts";
+
+/** Fails a rollout that would start without its migration, and refuses such a command. @throws ServiceError */
+export function keepCodeOnItsData(next: NextState): void {
+  if (next.author === "deploy" || next.consent.isForced === true) return;
+  for (const { name, before, after } of next.listDifferences()) {
+    if (after === undefined || !startsOtherCode(before, after)) continue;
+    if (next.author === "controller" && !isRecorded(next.view, after)) continue;
+    const reason = explainMisfit(next.view, after, after.wanted.revision);
+    if (reason === undefined) continue;
+    if (next.author === "command")
+      throw new ServiceError(
+        `this version of ${name} may not understand the data, because ${reason}. Deploy its files, or restore the project. To roll back anyway, add --force`,
+      );
+    if (before?.phase === "deploying") next.put(advance(before, "fail", { reason }));
+    else next.withdraw(name);
+  }
+}
+
+/** Reports whether a change lets a service start other code than it has last run. */
+function startsOtherCode(before: ServiceRecord | undefined, after: ServiceRecord): boolean {
+  if (after.after.length > 0 || after.phase === "destroying") return false;
+  if (before === undefined) return true;
+  const code = findCode(after, after.wanted.revision);
+  const allowed = [before.lastRun ?? before.good, before.after.length === 0 ? before.wanted : undefined];
+  return !allowed.some((spec) => spec !== undefined && findCode(before, spec.revision) === code);
+}
+
+/** A large deploy stores its release in its last transaction. Until then, nothing is known about its code. */
+const isRecorded = (view: ServiceView, { wanted }: ServiceRecord): boolean =>
+  wanted.release !== undefined &&
+  view.get("release", nameRelease(wanted.runtime.project, wanted.release)) !== undefined;
+
+/** Returns why a revision of a service may not fit the present data, or undefined if it does. */
+export function explainMisfit(view: ServiceView, service: ServiceRecord, revision: number): string | undefined {
+  const code = findCode(service, revision);
+  const releases = listStoredReleases(view, service.wanted.runtime.project);
+  const own = releases.filter((release) => readCode(release, service) === code);
+  const following = releases.filter((release) => readPreviousCode(releases, release, service) === code);
+  const witnesses = [...own, ...following];
+  const needed = [own.at(-1), releases.at(-1)].flatMap((release) => listMigrations(view, release, service.name));
+  const misfit = needed.find((migration) => !witnesses.some((release) => hasPresentForm(release, migration)));
+  return misfit && `it has never run with the migration that ${misfit.name} has last completed`;
+}
+
+const readCode = (release: ReleaseRecord, service: ServiceRecord): string | undefined =>
+  findReleasedCode(service, readOwn(release.services, service.name));
+
+/** Returns the migrations that a service needs in a release, directly or through other services. */
+function listMigrations(view: ServiceView, release: ReleaseRecord | undefined, service: string): ServiceRecord[] {
+  const listNeeded = (name: string) => {
+    const names = new Set([name]);
+    for (const one of names) for (const next of readOwn(release?.services ?? {}, one)?.dependsOn ?? []) names.add(next);
+    return names;
+  };
+  // Services that need each other have no order.
+  const names = [...listNeeded(service)].filter((name) => !listNeeded(name).has(service));
+  const records = names.map((name) => view.get("service", name)).filter((record) => record !== undefined);
+  return records.filter(({ wanted, phase }) => isMigration(wanted) && phase !== "destroying");
+}
+
+/** Reports whether a release lists the code that a migration has last run, or has turned the migration off. */
+function hasPresentForm(release: ReleaseRecord, migration: ServiceRecord): boolean {
+  if (readOwn(release.services, migration.name)?.settings.replicas === 0) return true;
+  return readCode(release, migration) === findCode(migration, findRunningSpec(migration)?.revision);
+}

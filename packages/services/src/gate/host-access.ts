@@ -1,0 +1,193 @@
+// The part of the rule on access that concerns hosts and paths. A path can inherit its lists from another service, or
+// fall to another service when its own goes away, so the whole ingress is compared.
+import { ACCESS_KINDS, type Access, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import type { ServiceView } from "@keelson/service-records/core";
+import {
+  type DeploymentRecord,
+  LIST_MAX,
+  SETTING_KEYS,
+  ServiceError,
+  type ServiceRecord,
+  type Settings,
+  type Spec,
+} from "@keelson/service-records/schemas";
+import { isOpen, readOwn } from "../core/catalog.ts";
+import { haveCommonClient, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
+import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
+import { buildRules, isSamePlace, listWantedRules } from "../traffic/core/host-rules.ts";
+import { amend } from "./amendments.ts";
+import { listRulesInForce, readExposure, recallExposure } from "./exposure.ts";
+import type { Difference, NextState } from "./next-state.ts";
+
+type Place = Settings["hosts"][number];
+
+/** The rules of the ingress: those that it has now, and those that it will have when all deploys have succeeded. */
+interface Ingress {
+  readonly inForce: readonly HostRule[];
+  readonly wanted: readonly HostRule[];
+}
+
+/** A place at which a service would admit more visitors than `limit` does. */
+interface Opening {
+  readonly service: string;
+  readonly place: Place;
+  readonly limit: Access;
+}
+
+/** Closing one opening can reveal another, for example when a path no longer inherits from a service that is reverted. */
+const ROUNDS_MAX = 4;
+
+/** Gives each service the lists without which one of its paths would admit a visitor who is refused now. @throws ServiceError */
+export function keepHostsRestricted(next: NextState, differences: readonly Difference[]): void {
+  const { view } = next;
+  const present = readIngress(view, view.listedServices());
+  // A deploy may admit whom its files admit. But until it has ended, old and new rules mix, and that must admit nobody else.
+  const orphans = next.listOrphans();
+  const staying = next.list().filter((record) => !orphans.includes(record));
+  const before = next.author === "deploy" ? { ...present, wanted: readIngress(view, staying).wanted } : present;
+  const hosts = new Set(differences.flatMap(listHostNames));
+  for (let round = 0; ; round++) {
+    const after = readIngress(view, next.list());
+    const ofWanted = next.author === "deploy" ? [] : listOpenings(next, before, after.wanted, hosts);
+    const stage = ofWanted.length > 0 ? "wanted" : "inForce";
+    const openings = ofWanted.length > 0 ? ofWanted : listOpenings(next, before, after.inForce, hosts);
+    const [first] = openings;
+    if (first === undefined) return;
+    if (round === ROUNDS_MAX) throw refuse(first);
+    for (const [name, own] of Map.groupBy(openings, ({ service }) => service))
+      next.put(closeOpenings(next, next.get(name), own, stage, after));
+  }
+}
+
+function readIngress(view: ServiceView, records: readonly ServiceRecord[]): Ingress {
+  const releases = new Map(records.map(({ name, wanted }) => [name, wanted.release]));
+  // A deployment prunes nothing once one of its services has been reverted or replaced.
+  const isIntact = ({ services, release }: DeploymentRecord) =>
+    Object.keys(services).every((name) => releases.get(name) === release);
+  const pruning = [...view.all("deployment").values()].filter((one) => isOpen(one) && isIntact(one));
+  const isOrphan = ({ name, generation }: ServiceRecord) =>
+    pruning.some(({ orphans }) => readOwn(orphans, name) === generation);
+  return { inForce: listRulesInForce(records), wanted: listWantedRules(records.filter((one) => !isOrphan(one))) };
+}
+
+function listHostNames({ before, after }: Difference): string[] {
+  const specs = [before?.wanted, before?.good, after?.wanted, after?.good];
+  return specs.flatMap((spec) => spec?.settings.hosts ?? []).map(({ host }) => host);
+}
+
+const refuse = ({ service, place }: Opening): ServiceError =>
+  new ServiceError(
+    `${service} would admit visitors at ${place.host}${place.prefix} who are refused now, and only a deploy may do that. Deploy ${service} with the lists that it should have`,
+  );
+
+const findOwner = (rules: readonly HostRule[], place: Place): HostRule | undefined => listEnclosing(rules, place)[0];
+
+/** Compares some rules with the ingress before the change, on the given hosts and on those that their wildcards cover. */
+function listOpenings(next: NextState, before: Ingress, rules: readonly HostRule[], hosts: ReadonlySet<string>) {
+  const isAffected = ({ host }: Place) => hosts.has(host) || hosts.has(host.replace(/^[^.]+/, "*"));
+  const returning = rules.filter(
+    (rule) => isAffected(rule) && findOwner(before.inForce, rule)?.service !== rule.service,
+  );
+  const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule)]));
+  const formerPlaces = [...former].flatMap(([{ host }, earlier]) => earlier.map(({ prefix }) => ({ host, prefix })));
+  const places = [...rules, ...before.inForce, ...formerPlaces].filter(isAffected);
+  const openings: Opening[] = [];
+  for (const { host, prefix } of new Map(places.map((one) => [one.host + one.prefix, one])).values()) {
+    const place = { host, prefix };
+    const owner = findOwner(rules, place);
+    if (owner === undefined) continue;
+    const access = resolveAccess(rules, place);
+    const present = resolveAccess(before.inForce, place);
+    const earlier = resolveFormer(former.get(owner) ?? [], prefix).reduce(intersectAccess, {});
+    const limit = intersectAccess(earlier, present);
+    // A list cannot be empty. The list of an enclosing path was never meant for this service, so it cannot stand in.
+    const isForeign = !before.inForce.some((rule) => isSamePlace(rule, place));
+    if (next.author === "command" && isForeign && !haveCommonClient(earlier, present))
+      throw refuse({ service: owner.service, place, limit });
+    const requested = followsDeploy(next, before, owner.service, place) ? resolveAccess(before.wanted, place) : limit;
+    const kinds = ACCESS_KINDS.filter((kind) => isWider(access, limit, kind) && isWider(access, requested, kind));
+    if (kinds.length === 0) continue;
+    openings.push({
+      service: owner.service,
+      place,
+      limit: Object.fromEntries(kinds.map((kind) => [kind, limit[kind]])),
+    });
+  }
+  return openings;
+}
+
+/**
+ * Reports whether a deploy has asked for a place to be served, and neither a revert nor a rollback has taken the service
+ * out of its release. The access that the deploy has asked for may then come into force, even in a controller's step.
+ */
+function followsDeploy(next: NextState, before: Ingress, service: string, place: Place): boolean {
+  if (findOwner(before.wanted, place) === undefined) return false;
+  if (next.author === "deploy") return true;
+  const record = next.view.listedService(service);
+  return record !== undefined && record.wanted.release === next.get(service).wanted.release;
+}
+
+/**
+ * Returns the rules that limit a service which returns to a host. These are the rules that it last had there, and those
+ * of the hosts that have replaced it, since a user who was removed meanwhile must not return through an earlier name.
+ */
+function listFormerRules(next: NextState, before: Ingress, { service, host }: HostRule): (Place & Access)[] {
+  const { view } = next;
+  const { runtime, settings } = next.get(service).wanted;
+  const record = view.listedService(service);
+  const present = record === undefined ? [] : readExposure(view, record, before.inForce).hosts;
+  const remembered = recallExposure(view, runtime.project, service)?.hosts ?? [];
+  const isReplaced = (rule: Place) => !settings.hosts.some((one) => one.host === rule.host);
+  const onHost = remembered.filter((rule) => rule.host === host);
+  const replacements = onHost.length > 0 || present.length > 0 ? present : remembered;
+  return [...onHost, ...replacements.filter(isReplaced)];
+}
+
+/** Returns the lists that a path had on each of the former hosts. */
+function resolveFormer(rules: readonly (Place & Access)[], prefix: string): Access[] {
+  const hosts = new Set(rules.map(({ host }) => host));
+  return Array.from(hosts, (host) => listEnclosing(rules, { host, prefix })[0] ?? {});
+}
+
+/** A rule that is in force comes from the good spec. A deploy that is under way keeps the lists that it has asked for. */
+function closeOpenings(
+  next: NextState,
+  record: ServiceRecord,
+  openings: readonly Opening[],
+  stage: keyof Ingress,
+  after: Ingress,
+): ServiceRecord {
+  const { name, wanted, good } = record;
+  const others = after[stage].filter(({ service }) => service !== name);
+  const present = next.view.listedService(name)?.wanted.settings;
+  const close = (spec: Spec) => restrict(name, spec, openings, others, present);
+  if (good === undefined) return { ...record, wanted: close(wanted) };
+  if (JSON.stringify(good.settings) === JSON.stringify(wanted.settings))
+    return { ...record, wanted: close(wanted), good: close(good) };
+  return stage === "wanted" ? { ...record, wanted: close(wanted) } : { ...record, good: close(good) };
+}
+
+/** Returns a spec that stays within the limits. A restricted path needs its own `Host=`, which it may not have yet. */
+function restrict(
+  service: string,
+  spec: Spec,
+  openings: readonly Opening[],
+  others: readonly HostRule[],
+  present: Settings | undefined,
+): Spec {
+  const rules = [...buildRules(service, spec.settings), ...others];
+  const added = openings.filter(({ place }) => !spec.settings.hosts.some((one) => isSamePlace(one, place)));
+  const hosts = [...spec.settings.hosts, ...added.map(({ place }) => place)];
+  if (added[0] !== undefined && hosts.length > LIST_MAX) throw refuse(added[0]);
+  const rows = hosts.map((place) => {
+    const limit = openings.find((one) => isSamePlace(one.place, place))?.limit ?? {};
+    return { place, access: intersectAccess(resolveAccess(rules, place), limit) };
+  });
+  const kept = openings.flatMap(({ place, limit }) =>
+    ACCESS_KINDS.filter((kind) => isWider(resolveAccess(rules, place), limit, kind)).map(
+      (kind) => `${SETTING_KEYS[kind]}= for ${place.host}${place.prefix}`,
+    ),
+  );
+  const settings = { ...spec.settings, hosts, ...spellOut(rows) };
+  return amend(spec, keepSpelling(service, settings, present, others), { kept });
+}

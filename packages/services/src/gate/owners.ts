@@ -1,0 +1,89 @@
+// The rule: a host name and a port have one owner. Only new conflicts count, so that a user can resolve older ones.
+import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
+import { listPossibleSpecs } from "../core/history.ts";
+import { type Proposal, refusal } from "../core/proposal.ts";
+import { amend, amendBoth } from "./amendments.ts";
+import { type Claim, claimHost, competesWith, listClaims } from "./claims.ts";
+import { checkIngressPorts } from "./ingress-ports.ts";
+import type { Difference, NextState } from "./next-state.ts";
+
+/** Refuses a command that claims what another service has. A revert takes it back instead. @throws ServiceError */
+export function keepOneOwner(next: NextState): void {
+  const proposals = [...next.proposals.values()];
+  for (const orphan of next.listOrphans())
+    if (proposals.some((proposal) => competesWith(next.view, orphan, proposal))) next.prune(orphan.name);
+
+  const gains = next.listDifferences().flatMap(listGains);
+  const holders = gains.length === 0 ? new Map<string, Set<string>>() : listHolders(next);
+  for (const { name, claim } of gains)
+    for (const holder of holders.get(claim.subject) ?? []) if (holder !== name) settle(next, claim, name, holder);
+
+  if (proposals.length === 0) return;
+  for (const proposal of proposals) checkWebPorts(next, proposal);
+  const changes = proposals.map((proposal) => ({ proposal, record: next.get(proposal.name) }));
+  checkIngressPorts(next.view, next.list(), changes);
+}
+
+const isLive = (record: ServiceRecord | undefined): record is ServiceRecord =>
+  record !== undefined && record.phase !== "destroying";
+
+/** Returns what a service begins to ask for. */
+function listGains({ name, before, after }: Difference): { name: string; claim: Claim }[] {
+  if (!isLive(after) || (isLive(before) && before.wanted === after.wanted)) return [];
+  const known = new Set(isLive(before) ? listClaims(name, before.wanted).map(({ subject }) => subject) : []);
+  const gained = listClaims(name, after.wanted).filter(({ subject }) => !known.has(subject));
+  return gained.map((claim) => ({ name, claim }));
+}
+
+/** Returns the services that have each subject, or may return to it. Within one command, it can move between services. */
+function listHolders(next: NextState): Map<string, Set<string>> {
+  const holders = new Map<string, Set<string>>();
+  for (const record of next.list().filter(isLive)) {
+    const specs = next.proposals.has(record.name) ? [record.wanted] : listPossibleSpecs(next.view, record);
+    for (const { subject } of specs.flatMap((spec) => listClaims(record.name, spec)))
+      holders.getOrInsert(subject, new Set()).add(record.name);
+  }
+  return holders;
+}
+
+const findClaim = (name: string, spec: Spec, subject: string): Claim | undefined =>
+  listClaims(name, spec).find((claim) => claim.subject === subject);
+
+/** Decides between a service that gains a subject, and one that has it. @throws ServiceError */
+function settle(next: NextState, claim: Claim, claimant: string, holder: string): void {
+  const { subject, setting } = claim;
+  const { wanted } = next.get(holder);
+  const isOnlyKept = wanted.amendments?.hosts.some((place) => claimHost(place).subject === subject) === true;
+  if (isOnlyKept) return giveUp(next, holder, subject, []);
+  if (next.author !== "controller") {
+    const proposal = next.proposals.get(claimant) ?? { name: claimant };
+    throw refusal(proposal, setting, `conflicts with the service ${holder}, which has ${subject}`);
+  }
+  // No service can give up its own name.
+  const isOwnName = findClaim(holder, wanted, subject)?.setting === "";
+  giveUp(next, isOwnName ? claimant : holder, subject, [subject]);
+}
+
+function giveUp(next: NextState, name: string, subject: string, lost: string[]): void {
+  const record = next.get(name);
+  const amended = amendBoth(record, (spec) => {
+    const claim = findClaim(name, spec, subject);
+    return claim === undefined ? spec : amend(spec, claim.drop(spec.settings), { lost });
+  });
+  if (amended !== record) next.put(amended);
+}
+
+/** The ingress needs ports 80 and 443 as soon as any service has a host. @throws ServiceError */
+function checkWebPorts(next: NextState, proposal: Proposal): void {
+  const isWebPort = ({ port }: { readonly port: number }) => port === 80 || port === 443;
+  const all = next.list().filter(isLive);
+  const withHost = all.find(({ wanted }) => wanted.settings.hosts.length > 0);
+  const onWebPort = all.find(({ wanted }) => wanted.settings.listeners.some(isWebPort));
+  const listener = proposal.settings.listeners.find(isWebPort);
+  if (listener !== undefined && withHost !== undefined) {
+    const text = `is a port that the ingress uses, because ${withHost.name} has Host=`;
+    throw refusal(proposal, `Listen=${listener.port}`, text);
+  }
+  if (proposal.settings.hosts.length > 0 && onWebPort !== undefined)
+    throw refusal(proposal, "Host=", `needs ports 80 and 443, but ${onWebPort.name} uses one of them in Listen=`);
+}

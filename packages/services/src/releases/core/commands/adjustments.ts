@@ -1,0 +1,106 @@
+// Scaling, restarts, starts and new secrets. They change what is kept beside a service's code, so they make no release,
+// and they continue a deploy that is under way instead of replacing it. Each gets the service as it is stored now.
+import { type Write } from "@keelson/coordination";
+import type { ServiceView } from "@keelson/service-records/core";
+import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
+import { findDeployment, isOpen, listStoredReleases, nameRelease, readOwn } from "../../../core/catalog.ts";
+import { findDependencies } from "../../../core/dependencies.ts";
+import type { Change, Proposal } from "../../../core/proposal.ts";
+import { isMigration } from "../../../core/revisions.ts";
+import { NextState } from "../../../gate/next-state.ts";
+import { advance } from "../../../replicas/core/rollout/states.ts";
+import { refuseOneOff } from "../checks.ts";
+import { isOtherVersion, withReplicas } from "../fallback.ts";
+import { type Circumstances, type Plan, planAdjustment } from "../plan.ts";
+import { addRevision, applyProposal, type Edit, liftStop, updateService } from "../steps.ts";
+
+/** `fleetctl scale`. The number also applies to whatever a deploy that is under way may return to. @throws ServiceError */
+export function planScale(view: ServiceView, stored: Proposal, replicas: number, at: Circumstances): Plan {
+  const { name, runtime, settings } = stored;
+  if (runtime.isGlobal)
+    throw new ServiceError(`${name} is global, so it always has one replica on each machine and cannot be scaled`);
+  const edit = beginEdit(view, [stored], "scale", at);
+  const change = updateService(edit, { ...stored, settings: { ...settings, replicas } });
+  scaleFallbacks(edit.next, name, replicas);
+  keepFailureWhileStopped(edit.next, name);
+  return planAdjustment(edit.next, [change]);
+}
+
+/** `fleetctl restart`. It also starts a stopped service. @throws ServiceError */
+export function planRestart(view: ServiceView, stored: readonly Proposal[], at: Circumstances): Plan {
+  const edit = beginEdit(view, stored, "restart", at);
+  const changes = stored.map((proposal) => addRevision(edit, proposal, liftStop(edit, proposal.name)));
+  return planAdjustment(edit.next, changes);
+}
+
+/** `fleetctl start`. @throws ServiceError */
+export function planStart(view: ServiceView, stored: readonly Proposal[], at: Circumstances): Plan {
+  const edit = beginEdit(view, stored, "restart", at);
+  const changes = stored.map((proposal) => applyProposal(edit, proposal, liftStop(edit, proposal.name)));
+  return planAdjustment(edit.next, changes);
+}
+
+/** `fleetctl secret set`. `renewed` are the services with the new values, which `writes` store. @throws ServiceError */
+export function planSecrets(
+  view: ServiceView,
+  renewed: readonly Proposal[],
+  at: Circumstances,
+  writes: readonly Write[] = [],
+): Plan {
+  const edit = beginEdit(view, renewed, "secret", at);
+  edit.next.add({ writes });
+  const changes = renewed.map((proposal) => renewSecrets(edit, proposal));
+  return planAdjustment(edit.next, changes);
+}
+
+function beginEdit(view: ServiceView, stored: readonly Proposal[], origin: Edit["origin"], at: Circumstances): Edit {
+  const next = new NextState(view, "command", { current: at.current });
+  const oneOff = stored.map(({ name }) => next.get(name)).find(({ isOneOff }) => isOneOff);
+  if (oneOff !== undefined) throw refuseOneOff(oneOff);
+  return { next, origin, nowMs: at.nowMs, findZone: at.findZone };
+}
+
+function scaleFallbacks(next: NextState, name: string, replicas: number): void {
+  const { view } = next;
+  const service = next.get(name);
+  const { good, wanted } = service;
+  if (good !== undefined && isOtherVersion(good, wanted)) next.update(name, { good: withReplicas(good, replicas) });
+
+  const deployment = findDeployment(view, service);
+  const member = deployment && readOwn(deployment.services, name);
+  if (deployment === undefined || !isOpen(deployment) || member?.before === undefined) return;
+  const key = nameRelease(deployment.project, deployment.release);
+  const services = { ...deployment.services, [name]: { ...member, before: withReplicas(member.before, replicas) } };
+  next.add({
+    conditions: [view.unchanged("deployment", key)],
+    writes: [view.put("deployment", key, { ...deployment, services })],
+  });
+}
+
+/** A stopped service cannot try its failed deploy again, so its status keeps showing that failure. */
+function keepFailureWhileStopped(next: NextState, name: string): void {
+  const { isStopped, isReverted, phase, failure, lastRun } = next.view.get("service", name) ?? {};
+  if (isStopped && failure !== undefined && !isReverted) next.update(name, { phase, failure, lastRun });
+}
+
+function renewSecrets(edit: Edit, proposal: Proposal): Change {
+  const { next } = edit;
+  const { name, runtime } = proposal;
+  const before = next.get(name);
+  // A job runs again, so it waits for its database as it does in a deploy.
+  const change = updateService(edit, { ...proposal, after: runtime.isJob && findDependencies(next.view, name) });
+  if (isFinishedMigration(next.view, before)) next.put(advance(next.get(name), "complete"));
+  keepFailureWhileStopped(next, name);
+  return change;
+}
+
+/** Reports whether a migration has run, and the project has not stayed with the release that it belongs to. */
+function isFinishedMigration(view: ServiceView, { wanted, good, isReverted }: ServiceRecord): boolean {
+  const { runtime, revision, release = 0 } = wanted;
+  if (!isMigration(wanted) || revision !== good?.revision) return false;
+  if (isReverted || view.get("deployment", nameRelease(runtime.project, release))?.failure !== undefined) return true;
+  // Rollbacks and restores have a cause.
+  return listStoredReleases(view, runtime.project).some(
+    ({ number, cause }) => number >= release && cause !== undefined,
+  );
+}

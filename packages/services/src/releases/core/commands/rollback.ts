@@ -1,0 +1,122 @@
+// `fleetctl rollback`. It deploys the code and the settings of an earlier state as a new release.
+//
+// - The data stays as it is, and so do the values of secrets, the number of replicas, host names and a stop.
+// - Services that `--prune` has destroyed return. Later services stay, unless they have taken the place of one of those.
+// - The rollback of a project is atomic, and runs no job.
+//
+// rollback-target.ts chooses the earlier state. What a rollback may never do is in gate/gate.ts.
+import type { ServiceView } from "@keelson/service-records/core";
+import {
+  type Revisions,
+  ServiceError,
+  type ServiceRecord,
+  TRANSACTION_SERVICES_MAX,
+} from "@keelson/service-records/schemas";
+import { planEndOfHolds, requireNoHolds } from "../../../backups/core/deploys.ts";
+import { awaitsPruning } from "../../../core/catalog.ts";
+import { listMembers } from "../../../core/history.ts";
+import type { Change, Proposal } from "../../../core/proposal.ts";
+import { findRivals } from "../../../data/core/writers.ts";
+import { competesWith } from "../../../gate/claims.ts";
+import { type Consent, NextState } from "../../../gate/next-state.ts";
+import { isSettled } from "../../../replicas/core/rollout/model.ts";
+import { listChangedSettings } from "../causes.ts";
+import { refuseOneOff } from "../checks.ts";
+import { createIfMissing } from "../creation.ts";
+import { type Circumstances, type Plan, type PlannedChange, planRelease } from "../plan.ts";
+import { isEffective } from "../prerequisites.ts";
+import { type Command, ReleaseDrafts } from "../record.ts";
+import { RollbackTargets, type Target } from "../rollback-target.ts";
+import { applyProposal, type Edit, withoutOptions } from "../steps.ts";
+import { adaptToToday } from "../today.ts";
+
+export interface RollbackOptions extends Circumstances, Pick<Consent, "forgetData" | "isForced"> {
+  /** See `Command.id`. */
+  readonly id: string;
+  /** The stored revisions of the services. */
+  readonly revisions: Revisions;
+  /** The number of the release or the revision. Default: the last successful state that differs from the present one. */
+  readonly number?: number;
+  readonly skipsBackup?: boolean;
+  /** The services that earlier transactions of the command have dealt with. */
+  readonly done?: readonly string[];
+}
+
+export interface RollbackPlan extends Plan {
+  /** The number that it returns to, and whether another transaction has to follow. */
+  readonly number: number;
+  readonly hasMore: boolean;
+  /** The services that this transaction changes, and all that are left for later ones. */
+  readonly changed: readonly Proposal[];
+  /** The services that go because others return. */
+  readonly orphans: readonly string[];
+}
+
+/** @throws ServiceError */
+export function planProjectRollback(view: ServiceView, project: string, options: RollbackOptions): RollbackPlan {
+  const target = new RollbackTargets(view, project, options.revisions).chooseRelease(options.number);
+  const successors = listSuccessors(view, target);
+  return rollBack(view, target, { id: options.id, isAtomic: true }, successors, options);
+}
+
+/** @throws ServiceError */
+export function planServiceRollback(view: ServiceView, service: ServiceRecord, options: RollbackOptions): RollbackPlan {
+  if (service.isOneOff === true) throw refuseOneOff(service);
+  const targets = new RollbackTargets(view, service.wanted.runtime.project, options.revisions);
+  return rollBack(view, targets.chooseRevision(service, options.number), { id: options.id }, [], options);
+}
+
+function rollBack(view: ServiceView, target: Target, given: Command, orphans: string[], options: RollbackOptions) {
+  const { nowMs, findZone, isForced, done = [] } = options;
+  const cause = `rollback to ${target.label}`;
+  const together = target.services.map((earlier) => ({ ...adaptToToday(view, earlier), cause }));
+  const left = together.filter(({ name }) => !done.includes(name));
+  const proposals = left.slice(0, TRANSACTION_SERVICES_MAX);
+  const hasMore = left.length > proposals.length;
+
+  const next = new NextState(view, "command", { ...options, together, orphans, isPruning: true });
+  // After a restore that has failed halfway, nobody knows which code fits the data.
+  if (isForced) next.add(planEndOfHolds(view, proposals));
+  else requireNoHolds(view, proposals);
+  const releases = new ReleaseDrafts(view, { ...given, cause, hasBegun: done.length > 0, hasMore }, nowMs);
+  const edit: Edit = { next, nowMs, findZone, origin: "deploy", release: releases.numberOf(target.project) };
+  const changes = proposals.map((proposal) => rollBackService(edit, proposal));
+  const plan = planRelease(next, releases, changes, options);
+
+  const warnings = [...plan.warnings, ...target.warnings];
+  const isUseless = !hasMore && done.length === 0 && !plan.changes.some((change) => hasEffect(view, change));
+  if (isUseless && options.number === undefined) throw refuseUseless(cause, target, warnings);
+  const changed = [...next.proposals.values(), ...left.slice(proposals.length)];
+  return { ...plan, warnings, number: target.number, hasMore, changed, orphans };
+}
+
+function rollBackService(edit: Edit, proposal: Proposal): Change {
+  createIfMissing(edit.next, proposal);
+  const change = applyProposal(edit, proposal);
+  if (isEffective(change)) edit.next.put({ ...withoutOptions(edit.next.get(proposal.name)), after: [] });
+  return change;
+}
+
+/** Returns the services that have taken the place of a pruned one, as after a rename. They must go when it returns. */
+function listSuccessors(view: ServiceView, { project, services }: Target): string[] {
+  const returning = services.filter(({ name }) => view.get("pruned", name) !== undefined);
+  const added = listMembers(view, project).filter(({ name }) => !services.some((one) => one.name === name));
+  const twins = returning.flatMap((one) => findRivals(view, one)).filter(({ isTwin }) => isTwin);
+  const successors = added.filter(
+    (other) => twins.some(({ name }) => name === other.name) || returning.some((one) => competesWith(view, other, one)),
+  );
+  return successors.map(({ name }) => name);
+}
+
+function hasEffect(view: ServiceView, { kind, record }: PlannedChange): boolean {
+  const before = view.get("service", record.name);
+  if (kind === "revision" || before === undefined || !isSettled(before.phase)) return true;
+  return awaitsPruning(view, before) || listChangedSettings(before.wanted.settings, record.wanted.settings).length > 0;
+}
+
+/** A rollback that changes nothing must not look like one that has helped. */
+function refuseUseless(cause: string, { subject }: Target, warnings: readonly string[]): ServiceError {
+  const reasons = warnings.length > 0 ? warnings : ["it differs only in host names, and those stay"];
+  const remedy = `To undo that, deploy the earlier files. To go further back, add a number from fleetctl history ${subject}`;
+  return new ServiceError([`a ${cause} would change nothing:`, ...reasons, remedy].join("\n  "));
+}

@@ -1,0 +1,53 @@
+// Creates the record of a service that a deploy, a rollback or a restore needs and the cluster does not have.
+import { SERVICE_SUBNETS, serviceAddress } from "@keelson/proxy/core";
+import type { ServiceView } from "@keelson/service-records/core";
+import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
+import { crc32 } from "@keelson/types";
+import type { Proposal } from "../../core/proposal.ts";
+import type { NextState } from "../../gate/next-state.ts";
+import { specOf } from "./spec.ts";
+
+/** Makes sure that a service has a record to which a revision can be added. */
+export function createIfMissing(next: NextState, proposal: Proposal, range = next.view.range): void {
+  const { name, isOneOff } = proposal;
+  const existing = next.find(name);
+  if (existing !== undefined && existing.phase !== "destroying") return;
+  // A service that is being destroyed, or was pruned, passes on its history and the backups that it protects.
+  const earlier = existing ?? findPruned(next.view, proposal);
+  const taken = new Set(next.list().map(({ address }) => address));
+  next.put({
+    name,
+    address: existing?.address ?? freeAddress(name, range, taken),
+    generation: existing?.generation ?? 0,
+    requested: 0,
+    phase: "deployed",
+    wanted: specOf(proposal, 0),
+    mayRevert: true,
+    isReverted: false,
+    after: [],
+    takeover: existing?.takeover ?? [],
+    history: earlier?.history ?? [],
+    runs: existing?.runs,
+    tick: existing?.tick,
+    protectedBackups: earlier?.protectedBackups,
+    mayHaveMigrated: earlier?.mayHaveMigrated,
+    approvedNames: earlier?.approvedNames,
+    approvedHosts: earlier?.approvedHosts,
+    isOneOff,
+  });
+}
+
+export function findPruned(view: ServiceView, { name, runtime }: Proposal): ServiceRecord | undefined {
+  const pruned = view.get("pruned", name);
+  return pruned?.wanted.runtime.project === runtime.project && pruned.isOneOff !== true ? pruned : undefined;
+}
+
+/** Returns the first free address from a hash of the name, so a service that is created again usually gets its old one. */
+function freeAddress(name: string, range: string, taken: ReadonlySet<string>): string {
+  const first = crc32(0, new TextEncoder().encode(name));
+  for (let i = 0; i < SERVICE_SUBNETS; i++) {
+    const address = serviceAddress(range, (first + i) % SERVICE_SUBNETS);
+    if (!taken.has(address)) return address;
+  }
+  throw new ServiceError(`a cluster can have at most ${SERVICE_SUBNETS} services`);
+}

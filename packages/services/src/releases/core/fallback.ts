@@ -1,0 +1,51 @@
+// Decides what a service returns to if its rollout fails. That is always code that has run, with the number of replicas
+// that the operator has last chosen.
+import type { ServiceView } from "@keelson/service-records/core";
+import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
+import { findRunningSpec, wantsReplicas } from "../../core/progress.ts";
+import { findCode, hasFailed, hasRun } from "../../core/revisions.ts";
+import { explainNoWayBack } from "../../gate/way-back.ts";
+
+export const withReplicas = (spec: Spec, replicas: number): Spec => ({
+  ...spec,
+  settings: { ...spec.settings, replicas },
+});
+
+/** Reports whether two specs differ by more than scaling. */
+export const isOtherVersion = (a: Spec, b: Spec): boolean => a.revision !== b.revision || a.release !== b.release;
+
+/** Returns `good` and `lastRun` for a rollout that leads from one record of a service to the next. */
+export function chooseFallback(
+  view: ServiceView,
+  before: ServiceRecord,
+  after: ServiceRecord,
+): Pick<ServiceRecord, "good" | "lastRun"> {
+  const good = keepScaling(before, after.wanted);
+  if (!wantsReplicas(after)) return { good, lastRun: findLastRun(before, after) };
+  if (before.lastRun === undefined) return { good, lastRun: undefined };
+  // The code that was accepted without replicas now gets its trial.
+  return { good: reviveLastRun(view, { ...before, good }, before.lastRun), lastRun: undefined };
+}
+
+/** If a deploy or a restart interrupts scaling and then fails, the new number of replicas stays. */
+function keepScaling({ good, wanted }: ServiceRecord, next: Spec): Spec | undefined {
+  const isScaling = good !== undefined && good.release === wanted.release && isOtherVersion(wanted, next);
+  return isScaling ? withReplicas(good, wanted.settings.replicas) : good;
+}
+
+/** Returns what has last run, unless that is the wanted code and it has succeeded. See `ServiceRecord.lastRun`. */
+function findLastRun(before: ServiceRecord, after: ServiceRecord): Spec | undefined {
+  const last = findRunningSpec(before);
+  const code = findCode(before, last?.revision);
+  if (hasRun(before, code)) return code === findCode(after, after.wanted.revision) ? undefined : last;
+  return hasFailed(before, code) ? last : after.wanted;
+}
+
+/** The old code gets the settings in force, since the hosts that it had may belong to other services by now. */
+function reviveLastRun(view: ServiceView, service: ServiceRecord, lastRun: Spec): Spec | undefined {
+  const { good } = service;
+  if (good === undefined || !hasRun(service, findCode(service, lastRun.revision))) return undefined;
+  if (good.revision === lastRun.revision) return good;
+  if (explainNoWayBack(view, service, lastRun) !== undefined) return undefined;
+  return { ...lastRun, settings: good.settings, amendments: good.amendments };
+}

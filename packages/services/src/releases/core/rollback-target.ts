@@ -1,0 +1,228 @@
+// Chooses the earlier state that a rollback returns to.
+import type { ServiceView } from "@keelson/service-records/core";
+import type { Revisions } from "@keelson/service-records/schemas";
+import { type RevisionRecord, ServiceError, type ServiceRecord, Settings } from "@keelson/service-records/schemas";
+import { findHash, listStoredReleases, readOwn } from "../../core/catalog.ts";
+import { listMembers, listReleases, type PastRelease } from "../../core/history.ts";
+import type { Proposal } from "../../core/proposal.ts";
+import { findCode, findEntry, findReleasedCode, hasFailed, hasRun, isMigration } from "../../core/revisions.ts";
+import { explainMisfit } from "../../gate/fit.ts";
+import { hashWithoutSecrets } from "./spec.ts";
+import { explainIrreversible } from "./undo.ts";
+
+/** An earlier state of one service. */
+type State = PastRelease["services"][string];
+
+export interface Target {
+  readonly project: string;
+  /** The project or the service that the user has named. */
+  readonly subject: string;
+  readonly number: number;
+  /** Such as `release 4`. */
+  readonly label: string;
+  /** The services as they were then. */
+  readonly services: readonly Proposal[];
+  readonly warnings: readonly string[];
+}
+
+/** The earlier states of one project. */
+export class RollbackTargets {
+  readonly #view: ServiceView;
+  readonly #project: string;
+  readonly #revisions: Revisions;
+  readonly #releases: readonly PastRelease[];
+
+  constructor(view: ServiceView, project: string, revisions: Revisions) {
+    this.#view = view;
+    this.#project = project;
+    this.#revisions = revisions;
+    this.#releases = listReleases(view, project);
+  }
+
+  /** By default, it is the last successful release that differs from what the project has now. @throws ServiceError */
+  chooseRelease(given?: number): Target {
+    const project = this.#project;
+    const members = listMembers(this.#view, project);
+    if (members.length === 0) throw new ServiceError(`there is no project ${project} (see: fleetctl list-services)`);
+    const release =
+      given === undefined ? this.#findPrevious(members) : this.#releases.find((one) => one.number === given);
+    if (release === undefined) {
+      const missing = given === undefined ? "earlier release that was deployed" : `release ${given}`;
+      throw new ServiceError(`${project} has no ${missing} (see: fleetctl history ${project})`);
+    }
+    const { number } = release;
+    const label = `release ${number}`;
+    const states = this.#readStates(release);
+    const added = members.filter(({ name }) => !states.has(name));
+    const warnings = added.map(({ name }) => `${name} stays as it is, because it was added after ${label}`);
+    const services: Proposal[] = [];
+    for (const [name, state] of states) {
+      const record = this.#findRecord(name);
+      if (record === undefined) warnings.push(`${name} was destroyed, so it does not return`);
+      else if (!this.#isMigration(record, state)) services.push(this.#propose(record, state, label, warnings));
+      else if (this.#findLive(name) === undefined) warnings.push(`${name} does not return, because it would run again`);
+      else if (this.#differs(name, state))
+        warnings.push(`${name} stays as it is, because its earlier revision would run again`);
+    }
+    return { project, subject: project, number, label, services, warnings };
+  }
+
+  /** By default, it is the last successful state that differs from the present one. @throws ServiceError */
+  chooseRevision(service: ServiceRecord, given?: number): Target {
+    const { name } = service;
+    const all = this.#listStates(service, given);
+    const good = all.filter((one) => one.isGood && this.#read(name, one) !== undefined);
+    const isGiven = ({ revision }: State) => revision === given;
+    const different = good.filter((one) => this.#differs(name, one));
+    const previous = different.findLast((one) => this.#fits(name, one)) ?? different.at(-1);
+    const state = given === undefined ? previous : (good.findLast(isGiven) ?? all.findLast(isGiven));
+    if (state === undefined) {
+      const missing = given === undefined ? "earlier revision that was deployed" : `revision ${given}`;
+      throw new ServiceError(`${name} has no ${missing} (see: fleetctl history ${name})`);
+    }
+    const label = `revision ${state.revision}`;
+    const warnings: string[] = [];
+    const services = [this.#propose(service, state, label, warnings)];
+    return { project: this.#project, subject: name, number: state.revision, label, services, warnings };
+  }
+
+  /** Releases whose migrations a restore has undone are skipped. If none fits the data, the gate explains that. */
+  #findPrevious(members: readonly ServiceRecord[]): PastRelease | undefined {
+    const listStates = (release: PastRelease) =>
+      [...this.#readStates(release)].filter(([name]) => this.#findRecord(name) !== undefined);
+    const candidates = this.#releases.filter((release) => {
+      const states = listStates(release);
+      if (!release.hasSucceeded || states.some(([name, state]) => this.#hasFailed(name, state))) return false;
+      const lacksMember = members.some(({ name }) => !states.some(([other]) => other === name));
+      return lacksMember || states.some(([name, state]) => this.#differs(name, state));
+    });
+    const fits = (release: PastRelease) => listStates(release).every(([name, state]) => this.#fits(name, state));
+    return candidates.findLast(fits) ?? candidates.at(-1);
+  }
+
+  /**
+   * Returns what the services ran once a release had succeeded. A release also lists the services that it has not
+   * changed, and another deploy of those may have been under way and failed later. They then count as they were before.
+   */
+  #readStates(release: PastRelease): Map<string, State> {
+    const earlier = this.#releases.filter(({ number }) => number <= release.number);
+    const states = new Map<string, State>();
+    for (const [name, listed] of Object.entries(release.services)) {
+      const isOwn = release.deployment === undefined || Object.hasOwn(release.deployment.services, name);
+      const source = isOwn ? release : earlier.findLast((one) => this.#hasStayed(name, one));
+      const state = source && readOwn(source.services, name);
+      if (state !== undefined) states.set(name, { ...state, dependsOn: listed.dependsOn });
+    }
+    return states;
+  }
+
+  /** Reports whether a release lists a service in a state that it has reached, and that no revert has taken back. */
+  #hasStayed(name: string, release: PastRelease): boolean {
+    const state = readOwn(release.services, name);
+    const record = this.#findRecord(name);
+    if (state === undefined) return false;
+    const code = record && findReleasedCode(record, state);
+    if (record === undefined || code === undefined) return true;
+    if (state.settings?.replicas !== 0 && !hasRun(record, code)) return false;
+    const owner = this.#releases.findLast(
+      ({ number, deployment }) => number <= release.number && Object.hasOwn(deployment?.services ?? {}, name),
+    );
+    if (owner?.deployment?.phase !== "reverted") return true;
+    const before = readOwn(owner.deployment.services, name)?.before;
+    const format = (one: State | undefined) => JSON.stringify([one?.revision, one?.settings]);
+    const isSame = format(readOwn(owner.services, name)) === format(state);
+    return !isSame || explainIrreversible(this.#view, record, before) !== undefined;
+  }
+
+  /** Returns all states that a service has been asked to have, the oldest first. */
+  #listStates({ name, history }: ServiceRecord, given: number | undefined) {
+    const recorded: (State & { number: number; isGood: boolean })[] = [];
+    for (const release of this.#releases) {
+      const state = readOwn(release.services, name);
+      if (state?.settings === undefined) continue;
+      const { phase, observeMs, failure, services = {} } = release.deployment ?? {};
+      const isUnwatched = phase === "superseded" && observeMs !== undefined && Object.hasOwn(services, name);
+      // In a release that has failed as a whole, this service may still have run.
+      const hasSucceeded = release.hasSucceeded || (failure?.service !== name && !isUnwatched);
+      recorded.push({ ...state, number: release.number, isGood: hasSucceeded && this.#hasStayed(name, release) });
+    }
+    // A busy project has already dropped the releases of older revisions.
+    const unrecorded = history
+      .filter(({ revision, origin = "deploy" }) => origin === "deploy" || revision === given)
+      .filter(({ revision }) => !recorded.some((one) => one.revision === revision))
+      .map(({ revision, hash, release = 0, outcome }) => ({
+        revision,
+        hash,
+        number: release,
+        isGood: outcome === "deployed",
+      }));
+    return [...unrecorded, ...recorded].sort((a, b) => a.number - b.number || a.revision - b.revision);
+  }
+
+  #findLive(name: string): ServiceRecord | undefined {
+    const record = this.#view.listedService(name);
+    return record?.wanted.runtime.project === this.#project && record.phase !== "destroying" ? record : undefined;
+  }
+
+  /** Returns the record of a service, or the one that it had when `--prune` destroyed it. */
+  #findRecord(name: string): ServiceRecord | undefined {
+    const pruned = this.#view.get("pruned", name);
+    const isKept = pruned?.wanted.runtime.project === this.#project && (this.#revisions.get(name)?.size ?? 0) > 0;
+    return this.#findLive(name) ?? (isKept ? pruned : undefined);
+  }
+
+  #isMigration({ wanted }: ServiceRecord, state: State): boolean {
+    return isMigration({ runtime: wanted.runtime, settings: state.settings ?? wanted.settings });
+  }
+
+  #hasFailed(name: string, state: State): boolean {
+    const record = this.#findRecord(name);
+    return record !== undefined && hasFailed(record, findReleasedCode(record, state));
+  }
+
+  #fits(name: string, state: State): boolean {
+    const record = this.#findRecord(name);
+    if (record === undefined || this.#isMigration(record, state) || !this.#differs(name, state)) return true;
+    return explainMisfit(this.#view, record, state.revision) === undefined;
+  }
+
+  /** Returns the revision of a state, unless it has expired or its number now belongs to another one. */
+  #read(name: string, { revision, hash }: State): RevisionRecord | undefined {
+    const record = this.#findRecord(name);
+    return record && findHash(record, revision) === hash ? this.#revisions.get(name)?.get(revision) : undefined;
+  }
+
+  /** Reports whether a deploy has changed a service since. Scaling, restarts and new secrets are no deploys. */
+  #differs(name: string, state: State): boolean {
+    const record = this.#findLive(name);
+    const file = this.#read(name, state);
+    const present = record && this.#revisions.get(name)?.get(record.wanted.revision);
+    if (record === undefined || file === undefined || present === undefined) return true;
+    const { revision, settings } = record.wanted;
+    const isSameFile = hashWithoutSecrets(present) === hashWithoutSecrets(file);
+    // A rollback may have closed a port of the file.
+    const isSameCode = findCode(record, revision) === findCode(record, state.revision);
+    const format = (one: Settings) =>
+      JSON.stringify(Settings.parse({ ...one, replicas: 0, withoutLogin: one.withoutLogin ?? [] }));
+    return !(isSameFile || isSameCode) || format(settings) !== format(state.settings ?? file.settings ?? settings);
+  }
+
+  /** @throws ServiceError */
+  #propose(record: ServiceRecord, state: State, label: string, warnings: string[]): Proposal {
+    const { name, wanted } = record;
+    const file = this.#read(name, state);
+    if (file === undefined)
+      throw new ServiceError(`${name} no longer has its revision of ${label}, so nothing was changed`);
+    const oldest = listStoredReleases(this.#view, this.#project).find((one) => Object.hasOwn(one.services, name));
+    const recorded = state.settings ?? file.settings;
+    const settings = recorded ?? readOwn(oldest?.services ?? {}, name)?.settings ?? wanted.settings;
+    if (recorded === undefined && this.#differs(name, state) && settings.hosts.length > 0)
+      warnings.push(
+        `an earlier version of Keelson deployed ${label} without recording its settings, so ${name} gets later ones. Check who can reach it with fleetctl status ${name}`,
+      );
+    const { image, imageConfig, entrypointWords } = findEntry(record, state.revision) ?? {};
+    const { options, container, runtime = wanted.runtime } = file;
+    const facts = { container, image, imageConfig, entrypointWords, code: findCode(record, state.revision) };
+    return { name, options, runtime, settings, dependsOn: state.dependsOn, ...facts };
+  }
+}

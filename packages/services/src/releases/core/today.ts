@@ -1,0 +1,83 @@
+// A rollback and a restore bring back code and its settings. Whatever is kept beside those stays as it is today.
+
+import { isReadable, readContainerFacts, type ServiceView } from "@keelson/service-records/core";
+import { contentsOf, type PublishedPort, ServiceError, Settings } from "@keelson/service-records/schemas";
+import { isPartOf } from "../../core/catalog.ts";
+import { type Proposal, refusal } from "../../core/proposal.ts";
+import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
+import { NO_AMENDMENTS } from "../../gate/amendments.ts";
+import { findLastExposure, listRulesInForce } from "../../gate/exposure.ts";
+import { keepSpelling } from "../../traffic/core/access/spelling.ts";
+import { isSamePlace } from "../../traffic/core/host-rules.ts";
+import { moveToHosts } from "./earlier-settings.ts";
+
+/** Returns an earlier state of a service with today's secrets, replicas, host names and ports. @throws ServiceError */
+export function adaptToToday(view: ServiceView, earlier: Proposal): Proposal {
+  const { name, runtime } = earlier;
+  // A controller of version 0.5.0 does not keep the files of pruned services.
+  if (contentsOf({ ...runtime, secrets: [] }).some((id) => view.get("content", id) === undefined))
+    throw new ServiceError(`the cluster no longer has the files of ${name}: deploy the earlier files instead`);
+  return keepPlace(view, refreshSecrets(view, earlier));
+}
+
+/** Returns an earlier state of a service with today's replicas, host names and published ports. */
+export const keepPlace = (view: ServiceView, earlier: Proposal): Proposal =>
+  keepPublishedPorts(view, keepHostsAndReplicas(view, earlier));
+
+/** Returns the id of the current value of a secret. @throws ServiceError */
+export function findSecretContent(
+  view: ServiceView,
+  user: Pick<Proposal, "name" | "places">,
+  name: string,
+  setting = `the secret ${name}`,
+): string {
+  const content = view.get("secret", name)?.content;
+  if (content !== undefined && isReadable(view, content)) return content;
+  const problem = content === undefined ? "does not exist" : "cannot be decrypted because its key is lost";
+  throw refusal(user, setting, `${problem}: fleetctl secret set ${name} < FILE`);
+}
+
+/** Gives a stored revision today's secrets. @throws ServiceError */
+export function refreshSecrets(view: ServiceView, proposal: Proposal): Proposal {
+  const secrets = proposal.runtime.secrets.map(({ name }) => ({
+    name,
+    content: findSecretContent(view, proposal, name),
+  }));
+  return { ...proposal, runtime: { ...proposal.runtime, secrets } };
+}
+
+function keepHostsAndReplicas(view: ServiceView, earlier: Proposal): Proposal {
+  const { name, runtime } = earlier;
+  const service = view.listedService(name);
+  // A service that returns from being pruned has nothing of today.
+  if (service === undefined || !isPartOf(service, runtime.project)) return earlier;
+  const { settings: present, amendments } = service.wanted;
+  const others = listRulesInForce(view.listedServices()).filter((rule) => rule.service !== name);
+  const moved = { ...moveToHosts(earlier.settings, present, others), replicas: present.replicas };
+  // The schema puts the fields into the order in which settings are compared.
+  const settings = Settings.parse(keepSpelling(name, moved, present, others));
+  const hosts = amendments?.hosts.filter((place) => !earlier.settings.hosts.some((one) => isSamePlace(one, place)));
+  return { ...earlier, settings, amendments: hosts && { ...NO_AMENDMENTS, hosts } };
+}
+
+/** Removes the ports that are closed now from the container's command. One that was renumbered keeps its present number. */
+function keepPublishedPorts(view: ServiceView, earlier: Proposal): Proposal {
+  const { name, runtime, container, amendments = NO_AMENDMENTS } = earlier;
+  const open = findLastExposure(view, runtime.project, name)?.published;
+  if (container === undefined || open === undefined) return earlier;
+  const ports = container.words.map(({ raw }) => parsePortWord(raw)).filter((port) => port !== undefined);
+  const closed = ports.filter((port) => !isAlreadyOpen(port, open));
+  if (closed.length === 0) return earlier;
+
+  const isRenumbered = (one: PublishedPort): one is Required<PublishedPort> =>
+    closed.some(({ target }) => target === one.target) && !ports.some(({ port }) => port === one.port);
+  const renumbered = new Set(open.filter(isRenumbered).map(formatPortWord));
+  const isClosed = (word: string) => closed.some(({ port }) => port === parsePortWord(word)?.port);
+  const words = container.words.map(({ raw }) => raw);
+  const command = container.command.length === 0 ? [] : ["--", ...container.command];
+  const replaced = words.toSpliced(words.findIndex(isClosed), 0, ...renumbered).filter((word) => !isClosed(word));
+  const value = [...replaced, ...command].join(" ");
+  const options = earlier.options.map((option, line) => (line === container.line ? { ...option, value } : option));
+  const noted = { ...amendments, closed: closed.map(({ port }) => port) };
+  return { ...earlier, options, container: readContainerFacts(options), amendments: noted };
+}
