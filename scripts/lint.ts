@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { checkFolderOrder } from "./folder-order.ts";
 import { ROOT, run } from "./lib.ts";
 
 /** States of the packages at the last run without a finding, one a line. */
@@ -32,4 +33,6 @@ const unchanged = packages.filter(({ state }) => known.has(state));
 const ignored = unchanged.map(({ directory }) => `--ignore-pattern=/${directory}/`);
 const { exitCode } = await run(["oxlint", "--type-aware", ...ignored]);
 if (exitCode === 0) writeFileSync(RECORD, packages.map(({ state }) => `${state}\n`).join(""));
-process.exitCode = exitCode;
+const problems = checkFolderOrder();
+for (const problem of problems) console.log(problem);
+process.exitCode = problems.length > 0 ? 1 : exitCode;
