@@ -102,6 +102,8 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
       refuse(`Listen=${port}`, "is the port on which the replicas themselves listen: choose another one");
   }
   if (kind !== "revision" || proposal.places === undefined) return;
+  // The proxy would reach such a port on the loopback interface of the machine.
+  if (runtime.network === "none" && runtime.ports.length > 0) refuse("Port=", "needs a container with a network");
   checkVolumes(view, proposal);
   const machines = view.machinesFor(record.wanted);
   if (machines.length === 0) refuse("MachineMetadata=", "fits no machine (see: fleetctl list-machines)");
