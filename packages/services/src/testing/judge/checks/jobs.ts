@@ -1,6 +1,6 @@
 // How often jobs and one-off commands run.
 import { isJob } from "../file.ts";
-import type { Check, Model, Rest, Typed } from "../model.ts";
+import { type Check, isProjectRestore, type Model, type Rest, type Typed } from "../model.ts";
 import type { Unit } from "../observation.ts";
 import { demand } from "../promises.ts";
 
@@ -10,7 +10,7 @@ export class JobCheck implements Check {
   readonly #model: Model;
   readonly #oneOffs = new Set<string>();
   readonly #succeeded = new Set<string>();
-  /** The jobs that had succeeded when the user rolled the project back, and that no deploy has asked for since. */
+  /** The jobs that had succeeded when the user rolled back or restored, and that no deploy has asked for since. */
   readonly #abandoned = new Set<string>();
   /** The number of runs that the user has asked for, and that have not happened yet. */
   readonly #requests = new Map<string, { name: string; count: number }>();
@@ -19,14 +19,20 @@ export class JobCheck implements Check {
     this.#model = model;
   }
 
-  onAccepted({ command }: Typed): void {
+  onAccepted({ command, answer }: Typed): void {
     const { verb, words, file } = command;
     for (const { name, version } of file.filter(isJob)) this.#request(name, version);
     // As under Docker, a start runs the containers again that have ended.
     const isStarted = (name: string) => verb === "start" || (verb === "scale" && words[0] === name);
     for (const { name, version } of this.#model.deployed.filter(isJob))
       if (isStarted(name)) this.#request(name, version);
-    if (verb === "rollback" && words.length === 0) for (const job of this.#succeeded) this.#abandoned.add(job);
+    const isRolledBack = verb === "rollback" && answer.isUnchanged !== true;
+    const isRestored = isProjectRestore(command) && words.length === 0;
+    if (isRolledBack || isRestored) for (const job of this.#succeeded) this.#abandoned.add(job);
+    if (verb !== "secret") return;
+    // A job that uses the secret runs again, unless the project has left its release.
+    for (const { name, version, keys } of this.#model.deployed.filter(isJob))
+      if (keys.secret !== undefined && !this.#abandoned.has(identify(name, version))) this.#request(name, version);
   }
 
   onStart({ kind, name, service, version, isBroken }: Unit): void {
