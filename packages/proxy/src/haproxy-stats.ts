@@ -1,4 +1,5 @@
 import { type Outcomes, sumOutcomes } from "./core/outcomes.ts";
+import { parseProbes } from "./core/probes.ts";
 import type { FailureLog, Incident } from "./failure-log.ts";
 import { type FailedCheck, type FailedChecks, type OutcomesBySlot, ProxyError, type Traffic } from "./port.ts";
 
@@ -37,17 +38,19 @@ function readOutcomes({ server, isHttp, count }: Row): Partial<Outcomes> {
   return { ...common, answered: count("hrsp_2xx") + count("hrsp_3xx") + refused, failed: count("hrsp_5xx") };
 }
 
-/** Sums the statistics of the backends on the callers' side, by service. */
+/** Sums the statistics of the backends on the callers' side, by service. The table of probes follows them. */
 export function parseTraffic(csv: string, log: FailureLog): Map<string, Traffic> {
   if (!csv.includes(",stot,")) throw new ProxyError("HAProxy has no statistics");
   const found = new Map<string, Traffic>();
+  const probes = parseProbes(csv);
   for (const [service, own] of Map.groupBy(parseRows(csv), ({ backend }) => ENTRY.exec(backend)?.[1])) {
     if (service === undefined) continue;
     const http = own.filter(({ isHttp }) => isHttp);
     const requests = http.reduce((sum, { count }) => sum + count("stot"), 0);
     const totalMs = http.reduce((sum, { count }) => sum + count("rtime") * count("stot"), 0);
     const latencyMs = requests === 0 ? undefined : totalMs / requests;
-    found.set(service, { ...sumOutcomes(own.map(readOutcomes)), ...log.read(service), latencyMs });
+    const outcomes = sumOutcomes(own.map(readOutcomes));
+    found.set(service, { ...outcomes, ...log.read(service), latencyMs, probes: probes.get(service) });
   }
   return found;
 }

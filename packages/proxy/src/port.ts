@@ -1,5 +1,6 @@
 import { CoreError } from "@keelson/types";
 import type { Outcomes } from "./core/outcomes.ts";
+import type { Probes } from "./core/probes.ts";
 import type { ProxyKeys, RouteId, Table } from "./core/table.ts";
 
 /** The proxy does not run, or has not taken a table. */
@@ -33,6 +34,8 @@ export interface Traffic extends Outcomes {
   readonly waitedMs: number;
   /** The latest failure for each of some combinations of a client and a path. */
   readonly failures: readonly Failure[];
+  /** The part that was for a health path. Undefined if there was none, or if the proxy does not count it. */
+  readonly probes?: Probes;
 }
 
 /** The outcomes of replicas, by service and slot. */

@@ -1,6 +1,7 @@
 import { ONWARD_SETTING } from "./fallbacks.ts";
 import { formatLimit, formatQueue } from "./limits.ts";
 import { listLocalHopSettings, mayHopLocally } from "./local-hop.ts";
+import { listProbeSettings } from "./probes.ts";
 import { FINAL_STATUS_SETTINGS, formatRouteHeader, NOTE_ATTEMPT, RETRY_SETTINGS } from "./retries.ts";
 import { formatMachineChoice, listReplicaChoice } from "./sticky.ts";
 import {
@@ -108,6 +109,7 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
       ...(isHttp(route.id) ? [...HTTP_SETTINGS, NO_FAREWELL] : [TCP_SETTING]),
       formatLimit(isHttp(route.id)),
     ];
+    const entry = isHttp(route.id) ? [...mode, ...listProbeSettings(service)] : mode;
     const retries = [formatRouteHeader(own), ...RETRY_SETTINGS, "srvtcpka-idle 1s", "srvtcpka-intvl 1s"];
     const choose = (kind: "to" | "get") =>
       service.isSticky === true && route.id === "h0" ? [formatMachineChoice(name, `${kind}-${own}`)] : [];
@@ -125,19 +127,19 @@ export function backendsOf(service: ProxiedService, directory: string): Backend[
       },
       {
         name: `to-${own}`,
-        settings: [...mode, ...choose("to")],
+        settings: [...entry, ...choose("to")],
         servers: peers("to", route.id === "all" ? "port" : "zero"),
       },
       ...(isHttp(route.id)
         ? [
             {
               name: `get-${own}`,
-              settings: [...mode, ...retries, ...choose("get")],
+              settings: [...entry, ...retries, ...choose("get")],
               servers: peers("get", "attempt", `no-ssl-reuse ${SILENCE_OPTION}`),
             },
           ]
         : []),
-      ...(isHttp(route.id) && mayHopLocally(service) ? [defineLocalHop(service, route, directory, mode)] : []),
+      ...(isHttp(route.id) && mayHopLocally(service) ? [defineLocalHop(service, route, directory, entry)] : []),
     ];
   });
 }

@@ -16,6 +16,7 @@ import {
 import { CAPACITY, formatShare } from "./limits.ts";
 import { ACCEPT_RETRIES, formatLocalCheck, ROUTE_AS_ID } from "./local-hop.ts";
 import { ANSWER_CHECK } from "./machine-checks.ts";
+import { PROBE_SECTION } from "./probes.ts";
 import { FINAL_STATUS_SETTINGS, IS_REPEATABLE, NAMELESS_RULES } from "./retries.ts";
 import { SCRIPT_SETTINGS, SCRIPTS } from "./script-settings.ts";
 import {
@@ -84,6 +85,7 @@ export function formatFrontends(table: Table, keys: ProxyKeys, host: HaproxyHost
     peers(host),
     formatWorkerHop(host),
     formatHoldSections(host.directory),
+    PROBE_SECTION,
     formatRuleSections(table.ingress),
     web(table, keys, host),
     listeners(table, host),

@@ -12,7 +12,17 @@ function compare(now: Traffic, before: Traffic | undefined): TrafficEntity["samp
   const { requests, answered, failed, abandoned } = subtractOutcomes(now, before ?? NO_OUTCOMES);
   const totalMs = (now.latencyMs ?? 0) * (answered + failed) + now.waitedMs - (before?.waitedMs ?? 0);
   const latencyMs = abandoned === 0 ? now.latencyMs : totalMs / (answered + failed + abandoned);
-  return { requests, answered, errors: failed + abandoned, latencyMs };
+  return { requests, answered, errors: failed + abandoned, latencyMs, probes: compareProbes(now, before) };
+}
+
+/** Returns the probes between two readings. A reload of the proxy resets their totals. */
+function compareProbes({ probes, requests }: Traffic, before: Traffic | undefined): Traffic["probes"] {
+  if (probes === undefined || before?.probes === undefined) return probes;
+  if (requests < before.requests || probes.requests < before.probes.requests) return probes;
+  return {
+    requests: probes.requests - before.probes.requests,
+    answered: Math.max(0, probes.answered - before.probes.answered),
+  };
 }
 
 /** Samples the counters of this machine's proxy. It keeps the last minutes in memory, for the graphs of the web page. */

@@ -40,3 +40,37 @@ it.each([
 it("names the paths that fail", () => {
   expect(judge(10, [9, 9, 9, 9], "a b c", "/cart /orders/*")?.message).toContain("for /orders/*, /cart;");
 });
+
+/** Returns the severity for three minutes in which a monitor sends 20 probes in each sample. */
+function judgeMonitored(
+  visits: { errors: number; answered: number },
+  failedProbes: number,
+  clients: string,
+  paths: string,
+) {
+  const probes = { requests: 20, answered: 20 - failedProbes };
+  const errors = visits.errors + failedProbes;
+  const answered = visits.answered + probes.answered;
+  const web = { requests: errors + answered, errors, answered, probes };
+  const samples = Array.from({ length: 36 }, (_, i) => ({ atMs: 5_000 * i, services: { web } }));
+  const failures = clients
+    .split(" ")
+    .flatMap((client) => paths.split(" ").map((path) => ({ atMs: 180_000, client, path })));
+  return findFailingServices(
+    { stepMs: 5_000, samples },
+    () => failures,
+    () => true,
+  )[0]?.severity;
+}
+
+it.each([
+  ["pages that fail for all visitors", 2, 0, 0, "a b c", "/a /b /c", "problem"],
+  ["a single endpoint that fails for all clients", 2, 0, 0, "a b c", "/graphql", "problem"],
+  ["pages that fail behind a load balancer that hides the clients", 2, 0, 0, "balancer", "/a /b /c", "problem"],
+  ["a crawler that is the only visitor", 2, 0, 0, "crawler", "/feed", "notice"],
+  ["a few errors on several pages", 2, 30, 0, "a b c", "/a /b /c", undefined],
+  ["a health path that sometimes fails", 0, 0, 2, "a b c", "/up", undefined],
+  ["a health path that always fails", 0, 0, 20, "a b c", "/up", "problem"],
+])("judges %s while a monitor polls", (_, errors, answered, failedProbes, clients, paths, expected) => {
+  expect(judgeMonitored({ errors, answered }, failedProbes, clients, paths)).toBe(expected);
+});

@@ -23,21 +23,51 @@ export function findFailingServices(
     .toReversed()
     .flatMap(({ atMs, services }) => Object.entries(services).map(([name, counts]) => ({ name, atMs, ...counts })));
   return [...Map.groupBy(rows, ({ name }) => name)].flatMap(([name, all]) => {
-    const own = all.filter(({ atMs, errors, answered = 0 }) => errors + answered > 0 && isRelevant(name, atMs));
-    const sinceMs = findFailingSince(own, SPANS_MS.clients);
-    if (sinceMs === undefined) return [];
+    const own = all.filter((sample) => hasOutcomes(sample) && isRelevant(name, sample.atMs));
     const failures = listFailures(name).filter(({ atMs }) => isRelevant(name, atMs));
-    const clients = new Set(failures.flatMap(({ atMs, client }) => (atMs >= sinceMs ? client : [])));
-    const paths = new Set(failures.toReversed().flatMap(({ path }) => path ?? []));
-    const hasLasted = (spanMs: number) => findFailingSince(own, spanMs) !== undefined;
-    const isOutage =
-      clients.size >= SEVERAL ||
-      (own.every(({ answered = 0 }) => answered === 0) && hasLasted(SPANS_MS.total)) ||
-      (paths.size >= SEVERAL && hasLasted(SPANS_MS.paths));
-    const places = paths.size === 0 ? "" : `, for example for ${[...paths].slice(0, SEVERAL).join(", ")}`;
+    // An answered probe counts here, or a crawler that is alone with a monitor at night would raise an alarm.
+    const answersNobody = own.every(({ answered = 0 }) => answered === 0);
+    const ofVisitors = own.map(omitProbes).filter(hasOutcomes);
+    const severities = [own, ofVisitors].map((part) => rateErrors(part, failures, answersNobody));
+    if (severities.every((severity) => severity === undefined)) return [];
+    const paths = listPaths(failures).slice(0, SEVERAL);
+    const places = paths.length === 0 ? "" : `, for example for ${paths.join(", ")}`;
     const problem = `most of its requests fail with a 5xx status or get no answer${places}`;
-    return describeErrors(name, problem, isOutage ? "problem" : "notice");
+    return describeErrors(name, problem, severities.includes("problem") ? "problem" : "notice");
   });
+}
+
+const hasOutcomes = ({ errors, answered = 0 }: Sample): boolean => errors + answered > 0;
+
+/** Returns the paths that have failed, the latest first. */
+const listPaths = (failures: readonly Failure[]): string[] => [
+  ...new Set(failures.toReversed().flatMap(({ path }) => path ?? [])),
+];
+
+/** Returns a sample without the requests for a health path, whether they were answered or not. */
+function omitProbes(sample: Sample): Sample {
+  const { errors, answered = 0, probes } = sample;
+  if (probes === undefined) return sample;
+  // A probe may have begun in the previous sample.
+  const unanswered = Math.max(0, probes.requests - probes.answered);
+  return { ...sample, errors: Math.max(0, errors - unanswered), answered: Math.max(0, answered - probes.answered) };
+}
+
+/** Takes the samples of one service, the newest first. Returns undefined unless most of their requests have failed. */
+function rateErrors(
+  samples: readonly Sample[],
+  failures: readonly Failure[],
+  answersNobody: boolean,
+): MachineFinding["severity"] | undefined {
+  const sinceMs = findFailingSince(samples, SPANS_MS.clients);
+  if (sinceMs === undefined) return undefined;
+  const clients = new Set(failures.filter(({ atMs }) => atMs >= sinceMs).map(({ client }) => client));
+  const hasLasted = (spanMs: number) => findFailingSince(samples, spanMs) !== undefined;
+  const isOutage =
+    clients.size >= SEVERAL ||
+    (answersNobody && hasLasted(SPANS_MS.total)) ||
+    (listPaths(failures).length >= SEVERAL && hasLasted(SPANS_MS.paths));
+  return isOutage ? "problem" : "notice";
 }
 
 export const describeErrors = (
