@@ -9,17 +9,24 @@ export class StandIn {
   readonly #context: CheckContext;
   readonly #names: { readonly unit: string; readonly link: string; readonly role: string };
   #nextSetupMs = 0;
+  #isOutdated = false;
 
   constructor(context: CheckContext, names: { readonly unit: string; readonly link: string; readonly role: string }) {
     this.#context = context;
     this.#names = names;
   }
 
+  /** Makes the next call of `ensure` replace the stand-in. */
+  discard(): void {
+    this.#isOutdated = true;
+    this.#nextSetupMs = 0;
+  }
+
   /** Runs the script that sets it up, unless that has been done, and reports whether it is there. */
   async ensure(command: readonly string[]): Promise<boolean> {
     const { clock, signal } = this.#context;
     const { unit, link, role } = this.#names;
-    if (await pathExists(`/sys/class/net/${link}`)) return true;
+    if (!this.#isOutdated && (await pathExists(`/sys/class/net/${link}`))) return true;
     if (clock.monotonicMs() < this.#nextSetupMs) return false;
     this.#nextSetupMs = clock.monotonicMs() + RETRY_MS;
     await run(["systemctl", "stop", `${unit}.service`], { check: false, signal });
@@ -31,6 +38,7 @@ export class StandIn {
       "PartOf=fleet-network.service",
     ].map((setting) => `--property=${setting}`);
     await run(["systemd-run", "--quiet", "--collect", `--unit=${unit}`, ...settings, ...command], { signal });
+    this.#isOutdated = false;
     return true;
   }
 }

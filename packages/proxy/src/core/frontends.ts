@@ -29,6 +29,7 @@ import {
   routeOf,
   SELF_CHECK_TOKEN,
   type Table,
+  VISITOR_ADDRESS,
 } from "./table.ts";
 
 /** What the configuration needs to know of the machine. */
@@ -281,6 +282,7 @@ ${formatLocalHop(directory, "txn.route")}\
 `;
 }
 
+/** A listener rejects fleetd's test of the firewall after the handshake, so that the application never sees it. */
 function listeners({ ingress, services }: Table, host: HaproxyHost): string {
   const sections = (ingress?.listeners ?? []).map(({ port, service: name, target }) => {
     const service = services.find((one) => one.name === name);
@@ -296,7 +298,9 @@ ${formatLocalHop(host.directory, "sess.route")}\
     return `frontend listen-${port}
   mode ${isHttp(route.id) ? "http" : "tcp"}
   maxconn ${CAPACITY.ingress}
-${bind(host, port)}${expectProxyProtocol(host)}\
+${bind(host, port)}\
+  tcp-request connection reject if { src ${VISITOR_ADDRESS} }
+${expectProxyProtocol(host)}\
   tcp-request session set-var(sess.port) int(${target})
   tcp-request session set-var(sess.route) str(${name}-${route.id})
 ${isHttp(route.id) ? http : tcp}  default_backend to-${name}-${route.id}

@@ -27,5 +27,6 @@ export {
   SELF_CHECK_TOKEN,
   type Slot,
   type Table,
+  VISITOR_ADDRESS,
 } from "./table.ts";
 export { listContainerNames, listLocalNames, nameHost } from "./zones.ts";

@@ -194,6 +194,8 @@ export const PEER_PORT = 49154;
 /** The packet filter leads connections to services, and DNS queries, to these ports of the range's first address. */
 export const NAMES_PORT = 49155;
 export const DNS_PORT = 49156;
+/** The address from which fleetd tests the firewall. It is the dummy address of RFC 7600, which no host has. */
+export const VISITOR_ADDRESS = "192.0.0.8";
 /** Programs open ports from this one on for a single transfer, and announce them at once, so connections to them are never refused. */
 export const DYNAMIC_PORT_MIN = 32_768;
 /** Number of times that a request is passed on in search of a healthy replica. */
