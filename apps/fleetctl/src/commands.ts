@@ -22,7 +22,7 @@ import {
 import { cordon, uncordon } from "./commands/machines.ts";
 import { move } from "./commands/move.ts";
 import { showProject } from "./commands/projects.ts";
-import { destroyService, requireService, serviceStatus } from "./commands/services.ts";
+import { destroyAll, requireService, serviceStatus } from "./commands/services.ts";
 import { restartNamed, startNamed, stopNamed } from "./commands/stop-start.ts";
 import { MACHINE_HELP } from "./help/machines.ts";
 import { SERVICE_HELP } from "./help/services.ts";
@@ -175,12 +175,10 @@ async function destroyNamed(context: Context, args: readonly string[], blocking:
   const names = await sortNames({ ...context, projectName: undefined }, args, { isChanging: true });
   if (names.expanded.length > 0)
     throw new CommandError(`nothing was destroyed, because destroy needs full names: ${names.expanded.join(" ")}`);
-  for (const group of names.groups) requireService(group);
-  return await runForEach(
-    names,
-    (units) => destroy(context, units, blocking),
-    (group) => destroyService(context, requireService(group), blocking),
-  );
+  const services = names.groups.map(requireService);
+  const exitCode = services.length === 0 || names.units.length > 0 ? await destroy(context, names.units, blocking) : 0;
+  await destroyAll(context, services, blocking);
+  return exitCode;
 }
 
 function addMaintenance(add: Add): void {

@@ -23,7 +23,7 @@ import { Takeover } from "../takeover/from-docker.ts";
 import { returnToDocker } from "../takeover/to-docker.ts";
 import { waitForGlobal } from "../wait-global.ts";
 import { createPusher } from "./images.ts";
-import { destroyService, reportDestroyed } from "./services.ts";
+import { destroyAll, reportDestroyed } from "./services.ts";
 
 export interface DeployFlags
   extends Following,
@@ -180,7 +180,7 @@ async function sendRequest(
   const exitCode = await follow(context, started, flags);
   // A revision that was reverted may still need the orphans.
   const later = exitCode === 0 ? pruned.filter(({ name }) => !started.displaced?.includes(name)) : [];
-  if (started.deployments === undefined) for (const orphan of later) await destroyService(context, orphan, flags);
+  if (started.deployments === undefined) await destroyAll(context, later, flags);
   else for (const orphan of later) await reportPruned(context, orphan, flags);
   return exitCode;
 }
@@ -255,6 +255,6 @@ export async function destroyProject(
     (one) => one.project === project.name && namesOf(project).includes(one.name),
   );
   if (found.length === 0) context.io.err(`the project ${project.name} has no service of this file`);
-  await Promise.all(found.map((service) => destroyService(context, service, following)));
+  await destroyAll(context, found, following);
   return 0;
 }

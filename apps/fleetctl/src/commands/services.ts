@@ -3,6 +3,7 @@ import { ApiError, formatCondition, plainText } from "@keelson/fleet/client";
 import type { ServiceEntity } from "@keelson/services/client";
 import { formatAccess } from "../access-text.ts";
 import { describeFailure, type Following, follow } from "../deploy/follow.ts";
+import { sortForDestroy } from "../destroy-order.ts";
 import { CommandError, type Context, type Io } from "../io.ts";
 import { describeSchedule, hasLastRunFailed, runsTable } from "../job-text.ts";
 import { Resolver, resolveName } from "../resolve.ts";
@@ -85,23 +86,22 @@ export function requireService(group: Group): ServiceEntity {
   throw new CommandError(`${group.name} is a project: name its Compose file, or run fleetctl destroy ${names}`);
 }
 
-/** Runs `fleetctl destroy` for a service. */
-export async function destroyService(
+/** Runs `fleetctl destroy` for services. It sends all requests before it waits, so the cluster can finish alone. */
+export async function destroyAll(
   { services, io }: Context,
-  service: ServiceEntity,
+  chosen: readonly ServiceEntity[],
   { isBlocking }: Following,
-): Promise<number> {
-  const { name } = service;
-  await services.destroy(name);
-  while (
-    isBlocking &&
-    (await patiently(io, Number.POSITIVE_INFINITY, () => services.service(name)))?.phase === "destroying"
-  ) {
-    io.signal.throwIfAborted();
-    await io.sleep(POLL_MAX_MS);
+): Promise<void> {
+  const sorted = sortForDestroy(chosen);
+  for (const { name } of sorted) await services.destroy(name);
+  for (const service of sorted) {
+    const read = () => patiently(io, Number.POSITIVE_INFINITY, () => services.service(service.name));
+    while (isBlocking && (await read())?.phase === "destroying") {
+      io.signal.throwIfAborted();
+      await io.sleep(POLL_MAX_MS);
+    }
+    reportDestroyed(io, service);
   }
-  reportDestroyed(io, service);
-  return 0;
 }
 
 export function reportDestroyed(io: Io, { name, volumes = [] }: ServiceEntity): void {

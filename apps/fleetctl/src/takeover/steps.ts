@@ -1,6 +1,7 @@
 // Steps that both directions of a takeover share.
 import { formatSize } from "@keelson/cli";
 import { isWithin } from "@keelson/volumes/copy";
+import { sortForDestroy } from "../destroy-order.ts";
 import { CommandError, type Context } from "../io.ts";
 import { waitForOperation } from "../operations.ts";
 import { POLL_MAX_MS, patiently } from "../wait.ts";
@@ -26,7 +27,7 @@ export async function destroyServices({ io, services }: Context, names: readonly
     const all = await patiently(io, Number.POSITIVE_INFINITY, () => services.services());
     const left = all.filter(({ name }) => names.includes(name));
     if (left.length === 0) return;
-    for (const { name, phase } of left) if (phase !== "destroying") await services.destroy(name);
+    for (const { name, phase } of sortForDestroy(left)) if (phase !== "destroying") await services.destroy(name);
     await io.sleep(POLL_MAX_MS);
   }
 }

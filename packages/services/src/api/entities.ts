@@ -231,6 +231,8 @@ export const ServiceEntity = z.object({
   replicas: list(ReplicaEntity),
   /** Removed replicas that have not stopped yet. */
   stopping: texts,
+  /** The services that it needs, directly or through others. Missing in 0.6.0. */
+  needs: texts.optional(),
   /** The service whose deploy must end first, or what else the deploy is waiting for. */
   waitsFor: text.optional(),
   failure: FailureEntity.optional(),

@@ -27,13 +27,6 @@ export function sortForStart(view: ServiceView, names: readonly string[]): strin
   return names.toSorted((a, b) => (depths.get(a) ?? 0) - (depths.get(b) ?? 0));
 }
 
-/** Returns the stopped services that need a stopped one. It keeps its replicas until theirs have ended. */
-export function listStoppedDependents(view: ServiceView, { name, wanted }: ServiceRecord): string[] {
-  return [...view.all("service").values()]
-    .filter((other) => other.isStopped === true && other.wanted.runtime.project === wanted.runtime.project)
-    .flatMap((other) => (listPrerequisites(view, other.name).includes(name) ? other.name : []));
-}
-
 /** Reports whether other services need a service while it needs none, as with a database. */
 export function startsAlone(view: ServiceView, record: ServiceRecord): boolean {
   if (findDependencies(view, record.name)?.length) return false;

@@ -11,6 +11,7 @@ import { readSituation } from "../backups/situation.ts";
 import { COPY_WARNING, isCopy } from "../core/copy.ts";
 import { keyWarnings } from "../core/key-warnings.ts";
 import { hostNames, routesOf } from "../core/names.ts";
+import { listNeeded } from "../core/stop-order.ts";
 import { isWithin, listStoredVolumes, nameVolume, type StoredVolume } from "../data/core/volumes.ts";
 import { describeAmendments } from "../gate/amendments.ts";
 import { dueMsOf } from "../jobs/core/schedule.ts";
@@ -89,6 +90,7 @@ export function createDescriber(
         isCompleted: view.fleet.states(unit).get(id ?? "")?.subState === "exited" || undefined,
       })),
       stopping: seen.stopping,
+      needs: listNeeded(view, record),
       volumes: listStoredVolumes(view, name).map((volume) => ({
         name: nameVolume(volume),
         path: volume.path,

@@ -51,6 +51,22 @@ it("stops and starts in the order of the dependencies, with the same replicas an
   expect((await user.call("startProject", {}, PROJECT)).changes).toEqual([]);
 });
 
+it.for(["destroy", "--prune"])("%s ends a database only after the service that needs it", async (command) => {
+  const db = { name: "db", version: 1, replicas: 1 };
+  const other = { name: "other", version: 1, replicas: 1 };
+  const { sim, user, listUnits, read } = await start([db, web(), other]);
+  expect((await read()).needs).toEqual(["shop-db"]);
+  if (command === "--prune") await user.deploy([other], { isPruning: true });
+  else for (const name of ["shop-web", "shop-db"]) await user.call("destroyService", {}, name);
+  const exists = (name: string) => sim.view.get("service", name) !== undefined;
+  await sim.fleet.until("both are gone", () => {
+    const hasClient = listUnits().some((unit) => unit.startsWith("shop-web@"));
+    const isRemoved = sim.view.fleet.unit("shop-db@1.service") === undefined;
+    expect({ hasClient, isRemoved }).not.toEqual({ hasClient: true, isRemoved: true });
+    return !exists("shop-web") && !exists("shop-db");
+  });
+});
+
 it("stays stopped through scaling, a new secret and a rollback, and starts with all three", async () => {
   const { user, listUnits, finish, stop, read } = await start([DB, web(1)], [DB, web(2)]);
   await stop();

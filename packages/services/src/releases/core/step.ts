@@ -4,6 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { DeploymentRecord, ServiceRecord } from "@keelson/service-records/schemas";
 import { findDeployment, nameRelease, readOwn } from "../../core/catalog.ts";
 import { isWaitingForData } from "../../core/progress.ts";
+import { sortForStop } from "../../core/stop-order.ts";
 import type { ExitWatch } from "./exit-watch.ts";
 import { undoService } from "./undo.ts";
 
@@ -165,7 +166,8 @@ function prune(view: ServiceView, deployment: DeploymentRecord, members: readonl
     return record === undefined ? [] : { record, isUntouched: record.generation === generation };
   });
   const due = orphans.filter(({ record, isUntouched }) => isCurrent && isUntouched && record.phase !== "destroying");
-  if (due.length > 0) return { deployment, pruned: due.slice(0, SERVICES_MAX).map(({ record }) => record) };
+  const records = due.map(({ record }) => record);
+  if (due.length > 0) return { deployment, pruned: sortForStop(view, records).slice(0, SERVICES_MAX) };
   return orphans.some(({ record }) => record.phase === "destroying") ? { deployment } : enter(deployment, "deployed");
 }
 

@@ -67,7 +67,7 @@ export interface Observation {
   readonly areMachinesUnsettled?: boolean;
   /** In a restored cluster, the scheduled runs until this time belong to the original one. */
   readonly copyEndMs?: number | undefined;
-  /** Set for a stopped service while a stopped one that needs it still has replicas. */
+  /** Set for a stopped or destroyed service while another such service that needs it still has replicas. */
   readonly isStillNeeded?: boolean;
   /** False while a surge replica would take the place to which another replica is to move. */
   readonly maySurge: boolean;

@@ -5,7 +5,7 @@ import { replicaInfo } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, SURGE } from "@keelson/service-records/schemas";
 import { unnamedVolumeTarget } from "@keelson/unit";
-import { listStoppedDependents } from "../../../core/dependencies.ts";
+import { isEnding, listEndingDependents } from "../../../core/stop-order.ts";
 import { instancesOf } from "../../../core/units.ts";
 import { listVolumes } from "../../../data/core/volumes.ts";
 import { readReports } from "../error-rates/reports.ts";
@@ -71,9 +71,9 @@ export function observe(view: ServiceView, record: ServiceRecord, misplaced?: Mi
         ({ unit, index, endStatus }) => hasUnnamedVolumes(fleet.unit(unit)) || (endStatus === 0 && index !== SURGE),
       ),
     isStillNeeded:
-      record.isStopped &&
+      isEnding(record) &&
       replicas.length > 0 &&
-      listStoppedDependents(view, record).some((one) => hasReplicas(view, one)),
+      listEndingDependents(view, record).some((one) => hasReplicas(view, one.name)),
     spares: countRoomForSpares(view, record),
     isDoubtful: record.phase === "deploying" && isCanaryDoubtful(record, readReports(view).get(name)),
     errorRate:

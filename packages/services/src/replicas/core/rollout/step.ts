@@ -152,7 +152,8 @@ function undoTakeover({ record, replicas, stopping, predecessors }: Observation)
 }
 
 /** The record stays while replicas stop, since the proxies drain them by its routes. */
-export function destroy({ record, replicas, stopping }: Observation): Step {
+export function destroy({ record, replicas, stopping, isStillNeeded }: Observation): Step {
+  if (isStillNeeded) return act(record);
   const own = replicas.filter(({ revision }) => revision > 0);
   return own.length + stopping.length === 0
     ? act(undefined)
