@@ -15,7 +15,9 @@ const Amendments = z.object({
   closed: z.array(z.string()),
   /** The hosts and ports that a reverted service has taken back. */
   lost: z.array(z.string()),
-  /** The entries of `hosts` that exist only to keep a restriction. Another service may take them. */
+  /** The hosts and ports that it has got back, because the service that was to take them has failed. */
+  regained: z.array(z.string()),
+  /** The entries of `hosts` that the gate has added. Another service may take them. */
   hosts: z.array(z.object({ host: z.string(), prefix: z.string() })),
 });
 

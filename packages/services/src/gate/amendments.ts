@@ -4,17 +4,18 @@ import { isSamePlace } from "../traffic/core/host-rules.ts";
 
 type Amendments = NonNullable<Spec["amendments"]>;
 
-export const NO_AMENDMENTS: Amendments = { kept: [], closed: [], lost: [], hosts: [] };
+export const NO_AMENDMENTS: Amendments = { kept: [], closed: [], lost: [], regained: [], hosts: [] };
 
 /** Returns a spec with other settings, and with the reasons for them. */
 export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amendments, "hosts">>): Spec {
-  const { kept, closed, lost, hosts } = spec.amendments ?? NO_AMENDMENTS;
+  const { kept, closed, lost, regained, hosts } = spec.amendments ?? NO_AMENDMENTS;
   const isAdded = (place: Settings["hosts"][number]) =>
     hosts.some((one) => isSamePlace(one, place)) || !spec.settings.hosts.some((one) => isSamePlace(one, place));
   const amendments = {
     kept: [...new Set([...kept, ...(reasons.kept ?? [])])],
     closed: [...new Set([...closed, ...(reasons.closed ?? [])])],
     lost: [...new Set([...lost, ...(reasons.lost ?? [])])],
+    regained: [...new Set([...regained, ...(reasons.regained ?? [])])],
     hosts: settings.hosts.filter(isAdded),
   };
   return { ...spec, settings, amendments };
@@ -29,12 +30,14 @@ export function amendBoth(record: ServiceRecord, change: (spec: Spec) => Spec): 
 
 /** Explains how a service differs from what its user has asked for. */
 export function describeAmendments({ name, wanted }: ServiceRecord): string[] {
-  const { kept, closed, lost } = wanted.amendments ?? NO_AMENDMENTS;
+  const { kept, closed, lost, regained } = wanted.amendments ?? NO_AMENDMENTS;
   const notes: string[] = [];
   if (kept.length > 0)
     notes.push(`${name} keeps its current ${kept.join(" and ")}, because only a deploy lifts a restriction`);
   for (const port of closed) notes.push(`port ${port} of ${name} stays closed, because only a deploy opens a port`);
   if (lost.length > 0)
-    notes.push(`${name} does not have ${lost.join(" and ")} until the next deploy, because of a revert`);
+    notes.push(`${name} does not have ${lost.join(" and ")} until the next deploy, because a deploy has failed`);
+  if (regained.length > 0)
+    notes.push(`${name} still has ${regained.join(" and ")}, because the deploy that was to move it has failed`);
   return notes;
 }

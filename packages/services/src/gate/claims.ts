@@ -1,8 +1,15 @@
 // What only one service can have: names, hosts and ports.
 import { DOMAIN } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import { replicaUnit, type ServiceRecord, type Settings, type Spec, specsOf } from "@keelson/service-records/schemas";
-import { hostNames } from "../core/names.ts";
+import {
+  LIST_MAX,
+  replicaUnit,
+  type ServiceRecord,
+  type Settings,
+  type Spec,
+  specsOf,
+} from "@keelson/service-records/schemas";
+import { hostNames, routesOf } from "../core/names.ts";
 import { type Proposal, requirementsOf } from "../core/proposal.ts";
 import { isSamePlace } from "../traffic/core/host-rules.ts";
 
@@ -16,6 +23,8 @@ export interface Claim {
   readonly setting: string;
   /** Returns settings without that setting. */
   readonly drop: (settings: Settings) => Settings;
+  /** Returns the settings of another spec with that setting, or undefined if that spec cannot serve it. */
+  readonly addTo?: (spec: Spec) => Settings | undefined;
 }
 
 export function listClaims(name: string, spec: Claimant): Claim[] {
@@ -35,14 +44,40 @@ export function listClaims(name: string, spec: Claimant): Claim[] {
       drop: (settings) => ({ ...settings, localNames: settings.localNames?.filter((one) => one !== host) }),
     }),
   );
-  const ofListeners = listeners.map(
-    ({ port }): Claim => ({
-      subject: `port ${port}`,
-      setting: `Listen=${port}`,
-      drop: (settings) => ({ ...settings, listeners: settings.listeners.filter((one) => one.port !== port) }),
-    }),
-  );
-  return [...ofNames, ...ofLocalNames, ...hosts.map(claimHost), ...ofListeners];
+  const ofHosts = hosts.map((place) => ({
+    ...claimHost(place),
+    addTo: (to: Spec) => addHost(to, place, spec.settings),
+  }));
+  return [...ofNames, ...ofLocalNames, ...ofHosts, ...listeners.map(claimPort)];
+}
+
+function claimPort(listener: Settings["listeners"][number]): Claim {
+  const { port, target } = listener;
+  return {
+    subject: `port ${port}`,
+    setting: `Listen=${port}`,
+    drop: (settings) => ({ ...settings, listeners: settings.listeners.filter((one) => one.port !== port) }),
+    addTo({ runtime, settings }) {
+      const hasTarget = routesOf(runtime).some(({ id, exposed }) => id === "all" || exposed === target);
+      return hasTarget ? { ...settings, listeners: [...settings.listeners, listener] } : undefined;
+    },
+  };
+}
+
+/** Adds a host with its redirect and its stripped prefixes. The rule on access then gives it its lists. */
+function addHost({ runtime, settings }: Spec, place: Place, source: Settings): Settings | undefined {
+  if (!routesOf(runtime).some(({ id }) => id === "h0") || settings.hosts.length >= LIST_MAX) return undefined;
+  const join = <Entry extends { scope?: Place }>(own: readonly Entry[] = [], earlier: readonly Entry[] = []) => {
+    const added = earlier.filter(({ scope = place }) => isSamePlace(scope, place));
+    const entries = [...own, ...added.map((entry) => ({ ...entry, scope: place }))].slice(0, LIST_MAX);
+    return entries.length === 0 ? undefined : entries;
+  };
+  return {
+    ...settings,
+    hosts: [...settings.hosts, place],
+    redirects: join(settings.redirects, source.redirects),
+    stripPrefixes: join(settings.stripPrefixes, source.stripPrefixes),
+  };
 }
 
 export const claimHost = (place: Place): Claim => ({
@@ -82,3 +117,6 @@ export function competesWith(view: ServiceView, other: ServiceRecord, proposal: 
   ];
   return needed.some((subject) => taken.has(subject));
 }
+
+export const findClaim = (name: string, spec: Claimant, subject: string): Claim | undefined =>
+  listClaims(name, spec).find((claim) => claim.subject === subject);

@@ -117,14 +117,14 @@ function listOpenings(next: NextState, before: Ingress, rules: readonly HostRule
 }
 
 /**
- * Reports whether a deploy has asked for a place to be served, and neither a revert nor a rollback has taken the service
+ * Reports whether a deploy has asked a service to serve a place, and neither a revert nor a rollback has taken the service
  * out of its release. The access that the deploy has asked for may then come into force, even in a controller's step.
  */
 function followsDeploy(next: NextState, before: Ingress, service: string, place: Place): boolean {
-  if (findOwner(before.wanted, place) === undefined) return false;
-  if (next.author === "deploy") return true;
-  const record = next.view.listedService(service);
-  return record !== undefined && record.wanted.release === next.get(service).wanted.release;
+  const requested = findOwner(before.wanted, place);
+  if (next.author === "deploy") return requested !== undefined;
+  if (requested?.service !== service) return false;
+  return next.view.listedService(service)?.wanted.release === next.get(service).wanted.release;
 }
 
 /**

@@ -1,9 +1,11 @@
 // The rule: a host name and a port have one owner. Only new conflicts count, so that a user can resolve older ones.
-import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
+
+import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listPossibleSpecs } from "../core/history.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
 import { amend, amendBoth } from "./amendments.ts";
-import { type Claim, claimHost, competesWith, listClaims } from "./claims.ts";
+import { type Claim, claimHost, competesWith, findClaim, listClaims } from "./claims.ts";
+import { undoFailedMoves } from "./failed-moves.ts";
 import { checkIngressPorts } from "./ingress-ports.ts";
 import type { Difference, NextState } from "./next-state.ts";
 
@@ -13,6 +15,7 @@ export function keepOneOwner(next: NextState): void {
   for (const orphan of next.listOrphans())
     if (proposals.some((proposal) => competesWith(next.view, orphan, proposal))) next.prune(orphan.name);
 
+  if (next.author === "controller") undoFailedMoves(next);
   const gains = next.listDifferences().flatMap(listGains);
   const holders = gains.length === 0 ? new Map<string, Set<string>>() : listHolders(next);
   for (const { name, claim } of gains)
@@ -45,9 +48,6 @@ function listHolders(next: NextState): Map<string, Set<string>> {
   }
   return holders;
 }
-
-const findClaim = (name: string, spec: Spec, subject: string): Claim | undefined =>
-  listClaims(name, spec).find((claim) => claim.subject === subject);
 
 /** Decides between a service that gains a subject, and one that has it. @throws ServiceError */
 function settle(next: NextState, claim: Claim, claimant: string, holder: string): void {

@@ -1,0 +1,54 @@
+// A deploy can move a host or a port to another service. If that service fails, the first one keeps it, because
+// otherwise nobody would answer there.
+import type { ServiceView } from "@keelson/service-records/core";
+import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { listStoredReleases, readOwn } from "../core/catalog.ts";
+import { amend, amendBoth } from "./amendments.ts";
+import { type Claim, findClaim, listClaims } from "./claims.ts";
+import type { Difference, NextState } from "./next-state.ts";
+
+/** Returns the hosts and ports that a failed deploy was moving to their previous owners. */
+export function undoFailedMoves(next: NextState): void {
+  for (const difference of next.listDifferences()) {
+    const { before } = difference;
+    if (before === undefined) continue;
+    for (const { subject } of listAbandoned(difference)) {
+      const previous = findPreviousOwner(next.view, before, subject);
+      const isWanted = next.list().some(({ name, wanted }) => name !== before.name && findClaim(name, wanted, subject));
+      if (previous !== undefined && !isWanted) restoreClaim(next, previous.name, previous.claim);
+    }
+  }
+}
+
+/** Returns what a service has asked for and will not serve, because it is reverted or its first deploy has failed. */
+function listAbandoned({ name, before, after }: Difference): Claim[] {
+  if (before === undefined || after === undefined) return [];
+  if (before.phase === "deploying" && after.phase === "failed") return listClaims(name, before.wanted);
+  if (!after.isReverted || before.wanted === after.wanted) return [];
+  return listClaims(name, before.wanted).filter(({ subject }) => findClaim(name, after.wanted, subject) === undefined);
+}
+
+/** Looks at the last release in which the receiver did not ask for a subject. */
+function findPreviousOwner(view: ServiceView, receiver: ServiceRecord, subject: string) {
+  const { runtime, release = 0 } = receiver.wanted;
+  const releases = listStoredReleases(view, runtime.project).filter(({ number }) => number < release);
+  const last = releases.findLast(({ services }) => {
+    const settings = readOwn(services, receiver.name)?.settings;
+    return settings === undefined || findClaim(receiver.name, { runtime, settings }, subject) === undefined;
+  });
+  for (const [name, { settings }] of Object.entries(last?.services ?? {})) {
+    const claim = findClaim(name, { runtime, settings }, subject);
+    if (claim !== undefined) return { name, claim };
+  }
+  return undefined;
+}
+
+function restoreClaim(next: NextState, name: string, { subject, addTo }: Claim): void {
+  const owner = next.find(name);
+  if (owner === undefined || owner.phase === "destroying") return;
+  const amended = amendBoth(owner, (spec) => {
+    const settings = findClaim(name, spec, subject) === undefined ? addTo?.(spec) : undefined;
+    return settings === undefined ? spec : amend(spec, settings, { regained: [subject] });
+  });
+  if (amended !== owner) next.put(amended);
+}
