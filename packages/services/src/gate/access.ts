@@ -3,6 +3,7 @@
 import type { Exposure } from "@keelson/service-records/schemas";
 import { ServiceError, type ServiceRecord, type Settings, type Spec } from "@keelson/service-records/schemas";
 import { isAlreadyOpen } from "../core/published-ports.ts";
+import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { changesExposure, findLastExposure, listProxyPorts } from "./exposure.ts";
 import { keepHostsRestricted } from "./host-access.ts";
@@ -23,7 +24,7 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
   const open = next.view.listedServices().flatMap(listOpenPorts);
   for (const { name, before, after } of differences) {
     if (after === undefined || after.phase === "destroying") continue;
-    const last = findLastExposure(next.view, after.wanted.runtime.project, name);
+    const last = findLastExposure(next.view, { name, runtime: after.wanted.runtime }, next.consent.together ?? []);
     if (last === undefined) continue;
     checkPublished(after, last);
     // A port may return from another service, unless it would lead around a password or an address list.
@@ -67,9 +68,8 @@ function keepPortsClosed(spec: Spec, limit: { ports: ReadonlySet<number>; presen
 
 /** Admits only the projects that `AllowFrom=` admits now. */
 function keepCallers(spec: Spec, { allowFrom: admitted }: Exposure): Spec {
-  const wanted = spec.settings.allowFrom;
-  if (admitted.includes("*") || wanted.every((project) => admitted.includes(project))) return spec;
-  const allowFrom = wanted.includes("*") ? admitted : wanted.filter((project) => admitted.includes(project));
+  const allowFrom = intersectCallers(spec.settings.allowFrom, admitted);
+  if (allowFrom.join() === spec.settings.allowFrom.join()) return spec;
   return amend(spec, { ...spec.settings, allowFrom }, { kept: ["AllowFrom="] });
 }
 

@@ -196,6 +196,14 @@ it("undoes a rename, and keeps the restriction that came with it", async () => {
   expect([await listRunning(), read("worker")]).toEqual(["v1", undefined]);
 });
 
+it("undoes a rename without reopening the port that was closed with it", async () => {
+  const open = { listeners: [{ port: 8000, target: 80 }], allowFrom: ["blog"] };
+  const { user, finish, read, rollBack } = await start([web(1, open)]);
+  await finish(user.deploy([worker(2, { hosts: [ROOT], allowedClients: OFFICE })], { isPruning: true }));
+  expect((await rollBack()).warnings.join()).toContain("port 8000 of shop-web stays closed");
+  expect(read()?.wanted.settings).toMatchObject({ listeners: [], allowFrom: [] });
+});
+
 it("undoes the rename of a database, which keeps its volume and never has two writers", async () => {
   const database = (name: string): FileService => ({
     name,

@@ -11,18 +11,21 @@ import { keepSpelling } from "../../traffic/core/access/spelling.ts";
 import { isSamePlace } from "../../traffic/core/host-rules.ts";
 import { moveToHosts } from "./earlier-settings.ts";
 
+/** All services of the earlier release. */
+type Peers = readonly Pick<Proposal, "name">[];
+
 /** Returns an earlier state of a service with today's secrets, replicas, host names and ports. @throws ServiceError */
-export function adaptToToday(view: ServiceView, earlier: Proposal): Proposal {
+export function adaptToToday(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
   const { name, runtime } = earlier;
   // A controller of version 0.5.0 does not keep the files of pruned services.
   if (contentsOf({ ...runtime, secrets: [] }).some((id) => view.get("content", id) === undefined))
     throw new ServiceError(`the cluster no longer has the files of ${name}: deploy the earlier files instead`);
-  return keepPlace(view, refreshSecrets(view, earlier));
+  return keepPlace(view, refreshSecrets(view, earlier), peers);
 }
 
 /** Returns an earlier state of a service with today's replicas, host names and published ports. */
-export const keepPlace = (view: ServiceView, earlier: Proposal): Proposal =>
-  keepPublishedPorts(view, keepHostsAndReplicas(view, earlier));
+export const keepPlace = (view: ServiceView, earlier: Proposal, peers: Peers = [earlier]): Proposal =>
+  keepPublishedPorts(view, keepHostsAndReplicas(view, earlier), peers);
 
 /** Returns the id of the current value of a secret. @throws ServiceError */
 export function findSecretContent(
@@ -61,9 +64,9 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal): Proposal {
 }
 
 /** Removes the ports that are closed now from the container's command. One that was renumbered keeps its present number. */
-function keepPublishedPorts(view: ServiceView, earlier: Proposal): Proposal {
-  const { name, runtime, container, amendments = NO_AMENDMENTS } = earlier;
-  const open = findLastExposure(view, runtime.project, name)?.published;
+function keepPublishedPorts(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
+  const { container, amendments = NO_AMENDMENTS } = earlier;
+  const open = findLastExposure(view, earlier, peers)?.published;
   if (container === undefined || open === undefined) return earlier;
   const ports = container.words.map(({ raw }) => parsePortWord(raw)).filter((port) => port !== undefined);
   const closed = ports.filter((port) => !isAlreadyOpen(port, open));

@@ -55,7 +55,7 @@ function propose(
   const after = listNeeded(service, all).filter((other) => other !== name);
   const order = { after, afterStart: after, reliesOnRestarts: true };
   const code = findSavedCode(view, name, readOwn(view.get("saved", release)?.services ?? {}, name)?.hash);
-  return keepPlace(view, { ...service, image, runtime: { ...runtime, secrets }, code, ...order });
+  return keepPlace(view, { ...service, image, runtime: { ...runtime, secrets }, code, ...order }, all);
 }
 
 /** Returns the id under which the history of a service knows the saved code, if it still does. */

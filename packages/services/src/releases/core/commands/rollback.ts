@@ -69,7 +69,7 @@ export function planServiceRollback(view: ServiceView, service: ServiceRecord, o
 function rollBack(view: ServiceView, target: Target, given: Command, orphans: string[], options: RollbackOptions) {
   const { nowMs, findZone, isForced, done = [] } = options;
   const cause = `rollback to ${target.label}`;
-  const together = target.services.map((earlier) => ({ ...adaptToToday(view, earlier), cause }));
+  const together = target.services.map((earlier) => ({ ...adaptToToday(view, earlier, target.services), cause }));
   const left = together.filter(({ name }) => !done.includes(name));
   const proposals = left.slice(0, TRANSACTION_SERVICES_MAX);
   const hasMore = left.length > proposals.length;

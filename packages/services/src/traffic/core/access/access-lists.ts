@@ -64,3 +64,9 @@ export function haveCommonClient(a: Access, b: Access): boolean {
   const networks = a.allowedClients && b.allowedClients && intersectNetworks(a.allowedClients, b.allowedClients);
   return users?.length !== 0 && networks?.length !== 0;
 }
+
+/** Returns the projects that both lists of `AllowFrom=` admit. */
+export function intersectCallers(wanted: readonly string[], inForce: readonly string[]): string[] {
+  if (inForce.includes("*")) return [...wanted];
+  return wanted.includes("*") ? [...new Set(inForce)] : wanted.filter((project) => inForce.includes(project));
+}
