@@ -142,6 +142,14 @@ it.each([
   expect(cluster.read().wanted.published?.map(({ port }) => port)).toEqual(expected);
 });
 
+it("refuses to bring back a service that its caller could no longer reach", () => {
+  const container = (name: string, networks?: Settings["networks"]) =>
+    propose({ name, networks }, { network: "bridge" });
+  const cluster = new TestCluster().run(container("cache")).run(container("web", [{ name: "default_front" }]));
+  const earlier = [container("cache"), { ...container("web"), dependsOn: ["cache"] }];
+  expect(() => destroy(cluster, "cache").restore(...earlier)).toThrow("would share no network");
+});
+
 it("refuses to return to a port in the machine's network", () => {
   const cluster = new TestCluster().run();
   const earlier = propose({ ports: [{ port: 8080, isHttp: true }] });

@@ -1,7 +1,14 @@
 // The rule: only a deploy widens access. Everything else keeps the restrictions that are in force, and says so.
 
 import type { Exposure } from "@keelson/service-records/schemas";
-import { ServiceError, type ServiceRecord, type Settings, type Spec } from "@keelson/service-records/schemas";
+import {
+  ServiceError,
+  type ServiceRecord,
+  type Settings,
+  type Spec,
+  shareNetwork,
+} from "@keelson/service-records/schemas";
+import { type Proposal } from "../core/proposal.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { amend, amendBoth } from "./amendments.ts";
@@ -34,6 +41,20 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
     next.put(amendBoth(after, restrict));
   }
+  for (const proposal of next.proposals.values()) checkReachable(next, proposal);
+}
+
+/** The networks stay as they are, so a service that returns may be cut off from those that it worked with. @throws ServiceError */
+function checkReachable(next: NextState, proposal: Proposal): void {
+  const { name, dependsOn = [] } = proposal;
+  const peers = [...next.proposals.values()].filter((other) => other !== proposal && shareNetwork(proposal, other));
+  const cut = peers.filter((other) => !shareNetwork(next.get(name).wanted, next.get(other.name).wanted));
+  const isStranded = next.view.listedService(name) === undefined && cut.length === peers.length;
+  const lost = cut.find((other) => isStranded || dependsOn.includes(other.name));
+  if (lost !== undefined)
+    throw new ServiceError(
+      `${name} would share no network with ${lost.name}, because only a deploy changes networks. Deploy the earlier files instead`,
+    );
 }
 
 const listOpenPorts = ({ wanted, good = wanted }: ServiceRecord): number[] => [good, wanted].flatMap(listProxyPorts);
