@@ -106,6 +106,15 @@ it("keeps an inherited restriction when the service that has it is destroyed", a
   expect((await user.call("getService", {}, "shop-worker")).access).toMatchObject([{ networks: ["192.0.2.0/24"] }]);
 });
 
+it("keeps the restrictions of the old code when untried code is reverted", async () => {
+  const { user, finish, read, listRunning } = await start([web(1, { allowedClients: OFFICE })]);
+  await finish(user.call("scale", { replicas: 0 }, "shop-web"));
+  await finish(user.deploy([web(2, { behaviour: "fail", listeners: [{ port: 8000, target: 80 }], allowFrom: ["*"] })]));
+  await finish(user.call("scale", { replicas: 1 }, "shop-web"));
+  expect(await listRunning()).toBe("v1");
+  expect(read()?.wanted.settings).toMatchObject({ allowedClients: OFFICE, listeners: [], allowFrom: [] });
+});
+
 it("runs a one-off command once, whatever is done to it", async () => {
   const { sim, user, finish } = await start([web(1)]);
   const starts: string[] = [];

@@ -1,10 +1,14 @@
 // Decides what a service returns to if its rollout fails. That is always code that has run, with the number of replicas
 // that the operator has last chosen.
+
 import type { ServiceView } from "@keelson/service-records/core";
-import type { ServiceRecord, Spec } from "@keelson/service-records/schemas";
+import type { ServiceRecord, Settings, Spec } from "@keelson/service-records/schemas";
 import { findRunningSpec, wantsReplicas } from "../../core/progress.ts";
 import { findCode, hasFailed, hasRun } from "../../core/revisions.ts";
+import { listRulesInForce } from "../../gate/exposure.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
+import { intersectCallers } from "../../traffic/core/access/access-lists.ts";
+import { moveToHosts } from "./earlier-settings.ts";
 
 export const withReplicas = (spec: Spec, replicas: number): Spec => ({
   ...spec,
@@ -41,11 +45,35 @@ function findLastRun(before: ServiceRecord, after: ServiceRecord): Spec | undefi
   return hasFailed(before, code) ? last : after.wanted;
 }
 
-/** The old code gets the settings in force, since the hosts that it had may belong to other services by now. */
 function reviveLastRun(view: ServiceView, service: ServiceRecord, lastRun: Spec): Spec | undefined {
   const { good } = service;
   if (good === undefined || !hasRun(service, findCode(service, lastRun.revision))) return undefined;
   if (good.revision === lastRun.revision) return good;
   if (explainNoWayBack(view, service, lastRun) !== undefined) return undefined;
-  return { ...lastRun, settings: good.settings, amendments: good.amendments };
+  return {
+    ...lastRun,
+    settings: adaptSettings(view, service.name, lastRun.settings, good.settings),
+    amendments: undefined,
+  };
+}
+
+/**
+ * The old code keeps its own restrictions, since the untried deploy has lifted them only for the new code. But it gets
+ * today's names and networks, because the earlier ones may belong to other services by now.
+ */
+function adaptSettings(view: ServiceView, name: string, then: Settings, now: Settings): Settings {
+  const { replicas, aliases, localNames, networks } = now;
+  const others = listRulesInForce(view.listedServices()).filter(({ service }) => service !== name);
+  const keepOpen = (present: Settings["listeners"], earlier: Settings["listeners"] = []) =>
+    present.filter(({ target }) => earlier.some((one) => one.target === target));
+  return {
+    ...moveToHosts(then, now, others),
+    replicas,
+    aliases,
+    localNames,
+    networks,
+    listeners: keepOpen(now.listeners, then.listeners),
+    ipv6Ports: now.ipv6Ports && keepOpen(now.ipv6Ports, then.ipv6Ports),
+    allowFrom: intersectCallers(then.allowFrom, now.allowFrom),
+  };
 }
