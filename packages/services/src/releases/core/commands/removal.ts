@@ -1,10 +1,13 @@
 // `fleetctl stop` and `fleetctl destroy`. Both only mark the records, and the rollouts then remove the replicas.
+
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { isWaitingForData } from "../../../core/progress.ts";
+import { isMigration } from "../../../core/revisions.ts";
 import { type Admitted, admit } from "../../../gate/gate.ts";
 import { NextState } from "../../../gate/next-state.ts";
 import { activeRun, updateRun } from "../../../jobs/core/runs.ts";
+import { advance } from "../../../replicas/core/rollout/states.ts";
 
 /** A stopped service keeps its record, its number of replicas and its pins. @throws ServiceError */
 export function planStop(view: ServiceView, services: readonly ServiceRecord[], nowMs: number): Admitted {
@@ -32,6 +35,22 @@ export function checkStoppable(service: ServiceRecord): void {
 /** The volumes of a destroyed service and their pins stay. @throws ServiceError */
 export function planDestroy(view: ServiceView, name: string): Admitted {
   const next = new NextState(view, "command");
+  checkNotRestoring(view, next.get(name));
   next.destroy(name);
+  // A rollout that waits for a migration must not start without it.
+  const waiting = next.list().filter(({ phase, after }) => phase === "deploying" && after.includes(name));
+  if (isMigration(next.get(name).wanted) && view.get("service", name)?.phase !== "deployed")
+    for (const service of waiting)
+      next.put(advance(service, "fail", { reason: `${name} was destroyed before it had run` }));
   return admit(next);
+}
+
+/** The restore would bring the service back. A recovery can wait for long, and must not block its operator. @throws ServiceError */
+function checkNotRestoring(view: ServiceView, { name, wanted, isOneOff }: ServiceRecord): void {
+  const restore = view.get("restore", wanted.runtime.project);
+  if (restore === undefined || restore.end !== undefined || isOneOff) return;
+  if (restore.cause !== "recovery" && restore.phase !== "starting")
+    throw new ServiceError(
+      `${restore.project} is being restored, so ${name} was not destroyed. Wait for the restore, or cancel it (see: fleetctl volume operations)`,
+    );
 }
