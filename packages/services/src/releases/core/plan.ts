@@ -1,8 +1,10 @@
 // Takes the state that a command has proposed through the gate, and describes the result.
+
 import type { Condition, Write } from "@keelson/coordination";
 import { TXN_OPS_MAX } from "@keelson/coordination";
 import { ServiceError } from "@keelson/service-records/schemas";
 import { requireNoHolds } from "../../backups/core/deploys.ts";
+import { isOpen } from "../../core/catalog.ts";
 import type { Change, Proposed } from "../../core/proposal.ts";
 import type { DataOptions } from "../../data/core/guard.ts";
 import { describeAmendments } from "../../gate/amendments.ts";
@@ -50,6 +52,7 @@ export interface ReleaseOptions extends RolloutOptions {
 export function planAdjustment(next: NextState, changes: readonly Change[]): Plan {
   requireNoHolds(next.view, listProposals(changes));
   prepare(next, changes, {});
+  keepPruning(next);
   const transaction = admit(next);
   return requireFit({ ...describe(next, changes), ...transaction, deployments: [] });
 }
@@ -75,6 +78,22 @@ export function planRelease(
     writes: [...admitted.writes, ...recorded.writes],
   };
   return options.isDryRun === true ? { ...plan, conditions: [], writes: [] } : requireFit(plan);
+}
+
+/** A deployment prunes only the generation of an orphan that it has seen. An adjustment is no reason to spare it. */
+function keepPruning(next: NextState): void {
+  const { view } = next;
+  for (const [key, deployment] of view.all("deployment")) {
+    const adjusted = Object.entries(isOpen(deployment) ? deployment.orphans : {})
+      .filter(([name, generation]) => next.proposals.has(name) && view.get("service", name)?.generation === generation)
+      .map(([name]) => [name, next.get(name).generation] as const);
+    if (adjusted.length === 0) continue;
+    const orphans = { ...deployment.orphans, ...Object.fromEntries(adjusted) };
+    next.add({
+      conditions: [view.unchanged("deployment", key)],
+      writes: [view.put("deployment", key, { ...deployment, orphans })],
+    });
+  }
 }
 
 const listProposals = (changes: readonly Change[]) => changes.map(({ proposal }) => proposal);
