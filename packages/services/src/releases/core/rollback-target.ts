@@ -22,6 +22,8 @@ export interface Target {
   readonly label: string;
   /** The services as they were then. */
   readonly services: readonly Proposal[];
+  /** The services that the project has gained since. */
+  readonly added: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -53,8 +55,8 @@ export class RollbackTargets {
     const { number } = release;
     const label = `release ${number}`;
     const states = this.#readStates(release);
-    const added = members.filter(({ name }) => !states.has(name));
-    const warnings = added.map(({ name }) => `${name} stays as it is, because it was added after ${label}`);
+    const added = members.map(({ name }) => name).filter((name) => !states.has(name));
+    const warnings: string[] = [];
     const services: Proposal[] = [];
     for (const [name, state] of states) {
       const record = this.#findRecord(name);
@@ -64,7 +66,7 @@ export class RollbackTargets {
       else if (this.#differs(name, state))
         warnings.push(`${name} stays as it is, because its earlier revision would run again`);
     }
-    return { project, subject: project, number, label, services, warnings };
+    return { project, subject: project, number, label, services, added, warnings };
   }
 
   /** By default, it is the last successful state that differs from the present one. @throws ServiceError */
@@ -83,7 +85,7 @@ export class RollbackTargets {
     const label = `revision ${state.revision}`;
     const warnings: string[] = [];
     const services = [this.#propose(service, state, label, warnings)];
-    return { project: this.#project, subject: name, number: state.revision, label, services, warnings };
+    return { project: this.#project, subject: name, number: state.revision, label, services, added: [], warnings };
   }
 
   /** Releases whose migrations a restore has undone are skipped. If none fits the data, the gate explains that. */

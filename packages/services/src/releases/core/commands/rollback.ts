@@ -83,7 +83,9 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   const changes = proposals.map((proposal) => rollBackService(edit, proposal));
   const plan = planRelease(next, releases, changes, options);
 
-  const warnings = [...plan.warnings, ...target.warnings];
+  const staying = target.added.filter((name) => !orphans.includes(name));
+  const ofStaying = staying.map((name) => `${name} stays as it is, because it was added after ${target.label}`);
+  const warnings = [...plan.warnings, ...ofStaying, ...target.warnings];
   const isUseless = !hasMore && done.length === 0 && !plan.changes.some((change) => hasEffect(view, change));
   if (isUseless && options.number === undefined) throw refuseUseless(cause, target, warnings);
   const changed = [...next.proposals.values(), ...left.slice(proposals.length)];
