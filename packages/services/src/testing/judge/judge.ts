@@ -127,7 +127,10 @@ class Judge {
   async #wait(command: Command): Promise<void> {
     const [word] = command.words;
     if (word === undefined) return await this.#rest();
-    if (word === "until") return void (await typeCommand(this.#cluster, command, await this.#cluster.observe()));
+    if (word === "until") {
+      await typeCommand(this.#cluster, command, await this.#cluster.observe());
+      return;
+    }
     const ms = parseDuration(word);
     if (ms <= SIMULATED_MAX_MS) return await this.#cluster.sim.fleet.run(ms);
     if (!this.isAtRest) await this.#rest();

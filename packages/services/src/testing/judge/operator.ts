@@ -139,7 +139,8 @@ async function dispatch(cluster: Cluster, command: Command, before: Observation)
     case "scale":
       return fromChanges(await user.call("scale", { replicas: Number(readWord(command, 1)) }, readService()));
     case "stop":
-      return void (await user.call("stopProject", { services }, PROJECT));
+      await user.call("stopProject", { services }, PROJECT);
+      return undefined;
     case "start":
       return fromChanges(await user.call("startProject", { services }, PROJECT));
     case "restart":
@@ -150,7 +151,8 @@ async function dispatch(cluster: Cluster, command: Command, before: Observation)
     case "run":
       return fromChanges(await user.call("runCommand", { command: ["charge"] }, readService()));
     case "destroy":
-      return void (await user.call("destroyService", {}, readService()));
+      await user.call("destroyService", {}, readService());
+      return undefined;
     case "backup":
       return fromOperations(await user.call("runBackup", { volumes: [] }));
     case "restore":
