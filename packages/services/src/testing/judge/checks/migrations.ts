@@ -19,6 +19,8 @@ export class MigrationCheck implements Check {
   readonly #schemas = new Map<string, Set<number>>();
   /** The working version that each service has started last. */
   readonly #lastRun = new Map<string, number>();
+  /** The version that each service has served at the last rest. It stays the fallback until a command has ended. */
+  readonly #lastServed = new Map<string, number>();
 
   constructor(cluster: Cluster, model: Model, ledger: Ledger) {
     this.#cluster = cluster;
@@ -47,6 +49,10 @@ export class MigrationCheck implements Check {
     if (!isBroken) this.#lastRun.set(service, version);
   }
 
+  learn(): void {
+    for (const [service, version] of this.#lastRun) this.#lastServed.set(service, version);
+  }
+
   #acceptDeploy({ command, before, wasAtRest }: Typed): void {
     const { file } = command;
     const migration = file.find(({ name }) => name === MIGRATION);
@@ -67,7 +73,7 @@ export class MigrationCheck implements Check {
 
   #migrate(schema: number): void {
     for (const { service, version } of this.#cluster.listUnits()) this.#allow(service, version, schema);
-    for (const [service, version] of this.#lastRun) this.#allow(service, version, schema);
+    for (const [service, version] of [...this.#lastRun, ...this.#lastServed]) this.#allow(service, version, schema);
     this.#ledger.migrate(schema);
   }
 
