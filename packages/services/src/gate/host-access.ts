@@ -104,26 +104,26 @@ function listOpenings(next: NextState, before: Ingress, rules: readonly HostRule
     const isForeign = !before.inForce.some((rule) => isSamePlace(rule, place));
     if (next.author === "command" && isForeign && !haveCommonClient(earlier, present))
       throw refuse({ service: owner.service, place, limit });
-    const requested = followsDeploy(next, before, owner.service, place) ? resolveAccess(before.wanted, place) : limit;
-    const kinds = ACCESS_KINDS.filter((kind) => isWider(access, limit, kind) && isWider(access, requested, kind));
-    if (kinds.length === 0) continue;
-    openings.push({
-      service: owner.service,
-      place,
-      limit: Object.fromEntries(kinds.map((kind) => [kind, limit[kind]])),
-    });
+    if (!exceeds(access, limit)) continue;
+    // Each check covers both kinds of lists. A path that loses its password before it has its address list is public.
+    const requested = resolveAccess(before.wanted, place);
+    const isAsked = followsDeploy(next, before, owner.service, place);
+    if (isAsked && !exceeds(access, requested)) continue;
+    // The lists that a deploy adds are in force from its start, so the service can only be held to those.
+    openings.push({ service: owner.service, place, limit: isAsked ? intersectAccess(limit, requested) : limit });
   }
   return openings;
 }
+
+const exceeds = (access: Access, limit: Access): boolean => ACCESS_KINDS.some((kind) => isWider(access, limit, kind));
 
 /**
  * Reports whether a deploy has asked a service to serve a place, and neither a revert nor a rollback has taken the service
  * out of its release. The access that the deploy has asked for may then come into force, even in a controller's step.
  */
 function followsDeploy(next: NextState, before: Ingress, service: string, place: Place): boolean {
-  const requested = findOwner(before.wanted, place);
-  if (next.author === "deploy") return requested !== undefined;
-  if (requested?.service !== service) return false;
+  if (findOwner(before.wanted, place)?.service !== service) return false;
+  if (next.author === "deploy") return true;
   return next.view.listedService(service)?.wanted.release === next.get(service).wanted.release;
 }
 
