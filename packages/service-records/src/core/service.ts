@@ -11,7 +11,7 @@ import { DeployBackup } from "./volumes.ts";
 const Amendments = z.object({
   /** The restrictions that would have been lifted, such as `AllowIP= for shop.example/admin`. */
   kept: z.array(z.string()),
-  /** The ports that would have been opened again. */
+  /** The hosts and ports that would have been opened again, such as `port 8000`. */
   closed: z.array(z.string()),
   /** The hosts and ports that a reverted service has taken back. */
   lost: z.array(z.string()),

@@ -142,6 +142,14 @@ it.each([
   expect(cluster.read().wanted.published?.map(({ port }) => port)).toEqual(expected);
 });
 
+it("does not point an open port at an application that has gained a password", () => {
+  const listen = (text: string, target: number) => parse(text, { listeners: [{ port: 8000, target }] });
+  const define = (settings: Settings) => ({ ...propose({}, { network: "bridge" }), settings });
+  const cluster = new TestCluster().run(define(listen("a:ann", 9090)));
+  cluster.restore(define(listen("a", 80)));
+  expect(cluster.read().wanted.settings.listeners).toEqual([]);
+});
+
 it("refuses to bring back a service that its caller could no longer reach", () => {
   const container = (name: string, networks?: Settings["networks"]) =>
     propose({ name, networks }, { network: "bridge" });

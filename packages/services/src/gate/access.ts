@@ -1,20 +1,23 @@
 // The rule: only a deploy widens access. Everything else keeps the restrictions that are in force, and says so.
 
-import type { Exposure } from "@keelson/service-records/schemas";
 import {
+  type Exposure,
   ServiceError,
   type ServiceRecord,
   type Settings,
   type Spec,
   shareNetwork,
+  specsOf,
 } from "@keelson/service-records/schemas";
+import { routesOf } from "../core/names.ts";
 import { type Proposal } from "../core/proposal.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { amend, amendBoth } from "./amendments.ts";
-import { changesExposure, findLastExposure, listProxyPorts } from "./exposure.ts";
+import { changesExposure, listListeners, listProxyPorts } from "./exposure.ts";
 import { keepHostsRestricted } from "./host-access.ts";
 import type { Difference, NextState } from "./next-state.ts";
+import { checkSuccessorNetworks, findLastExposure, isReturning, keepHostsClosed } from "./returning.ts";
 
 type Listeners = Settings["listeners"];
 
@@ -31,15 +34,15 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
   const open = next.view.listedServices().flatMap(listOpenPorts);
   for (const { name, before, after } of differences) {
     if (after === undefined || after.phase === "destroying") continue;
-    const last = findLastExposure(next.view, { name, runtime: after.wanted.runtime }, next.consent.together ?? []);
+    const service = { name, runtime: after.wanted.runtime };
+    const last = findLastExposure(next.view, service, next.consent.together ?? []);
     if (last === undefined) continue;
     checkPublished(after, last);
-    // A port may return from another service, unless it would lead around a password or an address list.
-    const isRestricted = last.hosts.some(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined);
-    const ports = new Set([...last.ports, ...(isRestricted ? [] : open)]);
-    const limit = { ports, present: before?.wanted.settings };
+    checkSuccessorNetworks(next, service, last);
+    const limit = { isOpen: judgePorts(before, last, open), present: before?.wanted.settings };
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
     next.put(amendBoth(after, restrict));
+    if (isReturning(next.view, service)) next.put(amendBoth(next.get(name), (spec) => keepHostsClosed(spec, last)));
   }
   for (const proposal of next.proposals.values()) checkReachable(next, proposal);
 }
@@ -68,13 +71,31 @@ function checkPublished({ name, wanted }: ServiceRecord, { published }: Exposure
     );
 }
 
+type PortTest = (spec: Spec, listener: Listeners[number]) => boolean;
+
+/** Returns a test for the listeners that a service may have. `open` are the ports of all services. */
+function judgePorts(before: ServiceRecord | undefined, last: Exposure, open: readonly number[]): PortTest {
+  const isRestricted = last.hosts.some(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined);
+  // A port may return from another service, or to another target, unless it would lead around a list.
+  if (!isRestricted) return (_, { port }) => last.ports.includes(port) || open.includes(port);
+  const leadsAround: PortTest = ({ runtime }, { target }) =>
+    routesOf(runtime).some(({ id, exposed }) => id === "h0" && exposed === target);
+  const present = before === undefined ? [] : specsOf(before);
+  const alreadyLeadsAround = (port: number) =>
+    present.some((spec) => listListeners(spec).some((one) => one.port === port && leadsAround(spec, one)));
+  return (spec, listener) => {
+    if (!last.ports.includes(listener.port)) return false;
+    return before === undefined || !leadsAround(spec, listener) || alreadyLeadsAround(listener.port);
+  };
+}
+
 /** Drops the listeners that are closed now. If a deploy has only renumbered one, its present number stays. */
-function keepPortsClosed(spec: Spec, limit: { ports: ReadonlySet<number>; present: Settings | undefined }): Spec {
+function keepPortsClosed(spec: Spec, limit: { isOpen: PortTest; present: Settings | undefined }): Spec {
   const { listeners, ipv6Ports } = spec.settings;
-  const closed = listProxyPorts(spec).filter((port) => !limit.ports.has(port));
+  const closed = listListeners(spec).filter((one) => !limit.isOpen(spec, one));
   if (closed.length === 0) return spec;
   const restrict = (wanted: Listeners, present: Listeners = []) => {
-    const dropped = wanted.filter(({ port }) => closed.includes(port));
+    const dropped = wanted.filter((one) => closed.includes(one));
     const isRenumbered = ({ port, target }: Listeners[number]) =>
       dropped.some((one) => one.target === target) && !wanted.some((one) => one.port === port);
     return [...wanted.filter((one) => !dropped.includes(one)), ...present.filter(isRenumbered)];
@@ -84,7 +105,7 @@ function keepPortsClosed(spec: Spec, limit: { ports: ReadonlySet<number>; presen
     listeners: restrict(listeners, limit.present?.listeners),
     ipv6Ports: ipv6Ports && restrict(ipv6Ports, limit.present?.ipv6Ports),
   };
-  return amend(spec, settings, { closed: closed.map(String) });
+  return amend(spec, settings, { closed: closed.map(({ port }) => `port ${port}`) });
 }
 
 /** Admits only the projects that `AllowFrom=` admits now. */

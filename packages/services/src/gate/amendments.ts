@@ -34,7 +34,7 @@ export function describeAmendments({ name, wanted }: ServiceRecord): string[] {
   const notes: string[] = [];
   if (kept.length > 0)
     notes.push(`${name} keeps its current ${kept.join(" and ")}, because only a deploy lifts a restriction`);
-  for (const port of closed) notes.push(`port ${port} of ${name} stays closed, because only a deploy opens a port`);
+  for (const subject of closed) notes.push(`${subject} of ${name} stays closed, because only a deploy widens access`);
   if (lost.length > 0)
     notes.push(`${name} does not have ${lost.join(" and ")} until the next deploy, because a deploy has failed`);
   if (regained.length > 0)

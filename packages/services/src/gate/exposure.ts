@@ -3,10 +3,7 @@
 import { type HostRule, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Exposure, type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
-import { listMembers } from "../core/history.ts";
 import { findOlderPruned, readPublished } from "../core/older-versions.ts";
-import { type Proposal } from "../core/proposal.ts";
-import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { isSamePlace, listHostRules } from "../traffic/core/host-rules.ts";
 import type { Difference, NextState } from "./next-state.ts";
 
@@ -17,9 +14,13 @@ const REMEMBERED_MAX = 100;
 export const listRulesInForce = (records: readonly ServiceRecord[]): HostRule[] =>
   listHostRules(records.filter((record) => specsOf(record).length > 0));
 
-/** Returns the ports that a spec asks the proxies to open. */
-export const listProxyPorts = ({ settings }: Spec): number[] =>
-  [...settings.listeners, ...(settings.ipv6Ports ?? [])].map(({ port }) => port);
+/** Returns the ports that a spec asks the proxies to open, with their targets. */
+export const listListeners = ({ settings }: Spec): Spec["settings"]["listeners"] => [
+  ...settings.listeners,
+  ...(settings.ipv6Ports ?? []),
+];
+
+export const listProxyPorts = (spec: Spec): number[] => listListeners(spec).map(({ port }) => port);
 
 /** Returns who can reach a service. `rules` are those of all services. */
 export function readExposure(view: ServiceView, record: ServiceRecord, rules: readonly HostRule[]): Exposure {
@@ -48,38 +49,6 @@ export function recallExposure(view: ServiceView, project: string, name: string)
   if (remembered !== undefined) return remembered;
   const pruned = findOlderPruned(view, project, name);
   return pruned && readExposure(view, pruned, listRulesInForce([pruned, ...view.listedServices()]));
-}
-
-/**
- * Returns the exposure that a service has now, or else the last one that it had. A service that returns may have lived
- * on under another name. It then gets no port and no caller that the later services of its project lack.
- *
- * @param peers the services of the release to which it returns
- */
-export function findLastExposure(
-  view: ServiceView,
-  { name, runtime: { project } }: Pick<Proposal, "name" | "runtime">,
-  peers: readonly { readonly name: string }[],
-): Exposure | undefined {
-  const rules = listRulesInForce(view.listedServices());
-  const record = view.listedService(name);
-  const isKnown = record?.wanted.runtime.project === project;
-  const last = isKnown ? readExposure(view, record, rules) : recallExposure(view, project, name);
-  if (last === undefined || (isKnown && record.phase !== "destroying")) return last;
-  const isLater = (one: ServiceRecord) => !one.wanted.runtime.isJob && !peers.some((peer) => peer.name === one.name);
-  const later = listMembers(view, project)
-    .filter(isLater)
-    .map((one) => readExposure(view, one, rules));
-  if (later.length === 0) return last;
-  return {
-    ...last,
-    ports: later.flatMap(({ ports }) => ports).filter((port) => last.ports.includes(port)),
-    published: later.flatMap(({ published = [] }) => published),
-    allowFrom: intersectCallers(
-      last.allowFrom,
-      later.flatMap(({ allowFrom }) => allowFrom),
-    ),
-  };
 }
 
 /** Reports whether a change could affect who reaches a service, or which names it has. */

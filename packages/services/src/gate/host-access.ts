@@ -1,5 +1,6 @@
 // The part of the rule on access that concerns hosts and paths. A path can inherit its lists from another service, or
 // fall to another service when its own goes away, so the whole ingress is compared.
+
 import { ACCESS_KINDS, type Access, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import {
@@ -18,6 +19,7 @@ import { buildRules, isSamePlace, listWantedRules } from "../traffic/core/host-r
 import { amend } from "./amendments.ts";
 import { listRulesInForce, readExposure, recallExposure } from "./exposure.ts";
 import type { Difference, NextState } from "./next-state.ts";
+import { listSuccessors } from "./returning.ts";
 
 type Place = Settings["hosts"][number];
 
@@ -98,11 +100,11 @@ function listOpenings(next: NextState, before: Ingress, rules: readonly HostRule
     if (owner === undefined) continue;
     const access = resolveAccess(rules, place);
     const present = resolveAccess(before.inForce, place);
-    const earlier = resolveFormer(former.get(owner) ?? [], prefix).reduce(intersectAccess, {});
-    const limit = intersectAccess(earlier, present);
-    // A list cannot be empty. The list of an enclosing path was never meant for this service, so it cannot stand in.
+    const earlier = resolveFormer(former.get(owner) ?? [], prefix);
+    const limit = [...earlier, present].reduce(intersectAccess, {});
+    // A list cannot be empty. The list of another place was never meant for this service, so it cannot stand in.
     const isForeign = !before.inForce.some((rule) => isSamePlace(rule, place));
-    if (next.author === "command" && isForeign && !haveCommonClient(earlier, present))
+    if (next.author === "command" && isForeign && !earlier.every((one) => haveCommonClient(one, limit)))
       throw refuse({ service: owner.service, place, limit });
     if (!exceeds(access, limit)) continue;
     // Each check covers both kinds of lists. A path that loses its password before it has its address list is public.
@@ -132,6 +134,7 @@ function followsDeploy(next: NextState, before: Ingress, service: string, place:
  * of the hosts that have replaced it, since a user who was removed meanwhile must not return through an earlier name.
  */
 function listFormerRules(next: NextState, before: Ingress, { service, host }: HostRule): (Place & Access)[] {
+  if (next.author === "deploy") return [];
   const { view } = next;
   const { runtime, settings } = next.get(service).wanted;
   const record = view.listedService(service);
@@ -140,7 +143,8 @@ function listFormerRules(next: NextState, before: Ingress, { service, host }: Ho
   const isReplaced = (rule: Place) => !settings.hosts.some((one) => one.host === rule.host);
   const onHost = remembered.filter((rule) => rule.host === host);
   const replacements = onHost.length > 0 || present.length > 0 ? present : remembered;
-  return [...onHost, ...replacements.filter(isReplaced)];
+  const successors = listSuccessors(view, { name: service, runtime }, next.consent.together ?? []);
+  return [...onHost, ...[...replacements, ...successors.flatMap(({ hosts }) => hosts)].filter(isReplaced)];
 }
 
 /** Returns the lists that a path had on each of the former hosts. */

@@ -213,6 +213,28 @@ it("undoes a rename without reopening the port that was closed with it", async (
   expect(read()?.wanted.settings).toMatchObject({ listeners: [], allowFrom: [] });
 });
 
+it("undoes a rename with a new host name, and does not readmit a user who was removed with it", async () => {
+  const listUsers = (...users: string[]) => users.map((user) => ({ user, hash: `{SHA}${"a".repeat(27)}=` }));
+  const { user, finish, rollBack } = await start([web(1, { logins: listUsers("ann", "bob") })]);
+  const hosts = [{ host: "new.example", prefix: "" }];
+  await finish(user.deploy([worker(2, { hosts, logins: listUsers("bob") })], { isPruning: true }));
+  expect(await rollBack()).toMatchObject({ access: [{ place: "shop.example", users: ["bob"] }] });
+});
+
+it("brings a pruned service back without the host that it had lost before", async () => {
+  const { user, finish, read, rollBack } = await start([web(1), worker(1)], [web(2, { hosts: [] }), worker(1)]);
+  await finish(user.deploy([worker(1)], { isPruning: true }));
+  expect((await rollBack(1)).warnings.join()).toContain("the host shop.example of shop-web stays closed");
+  expect(read()?.wanted.settings.hosts).toEqual([]);
+});
+
+it("refuses to undo a rename whose successor has moved to another network", async () => {
+  const { user, finish, rollBack } = await start([web(1, { network: "bridge" })]);
+  const confined = worker(2, { hosts: [ROOT], network: "bridge", networks: [{ name: "shop_back" }] });
+  await finish(user.deploy([confined], { isPruning: true }));
+  await expect(rollBack()).rejects.toThrow("shop-web would replace shop-worker, but in other networks");
+});
+
 it("undoes the rename of a database, which keeps its volume and never has two writers", async () => {
   const database = (name: string): FileService => ({
     name,

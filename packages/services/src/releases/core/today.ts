@@ -6,13 +6,11 @@ import { isPartOf } from "../../core/catalog.ts";
 import { type Proposal, refusal } from "../../core/proposal.ts";
 import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
 import { NO_AMENDMENTS } from "../../gate/amendments.ts";
-import { findLastExposure, listRulesInForce } from "../../gate/exposure.ts";
+import { listRulesInForce } from "../../gate/exposure.ts";
+import { findLastExposure, type Peers } from "../../gate/returning.ts";
 import { keepSpelling } from "../../traffic/core/access/spelling.ts";
 import { isSamePlace } from "../../traffic/core/host-rules.ts";
 import { moveToHosts } from "./earlier-settings.ts";
-
-/** All services of the earlier release. */
-type Peers = readonly Pick<Proposal, "name">[];
 
 /** Returns an earlier state of a service with today's secrets, replicas, host names and ports. @throws ServiceError */
 export function adaptToToday(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
@@ -81,6 +79,6 @@ function keepPublishedPorts(view: ServiceView, earlier: Proposal, peers: Peers):
   const replaced = words.toSpliced(words.findIndex(isClosed), 0, ...renumbered).filter((word) => !isClosed(word));
   const value = [...replaced, ...command].join(" ");
   const options = earlier.options.map((option, line) => (line === container.line ? { ...option, value } : option));
-  const noted = { ...amendments, closed: closed.map(({ port }) => port) };
+  const noted = { ...amendments, closed: closed.map(({ port }) => `port ${port}`) };
   return { ...earlier, options, container: readContainerFacts(options), amendments: noted };
 }

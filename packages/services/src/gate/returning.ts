@@ -1,0 +1,74 @@
+// A rollback or a restore can bring back a service that was pruned or destroyed. It may have lived on under another name,
+// and nothing records that. So it is limited by its own last exposure, and by the services that its project has gained.
+import type { ServiceView } from "@keelson/service-records/core";
+import { type Exposure, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
+import { isPartOf } from "../core/catalog.ts";
+import { listMembers } from "../core/history.ts";
+import type { Proposal } from "../core/proposal.ts";
+import { isAlreadyOpen } from "../core/published-ports.ts";
+import { intersectCallers } from "../traffic/core/access/access-lists.ts";
+import { amend } from "./amendments.ts";
+import { claimHost } from "./claims.ts";
+import { listRulesInForce, readExposure, recallExposure } from "./exposure.ts";
+import type { NextState } from "./next-state.ts";
+
+type Service = Pick<Proposal, "name" | "runtime">;
+/** The services of the release to which a project returns. */
+export type Peers = readonly Pick<Proposal, "name">[];
+
+export function isReturning(view: ServiceView, { name, runtime }: Service): boolean {
+  const record = view.listedService(name);
+  return record === undefined || !isPartOf(record, runtime.project);
+}
+
+/** Returns the exposures of the services that may have succeeded a returning one. */
+export function listSuccessors(view: ServiceView, service: Service, peers: Peers): Exposure[] {
+  if (!isReturning(view, service)) return [];
+  const rules = listRulesInForce(view.listedServices());
+  const isLater = ({ name, wanted }: ServiceRecord) => !wanted.runtime.isJob && !peers.some((one) => one.name === name);
+  const later = listMembers(view, service.runtime.project).filter(isLater);
+  return later.map((record) => readExposure(view, record, rules));
+}
+
+/** Returns the exposure that a service has now. For a returning one, it is what both it and its successors have had. */
+export function findLastExposure(view: ServiceView, service: Service, peers: Peers): Exposure | undefined {
+  const { name, runtime } = service;
+  const record = view.listedService(name);
+  const last =
+    record?.wanted.runtime.project === runtime.project
+      ? readExposure(view, record, listRulesInForce(view.listedServices()))
+      : recallExposure(view, runtime.project, name);
+  const successors = listSuccessors(view, service, peers);
+  if (last === undefined || successors.length === 0) return last;
+  const ports = successors.flatMap((one) => one.ports);
+  const published = successors.flatMap((one) => one.published ?? []);
+  const callers = successors.flatMap((one) => one.allowFrom);
+  return {
+    ...last,
+    ports: last.ports.filter((port) => ports.includes(port)),
+    published: (last.published ?? published).filter((port) => isAlreadyOpen(port, published)),
+    allowFrom: intersectCallers(last.allowFrom, callers),
+  };
+}
+
+/** Drops the hosts that a returning service had lost before it went, unless it had another name in their place. */
+export function keepHostsClosed(spec: Spec, last: Exposure): Spec {
+  const { hosts } = spec.settings;
+  const wasRenamed = last.hosts.some(({ host }) => !hosts.some((one) => one.host === host));
+  const closed = hosts.filter(({ host }) => !last.hosts.some((one) => one.host === host)).map(claimHost);
+  if (wasRenamed || closed.length === 0) return spec;
+  let { settings } = spec;
+  for (const claim of closed) settings = claim.drop(settings);
+  return amend(spec, settings, { closed: closed.map(({ subject }) => subject) });
+}
+
+/** Refuses to replace a service that was moved to other networks by one that returns to the old ones. @throws ServiceError */
+export function checkSuccessorNetworks(next: NextState, service: Service, last: Exposure): void {
+  const { together = [], orphans = [] } = next.consent;
+  const replaced = listSuccessors(next.view, service, together).filter((one) => orphans.includes(one.service));
+  const moved = replaced.find(({ networks }) => networks && JSON.stringify(networks) !== JSON.stringify(last.networks));
+  if (moved !== undefined)
+    throw new ServiceError(
+      `${service.name} would replace ${moved.service}, but in other networks, and only a deploy changes networks. Deploy the earlier files instead, or destroy ${moved.service} first`,
+    );
+}
