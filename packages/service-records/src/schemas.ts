@@ -32,6 +32,7 @@ export {
   listNetworks,
   Membership,
   NETWORKS_MAX,
+  type Networked,
   shareNetwork,
 } from "./core/networks.ts";
 export {

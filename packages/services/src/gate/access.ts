@@ -10,13 +10,12 @@ import {
   specsOf,
 } from "@keelson/service-records/schemas";
 import { routesOf } from "../core/names.ts";
-import { type Proposal } from "../core/proposal.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { changesExposure, listListeners, listProxyPorts } from "./exposure.ts";
 import { keepHostsRestricted } from "./host-access.ts";
-import type { Difference, NextState } from "./next-state.ts";
+import type { Difference, NextState, Requested } from "./next-state.ts";
 import { checkSuccessorNetworks, findLastExposure, isReturning, keepHostsClosed } from "./returning.ts";
 
 type Listeners = Settings["listeners"];
@@ -26,8 +25,14 @@ export function keepAccessRestricted(next: NextState): void {
   const differences = next.listDifferences().filter(changesExposure);
   if (differences.length === 0) return;
   if (next.author !== "deploy") keepServicesRestricted(next, differences);
+  const proposals = next.author === "command" ? listRequested(next) : [];
+  for (const proposal of proposals) checkReachable(next, proposal, proposals);
   keepHostsRestricted(next, differences);
 }
+
+/** Returns all services of a rollback or a restore as it has asked for them, including those that stay as they are. */
+const listRequested = (next: NextState): Requested[] =>
+  (next.consent.together ?? []).filter(({ name }) => next.find(name) !== undefined);
 
 /** Limits the ports of services, and the containers that may call them. @throws ServiceError */
 function keepServicesRestricted(next: NextState, differences: readonly Difference[]): void {
@@ -44,15 +49,15 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     next.put(amendBoth(after, restrict));
     if (isReturning(next.view, service)) next.put(amendBoth(next.get(name), (spec) => keepHostsClosed(spec, last)));
   }
-  for (const proposal of next.proposals.values()) checkReachable(next, proposal);
 }
 
-/** The networks stay as they are, so a service that returns may be cut off from those that it worked with. @throws ServiceError */
-function checkReachable(next: NextState, proposal: Proposal): void {
+/** The networks stay as they are, so earlier code may be cut off from the services that it has worked with. @throws ServiceError */
+function checkReachable(next: NextState, proposal: Requested, all: readonly Requested[]): void {
   const { name, dependsOn = [] } = proposal;
-  const peers = [...next.proposals.values()].filter((other) => other !== proposal && shareNetwork(proposal, other));
+  const peers = all.filter((other) => other !== proposal && shareNetwork(proposal, other));
   const cut = peers.filter((other) => !shareNetwork(next.get(name).wanted, next.get(other.name).wanted));
-  const isStranded = next.view.listedService(name) === undefined && cut.length === peers.length;
+  const isStranded =
+    cut.length === peers.length && next.get(name).wanted.amendments?.kept.includes("networks") === true;
   const lost = cut.find((other) => isStranded || dependsOn.includes(other.name));
   if (lost !== undefined)
     throw new ServiceError(

@@ -1,7 +1,7 @@
 // What a command or a controller proposes. Nothing of it is written before `admit` has accepted it.
 import type { Condition, Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
-import type { ServiceRecord } from "@keelson/service-records/schemas";
+import type { Networked, ServiceRecord } from "@keelson/service-records/schemas";
 import { assert } from "@keelson/types";
 import type { Proposal } from "../core/proposal.ts";
 import type { DataOptions } from "../data/core/guard.ts";
@@ -12,8 +12,12 @@ import type { DataOptions } from "../data/core/guard.ts";
  */
 export type Author = "deploy" | "command" | "controller";
 
+/** One of the services of a command. */
+export type Requested = Pick<Proposal, "name" | "options" | "imageConfig" | "dependsOn"> & Networked;
+
 /** What the user has agreed to. */
 export interface Consent extends DataOptions {
+  readonly together?: readonly Requested[];
   /** Whether code may start on data that it is not known to fit. */
   readonly isForced?: boolean;
 }

@@ -235,6 +235,15 @@ it("refuses to undo a rename whose successor has moved to another network", asyn
   await expect(rollBack()).rejects.toThrow("shop-web would replace shop-worker, but in other networks");
 });
 
+it("does not report a rollback that cannot repair the networks of a failed deploy", async () => {
+  const file = (version: number, more: Partial<FileService> = {}) => [
+    web(version, { network: "bridge", after: ["worker"], ...more }),
+    worker(1, { network: "bridge" }),
+  ];
+  const { rollBack } = await start(file(1), file(2, { behaviour: "fail", networks: [{ name: "shop_wrong" }] }));
+  await expect(rollBack(1)).rejects.toThrow("shop-web would share no network with shop-worker");
+});
+
 it("undoes the rename of a database, which keeps its volume and never has two writers", async () => {
   const database = (name: string): FileService => ({
     name,

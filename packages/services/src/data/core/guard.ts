@@ -23,7 +23,7 @@ export interface DataOptions {
   /** The wanted revisions, by service. */
   readonly current?: ReadonlyMap<string, Revision>;
   /** All services of the command, which may take several transactions. */
-  readonly together?: readonly Pick<Proposal, "name" | "options" | "imageConfig" | "dependsOn">[];
+  readonly together?: readonly Pick<Proposal, "name" | "options" | "imageConfig">[];
 }
 
 interface Loss extends StoredVolume {

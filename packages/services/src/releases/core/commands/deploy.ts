@@ -3,8 +3,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { planEndOfHolds } from "../../../backups/core/deploys.ts";
 import { type Change, type Proposal, refusal } from "../../../core/proposal.ts";
 import { findEntry } from "../../../core/revisions.ts";
-import type { DataOptions } from "../../../data/core/guard.ts";
-import { NextState } from "../../../gate/next-state.ts";
+import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { recordApproval, type Sender } from "../approval.ts";
 import { listChangedSettings } from "../causes.ts";
 import { checkRange, refuseOneOff } from "../checks.ts";
@@ -15,7 +14,7 @@ import { type Command, ReleaseDrafts } from "../record.ts";
 import { hashUnitFile } from "../spec.ts";
 import { applyProposal, type Edit, liftStop, withoutOptions } from "../steps.ts";
 
-export interface DeployOptions extends Circumstances, DataOptions, ReleaseOptions {
+export interface DeployOptions extends Circumstances, Omit<Consent, "isForced">, ReleaseOptions {
   /** Default: a deploy without options, in one transaction. */
   readonly command?: Command;
   /** Set for a deploy of files. */

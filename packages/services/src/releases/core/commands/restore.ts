@@ -2,8 +2,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Change, Proposal } from "../../../core/proposal.ts";
 import { isMigration } from "../../../core/revisions.ts";
-import type { DataOptions } from "../../../data/core/guard.ts";
-import { NextState } from "../../../gate/next-state.ts";
+import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { carryCompletions } from "../../../replicas/core/rollout/ends.ts";
 import { advance } from "../../../replicas/core/rollout/states.ts";
 import { createIfMissing } from "../creation.ts";
@@ -11,7 +10,7 @@ import { type Circumstances, type Plan, planRelease } from "../plan.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
 import { addRevision, type Edit, withoutOptions } from "../steps.ts";
 
-export interface RestoreOptions extends Circumstances, Pick<DataOptions, "orphans" | "forgetData" | "together"> {
+export interface RestoreOptions extends Circumstances, Pick<Consent, "orphans" | "forgetData" | "together"> {
   readonly project: string;
   readonly command: Command;
   readonly isDryRun?: boolean;
