@@ -244,6 +244,18 @@ it("does not report a rollback that cannot repair the networks of a failed deplo
   await expect(rollBack(1)).rejects.toThrow("shop-web would share no network with shop-worker");
 });
 
+it("undoes a rename without starting a stopped project or ending its maintenance", async () => {
+  const { sim, user, finish, read, rollBack, listRunning } = await start([web(1)]);
+  await finish(user.deploy([worker(2, { hosts: [ROOT] })], { isPruning: true }));
+  const maintenance = { page: "back soon", exempt: [] };
+  const writes = user.listServices().map((record) => writeService(sim.view, { ...record, maintenance }));
+  await sim.fleet.drive(sim.fleet.writer.attempt(() => ({ conditions: [], writes, then: undefined })));
+  await finish(user.call("stopProject", {}, PROJECT));
+  await rollBack();
+  expect(read()).toMatchObject({ isStopped: true, maintenance });
+  expect(await listRunning()).toBe("");
+});
+
 it("undoes the rename of a database, which keeps its volume and never has two writers", async () => {
   const database = (name: string): FileService => ({
     name,

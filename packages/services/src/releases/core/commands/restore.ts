@@ -5,7 +5,7 @@ import { isMigration } from "../../../core/revisions.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { carryCompletions } from "../../../replicas/core/rollout/ends.ts";
 import { advance } from "../../../replicas/core/rollout/states.ts";
-import { createIfMissing } from "../creation.ts";
+import { bringBack } from "../creation.ts";
 import { type Circumstances, type Plan, planRelease } from "../plan.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
 import { addRevision, type Edit, withoutOptions } from "../steps.ts";
@@ -32,7 +32,7 @@ export function planRestore(view: ServiceView, proposals: readonly Proposal[], o
 function restoreService(edit: Edit, proposal: Proposal): Change {
   const { next } = edit;
   const { name } = proposal;
-  createIfMissing(next, proposal);
+  bringBack(next, proposal);
   const before = next.get(name);
   const change = addRevision(edit, { ...proposal, isRecreating: true });
   next.put({ ...withoutOptions(next.get(name)), after: [], backup: undefined, isRestored: true });

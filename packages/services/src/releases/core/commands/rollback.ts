@@ -22,7 +22,7 @@ import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { isSettled } from "../../../replicas/core/rollout/model.ts";
 import { listChangedSettings } from "../causes.ts";
 import { refuseOneOff } from "../checks.ts";
-import { createIfMissing } from "../creation.ts";
+import { bringBack } from "../creation.ts";
 import { type Circumstances, type Plan, type PlannedChange, planRelease } from "../plan.ts";
 import { isEffective } from "../prerequisites.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
@@ -93,7 +93,7 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
 }
 
 function rollBackService(edit: Edit, proposal: Proposal): Change {
-  createIfMissing(edit.next, proposal);
+  bringBack(edit.next, proposal);
   const change = applyProposal(edit, proposal);
   if (isEffective(change)) edit.next.put({ ...withoutOptions(edit.next.get(proposal.name)), after: [] });
   return change;
