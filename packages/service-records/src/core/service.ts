@@ -7,7 +7,7 @@ import { Runtime, Settings } from "./settings.ts";
 import { contentId, list, name, options, port, subnet } from "./syntax.ts";
 import { DeployBackup } from "./volumes.ts";
 
-/** What the gate has changed in the settings that a user has asked for. The next deploy of the service ends that. */
+/** What the gate has noted about, or changed in, the settings that a user has asked for. The next deploy of the service ends that. */
 const Amendments = z.object({
   /** The restrictions that would have been lifted, such as `AllowIP= for shop.example/admin`. */
   kept: z.array(z.string()),
@@ -15,6 +15,8 @@ const Amendments = z.object({
   closed: z.array(z.string()),
   /** The hosts and ports that a reverted service has taken back. */
   lost: z.array(z.string()),
+  /** The hosts and ports that its deploy takes from other services. They return there if the deploy fails. */
+  taken: z.array(z.string()),
   /** The hosts and ports that it has got back, because the service that was to take them has failed. */
   regained: z.array(z.string()),
   /** The entries of `hosts` that the gate has added. Another service may take them. */

@@ -4,17 +4,18 @@ import { isSamePlace } from "../traffic/core/host-rules.ts";
 
 type Amendments = NonNullable<Spec["amendments"]>;
 
-export const NO_AMENDMENTS: Amendments = { kept: [], closed: [], lost: [], regained: [], hosts: [] };
+export const NO_AMENDMENTS: Amendments = { kept: [], closed: [], lost: [], taken: [], regained: [], hosts: [] };
 
 /** Returns a spec with other settings, and with the reasons for them. */
 export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amendments, "hosts">>): Spec {
-  const { kept, closed, lost, regained, hosts } = spec.amendments ?? NO_AMENDMENTS;
+  const { kept, closed, lost, taken, regained, hosts } = spec.amendments ?? NO_AMENDMENTS;
   const isAdded = (place: Settings["hosts"][number]) =>
     hosts.some((one) => isSamePlace(one, place)) || !spec.settings.hosts.some((one) => isSamePlace(one, place));
   const amendments = {
     kept: [...new Set([...kept, ...(reasons.kept ?? [])])],
     closed: [...new Set([...closed, ...(reasons.closed ?? [])])],
     lost: [...new Set([...lost, ...(reasons.lost ?? [])])],
+    taken: [...new Set([...taken, ...(reasons.taken ?? [])])],
     regained: [...new Set([...regained, ...(reasons.regained ?? [])])],
     hosts: settings.hosts.filter(isAdded),
   };

@@ -1,18 +1,43 @@
 // A deploy can move a host or a port to another service. If that service fails, the first one keeps it, because
 // otherwise nobody would answer there.
 import type { ServiceView } from "@keelson/service-records/core";
-import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { listStoredReleases, readOwn } from "../core/catalog.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { type Claim, findClaim, listClaims } from "./claims.ts";
 import type { Difference, NextState } from "./next-state.ts";
+
+/** Notes which hosts and ports a deploy takes from other services. */
+export function noteMoves(next: NextState): void {
+  const listHeld = (record: ServiceRecord, specs: readonly Spec[]) =>
+    specs.flatMap((spec) => listClaims(record.name, spec)).map(({ subject }) => subject);
+  for (const name of next.proposals.keys()) {
+    const before = next.view.listedService(name);
+    const own = before?.good === undefined ? [] : listHeld(before, [before.good]);
+    const { wanted } = next.get(name);
+    const gained = listClaims(name, wanted).filter(
+      ({ subject, addTo }) => addTo !== undefined && !own.includes(subject),
+    );
+    if (gained.length === 0) continue;
+    const others = next.view.listedServices().filter((one) => one.name !== name && one.phase !== "destroying");
+    const held = new Set(others.flatMap((other) => listHeld(other, specsOf(other))));
+    // A deploy that replaces an unfinished one continues its moves.
+    const begun = before?.wanted.amendments?.taken ?? [];
+    const taken = gained
+      .map(({ subject }) => subject)
+      .filter((subject) => held.has(subject) || begun.includes(subject));
+    if (taken.length > 0) next.update(name, { wanted: amend(wanted, wanted.settings, { taken }) });
+  }
+}
 
 /** Returns the hosts and ports that a failed deploy was moving to their previous owners. */
 export function undoFailedMoves(next: NextState): void {
   for (const difference of next.listDifferences()) {
     const { before } = difference;
     if (before === undefined) continue;
-    for (const { subject } of listAbandoned(difference)) {
+    const taken = before.wanted.amendments?.taken ?? [];
+    if (taken.length === 0) continue;
+    for (const { subject } of listAbandoned(difference).filter((claim) => taken.includes(claim.subject))) {
       const previous = findPreviousOwner(next.view, before, subject);
       const isWanted = next.list().some(({ name, wanted }) => name !== before.name && findClaim(name, wanted, subject));
       if (previous !== undefined && !isWanted) restoreClaim(next, previous.name, previous.claim);

@@ -53,3 +53,15 @@ it.for([
   expect(cluster.read("mail").good?.settings.listeners).toMatchObject([{ port: 8000 }]);
   expect(cluster.read("api").wanted.settings).toMatchObject({ hosts: [], listeners: [] });
 });
+
+it("returns no host to its earlier owner once the move has succeeded", () => {
+  const claim = CLAIMS["the host api.example"];
+  const cluster = new TestCluster().run(propose(claim));
+  const file = [propose({ version: 2 }), propose({ name: "gateway", ...claim })];
+  cluster.deploy(file);
+  cluster
+    .end("web", "complete")
+    .end("gateway", "complete")
+    .restore(...file);
+  expect(cluster.end("gateway", "fail").read().wanted.settings.hosts).toEqual([]);
+});

@@ -5,7 +5,7 @@ import { listPossibleSpecs } from "../core/history.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { type Claim, claimHost, competesWith, findClaim, listClaims } from "./claims.ts";
-import { undoFailedMoves } from "./failed-moves.ts";
+import { noteMoves, undoFailedMoves } from "./failed-moves.ts";
 import { checkIngressPorts } from "./ingress-ports.ts";
 import type { Difference, NextState } from "./next-state.ts";
 
@@ -15,6 +15,7 @@ export function keepOneOwner(next: NextState): void {
   for (const orphan of next.listOrphans())
     if (proposals.some((proposal) => competesWith(next.view, orphan, proposal))) next.prune(orphan.name);
 
+  if (next.author === "deploy") noteMoves(next);
   if (next.author === "controller") undoFailedMoves(next);
   const gains = next.listDifferences().flatMap(listGains);
   const holders = gains.length === 0 ? new Map<string, Set<string>>() : listHolders(next);
