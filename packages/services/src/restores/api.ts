@@ -32,7 +32,7 @@ async function check(parts: Parts, order: Order): Promise<ProjectRestore> {
   requireFeature(view, "restorePoints");
   const restore = order(readSituation(parts), new Transaction(view));
   const files = await readReleaseFiles(parts, restore);
-  checkRelease(readSituation(parts), restore, files);
+  const kept = checkRelease(readSituation(parts), restore, files);
   const [servers, retained] = [listImageServers(view), listRetainedImages(view)];
   const isGone = (image = "") => isPushed(image) && listHolders(servers, retained.get(image)?.id ?? "").length === 0;
   const lacking = files.saved.find(({ image, runtime }) =>
@@ -42,7 +42,7 @@ async function check(parts: Parts, order: Order): Promise<ProjectRestore> {
     throw new ServiceError(
       `no online server has the image or the files of ${lacking.name} from that time (${lacking.image}). Push it again, choose a later restore point, or restore single volumes`,
     );
-  return restore;
+  return { ...restore, plan: [...restore.plan, ...kept.map((note) => `WARNING: ${note}`)] };
 }
 
 export async function restoreProject(parts: Parts, { volume: project, ...request }: CallRequest<"restoreBackup">) {

@@ -6,6 +6,7 @@ import { isPartOf } from "../../core/catalog.ts";
 import { type Proposal, refusal } from "../../core/proposal.ts";
 import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
 import { NO_AMENDMENTS } from "../../gate/amendments.ts";
+import { claimHost } from "../../gate/claims.ts";
 import { listRulesInForce } from "../../gate/exposure.ts";
 import { findLastExposure, type Peers } from "../../gate/returning.ts";
 import { keepSpelling } from "../../traffic/core/access/spelling.ts";
@@ -23,7 +24,7 @@ export function adaptToToday(view: ServiceView, earlier: Proposal, peers: Peers)
 
 /** Returns an earlier state of a service with today's replicas, host names and published ports. */
 export const keepPlace = (view: ServiceView, earlier: Proposal, peers: Peers = [earlier]): Proposal =>
-  keepPublishedPorts(view, keepHostsAndReplicas(view, earlier), peers);
+  keepPublishedPorts(view, keepHostsAndReplicas(view, earlier, peers), peers);
 
 /** Returns the id of the current value of a secret. @throws ServiceError */
 export function findSecretContent(
@@ -47,7 +48,7 @@ export function refreshSecrets(view: ServiceView, proposal: Proposal): Proposal 
   return { ...proposal, runtime: { ...proposal.runtime, secrets } };
 }
 
-function keepHostsAndReplicas(view: ServiceView, earlier: Proposal): Proposal {
+function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
   const { name, runtime } = earlier;
   const service = view.listedService(name);
   // A service that returns from being pruned has nothing of today.
@@ -57,8 +58,17 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal): Proposal {
   const moved = { ...moveToHosts(earlier.settings, present, others), replicas: present.replicas };
   // The schema puts the fields into the order in which settings are compared.
   const settings = Settings.parse(keepSpelling(name, moved, present, others));
-  const hosts = amendments?.hosts.filter((place) => !earlier.settings.hosts.some((one) => isSamePlace(one, place)));
-  return { ...earlier, settings, amendments: hosts && { ...NO_AMENDMENTS, hosts } };
+  const hosts =
+    amendments?.hosts.filter((place) => !earlier.settings.hosts.some((one) => isSamePlace(one, place))) ?? [];
+  // A later service may be a gateway with a login of its own. Even if a restore destroys it, its hosts do not return.
+  const ofLater = others.filter((rule) => !peers.some((peer) => peer.name === rule.service));
+  const moves = earlier.settings.hosts.filter((place) => ofLater.some((rule) => isSamePlace(rule, place)));
+  const closed = moves.map((place) => claimHost(place).subject);
+  return {
+    ...earlier,
+    settings,
+    amendments: hosts.length + closed.length > 0 ? { ...NO_AMENDMENTS, hosts, closed } : undefined,
+  };
 }
 
 /** Removes the ports that are closed now from the container's command. One that was renumbered keeps its present number. */
@@ -79,6 +89,6 @@ function keepPublishedPorts(view: ServiceView, earlier: Proposal, peers: Peers):
   const replaced = words.toSpliced(words.findIndex(isClosed), 0, ...renumbered).filter((word) => !isClosed(word));
   const value = [...replaced, ...command].join(" ");
   const options = earlier.options.map((option, line) => (line === container.line ? { ...option, value } : option));
-  const noted = { ...amendments, closed: closed.map(({ port }) => `port ${port}`) };
+  const noted = { ...amendments, closed: [...amendments.closed, ...closed.map(({ port }) => `port ${port}`)] };
   return { ...earlier, options, container: readContainerFacts(options), amendments: noted };
 }

@@ -12,6 +12,7 @@ import type { Proposal } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
 import type { Revision } from "../../data/core/losses.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
+import { describeAmendments } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
 import { keepPlace } from "../../releases/core/today.ts";
 
@@ -86,9 +87,9 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   return { ...planRestore(view, proposals, { ...options, project }), left };
 }
 
-/** @throws ServiceError if the release could not be deployed now */
-export function checkRelease(situation: Situation, restore: ProjectRestore, files: ReleaseFiles): void {
-  planBatch(situation, restore, files, true);
+/** Returns the restrictions that the release would keep. @throws ServiceError if it could not be deployed now */
+export function checkRelease(situation: Situation, restore: ProjectRestore, files: ReleaseFiles): string[] {
+  return planBatch(situation, restore, files, true).changes.flatMap(({ record }) => describeAmendments(record));
 }
 
 /** Returns the next transaction of the phase `releasing`. @throws ServiceError */
