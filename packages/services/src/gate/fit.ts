@@ -34,7 +34,10 @@ function startsOtherCode(before: ServiceRecord | undefined, after: ServiceRecord
   if (after.after.length > 0 || after.phase === "destroying") return false;
   if (before === undefined) return true;
   const code = findCode(after, after.wanted.revision);
-  const allowed = [before.lastRun ?? before.good, before.after.length === 0 ? before.wanted : undefined];
+  const allowed = [
+    before.lastRun === undefined ? before.good : undefined,
+    before.after.length === 0 ? before.wanted : undefined,
+  ];
   return !allowed.some((spec) => spec !== undefined && findCode(before, spec.revision) === code);
 }
 

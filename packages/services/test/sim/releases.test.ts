@@ -256,6 +256,17 @@ it("undoes a rename without starting a stopped project or ending its maintenance
   expect(await listRunning()).toBe("");
 });
 
+it("asks before it rolls back to code that has missed two migrations without replicas", async () => {
+  const file = (version: number) => [
+    web(version, { after: ["migrate"] }),
+    { name: "migrate", version, isJob: true } as const,
+  ];
+  const { user, finish, rollBack } = await start(file(1));
+  await finish(user.call("scale", { replicas: 0 }, "shop-web"));
+  for (const version of [2, 3]) await finish(user.deploy(file(version)));
+  await expect(rollBack(1)).rejects.toThrow("add --force");
+});
+
 it("undoes the rename of a database, which keeps its volume and never has two writers", async () => {
   const database = (name: string): FileService => ({
     name,

@@ -229,7 +229,9 @@ class ReleaseDraft {
       const { revision, settings } = readCurrentSpec(record);
       const declared = next.consent.together?.find((one) => one.name === name)?.dependsOn;
       const dependsOn = declared?.slice() ?? readOwn(known, name)?.dependsOn;
-      const previousCode = findCode(record, findRunningSpec(record)?.revision) ?? null;
+      // Code that has already missed a deploy for lack of replicas is not serving next to this one either.
+      const hasMissed = this.#view.get("service", name)?.lastRun !== undefined;
+      const previousCode = (hasMissed ? undefined : findCode(record, findRunningSpec(record)?.revision)) ?? null;
       return [name, { revision, hash: findHash(record, revision) ?? "", settings, dependsOn, previousCode }];
     };
     const services = Object.fromEntries(remaining.map(describe));

@@ -75,6 +75,10 @@ export class MigrationCheck implements Check {
     for (const { service, version } of this.#cluster.listUnits()) this.#allow(service, version, schema);
     for (const [service, version] of [...this.#lastRun, ...this.#lastServed]) this.#allow(service, version, schema);
     this.#ledger.migrate(schema);
+    // A service without replicas falls behind with the next migration.
+    const running = this.#cluster.listUnits().map(({ service }) => service);
+    for (const versions of [this.#lastRun, this.#lastServed])
+      for (const service of versions.keys()) if (!running.includes(service)) versions.delete(service);
   }
 
   #allow(service: string, version: number, schema: number): void {
