@@ -1,3 +1,4 @@
+import { fewerIfQuick } from "@keelson/testkit";
 import fc from "fast-check";
 import { it } from "vitest";
 import {
@@ -9,7 +10,7 @@ import {
   storeEqualsModel,
 } from "./naive-model.ts";
 
-const numRuns = 500;
+const numRuns = fewerIfQuick(500, 100);
 
 it("equals a naive model at every revision, through transactions, compactions, scrubs and restores", () => {
   fc.assert(fc.property(history, ranges, storeEqualsModel), { numRuns });

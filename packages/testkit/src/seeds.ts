@@ -38,8 +38,8 @@ const QUICK_SEEDS = 3;
  * Returns the number of seeds for a simulation: a few in the quick tier, and `seeds` in every other run. The slow tier
  * includes each test file that calls this function, so that all the seeds run there.
  */
-export function fewerIfQuick(seeds: number): number {
-  return process.env[QUICK_VARIABLE] === "1" ? Math.min(seeds, QUICK_SEEDS) : seeds;
+export function fewerIfQuick(seeds: number, quickSeeds = QUICK_SEEDS): number {
+  return process.env[QUICK_VARIABLE] === "1" ? Math.min(seeds, quickSeeds) : seeds;
 }
 
 const TAIL_LINES = 20;

@@ -75,7 +75,8 @@ const broken: [title: string, sabotage: Sabotage, paceMs: number, firstSeed: num
   ["reads are answered without ReadIndex", { readWithoutReadIndex: true }, 1_500, 1],
 ];
 
-it.each(broken)(
+// The quick tier tries two of them, since the others take long to fail.
+it.each(broken.slice(0, fewerIfQuick(broken.length, 2)))(
   "a build in which %s is caught",
   { timeout: scaled(600_000) },
   async (title, sabotage, paceMs, firstSeed) => {

@@ -7,7 +7,7 @@ it("trust-crashes: each machine that belongs to the cluster ends up with a certi
 }, async () => {
   let caBundle = 0;
   const { seedsRun } = await withSeeds("trust-crashes", {
-    seeds: fewerIfQuick(5),
+    seeds: fewerIfQuick(5, 1),
     run: async (run) => void (caBundle += (await crashRun(run)).caBundle - 1),
   });
   process.stdout.write(`trust-crashes: ${seedsRun} seeds, ${caBundle} new CAs\n`);
