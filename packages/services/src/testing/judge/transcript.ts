@@ -24,8 +24,8 @@ function describeService(now: Observation, name: string, status: ServiceEntity):
   const rules = (now.table?.ingress?.hosts ?? []).filter(({ service }) => unqualify(service) === name);
   parts.push(...rules.map(describeRule));
   parts.push(...listOpenPorts(now, name).map((port) => `port ${port}`));
-  if (status.failure?.kept !== undefined) parts.push(`keeps ${status.failure.kept.join(" and ")}`);
-  return `${name}: ${parts.join(", ")}`;
+  const notes = (status.amendments ?? []).map((note) => `\nnote: ${note}`);
+  return `${name}: ${parts.join(", ")}${notes.join("")}`;
 }
 
 export class Transcript {
