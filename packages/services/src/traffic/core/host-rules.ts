@@ -82,9 +82,11 @@ export function listHostRules(records: readonly Pick<ServiceRecord, "name" | "go
 
 /** Returns the rule of a host that already exists. `next` is undefined if the deploy removes that host. */
 function mergeRules(old: HostRule, next: HostRule | undefined, wanted: readonly HostRule[]): HostRule {
-  // A list that is being removed must not hide the one that the path is about to inherit.
-  const choose = <Kind extends AccessKind>(kind: Kind) =>
-    next?.[kind] ?? (old[kind] && intersectAccess(old, resolveAccess(wanted, old))[kind]);
+  // A list that is being removed must not hide the one that the path is about to inherit. If the two have nobody in
+  // common and the service gives the path up, the old list stays, since the new one may be meant for another service.
+  const inherited = resolveAccess(wanted, old);
+  const both = next === undefined ? intersectAccess(inherited, old) : intersectAccess(old, inherited);
+  const choose = <Kind extends AccessKind>(kind: Kind) => next?.[kind] ?? (old[kind] && both[kind]);
   const lifts = (next ?? old).lifts?.filter((kind) => old.lifts?.includes(kind));
   return { ...(next ?? old), allowedClients: choose("allowedClients"), logins: choose("logins"), lifts };
 }
