@@ -28,9 +28,9 @@ it("runs the seeds asked for, each with its own numbers", async () => {
 
 it("runs only a few seeds in the quick tier", () => {
   vi.stubEnv(QUICK_VARIABLE, "1");
-  expect([1, 60].map(fewerIfQuick)).toEqual([1, 3]);
+  expect([1, 60].map((seeds) => fewerIfQuick(seeds))).toEqual([1, 3]);
   vi.stubEnv(QUICK_VARIABLE, undefined);
-  expect([1, 60].map(fewerIfQuick)).toEqual([1, 60]);
+  expect([1, 60].map((seeds) => fewerIfQuick(seeds))).toEqual([1, 60]);
 });
 
 it("reports how to repeat a failure and keeps its trace", async () => {
