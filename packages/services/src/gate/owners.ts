@@ -17,10 +17,10 @@ export function keepOneOwner(next: NextState): void {
 
   if (next.author === "deploy") noteMoves(next);
   if (next.author === "controller") undoFailedMoves(next);
-  const gains = next.listDifferences().flatMap(listGains);
-  const holders = gains.length === 0 ? new Map<string, Set<string>>() : listHolders(next);
   // If two files of one command ask for the same thing, the error names the later one.
-  for (const { name, claim } of gains.toReversed())
+  const gains = next.listDifferences().toReversed().flatMap(listGains);
+  const holders = gains.length === 0 ? new Map<string, Set<string>>() : listHolders(next);
+  for (const { name, claim } of gains)
     for (const holder of holders.get(claim.subject) ?? []) if (holder !== name) settle(next, claim, name, holder);
 
   if (proposals.length === 0) return;
