@@ -1,6 +1,6 @@
 // What a rollback returns to. The check keeps its own history of the states in which it has seen the project.
 
-import { isJob, readNumber } from "../file.ts";
+import { isJob, readNumber, unqualify } from "../file.ts";
 import { type Check, findOnly, hasSucceeded, isProjectRestore, type Model, type Rest, type Typed } from "../model.ts";
 import { describeCode, formatCode, isServing, isSettled, listServers, type Observation } from "../observation.ts";
 import { demand } from "../promises.ts";
@@ -48,6 +48,9 @@ function listHosts({ table }: Observation): string {
     .sort()
     .join();
 }
+
+const describeOtherRules = ({ table }: Observation, name: string): string =>
+  JSON.stringify(table?.ingress?.hosts.filter(({ service }) => unqualify(service) !== name));
 
 /** Reports whether a service refuses somebody now whom it has admitted in an earlier state. */
 function isNarrower(now: Observation, seen: Observation, name: string): boolean {
@@ -159,6 +162,9 @@ export class RollbackCheck implements Check {
     demand(isRight, "rollback-target", `it has returned to ${describeState(now, service)} instead of ${expected}`);
     for (const name of listCompared(now, service)) {
       if (!isServing(now, name) || !targets.every((seen) => isNarrower(now, seen, name))) continue;
+      // The rollback of one service leaves the others alone, including the lists that it inherits from them.
+      const hasSameOthers = targets.every((seen) => describeOtherRules(seen, name) === describeOtherRules(now, name));
+      if (service !== undefined && !hasSameOthers) continue;
       const status = now.services.get(name);
       const notes = [answer.warnings, status?.warnings, status?.failure?.kept].flatMap((texts) => texts ?? []);
       demand(notes.length > 0, "kept-is-named", `${name} admits fewer visitors than it did then, without a warning`);
