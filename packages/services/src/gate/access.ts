@@ -44,7 +44,8 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     if (last === undefined) continue;
     checkPublished(after, last);
     checkSuccessorNetworks(next, service, last);
-    const limit = { isOpen: judgePorts(before, last, open), present: before?.wanted.settings };
+    const present = before && withoutTakenPorts(next, name, before.wanted.settings);
+    const limit = { isOpen: judgePorts(before, last, open), present };
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
     next.put(amendBoth(after, restrict));
     if (isReturning(next.view, service)) next.put(amendBoth(next.get(name), (spec) => keepHostsClosed(spec, last)));
@@ -74,6 +75,14 @@ function checkPublished({ name, wanted }: ServiceRecord, { published }: Exposure
     throw new ServiceError(
       `this version of ${name} would open port ${closed.port} of its machines, which is closed now. Only a deploy can open a port, so deploy the earlier files instead`,
     );
+}
+
+/** Returns the settings of a service without the ports that other services have in the next state. */
+function withoutTakenPorts(next: NextState, name: string, settings: Settings): Settings {
+  const others = next.list().filter((other) => other.name !== name && other.phase !== "destroying");
+  const taken = others.flatMap(({ wanted }) => listProxyPorts(wanted));
+  const isFree = ({ port }: Listeners[number]) => !taken.includes(port);
+  return { ...settings, listeners: settings.listeners.filter(isFree), ipv6Ports: settings.ipv6Ports?.filter(isFree) };
 }
 
 type PortTest = (spec: Spec, listener: Listeners[number]) => boolean;
