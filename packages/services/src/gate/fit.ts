@@ -4,7 +4,7 @@
 // migration that has last run. It also fits the next migration, because it was still serving while that one ran.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import { type ReleaseRecord, ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
+import { type ReleaseRecord, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { listStoredReleases, nameRelease, readOwn } from "../core/catalog.ts";
 import { readPreviousCode } from "../core/older-versions.ts";
 import { findRunningSpec } from "../core/progress.ts";
@@ -56,6 +56,14 @@ export function explainMisfit(view: ServiceView, service: ServiceRecord, revisio
   const needed = [own.at(-1), releases.at(-1)].flatMap((release) => listMigrations(view, release, service.name));
   const misfit = needed.find((migration) => !witnesses.some((release) => hasPresentForm(release, migration)));
   return misfit && `it has never run with the migration that ${misfit.name} has last completed`;
+}
+
+/** Returns the running spec of a service whose new code still lacks its migration. A one-off command gets that instead. */
+export function findFittingFallback(view: ServiceView, service: ServiceRecord): Spec | undefined {
+  const { revision } = service.wanted;
+  const running = findRunningSpec(service);
+  if (running?.revision === revision || explainMisfit(view, service, revision) === undefined) return undefined;
+  return running;
 }
 
 const readCode = (release: ReleaseRecord, service: ServiceRecord): string | undefined =>

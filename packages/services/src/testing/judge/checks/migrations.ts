@@ -43,10 +43,10 @@ export class MigrationCheck implements Check {
 
   onStart({ kind, service, version, isBroken }: Unit): void {
     if (kind === "job" && service === MIGRATION && !isBroken) this.#migrate(version);
-    if (kind !== "server") return;
+    if (kind === "job") return;
     const evidence = `${service} v${version} starts on the schema of migration ${this.#ledger.readSchema()}`;
-    demand(this.fits(service, version), "code-fits-data", evidence);
-    if (!isBroken) this.#lastRun.set(service, version);
+    demand(this.fits(service.replace(/-run-.*/, ""), version), "code-fits-data", evidence);
+    if (kind === "server" && !isBroken) this.#lastRun.set(service, version);
   }
 
   learn(): void {
