@@ -104,8 +104,11 @@ export function describeDebugging(getCluster: () => ServiceSite): void {
       onTestFinished(async () => {
         for (const name of NAMES)
           await site.on(name, "systemctl unmask --runtime etcd; systemctl start --no-block etcd");
+        // fleetd answers reads from its last known state, so only a write shows that it has its etcd back.
+        for (const name of NAMES) await site.eventuallyOn(name, "printf x | fleetctl secret set probe", scaled(60_000));
+        await site.eventually("fleetctl secret rm probe");
         await site.eventually(`test $(fleetctl list-machines --no-legend | wc -l) = ${NAMES.length}`);
-      });
+      }, scaled(120_000));
       for (const name of NAMES) await site.on(name, "systemctl mask --runtime --now etcd");
       expect(await site.sh(`echo 'echo here' | ${DEBUG}`)).toBe("here\n");
     });
