@@ -54,6 +54,7 @@ export const FEATURES = {
   networks: onMachines("0.6.0", "separating or sharing networks"),
   stoppedServices: onMachines("0.6.0", "stopping a service"),
   nearestAccess: onMachines("0.6.0", "an access list that a path inherits or replaces"),
+  oldCopies: onMachines("0.7.0", "choosing an old copy"),
 } as const satisfies Record<string, Requirement>;
 export type Feature = keyof typeof FEATURES;
 

@@ -12,6 +12,18 @@ const message = z.string().transform((text) => text.slice(0, MESSAGE_LENGTH_MAX)
 export const Progress = z.object({ activity: message, doneBytes: count.optional(), totalBytes: count.optional() });
 export type Progress = z.infer<typeof Progress>;
 
+/** The number of files in a log volume that were last written between two times, in whole seconds and including both. */
+export const NeededFiles = z.object({ files: count, fromMs: z.number(), untilMs: z.number() });
+export type NeededFiles = z.infer<typeof NeededFiles>;
+
+/** The newest snapshot of a series in a repository. The log in it has all commits until `atMs`. */
+export const LogEnd = z.object({
+  series: z.string().max(64),
+  snapshot: z.string().regex(/^[0-9a-f]{8,64}$/),
+  atMs: count,
+});
+export type LogEnd = z.infer<typeof LogEnd>;
+
 /** The backup of one volume. `files` and `sizeBytes` count regular files, and a restore must arrive at the same figures. */
 export const Snapshot = z.object({
   snapshot: z.string().regex(/^[0-9a-f]{8,64}$/),
@@ -23,6 +35,8 @@ export const Snapshot = z.object({
   oldestFileMs: count.optional(),
   /** Of a log volume: a hash of the names, sizes and times of its files. */
   digest: z.string().max(64).optional(),
+  /** Of a log volume: the files that must still be there at the next backup. */
+  needed: NeededFiles.optional(),
 });
 export type Snapshot = z.infer<typeof Snapshot>;
 
@@ -35,6 +49,10 @@ export const TaskResult = z
     sizeBytes: count,
     /** The volumes of which the machine now has an old copy. */
     setAside: z.array(z.string()),
+    /** The number of needed files that have vanished from a log volume. */
+    missingFiles: count,
+    /** By volume: when anything in its old copy was last changed. */
+    changedMs: z.record(z.string(), count),
     /** The earlier snapshots that could not be uploaded, because they are missing or damaged. */
     skipped: z.array(Snapshot.shape.snapshot),
     /** Why a restore test could only compare the files. */

@@ -1,7 +1,7 @@
 // The work that the controller gives to machines. Every task may be interrupted at any moment and run again, also after it has succeeded.
 // A task that has succeeded is durable.
 import type { MachineId, UnitName } from "@keelson/types";
-import type { Snapshot } from "./reports.ts";
+import type { NeededFiles, Snapshot } from "./reports.ts";
 
 /** A directory, or rarely a single file. It has the same path on every machine. */
 export interface VolumeRef {
@@ -57,6 +57,8 @@ export interface LogShipment {
   readonly previous?: Snapshot | undefined;
   /** Files that were last written before this time are deleted from the volume first. */
   readonly deleteBeforeMs?: number | undefined;
+  /** From the last snapshot of the series. If some of them are gone, nothing is stored, and the result has only `missingFiles`. */
+  readonly needed?: NeededFiles | undefined;
 }
 
 /** Asks the service to replay a restored log volume. The request is a file in that volume. */
@@ -108,8 +110,8 @@ export interface Tasks {
   "finish-send": OnVolumes & { readonly targetId: MachineId };
   /** Fails if a container that fleet does not manage has mounted one of the volumes. fleet's units have stopped. */
   "check-unused": OnVolumes;
-  /** Fails unless the volumes have the old copy `copy`. */
-  "check-copy": OnVolumes & { readonly copy: string };
+  /** Fails unless the volumes have the old copy `copy`. With `isMeasuring`, it reads their directories and sets `changedMs`. */
+  "check-copy": OnVolumes & { readonly copy: string; readonly isMeasuring?: boolean };
   /** Turns what is at each path into an old copy, and renames the incoming directory, or the old copy `copy`, into its place. Sets `setAside`. */
   install: OnVolumes & { readonly copy?: string };
   /** Turns what is at each path, if anything, into an old copy. Sets `setAside`. */
