@@ -112,6 +112,10 @@ export interface Tasks {
   "check-unused": OnVolumes;
   /** Fails unless the volumes have the old copy `copy`. With `isMeasuring`, it reads their directories and sets `changedMs`. */
   "check-copy": OnVolumes & { readonly copy: string; readonly isMeasuring?: boolean };
+  /** Fills and seals the incoming directories with a copy of the old copy `copy`, which stays unchanged. */
+  "clone-copy": OnVolumes & { readonly copy: string };
+  /** Lets a client list or read files of the old copy `copy`, with the same protocol as `browse`. */
+  "browse-copy": { readonly volume: VolumeRef; readonly copy: string };
   /** Turns what is at each path into an old copy, and renames the incoming directory, or the old copy `copy`, into its place. Sets `setAside`. */
   install: OnVolumes & { readonly copy?: string };
   /** Turns what is at each path, if anything, into an old copy. Sets `setAside`. */
