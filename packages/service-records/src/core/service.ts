@@ -21,6 +21,10 @@ const Amendments = z.object({
   regained: z.array(z.string()),
   /** The entries of `hosts` that the gate has added. Another service may take them. */
   hosts: z.array(z.object({ host: z.string(), prefix: z.string() })),
+  /** The lists that the gate has spelled out for paths that would otherwise inherit them from other services. */
+  copied: z
+    .array(z.object({ host: z.string(), prefix: z.string(), kind: z.enum(["logins", "allowedClients"]) }))
+    .optional(),
 });
 
 /** `port` is the machine's, as `[IP:]PORT/PROTOCOL`. `target` is the container's, such as `80-tcp`. */

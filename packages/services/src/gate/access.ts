@@ -15,6 +15,7 @@ import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { changesExposure, listListeners, listProxyPorts } from "./exposure.ts";
 import { keepHostsRestricted } from "./host-access.ts";
+import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
 import { checkSuccessorNetworks, findLastExposure, isReturning, keepHostsClosed } from "./returning.ts";
 
@@ -28,6 +29,7 @@ export function keepAccessRestricted(next: NextState): void {
   const proposals = next.author === "command" ? listRequested(next) : [];
   for (const proposal of proposals) checkReachable(next, proposal, proposals);
   keepHostsRestricted(next, differences);
+  keepMaintenancePages(next, differences);
 }
 
 /** Returns all services of a rollback or a restore as it has asked for them, including those that stay as they are. */

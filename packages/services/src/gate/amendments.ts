@@ -1,6 +1,6 @@
 // Notes in a spec what the gate has changed, so that the command and the status can say so.
 import type { ServiceRecord, Settings, Spec } from "@keelson/service-records/schemas";
-import { isSamePlace } from "../traffic/core/host-rules.ts";
+import { formatPlace, isSamePlace } from "../traffic/core/host-rules.ts";
 
 type Amendments = NonNullable<Spec["amendments"]>;
 
@@ -8,9 +8,10 @@ export const NO_AMENDMENTS: Amendments = { kept: [], closed: [], lost: [], taken
 
 /** Returns a spec with other settings, and with the reasons for them. */
 export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amendments, "hosts">>): Spec {
-  const { kept, closed, lost, taken, regained, hosts } = spec.amendments ?? NO_AMENDMENTS;
+  const { kept, closed, lost, taken, regained, hosts, copied = [] } = spec.amendments ?? NO_AMENDMENTS;
   const isAdded = (place: Settings["hosts"][number]) =>
     hosts.some((one) => isSamePlace(one, place)) || !spec.settings.hosts.some((one) => isSamePlace(one, place));
+  const copies = new Map([...copied, ...(reasons.copied ?? [])].map((one) => [`${one.kind} ${formatPlace(one)}`, one]));
   const amendments = {
     kept: [...new Set([...kept, ...(reasons.kept ?? [])])],
     closed: [...new Set([...closed, ...(reasons.closed ?? [])])],
@@ -18,6 +19,7 @@ export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amen
     taken: [...new Set([...taken, ...(reasons.taken ?? [])])],
     regained: [...new Set([...regained, ...(reasons.regained ?? [])])],
     hosts: settings.hosts.filter(isAdded),
+    copied: copies.size === 0 ? undefined : [...copies.values()],
   };
   return { ...spec, settings, amendments };
 }

@@ -35,9 +35,7 @@ export function undoFailedMoves(next: NextState): void {
   for (const difference of next.listDifferences()) {
     const { before } = difference;
     if (before === undefined) continue;
-    const taken = before.wanted.amendments?.taken ?? [];
-    if (taken.length === 0) continue;
-    for (const { subject } of listAbandoned(difference).filter((claim) => taken.includes(claim.subject))) {
+    for (const { subject } of listAbandoned(difference)) {
       const previous = findPreviousOwner(next.view, before, subject);
       const isWanted = next.list().some(({ name, wanted }) => name !== before.name && findClaim(name, wanted, subject));
       if (previous !== undefined && !isWanted) restoreClaim(next, previous.name, previous.claim);
@@ -45,12 +43,25 @@ export function undoFailedMoves(next: NextState): void {
   }
 }
 
-/** Returns what a service has asked for and will not serve, because it is reverted or its first deploy has failed. */
+/** Returns what a service has asked for and will not serve, because its deploy has failed, is paused or is given up. */
 function listAbandoned({ name, before, after }: Difference): Claim[] {
-  if (before === undefined || after === undefined) return [];
-  if (before.phase === "deploying" && after.phase === "failed") return listClaims(name, before.wanted);
-  if (!after.isReverted || before.wanted === after.wanted) return [];
-  return listClaims(name, before.wanted).filter(({ subject }) => findClaim(name, after.wanted, subject) === undefined);
+  if (before?.wanted.amendments === undefined || after === undefined) return [];
+  const pending = listPendingMoves(before);
+  const hasStopped = after.phase !== before.phase && ["failed", "paused", "destroying"].includes(after.phase);
+  if (hasStopped) return pending;
+  if (before.wanted === after.wanted) return [];
+  // An atomic deploy also takes back the moves that were complete.
+  const undone = after.isReverted ? listMoves(before) : pending;
+  return undone.filter(({ subject }) => findClaim(name, after.wanted, subject) === undefined);
+}
+
+const listMoves = ({ name, wanted }: ServiceRecord): Claim[] =>
+  listClaims(name, wanted).filter(({ subject }) => wanted.amendments?.taken.includes(subject) === true);
+
+/** Returns the hosts and ports that a service is taking from others in a deploy that has not succeeded yet. */
+export function listPendingMoves(record: ServiceRecord): Claim[] {
+  const { name, good } = record;
+  return listMoves(record).filter(({ subject }) => good === undefined || findClaim(name, good, subject) === undefined);
 }
 
 /** Looks at the last release in which the receiver did not ask for a subject. */

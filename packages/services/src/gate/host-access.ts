@@ -1,7 +1,14 @@
 // The part of the rule on access that concerns hosts and paths. A path can inherit its lists from another service, or
 // fall to another service when its own goes away, so the whole ingress is compared.
 
-import { ACCESS_KINDS, type Access, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import {
+  ACCESS_KINDS,
+  type Access,
+  type AccessKind,
+  type HostRule,
+  listEnclosing,
+  resolveAccess,
+} from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import {
   type DeploymentRecord,
@@ -15,7 +22,7 @@ import {
 import { isOpen, readOwn } from "../core/catalog.ts";
 import { haveCommonClient, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
-import { buildRules, isSamePlace, listWantedRules } from "../traffic/core/host-rules.ts";
+import { buildRules, formatPlace, isSamePlace, listWantedRules } from "../traffic/core/host-rules.ts";
 import { amend } from "./amendments.ts";
 import { listRulesInForce, readExposure, recallExposure } from "./exposure.ts";
 import type { Difference, NextState } from "./next-state.ts";
@@ -37,17 +44,18 @@ interface Opening {
 }
 
 /** Closing one opening can reveal another, for example when a path no longer inherits from a service that is reverted. */
-const ROUNDS_MAX = 4;
+const ROUNDS_MAX = 8;
 
 /** Gives each service the lists without which one of its paths would admit a visitor who is refused now. @throws ServiceError */
 export function keepHostsRestricted(next: NextState, differences: readonly Difference[]): void {
   const { view } = next;
+  const hosts = new Set(differences.flatMap(listHostNames));
+  narrowCopies(next);
   const present = readIngress(view, view.listedServices());
   // A deploy may admit whom its files admit. But until it has ended, old and new rules mix, and that must admit nobody else.
   const orphans = next.listOrphans();
   const staying = next.list().filter((record) => !orphans.includes(record));
   const before = next.author === "deploy" ? { ...present, wanted: readIngress(view, staying).wanted } : present;
-  const hosts = new Set(differences.flatMap(listHostNames));
   for (let round = 0; ; round++) {
     const after = readIngress(view, next.list());
     const ofWanted = next.author === "deploy" ? [] : listOpenings(next, before, after.wanted, hosts);
@@ -56,8 +64,34 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
     const [first] = openings;
     if (first === undefined) return;
     if (round === ROUNDS_MAX) throw refuse(first);
-    for (const [name, own] of Map.groupBy(openings, ({ service }) => service))
+    for (const [name, own] of Map.groupBy(selectOutermost(openings), ({ service }) => service))
       next.put(closeOpenings(next, next.get(name), own, stage, after));
+  }
+}
+
+/** Leaves out the paths below an opening of another service. They may inherit its list, and then need none of their own. */
+function selectOutermost(openings: readonly Opening[]): Opening[] {
+  const isBelow = (inner: Opening, outer: Opening) =>
+    inner.service !== outer.service && listEnclosing([outer.place], inner.place).length > 0;
+  return openings.filter((inner) => !openings.some((outer) => isBelow(inner, outer)));
+}
+
+/** A list that the gate has copied into a path must not hide a later restriction that the path would have inherited. */
+function narrowCopies(next: NextState): void {
+  for (const { name, wanted } of next.list()) {
+    const copies = wanted.amendments?.copied ?? [];
+    if (copies.length === 0) continue;
+    const after = readIngress(next.view, next.list());
+    const others = after.wanted.filter(({ service }) => service !== name);
+    const limits = new Map<string, Opening>();
+    for (const { kind, ...place } of copies) {
+      const inherited = resolveAccess(others, place);
+      const isOwn = findOwner(after.wanted, place)?.service === name;
+      if (!isOwn || !isWider(resolveAccess(after.wanted, place), inherited, kind)) continue;
+      const limit = { ...limits.get(formatPlace(place))?.limit, [kind]: inherited[kind] };
+      limits.set(formatPlace(place), { service: name, place, limit });
+    }
+    if (limits.size > 0) next.put(closeOpenings(next, next.get(name), [...limits.values()], "wanted", after));
   }
 }
 
@@ -193,5 +227,15 @@ function restrict(
     ),
   );
   const settings = { ...spec.settings, hosts, ...spellOut(rows) };
-  return amend(spec, keepSpelling(service, settings, present, others), { kept });
+  const copied = hosts.flatMap((place) => {
+    const inherited = ACCESS_KINDS.filter((kind) => isInheriting(service, rules, place, kind));
+    return inherited.map((kind) => ({ ...place, kind }));
+  });
+  return amend(spec, keepSpelling(service, settings, present, others), { kept, copied });
+}
+
+/** Reports whether a service leaves one kind of list for a place to other services. */
+function isInheriting(service: string, rules: readonly HostRule[], place: Place, kind: AccessKind): boolean {
+  const isDecisive = (rule: HostRule) => rule[kind] !== undefined || rule.lifts?.includes(kind) === true;
+  return listEnclosing(rules, place).find(isDecisive)?.service !== service;
 }

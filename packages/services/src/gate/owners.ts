@@ -16,7 +16,7 @@ export function keepOneOwner(next: NextState): void {
     if (proposals.some((proposal) => competesWith(next.view, orphan, proposal))) next.prune(orphan.name);
 
   if (next.author === "deploy") noteMoves(next);
-  if (next.author === "controller") undoFailedMoves(next);
+  else undoFailedMoves(next);
   // If two files of one command ask for the same thing, the error names the later one.
   const gains = next.listDifferences().toReversed().flatMap(listGains);
   const holders = gains.length === 0 ? new Map<string, Set<string>>() : listHolders(next);
@@ -59,7 +59,8 @@ function settle(next: NextState, claim: Claim, claimant: string, holder: string)
   if (isOnlyKept) return giveUp(next, holder, subject, []);
   if (next.author !== "controller") {
     const proposal = next.proposals.get(claimant) ?? { name: claimant };
-    throw refusal(proposal, setting, `conflicts with the service ${holder}, which has ${subject}`);
+    const remedy = next.author === "command" ? `. Deploy the earlier files instead, or destroy ${holder} first` : "";
+    throw refusal(proposal, setting, `conflicts with the service ${holder}, which has ${subject}${remedy}`);
   }
   // No service can give up its own name.
   const isOwnName = findClaim(holder, wanted, subject)?.setting === "";

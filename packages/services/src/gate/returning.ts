@@ -1,5 +1,6 @@
 // A rollback or a restore can bring back a service that was pruned or destroyed. It may have lived on under another name,
 // and nothing records that. So it is limited by its own last exposure, and by the services that its project has gained.
+import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Exposure, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
 import { isPartOf } from "../core/catalog.ts";
@@ -51,12 +52,10 @@ export function findLastExposure(view: ServiceView, service: Service, peers: Pee
   };
 }
 
-/** Drops the hosts that a returning service had lost before it went, unless it had another name in their place. */
+/** Drops the hosts and paths that a returning service had lost before it went. */
 export function keepHostsClosed(spec: Spec, last: Exposure): Spec {
-  const { hosts } = spec.settings;
-  const wasRenamed = last.hosts.some(({ host }) => !hosts.some((one) => one.host === host));
-  const closed = hosts.filter(({ host }) => !last.hosts.some((one) => one.host === host)).map(claimHost);
-  if (wasRenamed || closed.length === 0) return spec;
+  const closed = spec.settings.hosts.filter((place) => listEnclosing(last.hosts, place).length === 0).map(claimHost);
+  if (closed.length === 0) return spec;
   let { settings } = spec;
   for (const claim of closed) settings = claim.drop(settings);
   return amend(spec, settings, { closed: closed.map(({ subject }) => subject) });

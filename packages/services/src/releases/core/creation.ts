@@ -7,7 +7,6 @@ import { crc32 } from "@keelson/types";
 import { listMembers } from "../../core/history.ts";
 import type { Proposal } from "../../core/proposal.ts";
 import type { NextState } from "../../gate/next-state.ts";
-import { isSamePlace } from "../../traffic/core/host-rules.ts";
 import { specOf } from "./spec.ts";
 
 /** Makes sure that a service has a record to which a revision can be added. */
@@ -36,25 +35,18 @@ export function createIfMissing(next: NextState, proposal: Proposal, range = nex
     mayHaveMigrated: earlier?.mayHaveMigrated,
     approvedNames: earlier?.approvedNames,
     approvedHosts: earlier?.approvedHosts,
-    maintenance: findMaintenance(next.view, proposal),
     isOneOff,
   });
 }
 
-/** Like `createIfMissing`, for a rollback or a restore. Those start nothing in a project that is stopped. */
+/** Like `createIfMissing`, for a rollback or a restore. Those start nothing that the user has stopped. */
 export function bringBack(next: NextState, proposal: Proposal): void {
   const members = listMembers(next.view, proposal.runtime.project);
   if (members.some(({ name }) => name === proposal.name)) return;
   createIfMissing(next, proposal);
-  if (members.length > 0 && members.every(({ isStopped }) => isStopped))
+  const isProjectStopped = members.length > 0 && members.every(({ isStopped }) => isStopped);
+  if (isProjectStopped || findPruned(next.view, proposal)?.isStopped === true)
     next.update(proposal.name, { isStopped: true });
-}
-
-/** A service that takes a host over, as in a rename, also shows the maintenance page that this host has. */
-function findMaintenance(view: ServiceView, { runtime, settings }: Proposal): ServiceRecord["maintenance"] {
-  const hasHost = ({ wanted }: ServiceRecord) =>
-    wanted.settings.hosts.some((place) => settings.hosts.some((one) => isSamePlace(one, place)));
-  return listMembers(view, runtime.project).find((record) => record.maintenance && hasHost(record))?.maintenance;
 }
 
 export function findPruned(view: ServiceView, { name, runtime }: Proposal): ServiceRecord | undefined {

@@ -1,5 +1,6 @@
 // A rollback and a restore bring back code and its settings. Whatever is kept beside those stays as it is today.
 
+import { listEnclosing } from "@keelson/proxy/core";
 import { isReadable, readContainerFacts, type ServiceView } from "@keelson/service-records/core";
 import { contentsOf, type PublishedPort, ServiceError, Settings } from "@keelson/service-records/schemas";
 import { isPartOf } from "../../core/catalog.ts";
@@ -7,7 +8,8 @@ import { type Proposal, refusal } from "../../core/proposal.ts";
 import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
 import { NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
-import { listRulesInForce } from "../../gate/exposure.ts";
+import { listRulesInForce, recallExposure } from "../../gate/exposure.ts";
+import { listPendingMoves } from "../../gate/failed-moves.ts";
 import { findLastExposure, type Peers } from "../../gate/returning.ts";
 import { keepSpelling } from "../../traffic/core/access/spelling.ts";
 import { isSamePlace } from "../../traffic/core/host-rules.ts";
@@ -51,9 +53,11 @@ export function refreshSecrets(view: ServiceView, proposal: Proposal): Proposal 
 function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
   const { name, runtime } = earlier;
   const service = view.listedService(name);
-  // A service that returns from being pruned has nothing of today.
-  if (service === undefined || !isPartOf(service, runtime.project)) return earlier;
-  const { settings: present, amendments } = service.wanted;
+  if (service === undefined || !isPartOf(service, runtime.project)) return keepLastHosts(view, earlier);
+  const { amendments } = service.wanted;
+  // A host that a deploy is still moving to this service is not one of today's.
+  let present = service.wanted.settings;
+  for (const claim of listPendingMoves(service)) present = claim.drop(present);
   const others = listRulesInForce(view.listedServices()).filter((rule) => rule.service !== name);
   const moved = { ...moveToHosts(earlier.settings, present, others), replicas: present.replicas };
   // The schema puts the fields into the order in which settings are compared.
@@ -64,10 +68,27 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const ofLater = others.filter((rule) => !peers.some((peer) => peer.name === rule.service));
   const moves = earlier.settings.hosts.filter((place) => ofLater.some((rule) => isSamePlace(rule, place)));
   const closed = moves.map((place) => claimHost(place).subject);
+  const copied = amendments?.copied;
+  const isAmended = hosts.length + closed.length > 0 || copied !== undefined;
+  return { ...earlier, settings, amendments: isAmended ? { ...NO_AMENDMENTS, hosts, closed, copied } : undefined };
+}
+
+/** Gives a service that returns the hosts and paths that it had last, except for later ones that another service has now. */
+function keepLastHosts(view: ServiceView, earlier: Proposal): Proposal {
+  const { name, runtime, settings } = earlier;
+  const last = recallExposure(view, runtime.project, name);
+  if (last === undefined) return earlier;
+  const others = listRulesInForce(view.listedServices()).filter((rule) => rule.service !== name);
+  const isIn = (places: Settings["hosts"], place: Settings["hosts"][number]) =>
+    places.some((one) => isSamePlace(one, place));
+  const places = last.hosts.map(({ host, prefix }) => ({ host, prefix }));
+  const hosts = places.filter((place) => isIn(settings.hosts, place) || !isIn(others, place));
+  const lost = settings.hosts.filter((place) => listEnclosing(hosts, place).length === 0);
+  if (lost.length === 0 && hosts.every((place) => isIn(settings.hosts, place))) return earlier;
   return {
     ...earlier,
-    settings,
-    amendments: hosts.length + closed.length > 0 ? { ...NO_AMENDMENTS, hosts, closed } : undefined,
+    settings: Settings.parse(moveToHosts(settings, { ...settings, hosts }, [])),
+    amendments: { ...NO_AMENDMENTS, closed: lost.map((place) => claimHost(place).subject) },
   };
 }
 

@@ -6,6 +6,7 @@ const PROMISES = {
   "port-access": "only a deploy opens a port",
   "exact-access": "after a deploy, exactly the visitors that its file admits get through",
   "kept-is-named": "a rollback names the restrictions that it keeps",
+  "host-answered": "a host or path stays with its service if the one that was to take it fails",
   "one-owner": "each host name, path and port has one owner",
   "rollback-target": "a rollback returns to the last successful state that differs",
   "rollback-hosts": "a rollback or a restore keeps today's host names",

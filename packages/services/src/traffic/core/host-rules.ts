@@ -1,7 +1,7 @@
 // Turns the settings of services into the rules of the ingress.
 
 import type { Feature } from "@keelson/fleet/internal";
-import { ACCESS_KINDS, type AccessKind, type HostRule, resolveAccess } from "@keelson/proxy/core";
+import { ACCESS_KINDS, type AccessKind, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import {
   LOGINS_MAX,
   SETTING_KEYS,
@@ -76,8 +76,16 @@ export function listHostRules(records: readonly Pick<ServiceRecord, "name" | "go
     rules.getOrInsertComputed(identify(old), () =>
       mergeRules(old, successors.get(`${old.service} ${identify(old)}`), wanted),
     );
-  for (const rule of wanted) rules.getOrInsert(identify(rule), rule);
+  for (const rule of wanted) rules.getOrInsertComputed(identify(rule), () => addRule(rule, good, wanted));
   return [...rules.values()];
+}
+
+/** Returns the rule of a new host or path. If another service answers there now, it goes on doing so with the new lists. */
+function addRule(rule: HostRule, good: readonly HostRule[], wanted: readonly HostRule[]): HostRule {
+  const [outer] = listEnclosing(good, rule);
+  if (outer === undefined || outer.service === rule.service) return rule;
+  const { host, prefix } = rule;
+  return mergeRules({ ...outer, ...resolveAccess(good, rule), host, prefix }, undefined, wanted);
 }
 
 /** Returns the rule of a host that already exists. `next` is undefined if the deploy removes that host. */

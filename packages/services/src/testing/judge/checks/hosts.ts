@@ -64,7 +64,9 @@ export class HostCheck implements Check {
   verify(rest: Rest): void {
     this.#verifyOwners(rest.now);
     const only = findOnly(rest);
-    if (only === undefined || !hasSucceeded(only, rest.now)) return;
+    if (only === undefined) return;
+    if (only.command.verb === "deploy") this.#verifyAnswered(only, rest.now);
+    if (!hasSucceeded(only, rest.now)) return;
     if (only.command.verb === "deploy") this.#verifyDeploy(only.command.file, rest.now);
     if (["rollback", "restore", "undo"].includes(only.command.verb)) this.#verifyHostNames(only.before, rest.now);
   }
@@ -94,8 +96,37 @@ export class HostCheck implements Check {
     }
   }
 
+  /** A deploy must not leave a path with a service that has never run, while the one that has served it still could. */
+  #verifyAnswered({ before }: Typed, now: Observation): void {
+    const earlier = visit(before.table?.ingress?.hosts);
+    for (const [visitor, { service }] of visit(now.table?.ingress?.hosts)) {
+      const previous = earlier.get(visitor)?.service;
+      if (previous === undefined || before.services.has(service) || now.services.get(service)?.phase === "deployed")
+        continue;
+      const couldServe = isServing(before, previous) && isServing(now, previous);
+      demand(!couldServe, "host-answered", `${visitor} has gone from ${previous} to ${service}, which has failed`);
+    }
+  }
+
+  /** A service whose files have never had a list must follow each restriction that a deploy gives to the path above it. */
+  #verifyInherited(file: readonly Service[], now: Observation): void {
+    const isPlain = (name: string) =>
+      this.#model.listFiles(name).every(({ keys }) => (keys.users ?? keys.from ?? keys.admin) === undefined);
+    const rules = combineRules(file, now).map((rule) =>
+      isPlain(unqualify(rule.service)) ? { ...rule, logins: undefined, allowedClients: undefined } : rule,
+    );
+    const allowed = visit(rules);
+    for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts))
+      demand(
+        !isAdmitted || allowed.get(visitor)?.isAdmitted !== false,
+        "exact-access",
+        `${visitor} reaches ${service}`,
+      );
+  }
+
   #verifyDeploy(file: readonly Service[], now: Observation): void {
     if (now.table === undefined || !file.every(({ name, keys }) => keys.job || isServing(now, name))) return;
+    this.#verifyInherited(file, now);
     const expected = visit(combineRules(file, now));
     const found = visit(now.table.ingress?.hosts);
     const describe = (verdicts: Verdicts, visitor: string) => {

@@ -1,0 +1,35 @@
+// The part of the rule on access that concerns maintenance pages. Only `fleetctl maintenance off` ends one.
+
+import { listEnclosing } from "@keelson/proxy/core";
+import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { listMembers } from "../core/history.ts";
+import { isSamePlace } from "../traffic/core/host-rules.ts";
+import { listRulesInForce } from "./exposure.ts";
+import type { Difference, NextState } from "./next-state.ts";
+
+/** Gives a service the page that its project shows at a host or path that the service is about to get. */
+export function keepMaintenancePages(next: NextState, differences: readonly Difference[]): void {
+  for (const { name, before } of differences) {
+    const after = next.find(name);
+    if (after === undefined || after.maintenance !== undefined) continue;
+    const known = before?.phase === "destroying" ? [] : (before?.wanted.settings.hosts ?? []);
+    const gained = after.wanted.settings.hosts.filter((place) => !known.some((one) => isSamePlace(one, place)));
+    const maintenance = gained.length === 0 ? undefined : findPage(next, after, gained);
+    if (maintenance !== undefined) next.update(name, { maintenance });
+  }
+}
+
+function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord["wanted"]["settings"]["hosts"]) {
+  const members = listMembers(next.view, service.wanted.runtime.project);
+  const closed = members.filter(({ maintenance }) => maintenance !== undefined);
+  const rules = listRulesInForce(next.view.listedServices());
+  const owners = places.map((place) => listEnclosing(rules, place)[0]?.service);
+  const hasPlace = ({ name, wanted }: ServiceRecord) =>
+    owners.includes(name) || wanted.settings.hosts.some((one) => places.some((place) => isSamePlace(one, place)));
+  // A rollback or a restore opens no further host of a project that is closed as a whole.
+  const isAllClosed = members.every(
+    ({ wanted, maintenance }) => maintenance !== undefined || wanted.settings.hosts.length === 0,
+  );
+  const source = closed.find(hasPlace) ?? (isAllClosed && next.author === "command" ? closed[0] : undefined);
+  return source?.maintenance;
+}
