@@ -21,6 +21,8 @@ export class MigrationCheck implements Check {
   readonly #lastRun = new Map<string, number>();
   /** The version that each service has served at the last rest. It stays the fallback until a command has ended. */
   readonly #lastServed = new Map<string, number>();
+  /** Like `#lastServed`, but it also remembers services that had no replicas during a migration. */
+  readonly #fallbacks = new Map<string, number>();
 
   constructor(cluster: Cluster, model: Model, ledger: Ledger) {
     this.#cluster = cluster;
@@ -50,7 +52,10 @@ export class MigrationCheck implements Check {
   }
 
   learn(): void {
-    for (const [service, version] of this.#lastRun) this.#lastServed.set(service, version);
+    for (const [service, version] of this.#lastRun) {
+      this.#lastServed.set(service, version);
+      this.#fallbacks.set(service, version);
+    }
   }
 
   #acceptDeploy({ command, before, wasAtRest }: Typed): void {
@@ -66,6 +71,10 @@ export class MigrationCheck implements Check {
       if (migration === undefined && pending !== undefined) schemas.add(pending.version);
     }
     if (migration === undefined) return;
+    // A deploy that replaces an unfinished one has the same fallbacks, even if their replicas are not running now.
+    for (const [service, version] of pending === undefined ? [] : this.#fallbacks)
+      if (this.#schemas.get(`${service} ${version}`)?.has(pending?.version ?? 0))
+        this.#allow(service, version, migration.version);
     // A migration that is deployed on its own is meant for the code that the user has deployed last.
     for (const { name, version } of this.#model.latest.values())
       if (!file.some((one) => one.name === name)) this.#allow(name, version, migration.version);
