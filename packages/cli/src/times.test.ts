@@ -1,5 +1,7 @@
-import { expect, it } from "vitest";
+import { afterEach, expect, it, vi } from "vitest";
 import { formatTime, parseAt, parseSince } from "./times.ts";
+
+afterEach(() => vi.unstubAllEnvs());
 
 it.each([
   ["90m", "2027-01-10 10:30:00"],
@@ -26,3 +28,40 @@ it.each([
   const minuteMs = Date.UTC(2027, 0, 2, 3, 4);
   expect(parseAt(text)).toEqual({ atMs: minuteMs + atMs, exactMs: minuteMs + exactMs });
 });
+
+it.each([
+  ["Asia/Shanghai", "2027-01-02 14:03:13.123 CST", "2027-01-02T06:03:13.123Z"],
+  ["America/Chicago", "2027-01-02 14:03:13 CST", "2027-01-02T20:03:13Z"],
+  ["Asia/Kolkata", "2027-01-02 14:03 IST", "2027-01-02T08:33Z"],
+  ["Europe/Dublin", "2027-07-02T14:03 ist", "2027-07-02T13:03Z"],
+  ["Europe/Berlin", "2026-10-25 02:30:00 CEST", "2026-10-25T00:30Z"],
+  ["Europe/Berlin", "2026-10-25 02:30:00 CET", "2026-10-25T01:30Z"],
+  ["Europe/Berlin", "2027-01-03 14:01:07 UTC", "2027-01-03T14:01:07Z"],
+  ["Europe/Berlin", "2027-01-03T14:01:07 GMT", "2027-01-03T14:01:07Z"],
+  ["Europe/Berlin", "2027-01-03T14:01:07", "2027-01-03T13:01:07Z"],
+  ["Europe/Berlin", "2027-01-02 14:03:13.123 +08", "2027-01-02T06:03:13.123Z"],
+  ["Europe/Berlin", "2027-01-02T14:03:13-03", "2027-01-02T17:03:13Z"],
+  ["Europe/Berlin", "2027-01-02T14:03:13.5-03:30", "2027-01-02T17:33:13.500Z"],
+  ["Europe/Berlin", "2027-01-02 14:03:13 +0545", "2027-01-02T08:18:13Z"],
+])("in %s, reads %s as %s", (zone, text, instant) => {
+  vi.stubEnv("TZ", zone);
+  expect(parseAt(text).exactMs).toBe(Date.parse(instant));
+});
+
+it.each([
+  ["UTC", "2027-01-02 14:03:13 CST"],
+  ["Asia/Singapore", "2027-01-02 14:03:13 CST"],
+  ["America/New_York", "2027-07-02 14:03:13 EST"],
+  ["Europe/Berlin", "2027-01-02 14:03:13 CEST"],
+  ["Europe/Berlin", "2027-03-28 02:30:00 CET"],
+])("in %s, refuses %s and asks for an offset", (zone, text) => {
+  vi.stubEnv("TZ", zone);
+  expect(() => parseAt(text)).toThrow("Replace it with its offset from UTC");
+});
+
+it.each(["2027-01-02 CST 14:03", "2027-01-02 14:03 (CST)", "2027-01-02 14:03 PST+8", "2027-01-02 25:03 CST"])(
+  "refuses --at %s",
+  (text) => {
+    expect(() => parseAt(text)).toThrow("is neither");
+  },
+);
