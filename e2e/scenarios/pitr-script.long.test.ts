@@ -151,6 +151,54 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
     expect(await listRows()).toBe("1 2");
   });
 
+  it("refuses to start, again and again, if the end of the log has been deleted", async () => {
+    await begin();
+    await archive(2);
+    const early = await readTime();
+    await archive(3, 4);
+    const time = await readTime();
+    const removeLast = `rm $(${SEGMENTS} | tail -n 1)`;
+    for (const [until, harm] of [
+      ["end", `rm $(${SEGMENTS})`],
+      [early, "rm -r log/*/"],
+      [time, "rm -r log/*/ log/keelson-log"],
+      ["end", removeLast],
+      [time, removeLast],
+    ] as const) {
+      await restore(until);
+      await box.sh(harm);
+      for (const _ of ["start", "restart"]) await expect(box.start()).rejects.toThrow(/pitr: .* been deleted/);
+    }
+    await restore(early);
+    await box.sh(removeLast);
+    await box.start();
+    expect(await listRows()).toBe("1 2");
+  });
+
+  it("restores an idle database without segments, but not a backup from before its last commit", async () => {
+    await begin();
+    await archive(2);
+    await box.copyFrozen("flushed");
+    await box.sh("rm -r log/*/ log/keelson-log");
+    await flush();
+    await sql("CHECKPOINT");
+    await box.copyFrozen("checkpointed");
+    await box.sh("rm -rf log/*/");
+    await expect(recover("end")).rejects.toThrow("has been deleted");
+    expect(await recover("end", "flushed")).toBe("1 2");
+    expect(await recover(await readTime(), "checkpointed")).toBe("1 2");
+  });
+
+  it("replays a log of Keelson 0.6.0, whose marker is empty", async () => {
+    await begin();
+    await archive(2);
+    await box.copyFrozen("idle");
+    await box.sh(": >log/keelson-log");
+    expect(await recover("end")).toBe("1 2");
+    await box.sh("rm -r shipped/*/");
+    expect(await recover("end", "idle")).toBe("1 2");
+  });
+
   it("accepts no client during a replay, and continues after each interruption", async () => {
     await begin({}, "-c", "max_connections=150");
     await sql("CREATE TABLE big AS SELECT generate_series(1, 2000000) n");

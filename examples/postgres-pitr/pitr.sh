@@ -11,6 +11,8 @@ shopt -s nullglob inherit_errexit
 LOG=${PITR_LOG:-/log}
 # Keelson writes this file when it restores the log. Its first line is "until=end", or a time such as "until=2027-01-31T17:30:00.000Z".
 REQUEST=$LOG/keelson-replay
+# This file allows Keelson to delete old files in the volume, and is itself never deleted. So it also names the last segment that was flushed.
+MARKER=$LOG/keelson-log
 # Keelson does not back up names that end in .tmp.
 SCRATCH=$LOG/replay.tmp
 SELF=$(realpath "$0")
@@ -67,8 +69,15 @@ find_server() {
     export PGPORT=${lines[3]:-} PGHOST=${lines[4]:-localhost} && pg_isready -q
 }
 
+# Only a flush may write the marker. Otherwise, a backup that is under way could store it without the segment that it names.
+record_flushed_segment() {
+  echo "$(read_control 'Database system identifier') $1" >"$MARKER.$$.tmp"
+  sync "$MARKER.$$.tmp"
+  mv "$MARKER.$$.tmp" "$MARKER"
+}
+
 flush() {
-  local state marker=$LOG/flushed.tmp
+  local state segment last_state=$LOG/flushed.tmp
   # If this shell ended before its children, PostgreSQL would inherit them as process 1, and take their death for a crash.
   trap 'exit 1' INT TERM
   unset PGHOSTADDR
@@ -82,10 +91,12 @@ flush() {
   [[ $state ]] || fail "PostgreSQL does not archive its log. Make $SELF the entrypoint, and let the command begin with postgres"
   # While archiving is stalled, each switch would waste a segment of disk space.
   await_archiver
-  if [[ -e $marker && $(<"$marker") == "$state" ]]; then return; fi
-  psql -XAtwc 'SELECT pg_switch_wal()' >/dev/null
+  if [[ -s $MARKER && -e $last_state && $(<"$last_state") == "$state" ]]; then return; fi
+  # The switch may return a position in the header of the next segment, which has 40 bytes.
+  segment=$(exec psql -XAtwc 'SELECT pg_walfile_name(pg_switch_wal() - 41)')
   await_archiver
-  echo "$state" >"$marker"
+  record_flushed_segment "$segment"
+  echo "$state" >"$last_state"
 }
 
 # --- Recovery ---
@@ -131,14 +142,36 @@ has_record() {
   [[ -e $file && $(TZ=UTC pg_waldump --start="$position" --limit=1 "$file" 2>/dev/null) == "$record" ]]
 }
 
+# Prints the last segment that was flushed, unless the database has all of it. The script of Keelson 0.6.0 left the marker empty.
+find_needed_segment() {
+  local identifier segment status=$PGDATA/pg_wal/archive_status
+  [[ -s $MARKER ]] || return 0
+  read -r identifier segment <"$MARKER"
+  if [[ $identifier != "$(read_control 'Database system identifier')" ]]; then return; fi
+  if [[ $segment < $(read_control "Latest checkpoint's REDO WAL file") ]]; then return; fi
+  if [[ -e $status/$segment.ready || -e $status/$segment.done ]]; then return; fi
+  echo "$segment"
+}
+
+# Fails if the end of the log has been deleted. The segments alone cannot show that, because an idle database writes none.
+require_end_of_log() {
+  local needed remedy="so commits may be missing and PostgreSQL is not started. Undo the restore, or choose an earlier time"
+  [[ -e $MARKER || $(list_segments) ]] || fail "the files in $LOG have been deleted, $remedy"
+  needed=$(find_needed_segment)
+  [[ ! $needed || -e $(locate_file "$needed") ]] || fail "the segment $needed has been deleted from $LOG, $remedy"
+}
+
 # Finds the last transaction that had ended at a time, and prints "POSITION IS_INCLUDED TIMELINE". Prints nothing if the database has it already.
 #
 # PostgreSQL's own recovery_target_time does not fit. It fails if nothing was committed later, and cannot tell that from a gap in the log. It also
 # goes on until the next commit, by which time DROP DATABASE has deleted its files.
 choose_target() {
-  local until=$1 segments file previous='' later=() record is_included=on is_intact found timeline
+  local until=$1 segments file previous='' later=() record is_included=on is_intact found='' timeline
   segments=$(list_segments)
-  [[ $segments ]] || return 0
+  if [[ ! $segments ]]; then
+    require_end_of_log
+    return
+  fi
   if [[ $until != end ]]; then
     until=${until/T/ }
     TZ=UTC touch -d "${until:0:19}" "$SCRATCH/limit"
@@ -170,6 +203,8 @@ choose_target() {
     [[ $is_intact ]] || fail "$file is damaged, or the segment before it is missing"
     previous=$file
   done
+  # Only a commit after the time proves that the rest of the log is not needed.
+  if [[ $found != +* ]]; then require_end_of_log; fi
   has_record "$record" "$timeline" || echo "$(read_position "$record") $is_included $((16#$timeline))"
 }
 
@@ -216,7 +251,7 @@ obey_request() {
   if [[ $target ]]; then replay $target "$@"; fi
   rm "$REQUEST"
   sync "$LOG"
-  say "the replay is complete"
+  if [[ $target ]]; then say "the replay is complete"; else say "the log has nothing to add to the backup"; fi
 }
 
 # An older copy of a database, such as an imported one, writes other segments under the same names. It needs an archive of its own.
@@ -239,6 +274,8 @@ prepare() {
   mkdir -m 700 "$SCRATCH"
   if [[ -e $REQUEST ]]; then obey_request "$@"; fi
   set_aside_foreign_log
+  # After an import or a restore, the marker may name a segment of an abandoned history.
+  if [[ $(find_needed_segment) ]]; then : >"$MARKER"; fi
   rm -rf "$SCRATCH"
 }
 
@@ -260,8 +297,6 @@ start() {
   [[ -d $LOG ]] || fail "$LOG does not exist. Mount a volume there, or set PITR_LOG to its mount point"
   if ((EUID == 0)); then find "$LOG" ! -user postgres -exec chown -h postgres {} +; fi
   [[ -w $LOG ]] || fail "the user $EUID cannot write to $LOG. Remove \"user\" from the service, since the image switches to postgres by itself"
-  # This file allows Keelson to delete old files in the volume.
-  [[ -e $LOG/keelson-log ]] || "${AS_POSTGRES[@]}" touch "$LOG/keelson-log"
   if [[ -s $PGDATA/PG_VERSION ]]; then
     if ((EUID == 0)); then find "$PGDATA" ! -user postgres -exec chown -h postgres {} +; fi
     # A shell passes on no signals while a command runs in the foreground.
@@ -273,6 +308,7 @@ start() {
   elif [[ -e $REQUEST ]]; then
     fail "the log cannot be replayed, because $PGDATA contains no database. Is the backup from another major version?"
   fi
+  [[ -e $MARKER ]] || "${AS_POSTGRES[@]}" touch "$MARKER"
   exec docker-entrypoint.sh "$@" -c archive_mode=on -c archive_command="bash '$SELF' archive %p"
 }
 
