@@ -91,11 +91,7 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: scale
     const listAdded = (text: string) => text.match(/.* # added$/gm);
     const example = await readFile(join(PITR_EXAMPLE, "compose.yaml"), "utf8");
     expect(listAdded(example)).toEqual(listAdded(blockWith("BackupLog:", GUIDE)));
-    const download = blockWith("curl ", GUIDE).replace(
-      "https://keelson.example.com/examples/postgres-pitr",
-      "file:///disk/example",
-    );
-    await sh(`${download}${WITH_TEST_IMAGE} /disk/example/compose.yaml >compose.yaml; fleetctl deploy compose.yaml`);
+    await sh(`${WITH_TEST_IMAGE} /disk/example/compose.yaml >compose.yaml; fleetctl deploy compose.yaml`);
     await awaitBackup("shop_log");
   });
 

@@ -10,7 +10,7 @@ services:
     volumes:
       - db:/var/lib/postgresql/data
       - log:/log # added
-      - ./pitr.sh:/pitr.sh:ro # added
+      - /usr/share/keelson/postgres-pitr/pitr.sh:/pitr.sh:ro # added
     healthcheck: { test: pg_isready -h 127.0.0.1, interval: 2s, start_period: 1m }
     x-fleet:
       Port: 5432

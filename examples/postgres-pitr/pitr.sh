@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Point-in-time recovery for the official PostgreSQL images, 14 and later. Keelson's manual explains it in guides/database.md.
+# Every machine has this script as /usr/share/keelson/postgres-pitr/pitr.sh. A new release must still replay the logs of earlier ones.
 #
 #   pitr.sh [COMMAND]   The entrypoint. Replays the log if Keelson asks for that, and then runs docker-entrypoint.sh with archiving turned on.
 #   pitr.sh flush       For BackupLogCommand. Returns when all commits so far are in the log volume.

@@ -83,6 +83,7 @@ export const PACKAGES: readonly Package[] = [
         "usr/lib/keelson/fleet-network",
         "usr/lib/tmpfiles.d/keelson-trust.conf",
       ),
+      "usr/share/keelson/postgres-pitr": "examples/postgres-pitr",
     },
     enabled: ["fleetd.service"],
     optional: [],

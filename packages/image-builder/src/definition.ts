@@ -126,6 +126,7 @@ export async function readDefinition(directory: string, flavor: Flavor = "vm"): 
       { source: join(directory, "rootfs"), target: "/" },
       { source: join(directory, "../packages/pods/scripts"), target: "/usr/lib/rkt" },
       { source: join(directory, "../packages/cri/scripts"), target: "/usr/lib/crid" },
+      { source: join(directory, "../examples/postgres-pitr"), target: "/usr/share/keelson/postgres-pitr" },
       ...(existsSync(join(own, "rootfs")) ? [{ source: join(own, "rootfs"), target: "/" }] : []),
     ],
     settings: parseSettings(

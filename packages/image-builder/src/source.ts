@@ -13,7 +13,7 @@ import { runTool } from "./run-tool.ts";
 /** Name of the source archive in the package keelson-builder, beside its Node. */
 export const SOURCE_ARCHIVE = "source.tar.gz";
 
-const DIRECTORIES = ["image", "packages/pods/scripts", "packages/cri/scripts"];
+const DIRECTORIES = ["image", "packages/pods/scripts", "packages/cri/scripts", "examples/postgres-pitr"];
 const REPRODUCIBLE = [
   "--sort=name",
   "--mtime=@0",

@@ -7,7 +7,7 @@ export { NoKeyError, NotYetError, ServiceError } from "./core/errors.ts";
 export type { Exposure } from "./core/exposure.ts";
 export { code, list, number, text, texts } from "./core/fields.ts";
 export { ImageReport } from "./core/images.ts";
-export { listNeededFeatures } from "./core/key-features.ts";
+export { listNeededFeatures, PITR_SCRIPT } from "./core/key-features.ts";
 export {
   ADDRESS_VARIABLE,
   contentsOf,

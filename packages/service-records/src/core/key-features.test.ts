@@ -1,7 +1,7 @@
 import { FEATURES } from "@keelson/fleet/internal";
 import { VERSION } from "@keelson/types";
 import { expect, it } from "vitest";
-import { listNeededFeatures } from "./key-features.ts";
+import { listNeededFeatures, PITR_SCRIPT } from "./key-features.ts";
 import { Runtime, Settings } from "./settings.ts";
 
 /** The fields that each release has added. Add a row after a release, and never change an existing row. */
@@ -39,4 +39,12 @@ it.each([
 
 it("requires nothing for fields that are not set", () => {
   expect(listNeededFeatures({ settings: { backupLog: undefined }, runtime: { archives: undefined } })).toEqual([]);
+});
+
+it.each([
+  [PITR_SCRIPT, [{ feature: "pitrScript" }]],
+  ["%t/fleet/files/%n/files/pitr.sh", []],
+])("requires the shipped pitr.sh only if a service mounts it: %s", (source, needed) => {
+  const options = [{ value: `/usr/lib/rkt/rt-prepare %N --volume=v0,kind=host,source=${source},readOnly=true` }];
+  expect(listNeededFeatures({ options, settings: {}, runtime: {} })).toEqual(needed);
 });

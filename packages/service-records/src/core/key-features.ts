@@ -69,6 +69,9 @@ const RUNTIME_FEATURES: Readonly<Record<keyof Runtime, Need>> = {
   archives: "largeFiles",
 };
 
+/** The script for PostgreSQL's point-in-time recovery, which every machine has at this path. */
+export const PITR_SCRIPT = "/usr/share/keelson/postgres-pitr/pitr.sh";
+
 interface NeededFeature {
   readonly feature: Feature;
   /** The key of a setting, such as `Parallelism=`. Missing for a field of the runtime. */
@@ -76,6 +79,7 @@ interface NeededFeature {
 }
 
 interface ServiceFields {
+  readonly options?: readonly { readonly value: string }[];
   readonly settings: { readonly [Field in keyof Settings]?: unknown };
   readonly runtime: { readonly [Field in keyof Runtime]?: unknown };
 }
@@ -83,7 +87,7 @@ interface ServiceFields {
 const isFeature = (need: Need): need is Feature => need !== "original" && need !== "derived";
 
 /** Returns the features that all machines must have before a service can be deployed. */
-export function listNeededFeatures({ settings, runtime }: ServiceFields): NeededFeature[] {
+export function listNeededFeatures({ options = [], settings, runtime }: ServiceFields): NeededFeature[] {
   const needed: NeededFeature[] = [];
   for (const field of Settings.keyof().options) {
     const feature = SETTING_FEATURES[field];
@@ -93,5 +97,7 @@ export function listNeededFeatures({ settings, runtime }: ServiceFields): Needed
     const feature = RUNTIME_FEATURES[field];
     if (runtime[field] !== undefined && isFeature(feature)) needed.push({ feature });
   }
+  const mountsPitrScript = options.some(({ value }) => value.includes(`,source=${PITR_SCRIPT}`));
+  if (mountsPitrScript) needed.push({ feature: "pitrScript" });
   return needed;
 }
