@@ -15,6 +15,8 @@ it.each<[Task, string[]]>([
   [{ type: "export", ...none }, CALLERS.map((caller) => `archive from ${caller} to a`)],
   [{ type: "exec", ...none }, CALLERS.map((caller) => `session from ${caller} to a`)],
   [{ type: "browse", ...restored, source: { serverId: "a" } }, CALLERS.map((caller) => `session from ${caller} to a`)],
+  [{ type: "browse-copy", volume: restored, copy: "1" }, CALLERS.map((caller) => `session from ${caller} to a`)],
+  [{ type: "clone-copy", ...none, copy: "1" }, []],
   [{ type: "install", ...none }, []],
 ])("lets the task %j of machine a make only the requests %j", (task, expected) => {
   const assignment = { id: "1", operation: "1", machineId: "a", task };

@@ -8,6 +8,8 @@ export const RECEIVE_STEPS = {
 } as const;
 export type ReceiveStep = (typeof RECEIVE_STEPS)[keyof typeof RECEIVE_STEPS][number];
 
+const SESSION_TYPES: readonly Task["type"][] = ["exec", "browse", "browse-copy"];
+
 /** Returns the machines with which a task exchanges data. The list may include the task's own machine. */
 export function listPeers(task: Task): MachineId[] {
   if ("targetId" in task) return [task.targetId];
@@ -28,7 +30,7 @@ export function mayAccess(
   self: MachineId,
 ): boolean {
   if (protocol === "archive") return machineId === self && (task.type === "export" || task.type === "import");
-  if (protocol === "session") return machineId === self && (task.type === "exec" || task.type === "browse");
+  if (protocol === "session") return machineId === self && SESSION_TYPES.includes(task.type);
   return (
     caller === machineId && listPeers(task).includes(self) && protocol === ("targetId" in task ? "rsync" : "restic")
   );

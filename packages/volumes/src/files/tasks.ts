@@ -8,13 +8,14 @@ import type { TaskHandlers, Work } from "../worker/work.ts";
 import { requireRenamable, requireUnused } from "./checks.ts";
 import { forgetVolume, installVolumes, isPresent, setAside } from "./install.ts";
 import { checkStore, findCopy } from "./layout.ts";
+import { cloneOldCopy, findLastChangeMs } from "./old-copies.ts";
 import { resolvePath } from "./resolve.ts";
 import { requireRoom } from "./room.ts";
 import { removeTree, runTool } from "./tools.ts";
 
 /** The tasks that check, rename and delete the volumes of this machine. */
 export const FILE_TASKS: TaskHandlers<
-  "check-target" | "check-unused" | "check-copy" | "install" | "set-aside" | "remove"
+  "check-target" | "check-unused" | "check-copy" | "clone-copy" | "install" | "set-aside" | "remove"
 > = {
   async "check-target"({ volumes, sizeBytes, mayReplace, cleared = [] }, { signal }) {
     const freedBytes = await measureUsage(
@@ -38,15 +39,22 @@ export const FILE_TASKS: TaskHandlers<
     return {};
   },
 
-  async "check-copy"({ volumes, copy }) {
+  async "check-copy"({ volumes, copy, isMeasuring }, { signal }) {
+    const changedMs: Record<string, number> = {};
     for (const volume of keepOutermost(volumes)) {
       requireRenamable(volume);
       const path = findCopy("old", volume, copy);
-      if (!volume.isOptional && !(await isPresent(path)))
-        throw new Error(`the old copy of ${volume.path} is no longer at ${path}`);
+      const exists = await isPresent(path);
+      if (!exists && !volume.isOptional) throw new Error(`the old copy of ${volume.path} is no longer at ${path}`);
+      if (!exists || !isMeasuring) continue;
+      const lastChangeMs = await findLastChangeMs(path, signal);
+      // A volume inside another one shares its old copy.
+      for (const inner of volumes) if (isWithin(inner.path, volume.path)) changedMs[inner.id] = lastChangeMs;
     }
-    return {};
+    return isMeasuring ? { changedMs } : {};
   },
+
+  "clone-copy": cloneOldCopy,
 
   async install({ volumes, copy }, work) {
     await installVolumes(keepOutermost(volumes), copy, work);

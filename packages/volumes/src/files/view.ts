@@ -59,13 +59,18 @@ export async function bindMount(
 }
 
 /** Mounts a volume below `directory` until the stack is disposed. @throws Error if the volume does not exist */
-export async function openView(stack: AsyncDisposableStack, volume: VolumeRef, directory: string): Promise<View> {
+export async function openView(
+  stack: AsyncDisposableStack,
+  volume: VolumeRef,
+  directory: string,
+  name = "data",
+): Promise<View> {
   const source = resolvePath(volume.path);
   const found = await lstat(source).catch(ignoreMissing);
   if (found === undefined) throw new Error(`the volume ${volume.path} does not exist`);
   const isFile = found.isFile();
   if (!isFile && !found.isDirectory()) throw new Error(`the volume ${volume.path} is neither a directory nor a file`);
-  const path = join(await mkdtemp(join(await realpath(directory), "view-")), "data");
+  const path = join(await mkdtemp(join(await realpath(directory), "view-")), name);
   await (isFile ? writeFile(path, "") : mkdir(path));
   await bindMount(stack, source, path, "ro");
   return { path, isFile, mounts: [path, ...listMountsBelow(path)], excluded: [] };

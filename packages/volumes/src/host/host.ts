@@ -61,7 +61,8 @@ class SystemVolumeHost implements VolumeHost {
     onProgress: (progress: Progress) => void,
   ): Promise<TaskResult> {
     // A copy may need the room that is freed when the previous one has been deleted.
-    if (["backup", "export", "restore"].includes(assignment.task.type)) await abortable(() => this.#cleaning, signal);
+    if (["backup", "export", "restore", "clone-copy"].includes(assignment.task.type))
+      await abortable(() => this.#cleaning, signal);
     const order = {
       assignment,
       ...this.#findDirectories(assignment),

@@ -3,12 +3,13 @@ import { posix } from "node:path";
 import { linesOf } from "@keelson/host/lines";
 import { parseJsonObject } from "@keelson/types";
 import * as z from "zod";
-import { FileRequest, type TaskResult, type Tasks } from "../core/index.ts";
+import type { FileEntry, TaskResult, Tasks } from "../core/index.ts";
 import { reachSource } from "../restic/repositories.ts";
 import { runRestic } from "../restic/run.ts";
 import { findCopies } from "../restic/snapshots.ts";
 import type { Work } from "../worker/work.ts";
-import { holdSession, type Session } from "./listener.ts";
+import { answerFileRequest, type FileSource } from "./file-request.ts";
+import { holdSession } from "./listener.ts";
 
 /** A line of `restic ls --json`. */
 const StoredFile = z.object({
@@ -33,47 +34,35 @@ export async function browseSnapshot(
 ): Promise<TaskResult> {
   const repository = await reachSource(source, name, work);
   const ids = "location" in source ? await findCopies(repository, [snapshot], work) : [snapshot];
-  await holdSession(work, (session) =>
-    answer(session, (command, path, consume) =>
-      runRestic(
-        repository,
-        [...command, "--no-lock", "--", ...ids, path],
-        { ...work, signal: session.signal },
-        { consume },
-      ),
-    ),
-  );
+  await holdSession(work, async (session) => {
+    const context = { ...work, signal: session.signal };
+    const read: Reader = (command, path, consume) =>
+      runRestic(repository, [...command, "--no-lock", "--", ...ids, path], context, { consume });
+    return await answerFileRequest(session, await readSnapshot(read));
+  });
   return {};
 }
 
-async function answer({ request, send, warn }: Session, read: Reader): Promise<number> {
-  const { data } = FileRequest.safeParse(request);
-  if (data === undefined) throw new Error("the client's first line needs a path");
-  const refuse = (problem: string) => warn(`${data.path} ${problem}`).then(() => 1);
+async function readSnapshot(read: Reader): Promise<FileSource> {
   // The only top-level entry is the volume.
   let top = "";
   await listFiles(read, "/", async (file) => {
     top ||= file.path;
   });
-  const path = posix.resolve("/", top, `.${posix.resolve("/", data.path)}`);
-  let found: StoredFile | undefined;
-  await listFiles(read, path, async (file) => {
-    if (file.path === path) found = file;
-    const { name, type, size: sizeBytes, mtime } = file;
-    if (data.wants === "list" && (file.path !== path || type !== "dir"))
-      await send({ entry: { name, type, sizeBytes, modifiedMs: Date.parse(mtime) } });
-  });
-  if (found === undefined)
-    return await refuse("is not in this backup. Paths begin at the top of the volume (see: fleetctl backup files)");
-  if (data.wants === "list") return 0;
-  if (found.type === "dir" && data.wants === "file")
-    return await refuse("is a directory. To get it as a tar archive, redirect standard output.");
-  if (found.type !== "dir" && found.type !== "file")
-    return await refuse(found.type === "symlink" ? "is a symbolic link. Name its target." : "is not a regular file.");
-  await read(["dump"], path, async (output) => {
-    for await (const bytes of output) await send({ stdout: bytes.toString("base64") });
-  });
-  return 0;
+  const locate = (path: string) => posix.resolve("/", top, `.${path}`);
+  return {
+    async find(path, visit) {
+      const storedPath = locate(path);
+      let found: FileEntry | undefined;
+      await listFiles(read, storedPath, async (file) => {
+        const entry = { name: file.name, type: file.type, sizeBytes: file.size, modifiedMs: Date.parse(file.mtime) };
+        if (file.path === storedPath) found = entry;
+        else await visit?.(entry);
+      });
+      return found;
+    },
+    read: (path, consume) => read(["dump"], locate(path), consume),
+  };
 }
 
 /** Visits what is at a path, and the entries of a directory. */

@@ -4,15 +4,15 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { ALL_RIGHTS } from "@keelson/fleet";
 import { FleetClient } from "@keelson/fleet/client";
-import { AWAITING_CLIENT, type FileRequest, type SessionMessage, type Tasks } from "../../src/core/index.ts";
+import { AWAITING_CLIENT, type FileRequest, type SessionMessage, type Task, type Tasks } from "../../src/core/index.ts";
 import { joinSession } from "../../src/session/client.ts";
 import { relaySession } from "../../src/session/serve.ts";
 import type { ResticLab } from "./lab.ts";
 
-/** Runs the task `browse`, and yields what a client gets through fleetd's relay. It ends when the task has. */
+/** Runs `browse` or `browse-copy`, and yields what a client gets through fleetd's relay until the task ends. */
 export async function* browse(
   lab: ResticLab,
-  task: Tasks["browse"],
+  task: Tasks["browse"] | Tasks["browse-copy"],
   request: FileRequest,
 ): AsyncGenerator<SessionMessage> {
   await using runtime = await mkdtempDisposable(lab.dir.join("session-"));
@@ -32,7 +32,8 @@ export async function* browse(
   });
   await once(fleetd.listen(0, "127.0.0.1"), "listening");
   const report = ({ activity }: { activity: string }) => activity === AWAITING_CLIENT && ready.resolve();
-  const running = lab.run("server", { type: "browse", ...task }, { runtimeDirectory, report });
+  const typed: Task = "copy" in task ? { type: "browse-copy", ...task } : { type: "browse", ...task };
+  const running = lab.run("server", typed, { runtimeDirectory, report });
   await Promise.race([ready.promise, running]);
   const client = new FleetClient({ endpoint: `http://127.0.0.1:${(fleetd.address() as AddressInfo).port}` });
   try {

@@ -10,14 +10,15 @@ import { type TempDir, TestCa, type TestCertificate, tempDir } from "@keelson/te
 import { silentLogger } from "@keelson/types";
 import type { Location, Task, TaskResult } from "../../src/core/index.ts";
 import type { DataRequest } from "../../src/data-request.ts";
+import { FILE_TASKS } from "../../src/files/tasks.ts";
 import type { VolumeCluster } from "../../src/port.ts";
 import { collectSecrets } from "../../src/restic/secrets.ts";
 import { serveRepository } from "../../src/restic/serve.ts";
 import { RESTIC_TASKS } from "../../src/restic/tasks.ts";
-import { browseSnapshot } from "../../src/session/browse.ts";
+import { SESSION_TASKS } from "../../src/session/tasks.ts";
 import type { Work } from "../../src/worker/work.ts";
 
-const HANDLERS = { ...RESTIC_TASKS, browse: browseSnapshot };
+const HANDLERS = { ...RESTIC_TASKS, ...FILE_TASKS, ...SESSION_TASKS };
 type ResticTask = Extract<Task, { type: keyof typeof HANDLERS }>;
 
 /** The machines `server` and `worker` in one process and one directory. Only the server has secrets. */
