@@ -23,8 +23,15 @@ export function listExclusions(path: string): string[] {
   return [REQUEST_FILE, `**/${TEMPORARY}`].map((pattern) => `--exclude=${escapePattern(path)}/${pattern}`);
 }
 
-/** Returns a hash of the names, sizes and times of the files that a snapshot would contain. */
-export async function digestFiles({ path }: View, signal: AbortSignal): Promise<string> {
+export interface LogListing {
+  /** A hash of the names, sizes and times of the files. */
+  readonly digest: string;
+  /** The mtime of each file but the marker, rounded down to a second. */
+  readonly writtenMs: readonly number[];
+}
+
+/** Lists the files that a snapshot would contain. */
+export async function listLogFiles({ path }: View, signal: AbortSignal): Promise<LogListing> {
   const excluded = ["(", "-name", TEMPORARY, "-o", "-path", escapePattern(join(path, REQUEST_FILE)), ")", "-prune"];
   const printed = ["!", "-type", "d", "-printf", "%s %T@ %P\\0"];
   const chunks: Buffer[] = [];
@@ -35,7 +42,13 @@ export async function digestFiles({ path }: View, signal: AbortSignal): Promise<
       else chunks.push(part.bytes);
     } else if (part.exitCode !== 0) throw new Error(`cannot read the log volume: ${errors.trim()}`);
   signal.throwIfAborted();
-  return hash("sha256", Buffer.concat(chunks).toString("latin1").split("\0").sort().join("\0"));
+  const lines = Buffer.concat(chunks).toString("latin1").split("\0").sort();
+  const writtenMs: number[] = [];
+  for (const line of lines) {
+    const [, seconds, name] = /^\d+ (-?\d+)\S* (.*)$/s.exec(line) ?? [];
+    if (name !== undefined && name !== MARKER_FILE) writtenMs.push(1_000 * Number(seconds));
+  }
+  return { digest: hash("sha256", lines.join("\0")), writtenMs };
 }
 
 /** Deletes the files that were last written before a time, and the directories that have been empty since then. */

@@ -7,7 +7,9 @@ import { checkId } from "../core/paths.ts";
 import { openView } from "../files/view.ts";
 import type { Work } from "../worker/work.ts";
 import { runLogCommand } from "./command.ts";
-import { deleteOldFiles, digestFiles, listExclusions, MARKER_FILE, REQUEST_FILE } from "./files.ts";
+import { formatEndTag } from "./ends.ts";
+import { deleteOldFiles, listExclusions, listLogFiles, MARKER_FILE, REQUEST_FILE } from "./files.ts";
+import { countMissing, describeNeeded } from "./needed.ts";
 
 const NOT_MARKED = `the service has not created the file ${MARKER_FILE} in the volume, so it does not seem to keep a log there. Check its entrypoint and BackupLog=`;
 
@@ -16,7 +18,7 @@ type Store = (volume: VolumeRef & { readonly copy: string; readonly flags: reado
 
 export async function shipLog(
   { volumes, users }: Tasks["backup"],
-  { series, previous, deleteBeforeMs }: LogShipment,
+  { series, previous, deleteBeforeMs, needed }: LogShipment,
   work: Work,
   store: Store,
 ): Promise<TaskResult> {
@@ -27,15 +29,35 @@ export async function shipLog(
   if (view.isFile) throw new Error(`the log volume ${volume.path} is a file, but must be a directory`);
   const has = async (name: string) => (await lstat(join(view.path, name)).catch(ignoreMissing)) !== undefined;
   // The files of a restored log may be old, and are all needed until it is replayed.
-  const [isMarked, isReplaying] = [await has(MARKER_FILE), await has(REQUEST_FILE)];
+  const isReplaying = await has(REQUEST_FILE);
+  const isMarked = await has(MARKER_FILE);
   // On a full disk, the command needs the space that this frees.
-  if (isMarked && !isReplaying && deleteBeforeMs !== undefined) await deleteOldFiles(volume, deleteBeforeMs, work);
+  if (isMarked && !isReplaying && deleteBeforeMs !== undefined) {
+    // The needed files stay until the next backup. Otherwise a repeated task would take its own deletion for a loss.
+    await deleteOldFiles(volume, Math.min(deleteBeforeMs, needed?.fromMs ?? deleteBeforeMs), work);
+  }
+  const commandStartMs = Date.now();
   let inconsistency = isMarked ? undefined : NOT_MARKED;
   for (const user of users) inconsistency = (await runLogCommand(user, work)) ?? inconsistency;
-  // A file that appears from now on may be missing in the snapshot. It is not in the digest either, so the next backup stores it.
-  const digest = await digestFiles(view, work.signal);
+
+  // A file that appears from now on may be missing in the snapshot. It is not in the digest either, so the next backup
+  // stores it.
+  let listing = await listLogFiles(view, work.signal);
+  if (needed !== undefined && countMissing(listing.writtenMs, needed) > 0) {
+    // A listing can miss a file that the service is just renaming.
+    listing = await listLogFiles(view, work.signal);
+    const missingFiles = countMissing(listing.writtenMs, needed);
+    if (missingFiles > 0) return { missingFiles };
+  }
+
+  const { digest } = listing;
   const flags = [`--tag=${checkId(series)}`, ...listExclusions(await realpath(volume.path))];
-  const { snapshot, files, sizeBytes } =
-    previous?.digest === digest ? previous : await store({ ...volume, copy: view.path, flags });
-  return { snapshots: { [volume.id]: { snapshot, files, sizeBytes, digest, inconsistency } }, pauseMs: 0 };
+  if (inconsistency === undefined) flags.push(`--tag=${formatEndTag(commandStartMs)}`);
+  // An inconsistent snapshot has no end tag, so a recovery would ignore it even though its files have proved complete.
+  const hasRecovered = previous?.inconsistency !== undefined && inconsistency === undefined;
+  const isUnchanged = previous?.digest === digest && !hasRecovered;
+  const { snapshot, files, sizeBytes } = isUnchanged ? previous : await store({ ...volume, copy: view.path, flags });
+  const nextNeeded = describeNeeded(listing.writtenMs, deleteBeforeMs ?? 0);
+  const stored = { snapshot, files, sizeBytes, digest, inconsistency, needed: nextNeeded };
+  return { snapshots: { [volume.id]: stored }, pauseMs: 0 };
 }
