@@ -10,9 +10,11 @@ import { surveyFiles } from "../files/survey.ts";
 import { removeTree } from "../files/tools.ts";
 import { shipLog } from "../log/ship.ts";
 import type { Work } from "../worker/work.ts";
+import { withCache } from "./cache.ts";
 import { runShared } from "./off-site.ts";
+import { createOffSite } from "./open.ts";
 import { reachSource } from "./repositories.ts";
-import { isDirectory, type Repository, ResticError } from "./run.ts";
+import { isDirectory, isFailure, type Repository, ResticError } from "./run.ts";
 
 const ATTEMPTS_MAX = 3;
 /** Arguments: a copy, the path at which the command sees it, and the command. */
@@ -51,6 +53,8 @@ async function storeVolumes(task: Tasks["backup"], work: Work): Promise<TaskResu
   const store = (volume: StoredCopy) => {
     const repository = repositories.get(volume.id) as Repository;
     const add = (signal: AbortSignal) => storeCopy(repository, volume, { ...work, signal });
+    if (task.log !== undefined && location !== undefined && !isDirectory(repository))
+      return storeLogOffSite(repository, location, volume, work);
     return isDirectory(repository) ? whileRoom(repository.url, work.signal, add) : add(work.signal);
   };
   if (task.log !== undefined)
@@ -65,6 +69,23 @@ async function storeVolumes(task: Tasks["backup"], work: Work): Promise<TaskResu
   for (const [id, snapshot] of Object.entries(snapshots))
     if (inconsistencies[id] !== undefined) snapshot.inconsistency = inconsistencies[id];
   return { snapshots, pauseMs };
+}
+
+/** Stores a log straight at a location. `open-off-site` does not look for its repository each time. */
+async function storeLogOffSite(
+  repository: Repository,
+  location: string,
+  volume: StoredCopy,
+  work: Work,
+): Promise<Snapshot> {
+  const store = () => withCache(repository, volume.id, work, (cached) => storeCopy(cached, volume, work));
+  try {
+    return await store();
+  } catch (error) {
+    if (!isFailure(error, "missing")) throw error;
+    await createOffSite(location, volume.id, work);
+    return await store();
+  }
 }
 
 /**

@@ -5,11 +5,12 @@ import type { SnapshotList, TaskResult, Tasks } from "../core/index.ts";
 import { whileRoom } from "../files/room.ts";
 import { findNewestOfSeries } from "../log/series.ts";
 import type { Work } from "../worker/work.ts";
+import { deleteCache, withCache } from "./cache.ts";
 import { runShared } from "./off-site.ts";
 import { createOffSite } from "./open.ts";
 import { repairRepository } from "./repair.ts";
 import { deleteLocal, openLocal, reachLocal, reachOffSite } from "./repositories.ts";
-import { isDirectory, isFailure, type runRestic } from "./run.ts";
+import { isDirectory, isFailure, type Repository, type runRestic } from "./run.ts";
 import { findCopies, listSnapshots } from "./snapshots.ts";
 
 /** Runs a restic that adds data. If the repository is a directory, the reserve of its disk stays free. */
@@ -38,17 +39,23 @@ async function uploadList(
   let ids = snapshots.filter((id) => stored.some((file) => file.startsWith(id)));
   if (!ids.includes(newest))
     throw new Error(`${from.label} no longer contains the snapshot ${newest.slice(0, 8)}. Run fleetctl backup run`);
+  const local = await listSnapshots(from, work);
   // Off-site copies are found by this field. A worker that sets it could pass its snapshot off as an earlier backup.
-  const forged = (await listSnapshots(from, work)).find(
-    ({ id, original }) => original !== undefined && ids.some((one) => id.startsWith(one)),
-  );
+  const forged = local.find(({ id, original }) => original !== undefined && ids.some((one) => id.startsWith(one)));
   if (forged !== undefined)
     throw new Error(
       `the snapshot ${forged.id.slice(0, 8)} in ${from.label} claims to be a copy of another one. The volume's machine may be compromised`,
     );
-  const copy = () => addData(target, ["copy", "--no-lock", "--", ...ids], work, { from, activity: "uploading" });
+  // Only the snapshots of a log have tags.
+  const isLog = local.some(({ id, tags }) => id.startsWith(newest) && tags?.[0] !== undefined);
+  const copyTo = (repository: Repository) =>
+    addData(repository, ["copy", "--no-lock", "--", ...ids], work, { from, activity: "uploading" });
+  const copy = () => (isLog ? withCache(target, name, work, copyTo) : copyTo(target));
   try {
-    if (task.damaged?.includes(name)) await repairRepository(target, work);
+    if (task.damaged?.includes(name)) {
+      await deleteCache(target, name, work);
+      await repairRepository(target, work);
+    }
     await copy();
   } catch (error) {
     if (isFailure(error, "missing")) await createOffSite(task.location, name, work);

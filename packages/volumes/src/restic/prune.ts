@@ -3,6 +3,7 @@ import { formatErrorChain } from "@keelson/types";
 import type { SnapshotList, TaskResult, Tasks } from "../core/index.ts";
 import { measureSpare } from "../files/room.ts";
 import type { Work } from "../worker/work.ts";
+import { deleteAbandonedCaches, hasCache, withCache } from "./cache.ts";
 import { requireLocation } from "./check-location.ts";
 import { runShared } from "./off-site.ts";
 import { listFiles } from "./paths.ts";
@@ -14,6 +15,7 @@ const NEARLY_FULL_BYTES = 100 * 2 ** 20;
 const activity = "deleting expired backups";
 
 export async function pruneRepositories({ keep, location }: Tasks["prune"], work: Work): Promise<TaskResult> {
+  await deleteAbandonedCaches(work);
   const errors: string[] = [];
   for (const list of keep) {
     try {
@@ -44,8 +46,11 @@ async function pruneOffSite(
   work: Work,
 ): Promise<void> {
   const repository = await reachOffSite(location, name, work);
+  const prune = async (target: Repository) =>
+    await forgetOthers(target, await listSnapshots(target, work), snapshots, work);
   try {
-    await forgetOthers(repository, await listSnapshots(repository, work), snapshots, work);
+    if (await hasCache(repository, name, work)) await withCache(repository, name, work, prune);
+    else await prune(repository);
   } catch (error) {
     if (!isFailure(error, "missing")) throw error;
     // The backups in a directory that is not mounted must not be reported as deleted.

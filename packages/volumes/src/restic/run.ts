@@ -29,6 +29,8 @@ export interface Repository {
   readonly variables?: Readonly<Record<string, string>>;
   /** The file to which ssh writes its errors. restic may exit before it has passed them on. */
   readonly sshLog?: string;
+  /** A cache that outlives the run (see cache.ts). */
+  readonly cacheDirectory?: string;
 }
 
 interface ResticOptions {
@@ -112,8 +114,9 @@ export async function runRestic(
     RESTIC_FROM_REPOSITORY: from?.url,
     RESTIC_FROM_PASSWORD: from?.password,
   };
-  // Without a cache, each directory would cost a request. A cache that outlived the run would grow, and would hide damage.
-  const cache = repositories.every(isDirectory) ? "--no-cache" : `--cache-dir=${scratch.path}/cache`;
+  // Without a cache, each directory would cost a request. By default it lasts for one run, so it hides no damage.
+  const cacheDirectory = repository.cacheDirectory ?? join(scratch.path, "cache");
+  const cache = repositories.every(isDirectory) ? "--no-cache" : `--cache-dir=${cacheDirectory}`;
   const argv = [...wrapper, "restic", cache, ...repositories.flatMap(({ flags = [] }) => flags), ...args];
   context.signal.throwIfAborted();
   const { code, errors, isStalled } = await supervise(argv, env, context, options);

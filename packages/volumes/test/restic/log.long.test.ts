@@ -1,16 +1,18 @@
 // The tasks for log volumes, with the restic of Debian 12 and 13.
 import { dirname } from "node:path";
-import { scaled, upstreamPackage } from "@keelson/testkit";
+import { scaled, upstreamPackage, whyNoStorageServers } from "@keelson/testkit";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import type { LogReplay, LogShipment, Snapshot, SnapshotSource } from "../../src/core/index.ts";
+import type { Location, LogEnd, LogReplay, LogShipment, Snapshot, SnapshotSource } from "../../src/core/index.ts";
 import { findIncoming } from "../../src/files/layout.ts";
+import { listLogEnds } from "../../src/recovery.ts";
 import { ResticLab } from "./lab.ts";
+import { LogShipper, startCountedS3 } from "./shipper.ts";
 
 const packages = {
   "0.14": await upstreamPackage("restic", "bookworm"),
   "0.18": await upstreamPackage("restic", "trixie"),
 };
-const reason = Object.values(packages).find((one) => !one.ok)?.reason;
+const reason = (await whyNoStorageServers()) ?? Object.values(packages).find((one) => !one.ok)?.reason;
 if (reason !== undefined) process.stdout.write(`skipped: the tasks for log volumes: ${reason}\n`);
 
 const OPERATION = { assignment: { operation: "op" }, operationDirectory: "" };
@@ -31,9 +33,19 @@ describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)(
     const inVolume = (script: string) => lab.sh(`cd '${LOG}'; ${script}`);
     const listFiles = (path: string) => lab.sh(`find '${path}' -mindepth 1 -printf '%P\\n' | LC_ALL=C sort | xargs`);
 
-    async function ship(log: Partial<LogShipment> = {}): Promise<Snapshot> {
+    function tryToShip(log: Partial<LogShipment>) {
       const task = { volumes: [describeVolume()], users: [], log: { series: "one", ...log }, ...SERVER };
-      return (await lab.run("worker", { type: "backup", ...task })).snapshots?.["log"] as Snapshot;
+      return lab.run("worker", { type: "backup", ...task });
+    }
+
+    async function ship(log: Partial<LogShipment> = {}): Promise<Snapshot> {
+      return (await tryToShip(log)).snapshots?.["log"] as Snapshot;
+    }
+
+    function listEnds(location: string, repository: string): Promise<LogEnd[]> {
+      const directories = { operationDirectory: lab.dir.join("operation"), runtimeDirectory: lab.dir.path };
+      const context = { ...directories, signal: new AbortController().signal, report() {} };
+      return listLogEnds(lab.locations[location] as Location, lab.backupKey, repository, context);
     }
 
     async function restore(backup: Snapshot, replay?: LogReplay, source: SnapshotSource = SERVER): Promise<string> {
@@ -66,7 +78,7 @@ describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)(
       expect(await listFiles(await restore(first))).toBe("a a/1 keelson-log\n");
       await inVolume("rm -r work.tmp keelson-replay; echo more >a/2.tmp");
       const stored = await lab.sh("ls backups/log/snapshots");
-      expect(await ship({ previous: { ...first, inconsistency: "an earlier failure" } })).toEqual(first);
+      expect(await ship({ previous: first })).toEqual(first);
       expect(await lab.sh("ls backups/log/snapshots")).toBe(stored);
       await inVolume("mv a/2.tmp a/2; rm top.tmp");
       expect(await ship({ previous: first })).toMatchObject({ files: 3 });
@@ -109,6 +121,108 @@ describe.skipIf(reason !== undefined).each(["0.14", "0.18"] as const)(
       const pruned = { ...first, snapshot: "0".repeat(64), repository: "log", source: { location: "nas" } };
       await expect(lab.run("server", { type: "verify", snapshots: [pruned] })).rejects.toThrow("does not contain");
       await lab.run("server", { type: "verify", snapshots: [{ ...pruned, series: "one" }] });
+    });
+
+    it("lists where each series ends, and ignores inconsistent snapshots", async () => {
+      const startMs = Date.now();
+      const good = await ship({ series: "three" });
+      const endMs = Date.now();
+      await inVolume("mv keelson-log away");
+      const bad = await ship({ series: "three" });
+      await inVolume("mv away keelson-log");
+      const lists = [{ repository: "log", snapshots: [good.snapshot, bad.snapshot] }];
+      await lab.run("server", { type: "upload", location: "nas", lists });
+      const before = await lab.sh("find nas -printf '%p %T@\\n'");
+      const ends = await listEnds("nas", "log");
+      expect(await listEnds("nas", "unknown")).toEqual([]);
+      expect(await lab.sh("find nas -printf '%p %T@\\n'")).toBe(before);
+      expect(ends.map(({ series }) => series)).toEqual(["three", "two", "one"]);
+      const { snapshot, atMs } = ends[0] as LogEnd;
+      expect(snapshot).toContain(good.snapshot);
+      expect(atMs).toBeGreaterThanOrEqual(startMs);
+      expect(atMs).toBeLessThan(endMs);
+      await lab.run("server", {
+        type: "fetch",
+        lists: [{ repository: "log", snapshots: [snapshot], location: "nas" }],
+      });
+      await restore({ ...good, snapshot }, {}, { ...SERVER, isFetched: true });
+    });
+
+    it("stores unchanged files again once the log is consistent", async () => {
+      const previous = { ...(await ship()), inconsistency: "an earlier failure" };
+      expect((await ship({ previous })).snapshot).not.toBe(previous.snapshot);
+    });
+
+    it("stores nothing if needed files have vanished, but accepts renames and its own deletions", async () => {
+      await inVolume("rm -r a b; for i in 1 2 3; do touch -d @${i}000.5 $i; done");
+      const previous = await ship({ deleteBeforeMs: 1_000_000 });
+      const { needed } = previous;
+      expect(needed).toEqual({ files: 3, fromMs: 1_000_000, untilMs: 3_000_000 });
+      const later = { files: 2, fromMs: 2_000_000, untilMs: 3_000_000 };
+      for (let attempt = 0; attempt < 2; attempt++)
+        expect(await ship({ previous, needed, deleteBeforeMs: 2_000_000 })).toEqual({ ...previous, needed: later });
+      await inVolume("mkdir a; mv 2 a/renamed");
+      expect(await ship({ needed: later, deleteBeforeMs: 2_000_000 })).toMatchObject({ needed: later });
+      expect(await listFiles(LOG)).toBe("3 a a/renamed keelson-log\n");
+      await inVolume("rm 3; touch new");
+      const stored = await lab.sh("ls backups/log/snapshots");
+      expect(await tryToShip({ needed: later })).toEqual({ missingFiles: 1 });
+      expect(await lab.sh("ls backups/log/snapshots")).toBe(stored);
+    });
+
+    describe.each(["upload", "direct"] as const)("the route %s to S3", (route) => {
+      const listReads = (requests: string[]) =>
+        requests.filter((line) => /^GET [^?]*\/(snapshots|index|data)\//.test(line));
+      let requests: string[];
+      let shipper: LogShipper;
+
+      async function shipChange(): Promise<Snapshot> {
+        await lab.sh(`mktemp -p ${route}`);
+        requests.length = 0;
+        return await shipper.ship();
+      }
+
+      function verify(stored: Snapshot) {
+        const snapshots = [{ ...stored, repository: route, source: { location: "s3" } }];
+        return lab.run("server", { type: "verify", snapshots });
+      }
+
+      beforeAll(async () => {
+        requests = await startCountedS3(parts, lab);
+        shipper = new LogShipper(lab, route, route);
+        await lab.sh(`mkdir ${route}; touch ${route}/keelson-log`);
+        await shipper.ship();
+      });
+
+      it("makes no request without a change, and downloads nothing again, except for a restore test", async () => {
+        requests.length = 0;
+        await shipper.ship();
+        expect(requests).toEqual([]);
+        const stored = await shipChange();
+        expect(listReads(requests)).toEqual([]);
+        await verify(stored);
+        expect(listReads(requests).join()).toMatch(/snapshots.*index.*data/);
+      });
+
+      it("recovers from a damaged cache", async () => {
+        await lab.sh(
+          `for file in backups/.caches/${route}.*/*/index/*/*; do echo 'bit rot' | dd of=$file conv=notrunc; done`,
+        );
+        await verify(await shipChange());
+      });
+
+      it("stores everything again after the storage has lost the repository", async () => {
+        // rclone caches its directories for 200 ms.
+        await lab.sh(`rm -r s3/backups/prod/${route}; sleep 0.3`);
+        expect(await listEnds("s3", route)).toEqual([]);
+        await verify(await shipChange());
+      });
+
+      it("deletes a cache that is no longer in use", async () => {
+        await lab.sh("touch -d '3 days ago' backups/.caches/*");
+        await lab.run("server", { type: "prune", keep: [] });
+        expect(await lab.sh("ls backups/.caches")).toBe("");
+      });
     });
 
     it("prepares an empty directory that the service can write to", async () => {
