@@ -111,12 +111,15 @@ it("refuses to bring back a path if nobody may use it both then and now", () => 
   expect(() => cluster.end("web", "complete").restore(admin)).toThrow("admin would admit visitors at a/admin");
 });
 
-it.each(["a:bob", "renamed:bob"])("does not readmit a user to a service that was destroyed with %s", (last) => {
+it.each([
+  ["a:bob", ["bob"]],
+  ["renamed:bob", []],
+])("does not readmit a user to a service that was destroyed with %s", (last, admitted) => {
   const first = define("web", "a:ann,bob");
   const cluster = new TestCluster().run(first);
   cluster.deploy(define("web", last, 2));
   destroy(cluster.end("web", "complete"), "web").restore(first);
-  expect(listUsers(cluster, "a")).toBe("bob");
+  expect(cluster.read().wanted.settings.hosts.map(({ host }) => listUsers(cluster, host))).toEqual(admitted);
 });
 
 it.each([

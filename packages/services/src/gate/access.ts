@@ -47,7 +47,9 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     checkPublished(after, last);
     checkSuccessorNetworks(next, service, last);
     const present = before && withoutTakenPorts(next, name, before.wanted.settings);
-    const limit = { isOpen: judgePorts(before, last, open), present };
+    const wasOpen = judgePorts(before, last, open);
+    const isOpen: PortTest = (spec, one) => next.reinstated.has(`port ${one.port}`) || wasOpen(spec, one);
+    const limit = { isOpen, present };
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
     next.put(amendBoth(after, restrict));
     if (isReturning(next.view, service)) next.put(amendBoth(next.get(name), (spec) => keepHostsClosed(spec, last)));

@@ -40,7 +40,8 @@ export function describeAmendments({ name, wanted }: ServiceRecord): string[] {
   for (const subject of closed) notes.push(`${subject} of ${name} stays closed, because only a deploy widens access`);
   if (lost.length > 0)
     notes.push(`${name} does not have ${lost.join(" and ")} until the next deploy, because a deploy has failed`);
-  if (regained.length > 0)
-    notes.push(`${name} still has ${regained.join(" and ")}, because the deploy that was to move it has failed`);
+  const retained = regained.filter((subject) => !closed.includes(subject));
+  if (retained.length > 0)
+    notes.push(`${name} still has ${retained.join(" and ")}, because the deploy that was to move it has failed`);
   return notes;
 }

@@ -1,8 +1,14 @@
 // A deploy can move a host or a port to another service. If that service fails, the first one keeps it, because
 // otherwise nobody would answer there.
 import type { ServiceView } from "@keelson/service-records/core";
-import { type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
-import { listStoredReleases, readOwn } from "../core/catalog.ts";
+import {
+  type ReleaseRecord,
+  type ServiceRecord,
+  type Settings,
+  type Spec,
+  specsOf,
+} from "@keelson/service-records/schemas";
+import { findDeployment, listStoredReleases, readOwn } from "../core/catalog.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { type Claim, findClaim, listClaims } from "./claims.ts";
 import type { Difference, NextState } from "./next-state.ts";
@@ -38,7 +44,7 @@ export function undoFailedMoves(next: NextState): void {
     for (const { subject } of listAbandoned(difference)) {
       const previous = findPreviousOwner(next.view, before, subject);
       const isWanted = next.list().some(({ name, wanted }) => name !== before.name && findClaim(name, wanted, subject));
-      if (previous !== undefined && !isWanted) restoreClaim(next, previous.name, previous.claim);
+      if (previous !== undefined && !isWanted) restoreClaim(next, previous);
     }
   }
 }
@@ -64,27 +70,51 @@ export function listPendingMoves(record: ServiceRecord): Claim[] {
   return listMoves(record).filter(({ subject }) => good === undefined || findClaim(name, good, subject) === undefined);
 }
 
-/** Looks at the last release in which the receiver did not ask for a subject. */
-function findPreviousOwner(view: ServiceView, receiver: ServiceRecord, subject: string) {
+/** Returns the releases from before the deploy of a service: that of its project, and those of the command's other projects. */
+function listEarlierReleases(view: ServiceView, receiver: ServiceRecord, subject: string): ReleaseRecord[] {
   const { runtime, release = 0 } = receiver.wanted;
-  const releases = listStoredReleases(view, runtime.project).filter(({ number }) => number < release);
-  const last = releases.findLast(({ services }) => {
+  const listBefore = (project: string, limit: number) =>
+    listStoredReleases(view, project).filter(({ number }) => number < limit);
+  // The deploy may continue the move of an unfinished one.
+  const own = listBefore(runtime.project, release).findLast(({ services }) => {
     const settings = readOwn(services, receiver.name)?.settings;
     return settings === undefined || findClaim(receiver.name, { runtime, settings }, subject) === undefined;
   });
-  for (const [name, { settings }] of Object.entries(last?.services ?? {})) {
-    const claim = findClaim(name, { runtime, settings }, subject);
-    if (claim !== undefined) return { name, claim };
+  const command = findDeployment(view, receiver)?.id;
+  const related = [...view.all("deployment").values()].filter(
+    ({ id, project }) => id === command && project !== runtime.project,
+  );
+  const others = related.map((one) => listBefore(one.project, one.release).at(-1));
+  return [own, ...others].filter((one) => one !== undefined);
+}
+
+interface Owner {
+  readonly name: string;
+  readonly settings: Settings;
+  readonly claim: Claim;
+}
+
+function findPreviousOwner(view: ServiceView, receiver: ServiceRecord, subject: string): Owner | undefined {
+  const { runtime } = receiver.wanted;
+  for (const { services } of listEarlierReleases(view, receiver, subject)) {
+    for (const [name, { settings }] of Object.entries(services)) {
+      const claim = findClaim(name, { runtime, settings }, subject);
+      if (claim !== undefined) return { name, settings, claim };
+    }
   }
   return undefined;
 }
 
-function restoreClaim(next: NextState, name: string, { subject, addTo }: Claim): void {
+function restoreClaim(next: NextState, { name, settings: earlier, claim }: Owner): void {
+  const { subject, addTo } = claim;
   const owner = next.find(name);
   if (owner === undefined || owner.phase === "destroying") return;
   const amended = amendBoth(owner, (spec) => {
     const settings = findClaim(name, spec, subject) === undefined ? addTo?.(spec) : undefined;
     return settings === undefined ? spec : amend(spec, settings, { regained: [subject] });
   });
-  if (amended !== owner) next.put(amended);
+  if (amended === owner) return;
+  next.put(amended);
+  const formatLists = ({ logins, allowedClients }: Settings) => JSON.stringify([logins, allowedClients]);
+  if (formatLists(earlier) === formatLists(owner.wanted.settings)) next.reinstated.add(subject);
 }

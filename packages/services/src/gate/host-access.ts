@@ -18,6 +18,7 @@ import {
   type ServiceRecord,
   type Settings,
   type Spec,
+  specsOf,
 } from "@keelson/service-records/schemas";
 import { isOpen, readOwn } from "../core/catalog.ts";
 import { haveCommonClient, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
@@ -118,20 +119,24 @@ const refuse = ({ service, place }: Opening): ServiceError =>
 
 const findOwner = (rules: readonly HostRule[], place: Place): HostRule | undefined => listEnclosing(rules, place)[0];
 
+/** Reports whether a rule leads to its service from a place that does not now. A redirect leads to no service. */
+function isNewWay(inForce: readonly HostRule[], rule: HostRule): boolean {
+  const owner = findOwner(inForce, rule);
+  return owner?.service !== rule.service || (owner.redirect !== undefined && rule.redirect === undefined);
+}
+
 /** Compares some rules with the ingress before the change, on the given hosts and on those that their wildcards cover. */
 function listOpenings(next: NextState, before: Ingress, rules: readonly HostRule[], hosts: ReadonlySet<string>) {
   const isAffected = ({ host }: Place) => hosts.has(host) || hosts.has(host.replace(/^[^.]+/, "*"));
-  const returning = rules.filter(
-    (rule) => isAffected(rule) && findOwner(before.inForce, rule)?.service !== rule.service,
-  );
-  const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule)]));
+  const returning = rules.filter((rule) => isAffected(rule) && isNewWay(before.inForce, rule));
+  const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule, rules)]));
   const formerPlaces = [...former].flatMap(([{ host }, earlier]) => earlier.map(({ prefix }) => ({ host, prefix })));
   const places = [...rules, ...before.inForce, ...formerPlaces].filter(isAffected);
   const openings: Opening[] = [];
   for (const { host, prefix } of new Map(places.map((one) => [one.host + one.prefix, one])).values()) {
     const place = { host, prefix };
     const owner = findOwner(rules, place);
-    if (owner === undefined) continue;
+    if (owner === undefined || isStandingIn(next, owner)) continue;
     const access = resolveAccess(rules, place);
     const present = resolveAccess(before.inForce, place);
     const earlier = resolveFormer(former.get(owner) ?? [], prefix);
@@ -151,6 +156,12 @@ function listOpenings(next: NextState, before: Ingress, rules: readonly HostRule
   return openings;
 }
 
+/** Reports whether a service only answers at a path until a new service there is ready. It admits nobody else meanwhile. */
+function isStandingIn(next: NextState, rule: HostRule): boolean {
+  const specs = specsOf(next.get(rule.service));
+  return !specs.some(({ settings }) => settings.hosts.some((place) => isSamePlace(place, rule)));
+}
+
 const exceeds = (access: Access, limit: Access): boolean => ACCESS_KINDS.some((kind) => isWider(access, limit, kind));
 
 /**
@@ -164,10 +175,16 @@ function followsDeploy(next: NextState, before: Ingress, service: string, place:
 }
 
 /**
- * Returns the rules that limit a service which returns to a host. These are the rules that it last had there, and those
- * of the hosts that have replaced it, since a user who was removed meanwhile must not return through an earlier name.
+ * Returns the rules that limit a service which returns to a host. These are the rules that it last had there, those of
+ * the hosts that have replaced it, and the restrictions that its other hosts have gained. A user who was removed
+ * meanwhile must not return through another name.
  */
-function listFormerRules(next: NextState, before: Ingress, { service, host }: HostRule): (Place & Access)[] {
+function listFormerRules(
+  next: NextState,
+  before: Ingress,
+  { service, host }: HostRule,
+  rules: readonly HostRule[],
+): (Place & Access)[] {
   if (next.author === "deploy") return [];
   const { view } = next;
   const { runtime, settings } = next.get(service).wanted;
@@ -178,7 +195,11 @@ function listFormerRules(next: NextState, before: Ingress, { service, host }: Ho
   const onHost = remembered.filter((rule) => rule.host === host);
   const replacements = onHost.length > 0 || present.length > 0 ? present : remembered;
   const successors = listSuccessors(view, { name: service, runtime }, next.consent.together ?? []);
-  return [...onHost, ...[...replacements, ...successors.flatMap(({ hosts }) => hosts)].filter(isReplaced)];
+  const replaced = [...replacements, ...successors.flatMap(({ hosts }) => hosts)].filter(isReplaced);
+  const isStricter = (rule: Place & Access) =>
+    rule.host !== host && !isReplaced(rule) && exceeds(resolveAccess(rules, rule), rule);
+  const gained = (record === undefined ? remembered : present).filter(isStricter);
+  return [...onHost, ...replaced, ...gained];
 }
 
 /** Returns the lists that a path had on each of the former hosts. */

@@ -32,6 +32,9 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
       ...old.filter(({ scope }) => (scope === undefined ? hosts.length > 0 : isIn(hosts, scope))),
       ...recent.filter(({ scope }) => scope !== undefined && !isIn(then.hosts, scope)),
     ]);
+  // A redirect must not lead to a name that the service has given up, and that no other service has.
+  const givenUp = namesThen.difference(namesNow).difference(new Set(taken.map(({ host }) => host)));
+  const hasTarget = ({ to }: { to: string }) => !givenUp.has(URL.parse(to)?.hostname ?? to);
   const withoutLogin = [
     ...(then.withoutLogin ?? []).filter((place) => isIn(hosts, place)),
     // If the earlier release had no password here, it would not have asked for one either.
@@ -44,7 +47,7 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
     logins: unlessEmpty(logins),
     allowedClients: unlessEmpty(allowedClients),
     withoutLogin: (then.withoutLogin ?? now.withoutLogin) && withoutLogin,
-    redirects: mergeActions(then.redirects, now.redirects),
+    redirects: mergeActions(then.redirects?.filter(hasTarget), now.redirects),
     stripPrefixes: mergeActions(then.stripPrefixes, now.stripPrefixes),
   };
 }

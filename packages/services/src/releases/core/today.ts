@@ -85,9 +85,10 @@ function keepLastHosts(view: ServiceView, earlier: Proposal): Proposal {
   const hosts = places.filter((place) => isIn(settings.hosts, place) || !isIn(others, place));
   const lost = settings.hosts.filter((place) => listEnclosing(hosts, place).length === 0);
   if (lost.length === 0 && hosts.every((place) => isIn(settings.hosts, place))) return earlier;
+  const redirects = last.redirects?.filter(({ scope }) => scope === undefined || isIn(hosts, scope));
   return {
     ...earlier,
-    settings: Settings.parse(moveToHosts(settings, { ...settings, hosts }, [])),
+    settings: Settings.parse(moveToHosts(settings, { ...settings, hosts, redirects }, [])),
     amendments: { ...NO_AMENDMENTS, closed: lost.map((place) => claimHost(place).subject) },
   };
 }

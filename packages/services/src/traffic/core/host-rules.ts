@@ -11,7 +11,7 @@ import {
 } from "@keelson/service-records/schemas";
 import { routesOf } from "../../core/names.ts";
 import { predatesInheritance } from "../../core/older-versions.ts";
-import { intersectAccess } from "./access/access-lists.ts";
+import { haveCommonClient, intersectAccess } from "./access/access-lists.ts";
 
 type Scope = Settings["hosts"][number];
 
@@ -65,7 +65,9 @@ export const buildRules = (service: string, settings: Settings): HostRule[] =>
  * Returns the rules of all services. While a deploy is under way, both revisions get requests. So a new restriction applies from its start, and one
  * that it removes stays until its end. A host that moves to another service also stays with the first one until then.
  */
-export function listHostRules(records: readonly Pick<ServiceRecord, "name" | "good" | "wanted">[]): HostRule[] {
+export function listHostRules(
+  records: readonly Pick<ServiceRecord, "name" | "good" | "wanted" | "isRestored">[],
+): HostRule[] {
   const [good = [], wanted = []] = (["good", "wanted"] as const).map((which) =>
     records.flatMap(({ name, [which]: spec }) => (spec === undefined ? [] : buildRules(name, spec.settings))),
   );
@@ -76,16 +78,29 @@ export function listHostRules(records: readonly Pick<ServiceRecord, "name" | "go
     rules.getOrInsertComputed(identify(old), () =>
       mergeRules(old, successors.get(`${old.service} ${identify(old)}`), wanted),
     );
-  for (const rule of wanted) rules.getOrInsertComputed(identify(rule), () => addRule(rule, good, wanted));
+  for (const rule of wanted.filter((one) => !rules.has(identify(one)))) {
+    const record = records.find(({ name }) => name === rule.service);
+    // A restored service has no good spec until it runs again, and a path that moves has had a rule of its own.
+    const isKnown =
+      record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(rule)}`);
+    rules.getOrInsertComputed(identify(rule), () => (isKnown ? rule : addRule(rule, good, wanted)));
+  }
   return [...rules.values()];
 }
 
-/** Returns the rule of a new host or path. If another service answers there now, it goes on doing so with the new lists. */
+/**
+ * Returns the rule of a new host or path. If another service answers there now, it goes on doing so for the visitors
+ * whom both admit, so that a new service that fails causes no outage.
+ */
 function addRule(rule: HostRule, good: readonly HostRule[], wanted: readonly HostRule[]): HostRule {
   const [outer] = listEnclosing(good, rule);
   if (outer === undefined || outer.service === rule.service) return rule;
-  const { host, prefix } = rule;
-  return mergeRules({ ...outer, ...resolveAccess(good, rule), host, prefix }, undefined, wanted);
+  const present = resolveAccess(good, rule);
+  const requested = resolveAccess(wanted, rule);
+  if (!haveCommonClient(present, requested)) return rule;
+  const access = intersectAccess(present, requested);
+  const lifts = outer.lifts?.filter((kind) => access[kind] === undefined);
+  return { ...outer, ...access, host: rule.host, prefix: rule.prefix, lifts };
 }
 
 /** Returns the rule of a host that already exists. `next` is undefined if the deploy removes that host. */
@@ -95,7 +110,9 @@ function mergeRules(old: HostRule, next: HostRule | undefined, wanted: readonly 
   const inherited = resolveAccess(wanted, old);
   const both = next === undefined ? intersectAccess(inherited, old) : intersectAccess(old, inherited);
   const choose = <Kind extends AccessKind>(kind: Kind) => next?.[kind] ?? (old[kind] && both[kind]);
-  const lifts = (next ?? old).lifts?.filter((kind) => old.lifts?.includes(kind));
+  const staysLifted = (kind: AccessKind) =>
+    next === undefined ? inherited[kind] === undefined : next.lifts?.includes(kind);
+  const lifts = old.lifts?.filter(staysLifted);
   return { ...(next ?? old), allowedClients: choose("allowedClients"), logins: choose("logins"), lifts };
 }
 

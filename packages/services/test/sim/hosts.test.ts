@@ -1,0 +1,96 @@
+// Stories about hosts with settings that the judge's files do not have: redirects, maintenance pages and other projects.
+import { listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import { expect, it, onTestFinished } from "vitest";
+import { admit } from "../../src/gate/gate.ts";
+import { NextState } from "../../src/gate/next-state.ts";
+import { defineService, type FileService, SimOperator } from "../../src/testing/sim-operator.ts";
+import { SimServices } from "../../src/testing/sim-services.ts";
+import { listHostRules } from "../../src/traffic/core/host-rules.ts";
+
+const SHOP = { host: "shop.test", prefix: "" };
+const WWW = { host: "www.test", prefix: "" };
+const ADMIN = { host: "shop.test", prefix: "/admin" };
+const ANN = { user: "ann", hash: `{SHA}${"a".repeat(27)}=` };
+const TO_SHOP = [{ scope: WWW, to: "https://shop.test", status: 301 as const }];
+
+const define = (name: string, version: number, more: Partial<FileService> = {}): FileService => ({
+  name,
+  version,
+  replicas: 1,
+  minReadyMs: 0,
+  network: "bridge",
+  ports: [{ port: 8080, isHttp: true }],
+  ...more,
+});
+
+async function start() {
+  const sim = new SimServices(1);
+  onTestFinished(() => sim[Symbol.asyncDispose]());
+  const user = await SimOperator.open(sim);
+  const finish = async (command: Promise<unknown>) => {
+    await command;
+    await user.settle();
+  };
+  /** Says what a visitor gets, such as `shop-web for ann`. */
+  const visit = (host: string, prefix = "") => {
+    const rules = listHostRules(sim.view.listedServices());
+    const [rule] = listEnclosing(rules, { host, prefix });
+    if (rule === undefined) return "nothing";
+    if (rule.redirect !== undefined) return rule.redirect.to;
+    if (sim.view.get("service", rule.service)?.maintenance !== undefined) return "the maintenance page";
+    const users = resolveAccess(rules, { host, prefix }).logins?.map((login) => login.user);
+    return `${rule.service} for ${users?.join() ?? "all"}`;
+  };
+  return {
+    sim,
+    user,
+    finish,
+    visit,
+    deploy: (...file: FileService[]) => finish(user.deploy(file, { isPruning: true })),
+    rollBack: (release?: number) => finish(user.call("rollbackProject", { release }, "shop")),
+  };
+}
+
+it("lets no host that has stopped redirecting lead around a password", async () => {
+  const { deploy, rollBack, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP, WWW] }));
+  await deploy(define("web", 2, { hosts: [SHOP, ADMIN, WWW], logins: [{ ...ANN, scope: ADMIN }], redirects: TO_SHOP }));
+  await rollBack();
+  expect([visit("www.test"), visit("www.test", "/admin")]).toEqual(["shop-web for all", "shop-web for ann"]);
+});
+
+it("brings a pruned service back with the redirects of its last hosts", async () => {
+  const { deploy, rollBack, visit } = await start();
+  await deploy(define("db", 1), define("web", 1, { hosts: [SHOP] }));
+  await deploy(define("db", 1), define("web", 1, { hosts: [SHOP, WWW], redirects: TO_SHOP }));
+  await deploy(define("db", 1));
+  await rollBack(1);
+  expect(visit("www.test")).toBe("https://shop.test");
+});
+
+it("restores no redirect to a name that is gone", async () => {
+  const { deploy, rollBack, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP, WWW], redirects: TO_SHOP }));
+  await deploy(define("web", 2, { hosts: [WWW] }));
+  await rollBack();
+  expect(visit("www.test")).toBe("shop-web for all");
+});
+
+it("keeps a host with its service if its move to another project fails", async () => {
+  const { user, deploy, finish, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  const broken = defineService(define("web", 1, { hosts: [SHOP], behaviour: "unready", timeoutMs: 10_000 }));
+  const blog = { ...broken, name: "blog-web", runtime: { ...broken.runtime, project: "blog" } };
+  await finish(user.call("deploy", { services: [defineService(define("web", 1)), blog] }));
+  expect(visit("shop.test")).toBe("shop-web for all");
+});
+
+it("shows the maintenance page also at a path that another service takes over", async () => {
+  const { sim, deploy, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  const next = new NextState(sim.view, "command");
+  next.update("shop-web", { maintenance: { page: "Back soon", exempt: [] } });
+  await sim.fleet.drive(sim.fleet.writer.attempt(() => ({ ...admit(next), then: undefined })));
+  await deploy(define("web", 1, { hosts: [SHOP] }), define("admin", 1, { hosts: [ADMIN] }));
+  expect(visit("shop.test", "/admin")).toBe("the maintenance page");
+});
