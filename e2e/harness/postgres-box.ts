@@ -2,19 +2,36 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { run } from "@keelson/host/command";
-import { debianTree, eventually, scaled, type TempDir, tempDir } from "@keelson/testkit";
+import { debianTree, eventually, postgresPrograms, scaled, type TempDir, tempDir } from "@keelson/testkit";
 import { PACKAGES, POSTGRES_PATH, writeOfficialFiles } from "./shop-images.ts";
 import { ROOT } from "./tools.ts";
 
 export const PITR_EXAMPLE = join(ROOT, "examples/postgres-pitr");
 
-/** Arguments: the image's packages, the script, and the command. Each start gets a fresh root, and the volumes `db` and `log`. */
+export type Major = 17 | 18;
+
+/** Where the official images declare their volume, and where they keep the database. */
+export const LAYOUTS = {
+  17: { volume: "/var/lib/postgresql/data", data: "/var/lib/postgresql/data" },
+  18: { volume: "/var/lib/postgresql", data: "/var/lib/postgresql/18/docker" },
+} as const;
+
+/** Returns the directory with PostgreSQL's programs, unless they are among the image's Debian packages. */
+async function findPrograms(major: Major): Promise<string | undefined> {
+  if (major === 17) return undefined;
+  const programs = await postgresPrograms();
+  if (!programs.ok) throw new Error(programs.reason);
+  return programs.bin;
+}
+
+/** Arguments: the image's packages, the script, the mount point of `db`, and the command. Each start gets a fresh root, and the volumes `db` and `log`. */
 const ENTER = `mount -t tmpfs none scratch; mkdir scratch/upper scratch/work scratch/root
   mount -t overlay none -o "lowerdir=official:$1,upperdir=scratch/upper,workdir=scratch/work" scratch/root
-  cd scratch/root; mkdir -p log proc dev; cp "$2" pitr.sh; shift 2
-  mount --bind ../../db var/lib/postgresql; mount --bind ../../log log; mount -t proc none proc; mount --rbind /dev dev
+  cd scratch/root; mkdir -p log proc dev ".$3"; touch pitr.sh; mount --bind -o ro "$2" pitr.sh; mount --bind ../../db ".$3"; shift 3
+  if [ -n "$CONDA_PREFIX" ]; then mkdir -p ".$CONDA_PREFIX"; chmod 755 root; mount --bind -o ro "$CONDA_PREFIX" ".$CONDA_PREFIX"; fi
+  mount --bind ../../log log; mount -t proc none proc; mount --rbind /dev dev
   ip link set lo up; PATH=$IMAGE_PATH exec "$(command -v chroot)" . "$@"`;
 
 export class PostgresBox implements AsyncDisposable {
@@ -22,37 +39,44 @@ export class PostgresBox implements AsyncDisposable {
   readonly dir: TempDir;
   /** What the container has printed since its last start. */
   output = "";
+  /** Where the next start mounts the volume `db`. */
+  mountPoint: string;
   readonly #tree: string;
   readonly #env: NodeJS.ProcessEnv;
   #container: { readonly pid: number; readonly exited: Promise<unknown>; isRunning(): boolean } | undefined;
 
-  private constructor(dir: TempDir, tree: string, variables: NodeJS.ProcessEnv) {
+  private constructor(dir: TempDir, tree: string, mountPoint: string, env: NodeJS.ProcessEnv) {
     this.dir = dir;
     this.#tree = tree;
-    this.#env = {
-      PATH: process.env["PATH"],
-      IMAGE_PATH: POSTGRES_PATH,
-      LANG: "C.UTF-8",
-      PG_MAJOR: "18",
-      PGDATA: "/var/lib/postgresql/18/docker",
-      POSTGRES_PASSWORD: "secret",
-      ...variables,
-    };
+    this.mountPoint = mountPoint;
+    this.#env = env;
   }
 
-  static async create(variables: NodeJS.ProcessEnv = {}): Promise<PostgresBox> {
+  static async create(major: Major, variables: NodeJS.ProcessEnv = {}): Promise<PostgresBox> {
     const tree = await debianTree(PACKAGES.db, "trixie");
     if (!tree.ok) throw new Error(tree.reason);
+    const programs = await findPrograms(major);
     const dir = await tempDir("postgres");
     await writeOfficialFiles(dir.join("official"), "var/lib/postgresql");
     for (const name of ["scratch", "db", "log"]) await mkdir(dir.join(name));
-    return new PostgresBox(dir, tree.dir, variables);
+    return new PostgresBox(dir, tree.dir, LAYOUTS[major].volume, {
+      PATH: process.env["PATH"],
+      IMAGE_PATH:
+        programs === undefined ? POSTGRES_PATH : POSTGRES_PATH.replace("/usr/lib/postgresql/17/bin", programs),
+      // The programs of conda-forge only work at the path where they were installed.
+      CONDA_PREFIX: programs && dirname(programs),
+      LANG: "C.UTF-8",
+      PG_MAJOR: String(major),
+      PGDATA: LAYOUTS[major].data,
+      POSTGRES_PASSWORD: "secret",
+      ...variables,
+    });
   }
 
   /** Starts the container, and does not wait for the database. */
   async launch(...command: string[]): Promise<void> {
     const namespaces = ["--mount", "--pid", "--net", "--ipc", "--fork", "--kill-child"];
-    const words = [this.#tree, join(PITR_EXAMPLE, "pitr.sh"), "bash", "/pitr.sh", ...command];
+    const words = [this.#tree, join(PITR_EXAMPLE, "pitr.sh"), this.mountPoint, "bash", "/pitr.sh", ...command];
     const child = spawn("unshare", [...namespaces, "sh", "-ec", ENTER, "sh", ...words], {
       cwd: this.dir.path,
       env: this.#env,

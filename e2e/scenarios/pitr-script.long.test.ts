@@ -1,13 +1,17 @@
 // The script of examples/postgres-pitr with a real PostgreSQL. The tests play Keelson's part: they copy the volumes and write the request.
 import { setTimeout as sleep } from "node:timers/promises";
-import { scaled } from "@keelson/testkit";
+import { postgresPrograms, scaled } from "@keelson/testkit";
 import { afterEach, describe, expect, it } from "vitest";
 import { whyNot } from "../harness/kinds.ts";
-import { PostgresBox } from "../harness/postgres-box.ts";
+import { LAYOUTS, type Major, PostgresBox } from "../harness/postgres-box.ts";
 import { ShopImages } from "../harness/shop-images.ts";
 
 const reason = whyNot("container") ?? (await ShopImages.whyNot());
 if (reason !== undefined) process.stdout.write(`skipped: the script for point-in-time recovery: ${reason}\n`);
+
+const postgres18 = reason === undefined ? await postgresPrograms() : undefined;
+if (postgres18?.ok === false) process.stdout.write(`skipped: the script with PostgreSQL 18: ${postgres18.reason}\n`);
+const MAJORS: readonly Major[] = postgres18?.ok === true ? [17, 18] : [17];
 
 const SEGMENTS = "find log -name '????????????????????????.zst' | sort";
 
@@ -36,7 +40,7 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
 
   /** Starts a new database with the row 1, and copies it to `base`. */
   async function begin(variables: NodeJS.ProcessEnv = {}, ...command: string[]): Promise<void> {
-    box = await PostgresBox.create(variables);
+    box = await PostgresBox.create(17, variables);
     await box.start(...command);
     await sql("CREATE TABLE t (n int); INSERT INTO t VALUES (1)");
     await box.copyFrozen("base");
@@ -76,6 +80,40 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
     expect(await recover("end", "second")).toBe("1 6");
   });
 
+  it.for(MAJORS)("restores twice with the entrypoint and the mount of PostgreSQL %i", async (major) => {
+    const secret = { POSTGRES_PASSWORD: undefined, POSTGRES_PASSWORD_FILE: "/password" };
+    box = await PostgresBox.create(major, { ...secret, POSTGRES_USER: "shop", TZ: "CST-8" });
+    await box.sh("umask 077; echo secret >official/password");
+    await box.start();
+    expect(await sql("SHOW server_version")).toMatch(new RegExp(`^${major}\\.`));
+    await sql("CREATE TABLE t (n int)");
+    await box.copyFrozen("base");
+    await archive(1);
+    const time = await readTime();
+    await archive(2);
+    await restore("end");
+    await box.sh("rm -r log/*/");
+    await expect(box.start()).rejects.toThrow("has been deleted");
+    // The entrypoint repairs the mode of the directory, but only after the replay.
+    await box.sh(`chmod 1777 base${LAYOUTS[major].data.slice(box.mountPoint.length)}`);
+    expect(await recover(time)).toBe("1");
+    await box.copyFrozen("second");
+    await archive(3);
+    await box.sh("rm -r shipped");
+    expect(await recover("end", "second")).toBe("1 3");
+  });
+
+  it.runIf(MAJORS.includes(18))("passes on PostgreSQL 18's refusal of the old mount and of old data", async () => {
+    box = await PostgresBox.create(18);
+    box.mountPoint = LAYOUTS[17].volume;
+    await expect(box.start()).rejects.toThrow("unused mount");
+    box.mountPoint = LAYOUTS[18].volume;
+    await box.sh("echo 17 >db/PG_VERSION");
+    await expect(box.start()).rejects.toThrow("database of an earlier version");
+    await box.sh("echo until=end >log/keelson-replay");
+    await expect(box.start()).rejects.toThrow("Is the backup from another major version?");
+  });
+
   it("obeys a request once, and recovers again from a later backup", async () => {
     await begin();
     await archive(2);
@@ -113,9 +151,9 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
     await archive(3);
     await box.copyFrozen("newer");
     expect(await recover("end", "newer")).toBe("1 2 3");
-    await box.exec("pg_basebackup -U postgres -c fast -D /var/lib/postgresql/18/streamed");
+    await box.exec("pg_basebackup -U postgres -c fast -D /log/streamed");
     await box.stop();
-    await box.sh("rm -r shipped; mkdir -p streamed/18; mv db/18/streamed streamed/18/docker; cp -a db stopped");
+    await box.sh("rm -r shipped; mv log/streamed streamed; cp -a db stopped");
     await box.start();
     await archive(4);
     const time = await readTime();
@@ -256,7 +294,7 @@ describe.skipIf(reason !== undefined)("the script for point-in-time recovery", {
 
     // An import of an older copy, whose files belong to another user.
     await box.stop();
-    await box.sh("rm -r db; cp -a base db; chown -R 70 db/18/docker");
+    await box.sh("rm -r db; cp -a base db; chown -R 70 db");
     await box.start();
     await archive(5);
     expect(await recover("end")).toBe("1 5");

@@ -273,6 +273,8 @@ set_aside_foreign_log() {
 prepare() {
   rm -rf "$SCRATCH"
   mkdir -m 700 "$SCRATCH"
+  # PostgreSQL refuses a directory that others can read. The image's entrypoint corrects that too, but runs after the replay.
+  chmod 00700 "$PGDATA" || :
   if [[ -e $REQUEST ]]; then obey_request "$@"; fi
   set_aside_foreign_log
   # After an import or a restore, the marker may name a segment of an abandoned history.

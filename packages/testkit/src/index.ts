@@ -82,6 +82,7 @@ export {
   corednsProgram,
   goProgram,
   kubernetesPrograms,
+  postgresPrograms,
 } from "./upstream/conda-programs.ts";
 export { type DebianTree, debianTree } from "./upstream/debian-tree.ts";
 export { commandOf, upstreamEtcdctlCommands } from "./upstream/etcdctl-commands.ts";

@@ -46,6 +46,11 @@ export async function goProgram(): Promise<CondaPrograms> {
   return await condaPrograms("go-1.26", ["go-nocgo=1.26"]);
 }
 
+/** Returns PostgreSQL 18. */
+export async function postgresPrograms(): Promise<CondaPrograms> {
+  return await condaPrograms("postgresql-18", ["postgresql=18"]);
+}
+
 /** Returns a program that is alone in the package of its name. */
 export async function condaProgram(
   name:
