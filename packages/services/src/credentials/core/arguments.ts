@@ -1,6 +1,6 @@
 // Checks the arguments with which a unit prepares its container. See unit.ts.
 
-import { ADDRESS_VARIABLE, projectNetwork } from "@keelson/service-records/schemas";
+import { ADDRESS_VARIABLE, PITR_SCRIPT, projectNetwork } from "@keelson/service-records/schemas";
 import { expandVariables } from "@keelson/unit";
 import type { Delivery } from "./files.ts";
 import type { HostPort } from "./ports.ts";
@@ -36,6 +36,7 @@ const TMPFS =
 function isOwnVolume(value: string, container: Container): boolean {
   if (TMPFS.test(value) || /^\w+,kind=empty(?:,(?:size|mode|uid|gid)=\w+|,readOnly=true)*$/.test(value)) return true;
   const [, source = "", readOnly] = /^\w+,kind=host,source=([^,]+)(,readOnly=true)?(?:,idmap=true)?$/.exec(value) ?? [];
+  if (source === PITR_SCRIPT) return readOnly !== undefined;
   const sent = SENT_FILE.exec(source)?.[1];
   if (sent === undefined) return container.isOwnDirectory(source);
   // Root uses these files at each start, so they must stay as they were checked. One of them has the unit's variables.

@@ -1,7 +1,7 @@
 // Checks that the unit of a service is a plain container. The credential of a project sends unit files, and systemd runs those as root, so
 // everything that is not listed here is refused.
 
-import type { FileEntries } from "@keelson/service-records/schemas";
+import { type FileEntries, PITR_SCRIPT } from "@keelson/service-records/schemas";
 import { quoteWord, splitWords, type UnitOption, UnitValueError, unfoldValue } from "@keelson/unit";
 import { type Container, explainArguments, SENT_FILE } from "./arguments.ts";
 import { explainFiles } from "./files.ts";
@@ -185,7 +185,9 @@ export function explainUnit(
     }
     const keys = Object.hasOwn(UNIT_KEYS, section) ? UNIT_KEYS[section] : undefined;
     const pattern = keys !== undefined && Object.hasOwn(keys, name) ? keys[name] : undefined;
-    const line = unfoldValue(value).replaceAll(/ +/g, " ");
+    const words = unfoldValue(value).split(/ +/);
+    // Every container may read the script that comes with Keelson.
+    const line = words.filter((word) => name !== "RequiresMountsFor" || word !== PITR_SCRIPT).join(" ");
     if (pattern?.test(line) !== true || /\p{Cc}/u.test(line)) return describeKey(section, name, line);
   }
   const required = REQUIRED.filter((key) => key !== "PrivateNetwork" || !isOffline(options));
