@@ -18,9 +18,11 @@ interface FakeUnit {
   invocation: number | undefined;
 }
 
+const SLOW_START_MS = 200_000;
+
 /**
  * A unit manager without processes. The unit file decides how a unit behaves: `ExecStart=fail` fails,
- * `ExecStart=hang` never becomes active, `ExecStart=reject` is a bad setting with which the manager refuses the start, and with
+ * `ExecStart=hang` never becomes active, `ExecStart=slow` does so after some minutes, `ExecStart=reject` is a bad setting with which the manager refuses the start, and with
  * `ExecStart=dependency` a required unit fails. `ExecStart=restart` fails, and waits for the next start by `Restart=`. As systemd, it also stops the units with `Requires=` of a stopped one.
  */
 export class FakeUnitManager implements UnitManager {
@@ -80,7 +82,10 @@ export class FakeUnitManager implements UnitManager {
         options.signal?.addEventListener("abort", () => reject(options.signal?.reason), { once: true });
       });
     }
-    await this.#pause(10);
+    const invocation = unit.invocation;
+    const isSlow = unit.content.includes("ExecStart=slow");
+    await this.#pause(isSlow ? SLOW_START_MS : 10);
+    if (isSlow && (unit.invocation !== invocation || unit.activeState !== "activating")) return "canceled";
     if (unit.content.includes("ExecStart=restart")) return "failed";
     const isFailing = unit.content.includes("ExecStart=fail");
     unit.activeState = isFailing ? "failed" : "active";

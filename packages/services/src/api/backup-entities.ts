@@ -152,6 +152,8 @@ export const VolumeEntity = z.object({
   /** Missing if the cluster has no off-site location. */
   offSite: Outcome.optional(),
   test: Outcome.extend({ filesOnly: text.optional() }),
+  /** The time up to which a recovery would bring the volume back now, from the off-site location if there is one. Missing in 0.6.0. */
+  recoverableMs: number.optional(),
   oldCopies: list(z.object({ machine: text, atMs: number })),
   operation: OperationEntity.optional(),
   /** Whether the cluster is about to restore this lost volume, and needs neither the operator nor another machine for that. Missing in 0.5.0. */

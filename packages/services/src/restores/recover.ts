@@ -4,7 +4,8 @@ import { pauseReceivers } from "@keelson/notifications";
 import type { Parts } from "@keelson/service-records";
 import { deriveIdentity, NO_CLUSTER_KEY, parseKeys } from "@keelson/service-records";
 import { listOpen } from "@keelson/service-records/core";
-import { ServiceError } from "@keelson/service-records/schemas";
+import { ServiceError, type StoredLocation } from "@keelson/service-records/schemas";
+import { assert } from "@keelson/types";
 import type { CallRequest } from "../api/validation.ts";
 import { listServers } from "../backups/core/machines.ts";
 import { MINUTE_MS } from "../backups/core/policy.ts";
@@ -68,7 +69,7 @@ export async function recoverCluster(parts: Parts, request: CallRequest<"recover
   await registry.sync();
   const [caKey] = membership()?.caKeys ?? [];
   const clusterId = caKey === undefined ? machineId : (await deriveIdentity(caKey)).recipient;
-  if (view.single("backup")?.recovery?.clusterId !== clusterId) await adoptRecords(parts, request, clusterId);
+  if (view.single("backup")?.recovery?.clusterId !== clusterId) await adoptCluster(parts, request, clusterId);
   else
     await decide(parts, ({ nowMs }, change) => {
       // The operator has decided not to wait for the other machines after all.
@@ -79,12 +80,9 @@ export async function recoverCluster(parts: Parts, request: CallRequest<"recover
   await keyring.import(request.clusterKeys);
 }
 
-async function adoptRecords(
-  parts: Parts,
-  { clusterKeys, location, formerServerId, waitMs, atMs, exactMs }: CallRequest<"recoverCluster">,
-  clusterId: string,
-): Promise<void> {
+async function adoptCluster(parts: Parts, request: CallRequest<"recoverCluster">, clusterId: string): Promise<void> {
   const { view, machineId } = parts;
+  const { clusterKeys, location, formerServerId } = request;
   const [old, [key]] = [view.single("backup"), await parseKeys(clusterKeys)];
   if (old === undefined || key === undefined) throw new ServiceError("this cluster was not started from a backup");
   if (listServers(view).some((id) => id !== machineId))
@@ -92,7 +90,22 @@ async function adoptRecords(
   // The operator may have edited the key file, for example because the credentials have changed.
   const id = formerServerId === undefined ? (old.location ?? "recovered") : `server-${formerServerId}`;
   const source = { ...(await sealLocation(parts, key, location)), id, machineId: formerServerId && machineId };
-  const rescued = formerServerId === undefined ? undefined : { serverId: formerServerId, location: id };
+  await adoptRecords(parts, { ...request, source, clusterId });
+}
+
+/** `source` is the location from which the state was read. */
+type Adoption = Omit<CallRequest<"recoverCluster">, "clusterKeys" | "location"> & {
+  readonly source: StoredLocation;
+  readonly clusterId: string;
+};
+
+/** Marks the volumes as lost, and plans their restores. This part of a recovery needs no key. */
+export async function adoptRecords(parts: Parts, adoption: Adoption): Promise<void> {
+  const { view, machineId } = parts;
+  const { source, clusterId, formerServerId, waitMs, atMs, exactMs } = adoption;
+  const old = view.single("backup");
+  assert(old !== undefined, "the state has the settings of backups");
+  const rescued = formerServerId === undefined ? undefined : { serverId: formerServerId, location: source.id };
   requireBackupUntil(view, atMs);
   await suspendBackups(parts);
   await markAsCopy(parts);
@@ -111,7 +124,7 @@ async function adoptRecords(
     if (ingress?.machines.some(isLost)) change.putSingle("ingress", { ...ingress, machines: [] });
     const hasOldName = old.state.machineNames?.includes(view.nameOf(machineId)) === true;
     const recovery = { clusterId, waitUntilMs: nowMs + (waitMs ?? (hasOldName ? WAIT_MS : 0)), atMs, exactMs };
-    const locations = [...old.locations.filter((one) => one.id !== id), source];
+    const locations = [...old.locations.filter((one) => one.id !== source.id), source];
     change.putSingle("backup", suspend({ ...old, locations, recovery, serverId: undefined, isCopy: true }));
   });
 }

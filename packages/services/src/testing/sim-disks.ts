@@ -2,6 +2,8 @@ import { type Clock, type MachineId, sleep } from "@keelson/types";
 import type { VolumeHost } from "@keelson/volumes";
 import type {
   Assignment,
+  LogEnd,
+  LogReplay,
   Room,
   SnapshotList,
   SnapshotSource,
@@ -14,6 +16,15 @@ import type {
 const TORN = -1;
 /** Each volume and each snapshot has this size, and the reserve of a disk is as large as two of them. */
 const [SIZE_BYTES, RESERVE_BYTES] = [1_000, 2_000];
+
+const namePlace = (source: SnapshotSource): string =>
+  "serverId" in source && !source.isFetched ? source.serverId : "off-site";
+
+function needsOffSite(task: Task): boolean {
+  if (task.type === "save-state" || task.type === "open-repositories") return false;
+  if (task.type === "upload") return task.lists.some(({ snapshots }) => snapshots.length > 0);
+  return JSON.stringify(task).includes('"location"');
+}
 
 /** The disks and repositories of a simulated cluster. A directory's content is one number, and a snapshot's id is that number, too. */
 export class SimDisks {
@@ -29,11 +40,47 @@ export class SimDisks {
   onTask: (assignment: Assignment) => number = () => 200;
   /** Makes backups inconsistent. */
   inconsistency: string | undefined;
+  /** Makes all tasks fail that need the off-site location. */
+  isOffSiteDown = false;
+  /** Called when a state is read that is about to be stored off-site. Its result is called when it has arrived. */
+  onSaveState: () => () => void = () => () => {};
+  /** Returns the content that a replay makes of the restored data. `log` is the content of the log volume. */
+  onReplay: (base: number, log: number, untilMs: number | undefined) => number = (base) => base;
+  /** The snapshots of logs, the oldest first. */
+  readonly #shipped: (LogEnd & { readonly repository: string })[] = [];
+  /** The restored logs that no service has replayed yet, by the keys of `directories`. */
+  readonly #requests = new Map<string, LogReplay>();
   readonly #installed = new Set<string>();
   readonly #clock: Clock;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** Lets these disks reach the off-site location of other ones, as it is now. */
+  copyOffSite(other: SimDisks): void {
+    for (const [key, snapshots] of other.repositories)
+      if (key.startsWith("off-site ")) this.repositories.set(key, new Set(snapshots));
+    this.#shipped.push(...other.#shipped);
+  }
+
+  /** Returns the newest snapshot of each series that a place has. */
+  listLogEnds(repository: string, place = "off-site"): LogEnd[] {
+    const stored = this.#shipped.filter(
+      (one) => one.repository === repository && this.#list(place, repository).has(one.snapshot),
+    );
+    return [...new Map(stored.map(({ series, snapshot, atMs }) => [series, { series, snapshot, atMs }])).values()];
+  }
+
+  /** Does what a database does when it starts on some volumes. */
+  replayLogs(machineId: MachineId, paths: readonly string[]): void {
+    const keys = paths.map((path) => `${machineId} ${path}`);
+    const log = keys.find((key) => this.#requests.has(key));
+    if (log === undefined) return;
+    const { untilMs } = this.#requests.get(log) ?? {};
+    this.#requests.delete(log);
+    for (const key of keys.filter((one) => one !== log && this.directories.has(one)))
+      this.directories.set(key, this.onReplay(this.#read(key), this.#read(log), untilMs));
   }
 
   /** `checkpoint` is called wherever a crash would matter. It never returns if the machine crashes there. */
@@ -47,6 +94,7 @@ export class SimDisks {
           await checkpoint(task.type);
           await sleep(this.#clock, this.onTask(assignment), signal);
           signal.throwIfAborted();
+          if (this.isOffSiteDown && needsOffSite(task)) throw new Error("the location is unreachable");
         };
         this.history.push(assignment);
         const result = await this.#perform(assignment, pause);
@@ -77,6 +125,13 @@ export class SimDisks {
 
   async #perform(assignment: Assignment, pause: () => Promise<void>): Promise<TaskResult> {
     const { task, machineId, operation } = assignment;
+    if (task.type === "save-state") {
+      const store = task.location === undefined ? undefined : this.onSaveState();
+      await pause();
+      if (store !== undefined && this.isOffSiteDown) return { offSiteError: "the location is unreachable" };
+      store?.();
+      return {};
+    }
     if (!("volumes" in task)) {
       await pause();
       this.#changeRepositories(machineId, task);
@@ -89,6 +144,8 @@ export class SimDisks {
       await this.#changeVolume(assignment, volume, pause);
       if (task.type !== "backup") continue;
       const snapshot = String(this.#read(`${machineId} ${volume.path}`)).padStart(8, "0");
+      if (task.log !== undefined)
+        this.#shipped.push({ repository: volume.id, series: task.log.series, snapshot, atMs: this.#clock.wallMs() });
       const place = task.location === undefined ? task.serverId : "off-site";
       this.#list(place, volume.id).add(snapshot);
       // The failed attempt leaves its data behind.
@@ -118,12 +175,17 @@ export class SimDisks {
       await pause();
       directories.set(incoming, content);
     };
-    if (task.type === "send" || task.type === "finish-send") return await fill(this.#read(own));
+    if (task.type === "send" || task.type === "finish-send") {
+      this.#copyRequest(own, incoming);
+      return await fill(this.#read(own));
+    }
     if (task.type === "import") return await fill(0);
-    for (const { repository, snapshot, source } of task.type === "restore"
-      ? task.volumes.filter((one) => one.id === id)
-      : []) {
+    const restored = task.type === "restore" ? task.volumes.find((one) => one.id === id) : undefined;
+    if (restored !== undefined) {
+      const { repository, source, replay } = restored;
+      const snapshot = this.#findNewest(source, repository, replay?.series) ?? restored.snapshot;
       this.#requireSnapshot(source, repository, snapshot);
+      if (replay !== undefined) this.#requests.set(incoming, replay);
       await fill(Number(snapshot)).catch((error: unknown) => {
         directories.delete(incoming);
         throw error;
@@ -151,14 +213,19 @@ export class SimDisks {
       for (const { repository, snapshots } of lists)
         this.repositories.set(`${place} ${repository}`, this.#list(place, repository)[how](new Set(snapshots)));
     };
-    for (const { repository, snapshot, source } of task.type === "verify" ? task.snapshots : [])
-      this.#requireSnapshot(source, repository, snapshot);
+    for (const { repository, snapshot, source, series } of task.type === "verify" ? task.snapshots : [])
+      this.#requireSnapshot(source, repository, this.#findNewest(source, repository, series) ?? snapshot);
     if (task.type === "upload") update("off-site", task.lists, "union");
     if (task.type === "prune") update(task.location === undefined ? machineId : "off-site", task.keep, "intersection");
   }
 
+  #findNewest(source: SnapshotSource, repository: string, series: string | undefined): string | undefined {
+    if (series === undefined) return undefined;
+    return this.listLogEnds(repository, namePlace(source)).find((one) => one.series === series)?.snapshot;
+  }
+
   #requireSnapshot(source: SnapshotSource, repository: string, snapshot: string): void {
-    const place = "serverId" in source && !source.isFetched ? source.serverId : "off-site";
+    const place = namePlace(source);
     if (!this.#list(place, repository).has(snapshot)) throw new Error(`${place} lacks the snapshot`);
   }
 
@@ -173,7 +240,16 @@ export class SimDisks {
   }
 
   #rename(from: string, to: string): void {
-    if (this.directories.has(from)) this.directories.set(to, this.#read(from));
+    if (!this.directories.has(from)) return;
+    this.directories.set(to, this.#read(from));
     this.directories.delete(from);
+    this.#copyRequest(from, to);
+    this.#requests.delete(from);
+  }
+
+  #copyRequest(from: string, to: string): void {
+    const request = this.#requests.get(from);
+    if (request === undefined) this.#requests.delete(to);
+    else this.#requests.set(to, request);
   }
 }

@@ -10,6 +10,7 @@ import { isOpen } from "../core/catalog.ts";
 import { confineHandlers } from "../credentials/api.ts";
 import { createDeployHandlers } from "../handlers/deploys.ts";
 import { createVolumeHandlers } from "../handlers/volumes.ts";
+import { adoptRecords } from "../restores/recover.ts";
 import { proposalOf, type SimService, type SimServices } from "./sim-services.ts";
 import { makeContentId, makeRecipient } from "./test-cluster.ts";
 import { writeService } from "./write-service.ts";
@@ -47,7 +48,7 @@ export class SimOperator {
   readonly #parts: Parts;
   readonly #handlers: Pick<Handlers, Call>;
 
-  private constructor(sim: SimServices) {
+  constructor(sim: SimServices) {
     const { fleet, view } = sim;
     this.#sim = sim;
     const draft = async (data: Uint8Array) => {
@@ -56,7 +57,15 @@ export class SimOperator {
     };
     const { registry, writer, random } = fleet;
     const clock = sim.skewClock(fleet.clock, () => Math.max(0, ...sim.skewsMs.values()));
-    const real = { view, registry, writer, clock, random, membership: sim.membership, machineId: "m1" };
+    const real = {
+      view,
+      registry,
+      writer,
+      clock,
+      random,
+      membership: sim.membership,
+      machineId: fleet.machines[0]?.id,
+    };
     const crypto = { keyring: { require: async () => [] }, contents: { draft } };
     this.#parts = { ...real, ...crypto, isEmbedded: false } as unknown as Parts;
     this.#handlers = { ...createDeployHandlers(this.#parts), ...createVolumeHandlers(this.#parts) };
@@ -103,6 +112,11 @@ export class SimOperator {
     const services = file.map(defineService);
     const orphans = this.listServices().flatMap(({ name }) => (services.some((one) => one.name === name) ? [] : name));
     return this.call("deploy", { services, orphans, ...options });
+  }
+
+  /** The step of `--from-backup` that follows the restore of etcd. */
+  adoptRecords(adoption: Parameters<typeof adoptRecords>[1]): Promise<void> {
+    return this.#sim.fleet.drive(adoptRecords(this.#parts, adoption));
   }
 
   setSecret(name: string, value: string): Promise<CallResponse<"setSecret">> {

@@ -38,7 +38,7 @@ interface Boot {
 }
 
 /** `unready` never listens, and `unpullable` has no image. See `FakeUnitManager` for the others. */
-export type Behaviour = "run" | "fail" | "restart" | "hang" | "reject" | "unready" | "unpullable";
+export type Behaviour = "run" | "slow" | "fail" | "restart" | "hang" | "reject" | "unready" | "unpullable";
 
 export interface SimService
   extends Partial<Settings>,
@@ -156,6 +156,8 @@ export class SimServices implements AsyncDisposable {
   isEveryReplicaListening = false;
   /** Whether machines can read the key of the proxies. */
   hasProxyKey = true;
+  /** The controllers wait for this, as they do for the cluster key. */
+  keysImported: Promise<void> | undefined;
   /** Without disks, the machines take part in no operation on volumes. */
   readonly disks: SimDisks | undefined;
   /** The machines that the operator has removed. */
@@ -170,13 +172,14 @@ export class SimServices implements AsyncDisposable {
   readonly #rng: Prng;
   readonly #boots = new WeakMap<UnitManager, Boot>();
 
-  constructor(machines = 3, rng = new Prng(1)) {
+  /** The machines are called `m1`, `m2` and so on, unless `letter` is another one. */
+  constructor(machines = 3, rng = new Prng(1), letter = "m") {
     this.#rng = rng;
     this.fleet = new SimFleet(rng);
     this.view = new ServiceView(this.fleet.registry);
     for (let i = 1; i <= machines; i++) {
       const latencyMs = () => (rng.chance(0.02) ? rng.between(50, 400) : rng.between(1, 5));
-      const machine: SimMachine = this.fleet.add(`m${i}`, {
+      const machine: SimMachine = this.fleet.add(`${letter}${i}`, {
         hasEngine: i <= 3,
         metadata: { zone: i <= 3 ? "a" : "b" },
         latencyMs,
@@ -246,7 +249,11 @@ export class SimServices implements AsyncDisposable {
         machine.manager,
         this.fleet.clock,
         this.#rng.pick([0.99, 0.99, 1, 1.01]),
-        (unit, content) => machine.manager === manager && this.onStart(machine, unit, content),
+        (unit, content) => {
+          if (machine.manager !== manager) return;
+          this.disks?.replayLogs(machine.id, [...simulateMounts(unit, content).values()]);
+          this.onStart(machine, unit, content);
+        },
       ),
     }));
     /** A killed fleetd does nothing more. */
@@ -345,6 +352,7 @@ export class SimServices implements AsyncDisposable {
           expirePermits(context, view, crashing),
         ]);
       });
+    const withKeys = (act: () => Promise<unknown>) => this.keysImported?.then(act) ?? act();
     return {
       hooks: {
         prepare: (...args) => replicas.prepare(...args),
@@ -361,8 +369,8 @@ export class SimServices implements AsyncDisposable {
           proxyChecks.run(signal),
           health.run(signal),
           disk && volumes.run(disk, signal),
-          hasEngine && control(),
-          hasEngine && whileElected(context, signal, leadProjects, "projects"),
+          hasEngine && withKeys(control),
+          hasEngine && withKeys(() => whileElected(context, signal, leadProjects, "projects")),
         ]);
       },
       facts: () => serviceFacts(view),

@@ -1,3 +1,4 @@
+import type { Entry } from "@keelson/coordination";
 import { listOpen } from "@keelson/service-records/core";
 import type { BackupSettings, OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { Prng } from "@keelson/testkit";
@@ -27,7 +28,9 @@ export const OFF_SITE = {
  * what a committed restore has brought back. That catches a second writer, an outdated copy and an empty volume.
  */
 export class SimVolumes extends SimServices {
-  override readonly disks = new SimDisks(this.fleet.clock);
+  override readonly disks = new SimDisks(this.skewClock(this.fleet.clock, () => this.skewMs));
+  /** The keys of the newest state at the off-site location. Keys with a lease end with their machines. */
+  offSiteState: readonly Entry[] | undefined;
   /** What each path must contain. */
   readonly expected = new Map<string, number>();
   /** What a path contained at each commit, by `OPERATION PATH`. */
@@ -60,6 +63,12 @@ export class SimVolumes extends SimServices {
   /** Makes the first three machines servers, and turns on backups. */
   async configure(settings: Partial<BackupSettings>): Promise<void> {
     const { fleet, view } = this;
+    this.disks.onSaveState = () => {
+      const { entries } = fleet.etcd.read([{ prefix: "" }]);
+      return () => {
+        this.offSiteState = entries.filter(({ lease }) => !lease);
+      };
+    };
     await fleet.until("all machines are registered", () => view.fleet.machines().length === fleet.machines.length);
     await this.decide(({ nowMs: createdMs }, change) => {
       const recipient = `age1${"q".repeat(58)}`;
@@ -76,10 +85,15 @@ export class SimVolumes extends SimServices {
     });
   }
 
+  /** How far the wall clocks are ahead of the simulated time. */
+  get skewMs(): number {
+    return Math.max(0, ...this.skewsMs.values());
+  }
+
   get situation(): Situation {
-    const { clock, random, machines } = this.fleet;
+    const { clock, random } = this.fleet;
     const situation = readSituation({ view: this.view, clock, random, membership: this.membership });
-    return { ...situation, nowMs: situation.nowMs + Math.max(...machines.map((one) => this.skewsMs.get(one) ?? 0)) };
+    return { ...situation, nowMs: situation.nowMs + this.skewMs };
   }
 
   /** Returns the record of a named volume. */

@@ -23,7 +23,7 @@ it(
   "services-backup-year: keeps the last good backup, restores what has run together, and levels off",
   UNLIMITED,
   async () => {
-    const expected = ["deploy succeeded", "deploy failed", "restore succeeded", "disaster accepted"];
+    const expected = ["deploy succeeded", "deploy failed", "restore succeeded", "disaster survived"];
     expect(await simulate("services-backup-year", "year", 1)).toEqual(expect.arrayContaining(expected));
   },
 );

@@ -12,6 +12,7 @@ import { type Command, hasFlag, readFlag } from "./script.ts";
 
 export const FIRST_SECRET = "0";
 const RESTART_MS = 2_000;
+const SLOW_BACKUP_MS = 200_000;
 
 export class Cluster {
   readonly sim: SimServices;
@@ -22,7 +23,10 @@ export class Cluster {
   readonly drained = new Set<string>();
   /** The number of times that a fleetd or a machine has failed. */
   crashes = 0;
-  isOffSiteDown = false;
+  /** Whether the backups of whole volumes take minutes. */
+  hasSlowDisks = false;
+  /** The times that the user has noted, the oldest first. */
+  readonly marks: number[] = [];
   onStart: (unit: Unit) => void = () => {};
   onTable: (machineId: string, table: Table) => void = () => {};
   /** The last process of each unit, by `MACHINE UNIT`. */
@@ -47,9 +51,8 @@ export class Cluster {
     };
     if (sim.disks === undefined) return;
     sim.disks.onTask = ({ task }) => {
-      const isFailing = this.isOffSiteDown && task.type !== "save-state";
-      if (isFailing && JSON.stringify(task).includes('"location"')) throw new Error("the location is unreachable");
-      return 100;
+      const isSlow = this.hasSlowDisks && task.type === "backup" && task.log === undefined;
+      return isSlow ? SLOW_BACKUP_MS : 100;
     };
   }
 
@@ -73,6 +76,15 @@ export class Cluster {
   /** Whether a replica may find no machine. */
   get lacksMachines(): boolean {
     return this.lost.size > 0 || this.drained.size > 0;
+  }
+
+  /** The time on the operator's clock. */
+  get nowMs(): number {
+    return this.sim.fleet.clock.wallMs() + Math.max(0, ...this.sim.skewsMs.values());
+  }
+
+  get isOffSiteDown(): boolean {
+    return this.sim.disks?.isOffSiteDown === true;
   }
 
   get hasFullDisks(): boolean {
@@ -103,14 +115,9 @@ export class Cluster {
     machine.kill();
     this.crashes++;
     this.sim.removed.push(machine.id);
-    this.noteLoss(machine.id);
-  }
-
-  /** Erases the disks of a machine that will not come back. */
-  noteLoss(machineId: string): void {
-    this.lost.add(machineId);
+    this.lost.add(machine.id);
     for (const stored of [this.directories, this.sim.disks?.repositories ?? new Map()])
-      for (const key of stored.keys()) if (key.startsWith(`${machineId} `)) stored.delete(key);
+      for (const key of stored.keys()) if (key.startsWith(`${machine.id} `)) stored.delete(key);
   }
 
   /** Sets the wall clocks ahead, and waits for the backups that have become due. */

@@ -67,6 +67,7 @@ export function findAddress(name: string): string {
 
 function chooseBehaviour({ keys }: Service): Behaviour {
   if (keys.fails !== undefined) return "fail";
+  if (keys.slow !== undefined) return "slow";
   return keys.unready === undefined ? "run" : "unready";
 }
 
@@ -104,6 +105,7 @@ export function toDefinition(service: Service): Definition {
     replicas: readNumber(service, "replicas"),
     maxConnections: readNumber(service, "limit"),
     minReadyMs: 500,
+    ...(keys.slow && { timeoutMs: 600_000 }),
     secrets: keys.secret === undefined ? [] : [SECRET],
     network: "bridge",
     ports: isJob(service) ? [] : [{ port: CONTAINER_PORT, isHttp: true }],

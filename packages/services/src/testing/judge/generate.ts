@@ -3,7 +3,7 @@ import { Prng } from "@keelson/testkit";
 import { hasData, isBroken, isJob } from "./file.ts";
 import { Project } from "./project.ts";
 import { type Command, parseCommand, type Service } from "./script.ts";
-import { writeRenames, writeRestoreCrashes, writeYear } from "./stories.ts";
+import { writeDisasters, writeRenames, writeRestoreCrashes, writeYear } from "./stories.ts";
 import { EXTRA_STEPS, type Step, THEMES, type Trait } from "./themes.ts";
 
 const PAUSES = ["300ms", "1s", "2s", "5s", "12s"];
@@ -59,6 +59,7 @@ class Writer {
       drain: () => this.#drain(),
       crash: () => this.#crash(),
       lose: () => this.#lose(),
+      disaster: () => this.#add("disaster"),
       trouble: () => this.#add(rng.pick(["disks full", "disks free", "offsite down", "offsite up"])),
     };
     steps[step]();
@@ -222,6 +223,7 @@ function writeCommands(seed: number, rng: Prng): Command[] {
 /** Most seeds mix themes. A few tell the stories that are short enough. */
 function writeAny(seed: number, rng: Prng): Command[] {
   if (rng.chance(0.04)) return writeRenames(seed, rng);
+  if (rng.chance(0.02)) return writeDisasters(seed, rng, { steps: 5 });
   if (rng.chance(0.004)) return writeRestoreCrashes(seed, rng);
   if (rng.chance(0.004)) return writeYear(seed, rng, 10);
   return writeCommands(seed, rng);
@@ -231,6 +233,7 @@ const WRITERS = {
   commands: writeAny,
   data: writeRenames,
   restores: writeRestoreCrashes,
+  disasters: (seed: number, rng: Prng) => writeDisasters(seed, rng, { steps: rng.between(3, 8) }),
   year: (seed: number, rng: Prng) => writeYear(seed, rng, 365),
 };
 

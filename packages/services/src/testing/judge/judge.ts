@@ -5,11 +5,13 @@ import { DataCheck } from "./checks/data.ts";
 import { HostCheck } from "./checks/hosts.ts";
 import { JobCheck } from "./checks/jobs.ts";
 import { MigrationCheck } from "./checks/migrations.ts";
+import { MomentCheck } from "./checks/moments.ts";
 import { OutcomeCheck } from "./checks/outcomes.ts";
 import { PortCheck } from "./checks/ports.ts";
 import { ReplicaCheck } from "./checks/replicas.ts";
 import { RollbackCheck } from "./checks/rollbacks.ts";
 import { Cluster } from "./cluster.ts";
+import { Drill } from "./drill.ts";
 import { isBroken } from "./file.ts";
 import { Ledger } from "./ledger.ts";
 import { type Check, hasSucceeded, Model, type Rest, type Typed } from "./model.ts";
@@ -26,7 +28,8 @@ const SIMULATED_MAX_MS = 600_000;
 const CATCH_UP_MS = 60_000;
 const CATCH_UP_STEP_MS = 5_000;
 /** The script goes on at once after these. */
-const FAULTS: readonly Verb[] = ["crash", "reboot", "lose", "drain", "undrain", "disks", "offsite"];
+const FAULTS: readonly Verb[] = ["crash", "reboot", "lose", "drain", "undrain", "disks", "offsite", "mark"];
+const WITHOUT_WORK: readonly Verb[] = ["disks", "offsite", "mark"];
 
 export interface Result {
   readonly transcript: string;
@@ -51,6 +54,7 @@ class Judge {
   readonly #transcript: Transcript;
   readonly #model = new Model();
   readonly #checks: readonly Check[];
+  readonly #drill: Drill;
   /** The accepted commands since the last rest. */
   #typed: Typed[] = [];
   #crashesAtRest = 0;
@@ -73,7 +77,18 @@ class Judge {
       new RollbackCheck(model),
       new BackupCheck(cluster),
       new OutcomeCheck(cluster, model),
+      new MomentCheck(cluster, model, ledger),
     ];
+    this.#drill = new Drill(cluster, model, ledger, migrations);
+    const { disks } = cluster.sim;
+    if (disks !== undefined)
+      disks.onReplay = (base, log, untilMs) => {
+        let content = base;
+        this.#report(() => {
+          content = ledger.replayRows(base, log, untilMs);
+        });
+        return content;
+      };
     cluster.sim.fleet.clock.every(WRITE_MS, () => this.#report(() => ledger.writeAll()));
     cluster.onStart = (unit) => {
       if (unit.kind !== "server") this.events.push(`${unit.kind} started`);
@@ -95,11 +110,18 @@ class Judge {
 
   async run(command: Command): Promise<void> {
     if (command.verb === "wait") return await this.#wait(command);
+    if (command.verb === "disaster") return await this.#loseCluster();
     const typed = await this.#type(command);
     if (typed.answer.refusal !== undefined) {
       const after = await this.#cluster.observe();
       for (const check of this.#checks) check.onRefused?.(typed, after);
     } else if (!FAULTS.includes(command.verb) && !hasFlag(command, "no-block")) await this.#rest();
+  }
+
+  async #loseCluster(): Promise<void> {
+    const lines = await this.#drill.run();
+    this.events.push(lines.length === 0 ? "disaster without backups" : "disaster survived");
+    for (const line of lines) this.#transcript.add(line);
   }
 
   async #type(command: Command): Promise<Typed> {
@@ -110,9 +132,8 @@ class Judge {
       if (!FAULTS.includes(command.verb))
         this.lastCommand = command.file.some(isBroken) ? "broken deploy" : command.verb;
       for (const check of this.#checks) check.onAccepted?.(typed);
-      this.#model.accept(typed);
-      // Full disks and an outage of the off-site location are conditions, which start no work.
-      if (command.verb !== "disks" && command.verb !== "offsite") this.#typed.push(typed);
+      this.#model.accept(typed, this.#cluster.nowMs);
+      if (!WITHOUT_WORK.includes(command.verb)) this.#typed.push(typed);
     };
     const answer = await typeCommand(this.#cluster, command, before);
     const typed = { command, answer, before, wasAtRest: this.isAtRest };

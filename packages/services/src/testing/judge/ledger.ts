@@ -3,11 +3,19 @@
 import type { Cluster } from "./cluster.ts";
 import { locateVolume, nameVolume, ROWS } from "./file.ts";
 import type { Unit } from "./observation.ts";
-import { demand } from "./promises.ts";
+import { BrokenPromise, demand } from "./promises.ts";
 
-const ROWS_PATH = locateVolume(nameVolume(ROWS));
+export const ROWS_PATH = locateVolume(nameVolume(ROWS));
+
+/** A content, and the time since which a volume has had it. */
+interface Entry {
+  readonly content: number | undefined;
+  readonly atMs: number;
+}
 
 class Account {
+  /** All that the volume has contained, the oldest first. */
+  readonly entries: Entry[] = [];
   /** The last acknowledged write. */
   last: number | undefined;
   /** The contents that the restores under way may bring back. */
@@ -26,10 +34,14 @@ class Account {
 }
 
 export class Ledger {
+  /** The last content that the rows have got from a restore. */
+  restoredRows: number | undefined;
   readonly #cluster: Cluster;
   readonly #accounts = new Map<string, Account>();
   /** The schema that the rows had at each of their writes. */
   readonly #schemas = new Map<number | undefined, number>();
+  /** For each write: the write that it has followed in its volume, and its time. */
+  readonly #parents = new Map<number, Entry>();
   #schema = 0;
   #writes = 0;
 
@@ -50,7 +62,10 @@ export class Ledger {
       if (account.mayReturnTo(found)) this.#adopt(path, found);
       const evidence = `${name} finds write ${found} in ${path} on ${machineId}, instead of ${account.last}`;
       demand(found === account.last, "data-kept", evidence);
-      account.last = ++this.#writes;
+      const atMs = this.#cluster.nowMs;
+      this.#parents.set(++this.#writes, { content: account.last, atMs });
+      account.last = this.#writes;
+      account.entries.push({ content: account.last, atMs });
       this.#cluster.directories.set(`${machineId} ${path}`, account.last);
       if (path === ROWS_PATH) this.#schemas.set(account.last, this.#schema);
     }
@@ -63,6 +78,50 @@ export class Ledger {
   readSchema(): number {
     this.#noticeRestore(ROWS_PATH);
     return this.#schema;
+  }
+
+  findSchemaOf(content: number | undefined): number {
+    return this.#schemas.get(content) ?? 0;
+  }
+
+  findWriteTime(content: number | undefined): number {
+    return this.#parents.get(content ?? 0)?.atMs ?? 0;
+  }
+
+  /** Returns what a volume contained at a time. */
+  findContent(path: string, atMs: number): number | undefined {
+    return this.#open(path).entries.findLast((entry) => entry.atMs <= atMs)?.content;
+  }
+
+  /** Returns the last time at which a volume had some content, or undefined if it never had. */
+  findLastTime(path: string, content: number | undefined): number | undefined {
+    const { entries } = this.#open(path);
+    const index = entries.findLastIndex((entry) => entry.content === content);
+    return index === -1 ? undefined : (entries[index + 1]?.atMs ?? this.#cluster.nowMs);
+  }
+
+  /**
+   * Returns the rows that a log makes of a backup. A replica writes to its log right after each write to its rows.
+   *
+   * @throws BrokenPromise if the log does not continue the backup
+   */
+  replay(base: number, log: number, untilMs = Infinity): number {
+    let result: number | undefined;
+    for (let write: number | undefined = log - 1; write !== undefined; write = this.#parents.get(write)?.content) {
+      if (write === base) return result ?? base;
+      if ((this.#parents.get(write)?.atMs ?? 0) <= untilMs) result ??= write;
+    }
+    // The backup may be newer than the end of the log.
+    for (let write: number | undefined = base; write !== undefined; write = this.#parents.get(write)?.content)
+      if (write === log - 1) return base;
+    throw new BrokenPromise("data-kept", `the log with write ${log} does not continue the backup with write ${base}`);
+  }
+
+  /** Replays the log of the rows in the cluster itself. */
+  replayRows(base: number, log: number, untilMs: number | undefined): number {
+    const content = this.replay(base, log, untilMs);
+    this.#adopt(ROWS_PATH, content);
+    return content;
   }
 
   migrate(schema: number): void {
@@ -118,6 +177,9 @@ export class Ledger {
     account.isRestored = true;
     account.undoable.add(account.last);
     account.last = content;
-    if (path === ROWS_PATH) this.#schema = this.#schemas.get(content) ?? 0;
+    account.entries.push({ content, atMs: this.#cluster.nowMs });
+    if (path !== ROWS_PATH) return;
+    this.#schema = this.findSchemaOf(content);
+    this.restoredRows = content;
   }
 }

@@ -16,6 +16,8 @@ export interface Answer {
   readonly operation?: string;
   /** The backups that the operator has chosen for a restore. */
   readonly restored?: readonly BackupEntity[];
+  /** The time that the operator has asked a restore for. */
+  readonly wantedMs?: number;
 }
 
 export interface Typed {
@@ -71,8 +73,7 @@ export function listDoomed({ command, before }: Typed): string[] {
 }
 
 /** Reports whether a command brings back the release of a restore point. */
-export const isProjectRestore = ({ verb }: Command): boolean =>
-  verb === "restore" || verb === "undo" || verb === "disaster";
+export const isProjectRestore = ({ verb }: Command): boolean => verb === "restore" || verb === "undo";
 
 /** The facts about the typed commands that several checks need. */
 export class Model {
@@ -81,15 +82,18 @@ export class Model {
   /** The last file of each service that the user has not removed since. */
   readonly latest = new Map<string, Service>();
   secret = FIRST_SECRET;
+  readonly secretChangesMs: number[] = [];
   /** Whether a restore has failed, which may leave the services stopped until the user decides how to go on. */
   mayBeHeld = false;
 
-  accept(typed: Typed): void {
+  accept(typed: Typed, nowMs: number): void {
     const { command } = typed;
     for (const name of listDoomed(typed)) this.latest.delete(name);
     for (const service of command.file) this.latest.set(service.name, service);
     this.deployed.push(...command.file);
-    if (command.verb === "secret") this.secret = readWord(command, 1);
+    if (command.verb !== "secret") return;
+    this.secret = readWord(command, 1);
+    this.secretChangesMs.push(nowMs);
   }
 
   /** Called at a rest, before the checks verify it. */

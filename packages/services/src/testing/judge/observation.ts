@@ -59,7 +59,7 @@ export function parseUnit(machineId: string, name: string, content: string): Uni
     machineId,
     service: unqualify(name.slice(0, name.indexOf("@"))),
     version: Number(start[2]),
-    isBroken: start[1] !== "run",
+    isBroken: start[1] !== "run" && start[1] !== "slow",
     kind: classify(name, content),
     secret: /^Secret=(\S+)/m.exec(content)?.[1],
     publishedPorts: content.match(/(?<=--port=\d+-tcp:)\d+/g) ?? [],

@@ -3,9 +3,7 @@ import { ApiError } from "@keelson/fleet";
 import { ServiceError } from "@keelson/service-records/schemas";
 import { assert, unreachable } from "@keelson/types";
 import type { BackupEntity, ChangesEntity, OperationEntity } from "../../api/entities.ts";
-import { loseCluster } from "../sim-disaster.ts";
 import { PROJECT } from "../sim-operator.ts";
-import { SimVolumes } from "../sim-volumes.ts";
 import type { Cluster } from "./cluster.ts";
 import { nameVolume, qualify, SECRET, toDefinition } from "./file.ts";
 import type { Answer } from "./model.ts";
@@ -79,6 +77,25 @@ async function restore({ user }: Cluster, command: Command, before: Observation)
   return await request(PROJECT, point.id, before.backups.filter(isPart));
 }
 
+/** `--mark=N` asks for the Nth newest time that the user has noted. Like fleetctl, it first brings the log up to date. */
+async function restoreTime(cluster: Cluster, command: Command): Promise<Answer> {
+  const { user, marks, sim } = cluster;
+  const wantedMs = countBack(marks, Number(readFlag(command, "mark")));
+  if (wantedMs === undefined) return { refusal: "no time has been noted" };
+  const request = { volume: command.words.map(nameVolume)[0] ?? PROJECT, atMs: wantedMs };
+  try {
+    const { laggingLogs } = await user.call("planRestore", request);
+    const { operations } =
+      laggingLogs.length === 0 ? { operations: [] } : await user.call("runBackup", { volumes: [...laggingLogs] });
+    for (const { id } of operations.filter(({ kind }) => kind === "backup"))
+      while ((await user.call("getOperation", {}, id)).end === undefined) await sim.fleet.run(500);
+    return { ...fromOperations(await user.call("restoreBackup", request)), wantedMs };
+  } catch (error) {
+    if (error instanceof ServiceError) return { refusal: error.message, wantedMs };
+    throw error;
+  }
+}
+
 /** Waits until the restore of the project has reached a phase, or has ended. */
 async function awaitPhase(cluster: Cluster, phase: string): Promise<void> {
   const pattern = ACTIVITIES[phase];
@@ -114,16 +131,17 @@ async function setDrained(cluster: Cluster, machineId: string, isDrained: boolea
   else cluster.drained.delete(machineId);
 }
 
-function setDisksFull({ sim }: Cluster, isFull: boolean): void {
-  assert(sim.disks !== undefined, "the cluster has backups");
-  sim.disks.capacities.clear();
-  if (isFull) for (const { id } of sim.fleet.machines) sim.disks.capacities.set(id, 0);
+function setDisks(cluster: Cluster, state: string): void {
+  const { disks, fleet } = cluster.sim;
+  assert(disks !== undefined, "the cluster has backups");
+  if (state === "slow" || state === "fast") cluster.hasSlowDisks = state === "slow";
+  if (state === "free") disks.capacities.clear();
+  if (state === "full") for (const { id } of fleet.machines) disks.capacities.set(id, 0);
 }
 
-async function causeDisaster(cluster: Cluster): Promise<void> {
-  assert(cluster.sim instanceof SimVolumes, "the cluster has backups");
-  cluster.crashes++;
-  await loseCluster(cluster.sim, {}, (machineId) => cluster.noteLoss(machineId));
+function setOffSite({ sim }: Cluster, state: string): void {
+  assert(sim.disks !== undefined, "the cluster has backups");
+  sim.disks.isOffSiteDown = state === "down";
 }
 
 async function dispatch(cluster: Cluster, command: Command, before: Observation): Promise<Answer | void> {
@@ -154,9 +172,11 @@ async function dispatch(cluster: Cluster, command: Command, before: Observation)
       await user.call("destroyService", {}, readService());
       return undefined;
     case "backup":
-      return fromOperations(await user.call("runBackup", { volumes: [] }));
+      return fromOperations(await user.call("runBackup", { volumes: words.map(nameVolume) }));
     case "restore":
-      return await restore(cluster, command, before);
+      return await (readFlag(command, "mark") === undefined
+        ? restore(cluster, command, before)
+        : restoreTime(cluster, command));
     case "undo":
       return fromOperations(await user.call("undoVolume", { volume: words.map(nameVolume)[0] ?? PROJECT }));
     case "move":
@@ -170,18 +190,19 @@ async function dispatch(cluster: Cluster, command: Command, before: Observation)
     case "lose":
       return cluster.lose(cluster.findMachine(readWord(command, 1)));
     case "disks":
-      return setDisksFull(cluster, readWord(command, 0) === "full");
+      return setDisks(cluster, readWord(command, 0));
     case "offsite":
-      cluster.isOffSiteDown = readWord(command, 0) === "down";
+      return setOffSite(cluster, readWord(command, 0));
+    case "mark":
+      cluster.marks.push(cluster.nowMs);
       return;
     case "upgrade":
       return await user.forgetReleases();
-    case "disaster":
-      return await causeDisaster(cluster);
     case "wait":
       return await awaitPhase(cluster, readWord(command, 1));
     case "cluster":
-      throw new Error("a script has only one cluster");
+    case "disaster":
+      throw new Error(`${verb} is not a command of the operator`);
     default:
       return unreachable(verb);
   }

@@ -36,8 +36,7 @@ export class Project {
     if (traits.has("volumes")) {
       const db = this.#add("db");
       db.keys.volume = [ROWS];
-      // The simulated disks replay no log, so they would not have the right schema after such a restore.
-      if (!hasMigrations && rng.chance(0.2)) db.keys.log = [];
+      if (rng.chance(0.2)) db.keys.log = [];
     }
     if (hasMigrations) {
       const migration = this.#add("migrate");

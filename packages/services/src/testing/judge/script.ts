@@ -15,6 +15,7 @@ const VERBS = [
   "backup",
   "restore",
   "undo",
+  "mark",
   "move",
   "drain",
   "undrain",
@@ -41,6 +42,8 @@ const KEYS = [
   // The process exits at once, or never listens.
   "fails",
   "unready",
+  // The job runs for some minutes.
+  "slow",
   // `limit` stands for any setting that changes without a new revision.
   "job",
   "after",

@@ -57,6 +57,57 @@ export function writeRestoreCrashes(seed: number, rng: Prng): Command[] {
   return lines.map(parseCommand);
 }
 
+const SHORT_WAITS = ["5s", "20s", "50s", "70s", "130s", "150s"];
+
+/**
+ * A shop whose database has a log is deployed and restored, while its backups are slow or its storage is down. All
+ * servers are lost at random moments. With `isRealTime`, the script skips no time, so real servers can follow it.
+ */
+export function writeDisasters(seed: number, rng: Prng, { steps = 12, isRealTime = false } = {}): Command[] {
+  const uploads = rng.chance(0.6) ? " volume=uploads" : "";
+  let version = 1;
+  let dbVersion = 1;
+  let secrets = 0;
+  const deploy = (flags: string, migration: string) =>
+    `deploy ${flags} db v${dbVersion} volume=rows log secret; gallery v1 volume=photos; ` +
+    `migrate v${version} job after=db ${migration}; web v${version} secret after=migrate${uploads}`;
+  const pause = () => `wait ${rng.pick(SHORT_WAITS)}`;
+  const chooseBlocking = () => (rng.chance(0.5) ? "--no-block" : "");
+  const release = () => {
+    version++;
+    if (rng.chance(0.15)) dbVersion++;
+    return ["mark", "wait 2s", deploy(chooseBlocking(), rng.pick(["", "", "", "slow", "slow", "fails"]))];
+  };
+  const restore = () => [`restore ${rng.pick(["", "", "rows"])} --mark=${rng.between(1, 3)} ${chooseBlocking()}`];
+  const choices: (() => string[])[] = [
+    release,
+    release,
+    release,
+    restore,
+    restore,
+    () => ["wait", "mark", pause(), ...restore()],
+    () => [`secret set ${++secrets}`],
+    () => ["disks slow", `backup --no-block ${rng.pick(["photos", "photos", "rows"])}`, "wait 2s"],
+    () => ["disks fast"],
+    () => ["offsite down", pause(), ...rng.pick(choices)(), pause(), ...(isRealTime ? [] : ["disaster"]), "offsite up"],
+    () => [rng.pick(["undo", "rollback", "restart db"])],
+    () => [`${rng.pick(["crash", "reboot"])} m${rng.between(1, 3)} --for=${rng.pick(["2s", "20s"])}`],
+    () => [isRealTime ? pause() : `wait ${rng.pick(["2h", "1d", "3d"])}`],
+  ];
+  const machines = isRealTime ? 3 : rng.pick([1, 1, 3]);
+  const lines = [`cluster --machines=${machines} --backups --seed=${seed}`, deploy("", ""), "backup", "wait 70s"];
+  for (let step = 0; step < steps; step++) {
+    lines.push(
+      ...rng
+        .pick(choices)()
+        .map((line) => (machines === 1 ? line.replace(/ m\d /, " m1 ") : line)),
+    );
+    if (rng.chance(0.6)) lines.push(pause());
+    if (!isRealTime && rng.chance(0.4)) lines.push("disaster");
+  }
+  return [...lines, "disaster"].map(parseCommand);
+}
+
 /** A fault that begins at random, and lasts up to ten days. */
 class Spell {
   #daysLeft = 0;

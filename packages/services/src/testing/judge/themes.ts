@@ -38,6 +38,7 @@ export type Step =
   | "drain"
   | "crash"
   | "lose"
+  | "disaster"
   | "trouble";
 
 export interface Theme {
@@ -58,10 +59,13 @@ export const THEMES: readonly Theme[] = [
   { traits: ["migrations", "secrets"], steps: ["deploy", "deploy and regret", "deploy and regret", "secret"] },
   {
     traits: ["migrations", "volumes"],
-    steps: ["deploy", "deploy", "restore", "restore", "rollback", "rollback", "undo"],
+    steps: ["deploy", "deploy", "restore", "restore", "rollback", "rollback", "undo", "disaster"],
   },
   { traits: ["volumes", "failures"], steps: ["deploy", "deploy", "deploy again", "restart", "days"] },
-  { traits: ["volumes", "machines"], steps: ["deploy", "backup", "restore one", "move", "drain", "trouble"] },
+  {
+    traits: ["volumes", "machines"],
+    steps: ["deploy", "backup", "restore one", "move", "drain", "trouble", "disaster"],
+  },
   { traits: ["machines", "overlaps"], steps: ["deploy", "crash", "crash", "run", "lose"] },
 ];
 

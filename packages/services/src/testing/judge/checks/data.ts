@@ -32,10 +32,10 @@ export class DataCheck implements Check {
       this.#ledger.allowReturn(locateVolume(volume), Number(snapshot));
     for (const path of this.#ledger.paths) {
       if (command.verb === "undo") this.#ledger.allowReturn(path, "undoable");
-      if (command.verb === "disaster") this.#ledger.allowReturn(path, "anything");
       // The cluster chooses the backups from which it replays a log.
       const hasLog = path.endsWith("_log") || this.#ledger.paths.includes(`${path}_log`);
-      if (command.verb === "restore" && hasLog) this.#ledger.allowReturn(path, "anything");
+      if (command.verb === "restore" && (hasLog || answer.wantedMs !== undefined))
+        this.#ledger.allowReturn(path, "anything");
     }
   }
 

@@ -30,8 +30,8 @@ export class MigrationCheck implements Check {
     this.#ledger = ledger;
   }
 
-  fits(service: string, version: number): boolean {
-    return this.#schemas.get(`${service} ${version}`)?.has(this.#ledger.readSchema()) ?? true;
+  fits(service: string, version: number, schema = this.#ledger.readSchema()): boolean {
+    return this.#schemas.get(`${service} ${version}`)?.has(schema) ?? true;
   }
 
   onAccepted(typed: Typed): void {

@@ -57,7 +57,7 @@ export class OutcomeCheck implements Check {
     for (const name of listDoomed(only)) demand(!now.services.has(name), "effect", `${name} still exists`);
     for (const service of only.command.file) if (!isJob(service)) this.#verifyDeployed(service, now);
     if (verb === "restart") this.#verifyRestarted(only, now);
-    if (verb === "restore" || verb === "undo" || verb === "disaster") this.#verifyRestored(only, now);
+    if (verb === "restore" || verb === "undo") this.#verifyRestored(only, now);
   }
 
   #isPlain(typed: Typed): boolean {
@@ -126,7 +126,7 @@ export class OutcomeCheck implements Check {
   }
 
   #verifyRestored({ command, before }: Typed, now: Observation): void {
-    if (command.verb !== "disaster" && (command.words.length > 0 || this.#cluster.lacksMachines)) return;
+    if (command.words.length > 0 || this.#cluster.lacksMachines) return;
     for (const [name] of listServers(now))
       if (isServing(before, name)) demand(isServing(now, name), "effect", `${name} does not run afterwards`);
   }

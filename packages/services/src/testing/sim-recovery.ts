@@ -1,0 +1,49 @@
+// A new simulated cluster that is started from what another one has stored off-site, as with `--from-backup`.
+import type { Write } from "@keelson/coordination";
+import { Prng } from "@keelson/testkit";
+import { assert, VERSION } from "@keelson/types";
+import type { WantedTime } from "../restores/core/points.ts";
+import { SimOperator } from "./sim-operator.ts";
+import { SimVolumes } from "./sim-volumes.ts";
+import { makeRecipient } from "./test-cluster.ts";
+
+export interface Recovery {
+  readonly sim: SimVolumes;
+  readonly user: SimOperator;
+}
+
+/**
+ * Starts the recovery on one new server. The original cluster is left as it is. `observe` gets the new cluster before
+ * anything runs on it.
+ */
+export async function recoverElsewhere(
+  original: SimVolumes,
+  observe: (sim: SimVolumes) => void,
+  wanted: WantedTime = {},
+): Promise<Recovery> {
+  const { offSiteState } = original;
+  assert(offSiteState !== undefined, "the cluster's state has been saved off-site");
+  const sim = new SimVolumes(1, new Prng(1), "n");
+  const { fleet, view } = sim;
+  const keys = Promise.withResolvers<void>();
+  sim.keysImported = keys.promise;
+  sim.disks.copyOffSite(original.disks);
+  for (const machine of fleet.machines) sim.skewsMs.set(machine, original.situation.nowMs - fleet.clock.wallMs());
+  for (const { key, value } of offSiteState) fleet.etcd.commit([], [{ type: "put", key, value } satisfies Write]);
+  observe(sim);
+  await fleet.until("the server is registered", () => view.fleet.machine("n1") !== undefined);
+
+  const user = new SimOperator(sim);
+  const source = view.single("backup")?.locations.at(-1);
+  assert(source !== undefined, "the state names its location");
+  await user.adoptRecords({ source, clusterId: "n1", waitMs: 0, ...wanted });
+  sim.removed.push(...original.fleet.machines.map(({ id }) => id));
+  await sim.decide((_, change) => {
+    const keyring = view.single("keyring");
+    const recipient = makeRecipient("n1");
+    change.put("holder", "n1", { recipient, version: VERSION });
+    if (keyring !== undefined) change.putSingle("keyring", { ...keyring, holders: [recipient] });
+  });
+  keys.resolve();
+  return { sim, user };
+}
