@@ -27,7 +27,7 @@ const AT_HELP =
 const addChoiceFlags = (command: Command) =>
   command
     .option("--at <time>", AT_HELP)
-    .addOption(new Option("--id <id>", "use this backup from fleetctl backup list").conflicts("at"));
+    .addOption(new Option("--id <id>", "use this backup or old copy from fleetctl backup list").conflicts("at"));
 
 const readTimeFlag = (flags: Flags) => (flags["at"] === undefined ? {} : parseAt(String(flags["at"])));
 
@@ -98,9 +98,13 @@ function addVolumes(add: Add, parent: Command): void {
   const download: Action = async (c, a) => await (await loadArchiveCommands()).exportVolume(c, a);
   const upload: Action = async (c, a, f) =>
     await (await loadArchiveCommands()).importVolume(c, a, await readMachineFlag(c, f));
-  const undo = operate((c, [volume = ""], f) =>
-    c.services.call("undoVolume", { volume, isForced: f["force"] === true }),
-  );
+  const undo = operate(async (c, [volume = ""], f) => {
+    const { backup } = readChoiceFlags(f);
+    // A server of 0.6.0 would ignore the id, and return to the last copy.
+    if (backup !== undefined && (await c.services.call("listBackups", { volume })).oldCopies === undefined)
+      throw new CommandError("--id needs Keelson 0.7.0 or later on the servers");
+    return await c.services.call("undoVolume", { volume, backup, isForced: f["force"] === true });
+  });
   const cancel: Action = async (c, [id = ""]) => {
     const { isCancelled, line } = await cancelOperation(c, id);
     if (!isCancelled) throw new CommandError(line);
@@ -118,6 +122,7 @@ function addVolumes(add: Add, parent: Command): void {
     "put the volume on this machine (name, ID or ID prefix)",
   );
   acceptServices(add, { isChanging: true })("undo <name>", VOLUME_HELP.undo, undo, parent)
+    .option("--id <id>", "return to this old copy from fleetctl backup list (default: the last one)")
     .option(...FORCE)
     .option(...NO_BLOCK);
   addListFlags(add("operations", VOLUME_HELP.operations, (c, _, f) => listOperations(c, readListFlags(f)), parent));
@@ -156,9 +161,11 @@ function addBackups(add: Add, parent: Command): void {
   acceptServices(add, { isChanging: true })("restore <name>", BACKUP_HELP.restore, restore, parent)
     .option(
       "--at <time>",
-      "return to this local time or the last backup before it, such as '2026-12-28 03:00' or '2h ago'; a date means the end of that day",
+      "return to this local time, or without a log to the last backup before it, such as '2026-12-28 03:00' or '2h ago'; a date means the end of that day",
     )
-    .addOption(new Option("--id <id>", "use this backup or restore point from fleetctl backup list").conflicts("at"))
+    .addOption(
+      new Option("--id <id>", "use this backup, restore point or old copy from fleetctl backup list").conflicts("at"),
+    )
     .option("--from <volume>", "use a backup of this other volume, and create the volume if it does not exist")
     .option("--machine <id>", "restore on this machine (name, ID or ID prefix), and run the volume's services there")
     .option(...FORCE)

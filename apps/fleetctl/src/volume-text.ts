@@ -1,11 +1,13 @@
 import { formatAge, formatSize } from "@keelson/cli";
 import type { OperationEntity, VolumeEntity } from "@keelson/services/client";
 
+export const formatTimeAgo = (atMs: number): string => `${formatAge(Date.now() - atMs)} ago`;
+
 /** Describes the last success of a backup, an off-site copy or a restore test, and whether an attempt has failed since. */
 export function describeOutcome(outcome: VolumeEntity["test"] | undefined, ifNever = "never"): string {
   const { succeededMs, error, filesOnly } = outcome ?? {};
   if (succeededMs === undefined) return error === undefined ? ifNever : "failed";
-  const age = `${formatAge(Date.now() - succeededMs)} ago`;
+  const age = formatTimeAgo(succeededMs);
   if (error !== undefined) return `${age} (failing)`;
   return filesOnly === undefined ? age : `${age} (files only)`;
 }

@@ -57,6 +57,7 @@ export {
   FLEET_SECTION,
   isRequirementKey,
   metadataMatches,
+  nameInheritedLabel,
   type ParsedRequirements,
   parseRequirements,
   REPLICA_SECTION,

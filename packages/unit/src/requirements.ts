@@ -173,10 +173,15 @@ export function metadataMatches(
   metadata: Readonly<Record<string, string>>,
 ): boolean {
   for (const [key, accepted] of required) {
-    if (!Object.hasOwn(metadata, key) || !accepted.includes(metadata[key] ?? "")) return false;
+    if (Object.hasOwn(metadata, key) && accepted.includes(metadata[key] ?? "")) continue;
+    if (!accepted.some((value) => Object.hasOwn(metadata, nameInheritedLabel(key, value)))) return false;
   }
   return true;
 }
+
+/** Returns the key of metadata with which a machine stands in for a lost one. It can do so for several values of one key. */
+export const nameInheritedLabel = (key: string, value: string): string =>
+  `inherited:${encodeURIComponent(key)}:${encodeURIComponent(value)}`;
 
 /** Expands %n, %N, %p and %i in a value of [X-Fleet], sequentially in this order as upstream does. */
 export function expandFleetSpecifiers(value: string, unit: UnitNameInfo | undefined): string {

@@ -13,6 +13,8 @@ export interface VolumeHost {
   run(assignment: Assignment, signal: AbortSignal, onProgress: (progress: Progress) => void): Promise<TaskResult>;
   /** Measures `paths`, and the other volumes in Keelson's own directories except for scratch space. */
   scan(paths: readonly string[], signal: AbortSignal): Promise<Inventory>;
+  /** Reports whether a restored log volume still asks its service for a replay. */
+  hasReplayRequest(path: string, signal: AbortSignal): Promise<boolean>;
   /** Measures only the free space, which is quick. */
   measure(): Promise<Room>;
   /** Deletes the incoming directories and temporary files of operations that are over. It asks right before each deletion, and is cheap if there are none. */

@@ -1,9 +1,10 @@
 // The commands that show volumes, backups and operations.
 import { formatSize, spacedTable } from "@keelson/cli";
 import { formatTime } from "@keelson/cli/times";
-import type { RestorePointEntity, VolumeEntity } from "@keelson/services/client";
+import type { BackupEntity, RestorePointEntity, VolumeEntity } from "@keelson/services/client";
+import { describeProjectCopies, describeSpans, OLD_COPY, presentAsBackup } from "../backup-times.ts";
 import type { Context, Io } from "../io.ts";
-import { describeActivity, describeOutcome, formatFacts, formatProblems } from "../volume-text.ts";
+import { describeActivity, describeOutcome, formatFacts, formatProblems, formatTimeAgo } from "../volume-text.ts";
 
 interface ListFormat {
   readonly isJson: boolean;
@@ -32,6 +33,7 @@ export async function listVolumes({ io, services }: Context, format: ListFormat)
     BACKUP: ({ backup }) => describeOutcome(backup),
     "OFF-SITE": ({ offSite }) => describeOutcome(offSite, ""),
     TESTED: ({ test }) => describeOutcome(test, ""),
+    RECOVERABLE: ({ recoverableMs }) => (recoverableMs === undefined ? "" : `up to ${formatTimeAgo(recoverableMs)}`),
   });
   if (!format.isJson) for (const line of formatProblems(volumes.flatMap(({ problems }) => problems))) io.err(line);
   return 0;
@@ -63,33 +65,40 @@ const POINT_COLUMNS: Readonly<Record<string, (point: RestorePointEntity) => stri
       .join(", "),
 };
 
+const BACKUP_COLUMNS: Readonly<Record<string, (backup: BackupEntity) => string>> = {
+  ID: ({ id }) => id,
+  VOLUME: (backup) => backup.volume,
+  TIME: ({ atMs }) => formatTime(atMs),
+  SIZE: ({ sizeBytes, cause }) => (cause === OLD_COPY ? "" : formatSize(sizeBytes)),
+  PAUSE: ({ pauseMs }) => (pauseMs === undefined ? "" : `${(pauseMs / 1_000).toFixed(1)}s`),
+  CAUSE: ({ cause }) => cause,
+  STORED: ({ server, isOffSite }) => [server, isOffSite && "off-site"].filter(Boolean).join(","),
+  NOTES: ({ isConsistent, isTested, isProtected }) =>
+    [!isConsistent && "inconsistent", isTested && "tested", isProtected && "protected"].filter(Boolean).join(","),
+};
+
 /** Runs `fleetctl backup list`. */
 export async function listBackups(
   { io, services }: Context,
   volume: string | undefined,
   format: ListFormat,
 ): Promise<number> {
-  const { backups, points } = await services.call("listBackups", { volume });
-  if (points !== undefined) printList(io, format, points, POINT_COLUMNS);
-  else
-    printList(io, format, backups, {
-      ID: ({ id }) => id,
-      VOLUME: (backup) => backup.volume,
-      TIME: ({ atMs }) => formatTime(atMs),
-      SIZE: ({ sizeBytes }) => formatSize(sizeBytes),
-      PAUSE: ({ pauseMs }) => (pauseMs === undefined ? "" : `${(pauseMs / 1_000).toFixed(1)}s`),
-      CAUSE: ({ cause }) => cause,
-      STORED: ({ server, isOffSite }) => [server, isOffSite && "off-site"].filter(Boolean).join(","),
-      NOTES: ({ isConsistent, isTested, isProtected }) =>
-        [!isConsistent && "inconsistent", isTested && "tested", isProtected && "protected"].filter(Boolean).join(","),
-    });
+  const { backups, points, oldCopies = [], spans = [] } = await services.call("listBackups", { volume });
+  if (points === undefined) {
+    const rows = [...backups, ...oldCopies.map(presentAsBackup)].sort((a, b) => a.atMs - b.atMs);
+    printList(io, format, rows, BACKUP_COLUMNS);
+  } else printList(io, format, points, POINT_COLUMNS);
+  if (format.isJson || !format.hasLegend) return 0;
+  // Scripts read the table, so what follows it goes to standard error.
+  const ofCopies = points === undefined ? [] : describeProjectCopies(oldCopies);
+  for (const line of [...ofCopies, ...describeSpans(spans)]) io.err(line);
   return 0;
 }
 
 /** Runs `fleetctl backup status`. */
 export async function showBackupStatus({ io, services }: Context, isJson: boolean): Promise<number> {
   const status = await services.call("getBackupStatus", {});
-  const { isActive, isSuspended, location, server, retention, state, problems } = status;
+  const { isActive, isSuspended, location, server, retention, state, recoverable = [], problems } = status;
   const describeCopy = (copy: VolumeEntity["offSite"]) => (copy ? `, last off-site copy ${describeOutcome(copy)}` : "");
   const facts = formatFacts([
     ["Backups", isSuspended ? "suspended until you run fleetctl backup resume" : "active"],
@@ -102,6 +111,12 @@ export async function showBackupStatus({ io, services }: Context, isJson: boolea
         .join(", "),
     ],
     ["Cluster", state && `last backup ${describeOutcome(state.backup)}${describeCopy(state.offSite)}`],
+    ...recoverable.map(({ volume, untilMs }) => [
+      "Volume",
+      untilMs === undefined
+        ? `${volume} is not recoverable yet`
+        : `${volume} is recoverable up to ${formatTime(untilMs)} (${formatTimeAgo(untilMs)})`,
+    ]),
   ]);
   if (isJson) io.out(`${JSON.stringify(status, null, 2)}\n`);
   else {

@@ -17,8 +17,9 @@ export const VOLUME_HELP = {
   },
   list: {
     summary: "list the volumes and their last backups",
-    description: `Lists the volumes on all machines, with their sizes and the units that use them. The last three
-      columns show when a backup, an off-site copy and a restore test last succeeded. Problems are printed on standard
+    description: `Lists the volumes on all machines, with their sizes and the units that use them. The other
+      columns show when a backup, an off-site copy and a restore test last succeeded, and up to which time a recovery
+      would bring the volume back. Problems are printed on standard
       error.
 
       A volume that nothing uses stays on its machine until you remove it with fleetctl volume rm.`,
@@ -58,7 +59,8 @@ export const VOLUME_HELP = {
 
       After the restore of a project, all of its volumes return, together with the release that ran on them.
 
-      An old copy is deleted after 7 days, provided that the volume has been backed up since.`,
+      To return to an earlier old copy, add --id. An old copy with changes that are in no backup stays until you delete
+      it with fleetctl volume rm --old-copies.`,
     args: ["a project, a volume, or a service or unit to select all of its volumes"],
     examples: ["fleetctl volume undo db"],
   },
@@ -103,6 +105,8 @@ export const BACKUP_HELP = {
     description: `Lists the backups that you can restore, oldest first, in your local time. A backup is marked as
       inconsistent if files changed while they were being read. Such a backup is restored only if you give its ID.
 
+      The command also lists old copies, and the times that a log can restore, with any gaps.
+
       For a project, the command lists its restore points, even if you have destroyed the project.`,
     args: ["a project, a volume, or a service or unit to select all of its volumes (default: all volumes)"],
     examples: ["fleetctl backup list db", "fleetctl backup list shop"],
@@ -120,9 +124,10 @@ export const BACKUP_HELP = {
   status: {
     summary: "show the settings and problems of backups",
     description: `Shows where backups are stored, how many are kept, and when the cluster's own state was last backed
-      up, followed by the problems of all volumes.
+      up. It then shows up to which time each volume is recoverable, and the problems of all volumes.
 
-      The exit code is 1 if a backup, an off-site copy or a restore test has failed or is overdue.`,
+      The exit code is 1 if a backup, an off-site copy or a restore test has failed or is overdue, or if a recovery would
+      lose more than a volume's schedule or log promises.`,
     examples: ["fleetctl backup status"],
   },
   restore: {

@@ -10,10 +10,12 @@ import { parseAt, type WantedTime } from "@keelson/cli/times";
 import { replaceFile } from "@keelson/host/files";
 import { ignoreMissing, readOptional } from "@keelson/host/optional";
 import { formatErrorChain, parseJsonObject } from "@keelson/types";
+import type { LogEnd } from "@keelson/volumes/core";
 import {
   type ClusterState,
   findNewestLocation,
   type Location,
+  listLogEnds,
   nameStateRepository,
   parseKeyFile,
   readNewestState,
@@ -55,6 +57,7 @@ interface Source {
   readonly repository: string;
   readonly flags: BackupFlags;
   readonly time: WantedTime | undefined;
+  readonly listLogEnds: (repository: string) => Promise<LogEnd[]>;
 }
 
 /** The newest backup of a cluster's state, downloaded and verified. */
@@ -93,7 +96,14 @@ export class ClusterBackup implements AsyncDisposable {
         say(io, "WARNING: if the cluster was running after that, look for a newer key file with another location");
       return new ClusterBackup(
         io,
-        { state, location, repository: nameStateRepository(key.backupKey), flags, time },
+        {
+          state,
+          location,
+          repository: nameStateRepository(key.backupKey),
+          flags,
+          time,
+          listLogEnds: (id) => listLogEnds(location, key.backupKey, id, context),
+        },
         files.move(),
       );
     } catch (error) {
@@ -137,6 +147,7 @@ export class ClusterBackup implements AsyncDisposable {
     await callServices(io, client, "recoverCluster", {
       clusterKeys: state.clusterKeys,
       location,
+      logEnds: await this.#findLogEnds(client),
       formerServerId: flags.repository === undefined ? undefined : state.machineId,
       waitMs: flags.singleServer === true ? 0 : undefined,
       ...time,
@@ -153,6 +164,23 @@ export class ClusterBackup implements AsyncDisposable {
   /** Follows the restores of the volumes, and prints the next steps. */
   async follow(client: AdminClient): Promise<void> {
     await followRecovery(this.#io, client);
+  }
+
+  /** The logs go on after the state was saved, so the storage has to say how far they reach. */
+  async #findLogEnds(client: AdminClient): Promise<Record<string, LogEnd[]>> {
+    const { volumes } = await callServices(this.#io, client, "listVolumes", {});
+    const ends: Record<string, LogEnd[]> = {};
+    for (const { id, name, isLog } of volumes) {
+      if (id === undefined || isLog !== true) continue;
+      try {
+        ends[id] = await this.#source.listLogEnds(id);
+      } catch (error) {
+        // One damaged repository must not keep the other volumes from coming back.
+        this.#io.signal.throwIfAborted();
+        say(this.#io, `WARNING: cannot tell how far the log ${name} reaches: ${formatErrorChain(error)}`);
+      }
+    }
+    return ends;
   }
 
   async #readRecord(client: AdminClient, server: string, path: string): Promise<RecoveryRecord> {

@@ -58,6 +58,7 @@ export function requireForgotten(
   volumes: readonly Volume[],
   forgotten: readonly string[],
   backups: readonly LostBackups[] = [],
+  isUp = true,
 ): void {
   const isForgotten = (path: string) => forgotten.includes(path) || forgotten.includes(nameData(path));
   const left = volumes.filter(({ path }) => !isForgotten(path));
@@ -74,7 +75,7 @@ export function requireForgotten(
         `  ${path} (${units.length === 0 ? "no unit is pinned to it" : `used by ${units.join(", ")}`})`,
     ),
     ...leftBackups.map((lost) => `  ${describeLostBackups(lost)} (no other copy is available)`),
-    ...(left.length === 0
+    ...(left.length === 0 || !isUp
       ? []
       : [`To move the volumes that are in use to other machines, run: fleetctl drain --migrate ${machine}`]),
     "To restore a volume on another machine, run: fleetctl backup restore VOLUME --machine MACHINE",

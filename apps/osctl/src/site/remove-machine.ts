@@ -35,7 +35,7 @@ export async function removeMachine(
   const checkData = async () => {
     const found = await findVolumes(io, client, machine, isUp);
     const lost = await findLostBackups(io, client, machine, target.isCompromised);
-    requireForgotten(name, found, flags.forgetData ?? [], lost);
+    requireForgotten(name, found, flags.forgetData ?? [], lost, isUp);
     return { volumes: found, backups: lost };
   };
   const { volumes, backups } = await checkData();

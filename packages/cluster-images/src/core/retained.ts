@@ -63,10 +63,18 @@ function listNeededRevisions({ wanted, good, history }: ServiceRecord): (number 
 export const isNeeded = ({ name, neededBy, savedFile }: RetainedImage): boolean =>
   neededBy.length > 0 || (isPushed(name) && savedFile === undefined);
 
-/** Returns the last backup of each saved release, the newest first. */
-function listBackups(view: ServiceView): Backup[] {
-  const all = [...view.all("volume").values()].flatMap(({ backups }) => backups).sort((a, b) => a.atMs - b.atMs);
-  return [...new Map(all.map((backup) => [backup.stamp?.release, backup])).values()].sort((a, b) => b.atMs - a.atMs);
+/** Returns the saved releases that a restore can return to, with the last time of each, the newest first. */
+function listRestorable(view: ServiceView): [release: string, atMs: number][] {
+  const backups = [...view.all("volume").values()].flatMap((volume) => volume.backups);
+  const periods = [...view.all("timeline").values()].flatMap((timeline) => timeline.periods);
+  const uses = [
+    ...backups.map(({ stamp, atMs }) => ({ release: stamp?.release, atMs })),
+    ...periods.map(({ release, fromMs, untilMs = fromMs }) => ({ release, atMs: untilMs })),
+  ];
+  const last = new Map<string, number>();
+  for (const { release, atMs } of uses.sort((a, b) => b.atMs - a.atMs))
+    if (release !== undefined) last.getOrInsert(release, atMs);
+  return [...last];
 }
 
 /** Returns the pushed images and those of all retained revisions and restore points by their full names: first the needed ones, and within each group the newest. */
@@ -89,8 +97,8 @@ export function listRetainedImages(view: ServiceView): Map<string, RetainedImage
   for (const pushed of view.all("pushed").values())
     for (const named of nameImages(pushed))
       images.getOrInsert(named.name, { ...named, service: "", revision: 0, deployedMs: pushed.pushedMs, neededBy: [] });
-  for (const { atMs: deployedMs, stamp } of listBackups(view))
-    for (const [service, entry] of Object.entries(view.get("saved", stamp?.release ?? "")?.services ?? {}))
+  for (const [release, deployedMs] of listRestorable(view))
+    for (const [service, entry] of Object.entries(view.get("saved", release)?.services ?? {}))
       for (const named of nameImages(entry))
         images.getOrInsert(named.name, {
           ...named,

@@ -11,6 +11,7 @@ const DB: VolumeState = {
   schedule: "daily",
   backup: { succeededMs: NOW_MS - HOUR_MS },
   offSite: { succeededMs: NOW_MS - 25 * HOUR_MS },
+  recoverableMs: NOW_MS - 25 * HOUR_MS,
   test: { succeededMs: NOW_MS - 72 * HOUR_MS },
   problems: [],
 };
@@ -26,6 +27,7 @@ it("shows where a volume is, and when it was last backed up, copied and tested",
     "60 min ago",
     "25 hours ago",
     "3 days ago",
+    "25 hours ago",
     "none",
   ]);
 });

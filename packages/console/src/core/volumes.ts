@@ -25,6 +25,8 @@ export interface VolumeState {
   /** Undefined if the cluster has no off-site location. */
   readonly offSite?: Outcome;
   readonly test: Outcome & { readonly filesOnly?: string };
+  /** The time up to which a recovery would bring it back. */
+  readonly recoverableMs?: number;
   readonly operation?: {
     readonly kind: string;
     readonly activity: string;
@@ -87,6 +89,7 @@ function listCells(volume: VolumeState, nowMs: number): (string | Label)[] {
     describe(volume.backup),
     volume.offSite === undefined ? "not set up" : describe(volume.offSite),
     describe(volume.test, volume.test.filesOnly === undefined ? "" : " (files only)"),
+    volume.recoverableMs === undefined ? "nothing" : formatTimeAgo(nowMs - volume.recoverableMs),
     describeOperation(volume),
   ];
 }

@@ -10,7 +10,7 @@ import { Ledger, NotificationSettings } from "./notifications.ts";
 import { DeploymentRecord, ReleaseRecord, SavedRelease } from "./releases.ts";
 import { ImageConfig, ServiceRecord } from "./service.ts";
 import { contentId, list, name, port, recipient, subnet } from "./syntax.ts";
-import { BackupSettings, MachineReport, OperationRecord, ProjectRestore, VolumeRecord } from "./volumes.ts";
+import { BackupSettings, MachineReport, OperationRecord, ProjectRestore, Timeline, VolumeRecord } from "./volumes.ts";
 
 const Repair = z.object({ unit: z.string(), machineId: z.string(), reason: z.string(), atMs: z.number() });
 
@@ -29,6 +29,7 @@ export const COLLECTIONS = {
   release: ReleaseRecord,
   deployment: DeploymentRecord,
   saved: SavedRelease,
+  timeline: Timeline,
   restore: ProjectRestore,
   /** By service: its last record before `--prune` destroyed it. Its revisions stay for as long as a release lists it. */
   pruned: ServiceRecord,

@@ -23,11 +23,14 @@ export type Stamp = z.infer<typeof Stamp>;
 const LogSpan = z.object({
   volumes: texts,
   sinceMs: number,
-  /** The backups since `fromMs` have had the same lineage and code, and share this tag. */
+  /** Its tag in restic, which is its lineage. Version 0.6.0 began a series with another id whenever the code changed. */
   series: text,
+  /** Since when the backups have had the same code. Only times that the project's timeline lacks are judged by this. */
   fromMs: number,
   /** Set for the last one that a lost cluster has recorded. That cluster may have replaced it with later ones. */
   isOpen: flag,
+  /** Set if a recovery has looked up in the storage how far those reach. */
+  isFound: flag,
 });
 
 const Backup = Snapshot.extend({
@@ -41,6 +44,8 @@ const Backup = Snapshot.extend({
   /** The server and the off-site location that have it. */
   serverId: text.optional(),
   location: text.optional(),
+  /** When it arrived at `location`. Missing in version 0.6.0. */
+  offSiteMs: number.optional(),
   tested: z.object({ atMs: number, filesOnly: text.optional() }).optional(),
   /** When it was complete. The data is from some instant between `atMs` and this time. */
   doneMs: number.optional(),
@@ -54,8 +59,19 @@ const Backup = Snapshot.extend({
 });
 export type Backup = z.infer<typeof Backup>;
 
+/** What is known about the data that an operation replaces. Missing in version 0.6.0. */
+const CopyFacts = z.object({
+  /** Whatever was written until this time is in a backup. */
+  savedMs: number.optional(),
+  /** The saved release that has run on it. */
+  release: text.optional(),
+  /** The id of the project's restore that has replaced it. */
+  restore: text.optional(),
+});
+export type CopyFacts = z.infer<typeof CopyFacts>;
+
 /** What a volume contained before an operation replaced or moved it. */
-const OldCopy = z.object({
+const OldCopy = CopyFacts.extend({
   operation: text,
   machineId: text,
   atMs: number,
@@ -63,6 +79,8 @@ const OldCopy = z.object({
   isInPlace: flag,
   /** Whether a move left it, so that it has nothing that the volume did not get. */
   isMoved: flag,
+  /** When its files were last changed. Missing until its machine has measured that. */
+  changedMs: number.optional(),
 });
 export type OldCopy = z.infer<typeof OldCopy>;
 
@@ -80,6 +98,8 @@ export const VolumeRecord = z.object({
       isOptional: flag,
       /** For a restore in place: the backup that has the previous data, which may therefore be deleted. */
       savedAs: text.optional(),
+      /** For the old copy that the installation leaves. */
+      leaves: CopyFacts.optional(),
     })
     .optional(),
   oldCopies: z.array(OldCopy),
@@ -92,7 +112,7 @@ export const VolumeRecord = z.object({
   /** When its last complete prune began. 0 asks for the next one at once. */
   prunedMs: number.optional(),
   /** The last operation that has replaced its data with something else. */
-  replaced: z.object({ operation: text, atMs: number }).optional(),
+  replaced: z.object({ operation: text, atMs: number, savedMs: CopyFacts.shape.savedMs }).optional(),
   /** When an operation last gave it new files, even if it only moved them. */
   arrivedMs: number.optional(),
   /** Since when it has been the log volume of a service. */
@@ -180,7 +200,14 @@ export const BackupSettings = z.object({
   resumedMs: number.optional(),
   /** `clusterId` tells a repeated request from the next recovery. Lost volumes wait for machines with their old names until `waitUntilMs`. The other times are those of `--at`. */
   recovery: z
-    .object({ clusterId: text, waitUntilMs: number, atMs: number.optional(), exactMs: number.optional() })
+    .object({
+      clusterId: text,
+      waitUntilMs: number,
+      atMs: number.optional(),
+      exactMs: number.optional(),
+      /** The services that do not run yet, because a database that they need is not back. */
+      waiting: texts.optional(),
+    })
     .optional(),
   /** The backups of the cluster's own state. `isStale`: a volume has been backed up or moved since the last one began. */
   state: z.object({
@@ -188,6 +215,13 @@ export const BackupSettings = z.object({
     offSite: Outcome,
     startedMs: number.optional(),
     isStale: flag,
+    /** Whether the next one must not wait for other backups. */
+    isUrgent: flag,
+    /** A hash of the secrets and of what the services run. */
+    digest: text.optional(),
+    /** The first change of `digest` since the last one began, and the first that has not arrived off-site. */
+    changedMs: number.optional(),
+    unsavedMs: number.optional(),
     machineNames: texts.optional(),
   }),
 });
@@ -367,6 +401,8 @@ export const ProjectRestore = Undoable.extend({
   /** The services that it stops and then deploys or destroys, and those of them that it has not dealt with yet. */
   services: texts,
   remaining: texts.optional(),
+  /** For a recovery: the secrets that get the values which they had in `release`. */
+  secrets: texts.optional(),
   /** The services that the restore before it has left stopped. */
   heldServices: texts.optional(),
   isCancelled: flag,
@@ -374,6 +410,13 @@ export const ProjectRestore = Undoable.extend({
   end: OperationRecord.shape.end,
 });
 export type ProjectRestore = z.infer<typeof ProjectRestore>;
+
+/** A time in which a project has run a saved release. `untilMs` is missing while it still does. */
+const Period = z.object({ release: text, fromMs: number, untilMs: number.optional() });
+export type Period = z.infer<typeof Period>;
+
+/** `services/timeline/<project>`: what a project with a log has run, the oldest first. In between, a deploy or a restore was under way. */
+export const Timeline = z.object({ periods: z.array(Period) });
 
 /** `states/volumes/<machine>`, under the machine's lease. A machine without one takes part in no operation. */
 export const MachineReport = z.object({
@@ -383,6 +426,8 @@ export const MachineReport = z.object({
   inventory: Inventory.optional(),
   /** By assignment. */
   tasks: z.record(text, TaskReport),
+  /** The operations that have restored a log here which no longer waits for its replay. Missing in version 0.6.0. */
+  replayed: texts.optional(),
 });
 export type MachineReport = z.infer<typeof MachineReport>;
 

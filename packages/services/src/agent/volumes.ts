@@ -22,6 +22,7 @@ import { listArrivals, listLocks, listPauses } from "../backups/core/queue.ts";
 import { isCreated, listVolumesOn, touches } from "../backups/core/usage.ts";
 import { overlap } from "../data/core/volumes.ts";
 import { hasEnded } from "./fence.ts";
+import { ReplayWatch } from "./replays.ts";
 import type { Replicas } from "./replicas.ts";
 import { installSavedUnits } from "./saved-units.ts";
 
@@ -59,6 +60,8 @@ export class VolumeAgent {
   readonly #running = new Map<Current, Promise<void>>();
   readonly #scanDue = new Trigger();
   readonly #cleanDue = new Trigger();
+  readonly #replaysDue = new Trigger();
+  readonly #replays: ReplayWatch;
   #pauses = { revision: -1, paths: [] as string[], units: [] as UnitName[] };
   #inventory: Inventory | undefined;
   #room: Room | undefined;
@@ -69,6 +72,7 @@ export class VolumeAgent {
 
   constructor(options: VolumeAgentOptions) {
     this.#options = options;
+    this.#replays = new ReplayWatch(options.view, options.machineId);
     this.#instance = String(options.random.u64());
   }
 
@@ -118,12 +122,18 @@ export class VolumeAgent {
         )
       )
         this.#scanDue.raise();
+      if (hasChanged("replays", this.#replays.listRestored())) this.#replaysDue.raise();
       return HOUR_MS;
     });
     await Promise.all([
       following,
       this.#repeat("measuring of the volumes", this.#scanDue, signal, () => this.#scan(host, signal)),
       this.#repeat("deletion of temporary copies", this.#cleanDue, signal, () => this.#clean(host, signal)),
+      this.#repeat("check of the restored logs", this.#replaysDue, signal, async () => {
+        const restMs = await this.#replays.look(host, signal);
+        this.#publish(host);
+        return restMs;
+      }),
     ]);
     for (const { stop } of this.#current.values()) stop.abort();
     await Promise.all(this.#running.values());
@@ -200,7 +210,10 @@ export class VolumeAgent {
     if (needsQuiet) await this.#options.saveLastState?.();
     if (needsQuiet) while (!signal.aborted && !(await this.#isQuiet(paths))) await sleep(clock, STOP_POLL_MS, signal);
     signal.throwIfAborted();
-    if (["restore", "fetch", "export"].includes(task.type) || (task.type === "backup" && task.log === undefined))
+    if (
+      ["restore", "clone-copy", "fetch", "export"].includes(task.type) ||
+      (task.type === "backup" && task.log === undefined)
+    )
       this.#copying.add(rest.operation);
     const result = await host.run({ ...rest, task }, signal, onProgress);
     // The controller decides from this whether more has to be deleted.
@@ -292,7 +305,13 @@ export class VolumeAgent {
       [...this.#current].flatMap(([id, { report }]) => (report === undefined ? [] : [[id, report]])),
     );
     const inventory = this.#inventory && { ...this.#inventory, ...this.#room };
-    const report: MachineReport = { instance: this.#instance, canTransfer, inventory, tasks };
+    const report: MachineReport = {
+      instance: this.#instance,
+      canTransfer,
+      inventory,
+      tasks,
+      replayed: this.#replays.replayed,
+    };
     this.#options.agent.publishState(VOLUMES_STATE, JSON.stringify(report));
   }
 }

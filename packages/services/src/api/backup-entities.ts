@@ -1,7 +1,7 @@
 // The schemas of the calls for volumes and backups. The rules at the top of entities.ts apply.
 
 import { code, list, number, text, texts } from "@keelson/service-records/schemas";
-import { Location } from "@keelson/volumes/core";
+import { Location, LogEnd } from "@keelson/volumes/core";
 import * as z from "zod";
 
 /** A volume's name, path or id, or `NAME@MACHINE`. The name of a service, replica or unit stands for all of its volumes, except in `removeVolume`. */
@@ -40,8 +40,8 @@ export const RemoveVolumeRequest = z.object({ volume, scope: z.enum(["volume", "
 export const ImportRequest = z.object({ volume, machineId });
 /** Moves the volume together with its units and their other volumes. Without a machine, the cluster chooses one. */
 export const MoveRequest = z.object({ volume, machineId, maxPauseMs: z.int().min(1_000).max(86_400_000).optional() });
-/** `isForced` allows it while the volume's machine is offline but has not been removed. */
-export const UndoRequest = z.object({ volume, isForced: flag });
+/** `isForced` allows it while the volume's machine is offline but has not been removed. `backup` is the id of an old copy, by default the last one. */
+export const UndoRequest = z.object({ volume, isForced: flag, backup: choice.backup });
 /** `volume` may also be a project, which then returns to a restore point. */
 export const RestoreRequest = UndoRequest.extend({
   /** The id of a backup. Default: the newest consistent one, or the newest one up to `atMs`. */
@@ -79,6 +79,8 @@ export const RecoverRequest = z.object({
   formerServerId: machineId,
   /** Time for which a volume waits for a machine with its old machine's name. Default: 10 minutes if this machine has an old name, otherwise none. */
   waitMs: z.int().min(0).optional(),
+  /** By the id of each log volume: how far its series reach at `location`. */
+  logEnds: z.record(text.max(200), z.array(LogEnd).max(1_000)).optional(),
   /** The time to which projects and volumes return. Default: their last backups. */
   atMs: number.optional(),
   exactMs,
@@ -131,6 +133,21 @@ const Outcome = z.object({ succeededMs: number.optional(), error: text.optional(
 /** `error`: something has failed or is overdue. `warning`: advice, such as to configure off-site copies. The message names its subject and the remedy. */
 const Problem = z.object({ severity: code("error", "warning"), message: text });
 
+/** What a volume contained before an operation replaced it. `id` chooses it like that of a backup. Only `machine` and `atMs` exist in 0.6.0. */
+const OldCopyEntity = z.object({
+  machine: text,
+  atMs: number,
+  id: text.optional(),
+  volume: text.optional(),
+  /** Whether it may have changes that are in no backup. It then stays until somebody deletes it. */
+  hasUnsavedChanges: z.boolean().optional(),
+});
+export type OldCopyEntity = z.infer<typeof OldCopyEntity>;
+
+/** A time in which a log can restore a volume or a project to any second. Between two of them is a gap. */
+const SpanEntity = z.object({ subject: text, fromMs: number, untilMs: number });
+export type SpanEntity = z.infer<typeof SpanEntity>;
+
 export const VolumeEntity = z.object({
   /** The name of its repositories. Missing for a directory that was only found on a machine. */
   id: text.optional(),
@@ -154,7 +171,9 @@ export const VolumeEntity = z.object({
   test: Outcome.extend({ filesOnly: text.optional() }),
   /** The time up to which a recovery would bring the volume back now, from the off-site location if there is one. Missing in 0.6.0. */
   recoverableMs: number.optional(),
-  oldCopies: list(z.object({ machine: text, atMs: number })),
+  oldCopies: list(OldCopyEntity),
+  /** Whether it has the backups of a log. Missing in 0.6.0. */
+  isLog: z.boolean().optional(),
   operation: OperationEntity.optional(),
   /** Whether the cluster is about to restore this lost volume, and needs neither the operator nor another machine for that. Missing in 0.5.0. */
   isRestoreDue: z.boolean().optional(),
@@ -200,7 +219,12 @@ export const RestorePointEntity = z.object({
 });
 export type RestorePointEntity = z.infer<typeof RestorePointEntity>;
 /** The oldest first. The name of a project gets `points` instead of backups. */
-export const BackupsEntity = z.object({ backups: list(BackupEntity), points: list(RestorePointEntity).optional() });
+export const BackupsEntity = z.object({
+  backups: list(BackupEntity),
+  points: list(RestorePointEntity).optional(),
+  oldCopies: list(OldCopyEntity).optional(),
+  spans: list(SpanEntity).optional(),
+});
 
 /** `laggingLogs` are the log volumes whose last backup is from before the wanted time. After a backup of those, the restore gets closer. */
 export const RestorePlanEntity = z.object({ plan: texts, laggingLogs: texts });
@@ -217,6 +241,8 @@ export const BackupStatusEntity = z.object({
   retention: z.object({ hourly: number, daily: number, weekly: number, monthly: number }).optional(),
   /** The backups of the cluster's own state. */
   state: z.object({ backup: Outcome, offSite: Outcome.optional() }).optional(),
+  /** See `VolumeEntity.recoverableMs`. It lists the volumes with scheduled backups, without their logs. */
+  recoverable: list(z.object({ volume: text, machine: text, untilMs: number.optional() })).optional(),
   /** Includes the problems of all volumes. */
   problems: list(Problem),
 });

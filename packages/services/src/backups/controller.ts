@@ -6,14 +6,19 @@ import { listOpen } from "@keelson/service-records/core";
 import { parseJsonObject } from "@keelson/types";
 import { backUpForDeploys } from "./core/deploys.ts";
 import { expireBackups } from "./core/expiry.ts";
+import { inheritLabels } from "./core/labels.ts";
+import { findLocation } from "./core/machines.ts";
 import { migrate } from "./core/migration.ts";
 import { shrinkCaches, startPrune } from "./core/pruning.ts";
 import { readPhase } from "./core/queue.ts";
 import { recoverVolumes } from "./core/recovery.ts";
-import { startScheduled } from "./core/schedule.ts";
+import { startBases, startScheduled } from "./core/schedule.ts";
 import { shipLogs } from "./core/shipping.ts";
+import { releaseClients } from "./core/start-order.ts";
+import { noteChanges, saveStateIfDue } from "./core/state.ts";
 import { stepOperation } from "./core/step.ts";
 import { startTidy } from "./core/tidy.ts";
+import { recordPeriods } from "./core/timeline.ts";
 import { Transaction } from "./core/transaction.ts";
 import { expireOperations, expireRestores, recordVolumes, refreshVolumes } from "./core/upkeep.ts";
 import { saveReleases } from "./saved-releases.ts";
@@ -23,20 +28,27 @@ import { readSituation, type SituationContext } from "./situation.ts";
 const DUTIES = [
   recordVolumes,
   refreshVolumes,
+  recordPeriods,
+  noteChanges,
   startTidy,
+  inheritLabels,
   recoverVolumes,
+  releaseClients,
   backUpForDeploys,
   migrate,
   expireBackups,
   startPrune,
   shrinkCaches,
   shipLogs,
+  startBases,
+  saveStateIfDue,
   startScheduled,
   expireOperations,
   expireRestores,
 ];
 /** The duties run at most this often, however busy the registry is. */
 const DUTY_MS = 200;
+const URGENT_MS = 2_000;
 const [BUSY_MS, IDLE_MS] = [500, 15_000];
 
 /** Reports whether a later version has written volumes or operations that this one does not understand, and therefore must not get in the way of. */
@@ -113,6 +125,6 @@ function keepUp(context: SituationContext, term: Term, prepare: () => Promise<un
     // A backup becomes a restore point only if its release has been saved.
     await runDuties([() => saveReleases(context, term), ...DUTIES.map((duty) => () => carryOut(duty))], (run) => run());
     lastMs = clock.monotonicMs();
-    return IDLE_MS;
+    return view.single("backup")?.state.isUrgent === true && findLocation(view) !== undefined ? URGENT_MS : IDLE_MS;
   });
 }

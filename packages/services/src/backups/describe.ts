@@ -19,19 +19,22 @@ import { findSize } from "./core/machines.ts";
 import { describePhase } from "./core/messages.ts";
 import { isConsistent } from "./core/moments.ts";
 import { findVolumes, listKnownVolumes } from "./core/names.ts";
+import { chooseCopy, identifyCopy } from "./core/old-copies.ts";
 import { findDueMs, findSchedule } from "./core/policy.ts";
 import { canCancel, findPredecessor, readPhase } from "./core/queue.ts";
+import { findRecoverableMs } from "./core/recoverable.ts";
 import { isAwaited, isRestoreDue } from "./core/recovery.ts";
 import { readRetention } from "./core/retention.ts";
 import { listAncestors } from "./core/sources.ts";
 import { findObstacle } from "./core/step.ts";
 import type { Situation } from "./core/transaction.ts";
 import { formatName, listTouching, listUsers, readVolumes } from "./core/usage.ts";
+import { describeCopy } from "./describe-times.ts";
 
 export function describeOperation(view: ServiceView, operation: OperationRecord): OperationEntity {
   const { id, kind, cause, subject, createdMs, end } = operation;
   const { session } = operation.request;
-  const backup = session && describeSource(operation);
+  const backup = session && describeSource(view, operation);
   const common = { id, kind: session ?? kind, cause, subject, createdMs, end, backup, canCancel: canCancel(operation) };
   const phase = readPhase(operation);
   if (end !== undefined) return { ...common, activity: end.isSuccess ? "done" : "failed" };
@@ -59,7 +62,9 @@ export function describeOperation(view: ServiceView, operation: OperationRecord)
   };
 }
 
-function describeSource({ plan }: OperationRecord): OperationEntity["backup"] {
+function describeSource(view: ServiceView, { plan, volumes, request }: OperationRecord): OperationEntity["backup"] {
+  const copy = plan?.copies && chooseCopy(readVolumes(view, volumes), request.backup);
+  if (copy !== undefined) return { id: identifyCopy(copy), atMs: copy.atMs };
   const { restores = [] } = plan ?? {};
   const [data, log] = [restores.find(({ replay }) => !replay), restores.find(({ replay }) => replay)];
   const replayedMs = log && Math.min(log.replay?.untilMs ?? Infinity, log.backup.atMs);
@@ -101,7 +106,9 @@ export function describeVolume(situation: Situation, volume: VolumeRecord): Volu
     server: last?.serverId && view.nameOf(last.serverId),
     test: {},
     ...assessVolume(situation, volume),
-    oldCopies: oldCopies.map((copy) => ({ machine: view.nameOf(copy.machineId), atMs: copy.atMs })),
+    recoverableMs: findRecoverableMs(view, volume),
+    oldCopies: oldCopies.map((copy) => describeCopy(view, volume, copy)),
+    isLog: isLogVolume(volume) || backups.some(({ log }) => log !== undefined),
     operation: operation && describeOperation(view, operation),
     isRestoreDue: (volume.isLost ?? volume.isRemoved) && isRestoreDue(situation, volume),
     problems: listVolumeProblems(situation, volume),
@@ -164,6 +171,14 @@ export function describeBackupStatus(situation: Situation): BackupStatusEntity {
     server: settings.serverId && view.nameOf(settings.serverId),
     retention: readRetention(settings),
     state: assessState(situation, settings),
+    recoverable: [...view.all("volume").values()]
+      .filter((volume) => volume.scheduledMs !== undefined && !isLogVolume(volume))
+      .map((volume) => ({
+        volume: formatName(volume),
+        machine: volume.machineName,
+        untilMs: findRecoverableMs(view, volume),
+      }))
+      .sort((a, b) => a.volume.localeCompare(b.volume)),
     problems: [
       ...view
         .all("volume")

@@ -4,6 +4,8 @@ import type { Labels } from "@keelson/types/metrics";
 import { assessState, assessVolume, type Health, type Outcome } from "./core/health.ts";
 import { findSize } from "./core/machines.ts";
 import { listKnownVolumes } from "./core/names.ts";
+import { measureLag } from "./core/promise.ts";
+import { findRecoverableMs } from "./core/recoverable.ts";
 import type { Situation } from "./core/transaction.ts";
 import { formatName } from "./core/usage.ts";
 
@@ -22,6 +24,16 @@ export function formatVolumeMetrics(situation: Situation): string {
       "fleet_volume_size_bytes",
       "Disk usage of a volume.",
       volumes.map(({ volume, labels }) => [labels, findSize(view, volume)]),
+    ),
+    gauge(
+      "fleet_volume_recoverable_timestamp_seconds",
+      "Time up to which a recovery would bring back a volume; 0 if it could not.",
+      scheduled.map(({ volume, labels }) => [labels, (findRecoverableMs(view, volume) ?? 0) / 1_000]),
+    ),
+    gauge(
+      "fleet_volume_behind",
+      "Whether a recovery would lose more of a volume than its schedule or its log promises.",
+      scheduled.map(({ volume, labels }) => [labels, measureLag(situation, volume)?.isExcused === false]),
     ),
     formatHealth(
       "fleet_volume",

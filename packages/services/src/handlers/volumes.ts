@@ -32,12 +32,14 @@ import type { Situation } from "../backups/core/transaction.ts";
 import { listUnrecorded } from "../backups/core/upkeep.ts";
 import { findGroup, isCopyable } from "../backups/core/usage.ts";
 import { describeBackupStatus, describeBackups, describeOperation, describeVolumes } from "../backups/describe.ts";
+import { describeProjectTimes, describeVolumeTimes } from "../backups/describe-times.ts";
 import { decide, readBackupKey, readLocation, requireSettings, sealLocation } from "../backups/keys.ts";
 import { readSituation } from "../backups/situation.ts";
 import { endCopy } from "../core/copy.ts";
 import { isData } from "../data/core/volumes.ts";
-import { planRestore, restoreProject, undoProject } from "../restores/api.ts";
-import { findUndoneProject, isProjectName, orderTests } from "../restores/core/orders.ts";
+import { isOldCopy, planRestore, restoreProject, undoProject } from "../restores/api.ts";
+import { isProjectName, orderTests } from "../restores/core/orders.ts";
+import { findUndoneProject } from "../restores/core/undo.ts";
 import { canCancelRestore, describePoints, describeRestore } from "../restores/describe.ts";
 import { recoverCluster } from "../restores/recover.ts";
 
@@ -49,12 +51,19 @@ export function createVolumeHandlers(parts: Parts) {
     operations: operations.map((one) => describeOperation(view, one)),
   });
   const order = async (make: (situation: Situation) => UserOrder[]) => answer(await submit(parts, make));
+  const undo = async ({ volume, ...request }: CallRequest<"undoVolume">) => {
+    await prepare(parts);
+    const project = findUndoneProject(readSituation(parts), volume, request.backup);
+    if (project === undefined) return await order((now) => orderUndo(now, volume, request));
+    return { operations: [describeRestore(view, await undoProject(parts, project, request))] };
+  };
   return {
     listVolumes: () => ({ volumes: describeVolumes(readSituation(parts)) }),
     listBackups({ volume: name }) {
       const situation = readSituation(parts);
-      if (name === undefined || !isProjectName(situation, name)) return { backups: describeBackups(situation, name) };
-      return { backups: [], points: describePoints(view, name) };
+      if (name === undefined || !isProjectName(situation, name))
+        return { backups: describeBackups(situation, name), ...describeVolumeTimes(situation, name) };
+      return { backups: [], points: describePoints(view, name), ...describeProjectTimes(view, name) };
     },
     getBackupStatus: () => describeBackupStatus(readSituation(parts)),
     listOperations() {
@@ -79,12 +88,7 @@ export function createVolumeHandlers(parts: Parts) {
     removeVolume: ({ volume, ...request }) => order((now) => orderRemoval(now, volume, request)),
     exportVolume: ({ volume }) => order((now) => orderExport(now, volume)),
     importVolume: ({ volume, machineId }) => order((now) => orderImport(now, volume, machineId)),
-    async undoVolume({ volume, ...request }) {
-      await prepare(parts);
-      const project = findUndoneProject(readSituation(parts), volume);
-      if (project === undefined) return await order((now) => orderUndo(now, volume, request));
-      return { operations: [describeRestore(view, await undoProject(parts, project, request.isForced))] };
-    },
+    undoVolume: undo,
     async planRestore(request) {
       await prepare(parts);
       return await planRestore(parts, request);
@@ -92,6 +96,8 @@ export function createVolumeHandlers(parts: Parts) {
     async restoreBackup(given) {
       const { volume, ...request } = given;
       await prepare(parts);
+      if (isOldCopy(readSituation(parts), given))
+        return await undo({ volume, backup: request.backup, isForced: request.isForced });
       if (!isProjectName(readSituation(parts), volume)) return await order((now) => orderRestore(now, volume, request));
       return { operations: [describeRestore(view, await restoreProject(parts, given))] };
     },

@@ -6,23 +6,29 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { listArchives, requireFeature } from "@keelson/service-records/core";
 import type { Choice, ProjectRestore } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
+import { formatErrorChain } from "@keelson/types";
 import type { CallRequest, CallResponse } from "../api/validation.ts";
-import { describeChoices } from "../backups/core/choice-text.ts";
+import { describeChoices, describeSecrets, findReleaseOf } from "../backups/core/choice-text.ts";
 import { findProject, readCode } from "../backups/core/code.ts";
 import { addLogs, isLogVolume } from "../backups/core/log-volumes.ts";
 import { isOnline } from "../backups/core/machines.ts";
+import { isConsistent } from "../backups/core/moments.ts";
 import { matchUsers, matchVolumes } from "../backups/core/names.ts";
+import { chooseCopy } from "../backups/core/old-copies.ts";
 import { orderRestore } from "../backups/core/orders.ts";
 import { planOperation } from "../backups/core/plan.ts";
+import type { WantedTime } from "../backups/core/points.ts";
 import { createOperation } from "../backups/core/queue.ts";
-import { findChosenBackup } from "../backups/core/sources.ts";
+import { ShortfallError } from "../backups/core/shortfall.ts";
+import { listChoicesOf } from "../backups/core/sources.ts";
 import { type Situation, Transaction } from "../backups/core/transaction.ts";
 import { formatName, readVolumes } from "../backups/core/usage.ts";
 import { decide } from "../backups/keys.ts";
 import { readSituation } from "../backups/situation.ts";
 import { readReleaseFiles } from "./controller.ts";
-import { isProjectName, orderProjectRestore, orderProjectUndo } from "./core/orders.ts";
+import { isProjectName, orderProjectRestore } from "./core/orders.ts";
 import { checkRelease } from "./core/release.ts";
+import { findProjectOfCopy, orderProjectUndo } from "./core/undo.ts";
 
 type Order = (situation: Situation, change: Transaction) => ProjectRestore;
 
@@ -51,24 +57,45 @@ export async function restoreProject(parts: Parts, { volume: project, ...request
   return await decide(parts, order);
 }
 
-export async function undoProject(parts: Parts, project: string, isForced: boolean): Promise<ProjectRestore> {
-  const order: Order = (situation, change) => orderProjectUndo(situation, change, project, { isForced });
+export async function undoProject(
+  parts: Parts,
+  project: string,
+  request: Omit<CallRequest<"undoVolume">, "volume">,
+): Promise<ProjectRestore> {
+  const order: Order = (situation, change) => orderProjectUndo(situation, change, project, request);
   await check(parts, order);
   return await decide(parts, order);
 }
 
-/** The restore of single volumes leaves the code as it is. */
-function warnAboutCode(view: ServiceView, choices: readonly Choice[]): string[] {
-  const warnings = choices.flatMap((choice) => {
+/** The restore of single volumes leaves the code and the secrets as they are. */
+function warnAboutRelease(view: ServiceView, choices: readonly Choice[]): string[] {
+  const warnings: string[] = [];
+  for (const choice of choices.filter(
+    ({ replay, from, volume }) => replay === undefined && from?.repository === volume,
+  )) {
     const [volume] = readVolumes(view, [choice.volume]);
-    const { code, release } = findChosenBackup(view, choice)?.stamp ?? {};
-    const isDecisive = choice.replay !== undefined || !choices.some(({ replay }) => replay !== undefined);
-    if (!volume || !isDecisive || choice.from?.repository !== volume.id || release === undefined) return [];
-    return (readCode(view, volume) ?? code) === code
-      ? []
-      : `WARNING: an image or a migration has changed since, and today's code may not understand this data. To bring back both, restore the project ${findProject(view, volume)} instead`;
-  });
-  return warnings.slice(0, 1);
+    const project = volume && findProject(view, volume);
+    const name = project && findReleaseOf(view, choices, choice, project);
+    const release = name === undefined ? undefined : view.get("saved", name);
+    if (volume === undefined || release === undefined) continue;
+    warnings.push(...describeSecrets(view, release));
+    if (readCode(view, volume) !== release.volumes[volume.id])
+      warnings.push(
+        `WARNING: an image or a migration has changed since, and today's code may not understand this data. To bring back both, restore the project ${project} instead`,
+      );
+  }
+  return [...new Set(warnings)];
+}
+
+/** Reports whether `--id` names an old copy instead of a backup. Restoring it is an undo. */
+export function isOldCopy(
+  situation: Situation,
+  { volume: name, backup: id, from }: CallRequest<"restoreBackup">,
+): boolean {
+  const { view } = situation;
+  if (id === undefined || from !== undefined) return false;
+  if (isProjectName(situation, name)) return findProjectOfCopy(view, view.all("volume").values(), id) === name;
+  return chooseCopy([...matchVolumes(situation, name), ...matchUsers(situation, name)], id) !== undefined;
 }
 
 function planVolumes(situation: Situation, { volume, ...request }: CallRequest<"planRestore">) {
@@ -77,14 +104,24 @@ function planVolumes(situation: Situation, { volume, ...request }: CallRequest<"
     return { choices: [], plan: [`create the volume ${volume} from a backup of ${request.from}`] };
   const choices = orders.flatMap((order) => {
     if (order.volumes.some(({ id }) => situation.view.get("volume", id) === undefined)) return [];
-    const { restores = [] } = planOperation(situation, createOperation(situation, { ...order, cause: "user" }));
-    return restores.map(({ volume, repository, backup, replay }) => ({
-      volume,
-      from: { repository, backup: backup.id },
-      replay,
-    }));
+    return listChoicesOf(planOperation(situation, createOperation(situation, { ...order, cause: "user" })));
   });
-  return { choices, plan: [...describeChoices(situation, choices), ...warnAboutCode(situation.view, choices)] };
+  return { choices, plan: [...describeChoices(situation, choices), ...warnAboutRelease(situation.view, choices)] };
+}
+
+/** Returns the logs whose next backup would bring a restore closer to the wanted time. */
+function listLaggingLogs(
+  view: ServiceView,
+  choices: readonly Choice[],
+  { atMs = 0, exactMs = atMs }: WantedTime,
+): string[] {
+  const volumes = readVolumes(
+    view,
+    choices.map(({ volume }) => volume),
+  );
+  const logs = addLogs(view, volumes).filter((one) => isLogVolume(one) && !one.isLost && isOnline(view, one.machineId));
+  const lagging = logs.filter(({ backups }) => (backups.findLast(isConsistent)?.atMs ?? 0) < exactMs);
+  return lagging.map((one) => `${formatName(one)}@${one.machineName}`);
 }
 
 /** `POST /backups/plan`. It changes nothing. */
@@ -92,20 +129,22 @@ export async function planRestore(
   parts: Parts,
   given: CallRequest<"planRestore">,
 ): Promise<CallResponse<"planRestore">> {
-  const [{ view }, { volume: name, ...request }] = [parts, given];
-  const { choices, plan } = isProjectName(readSituation(parts), name)
-    ? await check(parts, (situation, change) => orderProjectRestore(situation, change, name, request))
-    : planVolumes(readSituation(parts), given);
-  const volumes = readVolumes(
-    view,
-    choices.map(({ volume }) => volume),
-  );
-  const laggingLogs = addLogs(view, volumes).filter(
-    (one) =>
-      isLogVolume(one) &&
-      !one.isLost &&
-      isOnline(view, one.machineId) &&
-      (one.backups.at(-1)?.atMs ?? 0) < (request.exactMs ?? request.atMs ?? 0),
-  );
-  return { plan, laggingLogs: laggingLogs.map((one) => `${formatName(one)}@${one.machineName}`) };
+  const { view } = parts;
+  const { volume: name, ...request } = given;
+  if (isOldCopy(readSituation(parts), given))
+    return {
+      plan: [`${name} returns to the old copy ${request.backup}, and its present data becomes one`],
+      laggingLogs: [],
+    };
+  try {
+    const { choices, plan } = isProjectName(readSituation(parts), name)
+      ? await check(parts, (situation, change) => orderProjectRestore(situation, change, name, request))
+      : planVolumes(readSituation(parts), given);
+    return { plan, laggingLogs: listLaggingLogs(view, choices, request) };
+  } catch (error) {
+    // The client backs these logs up, and asks again.
+    const laggingLogs = error instanceof ShortfallError ? listLaggingLogs(view, error.choices, request) : [];
+    if (laggingLogs.length === 0) throw error;
+    return { plan: [`WARNING: ${formatErrorChain(error)}`], laggingLogs };
+  }
 }

@@ -3,10 +3,11 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ProjectRestore } from "@keelson/service-records/schemas";
 import type { OperationEntity, RestorePointEntity } from "../api/entities.ts";
+import { isComplete, listPoints } from "../backups/core/points.ts";
 import { readPhase } from "../backups/core/queue.ts";
 import { formatName } from "../backups/core/usage.ts";
 import { describeCause, describeOperation } from "../backups/describe.ts";
-import { isComplete, listPoints } from "./core/points.ts";
+import { listProjectSpans } from "../backups/describe-times.ts";
 import { findRunningJob, listChildren, listStarting } from "./core/step.ts";
 
 export const canCancelRestore = ({ phase, end }: ProjectRestore): boolean => phase === "preparing" && end === undefined;
@@ -37,19 +38,12 @@ export function describePoints(view: ServiceView, project: string): RestorePoint
   return listPoints(view, project).map((point) => {
     const { anchor, release, atMs, selections } = point;
     const data = selections.flatMap(({ volume, backup, replay }) => (backup && !replay ? { volume, backup } : []));
-    // The replay needs a backup of the data to start from.
-    const startsMs = data
-      .filter(({ volume }) => anchor.log?.volumes.includes(volume.id))
-      .map(({ volume }) =>
-        volume.backups.find(
-          ({ atMs, stamp }) => stamp?.lineage === anchor.stamp?.lineage && atMs >= (anchor.log?.sinceMs ?? 0),
-        ),
-      )
-      .map((base) => base?.doneMs ?? 0);
+    const log = anchor.log && selections.find(({ backup }) => backup === anchor)?.volume;
+    const spans = log === undefined ? [] : listProjectSpans(view, project, log);
     return {
       id: anchor.id,
       atMs,
-      sinceMs: anchor.log && Math.max(anchor.log.fromMs, ...startsMs),
+      sinceMs: spans.find(({ fromMs, untilMs }) => fromMs <= atMs && atMs <= untilMs)?.fromMs,
       release: release.number,
       cause: describeCause(anchor),
       isComplete: isComplete(point),

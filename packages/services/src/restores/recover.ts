@@ -7,14 +7,16 @@ import { listOpen } from "@keelson/service-records/core";
 import { ServiceError, type StoredLocation } from "@keelson/service-records/schemas";
 import { assert } from "@keelson/types";
 import type { CallRequest } from "../api/validation.ts";
+import { openLog } from "../backups/core/log-ends.ts";
 import { listServers } from "../backups/core/machines.ts";
+import { listSavedProjects } from "../backups/core/points.ts";
 import { MINUTE_MS } from "../backups/core/policy.ts";
 import { listPinnedWithoutData, markLost, requireBackupUntil } from "../backups/core/recovery.ts";
 import { suspend } from "../backups/core/settings.ts";
+import { listClients } from "../backups/core/start-order.ts";
 import { decide, sealLocation } from "../backups/keys.ts";
 import { readSituation } from "../backups/situation.ts";
 import { keyWarnings } from "../core/key-warnings.ts";
-import { listSavedProjects } from "./core/points.ts";
 import { planProjectRecovery } from "./core/recovery.ts";
 
 /** Time for the operator to join the other servers under their old names. */
@@ -102,7 +104,7 @@ type Adoption = Omit<CallRequest<"recoverCluster">, "clusterKeys" | "location"> 
 /** Marks the volumes as lost, and plans their restores. This part of a recovery needs no key. */
 export async function adoptRecords(parts: Parts, adoption: Adoption): Promise<void> {
   const { view, machineId } = parts;
-  const { source, clusterId, formerServerId, waitMs, atMs, exactMs } = adoption;
+  const { source, clusterId, formerServerId, waitMs, atMs, exactMs, logEnds = {} } = adoption;
   const old = view.single("backup");
   assert(old !== undefined, "the state has the settings of backups");
   const rescued = formerServerId === undefined ? undefined : { serverId: formerServerId, location: source.id };
@@ -111,6 +113,10 @@ export async function adoptRecords(parts: Parts, adoption: Adoption): Promise<vo
   await markAsCopy(parts);
   for (const volume of view.all("volume").keys())
     await decide(parts, (_, change) => change.updateVolumes([volume], (record) => markLost(record, rescued)));
+  for (const volume of view.all("volume").keys())
+    await decide(parts, (_, change) =>
+      change.updateVolumes([volume], (log) => ({ backups: openLog(view, log, logEnds[volume] ?? [], source.id) })),
+    );
   for (const unit of listPinnedWithoutData(readSituation(parts)))
     await decide(parts, (_, change) => change.unpin(unit));
   for (const project of listSavedProjects(view))
@@ -123,7 +129,8 @@ export async function adoptRecords(parts: Parts, adoption: Adoption): Promise<vo
     const ingress = view.single("ingress");
     if (ingress?.machines.some(isLost)) change.putSingle("ingress", { ...ingress, machines: [] });
     const hasOldName = old.state.machineNames?.includes(view.nameOf(machineId)) === true;
-    const recovery = { clusterId, waitUntilMs: nowMs + (waitMs ?? (hasOldName ? WAIT_MS : 0)), atMs, exactMs };
+    const waitUntilMs = nowMs + (waitMs ?? (hasOldName ? WAIT_MS : 0));
+    const recovery = { clusterId, waitUntilMs, atMs, exactMs, waiting: listClients(view) };
     const locations = [...old.locations.filter((one) => one.id !== source.id), source];
     change.putSingle("backup", suspend({ ...old, locations, recovery, serverId: undefined, isCopy: true }));
   });

@@ -1,7 +1,8 @@
 // The loss of a simulated cluster, and its recovery from the off-site location.
+import { openLog } from "../backups/core/log-ends.ts";
+import type { WantedTime } from "../backups/core/points.ts";
 import { markLost } from "../backups/core/recovery.ts";
 import { suspend } from "../backups/core/settings.ts";
-import type { WantedTime } from "../restores/core/points.ts";
 import { planProjectRecovery } from "../restores/core/recovery.ts";
 import { PROJECT } from "./sim-operator.ts";
 import type { SimVolumes } from "./sim-volumes.ts";
@@ -26,7 +27,8 @@ export async function loseCluster(
   const wait = (waitUntilMs: number) => ({ clusterId: "", waitUntilMs, ...wanted });
   await sim.decide(({ view }, change) => {
     const settings = view.single("backup");
-    change.updateVolumes([...view.all("volume").keys()], markLost);
+    change.updateVolumes([...view.all("volume").keys()], (volume) => markLost(volume));
+    change.updateVolumes([...view.all("volume").keys()], (log) => ({ backups: openLog(view, log, [], "") }));
     if (settings) change.putSingle("backup", { ...settings, recovery: wait(Number.MAX_SAFE_INTEGER) });
   });
   await sim.decide((situation, change) => {

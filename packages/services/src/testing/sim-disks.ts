@@ -46,6 +46,8 @@ export class SimDisks {
   onSaveState: () => () => void = () => () => {};
   /** Returns the content that a replay makes of the restored data. `log` is the content of the log volume. */
   onReplay: (base: number, log: number, untilMs: number | undefined) => number = (base) => base;
+  /** Returns when some content was written. */
+  findChangeTime: (content: number) => number = () => this.#clock.wallMs();
   /** The snapshots of logs, the oldest first. */
   readonly #shipped: (LogEnd & { readonly repository: string })[] = [];
   /** The restored logs that no service has replayed yet, by the keys of `directories`. */
@@ -101,6 +103,7 @@ export class SimDisks {
         await checkpoint(task.type);
         return result;
       },
+      hasReplayRequest: async (path) => this.#requests.has(`${machineId} ${path}`),
       measure: async () => this.#measure(machineId),
       scan: async () => ({
         ...this.#measure(machineId),
@@ -156,7 +159,9 @@ export class SimDisks {
     const setAside = task.volumes.flatMap(({ id, path }) =>
       this.directories.has(`${machineId} ${path} old ${operation}`) ? id : [],
     );
-    return { snapshots, setAside };
+    if (task.type !== "check-copy") return { snapshots, setAside };
+    const measure = (path: string) => this.findChangeTime(this.#read(`${machineId} ${path} old ${task.copy}`));
+    return { changedMs: Object.fromEntries(task.volumes.map(({ id, path }) => [id, measure(path)])) };
   }
 
   async #changeVolume(
@@ -180,6 +185,7 @@ export class SimDisks {
       return await fill(this.#read(own));
     }
     if (task.type === "import") return await fill(0);
+    if (task.type === "clone-copy") return await fill(this.#read(`${own} old ${task.copy}`));
     const restored = task.type === "restore" ? task.volumes.find((one) => one.id === id) : undefined;
     if (restored !== undefined) {
       const { repository, source, replay } = restored;

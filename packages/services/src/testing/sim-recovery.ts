@@ -2,7 +2,7 @@
 import type { Write } from "@keelson/coordination";
 import { Prng } from "@keelson/testkit";
 import { assert, VERSION } from "@keelson/types";
-import type { WantedTime } from "../restores/core/points.ts";
+import type { WantedTime } from "../backups/core/points.ts";
 import { SimOperator } from "./sim-operator.ts";
 import { SimVolumes } from "./sim-volumes.ts";
 import { makeRecipient } from "./test-cluster.ts";
@@ -36,7 +36,8 @@ export async function recoverElsewhere(
   const user = new SimOperator(sim);
   const source = view.single("backup")?.locations.at(-1);
   assert(source !== undefined, "the state names its location");
-  await user.adoptRecords({ source, clusterId: "n1", waitMs: 0, ...wanted });
+  const logEnds = Object.fromEntries(Array.from(view.all("volume").keys(), (id) => [id, sim.disks.listLogEnds(id)]));
+  await user.adoptRecords({ source, clusterId: "n1", waitMs: 0, logEnds, ...wanted });
   sim.removed.push(...original.fleet.machines.map(({ id }) => id));
   await sim.decide((_, change) => {
     const keyring = view.single("keyring");

@@ -3,7 +3,7 @@ import type { BackupSettings } from "@keelson/service-records/schemas";
 import { Prng } from "@keelson/testkit";
 import type { CallInput } from "../api/validation.ts";
 import { listOpenRestores } from "../backups/core/holds.ts";
-import type { WantedTime } from "../restores/core/points.ts";
+import type { WantedTime } from "../backups/core/points.ts";
 import { loseCluster } from "./sim-disaster.ts";
 import { type FileService, PROJECT, SimOperator } from "./sim-operator.ts";
 import type { Behaviour } from "./sim-services.ts";

@@ -54,6 +54,7 @@ it("goes straight off-site when a cache turns out to be full, and tests and rest
     "s3",
     "s3",
   ]);
+  await sim.skip(HOUR_MS);
   expect([sim.volume().backups.some(({ tested }) => tested), errors()]).toEqual([true, []]);
   expect(await restore()).toContain("ready on m1");
 });

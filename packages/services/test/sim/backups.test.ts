@@ -96,6 +96,8 @@ it.each([
   expect(formatVolumeMetrics(sim.situation)).toContain(metric.replace("failed", "overdue"));
   breakTask("");
   await sim.skip(type === "trial" ? DAY_MS : 15 * MINUTE_MS);
+  // A recovery knows the new backup only when the state has been saved, too.
+  await sim.skip(MINUTE_MS);
   expect(problems()).toBe("");
 });
 

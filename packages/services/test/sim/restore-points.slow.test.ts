@@ -243,8 +243,8 @@ describe("with a log volume", () => {
   it("ships the log every minute, also during a restore test or a move, and leaves no trace of that", async () => {
     const { sim, operator, listReplays, pass } = await startLogged();
     const count = (type: string) => sim.disks.history.filter(({ task }) => task.type === type).length;
-    expect(listReplays()).toEqual([{}]);
     await pass(2);
+    expect(listReplays()).toEqual([{}]);
     const [backups, states] = [count("backup"), count("save-state")];
     await pass(10);
     expect([count("backup") - backups, count("save-state") - states]).toEqual([10, 0]);

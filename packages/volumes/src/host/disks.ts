@@ -7,6 +7,7 @@ import { isScratchPath, unnamedVolumeTarget } from "@keelson/unit";
 import { INVENTORY_MAX, type Inventory, type Room } from "../core/index.ts";
 import { isBelow, PROJECT_DIRECTORY, VOLUME_DIRECTORY } from "../core/paths.ts";
 import { measureRoom } from "../files/room.ts";
+import { REQUEST_FILE } from "../log/files.ts";
 import { formatWeight, nameUnit, stopUnits, WEIGHTS, wrapInUnit } from "../worker/units.ts";
 
 /** One du for each path, since a single one would skip a volume inside another. du fails if a file vanishes, but still prints the sum. */
@@ -45,6 +46,12 @@ export async function scanVolumes(
       .slice(0, -1)
       .map((line) => ({ path: line.slice(line.indexOf("\t") + 1), sizeBytes: Number.parseInt(line, 10) })),
   };
+}
+
+/** fleetd cannot enter a directory of another user, so a unit of its own has to look. */
+export async function hasReplayRequest(path: string, signal: AbortSignal): Promise<boolean> {
+  const script = ['cd "$1"; if [ -e "$2" ]; then echo yes; fi', "sh", path, REQUEST_FILE];
+  return (await runScript("look into a restored log volume", script, signal)) !== "";
 }
 
 export async function measureDisks(repositoryDirectory: string): Promise<Room> {

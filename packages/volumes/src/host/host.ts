@@ -12,7 +12,7 @@ import { collectSecrets } from "../restic/secrets.ts";
 import { serveTransfer } from "../transfer/serve.ts";
 import { stopUnits, UNIT_PREFIX } from "../worker/units.ts";
 import type { WorkOrder } from "../worker/work.ts";
-import { measureDisks, removeOperationFiles, scanVolumes } from "./disks.ts";
+import { hasReplayRequest, measureDisks, removeOperationFiles, scanVolumes } from "./disks.ts";
 import { OperationRunner } from "./runner.ts";
 
 export interface VolumeHostOptions {
@@ -77,6 +77,10 @@ class SystemVolumeHost implements VolumeHost {
 
   scan(paths: readonly string[], signal: AbortSignal): Promise<Inventory> {
     return scanVolumes(paths, this.#repositories, signal);
+  }
+
+  hasReplayRequest(path: string, signal: AbortSignal): Promise<boolean> {
+    return hasReplayRequest(path, signal);
   }
 
   measure(): Promise<Room> {

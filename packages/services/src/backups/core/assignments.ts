@@ -158,7 +158,8 @@ const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
     );
     return [[serverId, { type: "fetch", lists }]];
   },
-  restore({ targetId, refs, restores = [], empty }) {
+  restore({ targetId, refs, restores = [], empty, copies: [copy] = [] }) {
+    if (copy !== undefined) return [[targetId, { type: "clone-copy", volumes: refs, copy }]];
     const volumes = restores.flatMap(({ volume, backup: { snapshot, files, sizeBytes }, ...rest }) =>
       refs.flatMap((ref) => (ref.id === volume ? { ...ref, ...rest, snapshot, files, sizeBytes } : [])),
     );
@@ -166,7 +167,15 @@ const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
   },
   import: ({ targetId, refs }) => [[targetId, { type: "import", volumes: refs }]],
   "check-copy": (scene) => [
-    [scene.targetId, { type: "check-copy", volumes: listFilled(scene), copy: scene.copies?.[0] ?? "" }],
+    [
+      scene.targetId,
+      {
+        type: "check-copy",
+        volumes: listFilled(scene),
+        copy: scene.copies?.[0] ?? "",
+        isMeasuring: scene.operation.kind === "tidy",
+      },
+    ],
   ],
   trial: ({ view, targetId, volumes, refs }) => [
     [targetId, { type: "trial", volumes: refs, users: describeUsers(view, volumes) }],
@@ -175,11 +184,13 @@ const WORK: Readonly<Record<Phase, (scene: Scene) => Work>> = {
     const users = describeUsers(view, volumes).filter(({ unit }) => unit === request.unit);
     return [[targetId, { type: "exec", volumes: refs, users, waitMs: request.waitMs }]];
   },
-  browse: ({ targetId, restores = [] }) =>
-    restores.map(({ repository, source, backup: { snapshot } }) => [
+  browse({ targetId, refs, restores = [], copies: [copy] = [] }) {
+    if (copy !== undefined) return refs.map((volume) => [targetId, { type: "browse-copy", volume, copy }]);
+    return restores.map(({ repository, source, backup: { snapshot } }) => [
       targetId,
       { type: "browse", repository, source, snapshot },
-    ]),
+    ]);
+  },
 
   wait: () => [],
   stop: ({ operation, sourceId, targetId = "", refs: volumes }) => [

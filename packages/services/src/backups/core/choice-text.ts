@@ -2,19 +2,24 @@
 
 import { formatAge } from "@keelson/cli/quantities";
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Backup, Choice, VolumeRecord } from "@keelson/service-records/schemas";
+import type { Backup, Choice, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
 import { hashCode } from "./code.ts";
 import { findChosenBackup, formatInstant } from "./sources.ts";
+import { findPeriod } from "./timeline.ts";
 import type { Situation } from "./transaction.ts";
 import { formatName, readVolumes } from "./usage.ts";
 
 /** Returns the choice whose log is replayed on the data of another. */
-const findReplay = (view: ServiceView, choices: readonly Choice[], { from }: Choice): Choice | undefined =>
+export const findReplay = (view: ServiceView, choices: readonly Choice[], { from }: Choice): Choice | undefined =>
   choices.find((one) => one.replay && findChosenBackup(view, one)?.log?.volumes.includes(from?.repository ?? ""));
 
+/** Reports whether a log may reach further than its record says, because nobody has looked that up in the storage. */
+export const isOpenEnded = (view: ServiceView, choice: Choice): boolean =>
+  choice.replay?.series !== undefined && findChosenBackup(view, choice)?.log?.isFound !== true;
+
 /** Returns the time to which a volume returns. */
-function findMomentMs(view: ServiceView, choices: readonly Choice[], choice: Choice): number {
+export function findMomentMs(view: ServiceView, choices: readonly Choice[], choice: Choice): number {
   const last = findReplay(view, choices, choice) ?? choice;
   return Math.min(findChosenBackup(view, last)?.atMs ?? 0, last.replay?.untilMs ?? Infinity);
 }
@@ -34,6 +39,35 @@ export function describeChoices({ view, nowMs }: Situation, choices: readonly Ch
     const how = replay === undefined ? `the backup ${backup.id}` : `the backup ${backup.id} and its log`;
     return `${name} returns to ${formatInstant(atMs)} (${how}), and loses ${loss}`;
   });
+}
+
+/** Returns the name of the saved release that ran at the time to which a volume returns. */
+export function findReleaseOf(
+  view: ServiceView,
+  choices: readonly Choice[],
+  choice: Choice,
+  project: string,
+): string | undefined {
+  const [log] = readVolumes(view, [findReplay(view, choices, choice)?.from?.repository ?? choice.volume]);
+  const isReplayed = log !== undefined && log.id !== choice.volume;
+  if (!isReplayed) return findChosenBackup(view, choice)?.stamp?.release;
+  return findPeriod(view, project, log, findMomentMs(view, choices, choice))?.release;
+}
+
+/** Names the secrets that no longer have the values of a release. `returning` get those values again. */
+export function describeSecrets(
+  view: ServiceView,
+  { secrets }: SavedRelease,
+  returning: readonly string[] = [],
+): string[] {
+  const changed = Object.keys(secrets).filter(
+    (name) => (view.get("secret", name)?.content ?? secrets[name]) !== secrets[name],
+  );
+  return changed.map((name) =>
+    returning.includes(name)
+      ? `the secret ${name} returns to its value of that time, because the data may depend on it. If you need the later value, set it again`
+      : `the secret ${name} has changed since, and keeps its present value`,
+  );
 }
 
 /** Returns the commands that go back to some backups. If the code of one has changed since, its whole project must go back. */

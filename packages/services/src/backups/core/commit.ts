@@ -5,7 +5,9 @@ import { isData, isWithin } from "../../data/core/volumes.ts";
 import { isFilled, isOptional } from "./assignments.ts";
 import { isDispensable } from "./holds.ts";
 import { chooseTarget, isGone } from "./machines.ts";
+import { describeReplaced } from "./old-copies.ts";
 import { requireWholeGroup } from "./plan.ts";
+import { URGENT } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { findOwner, formatName, isCreated, listPins, listUsers, readVolumes } from "./usage.ts";
 
@@ -31,18 +33,30 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
   }
   change.updateVolumes(operation.volumes, (volume) => {
     const leavesCopy = isLeaving && !volume.isLost && !volume.isRemoved && !isGone(situation, volume.machineId);
-    const copy = { operation: id, machineId: volume.machineId, atMs: nowMs, isInPlace: true, isMoved: kind === "move" };
+    const leaves = describeReplaced(view, volume, operation);
+    const returning = volume.oldCopies.find((one) => one.operation === plan?.copies?.[0] && one.machineId === targetId);
+    // Restored files are in their backup until the service changes them.
+    const savedMs = kind === "restore" ? nowMs : returning?.savedMs;
+    const copy = {
+      ...leaves,
+      operation: id,
+      machineId: volume.machineId,
+      atMs: nowMs,
+      isInPlace: true,
+      isMoved: kind === "move",
+    };
     const savedAs = plan?.cleared?.includes(volume.id) ? (volume.incoming?.savedAs ?? id) : undefined;
     const incoming = {
       operation: id,
       copy: plan?.copies?.[0],
       isOptional: isOptional(view, operation, volume),
       savedAs,
+      leaves: isLeaving ? undefined : leaves,
     };
     return {
       machineId: targetId,
       machineName: view.nameOf(targetId),
-      replaced: kind === "move" ? volume.replaced : { operation: id, atMs: nowMs },
+      replaced: kind === "move" ? volume.replaced : { operation: id, atMs: nowMs, savedMs },
       arrivedMs: nowMs,
       backups: volume.backups.map((one) => (one.id === savedAs ? { ...one, replacedMs: nowMs } : one)),
       incoming: isFilled(operation, volume) ? incoming : undefined,
@@ -52,7 +66,7 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       isRemoved: undefined,
     };
   });
-  change.updateState({ isStale: true });
+  change.updateState(URGENT);
 }
 
 /** @throws ServiceError if a deploy or another unit has got in the way since the operation was planned */

@@ -2,10 +2,12 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen } from "@keelson/service-records/core";
-import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
+import type { Backup, Retention, VolumeRecord } from "@keelson/service-records/schemas";
 import { listOpenRestores } from "./holds.ts";
 import { listHolding } from "./queue.ts";
-import { applyRetention } from "./retention.ts";
+import { findAvailability, selectForRecovery } from "./recoverable.ts";
+import { applyRetention, findLogHorizonMs, readRetention } from "./retention.ts";
+import { listStretches, selectCover } from "./stretches.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 
 const BATCH_MAX = 5;
@@ -22,6 +24,27 @@ function listProtectedIds(view: ServiceView): Set<string | undefined> {
       ...(request.choices ?? []).map(({ from }) => from?.backup),
       ...(plan?.restores ?? []).map(({ backup }) => backup.id),
     ]),
+  ]);
+}
+
+/** Returns the backups without which some time of a log could no longer be restored, from the cluster or from off-site. */
+function listNeededByLog(view: ServiceView, log: VolumeRecord, retention: Retention): Backup[] {
+  const sinceMs = findLogHorizonMs(log.backups, retention);
+  const places = [undefined, findAvailability(view), ({ location }: Backup) => location !== undefined];
+  const stretches = places.flatMap((isAvailable) => selectCover(listStretches(view, log, isAvailable), sinceMs));
+  return stretches.flatMap(({ shipped, bases }) => [
+    shipped,
+    ...[...bases.values()].flatMap((some) => some.slice(0, 1)),
+  ]);
+}
+
+/** Returns the backups that the logs need, and those that a recovery would use now. */
+function listNeeded(view: ServiceView, retention: Retention): Set<Backup | undefined> {
+  const volumes = [...view.all("volume").values()];
+  const logs = volumes.filter(({ backups }) => backups.some(({ log }) => log !== undefined));
+  return new Set([
+    ...logs.flatMap((log) => listNeededByLog(view, log, retention)),
+    ...volumes.flatMap((volume) => selectForRecovery(view, volume).map(({ backup }) => backup)),
   ]);
 }
 
@@ -45,11 +68,12 @@ export function expireBackups({ view, nowMs }: Situation, change: Transaction): 
   // The backups of a suspended cluster belong to another one.
   if (settings === undefined || settings.isSuspended) return;
   const [protectedIds, open] = [listProtectedIds(view), listHolding(view)];
+  const needed = listNeeded(view, readRetention(settings));
   const selections = Array.from(view.all("volume").values(), (volume) => ({
     volume,
     own: new Set([
       ...applyRetention(volume.backups, settings, nowMs),
-      ...volume.backups.filter(({ id }) => protectedIds.has(id)),
+      ...volume.backups.filter((one) => protectedIds.has(one.id) || needed.has(one)),
     ]),
   }));
   const anchors = selections.flatMap(({ own }) => [...own].filter(({ inconsistency }) => inconsistency === undefined));

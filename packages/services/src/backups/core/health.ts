@@ -8,19 +8,20 @@ import { COPY_WARNING } from "../../core/copy.ts";
 import { mayHaveMigrated } from "../../core/older-versions.ts";
 import { suggestRestores } from "./choice-text.ts";
 import { isHolding } from "./holds.ts";
-import { isLogVolume } from "./log-volumes.ts";
+import { findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { findLocation, isGone } from "./machines.ts";
 import { isConsistent } from "./moments.ts";
+import { hasUnsavedChanges, identifyCopy } from "./old-copies.ts";
 import { DAY_MS, findDueMs, HOUR_MS, isBackedUpByDefault, readSettings, WEEK_MS } from "./policy.ts";
+import { GRACE_MS, measureLag } from "./promise.ts";
 import { listHolding } from "./queue.ts";
 import { isAwaited, planRecovery } from "./recovery.ts";
 import { isReplayPostponed } from "./replay.ts";
+import { describeRescue } from "./rescue.ts";
 import { formatTime } from "./sources.ts";
 import type { Situation } from "./transaction.ts";
 import { findService, formatName, listUsers, readVolumes } from "./usage.ts";
 
-/** Time for a backup and its upload, and for the others on the same machine, before it counts as overdue. */
-const GRACE_MS = 6 * HOUR_MS;
 const LOG_GRACE_MS = HOUR_MS;
 /** A loss of data may have been intended, so it is an error only at first, and is then mentioned for a while. */
 const [LOSS_ERROR_MS, LOSS_WARNING_MS] = [3 * DAY_MS, 30 * DAY_MS];
@@ -117,13 +118,44 @@ function listFailures({ nowMs }: Situation, { backup, offSite, test }: Health, n
 
 export function listVolumeProblems(situation: Situation, volume: VolumeRecord): Problem[] {
   const name = formatName(volume);
+  const failures = listFailures(situation, assessVolume(situation, volume), name).map(raise);
   const problems = findLoss(situation, volume) ?? [
-    ...listFailures(situation, assessVolume(situation, volume), name).map(raise),
+    ...failures,
+    ...listLag(situation, volume, failures.length > 0),
+    ...listUnsavedCopies(situation, volume),
     ...(volume.failures.tidy === undefined ? [] : [raise(volume.failures.tidy.message)]),
     ...listProtected(situation, volume),
     ...listAdvice(situation, volume).map(warn),
   ];
   return problems.map(({ severity, message }) => ({ severity, message: `volume ${name}: ${message}` }));
+}
+
+/** For a volume without a log, a failure already says that it is behind. */
+function listLag(situation: Situation, volume: VolumeRecord, hasFailed: boolean): Problem[] {
+  const lag =
+    hasFailed && findLoggedSet(situation.view, volume) === undefined ? undefined : measureLag(situation, volume);
+  if (lag === undefined) return [];
+  if (situation.view.fleet.machine(volume.machineId) !== undefined)
+    return [(lag.isExcused ? warn : raise)(lag.message)];
+  return [raise(`${volume.machineName} is offline. ${describeRescue(situation, volume)}`)];
+}
+
+function listUnsavedCopies({ view }: Situation, volume: VolumeRecord): Problem[] {
+  const copies = volume.oldCopies.filter((copy) => hasUnsavedChanges(volume, copy));
+  if (copies.length === 0) return [];
+  const listed = copies
+    .slice(-3)
+    .map((copy) => `${identifyCopy(copy)} from ${formatTime(copy.atMs)} on ${view.nameOf(copy.machineId)}`);
+  const subject =
+    copies.length === 1
+      ? `its old copy ${listed.join()}`
+      : `its ${copies.length} old copies, such as ${listed.join(", ")},`;
+  const command = `fleetctl volume rm ${quoteShellWord(formatName(volume))} --old-copies`;
+  return [
+    warn(
+      `${subject} may have changes that are in no backup. To free the space when you no longer need them, run ${command}`,
+    ),
+  ];
 }
 
 /** Returns undefined if the volume's machine is still part of the cluster. */
@@ -136,12 +168,7 @@ function findLoss(situation: Situation, volume: VolumeRecord): Problem[] | undef
     listHolding(view).some(({ volumes }) => volumes.includes(volume.id))
   )
     return [];
-  if (!isDue)
-    return [
-      raise(
-        `${volume.machineName} has been removed. Continue with fleetctl backup restore ${quoteShellWord(formatName(volume))} --machine MACHINE`,
-      ),
-    ];
+  if (!isDue) return [raise(`${volume.machineName} has been removed. ${describeRescue(situation, volume)}`)];
   if (volume.failures.recovery !== undefined)
     return [
       raise(
@@ -160,6 +187,10 @@ function listProtected({ view, nowMs }: Situation, volume: VolumeRecord): Proble
   const losses = backups.flatMap((backup) => {
     const { loss } = backup;
     if (loss === undefined || nowMs - loss.atMs >= LOSS_WARNING_MS) return [];
+    if (backup.log !== undefined) {
+      const text = `${loss.message} on ${formatTime(loss.atMs)}, so the log has begun again with a new backup of the data. Earlier times stay restorable. Leave it to Keelson to delete files there`;
+      return nowMs - loss.atMs < LOSS_ERROR_MS ? warn(text) : [];
+    }
     const report = nowMs - loss.atMs < LOSS_ERROR_MS ? raise : warn;
     return report(`it seems to have lost its data, because ${loss.message}. ${offer(backup)}`);
   });

@@ -28,6 +28,12 @@ export function listServers(view: ServiceView): MachineId[] {
     .sort((a, b) => room(b) - room(a));
 }
 
+/** Returns the machine of a lost volume if that is online, or else the one that has taken its name. */
+export function findHeir({ fleet }: ServiceView, { machineId, machineName }: VolumeRecord): MachineId | undefined {
+  if (fleet.machine(machineId) !== undefined) return machineId;
+  return fleet.machines().find(({ record }) => record.name === machineName)?.record.id;
+}
+
 /** Returns the off-site location to which this cluster writes. */
 export function findLocation(view: ServiceView): StoredLocation | undefined {
   const settings = view.single("backup");

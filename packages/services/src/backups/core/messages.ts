@@ -77,7 +77,7 @@ function describeSuccess(success: Success, size: string, pause: string): string 
       return `backup ${id} (${size}, paused ${pause}) is ${describePlace(view, plan)}`;
     case "test":
       if (plan.phases[0] === "verify") return `checked ${restored}; files only: ${ONLY_READ}`;
-      if (request.session !== undefined) return `a client has looked into ${restored}`;
+      if (request.session !== undefined) return `a client has looked into ${plan.copies ? "an old copy" : restored}`;
       return result.filesOnly === undefined
         ? `restored ${restored}, and a test replica became ready on it`
         : `restored ${restored}; files only: ${result.filesOnly}`;
@@ -131,5 +131,5 @@ function describeSwitch({ view, operation: { id, kind, volumes, stoppedMs }, pla
   const keeper = view.nameOf(volume.oldCopies.at(-1)?.machineId ?? "");
   return kind === "move"
     ? `${outcome}. ${keeper} keeps the old copy for 7 days`
-    : `${outcome}. ${keeper} keeps the previous data for 7 days; to return to it, run fleetctl volume undo ${quoteShellWord(formatName(volume))}`;
+    : `${outcome}. ${keeper} keeps the previous data; to return to it, run fleetctl volume undo ${quoteShellWord(formatName(volume))}`;
 }

@@ -23,24 +23,53 @@ export interface MomentQuery {
   readonly atMs: number;
   /** Only this backup may end the moment. */
   readonly id?: string | undefined;
-  /** By volume: the code that must have been running at the moment. Default: any. */
-  readonly codes?: Readonly<Record<string, string>>;
   /** A backup of the data must have been complete by this time. Default: `atMs`. */
   readonly doneMs?: number;
+  readonly isAvailable?: Availability | undefined;
+}
+
+/** Says which backups a storage has. Default: all. */
+export type Availability = (backup: Backup) => boolean;
+
+/** The times that one backup of a log can restore: any from `fromMs` to `untilMs`. */
+export interface Stretch {
+  readonly fromMs: number;
+  readonly untilMs: number;
+  readonly shipped: Backup;
+  /** For each volume of the data, the backups that the log continues, the oldest first. */
+  readonly bases: ReadonlyMap<VolumeRecord, readonly Backup[]>;
 }
 
 export const isConsistent = ({ inconsistency }: Backup): boolean => inconsistency === undefined;
 
-export const hasCode = ({ codes }: MomentQuery, { id }: VolumeRecord, { stamp }: Backup): boolean =>
-  codes === undefined || stamp?.code === codes[id];
+const findDoneMs = ({ atMs, doneMs = atMs }: Backup): number => doneMs;
+
+/**
+ * Returns the times that a backup of a log can restore, or undefined if a link of the chain is missing. Restores,
+ * recoveries, the retention and the status all ask this function.
+ */
+export function findStretch(
+  data: readonly VolumeRecord[],
+  shipped: Backup,
+  isAvailable: Availability = () => true,
+): Stretch | undefined {
+  const { log, stamp, atMs: untilMs } = shipped;
+  if (log === undefined || data.length === 0 || !isAvailable(shipped)) return undefined;
+  const isContinued = (base: Backup) =>
+    isConsistent(base) && isAvailable(base) && base.stamp?.lineage === stamp?.lineage && base.atMs >= log.sinceMs;
+  const bases = new Map(data.map((volume) => [volume, volume.backups.filter(isContinued)]));
+  const starts = Array.from(bases.values(), ([first]) => (first === undefined ? Infinity : findDoneMs(first)));
+  const fromMs = Math.max(...starts);
+  return fromMs <= untilMs ? { fromMs, untilMs, shipped, bases } : undefined;
+}
 
 /** Returns one backup of each volume, or undefined if one of them has none. */
 function selectEach(
   volumes: readonly VolumeRecord[],
-  isUsable: (backup: Backup, volume: VolumeRecord) => boolean,
+  isUsable: (backup: Backup) => boolean,
 ): (Selection & { readonly backup: Backup })[] | undefined {
   const found = volumes.flatMap((volume) => {
-    const backup = volume.backups.findLast((one) => isUsable(one, volume));
+    const backup = volume.backups.findLast(isUsable);
     return backup === undefined ? [] : { volume, backup };
   });
   return found.length === volumes.length && found.length > 0 ? found : undefined;
@@ -48,44 +77,34 @@ function selectEach(
 
 /** The log starts empty, because the service would otherwise find in it the changes that it is about to make. */
 function chooseWithoutReplay({ log, data }: LoggedSet, query: MomentQuery): Moment | undefined {
-  const { atMs, id, doneMs = atMs } = query;
-  const bases = selectEach(data, (one, volume) =>
-    id === undefined
-      ? isConsistent(one) && one.atMs <= atMs && (one.doneMs ?? one.atMs) <= doneMs && hasCode(query, volume, one)
-      : one.id === id,
-  );
+  const { atMs, id, doneMs = atMs, isAvailable = () => true } = query;
+  const isInTime = (one: Backup) => isConsistent(one) && one.atMs <= atMs && findDoneMs(one) <= doneMs;
+  const bases = selectEach(data, (one) => isAvailable(one) && (id === undefined ? isInTime(one) : one.id === id));
   return (
     bases && { atMs: Math.min(...bases.map(({ backup }) => backup.atMs)), selections: [...bases, { volume: log }] }
   );
 }
 
-/** Reports whether a series has ended before the wanted time, because the data was replaced or migrated. */
-function hasEnded({ log, data }: LoggedSet, shipped: Backup, query: MomentQuery): boolean {
-  const isOther = (volume: VolumeRecord, one: Backup) =>
-    one.stamp?.lineage !== shipped.stamp?.lineage || !hasCode(query, volume, one);
-  return [log, ...data].some((volume) =>
-    volume.backups.some((one) => one.atMs > shipped.atMs && one.atMs <= query.atMs && isOther(volume, one)),
-  );
+/** Reports whether a log may go on until some time, although nobody knows how far it reaches. */
+function mayReach({ log, data }: LoggedSet, shipped: Backup, atMs: number): boolean {
+  if (shipped.log?.isOpen !== true || shipped.log.isFound === true) return false;
+  const isReplaced = (one: Backup) =>
+    one.atMs > shipped.atMs && one.atMs <= atMs && one.stamp?.lineage !== shipped.stamp?.lineage;
+  return ![log, ...data].some(({ backups }) => backups.some(isReplaced));
 }
 
 function chooseWithReplay(set: LoggedSet, shipped: Backup, query: MomentQuery): Moment | undefined {
-  const { log: span, stamp } = shipped;
-  if (span === undefined || !hasCode(query, set.log, shipped)) return undefined;
-  // Before its series began, other code may have been running.
-  if (query.codes !== undefined && query.atMs < span.fromMs) return undefined;
-  const series = span.isOpen ? span.series : undefined;
-  const endMs = Math.min(query.atMs, shipped.atMs);
-  const bases = selectEach(
-    set.data,
-    (one) =>
-      isConsistent(one) &&
-      one.stamp?.lineage === stamp?.lineage &&
-      one.atMs >= span.sinceMs &&
-      (one.doneMs ?? one.atMs) <= endMs,
-  );
+  const stretch = findStretch(set.data, shipped, query.isAvailable);
+  if (stretch === undefined || query.atMs < stretch.fromMs) return undefined;
+  const endMs = Math.min(query.atMs, stretch.untilMs);
+  const bases = Array.from(stretch.bases, ([volume, backups]) => ({
+    volume,
+    backup: backups.findLast((one) => findDoneMs(one) <= endMs),
+  }));
+  const series = shipped.log?.isOpen ? shipped.log.series : undefined;
   const replay = { untilMs: query.atMs === Infinity ? undefined : query.atMs, series };
-  const reachMs = span.isOpen && !hasEnded(set, shipped, query) ? query.atMs : endMs;
-  return bases && { atMs: endMs, reachMs, selections: [...bases, { volume: set.log, backup: shipped, replay }] };
+  const reachMs = mayReach(set, shipped, query.atMs) ? query.atMs : endMs;
+  return { atMs: endMs, reachMs, selections: [...bases, { volume: set.log, backup: shipped, replay }] };
 }
 
 export const measureReach = ({ atMs, reachMs = atMs }: Moment): number => reachMs;

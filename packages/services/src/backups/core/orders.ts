@@ -1,6 +1,6 @@
 // Turns the commands of users into operations.
 
-import { listOpen } from "@keelson/service-records/core";
+import { listOpen, requireFeature } from "@keelson/service-records/core";
 import type { OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
@@ -15,6 +15,7 @@ import {
   matchVolumes,
   requireUnambiguous,
 } from "./names.ts";
+import { findCopy } from "./old-copies.ts";
 import { planOperation } from "./plan.ts";
 import { findSchedule, groupForBackup } from "./policy.ts";
 import { conflicts, createOperation, type Order } from "./queue.ts";
@@ -145,14 +146,17 @@ export function orderRestore(
 
 /** Volumes that one operation has replaced return together. */
 export function orderUndo(situation: Situation, name: string, request: Request): UserOrder[] {
+  const id = request.backup;
+  if (id !== undefined) requireFeature(situation.view, "oldCopies");
+  const choose = (volume: VolumeRecord) => (id === undefined ? volume.oldCopies.at(-1) : findCopy(volume, id));
   const named = selectVolumes(
     situation,
     name,
-    ({ machineId, oldCopies }) => (oldCopies.at(-1)?.machineId ?? machineId) !== machineId,
+    (volume) => (choose(volume)?.machineId ?? volume.machineId) !== volume.machineId,
   );
-  const last = named.flatMap(({ oldCopies }) => oldCopies.at(-1)?.operation ?? []);
-  const others = listKnownVolumes(situation).filter(({ oldCopies }) =>
-    last.includes(oldCopies.at(-1)?.operation ?? ""),
+  const operations = named.map((volume) => choose(volume)?.operation).filter((one) => one !== undefined);
+  const others = listKnownVolumes(situation).filter((volume) =>
+    operations.some((one) => one === choose(volume)?.operation),
   );
   return [{ kind: "undo", volumes: [...new Set([...named, ...others])], request }];
 }

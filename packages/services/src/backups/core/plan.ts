@@ -9,11 +9,13 @@ import { findSpareBytes, HARD_LIMIT, isCache } from "./cache.ts";
 import { addRecoveryChoices } from "./holds.ts";
 import { planInPlace } from "./in-place.ts";
 import { chooseTarget, findLocation, isGone, isOnline, listServers } from "./machines.ts";
+import { findCopy } from "./old-copies.ts";
 import { listPredecessors } from "./predecessors.ts";
 import { planPrune } from "./pruning.ts";
 import { listChangedUnits } from "./saved-units.ts";
 import { planSession } from "./sessions.ts";
-import { planRestores } from "./sources.ts";
+import { requireWantedTime } from "./shortfall.ts";
+import { listChoicesOf, planRestores } from "./sources.ts";
 import type { Situation } from "./transaction.ts";
 import {
   findGroup,
@@ -83,21 +85,26 @@ const PLANNERS = {
         (!forgetData.includes(volume.id) && (volume.backups.length > 0 || needsData(volume))),
     );
     const plan = planRestores(view, operation, wanted, targetId);
+    if (operation.cause === "user") requireWantedTime(subject, listChoicesOf(plan), operation.request);
     const whole = { ...plan, ...planSwitch(subject, targetId, ["check-target", ...plan.phases]) };
     return operation.request.isInPlace ? planInPlace(view, volumes, whole) : whole;
   },
   import: (subject) => planSwitch(subject, subject.first.machineId, ["check-target", "import"]),
   undo(subject) {
     const { volumes, operation } = subject;
-    const copy = volumes.flatMap(({ oldCopies }) => oldCopies.at(-1) ?? []).sort((a, b) => b.atMs - a.atMs)[0];
+    const id = operation.request.backup;
+    const candidates = volumes.map((volume) => (id === undefined ? volume.oldCopies.at(-1) : findCopy(volume, id)));
+    const [copy] = candidates.filter((one) => one !== undefined).sort((a, b) => b.atMs - a.atMs);
     if (copy === undefined)
-      throw new ServiceError(`${operation.subject} has no old copy to return to (see: fleetctl backup list)`);
+      throw new ServiceError(
+        `${operation.subject} has no old copy ${id ?? "to return to"} (see: fleetctl backup list)`,
+      );
     const cleared = volumes.find(
       ({ backups, replaced, arrivedMs }) =>
         arrivedMs === replaced?.atMs && backups.some(({ replacedMs }) => replacedMs && replacedMs === replaced?.atMs),
     );
     const saved = cleared?.backups.findLast(({ replacedMs }) => replacedMs !== undefined);
-    if (cleared !== undefined)
+    if (cleared !== undefined && id === undefined)
       throw new ServiceError(
         `${formatName(cleared)} was restored in place, which leaves no old copy. To return, run fleetctl backup restore ${quoteShellWord(formatName(cleared))} --in-place --id ${saved?.id}`,
       );

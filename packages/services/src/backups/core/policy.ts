@@ -26,6 +26,13 @@ export const [MINUTE_MS, HOUR_MS, DAY_MS, WEEK_MS] = [60_000, 3_600_000, 86_400_
 /** The controller looks every 15 seconds, so a log volume gets a backup about once a minute. */
 export const LOG_INTERVAL_MS = 45_000;
 
+/** Time after which routine work that has failed is tried again. */
+export const RETRY_MS = 15 * MINUTE_MS;
+
+/** A time in the future came from a wrong clock, and must not hold anything up. */
+export const isOlder = ({ nowMs }: Situation, atMs: number | undefined, ageMs: number): boolean =>
+  atMs === undefined || Math.abs(nowMs - atMs) >= ageMs;
+
 type Schedule = NonNullable<Settings["schedule"]> | "daily";
 
 export function readSettings(view: ServiceView, unit: UnitName): Partial<Settings> {

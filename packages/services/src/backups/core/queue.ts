@@ -5,6 +5,7 @@ import { listOpen } from "@keelson/service-records/core";
 import type { OperationRecord, Phase, VolumeRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit, replicaUnit } from "@keelson/service-records/schemas";
 import type { MachineId, UnitName } from "@keelson/types";
+import { instancesOf } from "../../core/units.ts";
 import { isHeld } from "./holds.ts";
 import type { Situation } from "./transaction.ts";
 import { formatName, formatUnit, listUsers, readVolumes } from "./usage.ts";
@@ -116,8 +117,14 @@ export function listPauses(view: ServiceView, machineId: MachineId): { paths: st
   );
   return {
     paths: [...outdated, ...stopping.flatMap(({ volumes }) => readVolumes(view, volumes))].map(({ path }) => path),
-    units: stopping.flatMap(({ plan }) => plan?.units ?? []),
+    units: [...stopping.flatMap(({ plan }) => plan?.units ?? []), ...listWaitingUnits(view)],
   };
+}
+
+/** Returns the replicas that a recovery keeps from running until their databases are back. */
+export function listWaitingUnits(view: ServiceView): UnitName[] {
+  const services = view.single("backup")?.recovery?.waiting ?? [];
+  return services.flatMap((service) => Array.from(instancesOf(view, service), ({ name }) => name));
 }
 
 /** Returns the units that a move is about to bring to a machine. */

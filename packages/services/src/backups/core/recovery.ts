@@ -1,16 +1,16 @@
 // Brings the volumes back in a cluster that was started from a backup.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Backup, OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
+import type { OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { isData } from "../../data/core/volumes.ts";
 import { isDispensable, listRecoveryChoices } from "./holds.ts";
-import { chooseTarget, isOnline, listServers } from "./machines.ts";
-import { isConsistent } from "./moments.ts";
+import { listMissingLabels } from "./labels.ts";
+import { chooseTarget, findHeir, isOnline, listServers } from "./machines.ts";
 import { planOperation } from "./plan.ts";
-import { DAY_MS, MINUTE_MS } from "./policy.ts";
-import { createOperation, listHolding } from "./queue.ts";
+import { MINUTE_MS } from "./policy.ts";
+import { createOperation, listHolding, listWaitingUnits } from "./queue.ts";
 import { formatInstant } from "./sources.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { findGroup, listUsers } from "./usage.ts";
@@ -23,19 +23,6 @@ interface Obstacle {
   readonly needs: "join" | "start" | "operator";
 }
 
-/** A log replaces its last backups every minute, and the state is not saved for that. Of those, only the newest stays, to stand for its series. */
-function openLog(backups: readonly Backup[]): Backup[] {
-  const last = backups.findLast(isConsistent);
-  if (last?.log === undefined) return [...backups];
-  const { log, atMs: lastMs } = last;
-  const isReplaced = (one: Backup) =>
-    one.log?.series === log.series && Math.floor(one.atMs / DAY_MS) === Math.floor(lastMs / DAY_MS);
-  return backups.flatMap((one) => {
-    if (one === last) return { ...last, log: { ...log, isOpen: true } };
-    return isReplaced(one) ? [] : one;
-  });
-}
-
 /** Returns the record of a volume after the loss of its cluster. `rescued` is a location that has the repositories of a former server. */
 export function markLost(volume: VolumeRecord, rescued?: { serverId: MachineId; location: string }): VolumeRecord {
   const backups = volume.backups.flatMap(({ serverId, ...backup }) => {
@@ -44,7 +31,7 @@ export function markLost(volume: VolumeRecord, rescued?: { serverId: MachineId; 
   });
   return {
     ...volume,
-    backups: openLog(backups),
+    backups,
     servers: [],
     oldCopies: [],
     failures: {},
@@ -66,8 +53,7 @@ export function requireBackupUntil(view: ServiceView, atMs: number | undefined):
 export function planRecovery(situation: Situation, volume: VolumeRecord): OperationRecord | Obstacle {
   const { view, nowMs } = situation;
   const { machineId, machineName, path } = volume;
-  const namesake = view.fleet.machines().find(({ record }) => record.name === machineName)?.record.id;
-  const heir = view.fleet.machine(machineId) === undefined ? namesake : machineId;
+  const heir = findHeir(view, volume);
   const leftMs = (view.single("backup")?.recovery?.waitUntilMs ?? 0) - nowMs;
   if (heir === undefined && leftMs > 0)
     return {
@@ -76,6 +62,8 @@ export function planRecovery(situation: Situation, volume: VolumeRecord): Operat
     };
   if (listServers(view).length === 0 || (heir !== undefined && view.get("volumes", heir)?.inventory === undefined))
     return { reason: "its machine is still starting", needs: "start" };
+  if (listMissingLabels(situation).length > 0)
+    return { reason: "its machine is about to get the labels of the lost one", needs: "start" };
   try {
     const group = volume.isRemoved ? { units: [], volumes: [volume], others: [] } : findGroup(view, machineId, [path]);
     const { atMs, exactMs } = view.single("backup")?.recovery ?? {};
@@ -106,12 +94,17 @@ export function isRestoreDue(situation: Situation, volume: VolumeRecord): boolea
   return "id" in planned || planned.needs === "start";
 }
 
+const isWaitingClient = (view: ServiceView, volume: VolumeRecord): boolean =>
+  volume.isLost === true && listUsers(view, volume).some((unit) => listWaitingUnits(view).includes(unit));
+
 /** Starts the restore of the next lost volume. They run one after another, since each one changes where the others fit. */
 export function recoverVolumes(situation: Situation, change: Transaction): void {
   const { view, nowMs } = situation;
   const open = listHolding(view);
   if (open.some(({ cause, plan }) => cause === "recovery" && plan?.phases.includes("stop") !== false)) return;
-  for (const volume of view.all("volume").values()) {
+  const volumes = [...view.all("volume").values()];
+  const isClient = (volume: VolumeRecord) => Number(isWaitingClient(view, volume));
+  for (const volume of volumes.sort((a, b) => isClient(a) - isClient(b))) {
     const { id, machineId, path, isLost, incoming, failures } = volume;
     if ((!isLost && !isAwaited(view, volume)) || open.some(({ volumes }) => volumes.includes(id))) continue;
     // The machine has survived, and its data is newer than any backup.

@@ -9,15 +9,27 @@ import { listUsers } from "./usage.ts";
 /** The inconsistency of the backup that a restore in place must make of such a volume. It is restored only if the operator names it. */
 export const UNREPLAYED = "its service had not replayed the log after the previous restore";
 
+/** Returns the log with which a volume was restored, if the volume has had no backup since. */
+export function findRestoredLog(view: ServiceView, volume: VolumeRecord): VolumeRecord | undefined {
+  const { replaced, backups } = volume;
+  if (replaced === undefined) return undefined;
+  if (backups.some(({ atMs, inconsistency }) => atMs >= replaced.atMs && inconsistency !== UNREPLAYED))
+    return undefined;
+  const log = findRestoredSet(view, volume)?.log;
+  return log?.replaced?.operation === replaced.operation ? log : undefined;
+}
+
 /**
- * Reports whether a volume was restored together with a log, has had no backup since, and has no ready service. A backup of it would pass
- * for the present data, although it lacks the changes in the log. The backups from which it was restored still have all of it.
+ * Reports whether the service of a restored volume has yet to replay its log, as its machine says. A backup would then pass for the present data,
+ * although it lacks the changes in the log. The backups from which it was restored still have all of it.
  */
 export function isAwaitingReplay(view: ServiceView, volume: VolumeRecord): boolean {
-  const { replaced, backups, machineId } = volume;
-  if (replaced === undefined) return false;
-  if (backups.some(({ atMs, inconsistency }) => atMs >= replaced.atMs && inconsistency !== UNREPLAYED)) return false;
-  if (findRestoredSet(view, volume)?.log.replaced?.operation !== replaced.operation) return false;
+  const operation = findRestoredLog(view, volume)?.replaced?.operation;
+  if (operation === undefined) return false;
+  const { machineId } = volume;
+  const replayed = view.get("volumes", machineId)?.replayed;
+  if (replayed !== undefined) return !replayed.includes(operation);
+  // A machine of version 0.6.0 does not say so, but a service becomes ready only after its replay.
   return !listUsers(view, volume).some((name) => {
     const unit = view.fleet.unit(name);
     return unit?.desired === "launched" && !unit.requirements.isRun && checkReady(view, name, machineId) === undefined;

@@ -1,18 +1,29 @@
 // Records what the phases of an operation have achieved, or why they have failed.
 
-import type { Activity, Backup, OperationRecord, Phase, Plan, VolumeRecord } from "@keelson/service-records/schemas";
+import type {
+  Activity,
+  Backup,
+  OldCopy,
+  OperationRecord,
+  Phase,
+  Plan,
+  VolumeRecord,
+} from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { TaskResult } from "@keelson/volumes/core";
 import { isWithin } from "../../data/core/volumes.ts";
 import { listStored, needsUpload } from "./assignments.ts";
 import { commitSwitch } from "./commit.ts";
+import { findLoggedSet } from "./log-volumes.ts";
 import { addBackup } from "./loss.ts";
+import { isConsistent } from "./moments.ts";
 import { isPrune } from "./pruning.ts";
 import { readPhase } from "./queue.ts";
 import { UNREPLAYED } from "./replay.ts";
 import { changeSettings } from "./settings.ts";
-import { findUnchangedBackup } from "./shipping.ts";
+import { countMissingFiles, findUnchangedBackup } from "./shipping.ts";
 import { readStamp, settleStamp } from "./stamps.ts";
+import { URGENT } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { findService, formatName, listPins, listUsers, readVolumes } from "./usage.ts";
 
@@ -36,17 +47,19 @@ export const EFFECTS: Partial<Record<Phase, (success: Success) => void>> = {
       servers: [...new Set([...servers, serverId])],
     })),
   backup: recordBackup,
-  upload({ change, operation, plan, result: { skipped = [] } }) {
+  upload(success) {
+    const { change, operation, plan, result, nowMs } = success;
+    const { skipped = [] } = result;
     change.updateVolumes(operation.volumes, (volume) => ({
       backups: volume.backups.map((one) =>
         needsUpload(plan, one) && !skipped.includes(one.snapshot)
-          ? { ...one, location: plan.location ?? one.location }
+          ? { ...one, location: plan.location ?? one.location, offSiteMs: nowMs }
           : one,
       ),
       needsRepair: undefined,
       failures: clear(volume, "offSite"),
     }));
-    noteNewBackups(change, operation, plan);
+    noteNewBackups(success, true);
   },
   prune: ({ change, operation }) => change.updateVolumes(operation.volumes, () => ({ needsLocalPrune: undefined })),
   "prune-off-site": ({ change, operation, plan }) =>
@@ -83,6 +96,7 @@ export const EFFECTS: Partial<Record<Phase, (success: Success) => void>> = {
         // An undo returns to the last entry, which must remain what the service has run on.
         const left = oldCopies.findIndex((copy) => copy.operation === incoming.operation);
         oldCopies.splice(left === -1 ? oldCopies.length : left, 0, {
+          ...incoming.leaves,
           operation: incoming.operation,
           machineId,
           atMs: nowMs,
@@ -98,6 +112,15 @@ export const EFFECTS: Partial<Record<Phase, (success: Success) => void>> = {
       }),
       failures: clear(volume, "tidy"),
     })),
+  "check-copy"({ change, operation, plan, result, nowMs }) {
+    if (operation.kind !== "tidy") return;
+    change.updateVolumes(operation.volumes, ({ id, oldCopies }) => {
+      // A machine of version 0.6.0 does not measure.
+      const changedMs = result.changedMs?.[id] ?? nowMs;
+      const isMeasured = (copy: OldCopy) => copy.operation === plan.copies?.[0] && copy.machineId === plan.targetId;
+      return { oldCopies: oldCopies.map((copy) => (isMeasured(copy) ? { ...copy, changedMs } : copy)) };
+    });
+  },
   remove: recordRemoval,
   "check-location"({ view, nowMs, change, operation }) {
     const old = view.single("backup");
@@ -116,10 +139,27 @@ function recordTest({ change, operation, plan, nowMs }: Success, filesOnly: stri
   });
 }
 
-function recordBackup({ view, change, operation, plan, result, nowMs }: Success): void {
+/**
+ * Handles a log from which files have vanished, and reports whether that is so. Its earlier backups keep those files.
+ * The log begins a new lineage, and so gets a new base backup.
+ */
+export function restartBrokenLog({ view, change, operation, plan, result, nowMs }: Success): boolean {
+  const [log] = readVolumes(view, operation.volumes);
+  const count = log === undefined || plan.log === undefined ? 0 : countMissingFiles(log, plan, result);
+  if (log === undefined || count === 0) return false;
+  const message = `${count} of its files ${count === 1 ? "was" : "were"} deleted`;
+  const last = log.backups.findLast(isConsistent);
+  const backups = log.backups.map((one) => (one === last ? { ...one, loss: { message, atMs: nowMs } } : one));
+  change.updateVolumes([log.id], () => ({ backups, loggedMs: nowMs, needsPrune: true }));
+  change.put("operation", operation.id, { ...operation, end: { atMs: nowMs, isSuccess: false, message } });
+  return true;
+}
+
+function recordBackup(success: Success): void {
+  const { view, change, operation, plan, result, nowMs } = success;
   const { id, cause, phaseMs: atMs = nowMs } = operation;
-  const place: Pick<Backup, "serverId" | "location"> = plan.isDirect
-    ? { location: plan.location }
+  const place: Pick<Backup, "serverId" | "location" | "offSiteMs"> = plan.isDirect
+    ? { location: plan.location, offSiteMs: nowMs }
     : { serverId: plan.serverId };
   change.updateVolumes(listStored(operation), (volume) => {
     const snapshot = result.snapshots?.[volume.id];
@@ -130,22 +170,48 @@ function recordBackup({ view, change, operation, plan, result, nowMs }: Success)
     const codeBefore = volume.backups.findLast((one) => one.stamp?.code)?.stamp?.code;
     const isAfterDeploy = (!plan.log && stamp.code && codeBefore && stamp.code !== codeBefore) || undefined;
     const unchanged = findUnchangedBackup(volume, plan);
-    const { serverId, location } = unchanged?.snapshot === snapshot.snapshot ? unchanged : place;
+    const { serverId, location, offSiteMs } = unchanged?.snapshot === snapshot.snapshot ? unchanged : place;
     const facts = { id, atMs, doneMs: nowMs, cause, isAfterDeploy, image, pauseMs: result.pauseMs, stamp };
     const inconsistency = snapshot.inconsistency ?? (plan.unreplayed?.includes(volume.id) ? UNREPLAYED : undefined);
     return {
-      backups: addBackup(volume, { ...snapshot, ...facts, inconsistency, log: plan.log, serverId, location }),
+      backups: addBackup(volume, {
+        ...snapshot,
+        ...facts,
+        inconsistency,
+        log: plan.log,
+        serverId,
+        location,
+        offSiteMs,
+      }),
       prunedMs: volume.prunedMs ?? nowMs,
       needsRepair: plan.location === undefined || plan.isDirect ? undefined : volume.needsRepair,
       failures: { ...clear(volume, "backup"), ...(plan.isDirect && { offSite: undefined }) },
     };
   });
-  noteNewBackups(change, operation, plan);
+  noteNewBackups(success, plan.isDirect === true);
 }
 
 /** The cluster's state must be saved again, unless the backup only continues a log. A recovery finds those by their series. */
-function noteNewBackups(change: Transaction, { id }: OperationRecord, { log }: Plan): void {
-  if (log === undefined || log.series === id) change.updateState({ isStale: true });
+function noteNewBackups(success: Success, isOffSite: boolean): void {
+  const { view, change, operation, plan } = success;
+  if (isOffSite && isAwaitedOffSite(success)) return change.updateState(URGENT);
+  const isFirst = readVolumes(view, operation.volumes).some(
+    ({ backups }) => backups.at(-1)?.log?.series !== plan.log?.series,
+  );
+  if (plan.log === undefined || isFirst) change.updateState({ isStale: true });
+}
+
+/** Reports whether a log cannot be recovered up to the present until the state off-site knows of a backup. */
+function isAwaitedOffSite({ view, operation, plan }: Success): boolean {
+  const volumes = readVolumes(view, operation.volumes);
+  if (plan.log === undefined) return volumes.some((volume) => findLoggedSet(view, volume) !== undefined);
+  const { unsavedMs, offSite } = view.single("backup")?.state ?? {};
+  // The storage is back after an outage.
+  if (unsavedMs !== undefined || offSite?.failure !== undefined) return true;
+  // An idle log gets no new snapshot, so only the state can tell that it has reached a new release.
+  const isFirstOfRelease = ({ id, backups }: VolumeRecord) =>
+    backups.findLast((one) => one.id !== operation.id)?.stamp?.release !== plan.stamps?.[id]?.release;
+  return volumes.some(isFirstOfRelease);
 }
 
 function recordRemoval({ view, change, operation, plan }: Success): void {

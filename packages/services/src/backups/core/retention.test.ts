@@ -73,11 +73,17 @@ it("bounds the backups of a frequent schedule, and keeps those of deploys among 
   expect(kept.length).toBeLessThan(150);
 });
 
-it("keeps of a log the end of each day and of each recent series", () => {
-  const ship = (minute: number) =>
-    at(minute / 60, { log: { volumes: [], sinceMs: 0, fromMs: 0, series: minute < 3_000 ? "a" : "b" } });
-  const kept = keep(Array.from({ length: 4_000 }, (_, minute) => ship(minute)));
-  expect(kept.map(({ atMs }) => Math.round(atMs / 60_000))).toEqual([1_439, 2_879, 2_999, 3_999]);
+it("keeps the backups that version 0.6.0 has made of a log, until later ones cover the whole retention", () => {
+  const ship = (hour: number, series: string) =>
+    at(hour, { stamp: { lineage: "new" }, log: { volumes: [], sinceMs: 0, fromMs: 0, series } });
+  const earlier = [ship(0, "a"), ship(1_000, "a"), ship(1_001, "b")];
+  expect(keep([...earlier, ship(1_002, "new"), ship(1_700, "new")]).map(({ id }) => id)).toEqual([
+    "0",
+    "1000",
+    "1001",
+    "1700",
+  ]);
+  expect(keep([...earlier, ship(1_800, "new")]).map(({ id }) => id)).toEqual(["1800"]);
 });
 
 it("deletes none of the backups that version 0.5.0 has kept, and leaves its explicit settings alone", () => {

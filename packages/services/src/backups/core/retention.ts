@@ -26,7 +26,8 @@ const thin = (some: readonly Backup[], periodMs: number) =>
   keepLastOfEach(some, ({ atMs }) => Math.floor(atMs / periodMs));
 
 /**
- * Returns the backups that a volume keeps for its own sake, the oldest first. As in restic, `daily: 30` keeps the last backup of each of the last 30 days
+ * Returns the backups that a volume keeps for its own sake, the oldest first. expiry.ts adds those that a log needs.
+ * As in restic, `daily: 30` keeps the last backup of each of the last 30 days
  * that have one, so a long outage of the backups does not expire them all. Inconsistent backups are counted separately, and cannot displace good ones.
  */
 export function applyRetention(backups: readonly Backup[], settings: Settings, nowMs: number): Backup[] {
@@ -35,7 +36,7 @@ export function applyRetention(backups: readonly Backup[], settings: Settings, n
   const kept = new Set(
     [...kinds.values()].flatMap((kind) => [
       ...selectEssential(kind, nowMs),
-      ...(kind[0]?.log === undefined ? selectByAge : selectLogs)(kind, retention, nowMs),
+      ...(kind[0]?.log === undefined ? selectByAge(kind, retention, nowMs) : selectEarlierLogs(kind, retention)),
       ...(settings.hasOwnRetention ? [] : selectFromEarlierVersion(kind)),
     ]),
   );
@@ -86,11 +87,18 @@ function selectByAge(
   ].flat();
 }
 
-/** Each backup of a log volume contains the day before it, so the last one of each day and of each series is enough. */
-function selectLogs(backups: readonly Backup[], { daily }: Retention, nowMs: number): Backup[] {
-  const recent = backups.filter(({ atMs }) => nowMs - atMs < RECENT_MS);
-  const ends = keepLastOfEach(recent, ({ log }) => log?.series);
-  return [...takeLast(RECENT_KEPT, ends), ...takeLast(daily, thin(backups, DAY_MS))];
+/**
+ * Returns the time since which every second that a log can restore must stay restorable. It counts back from the log's
+ * last backup, so an outage expires nothing.
+ */
+export function findLogHorizonMs(backups: readonly Backup[], { hourly, daily }: Retention): number {
+  return (backups.at(-1)?.atMs ?? 0) - Math.max(daily * DAY_MS, hourly * HOUR_MS);
+}
+
+/** Only the backups of a log from version 0.6.0 say which release ran in their time. An upgrade must not delete them. */
+function selectEarlierLogs(backups: readonly Backup[], retention: Retention): Backup[] {
+  const earlier = backups.filter(({ log, stamp }) => log?.series !== stamp?.lineage);
+  return (earlier.at(-1)?.atMs ?? -Infinity) > findLogHorizonMs(backups, retention) ? earlier : [];
 }
 
 /** Version 0.5.0 kept the last three backups from before deploys and the last five manual ones, however old. An upgrade must not delete them. */

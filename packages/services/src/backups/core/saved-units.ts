@@ -2,7 +2,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaInfo } from "@keelson/service-records/core";
-import type { Backup, Plan, SavedService, SavedUnit, VolumeRecord } from "@keelson/service-records/schemas";
+import type { Plan, SavedService, SavedUnit, Stamp, VolumeRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import type { UnitName } from "@keelson/types";
 import { unnamedVolumeTarget } from "@keelson/unit";
@@ -12,7 +12,7 @@ import { isWithin, listVolumes } from "../../data/core/volumes.ts";
 import { findOwner, findService, formatName, listPins, listTouching } from "./usage.ts";
 
 /** Returns what a unit's service ran when a backup was made, if that is known. */
-export function findSavedEntry(view: ServiceView, { stamp }: Backup, unit: UnitName) {
+export function findSavedEntry(view: ServiceView, { stamp }: { stamp?: Pick<Stamp, "release"> }, unit: UnitName) {
   const { services = {} } = view.get("saved", stamp?.release ?? "") ?? {};
   return readOwn(services, parseReplicaUnit(unit)?.service ?? "");
 }

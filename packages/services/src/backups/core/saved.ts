@@ -94,6 +94,10 @@ export function listUnusedReleases(view: ServiceView, current: readonly ReleaseD
   const used = new Set([
     ...current.map(({ name }) => name),
     ...stamps.map((stamp) => stamp?.release),
+    ...[...view.all("timeline").values()].flatMap(({ periods }) => periods.map(({ release }) => release)),
+    ...[...view.all("volume").values()].flatMap(({ oldCopies, incoming }) =>
+      [...oldCopies, incoming?.leaves].map((copy) => copy?.release),
+    ),
     ...[...view.all("restore").values()].flatMap(({ release, previous, earlier }) => [
       release,
       previous,

@@ -8,20 +8,17 @@ import { findProject, IN_TRANSIT, readCode } from "./code.ts";
 import { addLogs, findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { chooseServer, findLocation, isOnline, listServers } from "./machines.ts";
 import { isConsistent } from "./moments.ts";
-import { DAY_MS, findDueMs, groupForBackup, HOUR_MS, MINUTE_MS, WEEK_MS } from "./policy.ts";
+import { DAY_MS, findDueMs, groupForBackup, HOUR_MS, isOlder, MINUTE_MS, RETRY_MS, WEEK_MS } from "./policy.ts";
 import { createOperation, findPredecessor, listHolding, type Order } from "./queue.ts";
 import { checkReady } from "./readiness.ts";
-import { isAwaitingReplay } from "./replay.ts";
+import { isAwaitingReplay, UNREPLAYED } from "./replay.ts";
 import { listBases } from "./shipping.ts";
 import { readLineage, readStamp } from "./stamps.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { listUsers, readVolumes } from "./usage.ts";
 
-const RETRY_MS = 15 * MINUTE_MS;
-
-/** A time in the future came from a wrong clock, and must not hold anything up. */
-const isOlder = ({ nowMs }: Situation, atMs: number | undefined, ageMs: number): boolean =>
-  atMs === undefined || Math.abs(nowMs - atMs) >= ageMs;
+/** A log is of no use until its base backup has succeeded, so that is repeated sooner than routine work. */
+const BASE_RETRY_MS = 5 * MINUTE_MS;
 
 /** A machine that is cordoned for an update is about to reboot. */
 const isSteady = ({ view }: Situation, id: MachineId | undefined): boolean =>
@@ -58,7 +55,6 @@ export function startScheduled(situation: Situation, change: Transaction): void 
       volumes: [volume],
       request: { isOffSite: true },
     })),
-    ...(isStateDue(situation) ? [{ kind: "state" as const, volumes: [] }] : []),
     ...groupForTest(situation, isSavingState ? [] : find(isTestDue)).map((volumes) => ({
       kind: "test" as const,
       volumes,
@@ -68,6 +64,44 @@ export function startScheduled(situation: Situation, change: Transaction): void 
   const operation = createOperation(situation, { ...orders[0], cause: "schedule" });
   change.put("operation", operation.id, operation);
 }
+
+/** Starts the backup or the upload that a log is waiting for. It does not wait for other volumes of its machine. */
+export function startBases(situation: Situation, change: Transaction): void {
+  const { view } = situation;
+  if (view.single("backup")?.isSuspended !== undefined || listServers(view).length === 0) return;
+  const busy = listHolding(view).flatMap(({ volumes }) => volumes);
+  const logs = [...view.all("volume").values()].filter(isLogVolume);
+  for (const volume of logs.flatMap((log) => findLoggedSet(view, log)?.data ?? [])) {
+    const order = busy.includes(volume.id) || volume.incoming !== undefined ? undefined : orderBase(situation, volume);
+    if (order === undefined) continue;
+    const operation = createOperation(situation, { ...order, cause: "schedule" });
+    return change.put("operation", operation.id, operation);
+  }
+}
+
+function orderBase(situation: Situation, volume: VolumeRecord): Omit<Order, "cause"> | undefined {
+  const { view } = situation;
+  const { backups, failures, machineId } = volume;
+  const lineage = readLineage(view, volume);
+  const bases = listBases(volume, lineage);
+  if (bases.length > 0) {
+    const isOffSite = bases.some(({ location }) => location === findLocation(view)?.id);
+    const isDue = !isOffSite && isUploadDue(situation, volume, MINUTE_MS);
+    return isDue ? { kind: "backup", volumes: [volume], request: { isOffSite: true } } : undefined;
+  }
+  const last = backups.at(-1);
+  // The last attempt was inconsistent, and the next one would freeze the service again.
+  const isTooSoon =
+    last?.stamp?.lineage === lineage && last.inconsistency !== UNREPLAYED && !isOlder(situation, last.atMs, HOUR_MS);
+  if (isTooSoon || !isOlder(situation, failures.backup?.atMs, BASE_RETRY_MS)) return undefined;
+  if (!isSteady(situation, machineId) || isAwaitingReplay(view, volume) || !areUsersReady(situation, volume))
+    return undefined;
+  const [volumes = [volume]] = groupForBackup(view, [volume]);
+  return { kind: "backup", volumes, request: { isAfterDeploy: true } };
+}
+
+const areUsersReady = ({ view }: Situation, volume: VolumeRecord): boolean =>
+  listUsers(view, volume).every((unit) => checkReady(view, unit, volume.machineId) === undefined);
 
 /** A test replica gets all of its volumes that have a backup, and its log. */
 export function groupForTest({ view }: Situation, given: readonly VolumeRecord[]): VolumeRecord[][] {
@@ -84,19 +118,19 @@ export function groupForTest({ view }: Situation, given: readonly VolumeRecord[]
 function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
   const { view } = situation;
   const { machineId, failures, scheduledMs, replaced } = volume;
-  const [stamp, log] = [volume.backups.at(-1)?.stamp, findLoggedSet(view, volume)?.log];
-  if (scheduledMs === undefined || (log === undefined ? stamp === undefined : !isLogVolume(log))) return false;
+  const stamp = volume.backups.at(-1)?.stamp;
+  if (scheduledMs === undefined || stamp === undefined) return false;
   if (!isSteady(situation, machineId) || !isOlder(situation, failures.backup?.atMs, RETRY_MS)) return false;
   const code = readCode(view, volume);
-  // The operator may still be trying out backups. But a log needs a backup to continue, and a project needs a complete restore point.
-  const isUrgent = log !== undefined || view.get("restore", findProject(view, volume) ?? "") !== undefined;
+  // The operator may still be trying out backups. But a project needs a complete restore point.
+  const isUrgent = view.get("restore", findProject(view, volume) ?? "") !== undefined;
   const isReplaced =
     stamp?.lineage !== readLineage(view, volume) && (isUrgent || isOlder(situation, replaced?.atMs, RETRY_MS));
   // The last backup is no restore point if its release had not been saved yet.
   const lacksRelease = stamp?.release === undefined && readStamp(view, volume).release !== undefined;
   if (code === IN_TRANSIT || !(isReplaced || lacksRelease || (code !== undefined && code !== stamp?.code)))
     return false;
-  return listUsers(view, volume).every((unit) => checkReady(view, unit, machineId) === undefined);
+  return areUsersReady(situation, volume);
 }
 
 function isBackupDue(situation: Situation, volume: VolumeRecord): boolean {
@@ -116,7 +150,7 @@ function isBackupDue(situation: Situation, volume: VolumeRecord): boolean {
   return last.serverId === machineId && chooseServer(view, volume) !== machineId;
 }
 
-function isUploadDue(situation: Situation, volume: VolumeRecord): boolean {
+function isUploadDue(situation: Situation, volume: VolumeRecord, retryMs = RETRY_MS): boolean {
   const {
     failures: { offSite },
     isRemoved,
@@ -127,7 +161,7 @@ function isUploadDue(situation: Situation, volume: VolumeRecord): boolean {
   const [last, location] = [findLastOnServer(volume), findLocation(situation.view)];
   if (last === undefined || location === undefined || last.location === location.id || isRemoved) return false;
   const hasNewCredentials = (offSite?.atMs ?? 0) < location.createdMs && location.createdMs < situation.nowMs;
-  return isSteady(situation, last.serverId) && (hasNewCredentials || isOlder(situation, offSite?.atMs, RETRY_MS));
+  return isSteady(situation, last.serverId) && (hasNewCredentials || isOlder(situation, offSite?.atMs, retryMs));
 }
 
 function isTestDue(situation: Situation, volume: VolumeRecord): boolean {
@@ -152,22 +186,4 @@ function isTestDue(situation: Situation, volume: VolumeRecord): boolean {
   const hasNewLocation =
     location !== undefined && last.location === location.id && (testedMs ?? 0) < location.createdMs;
   return isOlder(situation, testedMs, hasNewLocation ? HOUR_MS : WEEK_MS - HOUR_MS);
-}
-
-function isStateDue(situation: Situation): boolean {
-  const [settings, open] = [situation.view.single("backup"), listOpen(situation.view)];
-  if (
-    settings === undefined ||
-    open.some(({ volumes, request }) => volumes.length === 0 && request.after === undefined)
-  )
-    return false;
-  const { startedMs, isStale, backup, offSite } = settings.state;
-  if (isOlder(situation, startedMs ?? settings.createdMs, backup.failure || offSite.failure ? RETRY_MS : HOUR_MS))
-    return true;
-  // A recovery knows only the backups that the saved state lists. One copy of the state after all of them is enough.
-  return (
-    isStale === true &&
-    open.every(({ kind, request }) => kind === "test" || request.isLog) &&
-    isOlder(situation, startedMs, MINUTE_MS)
-  );
 }

@@ -7,6 +7,7 @@ import type { UnitName } from "@keelson/types";
 import { addLogs, isLogVolume, listFormerLogs } from "./log-volumes.ts";
 import { isConsistent } from "./moments.ts";
 import { findVolumes, matchUsers, matchVolumes, requireUnambiguous } from "./names.ts";
+import { chooseCopy, listCopiedWith } from "./old-copies.ts";
 import type { UserOrder } from "./orders.ts";
 import { findSavedEntry, listSavedMounts } from "./saved-units.ts";
 import { chooseBackup, findChosenBackup } from "./sources.ts";
@@ -22,6 +23,8 @@ const choose = (view: ServiceView, volume: VolumeRecord, request: Request) =>
 
 export function orderBrowse(situation: Situation, name: string, request: Request): UserOrder {
   const volume = requireUnambiguous(name, findVolumes(situation, name));
+  if (chooseCopy([volume], request.backup) !== undefined)
+    return { kind: "test", volumes: [volume], request: { session: "browse", backup: request.backup } };
   return {
     kind: "test",
     volumes: [volume],
@@ -62,9 +65,13 @@ function listFilesOf(view: ServiceView, volume: VolumeRecord, request: Request):
   return Object.values(view.get("saved", stamp?.release ?? "")?.services ?? {}).map(({ file }) => file);
 }
 
+const findNamedCopy = (situation: Situation, name: string, { backup }: Request) =>
+  chooseCopy([...matchVolumes(situation, name), ...matchUsers(situation, name)], backup);
+
 /** Returns the saved services that {@link orderExec} needs. @throws ServiceError */
 export function listSavedFiles(situation: Situation, name: string, request: Request): string[] {
   const [{ view }, named] = [situation, resolveName(situation, name)];
+  if (findNamedCopy(situation, name, request) !== undefined) return [];
   if (typeof named !== "string") return listFilesOf(view, named, request);
   return [...new Set(listCandidates(view, named, request).flatMap(({ file }) => file ?? []))];
 }
@@ -89,6 +96,9 @@ function findUser(view: ServiceView, name: string, volume: VolumeRecord, saved: 
 export function orderExec(situation: Situation, name: string, request: Request, saved: Saved): UserOrder {
   const [{ view }, named] = [situation, resolveName(situation, name)];
   const unit = typeof named === "string" ? named : findUser(view, name, named, saved);
+  const copy = findNamedCopy(situation, name, request);
+  if (copy !== undefined)
+    return { kind: "test", volumes: listCopiedWith(view, copy), request: { ...request, session: "exec", unit } };
   const isUsed = (volume: VolumeRecord, file = "") => {
     const service = saved.get(file);
     if (service === undefined) return listUsers(view, volume).includes(unit);

@@ -2,17 +2,18 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen } from "@keelson/service-records/core";
-import type { Backup, OperationRecord, Plan, VolumeRecord } from "@keelson/service-records/schemas";
-import type { LogShipment } from "@keelson/volumes/core";
+import type { Backup, Plan, VolumeRecord } from "@keelson/service-records/schemas";
+import type { LogShipment, TaskResult } from "@keelson/volumes/core";
 import { readCode } from "./code.ts";
 import { findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
 import { DAY_MS, HOUR_MS, LOG_INTERVAL_MS, MINUTE_MS } from "./policy.ts";
 import { conflicts, createOperation } from "./queue.ts";
+import { findAvailability } from "./recoverable.ts";
 import { readLineage } from "./stamps.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 
-/** Retention keeps the last backup of each day. That of the log must reach back to a backup of the data from the day before. */
+/** Each backup of a log reaches back to a backup of the data from the day before, so that one for each day is enough. */
 const OVERLAP_MS = 25 * HOUR_MS;
 /** Bounds the log if the data gets no backups. */
 const LOG_AGE_MS_MAX = 8 * DAY_MS;
@@ -24,19 +25,21 @@ export const listBases = ({ backups }: VolumeRecord, lineage: string | undefined
   backups.filter(({ stamp, inconsistency }) => inconsistency === undefined && stamp && stamp.lineage === lineage);
 
 /** Returns what the next backup of a log volume will contain. */
-export function planShipment({ view, nowMs }: Situation, { id }: OperationRecord, log: VolumeRecord): Plan["log"] {
-  const [data, lineage] = [findLoggedSet(view, log)?.data ?? [], readLineage(view, log)];
+export function planShipment({ view, nowMs }: Situation, log: VolumeRecord): Plan["log"] {
+  const data = findLoggedSet(view, log)?.data ?? [];
+  const lineage = readLineage(view, log);
   const previous = listBases(log, lineage).at(-1)?.log;
-  const neededMs = data.map(
-    (volume) => listBases(volume, lineage).findLast(({ atMs }) => atMs <= nowMs - OVERLAP_MS)?.atMs ?? 0,
-  );
+  const isAvailable = findAvailability(view);
+  const isOldEnough = (base: Backup) => base.atMs <= nowMs - OVERLAP_MS && isAvailable(base);
+  const neededMs = data.map((volume) => listBases(volume, lineage).findLast(isOldEnough)?.atMs ?? 0);
   const { stamp, log: last } = log.backups.at(-1) ?? {};
-  const isSameSeries = last !== undefined && stamp?.lineage === lineage && stamp.code === readCode(view, log);
+  const hasSameCode = last !== undefined && stamp?.lineage === lineage && stamp.code === readCode(view, log);
+  const oldestMs = Math.floor((nowMs - LOG_AGE_MS_MAX) / DAY_MS) * DAY_MS + DAY_MS;
   return {
     volumes: data.map((volume) => volume.id),
-    sinceMs: Math.max(previous?.sinceMs ?? 0, nowMs - LOG_AGE_MS_MAX, Math.min(nowMs - OVERLAP_MS, ...neededMs)),
-    series: isSameSeries ? last.series : id,
-    fromMs: isSameSeries ? last.fromMs : nowMs,
+    sinceMs: Math.max(previous?.sinceMs ?? 0, oldestMs, Math.min(nowMs - OVERLAP_MS, ...neededMs)),
+    series: lineage,
+    fromMs: hasSameCode ? last.fromMs : nowMs,
   };
 }
 
@@ -58,7 +61,19 @@ export function describeShipment(plan: Plan, [volume]: readonly VolumeRecord[]):
     sizeBytes: last.sizeBytes,
     digest: last.digest,
   };
-  return { series: plan.log.series, deleteBeforeMs: plan.log.sinceMs - SKEW_MS, previous };
+  const { series, sinceMs } = plan.log;
+  const { needed } = volume.backups.findLast(({ log }) => log?.series === series) ?? {};
+  return { series, deleteBeforeMs: sinceMs - SKEW_MS, previous, needed };
+}
+
+/** Returns how many files have vanished from a log volume since its last backup. */
+export function countMissingFiles(log: VolumeRecord, plan: Plan, { missingFiles, snapshots }: TaskResult): number {
+  const snapshot = snapshots?.[log.id];
+  if (snapshot === undefined || snapshot.needed !== undefined) return missingFiles ?? 0;
+  // A machine of version 0.6.0 does not look. But the number of files can only fall when older ones become deletable.
+  const last = log.backups.at(-1);
+  const isComparable = last?.log?.series === plan.log?.series && last?.log?.sinceMs === plan.log?.sinceMs;
+  return last !== undefined && isComparable ? Math.max(0, last.files - snapshot.files) : 0;
 }
 
 /** A log is of no use without a backup of the data. Besides, the service may still be replaying it until then. */

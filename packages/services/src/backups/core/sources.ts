@@ -95,6 +95,13 @@ export function chooseBackups(view: ServiceView, query: Query, volumes: readonly
   );
 }
 
+export const listChoicesOf = ({ restores = [] }: Plan): Choice[] =>
+  restores.map(({ volume, repository, backup, replay }) => ({
+    volume,
+    from: { repository, backup: backup.id },
+    replay,
+  }));
+
 export const findChosenBackup = (view: ServiceView, { from }: Choice): Backup | undefined =>
   from && view.get("volume", from.repository)?.backups.find(({ id }) => id === from.backup);
 

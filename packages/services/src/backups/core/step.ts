@@ -18,12 +18,14 @@ import { planOperation } from "./plan.ts";
 import { HOUR_MS, MINUTE_MS } from "./policy.ts";
 import { recordNotes } from "./predecessors.ts";
 import { findDuePrune, isPrune, noteLeftovers } from "./pruning.ts";
-import { canCancel, conflicts, findPredecessor, isDetached, readPhase } from "./queue.ts";
+import { canCancel, conflicts, findPredecessor, isDetached, listWaitingUnits, readPhase } from "./queue.ts";
 import { checkReady, type Obstacle } from "./readiness.ts";
-import { classifyFailure, EFFECTS } from "./results.ts";
+import { isAwaitingReplay } from "./replay.ts";
+import { classifyFailure, EFFECTS, restartBrokenLog } from "./results.ts";
 import { adviseOnRoom, retryElsewhere } from "./retries.ts";
 import { planShipment } from "./shipping.ts";
 import { readStamp } from "./stamps.ts";
+import { FRESH } from "./state.ts";
 import { planTidy } from "./tidy.ts";
 import { type Situation, Transaction } from "./transaction.ts";
 import { findService, formatUnit, readVolumes } from "./usage.ts";
@@ -114,17 +116,23 @@ function begin(step: Step): void {
   change.updateVolumes(operation.volumes, () => ({}));
   const machineNames = plan.machines?.map((id) => view.nameOf(id));
   if (volumes.length === 0)
-    change.updateState(operation.kind === "state" ? { startedMs: nowMs, isStale: undefined, machineNames } : {});
+    change.updateState(operation.kind === "state" ? { ...FRESH, startedMs: nowMs, machineNames } : {});
   change.put("operation", operation.id, { ...operation, plan: addStamps(step, plan, volumes), phaseMs: nowMs });
 }
 
 /** Notes what is running when a backup begins. */
 function addStamps(step: Step, plan: Plan, volumes: readonly VolumeRecord[]): Plan {
-  const { view, operation } = step;
+  const { view } = step;
   if (!plan.phases.includes("backup")) return plan;
   const stamps = Object.fromEntries(volumes.map((volume) => [volume.id, readStamp(view, volume)]));
   const log = volumes.length === 1 ? volumes.find(isLogVolume) : undefined;
-  return { ...plan, stamps, log: log && planShipment(step, operation, log) };
+  const unreplayed = volumes.filter((one) => !isLogVolume(one) && isAwaitingReplay(view, one)).map(({ id }) => id);
+  return {
+    ...plan,
+    stamps,
+    unreplayed: unreplayed.length === 0 ? undefined : unreplayed,
+    log: log && planShipment(step, log),
+  };
 }
 
 /** @throws ServiceError */
@@ -195,7 +203,10 @@ function collectReports({ view, change, operation }: Step, measure: Stopwatch): 
 
 export function findObstacle(view: ServiceView, operation: OperationRecord): Obstacle | undefined {
   const [phase, { units = [], sourceId, targetId = "" } = {}] = [readPhase(operation), operation.plan];
-  if (phase === "start") return units.map((unit) => checkReady(view, unit, targetId)).find(Boolean);
+  if (phase === "start") {
+    const waiting = listWaitingUnits(view);
+    return units.map((unit) => (waiting.includes(unit) ? undefined : checkReady(view, unit, targetId))).find(Boolean);
+  }
   const barrier = phase === "wait" ? explainBarrier(view, operation) : undefined;
   if (barrier !== undefined) return { reason: barrier };
   if (phase !== "wait" || sourceId === undefined) return undefined;
@@ -247,6 +258,7 @@ function checkTimeout(
 function succeed(step: Step, plan: Plan, result: TaskResult): void {
   const { change, nowMs } = step;
   const [phase = "start", ...phases] = plan.phases;
+  if (phase === "backup" && restartBrokenLog({ ...step, plan, result })) return;
   const operation = {
     ...step.operation,
     sizeBytes: result.sizeBytes ?? step.operation.sizeBytes,
@@ -281,6 +293,7 @@ function recordState({ view, change, operation, nowMs: atMs }: Step, plan: Plan,
   const localError = failed && `saving on ${view.nameOf(failed.machineId)} failed: ${failed.error}`;
   const cause = uploader?.error ?? uploader?.result?.offSiteError;
   const offSiteError = cause && `copying off-site failed: ${cause}`;
+  const isOffSite = uploader !== undefined && cause === undefined;
   const note = (old: typeof backup, isSaved: boolean, message: string | undefined) => ({
     succeededMs: isSaved ? operation.phaseMs : old?.succeededMs,
     failure: message === undefined ? undefined : { message, atMs },
@@ -292,7 +305,8 @@ function recordState({ view, change, operation, nowMs: atMs }: Step, plan: Plan,
       state: {
         ...settings.state,
         backup: note(backup, saved.length > 0, localError),
-        offSite: note(offSite, uploader !== undefined && cause === undefined, offSiteError),
+        offSite: note(offSite, isOffSite, offSiteError),
+        unsavedMs: isOffSite ? settings.state.changedMs : settings.state.unsavedMs,
       },
     });
   const error = localError ?? offSiteError;

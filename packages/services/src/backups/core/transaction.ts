@@ -84,6 +84,10 @@ export class Transaction {
     this.#add(condition, write);
   }
 
+  putLabel(machineId: MachineId, key: string, value: string): void {
+    this.#write({ type: "put", key: this.#view.keys.machineMetadata(machineId, key), value });
+  }
+
   /** Schedules a unit on a machine. Without one, the engine chooses again. */
   schedule(unit: UnitName, machineId: MachineId | undefined): void {
     const { keys, fleet } = this.#view;

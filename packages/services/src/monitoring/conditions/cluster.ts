@@ -4,11 +4,13 @@ import { type Finding, WHOLE_CLUSTER } from "@keelson/fleet/internal";
 import { listReceiverConditions } from "@keelson/notifications";
 import type { ServiceView } from "@keelson/service-records/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import type { CertificateEntity } from "../../api/entities.ts";
 import { listClusterProblems, listVolumeProblems, type Problem } from "../../backups/core/health.ts";
 import { WEEK_MS } from "../../backups/core/policy.ts";
+import { describeRescue } from "../../backups/core/rescue.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
-import { formatName } from "../../backups/core/usage.ts";
+import { formatName, listUsers, listVolumesOn } from "../../backups/core/usage.ts";
 import { addDependencies } from "../../core/dependencies.ts";
 import { listBarredFindings } from "../../machines/core/members.ts";
 import { listNetworkFindings } from "../../releases/core/networks.ts";
@@ -28,7 +30,7 @@ export function listClusterFindings(situation: Situation): Finding[] {
   const down = ofReplicas.map(({ name }) => name).filter((name) => isDown(view, name));
   return [
     ...services.flatMap((record) => assessOutcome(view, record)),
-    ...ofReplicas.map((one) => nameDependencies(view, one, down)),
+    ...ofReplicas.map((one) => addRescue(situation, nameDependencies(view, one, down))),
     ...certificateEntities(view).flatMap((certificate) => assessCertificate(certificate, nowMs)),
     ...assessBackups(situation),
     ...listReceiverConditions(view),
@@ -45,6 +47,18 @@ function nameDependencies(view: ServiceView, finding: Finding, down: readonly st
   if (causes.length === 0) return finding;
   const cause = `it needs ${causes.join(" and ")}, which ${causes.length === 1 ? "is" : "are"} down`;
   return { ...finding, message: `${finding.message}. Likely cause: ${cause}` };
+}
+
+/** Adds the way back to the finding of a service whose data is on a machine that is offline. */
+function addRescue(situation: Situation, finding: Finding): Finding {
+  const { view } = situation;
+  const { machineId, name } = finding;
+  if (machineId === undefined || view.fleet.machine(machineId) !== undefined) return finding;
+  const isOwn = (unit: string) => parseReplicaUnit(unit)?.service === name;
+  const volume = listVolumesOn(view, machineId).find((one) => !one.isLost && listUsers(view, one).some(isOwn));
+  return volume === undefined
+    ? finding
+    : { ...finding, message: `${finding.message}. ${describeRescue(situation, volume)}` };
 }
 
 /** Returns the finding of a service whose last deploy or run has failed. */

@@ -1,4 +1,4 @@
-// Turns the command to restore a project, or to undo that, into a record and the operations on its volumes.
+// Turns the command to restore a project into a record and the operations on its volumes.
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen } from "@keelson/service-records/core";
@@ -11,11 +11,12 @@ import { chooseTarget, isGone, isOnline } from "../../backups/core/machines.ts";
 import { toChoice } from "../../backups/core/moments.ts";
 import { matchUsers, matchVolumes } from "../../backups/core/names.ts";
 import { enqueue, orderBackups, type UserOrder } from "../../backups/core/orders.ts";
+import { choosePoint, chooseTime, findPoint, listSavedProjects, type RestorePoint } from "../../backups/core/points.ts";
+import { requireWantedTime } from "../../backups/core/shortfall.ts";
 import type { Situation, Transaction } from "../../backups/core/transaction.ts";
-import { findGroup, formatName, listPins, readVolumes } from "../../backups/core/usage.ts";
+import { findGroup, listPins, readVolumes } from "../../backups/core/usage.ts";
 import { listMembers } from "../../core/history.ts";
 import { describePlan } from "./plan-text.ts";
-import { choosePoint, chooseTime, isComplete, listPoints, listSavedProjects, type RestorePoint } from "./points.ts";
 
 type Request = OperationRecord["request"];
 
@@ -85,6 +86,7 @@ export function draftRestore(situation: Situation, project: string, request: Req
   const atMs = chooseTime(view, project, request);
   const point = choosePoint(view, project, { backup: request.backup, atMs });
   const [choices, services] = [listChoices(view, point), listAllServices(view, project, point.name)];
+  requireWantedTime(situation, choices, { atMs });
   const last = view.get("restore", project);
   return {
     id: createId(),
@@ -105,7 +107,7 @@ export function draftRestore(situation: Situation, project: string, request: Req
 }
 
 /** A restore may be replaced while it only waits for its services or for a machine, since that may never end. */
-function requireIdle(view: ServiceView, project: string): void {
+export function requireIdle(view: ServiceView, project: string): void {
   const { id, phase, operations = [], end } = view.get("restore", project) ?? {};
   const isWorking = phase === "releasing" || listOpen(view).some((operation) => operations.includes(operation.id));
   if (end === undefined && isWorking)
@@ -114,7 +116,12 @@ function requireIdle(view: ServiceView, project: string): void {
     );
 }
 
-function store(situation: Situation, change: Transaction, draft: ProjectRestore, orders: readonly UserOrder[]) {
+export function storeRestore(
+  situation: Situation,
+  change: Transaction,
+  draft: ProjectRestore,
+  orders: readonly UserOrder[],
+) {
   const last = situation.view.get("restore", draft.project);
   // The services must not start in between.
   const heldServices = last && listHeld(last);
@@ -136,7 +143,7 @@ export function orderProjectRestore(
   const isRepeated = last?.cause === "user" && JSON.stringify(last.choices) === JSON.stringify(draft.choices);
   if (isRepeated && last.end === undefined && !last.isCancelled) return last;
   requireIdle(situation.view, project);
-  return store(situation, change, draft, orderOperations(situation, draft.choices, request));
+  return storeRestore(situation, change, draft, orderOperations(situation, draft.choices, request));
 }
 
 /** Returns the volumes to which a restore has given new data. */
@@ -146,77 +153,16 @@ export const listReplaced = (view: ServiceView, { choices, operations }: Undoabl
     choices.map(({ volume }) => volume),
   ).filter(({ replaced }) => operations.includes(replaced?.operation ?? ""));
 
-function findUndoable(view: ServiceView, restore: ProjectRestore): Undoable | undefined {
+export function findUndoable(view: ServiceView, restore: ProjectRestore): Undoable | undefined {
   const { createdMs, previous, canUndo, choices, operations, earlier } = restore;
   return listReplaced(view, restore).length > 0 ? { createdMs, previous, canUndo, choices, operations } : earlier;
-}
-
-/** Returns the project whose restore an undo of some name means. Its volumes cannot return without its release. */
-export function findUndoneProject(situation: Situation, name: string): string | undefined {
-  const { view } = situation;
-  if (isProjectName(situation, name)) return name;
-  const named = [...matchVolumes(situation, name), ...matchUsers(situation, name)];
-  const isLast = (operations: readonly string[]) =>
-    named.some(({ oldCopies }) => operations.includes(oldCopies.at(-1)?.operation ?? ""));
-  return [...view.all("restore").values()].find((one) => isLast(findUndoable(view, one)?.operations ?? []))?.project;
-}
-
-/** Starts the return of a project to the data and the release from before its last restore. @throws ServiceError */
-export function orderProjectUndo(
-  situation: Situation,
-  change: Transaction,
-  project: string,
-  request: Request,
-): ProjectRestore {
-  const { view, nowMs, createId } = situation;
-  const last = view.get("restore", project);
-  if (last?.kind === "undo" && last.end === undefined && !last.isCancelled) return last;
-  requireIdle(view, project);
-  const undone = last && findUndoable(view, last);
-  if (last === undefined || undone?.canUndo !== true)
-    throw new ServiceError(`${project} has no restore that can be undone (see: fleetctl backup list ${project})`);
-  const volumes = listReplaced(view, undone);
-  // A volume that a failed restore has not reached needs no undo. One that was replaced again cannot have it.
-  const lacking = readVolumes(
-    view,
-    undone.choices.map(({ volume }) => volume),
-  ).find(({ oldCopies, replaced: { operation = "", atMs = 0 } = {} }) =>
-    undone.operations.includes(operation) ? oldCopies.at(-1)?.operation !== operation : atMs > undone.createdMs,
-  );
-  if (lacking !== undefined)
-    throw new ServiceError(
-      `the volume ${formatName(lacking)} no longer has its data from before the restore of ${project}. Use a restore point instead (see: fleetctl backup list ${project})`,
-    );
-  const draft: ProjectRestore = {
-    id: createId(),
-    project,
-    kind: "undo",
-    cause: "user",
-    createdMs: nowMs,
-    phase: "preparing",
-    atMs: undone.createdMs,
-    plan: [],
-    release: undone.previous,
-    canUndo: !isHolding(last),
-    choices: volumes.map(({ id }) => ({ volume: id })),
-    operations: [],
-    services: listAllServices(view, project, undone.previous),
-  };
-  const groups = Map.groupBy(volumes, ({ replaced }) => replaced?.operation).values();
-  return store(
-    situation,
-    change,
-    draft,
-    Array.from(groups, (own) => ({ kind: "undo", volumes: own, request })),
-  );
 }
 
 /** Orders restore tests. The volumes of a project are tested with the backups that its restore would take. @throws ServiceError */
 export function orderTests(situation: Situation, names: readonly string[], request: Request): UserOrder[] {
   const { view } = situation;
   const chosen = names.flatMap((name) => {
-    const points = isProjectName(situation, name) ? listPoints(view, name, chooseTime(view, name, request)) : [];
-    const point = points.findLast(isComplete);
+    const point = isProjectName(situation, name) ? findPoint(view, name, chooseTime(view, name, request)) : undefined;
     return point === undefined ? [] : listChoices(view, point);
   });
   return orderBackups(situation, "test", names, request).map((order) => {

@@ -2,14 +2,16 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Choice, SavedRelease } from "@keelson/service-records/schemas";
-import { describeChoices } from "../../backups/core/choice-text.ts";
+import { describeChoices, describeSecrets } from "../../backups/core/choice-text.ts";
 import { findProject } from "../../backups/core/code.ts";
+import { listPoints, type RestorePoint } from "../../backups/core/points.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
+import { explainShortfall } from "../../backups/core/shortfall.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
+import { findPeriod } from "../../backups/core/timeline.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { formatName } from "../../backups/core/usage.ts";
 import { readOwn } from "../../core/catalog.ts";
-import { listPoints, type RestorePoint } from "./points.ts";
 
 const shorten = (image = "") => image.replace(/(@sha256:\w{12})\w+/, "$1");
 
@@ -25,12 +27,19 @@ function describeServices(view: ServiceView, then: SavedRelease, scope: readonly
   });
 }
 
-function describeSecrets(view: ServiceView, { secrets }: SavedRelease): string[] {
-  return Object.entries(secrets).flatMap(([name, content]) => {
-    const present = view.get("secret", name)?.content;
-    if (present === undefined) return `the secret ${name} is created again`;
-    return present === content ? [] : `the secret ${name} has changed since, and keeps its present value`;
-  });
+function describeMissingSecrets(view: ServiceView, { secrets }: SavedRelease): string[] {
+  const missing = Object.keys(secrets).filter((name) => view.get("secret", name) === undefined);
+  return missing.map((name) => `the secret ${name} is created again`);
+}
+
+/** Warns if the newest data of a log is from the middle of a deploy. */
+function describeInterruption(view: ServiceView, { anchor, release, atMs, selections }: RestorePoint): string[] {
+  const log = selections.find(({ backup }) => backup === anchor)?.volume;
+  const period = anchor.log && log && findPeriod(view, release.project, log, atMs);
+  if ((period?.untilMs ?? Infinity) >= atMs) return [];
+  return [
+    "WARNING: a deploy or a restore was under way at that time, and its migration may have run in part. Check the data, and then deploy again",
+  ];
 }
 
 function describeGaps(view: ServiceView, point: RestorePoint, choices: readonly Choice[], atMs?: number): string[] {
@@ -55,19 +64,30 @@ function describeGaps(view: ServiceView, point: RestorePoint, choices: readonly 
   ];
 }
 
-/** @param scope the services that the restore deploys or destroys */
+interface Scope {
+  readonly choices: readonly Choice[];
+  /** The services that the restore deploys or destroys, and the secrets that return to their earlier values. */
+  readonly scope: readonly string[];
+  readonly secrets?: readonly string[];
+  readonly atMs?: number | undefined;
+}
+
 export function describePlan(
   situation: Situation,
   point: RestorePoint,
-  { choices, scope, atMs }: { choices: readonly Choice[]; scope: readonly string[]; atMs?: number | undefined },
+  { choices, scope, secrets, atMs }: Scope,
 ): string[] {
   const [{ view }, { release, anchor }] = [situation, point];
   const what = scope.length === 0 ? "" : `, with release ${release.number}`;
+  const shortfall = explainShortfall(situation, choices, { atMs });
   return [
     `${release.project} returns to the restore point ${anchor.id} of ${formatInstant(point.atMs)}${what}`,
     ...describeChoices(situation, choices),
     ...describeServices(view, release, scope),
-    ...(scope.length === 0 ? [] : describeSecrets(view, release)),
+    ...(scope.length === 0 ? [] : describeMissingSecrets(view, release)),
+    ...describeSecrets(view, release, secrets),
+    ...describeInterruption(view, point),
+    ...(shortfall === undefined ? [] : [`WARNING: ${shortfall.problem}`]),
     ...describeGaps(view, point, choices, atMs),
   ];
 }

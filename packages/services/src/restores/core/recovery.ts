@@ -1,16 +1,18 @@
 // Chooses a restore point for each project of a cluster that was started from a backup.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { ProjectRestore } from "@keelson/service-records/schemas";
+import { type ProjectRestore, parseReplicaUnit, type SavedRelease } from "@keelson/service-records/schemas";
 import { listDependents, readCode } from "../../backups/core/code.ts";
 import { isConsistent } from "../../backups/core/moments.ts";
+import { chooseTime, findPoint, type RestorePoint, type WantedTime } from "../../backups/core/points.ts";
+import { measureSelections } from "../../backups/core/recoverable.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
-import { readVolumes } from "../../backups/core/usage.ts";
+import { listUsers, readVolumes } from "../../backups/core/usage.ts";
+import { readOwn } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
 import { listAllServices, listChoices } from "./orders.ts";
 import { describePlan } from "./plan-text.ts";
-import { chooseTime, isComplete, listPoints, type RestorePoint, type WantedTime } from "./points.ts";
 
 /**
  * Returns the services that must return to the release of a point. The cluster's state is usually newer than its data, and its other changes are
@@ -24,6 +26,41 @@ function listOutpaced(view: ServiceView, { release }: RestorePoint): string[] {
   const pruned = Object.keys(release.services).filter((name) => !view.get("service", name) && view.get("pruned", name));
   const own = dependents.filter((name) => view.get("service", name)?.wanted.runtime.project === release.project);
   return own.length === 0 ? [] : [...new Set([...own, ...pruned])].sort();
+}
+
+/** Returns the services of a release that use some secrets. */
+function listSecretUsers(release: SavedRelease, secrets: readonly string[]): string[] {
+  const contents = secrets.map((name) => readOwn(release.secrets, name));
+  const users = Object.entries(release.services).filter(([, one]) => one.contents.some((id) => contents.includes(id)));
+  return users.map(([name]) => name);
+}
+
+/**
+ * Returns the secrets that must go back with the data: those that a service with volumes has, such as the password of
+ * a database, and that were changed later. Other projects must not lose the present value of a shared one.
+ */
+function listStoredSecrets(view: ServiceView, { release, selections }: RestorePoint): string[] {
+  const isShared = (secret: string) =>
+    view
+      .listedServices()
+      .some(
+        ({ wanted: { runtime } }) =>
+          runtime.project !== release.project && runtime.secrets.some(({ name }) => name === secret),
+      );
+  const isStored = (secret: string) => {
+    const present = view.get("secret", secret);
+    if (present === undefined || present.content === release.secrets[secret] || isShared(secret)) return false;
+    const users = listSecretUsers(release, [secret]);
+    const isUser = (unit: string) => users.some((name) => name === parseReplicaUnit(unit)?.service);
+    const data = selections.filter(
+      ({ volume, replay }) => replay === undefined && listUsers(view, volume).some(isUser),
+    );
+    const times = data.map(({ volume }) => measureSelections(selections, volume)).filter((ms) => ms !== undefined);
+    // A log whose end is unknown probably has the change, too.
+    const mayBeLater = selections.some(({ backup }) => backup?.log?.isOpen && !backup.log.isFound);
+    return times.length > 0 && Math.max(...times) < present.updatedMs && !mayBeLater;
+  };
+  return Object.keys(release.secrets).filter(isStored);
 }
 
 /** Reports whether a project had services at some time. */
@@ -46,10 +83,12 @@ export function planProjectRecovery(
 ): ProjectRestore | undefined {
   const { view, nowMs, createId } = situation;
   const atMs = chooseTime(view, project, wanted) ?? Infinity;
-  const point = listPoints(view, project, atMs).findLast(isComplete);
+  const point = findPoint(view, project, atMs);
   if (point === undefined || !hasExisted(view, point, atMs) || isOvertaken(point, atMs)) return undefined;
   const isWhole = atMs !== Infinity && draftRelease(view, project).name !== point.name;
-  const services = isWhole ? listAllServices(view, project, point.name) : listOutpaced(view, point);
+  const secrets = listStoredSecrets(view, point);
+  const changed = new Set([...listOutpaced(view, point), ...listSecretUsers(point.release, secrets)]);
+  const services = isWhole ? listAllServices(view, project, point.name) : [...changed].sort();
   // Unless the release returns, a volume that is no longer used is only restored on request.
   const choices = listChoices(view, point).filter(
     ({ volume }) => services.length > 0 || readVolumes(view, [volume]).some((one) => readCode(view, one) !== undefined),
@@ -63,11 +102,12 @@ export function planProjectRecovery(
     createdMs: nowMs,
     phase: "stopping",
     atMs: point.atMs,
-    plan: describePlan(situation, point, { choices, scope: services, atMs }),
+    plan: describePlan(situation, point, { choices, scope: services, secrets, atMs }),
     release: point.name,
     canUndo: false,
     choices,
     operations: [],
     services,
+    secrets,
   };
 }

@@ -101,8 +101,16 @@ export function planRelease(
   const { view, nowMs } = situation;
   const guards = [view.unchanged("cluster", "serial"), view.unchanged("restore", restore.project)];
   const serial = view.putSingle("serial", {});
+  const mustReturn = (name: string, content: string) => {
+    const present = view.get("secret", name);
+    if (present === undefined) return true;
+    // The operator may have set it again since the recovery began.
+    return (
+      restore.secrets?.includes(name) === true && present.content !== content && present.updatedMs < restore.createdMs
+    );
+  };
   const secrets = Object.entries(view.get("saved", restore.release ?? "")?.secrets ?? {})
-    .filter(([name]) => view.get("secret", name) === undefined)
+    .filter(([name, content]) => mustReturn(name, content))
     .map(([name, content]) => view.put("secret", name, { content, updatedMs: nowMs }));
   if (secrets.length > 0) return { conditions: guards, writes: [...secrets.slice(0, SECRETS_MAX), serial] };
   const { conditions, writes, left } = planBatch(situation, restore, files, false);

@@ -163,9 +163,7 @@ function describeWayBack(view: ServiceView, restore: ProjectRestore): string {
   if (saved !== undefined)
     return `. To return to the previous data, run fleetctl backup restore ${project} --in-place --id ${saved.id}`;
   const hasCopies = canUndo && volumes.every(({ oldCopies }) => oldCopies.length > 0);
-  return hasCopies
-    ? `. The previous data is kept for 7 days; to return to it, run fleetctl volume undo ${project}`
-    : "";
+  return hasCopies ? `. The previous data is kept; to return to it, run fleetctl volume undo ${project}` : "";
 }
 
 /** A restore does not undo `fleetctl stop`. */

@@ -95,6 +95,13 @@ groups:
         annotations:
           summary: "The {{ $labels.step }} step is overdue for the volume {{ $labels.volume }} on {{ $labels.machine }}"
           description: "See: fleetctl backup status"
+      - alert: FleetVolumeRecoveryBehind
+        expr: max by (volume, machine) (fleet_volume_behind) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "A recovery would lose more than promised of the volume {{ $labels.volume }} on {{ $labels.machine }}"
+          description: "See: fleetctl backup status"
       - alert: FleetStateBackupFailed
         expr: max by (step) (fleet_state_failed) == 1
         for: 20m

@@ -1,0 +1,59 @@
+// The state of a lost cluster is older than its logs. This adds what the storage has, whatever that state knows.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
+import type { LogEnd } from "@keelson/volumes/core";
+import { findLoggedSet } from "./log-volumes.ts";
+import { isConsistent } from "./moments.ts";
+import { DAY_MS } from "./policy.ts";
+import { listBases } from "./shipping.ts";
+import { listStretches, selectCover } from "./stretches.ts";
+
+/** Returns the first backup of a series of which the state only knows the base. */
+function createShipment(
+  view: ServiceView,
+  log: VolumeRecord,
+  { series, snapshot, atMs }: LogEnd,
+  location: string,
+): Backup[] {
+  const data = findLoggedSet(view, log)?.data ?? [];
+  if (data.length === 0 || data.some((volume) => listBases(volume, series).length === 0)) return [];
+  const volumes = data.map(({ id }) => id);
+  const span = { volumes, sinceMs: atMs - DAY_MS, series, fromMs: atMs, isOpen: true, isFound: true };
+  const facts = { id: snapshot.slice(0, 8), snapshot, files: 0, sizeBytes: 0, atMs, location };
+  return [{ ...facts, cause: "schedule", stamp: { lineage: series }, log: span }];
+}
+
+/** Lets the last backup of a series stand for those that have replaced it. */
+function extend(view: ServiceView, last: Backup, end: LogEnd | undefined): Backup {
+  const log = last.log && { ...last.log, isOpen: true, isFound: end === undefined ? last.log.isFound : true };
+  if (end === undefined || end.atMs <= last.atMs) return { ...last, log };
+  // Other code may have run since, which only the timeline knows.
+  const project = last.stamp?.release && view.get("saved", last.stamp.release)?.project;
+  const hasTimeline = project !== undefined && view.get("timeline", project) !== undefined;
+  return { ...last, log, atMs: end.atMs, stamp: hasTimeline ? { lineage: end.series } : last.stamp };
+}
+
+/** Reports whether the lost cluster will have deleted a backup, because a later one has all of its times. */
+function isReplaced(view: ServiceView, log: VolumeRecord, backup: Backup, last: Backup): boolean {
+  if (backup === last || backup.log?.series !== last.log?.series) return false;
+  // Version 0.6.0 kept the last backup of each day.
+  if (last.log?.series !== last.stamp?.lineage)
+    return Math.floor(backup.atMs / DAY_MS) === Math.floor(last.atMs / DAY_MS);
+  return !selectCover(listStretches(view, log), 0).some(({ shipped }) => shipped === backup);
+}
+
+/** Returns the backups of a volume after the loss of its cluster, if it is a log with the ends that `location` has. */
+export function openLog(view: ServiceView, log: VolumeRecord, ends: readonly LogEnd[], location: string): Backup[] {
+  const findLastOf = (series: string) => log.backups.findLast((one) => isConsistent(one) && one.log?.series === series);
+  const newest = log.backups.findLast(isConsistent);
+  const kept = log.backups.filter((one) => newest?.log === undefined || !isReplaced(view, log, one, newest));
+  const opened = kept.map((backup) => {
+    const end = ends.find(({ series }) => findLastOf(series) === backup);
+    return backup.log !== undefined && (backup === newest || end !== undefined) ? extend(view, backup, end) : backup;
+  });
+  const unknown = ends.filter(({ series }) => findLastOf(series) === undefined);
+  return [...opened, ...unknown.flatMap((end) => createShipment(view, log, end, location))].sort(
+    (a, b) => a.atMs - b.atMs,
+  );
+}

@@ -1,0 +1,47 @@
+// An old copy is what a volume contained before an operation replaced it. It can be the only copy of those writes.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import type { CopyFacts, OldCopy, OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
+import { findProject } from "./code.ts";
+import { findParent } from "./holds.ts";
+import { isLogVolume } from "./log-volumes.ts";
+import { isConsistent } from "./moments.ts";
+import { findSavedRelease } from "./saved.ts";
+
+/** Returns the id by which users choose a copy. The copies that the restore of a project has left share one. */
+export const identifyCopy = ({ restore, operation }: OldCopy): string => restore ?? operation;
+
+export const findCopy = ({ oldCopies }: VolumeRecord, id: string | undefined): OldCopy | undefined =>
+  oldCopies.findLast((copy) => identifyCopy(copy) === id);
+
+/** Returns the copy that `--id` means for some volumes. A backup with that id comes first. */
+export function chooseCopy(volumes: readonly VolumeRecord[], id: string | undefined): OldCopy | undefined {
+  if (volumes.some(({ backups }) => backups.some((backup) => backup.id === id))) return undefined;
+  return volumes.map((volume) => findCopy(volume, id)).find((copy) => copy !== undefined);
+}
+
+/** Returns the volumes that one operation has replaced on one machine. They belong together. */
+export const listCopiedWith = (view: ServiceView, { operation, machineId }: OldCopy): VolumeRecord[] =>
+  [...view.all("volume").values()].filter(({ oldCopies }) =>
+    oldCopies.some((one) => one.operation === operation && one.machineId === machineId),
+  );
+
+/** Describes the present data of a volume, which an operation is about to replace. */
+export function describeReplaced(view: ServiceView, volume: VolumeRecord, operation: OperationRecord): CopyFacts {
+  const { backups, replaced } = volume;
+  const last = backups.findLast((one) => isConsistent(one) && one.atMs >= (replaced?.atMs ?? 0));
+  const savedMs = last?.atMs ?? replaced?.savedMs;
+  const parent = findParent(view, operation);
+  if (parent !== undefined)
+    return { savedMs, restore: parent.id, release: parent.canUndo ? parent.previous : undefined };
+  const project = findProject(view, volume);
+  return { savedMs, release: project && findSavedRelease(view, project) };
+}
+
+/** Reports whether a copy may have writes that are nowhere else. Those of a log are in the copy of its data, too. */
+export function hasUnsavedChanges(
+  volume: VolumeRecord,
+  { isMoved, savedMs = -Infinity, changedMs = Infinity }: OldCopy,
+): boolean {
+  return isMoved !== true && !isLogVolume(volume) && changedMs > savedMs;
+}

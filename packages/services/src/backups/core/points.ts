@@ -1,0 +1,233 @@
+// A restore point is a saved release together with backups that have run with it. Each backup that names a release is the anchor of one,
+// and so is each backup of a log, whose release the timeline knows.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import type { Backup, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
+import { ServiceError } from "@keelson/service-records/schemas";
+import { findRestoredSet, type LoggedSet, readShippedSet } from "./log-volumes.ts";
+import {
+  type Availability,
+  chooseMoment,
+  isConsistent,
+  type Moment,
+  type MomentQuery,
+  measureReach,
+  type Selection,
+} from "./moments.ts";
+import { formatTime } from "./sources.ts";
+import { findPeriod, listPeriods } from "./timeline.ts";
+import { readVolumes } from "./usage.ts";
+
+export interface RestorePoint {
+  readonly anchor: Backup;
+  /** The name of `release`. */
+  readonly name: string;
+  readonly release: SavedRelease;
+  readonly atMs: number;
+  /** See `Moment.reachMs`. */
+  readonly reachMs: number;
+  readonly selections: readonly Selection[];
+  /** The volumes that have backups, but none from a time when this code ran. They get their last earlier one, if any. */
+  readonly unmatched: readonly VolumeRecord[];
+}
+
+/** A volume by itself, or the volumes of a service with a log. */
+type Part = LoggedSet | { readonly log?: undefined; readonly data: readonly [VolumeRecord] };
+
+/** Returns the set of a volume in a release, if it was a log then. */
+function findSet(view: ServiceView, log: VolumeRecord, { volumes: codes }: SavedRelease): LoggedSet | undefined {
+  const isListed = (id: string) => Object.hasOwn(codes, id);
+  const fitting = log.backups.filter(({ stamp }) => stamp?.code === codes[log.id]);
+  const shipped = fitting.findLast((one) => one.log?.volumes.every(isListed));
+  if (shipped !== undefined) return readShippedSet(view, log, shipped);
+  const set = fitting.some((one) => one.log === undefined) ? undefined : findRestoredSet(view, log);
+  return set?.log.id === log.id ? { log, data: set.data.filter(({ id }) => isListed(id)) } : undefined;
+}
+
+function listParts(view: ServiceView, release: SavedRelease): Part[] {
+  const volumes = readVolumes(view, Object.keys(release.volumes));
+  const sets = volumes.flatMap((volume) => findSet(view, volume, release) ?? []);
+  const isInSet = ({ id }: VolumeRecord) => sets.some(({ log, data }) => [log, ...data].some((one) => one.id === id));
+  return [...sets, ...volumes.flatMap((volume): Part[] => (isInSet(volume) ? [] : [{ data: [volume] }]))];
+}
+
+/** With `code`, a volume without a log gets only a backup that has run with that code. */
+function chooseForPart(part: Part, query: MomentQuery, code?: string): Moment | undefined {
+  const { atMs, id, isAvailable = () => true } = query;
+  // No backup of the log is left for the data of that time, so it starts empty.
+  if (part.log !== undefined && part.data.length === 0)
+    return id === undefined ? { atMs, selections: [{ volume: part.log }] } : undefined;
+  if (part.log !== undefined) return chooseMoment(part, query);
+  const [volume] = part.data;
+  const fits = (one: Backup) =>
+    isConsistent(one) && one.atMs <= atMs && (code === undefined || one.stamp?.code === code);
+  const backup = volume.backups.findLast((one) => isAvailable(one) && (id === undefined ? fits(one) : one.id === id));
+  return backup && { atMs: backup.atMs, selections: [{ volume, backup }] };
+}
+
+/** Returns what a part gets in a release if its data has run with that release's code. */
+function chooseMatching(view: ServiceView, part: Part, release: SavedRelease, query: MomentQuery): Moment | undefined {
+  if (part.log === undefined) return chooseForPart(part, query, release.volumes[part.data[0].id]);
+  const moment = chooseForPart(part, query);
+  if (moment === undefined || part.data.length === 0) return moment;
+  const { log } = part;
+  if (moment.selections.every(({ replay }) => replay === undefined)) {
+    const fits = ({ volume, backup }: Selection) =>
+      backup === undefined || backup.stamp?.code === release.volumes[volume.id];
+    return moment.selections.every(fits) ? moment : undefined;
+  }
+  const period = findPeriod(view, release.project, log, moment.atMs);
+  return period && view.get("saved", period.release)?.volumes[log.id] === release.volumes[log.id] ? moment : undefined;
+}
+
+interface PointQuery {
+  readonly project: string;
+  readonly atMs: number;
+  readonly isAvailable?: Availability | undefined;
+}
+
+/** The release of a point, and what it gives to the volumes of its anchor. */
+interface Start {
+  readonly name: string;
+  readonly release: SavedRelease;
+  readonly moment: Moment;
+}
+
+function startAtBackup(view: ServiceView, volume: VolumeRecord, anchor: Backup, query: PointQuery): Start | undefined {
+  const name = anchor.stamp?.release;
+  const release = name === undefined ? undefined : view.get("saved", name);
+  if (name === undefined || release?.project !== query.project) return undefined;
+  const own = listParts(view, release).find(({ log, data }) => [log, ...data].some((one) => one?.id === volume.id));
+  // With a log the time is exact, so a backup that was still being made then must not count.
+  const readyMs = own?.log === undefined ? anchor.atMs : (anchor.doneMs ?? 0);
+  const moment = own && readyMs <= query.atMs ? chooseForPart(own, { ...query, id: anchor.id }) : undefined;
+  return moment && { name, release, moment };
+}
+
+/**
+ * No release fits the data of a time at which a deploy was under way, so the log stops before it. The newest data is
+ * never given up for that: it gets the release that was being replaced, as after a crash in the middle of the deploy.
+ */
+function startInLog(view: ServiceView, log: VolumeRecord, anchor: Backup, query: PointQuery): Start | undefined {
+  const endMs = Math.min(query.atMs, anchor.atMs);
+  const period = findPeriod(view, query.project, log, endMs);
+  const release = period && view.get("saved", period.release);
+  if (period === undefined || release === undefined) return undefined;
+  const set = readShippedSet(view, log, anchor);
+  if (!set.data.every(({ id }) => Object.hasOwn(release.volumes, id))) return undefined;
+  const { untilMs = Infinity } = period;
+  const atMs = query.atMs !== Infinity && endMs > untilMs ? untilMs : query.atMs;
+  const moment = chooseMoment(set, { ...query, atMs, id: anchor.id });
+  return moment && { name: period.release, release, moment };
+}
+
+function buildPoint(
+  view: ServiceView,
+  volume: VolumeRecord,
+  anchor: Backup,
+  query: PointQuery,
+): RestorePoint | undefined {
+  const start = (anchor.log === undefined ? startAtBackup : startInLog)(view, volume, anchor, query);
+  if (start === undefined) return undefined;
+  const { name, release, moment } = start;
+  const reachMs = measureReach(moment);
+  const selections = [...moment.selections];
+  const unmatched: VolumeRecord[] = [];
+  const isOwn = (one: VolumeRecord | undefined) => moment.selections.some((own) => own.volume.id === one?.id);
+  for (const part of listParts(view, release).filter(({ log, data }) => ![log, ...data].some(isOwn))) {
+    const ofPart = { atMs: reachMs, doneMs: query.atMs, isAvailable: query.isAvailable };
+    const matched = chooseMatching(view, part, release, ofPart);
+    selections.push(...((matched ?? chooseForPart(part, ofPart))?.selections ?? []));
+    // Otherwise restored data would be mixed with data from before that restore.
+    const isAbandoned = matched?.selections.some(({ volume: { replaced }, backup }) => {
+      const replacedMs = replaced?.atMs ?? 0;
+      return backup !== undefined && backup.atMs < replacedMs && replacedMs <= moment.atMs;
+    });
+    const isThere = (one: Backup) => isConsistent(one) && query.isAvailable?.(one) !== false;
+    if (matched === undefined || isAbandoned)
+      unmatched.push(...part.data.filter(({ backups }) => backups.some(isThere)));
+  }
+  return { anchor, name, release, atMs: moment.atMs, reachMs, selections, unmatched };
+}
+
+function listAnchors(view: ServiceView, project: string): { volume: VolumeRecord; anchor: Backup }[] {
+  const isOwn = ({ log, stamp }: Backup) => log !== undefined || stamp?.release?.startsWith(`${project}.`) === true;
+  return [...view.all("volume").values()].flatMap((volume) =>
+    volume.backups.filter((one) => isConsistent(one) && isOwn(one)).map((anchor) => ({ volume, anchor })),
+  );
+}
+
+/** Returns the restore points of a project until some time, the oldest first. */
+export function listPoints(view: ServiceView, project: string, atMs = Infinity): RestorePoint[] {
+  const points = new Map<string, RestorePoint>();
+  for (const { volume, anchor } of listAnchors(view, project)) {
+    const point = points.has(anchor.id) ? undefined : buildPoint(view, volume, anchor, { project, atMs });
+    if (point !== undefined) points.set(anchor.id, point);
+  }
+  return [...points.values()].sort(compareReach);
+}
+
+/** Of the backups of a log that all reach the time, the earliest is enough. */
+const compareReach = (a: RestorePoint, b: RestorePoint): number =>
+  a.reachMs - b.reachMs || b.anchor.atMs - a.anchor.atMs || 0;
+
+/** Returns the point that a restore or a recovery takes for some time. */
+export function findPoint(
+  view: ServiceView,
+  project: string,
+  atMs = Infinity,
+  isAvailable?: Availability,
+): RestorePoint | undefined {
+  const measureLimit = ({ atMs: ownMs, log }: Backup) => (log?.isOpen ? Number.MAX_SAFE_INTEGER : ownMs);
+  const anchors = listAnchors(view, project).sort((a, b) => measureLimit(b.anchor) - measureLimit(a.anchor));
+  let best: RestorePoint | undefined;
+  for (const { volume, anchor } of anchors) {
+    if (best !== undefined && measureLimit(anchor) < best.reachMs) break;
+    const point = buildPoint(view, volume, anchor, { project, atMs, isAvailable });
+    if (point !== undefined && isUsable(point) && (best === undefined || compareReach(point, best) > 0)) best = point;
+  }
+  return best;
+}
+
+/** The commits in a log must not wait for the next backup of another volume, such as the uploads. Those are only ever older. */
+const isUsable = (point: RestorePoint): boolean => isComplete(point) || point.anchor.log !== undefined;
+
+export const isComplete = ({ unmatched }: RestorePoint): boolean => unmatched.length === 0;
+
+/** Returns the projects that have restore points or are about to get some. Destroyed ones are included. */
+export const listSavedProjects = (view: ServiceView): string[] =>
+  [...new Set(Array.from(view.all("saved").values(), ({ project }) => project))].sort();
+
+export interface WantedTime {
+  readonly atMs?: number | undefined;
+  readonly exactMs?: number | undefined;
+}
+
+/** Returns the time to which a project is to return. It is the exact one if the project has a log. */
+export function chooseTime(
+  view: ServiceView,
+  project: string,
+  { atMs, exactMs = atMs }: WantedTime,
+): number | undefined {
+  const hasLog = (volume: VolumeRecord) =>
+    volume.backups.some(({ log }) => log !== undefined) && listPeriods(view, project, volume).length > 0;
+  return view.all("volume").values().some(hasLog) ? exactMs : atMs;
+}
+
+/** Returns the point with some id, or else the last complete one until a time. @throws ServiceError */
+export function choosePoint(
+  view: ServiceView,
+  project: string,
+  { backup: id, atMs }: { readonly backup?: string | undefined; readonly atMs?: number | undefined },
+): RestorePoint {
+  const point =
+    id === undefined
+      ? findPoint(view, project, atMs)
+      : listPoints(view, project, atMs).find(({ anchor }) => anchor.id === id);
+  if (point !== undefined) return point;
+  const until = atMs === undefined ? "" : ` up to ${formatTime(atMs)}`;
+  throw new ServiceError(
+    `${project} has no ${id === undefined ? `complete restore point${until}` : `restore point ${id}`} (see: fleetctl backup list ${project}). ` +
+      "A backup that was made during a deploy, or by Keelson 0.5.0, belongs to none. To restore such a backup, name its volume or its service",
+  );
+}

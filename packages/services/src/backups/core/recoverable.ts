@@ -1,0 +1,69 @@
+// What a recovery would bring back now. It asks the code that plans a recovery, and shows it only what has arrived.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
+import { findProject } from "./code.ts";
+import { findRestoredSet } from "./log-volumes.ts";
+import { findLocation } from "./machines.ts";
+import { type Availability, chooseMoment, isConsistent, type Selection } from "./moments.ts";
+import { findPoint } from "./points.ts";
+
+/** What the loss of all servers would leave. Without an off-site location, the cluster can only rely on its own backups. */
+export function findAvailability(view: ServiceView): Availability {
+  const location = findLocation(view);
+  if (location === undefined) return () => true;
+  const savedMs = view.single("backup")?.state.offSite.succeededMs ?? -Infinity;
+  // A recovery finds a log in the storage, but knows the other backups only from the cluster's state.
+  const isKnown = ({ log, atMs, doneMs = atMs, offSiteMs = doneMs }: Backup) =>
+    log !== undefined || offSiteMs <= savedMs;
+  return (backup) => backup.location === location.id && isKnown(backup);
+}
+
+/** Returns the backups that bring back the newest data of a volume by itself. */
+export function selectNewest(view: ServiceView, volume: VolumeRecord, isAvailable: Availability): readonly Selection[] {
+  const set = findRestoredSet(view, volume);
+  if (set !== undefined) return chooseMoment(set, { atMs: Infinity, isAvailable })?.selections ?? [];
+  const backup = volume.backups.findLast((one) => isConsistent(one) && isAvailable(one));
+  return backup === undefined ? [] : [{ volume, backup }];
+}
+
+/** Returns the time to which some backups return a volume. */
+export function measureSelections(selections: readonly Selection[], { id }: VolumeRecord): number | undefined {
+  const replayed = selections.find(({ backup, replay }) => replay !== undefined && backup?.log?.volumes.includes(id));
+  const { backup, replay } = replayed ?? selections.find(({ volume }) => volume.id === id) ?? {};
+  return backup && Math.min(backup.atMs, replay?.untilMs ?? Infinity);
+}
+
+/** Every machine asks for the status every few seconds, but the records that it depends on rarely change. */
+const answers = new WeakMap<ServiceView, { inputs: unknown[]; selections: Map<string, readonly Selection[]> }>();
+
+function recallAnswers(view: ServiceView): Map<string, readonly Selection[]> {
+  const inputs = [view.single("backup"), ...view.all("volume").values(), ...view.all("timeline").values()];
+  const known = answers.get(view);
+  if (known?.inputs.length === inputs.length && inputs.every((one, i) => one === known.inputs[i]))
+    return known.selections;
+  const selections = new Map<string, readonly Selection[]>();
+  answers.set(view, { inputs, selections });
+  return selections;
+}
+
+/** Returns the backups that a recovery would use for a volume, and for those that return with it. */
+export function selectForRecovery(view: ServiceView, volume: VolumeRecord): readonly Selection[] {
+  return recallAnswers(view).getOrInsertComputed(volume.id, () => {
+    const isAvailable = findAvailability(view);
+    const project = findProject(view, volume);
+    const point = project === undefined ? undefined : findPoint(view, project, Infinity, isAvailable);
+    const isInPoint = point?.selections.some((one) => one.volume.id === volume.id) === true;
+    return isInPoint ? point.selections : selectNewest(view, volume, isAvailable);
+  });
+}
+
+/** Returns the time up to which a recovery would bring back a volume, together with the secrets and releases of that time. */
+export function findRecoverableMs(view: ServiceView, volume: VolumeRecord): number | undefined {
+  const set = findRestoredSet(view, volume);
+  // A log has no data of its own.
+  const subject = set?.log.id === volume.id ? (set.data[0] ?? volume) : volume;
+  const atMs = measureSelections(selectForRecovery(view, subject), subject);
+  const unsavedMs = findLocation(view) && view.single("backup")?.state.unsavedMs;
+  return atMs && Math.min(atMs, unsavedMs ?? Infinity);
+}

@@ -1,0 +1,55 @@
+// A recovery starts databases before their clients. Those would otherwise crash, or give up, before the data is back.
+
+import type { ServiceView } from "@keelson/service-records/core";
+import type { VolumeRecord } from "@keelson/service-records/schemas";
+import { parseReplicaUnit } from "@keelson/service-records/schemas";
+import { listPrerequisites } from "../../core/dependencies.ts";
+import { isOlder, MINUTE_MS } from "./policy.ts";
+import { listHolding } from "./queue.ts";
+import { checkReady } from "./readiness.ts";
+import { isAwaited, planRecovery } from "./recovery.ts";
+import type { Situation, Transaction } from "./transaction.ts";
+import { listUsers } from "./usage.ts";
+
+/** Time for a database to become ready on its restored data. After it, the clients may as well try. */
+const START_MS = 10 * MINUTE_MS;
+
+/** Returns the volumes of the services that a service needs. */
+function listNeededVolumes(view: ServiceView, service: string): VolumeRecord[] {
+  const needed = listPrerequisites(view, service);
+  const isNeeded = (unit: string) => needed.some((name) => name === parseReplicaUnit(unit)?.service);
+  return needed.length === 0
+    ? []
+    : [...view.all("volume").values()].filter((one) => listUsers(view, one).some(isNeeded));
+}
+
+/** Returns the services that have to wait when a recovery begins. */
+export function listClients(view: ServiceView): string[] {
+  const servers = view.listedServices().filter(({ wanted }) => !wanted.runtime.isJob);
+  return servers.map(({ name }) => name).filter((name) => listNeededVolumes(view, name).some(({ isLost }) => isLost));
+}
+
+/** Reports whether the service of a volume is going to be ready without the operator's help, and is not yet. */
+function isOnItsWay(situation: Situation, volume: VolumeRecord): boolean {
+  const { view } = situation;
+  if (listHolding(view).some(({ cause, volumes }) => cause === "recovery" && volumes.includes(volume.id))) return true;
+  if (isAwaited(view, volume)) {
+    const planned = volume.failures.recovery === undefined ? planRecovery(situation, volume) : undefined;
+    return planned !== undefined && ("id" in planned || planned.needs !== "operator");
+  }
+  if (isOlder(situation, volume.replaced?.atMs, START_MS)) return false;
+  return listUsers(view, volume).some((unit) => checkReady(view, unit, volume.machineId) !== undefined);
+}
+
+/** Lets the services run whose databases are back. A deploy has its own order. */
+export function releaseClients(situation: Situation, change: Transaction): void {
+  const { view } = situation;
+  const settings = view.single("backup");
+  const waiting = settings?.recovery?.waiting ?? [];
+  const mustWait = (name: string) =>
+    view.get("service", name)?.phase !== "deploying" &&
+    listNeededVolumes(view, name).some((one) => isOnItsWay(situation, one));
+  const left = waiting.filter(mustWait);
+  if (settings?.recovery !== undefined && left.length < waiting.length)
+    change.putSingle("backup", { ...settings, recovery: { ...settings.recovery, waiting: left } });
+}
