@@ -20,7 +20,7 @@ import {
   type Spec,
   specsOf,
 } from "@keelson/service-records/schemas";
-import { isOpen, readOwn } from "../core/catalog.ts";
+import { findDeployment, isOpen, readOwn } from "../core/catalog.ts";
 import { haveCommonClient, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
 import { buildRules, formatPlace, isSamePlace, listWantedRules } from "../traffic/core/host-rules.ts";
@@ -171,7 +171,21 @@ const exceeds = (access: Access, limit: Access): boolean => ACCESS_KINDS.some((k
 function followsDeploy(next: NextState, before: Ingress, service: string, place: Place): boolean {
   if (findOwner(before.wanted, place)?.service !== service) return false;
   if (next.author === "deploy") return true;
-  return next.view.listedService(service)?.wanted.release === next.get(service).wanted.release;
+  const record = next.get(service);
+  return (
+    next.view.listedService(service)?.wanted.release === record.wanted.release && !runsEarlierCode(next.view, record)
+  );
+}
+
+/** Reports whether a service has yet to get the code of a deploy that is under way. Its old code keeps what it has inherited. */
+function runsEarlierCode(view: ServiceView, record: ServiceRecord): boolean {
+  const deployment = findDeployment(view, record);
+  return (
+    deployment !== undefined &&
+    isOpen(deployment) &&
+    record.good !== undefined &&
+    record.good.release !== deployment.release
+  );
 }
 
 /**

@@ -141,14 +141,29 @@ function unpinLosses(view: ServiceView, proposal: Proposal, losses: readonly Los
   });
 }
 
+function isAboutToWrite(view: ServiceView, name: string): boolean {
+  const { phase, wanted, good } = view.get("service", name) ?? {};
+  if (phase !== "deploying" || good !== undefined || wanted?.hasVolumes !== true || wanted.runtime.isJob) return false;
+  return view.fleet.unit(replicaUnit(name, 1)) === undefined;
+}
+
 /** Returns the orphans whose volumes a service takes. The agent starts the new replica only after the old one has stopped. */
 function checkWriters(
   view: ServiceView,
   proposal: Proposal,
   { orphans = [], isPruning, together = [] }: DataOptions,
 ): string[] {
-  const { machineId } = requirementsOf(proposal);
-  return findRivals(view, proposal).flatMap(({ name, path, isTwin }) => {
+  const { machineId, volumes = [] } = requirementsOf(proposal);
+  // The volumes of a service are known only when it has a replica, so any of these may be a rival.
+  const isNewWriter = volumes.length > 0 && view.get("service", proposal.name)?.good === undefined;
+  const unborn = isNewWriter ? orphans.filter((name) => isAboutToWrite(view, name)) : [];
+  if (unborn.length > 0 && !isPruning)
+    throw refusal(
+      proposal,
+      "",
+      `${unborn.join(", ")} is about to start on a volume, but is no longer in the Compose file. If you have renamed it, add --prune. Otherwise wait until its deploy has ended`,
+    );
+  const displaced = findRivals(view, proposal).flatMap(({ name, path, isTwin }) => {
     const isDestroyed = view.get("service", name)?.phase === "destroying";
     if (isDestroyed || (orphans.includes(name) && isPruning)) {
       requireFeature(view, "volumeTransfer", `handing the volume ${path} from ${name} to ${proposal.name}`);
@@ -176,4 +191,5 @@ function checkWriters(
       );
     return [];
   });
+  return [...unborn, ...displaced];
 }

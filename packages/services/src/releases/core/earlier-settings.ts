@@ -11,9 +11,14 @@ const unlessEmpty = <T>(items: T[]) => (items.length === 0 ? undefined : items);
 export function moveToHosts(then: Settings, now: Settings, taken: readonly HostRule[]): Settings {
   const namesThen = new Set(then.hosts.map(({ host }) => host));
   const namesNow = new Set(now.hosts.map(({ host }) => host));
-  // The list of a host that was renamed applies to the new names.
-  const rename = ({ host, prefix }: Place): Place[] =>
-    (namesNow.has(host) ? [host] : [...namesNow.difference(namesThen)]).map((name) => ({ host: name, prefix }));
+  const newNames = [...namesNow.difference(namesThen)];
+  const isServing = (name: string) =>
+    now.redirects?.some(({ scope }) => scope?.host === name && scope.prefix === "") !== true;
+  // The list of a host that was renamed applies to the new names, and so does that of a path in the earlier code.
+  const rename = ({ host, prefix }: Place): Place[] => {
+    const names = namesNow.has(host) ? [host, ...(prefix === "" ? [] : newNames.filter(isServing))] : newNames;
+    return names.map((name) => ({ host: name, prefix }));
+  };
   const isServed = (place: Place) =>
     now.hosts.some(({ host, prefix }) => host === place.host && `${place.prefix}/`.startsWith(`${prefix}/`)) &&
     !taken.some((rule) => isSamePlace(rule, place));
@@ -32,8 +37,8 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
       ...old.filter(({ scope }) => (scope === undefined ? hosts.length > 0 : isIn(hosts, scope))),
       ...recent.filter(({ scope }) => scope !== undefined && !isIn(then.hosts, scope)),
     ]);
-  // A redirect must not lead to a name that the service has given up, and that no other service has.
-  const givenUp = namesThen.difference(namesNow).difference(new Set(taken.map(({ host }) => host)));
+  // A redirect must not lead to a name that the service has given up.
+  const givenUp = namesThen.difference(namesNow);
   const hasTarget = ({ to }: { to: string }) => !givenUp.has(URL.parse(to)?.hostname ?? to);
   const withoutLogin = [
     ...(then.withoutLogin ?? []).filter((place) => isIn(hosts, place)),

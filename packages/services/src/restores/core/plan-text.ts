@@ -27,6 +27,23 @@ function describeServices(view: ServiceView, then: SavedRelease, scope: readonly
   });
 }
 
+/** `fleetctl destroy` makes no release. So an earlier point with the same release and more services is from before one. */
+function describeDestroyed(view: ServiceView, { release, atMs }: RestorePoint): string[] {
+  const listLacking = (other: RestorePoint) =>
+    Object.keys(other.release.services).filter(
+      (name) => !Object.hasOwn(release.services, name) && !view.get("service", name),
+    );
+  const earlier = listPoints(view, release.project).filter(
+    (one) => one.atMs < atMs && one.release.number >= release.number,
+  );
+  const fullest = earlier.sort((a, b) => listLacking(a).length - listLacking(b).length).at(-1);
+  const lacking = fullest === undefined ? [] : listLacking(fullest);
+  if (fullest === undefined || lacking.length === 0) return [];
+  return [
+    `WARNING: this restore point is from after the destruction of ${lacking.join(", ")}. To bring back all services, run fleetctl backup restore ${release.project} --id ${fullest.anchor.id}`,
+  ];
+}
+
 function describeMissingSecrets(view: ServiceView, { secrets }: SavedRelease): string[] {
   const missing = Object.keys(secrets).filter((name) => view.get("secret", name) === undefined);
   return missing.map((name) => `the secret ${name} is created again`);
@@ -86,6 +103,7 @@ export function describePlan(
     ...describeServices(view, release, scope),
     ...(scope.length === 0 ? [] : describeMissingSecrets(view, release)),
     ...describeSecrets(view, release, secrets),
+    ...(scope.length === 0 ? [] : describeDestroyed(view, point)),
     ...describeInterruption(view, point),
     ...(shortfall === undefined ? [] : [`WARNING: ${shortfall.problem}`]),
     ...describeGaps(view, point, choices, atMs),

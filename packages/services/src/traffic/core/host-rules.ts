@@ -78,7 +78,7 @@ export function listHostRules(
     rules.getOrInsertComputed(identify(old), () =>
       mergeRules(old, successors.get(`${old.service} ${identify(old)}`), wanted),
     );
-  for (const rule of wanted.filter((one) => !rules.has(identify(one)))) {
+  for (const rule of wanted.filter((one) => !rules.has(identify(one)) && !leadsAround(one, good, wanted))) {
     const record = records.find(({ name }) => name === rule.service);
     // A restored service has no good spec until it runs again, and a path that moves has had a rule of its own.
     const isKnown =
@@ -86,6 +86,25 @@ export function listHostRules(
     rules.getOrInsertComputed(identify(rule), () => (isKnown ? rule : addRule(rule, good, wanted)));
   }
   return [...rules.values()];
+}
+
+/** Reports whether a new host would let visitors reach the old code of its service around a list. It then waits for the new code. */
+function leadsAround(rule: HostRule, good: readonly HostRule[], wanted: readonly HostRule[]): boolean {
+  const own = good.filter(({ service, redirect }) => service === rule.service && redirect === undefined);
+  if (rule.redirect !== undefined || own.some(({ host }) => host === rule.host)) return false;
+  const hosts = [...new Set(own.map(({ host }) => host))];
+  return own.some(({ prefix }) => {
+    const place = { host: rule.host, prefix };
+    if (listEnclosing(wanted, place)[0] !== rule) return false;
+    const isStricter = (host: string) => {
+      if (listEnclosing(good, { host, prefix })[0]?.service !== rule.service) return true;
+      const present = resolveAccess(good, { host, prefix });
+      return ACCESS_KINDS.some(
+        (kind) => present[kind] !== undefined && resolveAccess(wanted, place)[kind] === undefined,
+      );
+    };
+    return hosts.every(isStricter);
+  });
 }
 
 /**

@@ -1,5 +1,5 @@
 // Who gets through each host and path, and which service owns it.
-import type { HostRule, Table } from "@keelson/proxy/core";
+import { type HostRule, listEnclosing, type Table } from "@keelson/proxy/core";
 import { unqualify } from "../file.ts";
 import { type Check, findOnly, hasSucceeded, listDoomed, type Model, type Rest, type Typed } from "../model.ts";
 import { isServing, listEndpoints, listServers, type Observation } from "../observation.ts";
@@ -41,6 +41,18 @@ export class HostCheck implements Check {
     const earlier = [...this.#model.latest.values()].filter(({ name }) => ![...names, ...doomed].includes(name));
     this.#invite(combineRules(command.file, before));
     this.#invite(combineRules(command.file, before, doomed));
+    // The lists that a path has kept follow those of the path above it, if a file of its service had none.
+    const isInheriting = (name: string) =>
+      this.#model.listFiles(name).some(({ keys }) => keys.users === undefined || keys.from === undefined);
+    const others = [...before.services.keys()].filter((name) => !names.includes(name) && isInheriting(name));
+    for (const kind of ["logins", "allowedClients"] as const)
+      this.#invite(
+        combineRules(command.file, before).map((rule) =>
+          others.includes(unqualify(rule.service)) && this.#isBelowFile(rule, command.file)
+            ? { ...rule, [kind]: undefined }
+            : rule,
+        ),
+      );
     // The deploys of other services may still be under way.
     if (!typed.wasAtRest) this.#invite(combineRules([...command.file, ...earlier], before, doomed));
   }
@@ -78,6 +90,10 @@ export class HostCheck implements Check {
     if (listServers(now).every(([name]) => isServing(now, name))) this.#invited.clear();
   }
 
+  #isBelowFile(rule: HostRule, file: readonly Service[]): boolean {
+    return listEnclosing(file.flatMap(listRules), rule).length > 0;
+  }
+
   #listRefused(service: string): Set<string> {
     return this.#refused.getOrInsertComputed(service, () => new Set());
   }
@@ -103,7 +119,10 @@ export class HostCheck implements Check {
       const previous = earlier.get(visitor)?.service;
       if (previous === undefined || before.services.has(service) || now.services.get(service)?.phase === "deployed")
         continue;
-      const couldServe = isServing(before, previous) && isServing(now, previous);
+      const hasHost = listHostNames(now, previous)
+        .split(",")
+        .some((host) => visitor.includes(` at ${host}`));
+      const couldServe = hasHost && isServing(before, previous) && isServing(now, previous);
       demand(!couldServe, "host-answered", `${visitor} has gone from ${previous} to ${service}, which has failed`);
     }
   }
