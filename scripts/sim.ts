@@ -11,9 +11,10 @@ const SIMULATIONS: Record<string, { folder: string; test: string }> = {
   services: { folder: "packages/services", test: "services-chaos" },
   stalls: { folder: "packages/services", test: "services-stalls" },
   commands: { folder: "packages/services", test: "services-commands" },
-  // These three run the judge of `commands` on scripts with a fixed plot.
+  // These four run the judge of `commands` on scripts with a fixed plot.
   data: { folder: "packages/services", test: "services-data" },
   restores: { folder: "packages/services", test: "services-restore-crashes" },
+  disasters: { folder: "packages/services", test: "services-disasters" },
   year: { folder: "packages/services", test: "services-backup-year" },
   volumes: { folder: "packages/services", test: "services-volumes" },
   fences: { folder: "packages/services", test: "services-fences" },

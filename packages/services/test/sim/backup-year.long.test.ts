@@ -35,3 +35,7 @@ it(
     expect(await simulate("services-restore-crashes", "restores", 6)).toContain("restore succeeded");
   },
 );
+
+it("services-disasters: every recovery reaches the time that the status has shown", UNLIMITED, async () => {
+  expect(await simulate("services-disasters", "disasters", 12)).toContain("disaster survived");
+});
