@@ -40,6 +40,8 @@ export class SimDisks {
   onTask: (assignment: Assignment) => number = () => 200;
   /** Makes backups inconsistent. */
   inconsistency: string | undefined;
+  /** The number of files that the next backup of a log will miss. */
+  missingFiles = 0;
   /** Makes all tasks fail that need the off-site location. */
   isOffSiteDown = false;
   /** Called when a state is read that is about to be stored off-site. Its result is called when it has arrived. */
@@ -139,6 +141,11 @@ export class SimDisks {
       await pause();
       this.#changeRepositories(machineId, task);
       return {};
+    }
+    if (task.type === "backup" && task.log !== undefined && this.missingFiles > 0) {
+      const { missingFiles } = this;
+      this.missingFiles = 0;
+      return { missingFiles };
     }
     const snapshots: TaskResult["snapshots"] = {};
     for (const { path } of (task.type === "restore" && task.empty) || [])
