@@ -1,6 +1,6 @@
 // Who could reach the services of a project before they gave up their hosts and ports.
 import * as z from "zod";
-import { PublishedPort } from "./service.ts";
+import { Maintenance, PublishedPort } from "./service.ts";
 import { Settings } from "./settings.ts";
 import { name, port } from "./syntax.ts";
 
@@ -18,6 +18,7 @@ const Exposure = Settings.pick({ allowFrom: true, networks: true, redirects: tru
   ),
   /** The ports of `Listen=` and `PublishIPv6=`. */
   ports: z.array(port),
+  maintenance: Maintenance.optional(),
   /** Missing if they are unknown. */
   published: z.array(PublishedPort).optional(),
 });

@@ -40,6 +40,7 @@ export function readExposure(view: ServiceView, record: ServiceRecord, rules: re
     published: published.length === 0 ? undefined : published.flat(),
     allowFrom: [...new Set(specs.flatMap(({ settings }) => settings.allowFrom))],
     networks: wanted.settings.networks,
+    maintenance: record.maintenance,
     redirects: good.settings.redirects,
   };
 }

@@ -65,7 +65,7 @@ const listMoves = ({ name, wanted }: ServiceRecord): Claim[] =>
   listClaims(name, wanted).filter(({ subject }) => wanted.amendments?.taken.includes(subject) === true);
 
 /** Returns the hosts and ports that a service is taking from others in a deploy that has not succeeded yet. */
-export function listPendingMoves(record: ServiceRecord): Claim[] {
+function listPendingMoves(record: ServiceRecord): Claim[] {
   const { name, good } = record;
   return listMoves(record).filter(({ subject }) => good === undefined || findClaim(name, good, subject) === undefined);
 }

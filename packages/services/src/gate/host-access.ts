@@ -59,9 +59,9 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
   const before = next.author === "deploy" ? { ...present, wanted: readIngress(view, staying).wanted } : present;
   for (let round = 0; ; round++) {
     const after = readIngress(view, next.list());
-    const ofWanted = next.author === "deploy" ? [] : listOpenings(next, before, after.wanted, hosts);
+    const ofWanted = next.author === "deploy" ? [] : listOpenings(next, before, after, "wanted", hosts);
     const stage = ofWanted.length > 0 ? "wanted" : "inForce";
-    const openings = ofWanted.length > 0 ? ofWanted : listOpenings(next, before, after.inForce, hosts);
+    const openings = ofWanted.length > 0 ? ofWanted : listOpenings(next, before, after, "inForce", hosts);
     const [first] = openings;
     if (first === undefined) return;
     if (round === ROUNDS_MAX) throw refuse(first);
@@ -126,7 +126,14 @@ function isNewWay(inForce: readonly HostRule[], rule: HostRule): boolean {
 }
 
 /** Compares some rules with the ingress before the change, on the given hosts and on those that their wildcards cover. */
-function listOpenings(next: NextState, before: Ingress, rules: readonly HostRule[], hosts: ReadonlySet<string>) {
+function listOpenings(
+  next: NextState,
+  before: Ingress,
+  after: Ingress,
+  stage: keyof Ingress,
+  hosts: ReadonlySet<string>,
+): Opening[] {
+  const rules = after[stage];
   const isAffected = ({ host }: Place) => hosts.has(host) || hosts.has(host.replace(/^[^.]+/, "*"));
   const returning = rules.filter((rule) => isAffected(rule) && isNewWay(before.inForce, rule));
   const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule, rules)]));
@@ -148,7 +155,7 @@ function listOpenings(next: NextState, before: Ingress, rules: readonly HostRule
     if (!exceeds(access, limit)) continue;
     // Each check covers both kinds of lists. A path that loses its password before it has its address list is public.
     const requested = resolveAccess(before.wanted, place);
-    const isAsked = followsDeploy(next, before, owner.service, place);
+    const isAsked = followsDeploy(next, before, stage, owner.service, place);
     if (isAsked && !exceeds(access, requested)) continue;
     // The lists that a deploy adds are in force from its start, so the service can only be held to those.
     openings.push({ service: owner.service, place, limit: isAsked ? intersectAccess(limit, requested) : limit });
@@ -168,13 +175,12 @@ const exceeds = (access: Access, limit: Access): boolean => ACCESS_KINDS.some((k
  * Reports whether a deploy has asked a service to serve a place, and neither a revert nor a rollback has taken the service
  * out of its release. The access that the deploy has asked for may then come into force, even in a controller's step.
  */
-function followsDeploy(next: NextState, before: Ingress, service: string, place: Place): boolean {
+function followsDeploy(next: NextState, before: Ingress, stage: keyof Ingress, service: string, place: Place): boolean {
   if (findOwner(before.wanted, place)?.service !== service) return false;
   if (next.author === "deploy") return true;
   const record = next.get(service);
-  return (
-    next.view.listedService(service)?.wanted.release === record.wanted.release && !runsEarlierCode(next.view, record)
-  );
+  if (stage === "inForce" && runsEarlierCode(next.view, record)) return false;
+  return next.view.listedService(service)?.wanted.release === record.wanted.release;
 }
 
 /** Reports whether a service has yet to get the code of a deploy that is under way. Its old code keeps what it has inherited. */
@@ -235,7 +241,8 @@ function closeOpenings(
   const present = next.view.listedService(name)?.wanted.settings;
   const close = (spec: Spec) => restrict(name, spec, openings, others, present);
   if (good === undefined) return { ...record, wanted: close(wanted) };
-  if (JSON.stringify(good.settings) === JSON.stringify(wanted.settings))
+  const isBoth = stage === "wanted" || !runsEarlierCode(next.view, record);
+  if (isBoth && JSON.stringify(good.settings) === JSON.stringify(wanted.settings))
     return { ...record, wanted: close(wanted), good: close(good) };
   return stage === "wanted" ? { ...record, wanted: close(wanted) } : { ...record, good: close(good) };
 }

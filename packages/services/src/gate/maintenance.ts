@@ -4,7 +4,7 @@ import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listMembers } from "../core/history.ts";
 import { isSamePlace } from "../traffic/core/host-rules.ts";
-import { listRulesInForce } from "./exposure.ts";
+import { listRulesInForce, recallExposure } from "./exposure.ts";
 import type { Difference, NextState } from "./next-state.ts";
 
 /** Gives a service the page that its project shows at a host or path that the service is about to get. */
@@ -31,5 +31,7 @@ function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord
     ({ wanted, maintenance }) => maintenance !== undefined || wanted.settings.hosts.length === 0,
   );
   const source = closed.find(hasPlace) ?? (isAllClosed && next.author === "command" ? closed[0] : undefined);
-  return source?.maintenance;
+  const isReturning = next.author === "command" && !members.some(({ name }) => name === service.name);
+  const own = isReturning ? recallExposure(next.view, service.wanted.runtime.project, service.name) : undefined;
+  return source?.maintenance ?? own?.maintenance;
 }

@@ -15,7 +15,7 @@ import type { NextState } from "./next-state.ts";
 
 type Service = Pick<Proposal, "name" | "runtime">;
 /** The services of the release to which a project returns. */
-export type Peers = readonly Pick<Proposal, "name">[];
+type Peers = readonly Pick<Proposal, "name">[];
 
 export function isReturning(view: ServiceView, { name, runtime }: Service): boolean {
   const record = view.listedService(name);

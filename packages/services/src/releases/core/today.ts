@@ -9,11 +9,14 @@ import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/publish
 import { NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { listRulesInForce, recallExposure } from "../../gate/exposure.ts";
-import { listPendingMoves } from "../../gate/failed-moves.ts";
-import { findLastExposure, type Peers } from "../../gate/returning.ts";
+import { findLastExposure } from "../../gate/returning.ts";
 import { keepSpelling } from "../../traffic/core/access/spelling.ts";
 import { isSamePlace } from "../../traffic/core/host-rules.ts";
+import { findPruned } from "./creation.ts";
 import { moveToHosts } from "./earlier-settings.ts";
+
+/** The services of the release to which a project returns. */
+type Peers = readonly Pick<Proposal, "name" | "settings">[];
 
 /** Returns an earlier state of a service with today's secrets, replicas, host names and ports. @throws ServiceError */
 export function adaptToToday(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
@@ -53,13 +56,13 @@ export function refreshSecrets(view: ServiceView, proposal: Proposal): Proposal 
 function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
   const { name, runtime } = earlier;
   const service = view.listedService(name);
-  if (service === undefined || !isPartOf(service, runtime.project)) return keepLastHosts(view, earlier);
-  const { amendments } = service.wanted;
-  // A host that a deploy is still moving to this service is not one of today's.
-  let present = service.wanted.settings;
-  for (const claim of listPendingMoves(service)) present = claim.drop(present);
+  if (service === undefined || !isPartOf(service, runtime.project))
+    return keepLastHosts(view, keepLastReplicas(view, earlier), peers);
+  // The hosts that an unfinished deploy adds or removes are not today's yet.
+  const { wanted, good = wanted } = service;
+  const { settings: present, amendments } = good.release === wanted.release ? wanted : good;
   const others = listRulesInForce(view.listedServices()).filter((rule) => rule.service !== name);
-  const moved = { ...moveToHosts(earlier.settings, present, others), replicas: present.replicas };
+  const moved = { ...moveToHosts(earlier.settings, present, others), replicas: wanted.settings.replicas };
   // The schema puts the fields into the order in which settings are compared.
   const settings = Settings.parse(keepSpelling(name, moved, present, others));
   const hosts =
@@ -73,12 +76,18 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   return { ...earlier, settings, amendments: isAmended ? { ...NO_AMENDMENTS, hosts, closed, copied } : undefined };
 }
 
-/** Gives a service that returns the hosts and paths that it had last, except for later ones that another service has now. */
-function keepLastHosts(view: ServiceView, earlier: Proposal): Proposal {
+function keepLastReplicas(view: ServiceView, earlier: Proposal): Proposal {
+  const replicas = findPruned(view, earlier)?.wanted.settings.replicas;
+  return replicas === undefined ? earlier : { ...earlier, settings: { ...earlier.settings, replicas } };
+}
+
+/** Gives a service that returns the hosts and paths that it had last, except for later ones that another service has or gets. */
+function keepLastHosts(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
   const { name, runtime, settings } = earlier;
   const last = recallExposure(view, runtime.project, name);
   if (last === undefined) return earlier;
-  const others = listRulesInForce(view.listedServices()).filter((rule) => rule.service !== name);
+  const inForce = listRulesInForce(view.listedServices()).filter((rule) => rule.service !== name);
+  const others = [...inForce, ...peers.flatMap((peer) => peer.settings.hosts)];
   const isIn = (places: Settings["hosts"], place: Settings["hosts"][number]) =>
     places.some((one) => isSamePlace(one, place));
   const places = last.hosts.map(({ host, prefix }) => ({ host, prefix }));
