@@ -34,6 +34,7 @@ const TABLE = {
   "debian-install": { files: e2e("install.long") },
   demo: { files: ["apps/keelson/test/vms.long.test.ts"] },
   "disaster-drill": { files: e2e("disaster-drill.long") },
+  disasters: { files: e2e("disasters.long") },
   distribution: { files: e2e("distribution.long", "manual-site.long") },
   "docker-differences": { files: e2e("docker-differences.slow", "worker-files.long") },
   // The last release without certificates for machines.

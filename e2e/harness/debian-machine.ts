@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type RunResult, run } from "@keelson/host/command";
 import { defaultCacheDir, findProgram, inheritedAptOptions, resolveMirror } from "@keelson/image-builder";
-import { SystemdContainer, systemdContainerProblem } from "@keelson/linux";
+import { SystemdContainer, type SystemdContainerOptions, systemdContainerProblem } from "@keelson/linux";
 import { scaled } from "@keelson/testkit";
 import type { MemoryLimit } from "./memory-limit.ts";
 
@@ -60,10 +60,14 @@ const MEMORY_GROUP = "/memory-limit";
 
 /** A clean Debian with systemd as PID 1, by default without a network. What it writes ends with it. */
 export class DebianMachine implements AsyncDisposable {
-  readonly #container: SystemdContainer;
+  readonly #options: SystemdContainerOptions;
+  readonly #memory: MemoryLimit | undefined;
+  #container: SystemdContainer;
 
-  private constructor(container: SystemdContainer) {
+  private constructor(container: SystemdContainer, options: SystemdContainerOptions, memory: MemoryLimit | undefined) {
     this.#container = container;
+    this.#options = options;
+    this.#memory = memory;
   }
 
   /**
@@ -78,7 +82,7 @@ export class DebianMachine implements AsyncDisposable {
     server?: Server,
     cached: readonly string[] = CACHED,
   ): Promise<DebianMachine> {
-    const container = await SystemdContainer.start({
+    const options: SystemdContainerOptions = {
       lowerdirs: [await debianRoot(suite, server?.docker === undefined ? [] : DOCKER, cached)],
       hostname: server?.name ?? suite,
       ...(server === undefined ? {} : { netns: server.netns }),
@@ -91,12 +95,26 @@ export class DebianMachine implements AsyncDisposable {
         ...(server?.docker === undefined ? [] : [{ source: server.docker, target: "/var/lib/docker" }]),
         ...(server?.memory === undefined ? [] : [{ source: server.memory.path, target: MEMORY_GROUP }]),
       ],
-    });
-    await server?.memory?.add(container.pid);
-    const machine = new DebianMachine(container);
-    await container.waitBoot(scaled(60_000));
-    await machine.run("ip link set lo up");
+    };
+    const machine = new DebianMachine(await SystemdContainer.start(options), options, server?.memory);
+    await machine.#awaitBoot();
     return machine;
+  }
+
+  async cutPower(): Promise<void> {
+    await this.#container.kill();
+  }
+
+  /** Boots the machine after a power cut. It still has its files only if it has an `overlay`. */
+  async powerOn(): Promise<void> {
+    this.#container = await SystemdContainer.start({ ...this.#options, machineId: this.#container.machineId });
+    await this.#awaitBoot();
+  }
+
+  async #awaitBoot(): Promise<void> {
+    await this.#memory?.add(this.#container.pid);
+    await this.#container.waitBoot(scaled(60_000));
+    await this.run("ip link set lo up");
   }
 
   /** Runs a script and returns its output. @throws Error with the output unless it succeeds */
@@ -112,6 +130,7 @@ export class DebianMachine implements AsyncDisposable {
   }
 
   async logs(): Promise<string> {
+    if (!this.#container.isRunning) return "The machine has no power.\n";
     return await this.run("journalctl --lines=20000");
   }
 

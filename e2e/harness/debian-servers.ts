@@ -87,6 +87,12 @@ export class DebianServers extends ClusterFixture<DebianMachine> {
     await this.on(name, `${FETCH_BUSYBOX} /disk/busybox.tar`);
   }
 
+  /** Boots a machine after a power cut. It must have been installed with `storage`. */
+  async powerOn(name: string): Promise<void> {
+    await clearPacketFilter(this.containers.netnsOf(name), this.containers.rootfs);
+    await this.machine(name).powerOn();
+  }
+
   async destroy(name: string): Promise<void> {
     await this.byName.get(name)?.[Symbol.asyncDispose]();
     this.byName.delete(name);

@@ -115,6 +115,17 @@ export class ShopImages implements AsyncDisposable {
     await images.#pushPostgres();
   }
 
+  /** Pushes `shop/db:v1` and so on. They are like `shop/db:17`, and differ only in a variable. */
+  static async pushPostgresVersions(registry: TestRegistry, versions: readonly number[]): Promise<void> {
+    await using images = new ShopImages(registry, await tempDir("shop"));
+    const common = configurePostgres(17, "/var/lib/postgresql/data", "/var/lib/postgresql/data");
+    const configs = versions.map((version) => {
+      const env = [...common.env, `RELEASE=${version}`];
+      return [`shop/db:v${version}`, { ...common, env }] as const;
+    });
+    await images.#pushLayers(await images.#officialLayers("db", "var/lib/postgresql"), Object.fromEntries(configs));
+  }
+
   /** Pushes `shop/db:15`, which is like the official image, and contains Debian 12's PostgreSQL. */
   static async pushEarlierPostgres(registry: TestRegistry): Promise<void> {
     await using images = new ShopImages(registry, await tempDir("shop"));

@@ -1,4 +1,5 @@
 // Point-in-time recovery as docs/guides/database.md describes it, on a Debian server with S3 and default settings.
+// disasters.long.test.ts tests repeated restores, and the loss of all servers.
 import { copyFile, cp, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { serviceAddress } from "@keelson/cluster";
@@ -50,7 +51,7 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: scale
     await poll(readLastVisitMs).toBeGreaterThan(startMs + 2_000);
   }
 
-  async function replaceServer(): Promise<void> {
+  async function installServer(): Promise<void> {
     await servers.install("m1", "trixie");
     const mirror = [
       "[[registry]]",
@@ -73,13 +74,13 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: scale
     ]);
     await copyFile(ca.caFile, servers.disk.join("s3-ca.crt"));
     await cp(PITR_EXAMPLE, servers.disk.join("example"), { recursive: true });
-    await replaceServer();
+    await installServer();
     const configure = blockWith("--to s3:", "guides/backups").replace("s3.example.com", locate("s3"));
     await sh(`osctl cluster init >join.token
       echo secret >password.txt; echo '${blockWith("# s3.env", "guides/backups")}' >s3.env
       echo '${blockWith("# compose.yaml", GUIDE)}' | ${WITH_TEST_IMAGE} >compose.yaml
       ${blockWith("secret set db-password", GUIDE)}
-      ${configure.replace(" >", " --cacert /disk/s3-ca.crt >")}cp prod.backup-key /disk`);
+      ${configure.replace(" >", " --cacert /disk/s3-ca.crt >")}`);
     await query("CREATE TABLE orders AS SELECT generate_series(1, 1000) id");
     await query("CREATE TABLE visits (at timestamptz DEFAULT clock_timestamp())");
     await sh("fleetctl backup run");
@@ -120,7 +121,7 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: scale
     expect(Number(await query(`SELECT count(*) FROM visits WHERE ${missed}`))).toBeLessThanOrEqual(1);
   });
 
-  it("recovers a second time, to a moment after the first recovery", async () => {
+  it("runs a command in a copy from a moment after a restore", async () => {
     await sh('fleetctl backup restore shop-db --at "$(cat before)"');
     const restoredMs = Date.now();
     await awaitBackup("shop_log", restoredMs);
@@ -129,8 +130,6 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: scale
     await query("TRUNCATE orders");
     const count = `fleetctl backup exec shop-db --at ${time} -- psql -U postgres shop -Atc 'SELECT count(*) FROM orders'`;
     expect(await sh(count)).toMatch(/^1001$/m);
-    await sh(`fleetctl backup restore shop-db --at ${time}`);
-    expect(await query("SELECT count(*) FROM orders")).toBe("1001");
   });
 
   it("replays the log in a restore test, and fails it if a segment is damaged", async () => {
@@ -152,22 +151,5 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: scale
     process.stdout.write(`the stalled archive was reported after ${Math.round((Date.now() - startMs) / 1_000)} s\n`);
     await inLog("chmod 700 */*/");
     await poll(() => sh("osctl status || :")).not.toContain("archiving is stalled");
-  });
-
-  it("loses at most two minutes of commits with all servers", async () => {
-    // The worst moment is just before a backup of the log reaches S3. This waits for the next one to begin.
-    await awaitBackup("shop_log");
-    await poll(() => sh("fleetctl volume operations")).not.toMatch(/shop_log.*running/);
-    await poll(() => sh("fleetctl volume operations")).toMatch(/shop_log.*running/);
-    const lostMs = await readLastVisitMs();
-    expect(Date.now() - lostMs).toBeLessThan(30_000);
-    await replaceServer();
-    await sh(
-      `cp /disk/prod.backup-key .\n${blockWith("--from-backup prod.backup-key --single-server", "guides/backups")}`,
-    );
-    await poll(() => query("SELECT count(*) FROM orders")).toBe("1002");
-    const missingMs = lostMs - (await readLastVisitMs());
-    process.stdout.write(`the commits of the last ${Math.round(missingMs / 1_000)} s were lost\n`);
-    expect(missingMs).toBeLessThanOrEqual(120_000);
   });
 });
