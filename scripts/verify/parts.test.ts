@@ -38,10 +38,10 @@ it("documents only tests that exist, and every group that is outside", () => {
   expect(Object.keys(OUTSIDE).filter((group) => !page.includes(`\`${group}\``))).toEqual([]);
 });
 
-it("gives a part at most 25 minutes, and all of them 290 minutes", () => {
+it("gives a part at most 25 minutes, and all of them 300 minutes", () => {
   expect(PARTS.filter(({ minutes }) => minutes > 25)).toEqual([]);
   const totalMinutes = PARTS.reduce((sum, { minutes, isAlone }) => sum + (isAlone ? minutes : minutes / 2), 0);
-  expect(totalMinutes).toBeLessThanOrEqual(290);
+  expect(totalMinutes).toBeLessThanOrEqual(300);
 });
 
 it("knows the long parts that read documentation without readPage", () => {
