@@ -7,7 +7,7 @@ import type { Location } from "../core/location.ts";
 import { reachLocation } from "./off-site.ts";
 import { nameStateRepository } from "./passwords.ts";
 import { isFailure, type Repository, type ResticContext, runRestic } from "./run.ts";
-import { listSnapshots } from "./snapshots.ts";
+import { isMisdated, listSnapshots } from "./snapshots.ts";
 
 export const STATE_FILES = { etcd: "etcd.db", manifest: "manifest.json", images: "images" } as const;
 /** The file that describes the blobs in the directory of the images. */
@@ -46,6 +46,11 @@ export async function readNewestState(
       `${location.url} has no backups that belong to this key: there is no repository ${name}. Check the location, and whether the key file is from another cluster`,
     );
   });
+  const misdated = snapshots.find((snapshot) => isMisdated(snapshot, Date.now()));
+  if (misdated !== undefined)
+    warn(
+      `the backup of ${misdated.time} is from the future, so it does not count as the newest. If this machine's clock is wrong, stop now and correct it`,
+    );
   for (const { id, time } of snapshots.slice(0, ATTEMPTS_MAX)) {
     try {
       const state = await restoreState(repository, id, context);

@@ -10,6 +10,18 @@ const StoredSnapshot = z.object({
 });
 type StoredSnapshot = z.infer<typeof StoredSnapshot>;
 
+/** A clock that shows the local time instead of UTC is wrong by less than this. */
+const CLOCK_ERROR_MS_MAX = 86_400_000;
+
+export const isMisdated = ({ time }: Pick<StoredSnapshot, "time">, nowMs: number): boolean =>
+  Date.parse(time) > nowMs + CLOCK_ERROR_MS_MAX;
+
+/** A snapshot that a wrong clock has dated to the future comes last. Otherwise it would hide all that were made after it. */
+export function sortNewestFirst<T extends Pick<StoredSnapshot, "time">>(snapshots: readonly T[], nowMs: number): T[] {
+  const rank = (snapshot: T) => Number(isMisdated(snapshot, nowMs));
+  return snapshots.toSorted((a, b) => rank(a) - rank(b) || Date.parse(b.time) - Date.parse(a.time));
+}
+
 /** Returns the snapshots of a repository, the newest first. It writes nothing there. */
 export async function listSnapshots(repository: Repository, context: ResticContext): Promise<StoredSnapshot[]> {
   let json = "[]";
@@ -18,8 +30,7 @@ export async function listSnapshots(repository: Repository, context: ResticConte
       if (line.startsWith("[{")) json = line;
     },
   });
-  const snapshots = z.array(StoredSnapshot).parse(JSON.parse(json));
-  return snapshots.sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
+  return sortNewestFirst(z.array(StoredSnapshot).parse(JSON.parse(json)), Date.now());
 }
 
 /** Reports whether a snapshot is the recorded one, or a copy of it. restic 0.14 reports only the first eight digits of a new id. */
