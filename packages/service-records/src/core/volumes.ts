@@ -401,8 +401,8 @@ export const ProjectRestore = Undoable.extend({
   /** The services that it stops and then deploys or destroys, and those of them that it has not dealt with yet. */
   services: texts,
   remaining: texts.optional(),
-  /** For a recovery: the secrets that get the values which they had in `release`. */
-  secrets: texts.optional(),
+  /** For a recovery: the secrets that return with the data, and the contents that they get. */
+  secrets: z.record(text, text).optional(),
   /** The services that the restore before it has left stopped. */
   heldServices: texts.optional(),
   isCancelled: flag,

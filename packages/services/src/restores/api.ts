@@ -78,7 +78,7 @@ function warnAboutRelease(view: ServiceView, choices: readonly Choice[]): string
     const name = project && findReleaseOf(view, choices, choice, project);
     const release = name === undefined ? undefined : view.get("saved", name);
     if (volume === undefined || release === undefined) continue;
-    warnings.push(...describeSecrets(view, release));
+    warnings.push(...describeSecrets(view, release.secrets));
     if (readCode(view, volume) !== release.volumes[volume.id])
       warnings.push(
         `WARNING: an image or a migration has changed since, and today's code may not understand this data. To bring back both, restore the project ${project} instead`,

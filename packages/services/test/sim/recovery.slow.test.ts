@@ -6,6 +6,7 @@ import { listClusterFindings } from "../../src/monitoring/conditions/cluster.ts"
 import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
+import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
 
 const LOGGED = { mounts: { "/data": "shop_db", "/log": "shop_log" }, backupLog: "/log" };
 const ROWS = "/var/lib/rkt/volumes/shop_db";
@@ -245,5 +246,93 @@ describe("a recovery", () => {
     await pass(2);
     const { started } = await recover(shop);
     expect(started.toSorted()).toEqual(["shop-api@1.service", "shop-db@1.service", "shop-web@1.service"]);
+  });
+});
+
+describe("a recovery takes the newest data", () => {
+  const readRows = (sim: SimVolumes) => sim.volume("shop_db").backups.at(-1)?.id ?? "none";
+  const deployAs = async (
+    { shop, operator }: Awaited<ReturnType<typeof start>>,
+    project: string,
+    file: FileService,
+  ) => {
+    const service = defineService(file);
+    const runtime = { ...service.runtime, project };
+    await operator.call("deploy", { services: [{ ...service, name: `${project}-${file.name}`, runtime }] });
+    await shop.settle();
+  };
+  const database = { version: 1, image: "db:1", replicas: 1, minReadyMs: 0 };
+
+  it("of a volume that has moved to another project", async () => {
+    const story = await start({});
+    const { shop, sim, operator, pass } = story;
+    await operator.call("destroyService", {}, "shop-db");
+    await shop.settle();
+    await deployAs(story, "store", { ...database, name: "db", declared: ["/data"], mounts: { "/data": "shop_db" } });
+    await sim.skip(DAY_MS);
+    await pass(2);
+    const { plan } = await recover(shop);
+    expect(plan.match(/the volume shop_db .*/g)).toEqual([expect.stringContaining(readRows(sim))]);
+  });
+
+  it("of a volume that another project reads", async () => {
+    const story = await start({});
+    const { sim, operator, pass } = story;
+    await deployAs(story, "admin", { ...database, name: "viewer", mounts: { "/view:ro": "shop_db" } });
+    await sim.skip(DAY_MS);
+    await pass(2);
+    expect((await operator.call("planRestore", { volume: "shop" })).plan.join()).toContain(readRows(sim));
+  });
+
+  it.each([
+    ["without a log", {}],
+    ["with a log", LOGGED],
+  ])("%s, after the clock has been a year ahead", async (_, db) => {
+    const { shop, sim, pass, problems } = await start(db);
+    await sim.skip(365 * DAY_MS);
+    await pass(2);
+    await sim.skip(-365 * DAY_MS);
+    await pass(6);
+    expect(await problems()).not.toContain("recoverable only");
+    expect((await recover(shop)).plan).toMatch(/^shop returns to the restore point \w+ of 2026-/);
+  });
+
+  it("after the log has been turned off", async () => {
+    const { shop, sim, operator, pass } = await start();
+    const services = describeShop(1).map(defineService);
+    await operator.call("deploy", { services, forgetData: ["shop_log"] });
+    await shop.settle();
+    await sim.skip(DAY_MS);
+    await pass(2);
+    expect((await recover(shop)).started).toContain("shop-db@1.service");
+  });
+
+  it("of the database, although the uploads have had no backup since a deploy", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const { id } = sim.volume("shop_uploads");
+    sim.disks.onTask = ({ task }) => {
+      const isDeployed = sim.view.get("service", "shop-web")?.good?.revision === 2;
+      if (isDeployed && task.type === "backup" && task.volumes.some((one) => one.id === id)) throw new Error("EIO");
+      return 100;
+    };
+    await operator.deploy(describeShop(2));
+    await shop.settle();
+    await sim.skip(DAY_MS);
+    await pass(2);
+    const { plan } = await recover(shop);
+    expect(plan).toContain(readRows(sim));
+    expect(plan).toContain("WARNING: the volume shop_uploads has no backup that has run with this release");
+  });
+
+  it("with the password of the database's backup, although the uploads are newer", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const content = sim.view.get("secret", "key")?.content;
+    await operator.setSecret("key", "two");
+    await shop.settle();
+    await operator.call("runBackup", { volumes: ["shop_uploads"] });
+    await pass(3);
+    const recovered = await recover(shop);
+    expect(recovered.plan).toContain("the secret key returns to its value of that time");
+    expect(recovered.sim.view.get("secret", "key")?.content).toBe(content);
   });
 });

@@ -54,10 +54,10 @@ export function findReleaseOf(
   return findPeriod(view, project, log, findMomentMs(view, choices, choice))?.release;
 }
 
-/** Names the secrets that no longer have the values of a release. `returning` get those values again. */
+/** Names the secrets that no longer have some earlier values. `returning` get those values again. */
 export function describeSecrets(
   view: ServiceView,
-  { secrets }: SavedRelease,
+  secrets: SavedRelease["secrets"],
   returning: readonly string[] = [],
 ): string[] {
   const changed = Object.keys(secrets).filter(

@@ -3,11 +3,13 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaInfo } from "@keelson/service-records/core";
 import type { ServiceRecord, Spec, VolumeRecord } from "@keelson/service-records/schemas";
+import type { UnitName } from "@keelson/types";
 import { hashOptions } from "@keelson/unit";
 import { listStoredReleases } from "../../core/catalog.ts";
 import { findRunningSpec, isWaitingForData } from "../../core/progress.ts";
 import { isMigration } from "../../core/revisions.ts";
 import { instancesOf } from "../../core/units.ts";
+import { isWithin, listVolumes } from "../../data/core/volumes.ts";
 import { listHeld } from "./holds.ts";
 import { findService, listUsers } from "./usage.ts";
 
@@ -20,8 +22,24 @@ export const hashValue = (value: unknown): string =>
 
 const isMember = ({ phase, isOneOff }: ServiceRecord): boolean => phase !== "destroying" && isOneOff !== true;
 
-const listOwners = (view: ServiceView, volume: VolumeRecord): ServiceRecord[] =>
-  [...new Set(listUsers(view, volume).flatMap((unit) => findService(view, unit) ?? []))].filter(isMember);
+/** Reports whether a unit is known to mount a volume only for reading. A stopped one has no unit file that could tell. */
+function isReader(view: ServiceView, unit: UnitName, { path }: VolumeRecord): boolean {
+  const mounts = listVolumes(view.fleet.unit(unit)?.options ?? [], unit).filter((one) => isWithin(one.path, path));
+  return mounts.length > 0 && !mounts.some(({ isWritable }) => isWritable);
+}
+
+/** Returns the services that use a volume. If several projects do, it stays with the one that writes to it, or has had it. */
+function listOwners(view: ServiceView, volume: VolumeRecord): ServiceRecord[] {
+  const listServices = (units: readonly UnitName[]) =>
+    [...new Set(units.flatMap((unit) => findService(view, unit) ?? []))].filter(isMember);
+  const units = listUsers(view, volume);
+  const users = listServices(units);
+  if (new Set(users.map(({ wanted }) => wanted.runtime.project)).size < 2) return users;
+  const writers = listServices(units.filter((unit) => !isReader(view, unit, volume)));
+  const release = volume.backups.findLast(({ stamp }) => stamp?.release !== undefined)?.stamp?.release;
+  const rank = ({ wanted }: ServiceRecord) => (release?.startsWith(`${wanted.runtime.project}.`) ? 0 : 1);
+  return (writers.length > 0 ? writers : users).sort((a, b) => rank(a) - rank(b));
+}
 
 /** Returns the project to which a volume belongs, if a service uses it. */
 export const findProject = (view: ServiceView, volume: VolumeRecord): string | undefined =>

@@ -53,7 +53,8 @@ export function openLog(view: ServiceView, log: VolumeRecord, ends: readonly Log
     return backup.log !== undefined && (backup === newest || end !== undefined) ? extend(view, backup, end) : backup;
   });
   const unknown = ends.filter(({ series }) => findLastOf(series) === undefined);
-  return [...opened, ...unknown.flatMap((end) => createShipment(view, log, end, location))].sort(
-    (a, b) => a.atMs - b.atMs,
-  );
+  const found = unknown.flatMap((end) => createShipment(view, log, end, location)).sort((a, b) => a.atMs - b.atMs);
+  // The known backups keep their order, which says more than their times if a clock has been wrong.
+  const isEarlier = ({ atMs }: Backup) => atMs < (opened.at(-1)?.atMs ?? 0);
+  return [...found.filter(isEarlier), ...opened, ...found.filter((one) => !isEarlier(one))];
 }

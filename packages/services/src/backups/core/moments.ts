@@ -42,6 +42,26 @@ export interface Stretch {
 
 export const isConsistent = ({ inconsistency }: Backup): boolean => inconsistency === undefined;
 
+/** Clocks may differ by this much without being wrong. */
+const SKEW_MS = 10 * 60_000;
+
+/** Leaves out the backups that claim to be newer than one that was made after them. One of the clocks was wrong. */
+function dropMisdated(backups: readonly Backup[]): Backup[] {
+  const inOrder: Backup[] = [];
+  let limitMs = Infinity;
+  for (const backup of backups.toReversed()) {
+    if (backup.atMs <= limitMs) inOrder.push(backup);
+    limitMs = Math.min(limitMs, backup.atMs + SKEW_MS);
+  }
+  return inOrder.reverse();
+}
+
+/** Returns the backups of a volume that are candidates for some time. For the newest data, their order counts. */
+export function listCandidates({ backups }: VolumeRecord, atMs: number, isAvailable?: Availability): Backup[] {
+  const usable = backups.filter((one) => isConsistent(one) && isAvailable?.(one) !== false);
+  return atMs === Infinity ? dropMisdated(usable) : usable;
+}
+
 const findDoneMs = ({ atMs, doneMs = atMs }: Backup): number => doneMs;
 
 /**
@@ -58,7 +78,7 @@ export function findStretch(
   const isContinued = (base: Backup) =>
     isConsistent(base) && isAvailable(base) && base.stamp?.lineage === stamp?.lineage && base.atMs >= log.sinceMs;
   const bases = new Map(data.map((volume) => [volume, volume.backups.filter(isContinued)]));
-  const starts = Array.from(bases.values(), ([first]) => (first === undefined ? Infinity : findDoneMs(first)));
+  const starts = Array.from(bases.values(), (some) => Math.min(...some.map(findDoneMs)));
   const fromMs = Math.max(...starts);
   return fromMs <= untilMs ? { fromMs, untilMs, shipped, bases } : undefined;
 }
@@ -111,7 +131,9 @@ export const measureReach = ({ atMs, reachMs = atMs }: Moment): number => reachM
 
 /** Returns the latest moment until a time for a service with a log volume. Of equal ones it prefers the first, which needs the least work. */
 export function chooseMoment(set: LoggedSet, query: MomentQuery): Moment | undefined {
-  const shipments = set.log.backups.filter((one) => (query.id === undefined ? isConsistent(one) : one.id === query.id));
+  const { id, atMs, isAvailable } = query;
+  const shipments =
+    id === undefined ? listCandidates(set.log, atMs, isAvailable) : set.log.backups.filter((one) => one.id === id);
   return [chooseWithoutReplay(set, query), ...shipments.map((one) => chooseWithReplay(set, one, query))]
     .filter((moment) => moment !== undefined)
     .reduce<Moment | undefined>(

@@ -4,11 +4,13 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Backup, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
+import { listDependents } from "./code.ts";
 import { findRestoredSet, type LoggedSet, readShippedSet } from "./log-volumes.ts";
 import {
   type Availability,
   chooseMoment,
   isConsistent,
+  listCandidates,
   type Moment,
   type MomentQuery,
   measureReach,
@@ -150,17 +152,23 @@ function buildPoint(
   return { anchor, name, release, atMs: moment.atMs, reachMs, selections, unmatched };
 }
 
-function listAnchors(view: ServiceView, project: string): { volume: VolumeRecord; anchor: Backup }[] {
+function listAnchors(
+  view: ServiceView,
+  project: string,
+  listBackups: (volume: VolumeRecord) => readonly Backup[],
+): { volume: VolumeRecord; anchor: Backup }[] {
   const isOwn = ({ log, stamp }: Backup) => log !== undefined || stamp?.release?.startsWith(`${project}.`) === true;
   return [...view.all("volume").values()].flatMap((volume) =>
-    volume.backups.filter((one) => isConsistent(one) && isOwn(one)).map((anchor) => ({ volume, anchor })),
+    listBackups(volume)
+      .filter(isOwn)
+      .map((anchor) => ({ volume, anchor })),
   );
 }
 
 /** Returns the restore points of a project until some time, the oldest first. */
 export function listPoints(view: ServiceView, project: string, atMs = Infinity): RestorePoint[] {
   const points = new Map<string, RestorePoint>();
-  for (const { volume, anchor } of listAnchors(view, project)) {
+  for (const { volume, anchor } of listAnchors(view, project, ({ backups }) => backups.filter(isConsistent))) {
     const point = points.has(anchor.id) ? undefined : buildPoint(view, volume, anchor, { project, atMs });
     if (point !== undefined) points.set(anchor.id, point);
   }
@@ -179,18 +187,28 @@ export function findPoint(
   isAvailable?: Availability,
 ): RestorePoint | undefined {
   const measureLimit = ({ atMs: ownMs, log }: Backup) => (log?.isOpen ? Number.MAX_SAFE_INTEGER : ownMs);
-  const anchors = listAnchors(view, project).sort((a, b) => measureLimit(b.anchor) - measureLimit(a.anchor));
+  const anchors = listAnchors(view, project, (volume) => listCandidates(volume, atMs, isAvailable));
+  anchors.sort((a, b) => measureLimit(b.anchor) - measureLimit(a.anchor));
   let best: RestorePoint | undefined;
   for (const { volume, anchor } of anchors) {
     if (best !== undefined && measureLimit(anchor) < best.reachMs) break;
     const point = buildPoint(view, volume, anchor, { project, atMs, isAvailable });
-    if (point !== undefined && isUsable(point) && (best === undefined || compareReach(point, best) > 0)) best = point;
+    if (point === undefined || !isUsable(view, volume, point)) continue;
+    if (best === undefined || compareReach(point, best) > 0) best = point;
   }
   return best;
 }
 
-/** The commits in a log must not wait for the next backup of another volume, such as the uploads. Those are only ever older. */
-const isUsable = (point: RestorePoint): boolean => isComplete(point) || point.anchor.log !== undefined;
+/** The rows of a database must not wait for the next backup of a client's volume, such as the uploads. That one is only ever older. */
+function isUsable(view: ServiceView, anchored: VolumeRecord, point: RestorePoint): boolean {
+  if (isComplete(point) || point.anchor.log !== undefined) return true;
+  const ofAnchor = listDependents(view, anchored);
+  const isOfClient = (volume: VolumeRecord) => {
+    const own = listDependents(view, volume);
+    return own.length > 0 && own.length < ofAnchor.length && own.every((one) => ofAnchor.includes(one));
+  };
+  return point.unmatched.every(isOfClient);
+}
 
 export const isComplete = ({ unmatched }: RestorePoint): boolean => unmatched.length === 0;
 

@@ -1,7 +1,7 @@
 // Starts the backups, uploads and restore tests that are due.
 
 import { listOpen } from "@keelson/service-records/core";
-import type { VolumeRecord } from "@keelson/service-records/schemas";
+import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { findLastOnServer } from "./backup-plan.ts";
 import { findProject, IN_TRANSIT, readCode } from "./code.ts";
@@ -71,19 +71,24 @@ export function startBases(situation: Situation, change: Transaction): void {
   if (view.single("backup")?.isSuspended !== undefined || listServers(view).length === 0) return;
   const busy = listHolding(view).flatMap(({ volumes }) => volumes);
   const logs = [...view.all("volume").values()].filter(isLogVolume);
-  for (const volume of logs.flatMap((log) => findLoggedSet(view, log)?.data ?? [])) {
-    const order = busy.includes(volume.id) || volume.incoming !== undefined ? undefined : orderBase(situation, volume);
-    if (order === undefined) continue;
-    const operation = createOperation(situation, { ...order, cause: "schedule" });
-    return change.put("operation", operation.id, operation);
-  }
+  for (const log of logs)
+    for (const volume of findLoggedSet(view, log)?.data ?? []) {
+      if (busy.includes(volume.id) || volume.incoming !== undefined) continue;
+      const order = orderBase(situation, volume, log);
+      if (order === undefined) continue;
+      const operation = createOperation(situation, { ...order, cause: "schedule" });
+      return change.put("operation", operation.id, operation);
+    }
 }
 
-function orderBase(situation: Situation, volume: VolumeRecord): Omit<Order, "cause"> | undefined {
-  const { view } = situation;
+function orderBase(situation: Situation, volume: VolumeRecord, log: VolumeRecord): Omit<Order, "cause"> | undefined {
+  const { view, nowMs } = situation;
   const { backups, failures, machineId } = volume;
   const lineage = readLineage(view, volume);
-  const bases = listBases(volume, lineage);
+  const isPast = (atMs: number) => atMs < nowMs + MINUTE_MS;
+  const sinceMs = listBases(log, lineage).findLast(({ atMs }) => isPast(atMs))?.log?.sinceMs ?? 0;
+  // A log does not continue a backup from before its oldest file, or one that a wrong clock has dated to the future.
+  const bases = listBases(volume, lineage).filter(({ atMs }) => atMs >= sinceMs && isPast(atMs));
   if (bases.length > 0) {
     const isOffSite = bases.some(({ location }) => location === findLocation(view)?.id);
     const isDue = !isOffSite && isUploadDue(situation, volume, MINUTE_MS);
@@ -91,8 +96,8 @@ function orderBase(situation: Situation, volume: VolumeRecord): Omit<Order, "cau
   }
   const last = backups.at(-1);
   // The last attempt was inconsistent, and the next one would freeze the service again.
-  const isTooSoon =
-    last?.stamp?.lineage === lineage && last.inconsistency !== UNREPLAYED && !isOlder(situation, last.atMs, HOUR_MS);
+  const hasFailed = last?.stamp?.lineage === lineage && ![undefined, UNREPLAYED].includes(last.inconsistency);
+  const isTooSoon = hasFailed && !isOlder(situation, last.atMs, HOUR_MS);
   if (isTooSoon || !isOlder(situation, failures.backup?.atMs, BASE_RETRY_MS)) return undefined;
   if (!isSteady(situation, machineId) || isAwaitingReplay(view, volume) || !areUsersReady(situation, volume))
     return undefined;
@@ -164,11 +169,17 @@ function isUploadDue(situation: Situation, volume: VolumeRecord, retryMs = RETRY
   return isSteady(situation, last.serverId) && (hasNewCredentials || isOlder(situation, offSite?.atMs, retryMs));
 }
 
+/** A test should replay the log, so it waits for a backup of the log that continues the last one of the data. */
+function isAwaitingLog(situation: Situation, volume: VolumeRecord, { atMs, doneMs = atMs }: Backup): boolean {
+  const { view } = situation;
+  const log = findLoggedSet(view, volume)?.log;
+  if (log === undefined) return false;
+  const shipped = listBases(log, readLineage(view, log)).at(-1);
+  return shipped === undefined || (shipped.atMs <= doneMs && !isOlder(situation, doneMs, HOUR_MS));
+}
+
 function isTestDue(situation: Situation, volume: VolumeRecord): boolean {
   const { backups, failures, scheduledMs, machineId } = volume;
-  // A test should replay the log.
-  const { log } = findLoggedSet(situation.view, volume) ?? {};
-  if (log !== undefined && listBases(log, readLineage(situation.view, log)).length === 0) return false;
   const last = backups.findLast(isConsistent);
   if (
     last === undefined ||
@@ -177,6 +188,7 @@ function isTestDue(situation: Situation, volume: VolumeRecord): boolean {
     !isSteady(situation, last.serverId ?? machineId)
   )
     return false;
+  if (isAwaitingLog(situation, volume, last)) return false;
   // The deploy that has asked for the backup is just replacing the replica.
   if (last.cause === "deploy" && !isOlder(situation, last.atMs, HOUR_MS)) return false;
   if (failures.test !== undefined)

@@ -35,9 +35,11 @@ export function planShipment({ view, nowMs }: Situation, log: VolumeRecord): Pla
   const { stamp, log: last } = log.backups.at(-1) ?? {};
   const hasSameCode = last !== undefined && stamp?.lineage === lineage && stamp.code === readCode(view, log);
   const oldestMs = Math.floor((nowMs - LOG_AGE_MS_MAX) / DAY_MS) * DAY_MS + DAY_MS;
+  // If the clock has been ahead, all files until now may have been deleted.
+  const deletedMs = Math.min(previous?.sinceMs ?? 0, nowMs);
   return {
     volumes: data.map((volume) => volume.id),
-    sinceMs: Math.max(previous?.sinceMs ?? 0, oldestMs, Math.min(nowMs - OVERLAP_MS, ...neededMs)),
+    sinceMs: Math.max(deletedMs, oldestMs, Math.min(nowMs - OVERLAP_MS, ...neededMs)),
     series: lineage,
     fromMs: hasSameCode ? last.fromMs : nowMs,
   };

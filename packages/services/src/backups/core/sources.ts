@@ -65,7 +65,9 @@ function chooseWithLogs(view: ServiceView, volumes: readonly VolumeRecord[], { r
     // The log may have continued other volumes earlier, as before a major upgrade of a database.
     const sets = [present, ...log.backups.toReversed().map((one) => readShippedSet(view, log, one))];
     const set = sets.find(({ data }) => data.length > 0 && data.every(isIncluded));
-    const missing = present.data.find((one) => !isIncluded(one));
+    // The data may come from a restore point that is from after the log was turned off.
+    const isChosen = (volume: VolumeRecord) => request.choices?.some((one) => one.volume === volume.id) === true;
+    const missing = present.data.find((one) => !isIncluded(one) && !isChosen(one));
     if (set === undefined && missing !== undefined)
       throw new ServiceError(`${formatName(log)} can only be restored together with ${formatName(missing)}`);
     const moment = set && request.from === undefined ? chooseMoment(set, { atMs, id }) : undefined;

@@ -12,6 +12,7 @@ import { findPeriod } from "../../backups/core/timeline.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { formatName } from "../../backups/core/usage.ts";
 import { readOwn } from "../../core/catalog.ts";
+import { readDataSecrets } from "./data-secrets.ts";
 
 const shorten = (image = "") => image.replace(/(@sha256:\w{12})\w+/, "$1");
 
@@ -102,7 +103,7 @@ export function describePlan(
     ...describeChoices(situation, choices),
     ...describeServices(view, release, scope),
     ...(scope.length === 0 ? [] : describeMissingSecrets(view, release)),
-    ...describeSecrets(view, release, secrets),
+    ...describeSecrets(view, readDataSecrets(view, release, choices), secrets),
     ...(scope.length === 0 ? [] : describeDestroyed(view, point)),
     ...describeInterruption(view, point),
     ...(shortfall === undefined ? [] : [`WARNING: ${shortfall.problem}`]),

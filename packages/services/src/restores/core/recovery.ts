@@ -1,16 +1,15 @@
 // Chooses a restore point for each project of a cluster that was started from a backup.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import { type ProjectRestore, parseReplicaUnit, type SavedRelease } from "@keelson/service-records/schemas";
+import type { Choice, ProjectRestore } from "@keelson/service-records/schemas";
 import { listDependents, readCode } from "../../backups/core/code.ts";
 import { isConsistent } from "../../backups/core/moments.ts";
 import { chooseTime, findPoint, type RestorePoint, type WantedTime } from "../../backups/core/points.ts";
-import { measureSelections } from "../../backups/core/recoverable.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
-import { listUsers, readVolumes } from "../../backups/core/usage.ts";
-import { readOwn } from "../../core/catalog.ts";
+import { readVolumes } from "../../backups/core/usage.ts";
 import { listMembers } from "../../core/history.ts";
+import { listSecretUsers, selectReturningSecrets } from "./data-secrets.ts";
 import { listAllServices, listChoices } from "./orders.ts";
 import { describePlan } from "./plan-text.ts";
 
@@ -28,39 +27,12 @@ function listOutpaced(view: ServiceView, { release }: RestorePoint): string[] {
   return own.length === 0 ? [] : [...new Set([...own, ...pruned])].sort();
 }
 
-/** Returns the services of a release that use some secrets. */
-function listSecretUsers(release: SavedRelease, secrets: readonly string[]): string[] {
-  const contents = secrets.map((name) => readOwn(release.secrets, name));
-  const users = Object.entries(release.services).filter(([, one]) => one.contents.some((id) => contents.includes(id)));
-  return users.map(([name]) => name);
-}
-
-/**
- * Returns the secrets that must go back with the data: those that a service with volumes has, such as the password of
- * a database, and that were changed later. Other projects must not lose the present value of a shared one.
- */
-function listStoredSecrets(view: ServiceView, { release, selections }: RestorePoint): string[] {
-  const isShared = (secret: string) =>
-    view
-      .listedServices()
-      .some(
-        ({ wanted: { runtime } }) =>
-          runtime.project !== release.project && runtime.secrets.some(({ name }) => name === secret),
-      );
-  const isStored = (secret: string) => {
-    const present = view.get("secret", secret);
-    if (present === undefined || present.content === release.secrets[secret] || isShared(secret)) return false;
-    const users = listSecretUsers(release, [secret]);
-    const isUser = (unit: string) => users.some((name) => name === parseReplicaUnit(unit)?.service);
-    const data = selections.filter(
-      ({ volume, replay }) => replay === undefined && listUsers(view, volume).some(isUser),
-    );
-    const times = data.map(({ volume }) => measureSelections(selections, volume)).filter((ms) => ms !== undefined);
-    // A log whose end is unknown probably has the change, too.
-    const mayBeLater = selections.some(({ backup }) => backup?.log?.isOpen && !backup.log.isFound);
-    return times.length > 0 && Math.max(...times) < present.updatedMs && !mayBeLater;
-  };
-  return Object.keys(release.secrets).filter(isStored);
+/** Reports whether another project has backed up a volume since a choice's backup. It has the newer data then. */
+function hasMovedOn(view: ServiceView, project: string, { volume, from }: Choice, atMs: number): boolean {
+  const backups = view.get("volume", volume)?.backups ?? [];
+  const later = backups.slice(backups.findIndex(({ id }) => id === from?.backup) + 1);
+  const last = later.findLast((one) => isConsistent(one) && one.atMs <= atMs && one.stamp?.release !== undefined);
+  return last?.stamp?.release?.startsWith(`${project}.`) === false;
 }
 
 /** Reports whether a project had services at some time. */
@@ -86,11 +58,12 @@ export function planProjectRecovery(
   const point = findPoint(view, project, atMs);
   if (point === undefined || !hasExisted(view, point, atMs) || isOvertaken(point, atMs)) return undefined;
   const isWhole = atMs !== Infinity && draftRelease(view, project).name !== point.name;
-  const secrets = listStoredSecrets(view, point);
-  const changed = new Set([...listOutpaced(view, point), ...listSecretUsers(point.release, secrets)]);
+  const own = listChoices(view, point).filter((choice) => !hasMovedOn(view, project, choice, atMs));
+  const secrets = selectReturningSecrets(view, point.release, own);
+  const changed = new Set([...listOutpaced(view, point), ...listSecretUsers(point.release, Object.keys(secrets))]);
   const services = isWhole ? listAllServices(view, project, point.name) : [...changed].sort();
   // Unless the release returns, a volume that is no longer used is only restored on request.
-  const choices = listChoices(view, point).filter(
+  const choices = own.filter(
     ({ volume }) => services.length > 0 || readVolumes(view, [volume]).some((one) => readCode(view, one) !== undefined),
   );
   if (choices.length === 0) return undefined;
@@ -102,7 +75,7 @@ export function planProjectRecovery(
     createdMs: nowMs,
     phase: "stopping",
     atMs: point.atMs,
-    plan: describePlan(situation, point, { choices, scope: services, secrets, atMs }),
+    plan: describePlan(situation, point, { choices, scope: services, secrets: Object.keys(secrets), atMs }),
     release: point.name,
     canUndo: false,
     choices,

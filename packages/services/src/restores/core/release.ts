@@ -105,11 +105,10 @@ export function planRelease(
     const present = view.get("secret", name);
     if (present === undefined) return true;
     // The operator may have set it again since the recovery began.
-    return (
-      restore.secrets?.includes(name) === true && present.content !== content && present.updatedMs < restore.createdMs
-    );
+    const isReturning = Object.hasOwn(restore.secrets ?? {}, name);
+    return isReturning && present.content !== content && present.updatedMs < restore.createdMs;
   };
-  const secrets = Object.entries(view.get("saved", restore.release ?? "")?.secrets ?? {})
+  const secrets = Object.entries({ ...view.get("saved", restore.release ?? "")?.secrets, ...restore.secrets })
     .filter(([name, content]) => mustReturn(name, content))
     .map(([name, content]) => view.put("secret", name, { content, updatedMs: nowMs }));
   if (secrets.length > 0) return { conditions: guards, writes: [...secrets.slice(0, SECRETS_MAX), serial] };
