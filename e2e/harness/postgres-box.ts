@@ -26,7 +26,10 @@ async function findPrograms(major: Major): Promise<string | undefined> {
   return programs.bin;
 }
 
-/** Arguments: the image's packages, the script, the mount point of `db`, and the command. Each start gets a fresh root, and the volumes `db` and `log`. */
+/**
+ * Arguments: the image's packages, the script, the mount point of `db`, and the command. Each start gets a fresh
+ * root, and the volumes `db` and `log`.
+ */
 const ENTER = `mount -t tmpfs none scratch; mkdir scratch/upper scratch/work scratch/root
   mount -t overlay none -o "lowerdir=official:$1,upperdir=scratch/upper,workdir=scratch/work" scratch/root
   cd scratch/root; mkdir -p log proc dev ".$3"; touch pitr.sh; mount --bind -o ro "$2" pitr.sh; mount --bind ../../db ".$3"; shift 3

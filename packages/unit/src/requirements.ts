@@ -179,7 +179,10 @@ export function metadataMatches(
   return true;
 }
 
-/** Returns the key of metadata with which a machine stands in for a lost one. It can do so for several values of one key. */
+/**
+ * Returns the key of metadata with which a machine stands in for a lost one. It can do so for several values of one
+ * key.
+ */
 export const nameInheritedLabel = (key: string, value: string): string =>
   `inherited:${encodeURIComponent(key)}:${encodeURIComponent(value)}`;
 

@@ -22,8 +22,10 @@ const SLOW_START_MS = 200_000;
 
 /**
  * A unit manager without processes. The unit file decides how a unit behaves: `ExecStart=fail` fails,
- * `ExecStart=hang` never becomes active, `ExecStart=slow` does so after some minutes, `ExecStart=reject` is a bad setting with which the manager refuses the start, and with
- * `ExecStart=dependency` a required unit fails. `ExecStart=restart` fails, and waits for the next start by `Restart=`. As systemd, it also stops the units with `Requires=` of a stopped one.
+ * `ExecStart=hang` never becomes active, `ExecStart=slow` does so after some minutes, `ExecStart=reject` is a bad
+ * setting with which the manager refuses the start, and with `ExecStart=dependency` a required unit fails.
+ * `ExecStart=restart` fails, and waits for the next start by `Restart=`. As systemd, it also stops the units with
+ * `Requires=` of a stopped one.
  */
 export class FakeUnitManager implements UnitManager {
   /** All calls that change a unit, such as `start web.service`. */

@@ -23,7 +23,9 @@ export type Stamp = z.infer<typeof Stamp>;
 const LogSpan = z.object({
   volumes: texts,
   sinceMs: number,
-  /** Its tag in restic, which is its lineage. Version 0.6.0 began a series with another id whenever the code changed. */
+  /**
+   * Its tag in restic, which is its lineage. Version 0.6.0 began a series with another id whenever the code changed.
+   */
   series: text,
   /** Since when the backups have had the same code. Only times that the project's timeline lacks are judged by this. */
   fromMs: number,
@@ -415,7 +417,10 @@ export type ProjectRestore = z.infer<typeof ProjectRestore>;
 const Period = z.object({ release: text, fromMs: number, untilMs: number.optional() });
 export type Period = z.infer<typeof Period>;
 
-/** `services/timeline/<project>`: what a project with a log has run, the oldest first. In between, a deploy or a restore was under way. */
+/**
+ * `services/timeline/<project>`: what a project with a log has run, the oldest first. In between, a deploy or a
+ * restore was under way.
+ */
 export const Timeline = z.object({ periods: z.array(Period) });
 
 /** `states/volumes/<machine>`, under the machine's lease. A machine without one takes part in no operation. */

@@ -40,7 +40,10 @@ export const RemoveVolumeRequest = z.object({ volume, scope: z.enum(["volume", "
 export const ImportRequest = z.object({ volume, machineId });
 /** Moves the volume together with its units and their other volumes. Without a machine, the cluster chooses one. */
 export const MoveRequest = z.object({ volume, machineId, maxPauseMs: z.int().min(1_000).max(86_400_000).optional() });
-/** `isForced` allows it while the volume's machine is offline but has not been removed. `backup` is the id of an old copy, by default the last one. */
+/**
+ * `isForced` allows it while the volume's machine is offline but has not been removed. `backup` is the id of an old
+ * copy, by default the last one.
+ */
 export const UndoRequest = z.object({ volume, isForced: flag, backup: choice.backup });
 /** `volume` may also be a project, which then returns to a restore point. */
 export const RestoreRequest = UndoRequest.extend({
@@ -133,7 +136,10 @@ const Outcome = z.object({ succeededMs: number.optional(), error: text.optional(
 /** `error`: something has failed or is overdue. `warning`: advice, such as to configure off-site copies. The message names its subject and the remedy. */
 const Problem = z.object({ severity: code("error", "warning"), message: text });
 
-/** What a volume contained before an operation replaced it. `id` chooses it like that of a backup. Only `machine` and `atMs` exist in 0.6.0. */
+/**
+ * What a volume contained before an operation replaced it. `id` chooses it like that of a backup. Only `machine` and
+ * `atMs` exist in 0.6.0.
+ */
 const OldCopyEntity = z.object({
   machine: text,
   atMs: number,
@@ -169,7 +175,10 @@ export const VolumeEntity = z.object({
   /** Missing if the cluster has no off-site location. */
   offSite: Outcome.optional(),
   test: Outcome.extend({ filesOnly: text.optional() }),
-  /** The time up to which a recovery would bring the volume back now, from the off-site location if there is one. Missing in 0.6.0. */
+  /**
+   * The time up to which a recovery would bring the volume back now, from the off-site location if there is one.
+   * Missing in 0.6.0.
+   */
   recoverableMs: number.optional(),
   oldCopies: list(OldCopyEntity),
   /** Whether it has the backups of a log. Missing in 0.6.0. */

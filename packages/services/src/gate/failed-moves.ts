@@ -70,7 +70,10 @@ function listPendingMoves(record: ServiceRecord): Claim[] {
   return listMoves(record).filter(({ subject }) => good === undefined || findClaim(name, good, subject) === undefined);
 }
 
-/** Returns the releases from before the deploy of a service: that of its project, and those of the command's other projects. */
+/**
+ * Returns the releases from before the deploy of a service: that of its project, and those of the command's other
+ * projects.
+ */
 function listEarlierReleases(view: ServiceView, receiver: ServiceRecord, subject: string): ReleaseRecord[] {
   const { runtime, release = 0 } = receiver.wanted;
   const listBefore = (project: string, limit: number) =>

@@ -58,7 +58,10 @@ export function explainMisfit(view: ServiceView, service: ServiceRecord, revisio
   return misfit && `it has never run with the migration that ${misfit.name} has last completed`;
 }
 
-/** Returns the running spec of a service whose new code still lacks its migration. A one-off command gets that instead. */
+/**
+ * Returns the running spec of a service whose new code still lacks its migration. A one-off command gets that
+ * instead.
+ */
 export function findFittingFallback(view: ServiceView, service: ServiceRecord): Spec | undefined {
   const { revision } = service.wanted;
   const running = findRunningSpec(service);

@@ -70,7 +70,10 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
   }
 }
 
-/** Leaves out the paths below an opening of another service. They may inherit its list, and then need none of their own. */
+/**
+ * Leaves out the paths below an opening of another service. They may inherit its list, and then need none of their
+ * own.
+ */
 function selectOutermost(openings: readonly Opening[]): Opening[] {
   const isBelow = (inner: Opening, outer: Opening) =>
     inner.service !== outer.service && listEnclosing([outer.place], inner.place).length > 0;
@@ -163,7 +166,10 @@ function listOpenings(
   return openings;
 }
 
-/** Reports whether a service only answers at a path until a new service there is ready. It admits nobody else meanwhile. */
+/**
+ * Reports whether a service only answers at a path until a new service there is ready. It admits nobody else
+ * meanwhile.
+ */
 function isStandingIn(next: NextState, rule: HostRule): boolean {
   const specs = specsOf(next.get(rule.service));
   return !specs.some(({ settings }) => settings.hosts.some((place) => isSamePlace(place, rule)));
@@ -183,7 +189,10 @@ function followsDeploy(next: NextState, before: Ingress, stage: keyof Ingress, s
   return next.view.listedService(service)?.wanted.release === record.wanted.release;
 }
 
-/** Reports whether a service has yet to get the code of a deploy that is under way. Its old code keeps what it has inherited. */
+/**
+ * Reports whether a service has yet to get the code of a deploy that is under way. Its old code keeps what it has
+ * inherited.
+ */
 function runsEarlierCode(view: ServiceView, record: ServiceRecord): boolean {
   const deployment = findDeployment(view, record);
   return (

@@ -1,4 +1,5 @@
-// Stories about hosts with settings that the judge's files do not have: redirects, maintenance pages and other projects.
+// Stories about hosts with settings that the judge's files do not have: redirects, maintenance pages and other
+// projects.
 import { listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import { expect, it, onTestFinished } from "vitest";
 import { admit } from "../../src/gate/gate.ts";

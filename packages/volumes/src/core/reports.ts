@@ -12,7 +12,9 @@ const message = z.string().transform((text) => text.slice(0, MESSAGE_LENGTH_MAX)
 export const Progress = z.object({ activity: message, doneBytes: count.optional(), totalBytes: count.optional() });
 export type Progress = z.infer<typeof Progress>;
 
-/** The number of files in a log volume that were last written between two times, in whole seconds and including both. */
+/**
+ * The number of files in a log volume that were last written between two times, in whole seconds and including both.
+ */
 export const NeededFiles = z.object({ files: count, fromMs: z.number(), untilMs: z.number() });
 export type NeededFiles = z.infer<typeof NeededFiles>;
 

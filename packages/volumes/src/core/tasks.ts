@@ -57,7 +57,10 @@ export interface LogShipment {
   readonly previous?: Snapshot | undefined;
   /** Files that were last written before this time are deleted from the volume first. */
   readonly deleteBeforeMs?: number | undefined;
-  /** From the last snapshot of the series. If some of them are gone, nothing is stored, and the result has only `missingFiles`. */
+  /**
+   * From the last snapshot of the series. If some of them are gone, nothing is stored, and the result has only
+   * `missingFiles`.
+   */
   readonly needed?: NeededFiles | undefined;
 }
 
@@ -110,7 +113,10 @@ export interface Tasks {
   "finish-send": OnVolumes & { readonly targetId: MachineId };
   /** Fails if a container that fleet does not manage has mounted one of the volumes. fleet's units have stopped. */
   "check-unused": OnVolumes;
-  /** Fails unless the volumes have the old copy `copy`. With `isMeasuring`, it reads their directories and sets `changedMs`. */
+  /**
+   * Fails unless the volumes have the old copy `copy`. With `isMeasuring`, it reads their directories and sets
+   * `changedMs`.
+   */
   "check-copy": OnVolumes & { readonly copy: string; readonly isMeasuring?: boolean };
   /** Fills and seals the incoming directories with a copy of the old copy `copy`, which stays unchanged. */
   "clone-copy": OnVolumes & { readonly copy: string };

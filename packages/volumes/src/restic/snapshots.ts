@@ -16,7 +16,10 @@ const CLOCK_ERROR_MS_MAX = 86_400_000;
 export const isMisdated = ({ time }: Pick<StoredSnapshot, "time">, nowMs: number): boolean =>
   Date.parse(time) > nowMs + CLOCK_ERROR_MS_MAX;
 
-/** A snapshot that a wrong clock has dated to the future comes last. Otherwise it would hide all that were made after it. */
+/**
+ * A snapshot that a wrong clock has dated to the future comes last. Otherwise it would hide all that were made after
+ * it.
+ */
 export function sortNewestFirst<T extends Pick<StoredSnapshot, "time">>(snapshots: readonly T[], nowMs: number): T[] {
   const rank = (snapshot: T) => Number(isMisdated(snapshot, nowMs));
   return snapshots.toSorted((a, b) => rank(a) - rank(b) || Date.parse(b.time) - Date.parse(a.time));

@@ -22,13 +22,18 @@ export const hashValue = (value: unknown): string =>
 
 const isMember = ({ phase, isOneOff }: ServiceRecord): boolean => phase !== "destroying" && isOneOff !== true;
 
-/** Reports whether a unit is known to mount a volume only for reading. A stopped one has no unit file that could tell. */
+/**
+ * Reports whether a unit is known to mount a volume only for reading. A stopped one has no unit file that could tell.
+ */
 function isReader(view: ServiceView, unit: UnitName, { path }: VolumeRecord): boolean {
   const mounts = listVolumes(view.fleet.unit(unit)?.options ?? [], unit).filter((one) => isWithin(one.path, path));
   return mounts.length > 0 && !mounts.some(({ isWritable }) => isWritable);
 }
 
-/** Returns the services that use a volume. If several projects do, it stays with the one that writes to it, or has had it. */
+/**
+ * Returns the services that use a volume. If several projects do, it stays with the one that writes to it, or has had
+ * it.
+ */
 function listOwners(view: ServiceView, volume: VolumeRecord): ServiceRecord[] {
   const listServices = (units: readonly UnitName[]) =>
     [...new Set(units.flatMap((unit) => findService(view, unit) ?? []))].filter(isMember);

@@ -27,7 +27,10 @@ function listProtectedIds(view: ServiceView): Set<string | undefined> {
   ]);
 }
 
-/** Returns the backups without which some time of a log could no longer be restored, from the cluster or from off-site. */
+/**
+ * Returns the backups without which some time of a log could no longer be restored, from the cluster or from
+ * off-site.
+ */
 function listNeededByLog(view: ServiceView, log: VolumeRecord, retention: Retention): Backup[] {
   const sinceMs = findLogHorizonMs(log.backups, retention);
   const places = [undefined, findAvailability(view), ({ location }: Backup) => location !== undefined];

@@ -1,5 +1,5 @@
-// A restore point is a saved release together with backups that have run with it. Each backup that names a release is the anchor of one,
-// and so is each backup of a log, whose release the timeline knows.
+// A restore point is a saved release together with backups that have run with it. Each backup that names a release is
+// the anchor of one, and so is each backup of a log, whose release the timeline knows.
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Backup, SavedRelease, VolumeRecord } from "@keelson/service-records/schemas";
@@ -29,7 +29,9 @@ export interface RestorePoint {
   /** See `Moment.reachMs`. */
   readonly reachMs: number;
   readonly selections: readonly Selection[];
-  /** The volumes that have backups, but none from a time when this code ran. They get their last earlier one, if any. */
+  /**
+   * The volumes that have backups, but none from a time when this code ran. They get their last earlier one, if any.
+   */
   readonly unmatched: readonly VolumeRecord[];
 }
 
@@ -199,7 +201,10 @@ export function findPoint(
   return best;
 }
 
-/** The rows of a database must not wait for the next backup of a client's volume, such as the uploads. That one is only ever older. */
+/**
+ * The rows of a database must not wait for the next backup of a client's volume, such as the uploads. That one is
+ * only ever older.
+ */
 function isUsable(view: ServiceView, anchored: VolumeRecord, point: RestorePoint): boolean {
   if (isComplete(point) || point.anchor.log !== undefined) return true;
   const ofAnchor = listDependents(view, anchored);

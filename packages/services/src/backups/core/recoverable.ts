@@ -8,7 +8,10 @@ import { findLocation } from "./machines.ts";
 import { type Availability, chooseMoment, isConsistent, type Selection } from "./moments.ts";
 import { findPoint } from "./points.ts";
 
-/** What the loss of all servers would leave. Without an off-site location, the cluster can only rely on its own backups. */
+/**
+ * What the loss of all servers would leave. Without an off-site location, the cluster can only rely on its own
+ * backups.
+ */
 export function findAvailability(view: ServiceView): Availability {
   const location = findLocation(view);
   if (location === undefined) return () => true;
@@ -58,7 +61,10 @@ export function selectForRecovery(view: ServiceView, volume: VolumeRecord): read
   });
 }
 
-/** Returns the time up to which a recovery would bring back a volume, together with the secrets and releases of that time. */
+/**
+ * Returns the time up to which a recovery would bring back a volume, together with the secrets and releases of that
+ * time.
+ */
 export function findRecoverableMs(view: ServiceView, volume: VolumeRecord): number | undefined {
   const set = findRestoredSet(view, volume);
   // A log has no data of its own.

@@ -20,8 +20,9 @@ export function findRestoredLog(view: ServiceView, volume: VolumeRecord): Volume
 }
 
 /**
- * Reports whether the service of a restored volume has yet to replay its log, as its machine says. A backup would then pass for the present data,
- * although it lacks the changes in the log. The backups from which it was restored still have all of it.
+ * Reports whether the service of a restored volume has yet to replay its log, as its machine says. A backup would
+ * then pass for the present data, although it lacks the changes in the log. The backups from which it was restored
+ * still have all of it.
  */
 export function isAwaitingReplay(view: ServiceView, volume: VolumeRecord): boolean {
   const operation = findRestoredLog(view, volume)?.replaced?.operation;

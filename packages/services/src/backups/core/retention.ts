@@ -95,7 +95,9 @@ export function findLogHorizonMs(backups: readonly Backup[], { hourly, daily }: 
   return (backups.at(-1)?.atMs ?? 0) - Math.max(daily * DAY_MS, hourly * HOUR_MS);
 }
 
-/** Only the backups of a log from version 0.6.0 say which release ran in their time. An upgrade must not delete them. */
+/**
+ * Only the backups of a log from version 0.6.0 say which release ran in their time. An upgrade must not delete them.
+ */
 function selectEarlierLogs(backups: readonly Backup[], retention: Retention): Backup[] {
   const earlier = backups.filter(({ log, stamp }) => log?.series !== stamp?.lineage);
   return (earlier.at(-1)?.atMs ?? -Infinity) > findLogHorizonMs(backups, retention) ? earlier : [];

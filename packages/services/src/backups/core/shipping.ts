@@ -13,7 +13,9 @@ import { findAvailability } from "./recoverable.ts";
 import { readLineage } from "./stamps.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 
-/** Each backup of a log reaches back to a backup of the data from the day before, so that one for each day is enough. */
+/**
+ * Each backup of a log reaches back to a backup of the data from the day before, so that one for each day is enough.
+ */
 const OVERLAP_MS = 25 * HOUR_MS;
 /** Bounds the log if the data gets no backups. */
 const LOG_AGE_MS_MAX = 8 * DAY_MS;

@@ -15,7 +15,9 @@ const URGENT_INTERVAL_MS = 30_000;
 export const URGENT = { isStale: true, isUrgent: true } as const;
 export const FRESH = { isStale: undefined, isUrgent: undefined, changedMs: undefined } as const;
 
-/** Returns a hash of what a recovery must know besides the data. The runs of jobs are left out, since they never stop. */
+/**
+ * Returns a hash of what a recovery must know besides the data. The runs of jobs are left out, since they never stop.
+ */
 function hashState(view: ServiceView): string {
   const secrets = Array.from(view.all("secret"), ([name, { content }]) => `${name} ${content}`);
   const services = view

@@ -32,7 +32,9 @@ export function planTidy({ view, nowMs }: Situation, volume: VolumeRecord): Plan
   return expired === undefined ? undefined : { phases: ["remove"], copies: [expired] };
 }
 
-/** Returns the tidy-up that finds out whether an old copy has changes that no backup has. Nothing has to wait for it. */
+/**
+ * Returns the tidy-up that finds out whether an old copy has changes that no backup has. Nothing has to wait for it.
+ */
 function planMeasurement(situation: Situation, volume: VolumeRecord): Plan | undefined {
   if (volume.incoming !== undefined || !isOlder(situation, volume.failures.tidy?.atMs, DAY_MS)) return undefined;
   const isDue = (copy: OldCopy) =>

@@ -14,7 +14,10 @@ import { readVolumes } from "./usage.ts";
 
 /** Bounds the record, and the saved releases that it keeps. */
 const PERIODS_MAX = 300;
-/** A deploy passes through short periods, in which only some of its services are complete. They are kept for this long. */
+/**
+ * A deploy passes through short periods, in which only some of its services are complete. They are kept for this
+ * long.
+ */
 const SHORT_KEPT_MS = 2 * DAY_MS;
 
 /** Returns the periods that the backups of a log vouch for. They are all that version 0.6.0 has recorded. */
@@ -54,7 +57,10 @@ export function findPeriod(view: ServiceView, project: string, log: VolumeRecord
   return readSavedCode(stamped) === readSavedCode(period) ? period : stamped;
 }
 
-/** Returns the last time at which a release is known to have fitted the data. A migration can start before the controller has looked. */
+/**
+ * Returns the last time at which a release is known to have fitted the data. A migration can start before the
+ * controller has looked.
+ */
 function findEndMs(
   { view, nowMs }: Situation,
   logs: readonly VolumeRecord[],

@@ -81,7 +81,10 @@ function keepLastReplicas(view: ServiceView, earlier: Proposal): Proposal {
   return replicas === undefined ? earlier : { ...earlier, settings: { ...earlier.settings, replicas } };
 }
 
-/** Gives a service that returns the hosts and paths that it had last, except for later ones that another service has or gets. */
+/**
+ * Gives a service that returns the hosts and paths that it had last, except for later ones that another service has
+ * or gets.
+ */
 function keepLastHosts(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
   const { name, runtime, settings } = earlier;
   const last = recallExposure(view, runtime.project, name);

@@ -1,4 +1,5 @@
-// The values that secrets had when the data of a restore point was written. A database stores its password, for example.
+// The values that secrets had when the data of a restore point was written. A database stores its password, for
+// example.
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Choice, parseReplicaUnit, type SavedRelease } from "@keelson/service-records/schemas";

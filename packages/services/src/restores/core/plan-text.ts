@@ -28,7 +28,10 @@ function describeServices(view: ServiceView, then: SavedRelease, scope: readonly
   });
 }
 
-/** `fleetctl destroy` makes no release. So an earlier point with the same release and more services is from before one. */
+/**
+ * `fleetctl destroy` makes no release. So an earlier point with the same release and more services is from before
+ * one.
+ */
 function describeDestroyed(view: ServiceView, { release, atMs }: RestorePoint): string[] {
   const listLacking = (other: RestorePoint) =>
     Object.keys(other.release.services).filter(

@@ -82,7 +82,11 @@ function findChosenTarget(view: ServiceView, project: string, id: string): Targe
   return { groups: [...groups.values()], release: copy.release, atMs: copy.atMs };
 }
 
-/** Starts the return of a project to the data and the release from before a restore, by default its last one. @throws ServiceError */
+/**
+ * Starts the return of a project to the data and the release from before a restore, by default its last one.
+ *
+ * @throws ServiceError
+ */
 export function orderProjectUndo(
   situation: Situation,
   change: Transaction,

@@ -77,7 +77,9 @@ async function restore({ user }: Cluster, command: Command, before: Observation)
   return await request(PROJECT, point.id, before.backups.filter(isPart));
 }
 
-/** `--mark=N` asks for the Nth newest time that the user has noted. Like fleetctl, it first brings the log up to date. */
+/**
+ * `--mark=N` asks for the Nth newest time that the user has noted. Like fleetctl, it first brings the log up to date.
+ */
 async function restoreTime(cluster: Cluster, command: Command): Promise<Answer> {
   const { user, marks, sim } = cluster;
   const wantedMs = countBack(marks, Number(readFlag(command, "mark")));

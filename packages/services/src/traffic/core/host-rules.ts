@@ -88,7 +88,10 @@ export function listHostRules(
   return [...rules.values()];
 }
 
-/** Reports whether a new host would let visitors reach the old code of its service around a list. It then waits for the new code. */
+/**
+ * Reports whether a new host would let visitors reach the old code of its service around a list. It then waits for
+ * the new code.
+ */
 function leadsAround(rule: HostRule, good: readonly HostRule[], wanted: readonly HostRule[]): boolean {
   const own = good.filter(({ service, redirect }) => service === rule.service && redirect === undefined);
   if (rule.redirect !== undefined || own.some(({ host }) => host === rule.host)) return false;

@@ -127,7 +127,10 @@ export class HostCheck implements Check {
     }
   }
 
-  /** A service whose files have never had a list must follow each restriction that a deploy gives to the path above it. */
+  /**
+   * A service whose files have never had a list must follow each restriction that a deploy gives to the path above
+   * it.
+   */
   #verifyInherited(file: readonly Service[], now: Observation): void {
     const isPlain = (name: string) =>
       this.#model.listFiles(name).every(({ keys }) => (keys.users ?? keys.from ?? keys.admin) === undefined);
