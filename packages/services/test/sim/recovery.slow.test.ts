@@ -307,6 +307,14 @@ describe("a recovery takes the newest data", () => {
     expect((await recover(shop)).started).toContain("shop-db@1.service");
   });
 
+  it("of a volume that is no longer a log", async () => {
+    const { shop, sim, pass } = await start();
+    await shop.deploy(describeShop(1, undefined, { mounts: LOGGED.mounts }));
+    await sim.skip(DAY_MS);
+    await pass(2);
+    expect((await recover(shop)).plan).toContain("the volume shop_log returns to");
+  });
+
   it("of the database, although the uploads have had no backup since a deploy", async () => {
     const { shop, sim, operator, pass } = await start({});
     const { id } = sim.volume("shop_uploads");

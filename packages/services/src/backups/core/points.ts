@@ -39,7 +39,15 @@ export interface RestorePoint {
 type Part = LoggedSet | { readonly log?: undefined; readonly data: readonly [VolumeRecord] };
 
 /** Returns the set of a volume in a release, if it was a log then. */
-function findSet(view: ServiceView, log: VolumeRecord, { volumes: codes }: SavedRelease): LoggedSet | undefined {
+function findSet(view: ServiceView, log: VolumeRecord, release: SavedRelease): LoggedSet | undefined {
+  const codes = release.volumes;
+  // Turning a log off changes no code. But only an ordinary volume gets ordinary backups on a schedule.
+  const isOrdinary = ({ log: span, cause, stamp }: Backup) =>
+    span === undefined &&
+    cause === "schedule" &&
+    stamp?.release !== undefined &&
+    view.get("saved", stamp.release) === release;
+  if (log.backups.some(isOrdinary)) return undefined;
   const isListed = (id: string) => Object.hasOwn(codes, id);
   const fitting = log.backups.filter(({ stamp }) => stamp?.code === codes[log.id]);
   const shipped = fitting.findLast((one) => one.log?.volumes.every(isListed));

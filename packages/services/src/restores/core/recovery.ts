@@ -27,11 +27,10 @@ function listOutpaced(view: ServiceView, { release }: RestorePoint): string[] {
   return own.length === 0 ? [] : [...new Set([...own, ...pruned])].sort();
 }
 
-/** Reports whether another project has backed up a volume since a choice's backup. It has the newer data then. */
-function hasMovedOn(view: ServiceView, project: string, { volume, from }: Choice, atMs: number): boolean {
+/** Reports whether a volume has gone to another project until some time. That project restores it then. */
+function hasMovedOn(view: ServiceView, project: string, { volume }: Choice, atMs: number): boolean {
   const backups = view.get("volume", volume)?.backups ?? [];
-  const later = backups.slice(backups.findIndex(({ id }) => id === from?.backup) + 1);
-  const last = later.findLast((one) => isConsistent(one) && one.atMs <= atMs && one.stamp?.release !== undefined);
+  const last = backups.findLast((one) => isConsistent(one) && one.atMs <= atMs && one.stamp?.release !== undefined);
   return last?.stamp?.release?.startsWith(`${project}.`) === false;
 }
 
