@@ -23,6 +23,7 @@ export class Monitor {
   readonly replacements = new Map<string, OperationEntity>();
   readonly #site: Site;
   #samples = 0;
+  #firstMs: number | undefined;
   /** The ages of the samples that had no problem. */
   readonly #agesMs: number[] = [];
   #lastProblems = "none";
@@ -90,9 +91,11 @@ export class Monitor {
 
   #verify({ recoverableMs, problems }: Sample, askedMs: number): void {
     this.#samples++;
+    this.#firstMs ??= askedMs;
     if (problems.some((message) => !OLD_COPY_WARNING.test(message))) return;
     if (recoverableMs !== undefined) this.#agesMs.push(askedMs - recoverableMs);
-    if (recoverableMs !== undefined && askedMs - recoverableMs <= PROMISE_MS) return;
+    // A new database cannot lose more than it has had time to write.
+    if (askedMs - (recoverableMs ?? this.#firstMs) <= PROMISE_MS) return;
     const state = recoverableMs === undefined ? "not recoverable" : `recoverable up to ${formatClock(recoverableMs)}`;
     const fault = `at ${formatClock(askedMs)}, the database was ${state}, and had no problem`;
     this.faults.push(fault);
