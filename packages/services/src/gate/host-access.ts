@@ -51,8 +51,8 @@ const ROUNDS_MAX = 8;
 export function keepHostsRestricted(next: NextState, differences: readonly Difference[]): void {
   const { view } = next;
   const hosts = new Set(differences.flatMap(listHostNames));
-  narrowCopies(next);
   const present = readIngress(view, view.listedServices());
+  narrowCopies(next, present);
   // A deploy may admit whom its files admit. But until it has ended, old and new rules mix, and that must admit nobody else.
   const orphans = next.listOrphans();
   const staying = next.list().filter((record) => !orphans.includes(record));
@@ -81,17 +81,19 @@ function selectOutermost(openings: readonly Opening[]): Opening[] {
 }
 
 /** A list that the gate has copied into a path must not hide a later restriction that the path would have inherited. */
-function narrowCopies(next: NextState): void {
+function narrowCopies(next: NextState, before: Ingress): void {
   for (const { name, wanted } of next.list()) {
     const copies = wanted.amendments?.copied ?? [];
     if (copies.length === 0) continue;
     const after = readIngress(next.view, next.list());
     const others = after.wanted.filter(({ service }) => service !== name);
+    const former = before.wanted.filter(({ service }) => service !== name);
     const limits = new Map<string, Opening>();
     for (const { kind, ...place } of copies) {
       const inherited = resolveAccess(others, place);
       const isOwn = findOwner(after.wanted, place)?.service === name;
-      if (!isOwn || !isWider(resolveAccess(after.wanted, place), inherited, kind)) continue;
+      const isLater = isWider(resolveAccess(former, place), inherited, kind);
+      if (!isOwn || !isLater || !isWider(resolveAccess(after.wanted, place), inherited, kind)) continue;
       const limit = { ...limits.get(formatPlace(place))?.limit, [kind]: inherited[kind] };
       limits.set(formatPlace(place), { service: name, place, limit });
     }
@@ -185,7 +187,8 @@ function followsDeploy(next: NextState, before: Ingress, stage: keyof Ingress, s
   if (findOwner(before.wanted, place)?.service !== service) return false;
   if (next.author === "deploy") return true;
   const record = next.get(service);
-  if (stage === "inForce" && runsEarlierCode(next.view, record)) return false;
+  const isServing = findOwner(before.inForce, place)?.service === service;
+  if (stage === "inForce" && isServing && runsEarlierCode(next.view, record)) return false;
   return next.view.listedService(service)?.wanted.release === record.wanted.release;
 }
 

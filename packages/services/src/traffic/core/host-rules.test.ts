@@ -59,6 +59,45 @@ it.each<[string, Partial<SimService>, string]>([
   expect(`${logins?.map(({ user }) => user).join() ?? "anybody"}, ${networks?.join() ?? "anywhere"}`).toBe(expected);
 });
 
+const other = { host: "other.example", prefix: "" };
+const staff = [login("staff")];
+
+it.each<[string, Partial<SimService>, Partial<SimService>]>([
+  ["a new path that turns it off", { hosts: [root], logins: staff }, { hosts, logins: staff, withoutLogin: [admin] }],
+  [
+    "a path that admits all addresses",
+    { hosts, allowedClients: office },
+    { hosts, allowedClients: [...office, { network: "0.0.0.0/0", scope: admin }] },
+  ],
+  [
+    "a move from a stripped prefix to the root",
+    { hosts: [admin], logins: staff, stripPrefixes: [{ prefix: "/admin" }] },
+    { hosts: [root] },
+  ],
+  [
+    "a host that no longer redirects",
+    {
+      hosts: [root, other],
+      logins: [login("staff", root)],
+      redirects: [{ scope: other, to: "https://shop.example", status: 308 }],
+    },
+    { hosts: [other] },
+  ],
+])("keeps old code behind its list in spite of %s", (_, before, after) => {
+  const cluster = new TestCluster().run(propose({ withoutLogin: [], ...before }));
+  const countOpenRules = () => {
+    const rules = listHostRules([cluster.read()]);
+    const lists = rules.filter(({ redirect }) => redirect === undefined).map((rule) => resolveAccess(rules, rule));
+    return lists.filter(({ logins, allowedClients: networks }) => !logins && networks?.includes("0.0.0.0/0") !== false)
+      .length;
+  };
+  const next = propose({ withoutLogin: [], ...after, version: 2 });
+  cluster.deploy(next);
+  expect(countOpenRules()).toBe(0);
+  cluster.run(next);
+  expect(countOpenRules()).toBe(1);
+});
+
 const deployNextTo050 = (service: Partial<SimService>) =>
   new TestCluster().setMachine("m2", { version: "0.5.0" }).deploy(propose({ hosts, withoutLogin: [], ...service }));
 

@@ -74,30 +74,36 @@ export function listHostRules(
   const identify = ({ host, prefix }: HostRule) => host + prefix;
   const successors = new Map(wanted.map((rule) => [`${rule.service} ${identify(rule)}`, rule]));
   const rules = new Map<string, HostRule>();
-  for (const old of good)
-    rules.getOrInsertComputed(identify(old), () =>
-      mergeRules(old, successors.get(`${old.service} ${identify(old)}`), wanted),
-    );
+  for (const old of good) {
+    const next = successors.get(`${old.service} ${identify(old)}`);
+    // A host that stops redirecting is a new way to its service.
+    const mustWait = old.redirect !== undefined && next !== undefined && leadsAround(next, good, wanted);
+    const merged = mustWait ? old : mergeRules(old, next, wanted);
+    rules.getOrInsert(identify(old), keepAddressList(merged, good));
+  }
   for (const rule of wanted.filter((one) => !rules.has(identify(one)) && !leadsAround(one, good, wanted))) {
     const record = records.find(({ name }) => name === rule.service);
     // A restored service has no good spec until it runs again, and a path that moves has had a rule of its own.
     const isKnown =
       record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(rule)}`);
-    rules.getOrInsertComputed(identify(rule), () => (isKnown ? rule : addRule(rule, good, wanted)));
+    rules.getOrInsertComputed(identify(rule), () =>
+      isKnown ? rule : keepAddressList(addRule(rule, good, wanted), good),
+    );
   }
   return [...rules.values()];
 }
 
 /**
- * Reports whether a new host would let visitors reach the old code of its service around a list. It then waits for
+ * Reports whether a new host or path would let visitors reach the old code of its service around a list. It then waits for
  * the new code.
  */
 function leadsAround(rule: HostRule, good: readonly HostRule[], wanted: readonly HostRule[]): boolean {
   const own = good.filter(({ service, redirect }) => service === rule.service && redirect === undefined);
-  if (rule.redirect !== undefined || own.some(({ host }) => host === rule.host)) return false;
+  if (rule.redirect !== undefined || listEnclosing(own, rule).length > 0) return false;
   const hosts = [...new Set(own.map(({ host }) => host))];
-  return own.some(({ prefix }) => {
-    const place = { host: rule.host, prefix };
+  return own.some(({ prefix, stripPrefixes }) => {
+    // If the prefix is stripped, the old code has those pages at its root.
+    const place = { host: rule.host, prefix: stripPrefixes === undefined ? prefix : rule.prefix };
     if (listEnclosing(wanted, place)[0] !== rule) return false;
     const isStricter = (host: string) => {
       if (listEnclosing(good, { host, prefix })[0]?.service !== rule.service) return true;
@@ -116,13 +122,25 @@ function leadsAround(rule: HostRule, good: readonly HostRule[], wanted: readonly
  */
 function addRule(rule: HostRule, good: readonly HostRule[], wanted: readonly HostRule[]): HostRule {
   const [outer] = listEnclosing(good, rule);
-  if (outer === undefined || outer.service === rule.service) return rule;
+  if (outer === undefined) return rule;
   const present = resolveAccess(good, rule);
   const requested = resolveAccess(wanted, rule);
+  if (outer.service === rule.service) {
+    // The old code answers there, so it keeps a password that the new path turns off.
+    const isLifted = requested.logins === undefined && present.logins !== undefined;
+    return isLifted ? { ...rule, logins: present.logins, lifts: undefined } : rule;
+  }
   if (!haveCommonClient(present, requested)) return rule;
   const access = intersectAccess(present, requested);
   const lifts = outer.lifts?.filter((kind) => access[kind] === undefined);
   return { ...outer, ...access, host: rule.host, prefix: rule.prefix, lifts };
+}
+
+/** A list with all addresses is how a path lifts its `AllowIP=`. So the list in force stays, as if it had been removed. */
+function keepAddressList(rule: HostRule, good: readonly HostRule[]): HostRule {
+  const { allowedClients } = resolveAccess(good, rule);
+  const isLifted = rule.allowedClients?.some((network) => network.endsWith("/0")) === true;
+  return isLifted && allowedClients !== undefined ? { ...rule, allowedClients } : rule;
 }
 
 /** Returns the rule of a host that already exists. `next` is undefined if the deploy removes that host. */
