@@ -11,8 +11,10 @@ import {
 } from "@keelson/service-records/schemas";
 import { CoreError, formatErrorChain } from "@keelson/types";
 import { checkOptions, checkRequirements, REPLICA_SECTION } from "@keelson/unit";
+import { formatName } from "../../backups/core/usage.ts";
 import { hostNames, routesOf } from "../../core/names.ts";
 import { type Change, type Proposal, type Proposed, refusal, requirementsOf } from "../../core/proposal.ts";
+import { isData } from "../../data/core/volumes.ts";
 import { type NextState } from "../../gate/next-state.ts";
 import { findAccessFeature, findIngressProblem } from "../../traffic/core/host-rules.ts";
 
@@ -101,6 +103,7 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
     if (runtime.network === "host" && runtime.ports.some((one) => one.port === port))
       refuse(`Listen=${port}`, "is the port on which the replicas themselves listen: choose another one");
   }
+  if (kind === "revision") checkOwnMachine(view, proposal);
   if (kind !== "revision" || proposal.places === undefined) return;
   // The proxy would reach such a port on the loopback interface of the machine.
   if (runtime.network === "none" && runtime.ports.length > 0) refuse("Port=", "needs a container with a network");
@@ -114,6 +117,25 @@ export function checkService(view: ServiceView, { proposal, record, kind }: Chan
   );
   if (!lacks.includes(undefined))
     refuse("Reserve=", `(by default the memory limit) fits no machine, even an empty one: ${lacks[0]}`);
+}
+
+/** A service with volumes stays on its machine. It would find an empty copy there of a volume that is on another one. */
+function checkOwnMachine(view: ServiceView, proposal: Proposal): void {
+  const { volumes = [], machineId } = requirementsOf(proposal);
+  const own = view.fleet.pin(replicaUnit(proposal.name, 1));
+  if (own === undefined || machineId !== undefined || proposal.runtime.isGlobal) return;
+  const pins = Array.from(view.fleet.pins(), ([, pin]) => pin);
+  for (const path of volumes.filter((one) => isData(one) && !own.volumes.includes(one))) {
+    const homes = pins.filter(({ created }) => created.includes(path)).map((pin) => pin.machineId);
+    if (homes[0] === undefined || homes.includes(own.machineId)) continue;
+    const name = formatName({ path });
+    const home = view.nameOf(homes[0]);
+    throw refusal(
+      proposal,
+      "",
+      `${name} is on ${home}, but the service would stay on ${view.nameOf(own.machineId)} and start without that data. First run fleetctl move ${proposal.name}@1 ${home}`,
+    );
+  }
 }
 
 /** A service whose volumes are on different machines would start with an empty copy of one of them. */
