@@ -54,7 +54,7 @@ export function explainMisfit(view: ServiceView, service: ServiceRecord, revisio
   const following = releases.filter((release) => readPreviousCode(releases, release, service) === code);
   const witnesses = [...own, ...following];
   const needed = [own.at(-1), releases.at(-1)].flatMap((release) => listMigrations(view, release, service.name));
-  const misfit = needed.find((migration) => !witnesses.some((release) => hasPresentForm(release, migration)));
+  const misfit = needed.find((migration) => !witnesses.some((one) => hasPresentForm(releases, one, migration)));
   return misfit && `it has never run with the migration that ${misfit.name} has last completed`;
 }
 
@@ -81,12 +81,19 @@ function listMigrations(view: ServiceView, release: ReleaseRecord | undefined, s
   };
   // Services that need each other have no order.
   const names = [...listNeeded(service)].filter((name) => !listNeeded(name).has(service));
-  const records = names.map((name) => view.get("service", name)).filter((record) => record !== undefined);
-  return records.filter(({ wanted, phase }) => isMigration(wanted) && phase !== "destroying");
+  // What a pruned migration has done is still in the data, or else a restore has taken it back.
+  const find = (name: string) => {
+    const record = view.get("service", name);
+    return record !== undefined && record.phase !== "destroying" ? record : view.get("pruned", name);
+  };
+  const records = names.map(find).filter((record) => record !== undefined);
+  return records.filter(({ wanted }) => isMigration(wanted));
 }
 
-/** Reports whether a release lists the code that a migration has last run, or has turned the migration off. */
-function hasPresentForm(release: ReleaseRecord, migration: ServiceRecord): boolean {
+/** Reports whether a release lists the code that a migration has last run, has turned it off, or came after its removal. */
+function hasPresentForm(releases: readonly ReleaseRecord[], release: ReleaseRecord, migration: ServiceRecord): boolean {
+  const later = releases.slice(releases.indexOf(release));
+  if (!later.some(({ services }) => Object.hasOwn(services, migration.name))) return true;
   if (readOwn(release.services, migration.name)?.settings.replicas === 0) return true;
   return readCode(release, migration) === findCode(migration, findRunningSpec(migration)?.revision);
 }

@@ -7,6 +7,7 @@ import { listMembers, listReleases, type PastRelease } from "../../core/history.
 import type { Proposal } from "../../core/proposal.ts";
 import { findCode, findEntry, findReleasedCode, hasFailed, hasRun, isMigration } from "../../core/revisions.ts";
 import { explainMisfit } from "../../gate/fit.ts";
+import { isPending } from "./pending-migrations.ts";
 import { hashWithoutSecrets } from "./spec.ts";
 import { explainIrreversible } from "./undo.ts";
 
@@ -24,6 +25,8 @@ export interface Target {
   readonly services: readonly Proposal[];
   /** The services that the project has gained since. */
   readonly added: readonly string[];
+  /** The later migrations whose deploy is still under way. */
+  readonly pending: readonly ServiceRecord[];
   readonly warnings: readonly string[];
 }
 
@@ -55,7 +58,13 @@ export class RollbackTargets {
     const { number } = release;
     const label = `release ${number}`;
     const states = this.#readStates(release);
-    const added = members.map(({ name }) => name).filter((name) => !states.has(name));
+    const isLater = ({ name }: ServiceRecord) => {
+      const state = states.get(name);
+      return state === undefined || this.#differs(name, state);
+    };
+    const pending = members.filter((member) => isPending(member) && isLater(member));
+    const settled = members.filter((member) => !pending.includes(member)).map(({ name }) => name);
+    const added = settled.filter((name) => !states.has(name));
     const warnings: string[] = [];
     const services: Proposal[] = [];
     for (const [name, state] of states) {
@@ -63,10 +72,10 @@ export class RollbackTargets {
       if (record === undefined) warnings.push(`${name} was destroyed, so it does not return`);
       else if (!this.#isMigration(record, state)) services.push(this.#propose(record, state, label, warnings));
       else if (this.#findLive(name) === undefined) warnings.push(`${name} does not return, because it would run again`);
-      else if (this.#differs(name, state))
+      else if (settled.includes(name) && this.#differs(name, state))
         warnings.push(`${name} stays as it is, because its earlier revision would run again`);
     }
-    return { project, subject: project, number, label, services, added, warnings };
+    return { project, subject: project, number, label, services, added, pending, warnings };
   }
 
   /** By default, it is the last successful state that differs from the present one. @throws ServiceError */
@@ -85,7 +94,16 @@ export class RollbackTargets {
     const label = `revision ${state.revision}`;
     const warnings: string[] = [];
     const services = [this.#propose(service, state, label, warnings)];
-    return { project: this.#project, subject: name, number: state.revision, label, services, added: [], warnings };
+    return {
+      project: this.#project,
+      subject: name,
+      number: state.revision,
+      label,
+      services,
+      added: [],
+      pending: [],
+      warnings,
+    };
   }
 
   /** Releases whose migrations a restore has undone are skipped. If none fits the data, the gate explains that. */

@@ -3,11 +3,10 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { isWaitingForData } from "../../../core/progress.ts";
-import { isMigration } from "../../../core/revisions.ts";
 import { type Admitted, admit } from "../../../gate/gate.ts";
 import { NextState } from "../../../gate/next-state.ts";
 import { activeRun, updateRun } from "../../../jobs/core/runs.ts";
-import { advance } from "../../../replicas/core/rollout/states.ts";
+import { failWaiting } from "../pending-migrations.ts";
 
 /** A stopped service keeps its record, its number of replicas and its pins. @throws ServiceError */
 export function planStop(view: ServiceView, services: readonly ServiceRecord[], nowMs: number): Admitted {
@@ -36,12 +35,8 @@ export function checkStoppable(service: ServiceRecord): void {
 export function planDestroy(view: ServiceView, name: string): Admitted {
   const next = new NextState(view, "command");
   checkNotRestoring(view, next.get(name));
+  failWaiting(next, name, "destroyed");
   next.destroy(name);
-  // A rollout that waits for a migration must not start without it.
-  const waiting = next.list().filter(({ phase, after }) => phase === "deploying" && after.includes(name));
-  if (isMigration(next.get(name).wanted) && view.get("service", name)?.phase !== "deployed")
-    for (const service of waiting)
-      next.put(advance(service, "fail", { reason: `${name} was destroyed before it had run` }));
   return admit(next);
 }
 

@@ -25,7 +25,11 @@ export function planRestore(view: ServiceView, proposals: readonly Proposal[], o
   const edit: Edit = { next, nowMs, findZone, origin: "deploy", release: releases.numberOf(project) };
   const changes = proposals.map((proposal) => restoreService(edit, proposal));
   // They must not run on the restored data, not even until the rollout has ended.
-  for (const { name } of next.listOrphans()) next.prune(name);
+  for (const { name, wanted } of next.listOrphans()) {
+    // The restore has undone whatever a later migration had completed.
+    if (isMigration(wanted)) next.update(name, { good: undefined, lastRun: undefined });
+    next.prune(name);
+  }
   return planRelease(next, releases, changes, { skipsBackup: true, isDryRun });
 }
 

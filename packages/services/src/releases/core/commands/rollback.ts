@@ -2,7 +2,7 @@
 //
 // - The data stays as it is, and so do the values of secrets, the number of replicas, host names and a stop.
 // - Services that `--prune` has destroyed return. Later services stay, unless they have taken the place of one of those.
-// - The rollback of a project is atomic, and runs no job.
+// - The rollback of a project is atomic. It runs no job, and cancels a migration that has not begun.
 //
 // rollback-target.ts chooses the earlier state. What a rollback may never do is in gate/gate.ts.
 import type { ServiceView } from "@keelson/service-records/core";
@@ -23,6 +23,7 @@ import { isSettled } from "../../../replicas/core/rollout/model.ts";
 import { listChangedSettings } from "../causes.ts";
 import { refuseOneOff } from "../checks.ts";
 import { bringBack } from "../creation.ts";
+import { cancelMigration, failWaiting } from "../pending-migrations.ts";
 import { type Circumstances, type Plan, type PlannedChange, planRelease } from "../plan.ts";
 import { isEffective } from "../prerequisites.ts";
 import { type Command, ReleaseDrafts } from "../record.ts";
@@ -81,12 +82,15 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   const releases = new ReleaseDrafts(view, { ...given, cause, hasBegun: done.length > 0, hasMore }, nowMs);
   const edit: Edit = { next, nowMs, findZone, origin: "deploy", release: releases.numberOf(target.project) };
   const changes = proposals.map((proposal) => rollBackService(edit, proposal));
+  const ofPending = done.length === 0 ? target.pending.map((migration) => cancelMigration(next, migration)) : [];
   const plan = planRelease(next, releases, changes, options);
 
   const staying = target.added.filter((name) => !orphans.includes(name));
   const ofStaying = staying.map((name) => `${name} stays as it is, because it was added after ${target.label}`);
-  const warnings = [...plan.warnings, ...ofStaying, ...target.warnings];
-  const isUseless = !hasMore && done.length === 0 && !plan.changes.some((change) => hasEffect(view, change));
+  const warnings = [...plan.warnings, ...ofStaying, ...ofPending, ...target.warnings];
+  const hasCancelled = target.pending.some(({ name }) => next.get(name).phase !== "deploying");
+  const hasChanged = hasCancelled || plan.changes.some((change) => hasEffect(view, change));
+  const isUseless = !hasMore && done.length === 0 && !hasChanged;
   if (isUseless && options.number === undefined) throw refuseUseless(cause, target, warnings);
   const changed = [...next.proposals.values(), ...left.slice(proposals.length)];
   return { ...plan, warnings, number: target.number, hasMore, changed, orphans };
@@ -95,7 +99,9 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
 function rollBackService(edit: Edit, proposal: Proposal): Change {
   bringBack(edit.next, proposal);
   const change = applyProposal(edit, proposal);
-  if (isEffective(change)) edit.next.put({ ...withoutOptions(edit.next.get(proposal.name)), after: [] });
+  if (!isEffective(change)) return change;
+  edit.next.put({ ...withoutOptions(edit.next.get(proposal.name)), after: [] });
+  failWaiting(edit.next, proposal.name, "rolled back");
   return change;
 }
 
