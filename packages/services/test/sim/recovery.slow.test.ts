@@ -307,6 +307,34 @@ describe("a recovery takes the newest data", () => {
     expect((await recover(shop)).started).toContain("shop-db@1.service");
   });
 
+  it("that an undo has not given up", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const atMs = now();
+    await sim.skip(DAY_MS);
+    await pass(2);
+    const wanted = readRows(sim);
+    await shop.restore({ volume: "shop_db", atMs });
+    await sim.skip(HOUR_MS);
+    await pass(2);
+    expect(readRows(sim)).not.toBe(wanted);
+    await operator.call("undoVolume", { volume: "shop_db" });
+    await shop.settle();
+    await pass(2);
+    expect((await recover(shop)).plan).toContain(`(the backup ${wanted})`);
+  });
+
+  it("up to a time before the database got another volume", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const atMs = now();
+    await shop.deploy(describeShop(1, undefined, { version: 2, mounts: { "/data": "shop_db", "/more": "shop_more" } }));
+    await operator.call("runBackup", { volumes: ["shop"] });
+    await pass(3);
+    const recovery = await recoverElsewhere(sim, () => {}, { atMs });
+    onTestFinished(() => recovery.sim[Symbol.asyncDispose]());
+    await recovery.sim.fleet.run(90_000);
+    expect(await recovery.user.listRunning("db")).toEqual(["v1"]);
+  });
+
   it("of a volume that is no longer a log", async () => {
     const { shop, sim, pass } = await start();
     await shop.deploy(describeShop(1, undefined, { mounts: LOGGED.mounts }));
@@ -342,5 +370,25 @@ describe("a recovery takes the newest data", () => {
     const recovered = await recover(shop);
     expect(recovered.plan).toContain("the secret key returns to its value of that time");
     expect(recovered.sim.view.get("secret", "key")?.content).toBe(content);
+  });
+});
+
+describe("code does not start without its data", () => {
+  it("if it is switched to a volume on another machine", async () => {
+    const { shop, sim, operator } = await start({});
+    const machineId = sim.fleet.machines.find(({ id }) => id !== sim.volume("shop_db").machineId)?.id;
+    await shop.restore({ volume: "shop_new", from: "shop_db", machineId });
+    const services = describeShop(1, undefined, { version: 2, mounts: { "/data": "shop_new" } }).map(defineService);
+    await expect(operator.call("deploy", { services, forgetData: ["shop_db"] })).rejects.toThrow(
+      `First run fleetctl move shop-db@1 ${machineId}`,
+    );
+  });
+
+  it("if the migration that it waits for is rolled back", async () => {
+    const { shop, operator } = await start({});
+    await operator.deploy(describeShop(2));
+    await operator.call("rollback", {}, "shop-migrate");
+    await shop.settle();
+    expect([await operator.listRunning("web"), shop.schema.version]).toEqual([["v1"], 1]);
   });
 });

@@ -33,11 +33,12 @@ export function listRecoveryChoices(view: ServiceView): Choice[] {
   );
 }
 
-/** Reports whether a lost volume has no backup because it is younger than the release to which the recovery returns its services. */
+/** Reports whether a lost volume has no backup to return to, because it is younger than the release of the recovery. */
 export function isDispensable(view: ServiceView, volume: VolumeRecord): boolean {
+  const wantedMs = view.single("backup")?.recovery?.atMs ?? Infinity;
+  if (!volume.isLost || volume.backups.some(({ atMs }) => atMs <= wantedMs)) return false;
   // A volume that is never backed up is in no saved release, however old it is.
-  if (!volume.isLost || volume.backups.length > 0 || !findSchedule(view, { ...volume, isLost: undefined }))
-    return false;
+  if (!findSchedule(view, { ...volume, isLost: undefined })) return false;
   const users = listUsers(view, volume).map((unit) => parseReplicaUnit(unit)?.service ?? "");
   return listOpenRestores(view).some(({ cause, release = "", services }) => {
     const isLater = view.get("saved", release)?.volumes[volume.id] === undefined;

@@ -5,7 +5,7 @@ import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
 import type { LogEnd } from "@keelson/volumes/core";
 import { findLoggedSet } from "./log-volumes.ts";
 import { isConsistent } from "./moments.ts";
-import { DAY_MS } from "./policy.ts";
+import { DAY_MS, WEEK_MS } from "./policy.ts";
 import { listBases } from "./shipping.ts";
 import { listStretches, selectCover } from "./stretches.ts";
 
@@ -19,7 +19,10 @@ function createShipment(
   const data = findLoggedSet(view, log)?.data ?? [];
   if (data.length === 0 || data.some((volume) => listBases(volume, series).length === 0)) return [];
   const volumes = data.map(({ id }) => id);
-  const span = { volumes, sinceMs: atMs - DAY_MS, series, fromMs: atMs, isOpen: true, isFound: true };
+  // For a week, a log keeps what continues the last backups that a recovery knows.
+  const basesMs = data.map((volume) => listBases(volume, series).at(-1)?.atMs ?? atMs);
+  const sinceMs = Math.max(atMs - WEEK_MS, Math.min(atMs - DAY_MS, ...basesMs));
+  const span = { volumes, sinceMs, series, fromMs: atMs, isOpen: true, isFound: true };
   const facts = { id: snapshot.slice(0, 8), snapshot, files: 0, sizeBytes: 0, atMs, location };
   return [{ ...facts, cause: "schedule", stamp: { lineage: series }, log: span }];
 }

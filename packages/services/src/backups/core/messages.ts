@@ -70,7 +70,9 @@ function describeSuccess(success: Success, size: string, pause: string): string 
   const { id, kind, request } = operation;
   const backup = plan.restores?.find(({ replay }) => replay === undefined)?.backup;
   const log = plan.restores?.find(({ replay }) => replay !== undefined);
-  const restored = `the backup ${backup?.id} from ${formatTime(backup?.atMs ?? 0)}${log === undefined ? "" : describeReplay(log)}`;
+  const replayed = log === undefined ? "" : describeReplay(log);
+  const restored =
+    backup === undefined ? "the log" : `the backup ${backup.id} from ${formatTime(backup.atMs)}${replayed}`;
   switch (kind) {
     case "backup":
       if (request.isOffSite === true) return "copied off-site";

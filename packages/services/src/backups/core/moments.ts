@@ -57,9 +57,12 @@ function dropMisdated(backups: readonly Backup[]): Backup[] {
 }
 
 /** Returns the backups of a volume that are candidates for some time. For the newest data, their order counts. */
-export function listCandidates({ backups }: VolumeRecord, atMs: number, isAvailable?: Availability): Backup[] {
-  const usable = backups.filter((one) => isConsistent(one) && isAvailable?.(one) !== false);
-  return atMs === Infinity ? dropMisdated(usable) : usable;
+export function listCandidates(volume: VolumeRecord, wantedMs: number, isAvailable?: Availability): Backup[] {
+  const { atMs: replacedMs = Infinity, savedMs = Infinity } = volume.replaced ?? {};
+  // An undo has given up the data that was backed up between the last backup of the old copy and its return.
+  const isUndone = ({ atMs }: Backup) => savedMs < atMs && atMs <= replacedMs && replacedMs <= wantedMs;
+  const usable = volume.backups.filter((one) => isConsistent(one) && !isUndone(one) && isAvailable?.(one) !== false);
+  return wantedMs === Infinity ? dropMisdated(usable) : usable;
 }
 
 const findDoneMs = ({ atMs, doneMs = atMs }: Backup): number => doneMs;
@@ -83,26 +86,23 @@ export function findStretch(
   return fromMs <= untilMs ? { fromMs, untilMs, shipped, bases } : undefined;
 }
 
-/** Returns one backup of each volume, or undefined if one of them has none. */
-function selectEach(
-  volumes: readonly VolumeRecord[],
-  isUsable: (backup: Backup) => boolean,
-): (Selection & { readonly backup: Backup })[] | undefined {
-  const found = volumes.flatMap((volume) => {
-    const backup = volume.backups.findLast(isUsable);
-    return backup === undefined ? [] : { volume, backup };
-  });
-  return found.length === volumes.length && found.length > 0 ? found : undefined;
+/** Returns the last backup of a volume that a query admits without a replay, and that `fits` accepts. */
+export function findLastBackup(
+  volume: VolumeRecord,
+  { atMs, id, doneMs = atMs, isAvailable }: MomentQuery,
+  fits: (backup: Backup) => boolean = () => true,
+): Backup | undefined {
+  if (id !== undefined) return volume.backups.findLast((one) => one.id === id && isAvailable?.(one) !== false);
+  return listCandidates(volume, doneMs, isAvailable).findLast((one) => one.atMs <= atMs && fits(one));
 }
 
 /** The log starts empty, because the service would otherwise find in it the changes that it is about to make. */
 function chooseWithoutReplay({ log, data }: LoggedSet, query: MomentQuery): Moment | undefined {
-  const { atMs, id, doneMs = atMs, isAvailable = () => true } = query;
-  const isInTime = (one: Backup) => isConsistent(one) && one.atMs <= atMs && findDoneMs(one) <= doneMs;
-  const bases = selectEach(data, (one) => isAvailable(one) && (id === undefined ? isInTime(one) : one.id === id));
-  return (
-    bases && { atMs: Math.min(...bases.map(({ backup }) => backup.atMs)), selections: [...bases, { volume: log }] }
-  );
+  const isInTime = (one: Backup) => findDoneMs(one) <= (query.doneMs ?? query.atMs);
+  const bases = data.map((volume) => ({ volume, backup: findLastBackup(volume, query, isInTime) }));
+  const times = bases.map(({ backup }) => backup?.atMs).filter((atMs) => atMs !== undefined);
+  if (times.length === 0 || times.length < data.length) return undefined;
+  return { atMs: Math.min(...times), selections: [...bases, { volume: log }] };
 }
 
 /** Reports whether a log may go on until some time, although nobody knows how far it reaches. */
@@ -131,9 +131,9 @@ export const measureReach = ({ atMs, reachMs = atMs }: Moment): number => reachM
 
 /** Returns the latest moment until a time for a service with a log volume. Of equal ones it prefers the first, which needs the least work. */
 export function chooseMoment(set: LoggedSet, query: MomentQuery): Moment | undefined {
-  const { id, atMs, isAvailable } = query;
+  const { id, atMs, doneMs = atMs, isAvailable } = query;
   const shipments =
-    id === undefined ? listCandidates(set.log, atMs, isAvailable) : set.log.backups.filter((one) => one.id === id);
+    id === undefined ? listCandidates(set.log, doneMs, isAvailable) : set.log.backups.filter((one) => one.id === id);
   return [chooseWithoutReplay(set, query), ...shipments.map((one) => chooseWithReplay(set, one, query))]
     .filter((moment) => moment !== undefined)
     .reduce<Moment | undefined>(

@@ -9,6 +9,7 @@ import { findRestoredSet, type LoggedSet, readShippedSet } from "./log-volumes.t
 import {
   type Availability,
   chooseMoment,
+  findLastBackup,
   isConsistent,
   listCandidates,
   type Moment,
@@ -65,15 +66,13 @@ function listParts(view: ServiceView, release: SavedRelease): Part[] {
 
 /** With `code`, a volume without a log gets only a backup that has run with that code. */
 function chooseForPart(part: Part, query: MomentQuery, code?: string): Moment | undefined {
-  const { atMs, id, isAvailable = () => true } = query;
+  const { atMs, id } = query;
   // No backup of the log is left for the data of that time, so it starts empty.
   if (part.log !== undefined && part.data.length === 0)
     return id === undefined ? { atMs, selections: [{ volume: part.log }] } : undefined;
   if (part.log !== undefined) return chooseMoment(part, query);
   const [volume] = part.data;
-  const fits = (one: Backup) =>
-    isConsistent(one) && one.atMs <= atMs && (code === undefined || one.stamp?.code === code);
-  const backup = volume.backups.findLast((one) => isAvailable(one) && (id === undefined ? fits(one) : one.id === id));
+  const backup = findLastBackup(volume, query, ({ stamp }) => code === undefined || stamp?.code === code);
   return backup && { atMs: backup.atMs, selections: [{ volume, backup }] };
 }
 
@@ -225,6 +224,10 @@ function isUsable(view: ServiceView, anchored: VolumeRecord, point: RestorePoint
 
 export const isComplete = ({ unmatched }: RestorePoint): boolean => unmatched.length === 0;
 
+/** Reports whether the release of a point has a volume of which nothing is left. */
+export const lacksVolume = (view: ServiceView, { release }: RestorePoint): boolean =>
+  Object.keys(release.volumes).some((id) => view.get("volume", id) === undefined);
+
 /** Returns the projects that have restore points or are about to get some. Destroyed ones are included. */
 export const listSavedProjects = (view: ServiceView): string[] =>
   [...new Set(Array.from(view.all("saved").values(), ({ project }) => project))].sort();
@@ -255,6 +258,10 @@ export function choosePoint(
     id === undefined
       ? findPoint(view, project, atMs)
       : listPoints(view, project, atMs).find(({ anchor }) => anchor.id === id);
+  if (point !== undefined && id === undefined && lacksVolume(view, point))
+    throw new ServiceError(
+      `at the restore point ${point.anchor.id}, ${project} had a volume that has been deleted together with its backups. To restore the rest, and start with that volume empty, add --id ${point.anchor.id}`,
+    );
   if (point !== undefined) return point;
   const until = atMs === undefined ? "" : ` up to ${formatTime(atMs)}`;
   throw new ServiceError(

@@ -5,7 +5,7 @@ import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
 import { findProject } from "./code.ts";
 import { findRestoredSet } from "./log-volumes.ts";
 import { findLocation } from "./machines.ts";
-import { type Availability, chooseMoment, isConsistent, type Selection } from "./moments.ts";
+import { type Availability, chooseMoment, findLastBackup, type Selection } from "./moments.ts";
 import { findPoint } from "./points.ts";
 
 /**
@@ -26,7 +26,7 @@ export function findAvailability(view: ServiceView): Availability {
 export function selectNewest(view: ServiceView, volume: VolumeRecord, isAvailable: Availability): readonly Selection[] {
   const set = findRestoredSet(view, volume);
   if (set !== undefined) return chooseMoment(set, { atMs: Infinity, isAvailable })?.selections ?? [];
-  const backup = volume.backups.findLast((one) => isConsistent(one) && isAvailable(one));
+  const backup = findLastBackup(volume, { atMs: Infinity, isAvailable });
   return backup === undefined ? [] : [{ volume, backup }];
 }
 

@@ -6,7 +6,7 @@ import { ServiceError } from "@keelson/service-records/schemas";
 import { type MachineId, quoteShellWord } from "@keelson/types";
 import { findRestoredSet, readShippedSet } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
-import { chooseMoment, isConsistent, toChoice } from "./moments.ts";
+import { chooseMoment, findLastBackup, isConsistent, toChoice } from "./moments.ts";
 import { formatName, listPins, readVolumes } from "./usage.ts";
 
 // oxlint-disable-next-line no-restricted-globals -- it reads no clock
@@ -33,9 +33,7 @@ export function chooseBackup(view: ServiceView, volume: VolumeRecord, { kind, re
       ? [volume, ...ancestors]
       : readVolumes(view, [from]).flatMap((one) => [one, ...(one.isRemoved ? [] : listAncestors(view, one))]);
   for (const origin of origins) {
-    const backup = origin.backups.findLast((one) =>
-      id === undefined ? isConsistent(one) && one.atMs <= atMs : one.id === id,
-    );
+    const backup = findLastBackup(origin, { atMs, id });
     if (backup !== undefined) return { volume: volume.id, from: { repository: origin.id, backup: backup.id } };
   }
   const [origin = volume] = origins;

@@ -4,7 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { Choice, SavedRelease } from "@keelson/service-records/schemas";
 import { describeChoices, describeSecrets } from "../../backups/core/choice-text.ts";
 import { findProject } from "../../backups/core/code.ts";
-import { listPoints, type RestorePoint } from "../../backups/core/points.ts";
+import { lacksVolume, listPoints, type RestorePoint } from "../../backups/core/points.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
 import { explainShortfall } from "../../backups/core/shortfall.ts";
 import { formatInstant } from "../../backups/core/sources.ts";
@@ -108,6 +108,9 @@ export function describePlan(
     ...(scope.length === 0 ? [] : describeMissingSecrets(view, release)),
     ...describeSecrets(view, readDataSecrets(view, release, choices), secrets),
     ...(scope.length === 0 ? [] : describeDestroyed(view, point)),
+    ...(scope.length > 0 && lacksVolume(view, point)
+      ? ["WARNING: a volume of this release has been deleted together with its backups, and starts empty"]
+      : []),
     ...describeInterruption(view, point),
     ...(shortfall === undefined ? [] : [`WARNING: ${shortfall.problem}`]),
     ...describeGaps(view, point, choices, atMs),

@@ -109,12 +109,12 @@ export class Drill {
     };
   }
 
-  #verifyData(volume: VolumeEntity, { found }: Outcome): string {
+  #verifyData(volume: VolumeEntity, { found, plan }: Outcome): string {
     const { name, path } = volume;
     const { nowMs } = this.#cluster;
     const reachedMs = this.#ledger.findLastTime(path, found.get(path)) ?? -Infinity;
     const shownMs = volume.recoverableMs ?? 0;
-    const evidence = `${name} lacks ${Math.round((shownMs - reachedMs) / 1_000)} s of what its status has promised`;
+    const evidence = `${name} lacks ${Math.round((shownMs - reachedMs) / 1_000)} s of what its status has promised:\n${plan}`;
     demand(reachedMs >= shownMs - SLACK_MS, "recoverable", evidence);
     return `${name} loses ${nowMs - reachedMs <= PROMISE_MS ? "at most" : "more than"} two minutes`;
   }
