@@ -2,7 +2,6 @@
 import { rm, writeFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ServiceEntity } from "@keelson/services/client";
-import { assert } from "@keelson/types";
 import {
   type Command,
   formatCommand,
@@ -11,7 +10,8 @@ import {
   readFlag,
   readWord,
   type Verb,
-} from "../../packages/services/src/testing/judge/script.ts";
+} from "@keelson/services/testing";
+import { assert } from "@keelson/types";
 import { waitFor } from "../harness/wait.ts";
 import type { Client } from "./client.ts";
 import type { Monitor } from "./monitor.ts";

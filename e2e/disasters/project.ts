@@ -1,6 +1,7 @@
 // What the services in a script of the judge are on real servers: their images, and their Compose file.
+
+import type { Command, Service } from "@keelson/services/testing";
 import { assert } from "@keelson/types";
-import type { Command, Service } from "../../packages/services/src/testing/judge/script.ts";
 import type { TestRegistry } from "../harness/registry.ts";
 import { ShopImages } from "../harness/shop-images.ts";
 

@@ -1,9 +1,9 @@
 // The judge's generator drives three real servers with PostgreSQL and S3. Then all of them are lost, and recovered.
 import { randomInt } from "node:crypto";
+import { writeDisasters } from "@keelson/services/testing";
 import { Prng, scaled, whyNoStorageServers } from "@keelson/testkit";
 import { assert } from "@keelson/types";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { writeDisasters } from "../../packages/services/src/testing/judge/stories.ts";
 import {
   checkJumps,
   checkRecoveredData,
