@@ -1,5 +1,5 @@
 // Counts the requests that a log volume makes to S3, with the restic on the PATH. It needs root.
-// Usage: node packages/volumes/test/restic/count-requests.ts upload|direct BYTES_PER_MINUTE MINUTES
+// Usage: node packages/volumes/test/restic/count-requests-program.ts upload|direct BYTES_PER_MINUTE MINUTES
 import { ResticLab } from "./lab.ts";
 import { LogShipper, startCountedS3 } from "./shipper.ts";
 
