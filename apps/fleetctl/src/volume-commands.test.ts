@@ -17,7 +17,9 @@ it("lists volumes, with their problems on standard error", async () => {
   expect(await fleetctl("volume list --no-legend")).toEqual(
     ok("db  m1  1.3G  db@1  3h ago  -  -  -\n", "ERROR: db is overdue\n"),
   );
-  expect((await fleetctl("volume list")).stdout).toMatch(/^VOLUME +MACHINE +SIZE +USED BY +BACKUP +OFF-SITE +TESTED\n/);
+  expect((await fleetctl("volume list")).stdout).toMatch(
+    /^VOLUME +MACHINE +SIZE +USED BY +BACKUP +OFF-SITE +TESTED +RECOVERABLE\n/,
+  );
   expect(JSON.parse((await fleetctl("volume list -o json")).stdout)).toEqual([BACKED_UP]);
 });
 
