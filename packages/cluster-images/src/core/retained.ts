@@ -2,7 +2,7 @@ import { isPushed } from "@keelson/images/cluster-sources";
 import { formatReference, ImageReferenceError, parseReference } from "@keelson/oci";
 import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen, listSavedUnits, replicaInfo } from "@keelson/service-records/core";
-import type { Backup, HistoryEntry, ServiceRecord } from "@keelson/service-records/schemas";
+import type { HistoryEntry, ServiceRecord } from "@keelson/service-records/schemas";
 import { parseReplicaUnit } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { hashOptions } from "@keelson/unit";

@@ -19,7 +19,7 @@ export const isPending = ({ phase, wanted, good }: ServiceRecord): boolean =>
 const hasBegun = ({ runs = [], wanted }: ServiceRecord): boolean =>
   runs.some(({ revision }) => revision === wanted.revision);
 
-/** Cancels a pending migration unless it has begun, and returns what the user is told about it. */
+/** Cancels a pending migration unless it has begun, and returns a message for the user. */
 export function cancelMigration(next: NextState, migration: ServiceRecord): string {
   const { name } = migration;
   if (hasBegun(migration)) return `${name} has already begun, and runs to its end`;
