@@ -19,6 +19,8 @@ import { StallingClock } from "./stalling-clock.ts";
 export interface SimMachineOptions {
   readonly metadata?: Record<string, string>;
   readonly hasEngine?: boolean;
+  /** The address of the API that the machine registers. Nothing answers there. */
+  readonly apiUrl?: string;
   readonly logger?: Logger;
   readonly instance?: string;
   /** Time that the engine takes for each step of a plan. Default 0. */
@@ -127,6 +129,7 @@ export class SimMachine {
       id,
       publicIp: `10.0.0.${this.#fleet.machines.length + 1}`,
       metadata,
+      apiUrl: this.#options.apiUrl,
       capacity: { memoryBytes: 2 ** 32, cpuMillis: 4_000 },
     };
     const { openServices, hasEngine = true } = this.#options;

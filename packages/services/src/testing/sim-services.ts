@@ -173,7 +173,7 @@ export class SimServices implements AsyncDisposable {
   readonly #boots = new WeakMap<UnitManager, Boot>();
 
   /** The machines are called `m1`, `m2` and so on, unless `letter` is another one. */
-  constructor(machines = 3, rng = new Prng(1), letter = "m") {
+  constructor(machines = 3, rng = new Prng(1), letter = "m", apiUrl?: string) {
     this.#rng = rng;
     this.fleet = new SimFleet(rng);
     this.view = new ServiceView(this.fleet.registry);
@@ -181,6 +181,7 @@ export class SimServices implements AsyncDisposable {
       const latencyMs = () => (rng.chance(0.02) ? rng.between(50, 400) : rng.between(1, 5));
       const machine: SimMachine = this.fleet.add(`${letter}${i}`, {
         hasEngine: i <= 3,
+        apiUrl,
         metadata: { zone: i <= 3 ? "a" : "b" },
         latencyMs,
         openServices: async (context) => this.#open(machine, context),

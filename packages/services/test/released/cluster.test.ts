@@ -4,7 +4,6 @@ import { cp, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { hashName, listRetainedImages } from "@keelson/cluster-images/core";
 import type { MemoryEtcd } from "@keelson/coordination/testing";
-import { formatMachine } from "@keelson/fleet/internal";
 import { BlobStore } from "@keelson/images/cluster";
 import { parseKeys } from "@keelson/service-records";
 import type { Collections, Singletons } from "@keelson/service-records/schemas";
@@ -32,18 +31,14 @@ function fillEtcd(etcd: MemoryEtcd, entries: StoredCluster["entries"]): void {
 
 /** Lets m1 announce the images of a store. Simulated machines keep no images themselves. */
 function announceImages({ fleet, view }: SimVolumes, store: BlobStore): void {
-  const [entry] = fleet.etcd.read([{ key: view.keys.machine("m1") }]).entries;
-  const machine = view.fleet.machine("m1");
-  assert(entry !== undefined && machine !== undefined, "m1 is online");
-  const value = formatMachine({ ...machine.record, apiUrl: "http://127.0.0.1:1" });
   const report = view.put("images", "m1", { held: [...store.copies.keys()].map(hashName), failed: {}, actions: [] });
-  fleet.etcd.commit([], [{ type: "put", key: entry.key, value, lease: entry.lease }, report]);
+  fleet.etcd.commit([], [report]);
 }
 
 /** Boots three machines on the recorded data. */
 async function boot(stored: StoredCluster) {
   // The recording has used the seed 1, whose ids must not come up again.
-  const sim = new SimVolumes(3, new Prng(2));
+  const sim = new SimVolumes(3, new Prng(2), "m", "http://127.0.0.1:1");
   onTestFinished(() => sim[Symbol.asyncDispose]());
   const { fleet, view, disks } = sim;
   fillEtcd(fleet.etcd, stored.entries);
