@@ -392,3 +392,36 @@ describe("code does not start without its data", () => {
     expect([await operator.listRunning("web"), shop.schema.version]).toEqual([["v1"], 1]);
   });
 });
+
+describe("a return to the time before a major upgrade, whose old volume has been removed", () => {
+  async function upgrade() {
+    const story = await start({});
+    const { shop, operator, pass, now } = story;
+    const atMs = now();
+    const services = describeShop(1, undefined, { version: 2, mounts: { "/data": "shop_db17" } }).map(defineService);
+    await operator.call("deploy", { services, forgetData: ["shop_db"] });
+    await shop.settle();
+    await operator.call("runBackup", { volumes: ["shop_db17"] });
+    await shop.settle();
+    await operator.call("removeVolume", { volume: "shop_db", scope: "volume" });
+    await pass(3);
+    return { ...story, atMs };
+  }
+
+  it("works in a recovery", async () => {
+    const { sim, atMs } = await upgrade();
+    const recovery = await recoverElsewhere(sim, () => {}, { atMs });
+    onTestFinished(() => recovery.sim[Symbol.asyncDispose]());
+    await recovery.sim.fleet.run(90_000);
+    expect(await recovery.user.listRunning("db")).toEqual(["v1"]);
+  });
+
+  it("works after the database has moved", async () => {
+    const { shop, sim, operator, atMs } = await upgrade();
+    await operator.call("moveVolume", { volume: "shop_db17" });
+    await shop.settle();
+    await shop.restore({ atMs });
+    expect(await operator.listRunning("db")).toEqual(["v1"]);
+    expect(sim.volume("shop_db").machineId).toBe(sim.volume("shop_db17").machineId);
+  });
+});

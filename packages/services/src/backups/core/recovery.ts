@@ -97,6 +97,14 @@ export function isRestoreDue(situation: Situation, volume: VolumeRecord): boolea
 const isWaitingClient = (view: ServiceView, volume: VolumeRecord): boolean =>
   volume.isLost === true && listUsers(view, volume).some((unit) => listWaitingUnits(view).includes(unit));
 
+/** Returns a unit that only dispensable volumes tie to a lost machine. No restore would ever move its pin. */
+function findStrandedUnit(view: ServiceView, volume: VolumeRecord): string | undefined {
+  if (!isDispensable(view, volume)) return undefined;
+  const { units, volumes, others } = findGroup(view, volume.machineId, [volume.path]);
+  if (others.length > 0 || !volumes.every((one) => isDispensable(view, one))) return undefined;
+  return units.find((unit) => view.fleet.pin(unit) !== undefined);
+}
+
 /** Starts the restore of the next lost volume. They run one after another, since each one changes where the others fit. */
 export function recoverVolumes(situation: Situation, change: Transaction): void {
   const { view, nowMs } = situation;
@@ -115,6 +123,8 @@ export function recoverVolumes(situation: Situation, change: Transaction): void 
       view.get("volumes", machineId)?.inventory?.volumes.some((one) => one.path === path)
     )
       return change.updateVolumes([id], () => ({ isLost: undefined }));
+    const stranded = findStrandedUnit(view, volume);
+    if (stranded !== undefined) return change.unpin(stranded);
     if (!isAwaited(view, volume) || (failures.recovery && Math.abs(nowMs - failures.recovery.atMs) < RETRY_MS))
       continue;
     const planned = planRecovery(situation, volume);

@@ -109,12 +109,14 @@ function refresh(situation: Situation, volume: VolumeRecord): VolumeRecord {
   const formerUsers = pinned
     .filter((unit) => (view.fleet.unit(unit) ? !users.includes(unit) : volume.formerUsers?.includes(unit)))
     .sort();
+  // No pin names a removed volume, but a restore must know where its service is.
+  const lastUsers = volume.isRemoved ? volume.formerUsers : undefined;
   const isLeft = (id: MachineId | undefined) => id !== undefined && !isGone(situation, id);
   const isAbandoned = pinned.length === 0 && (volume.isLost === true || !isLeft(machineId));
   return {
     ...volume,
     machineName: view.fleet.machine(machineId) === undefined ? volume.machineName : view.nameOf(machineId),
-    formerUsers: formerUsers.length > 0 ? formerUsers : undefined,
+    formerUsers: formerUsers.length > 0 ? formerUsers : lastUsers,
     isStateDirectory:
       volume.isStateDirectory ?? (users.some((unit) => hasStateDirectory(view, unit, path)) || undefined),
     scheduledMs: findSchedule(view, volume) && (volume.scheduledMs ?? nowMs),

@@ -4,6 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen } from "@keelson/service-records/core";
 import type { Choice, OperationRecord, ProjectRestore, Undoable, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
+import type { MachineId } from "@keelson/types";
 import { findProject } from "../../backups/core/code.ts";
 import { isHolding, listHeld } from "../../backups/core/holds.ts";
 import { addLogs, findRestoredSet } from "../../backups/core/log-volumes.ts";
@@ -55,6 +56,13 @@ export function listAllServices(view: ServiceView, project: string, release = ""
   return [...new Set([...names, ...Object.keys(view.get("saved", release)?.services ?? {})])].sort();
 }
 
+/** Returns the machine to which the service of a removed volume has moved since. The volume must return there. */
+function findUsersMachine(view: ServiceView, volume: VolumeRecord): MachineId | undefined {
+  const { isRemoved, formerUsers = [], machineId } = volume;
+  const ids = isRemoved ? formerUsers.map((unit) => view.fleet.pin(unit)?.machineId) : [];
+  return ids.find((id) => id !== machineId && isOnline(view, id));
+}
+
 /** Returns one operation for each machine. Only the volumes of a machine that is offline go to `request.machineId`. @throws ServiceError */
 function orderOperations(situation: Situation, choices: readonly Choice[], request: Request): UserOrder[] {
   const { view } = situation;
@@ -66,10 +74,12 @@ function orderOperations(situation: Situation, choices: readonly Choice[], reque
   if (request.machineId !== undefined && targets.every(isHome))
     throw new ServiceError("no volume of the project is on a machine that is offline: leave out --machine");
   const forgetData = request.forgetData?.flatMap((name) => matchVolumes(situation, name).map(({ id }) => id));
-  const groups = Map.groupBy(targets, ({ machineId, isRemoved }) => `${machineId} ${isRemoved}`);
+  const groups = Map.groupBy(targets, (one) => `${one.machineId} ${one.isRemoved} ${findUsersMachine(view, one)}`);
   return Array.from(groups.values(), (own): UserOrder => {
     const [first] = own as [VolumeRecord];
     const common = { choices: choices.filter(({ volume }) => own.some(({ id }) => id === volume)) };
+    const userId = findUsersMachine(view, first);
+    if (userId !== undefined) return { kind: "restore", volumes: own, request: { ...common, machineId: userId } };
     if (isHome(first)) return { kind: "restore", volumes: own, request: { ...common, isInPlace: request.isInPlace } };
     const group = findGroup(view, first.machineId, first.isRemoved ? [] : own.map(({ path }) => path));
     const isFree = first.isLost === true || first.isRemoved === true || isGone(situation, first.machineId);
