@@ -38,7 +38,7 @@ function keepScaling({ good, wanted }: ServiceRecord, next: Spec): Spec | undefi
 }
 
 /** Returns what has last run, unless that is the wanted code and it has succeeded. See `ServiceRecord.lastRun`. */
-function findLastRun(before: ServiceRecord, after: ServiceRecord): Spec | undefined {
+export function findLastRun(before: ServiceRecord, after: ServiceRecord): Spec | undefined {
   const last = findRunningSpec(before);
   const code = findCode(before, last?.revision);
   if (hasRun(before, code)) return code === findCode(after, after.wanted.revision) ? undefined : last;

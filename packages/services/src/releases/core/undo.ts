@@ -2,9 +2,11 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Failure, ServiceRecord, Spec } from "@keelson/service-records/schemas";
+import { wantsReplicas } from "../../core/progress.ts";
 import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { mayAdvance, undoRelease } from "../../replicas/core/rollout/states.ts";
+import { findLastRun } from "./fallback.ts";
 
 /** Why a service keeps its new revision when an atomic deploy fails. Undefined if it returns to `before`. */
 export function explainIrreversible(
@@ -28,5 +30,8 @@ export function undoService(
   failure: Failure,
 ): ServiceRecord | undefined {
   if (before === undefined || explainIrreversible(view, record, before) !== undefined) return undefined;
-  return mayAdvance(record, "undo") ? undoRelease(record, before, failure) : undefined;
+  if (!mayAdvance(record, "undo")) return undefined;
+  const undone = undoRelease(record, before, failure);
+  // Without replicas, the code to which it returns may never have been tried.
+  return wantsReplicas(undone) ? undone : { ...undone, lastRun: findLastRun(record, undone) };
 }
