@@ -2,7 +2,8 @@
 import type { Table } from "@keelson/proxy/core";
 import type { BackupEntity } from "../../api/entities.ts";
 import { FIRST_SECRET } from "./cluster.ts";
-import type { Observation, Unit } from "./observation.ts";
+import { isBroken } from "./file.ts";
+import { isServing, type Observation, type Unit } from "./observation.ts";
 import { type Command, hasFlag, readWord, type Service } from "./script.ts";
 
 /** The immediate answer to a command. */
@@ -81,6 +82,8 @@ export class Model {
   readonly deployed: Service[] = [];
   /** The last file of each service that the user has not removed since. */
   readonly latest = new Map<string, Service>();
+  /** The services that have got broken code while they had none that worked. */
+  readonly beganBroken = new Set<string>();
   secret = FIRST_SECRET;
   readonly secretChangesMs: number[] = [];
   /** Whether a restore has failed, which may leave the services stopped until the user decides how to go on. */
@@ -91,6 +94,8 @@ export class Model {
     for (const name of listDoomed(typed)) this.latest.delete(name);
     for (const service of command.file) this.latest.set(service.name, service);
     this.deployed.push(...command.file);
+    for (const { name } of command.file.filter(isBroken))
+      if (!isServing(typed.before, name)) this.beganBroken.add(name);
     if (command.verb !== "secret") return;
     this.secret = readWord(command, 1);
     this.secretChangesMs.push(nowMs);

@@ -115,14 +115,18 @@ export class HostCheck implements Check {
   /** A deploy must not leave a path with a service that has never run, while the one that has served it still could. */
   #verifyAnswered({ before }: Typed, now: Observation): void {
     const earlier = visit(before.table?.ingress?.hosts);
-    for (const [visitor, { service }] of visit(now.table?.ingress?.hosts)) {
+    const rules = now.table?.ingress?.hosts ?? [];
+    for (const [visitor, { service, isAdmitted }] of visit(rules)) {
       const previous = earlier.get(visitor)?.service;
       if (previous === undefined || before.services.has(service) || now.services.get(service)?.phase === "deployed")
         continue;
       const hasHost = listHostNames(now, previous)
         .split(",")
         .some((host) => visitor.includes(` at ${host}`));
-      const couldServe = hasHost && isServing(before, previous) && isServing(now, previous);
+      // The earlier service may only stand in for visitors whom both admit.
+      const withoutNew = visit(rules.filter((rule) => unqualify(rule.service) !== service));
+      const isWelcome = isAdmitted && withoutNew.get(visitor)?.isAdmitted !== false;
+      const couldServe = hasHost && isWelcome && isServing(before, previous) && isServing(now, previous);
       demand(!couldServe, "host-answered", `${visitor} has gone from ${previous} to ${service}, which has failed`);
     }
   }

@@ -51,7 +51,7 @@ export class OutcomeCheck implements Check {
     if (!hasSucceeded(only, now)) {
       const operation = now.operations.find(({ id }) => id === only.answer.operation);
       const reason = operation?.end?.message ?? now.releases.at(-1)?.failure?.reason;
-      demand(rest.hasCrashed || !this.#mustSucceed(only), "succeeds", `it has failed: ${reason}`);
+      demand(rest.hasCrashed || !this.#mustSucceed(only, now), "succeeds", `it has failed: ${reason}`);
       return;
     }
     for (const name of listDoomed(only)) demand(!now.services.has(name), "effect", `${name} still exists`);
@@ -98,12 +98,19 @@ export class OutcomeCheck implements Check {
     });
   }
 
-  #mustSucceed(typed: Typed): boolean {
+  #mustSucceed(typed: Typed, now: Observation): boolean {
     const { command, before } = typed;
     const cluster = this.#cluster;
     if (cluster.lacksMachines || cluster.isOffSiteDown) return false;
-    if (command.verb === "restore") return [...before.services.values()].every(isSettled);
+    if (command.verb === "restore")
+      return [...before.services.values()].every(isSettled) && !this.#isBackAtFailure(now);
     return this.#valid.has(typed) && !command.file.some(isBroken) && !cluster.hasFullDisks;
+  }
+
+  /** A service whose first deploy had failed at the time of a restore point returns as it was, and fails again. */
+  #isBackAtFailure({ services }: Observation): boolean {
+    const failed = [...services].filter(([, { phase }]) => phase === "failed");
+    return failed.some(([name]) => this.#model.beganBroken.has(name));
   }
 
   #verifyDeployed(service: Service, now: Observation): void {
