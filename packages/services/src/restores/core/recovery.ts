@@ -52,9 +52,24 @@ export function planProjectRecovery(
   project: string,
   wanted: WantedTime = {},
 ): ProjectRestore | undefined {
-  const { view, nowMs, createId } = situation;
+  const { view } = situation;
   const atMs = chooseTime(view, project, wanted) ?? Infinity;
-  const point = findPoint(view, project, atMs);
+  const newest = planReturn(situation, project, findPoint(view, project, atMs), atMs);
+  if (newest !== undefined) return newest;
+  // The newest point may have only volumes that the project has given up since, as in the rollback of an upgrade.
+  const used = [...view.all("volume").values()].filter((volume) => readCode(view, volume) !== undefined);
+  const backups = new Set(used.flatMap((volume) => volume.backups));
+  const ofUsed = findPoint(view, project, atMs, (backup) => backups.has(backup));
+  return planReturn(situation, project, ofUsed, atMs);
+}
+
+function planReturn(
+  situation: Situation,
+  project: string,
+  point: RestorePoint | undefined,
+  atMs: number,
+): ProjectRestore | undefined {
+  const { view, nowMs, createId } = situation;
   if (point === undefined || !hasExisted(view, point, atMs) || isOvertaken(point, atMs)) return undefined;
   const isWhole = atMs !== Infinity && draftRelease(view, project).name !== point.name;
   const own = listChoices(view, point).filter((choice) => !hasMovedOn(view, project, choice, atMs));
