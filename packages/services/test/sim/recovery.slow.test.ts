@@ -219,6 +219,40 @@ describe("a recovery", () => {
     expect(copy.view.get("service", "shop-db")?.good?.runtime.secrets).toEqual([{ name: "key", content: first }]);
   });
 
+  it("gives it that secret also after the rollback of an upgrade to another volume", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    const first = sim.view.get("secret", "key")?.content;
+    const upgrade = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+    const db = describeShop(1, undefined, {}).slice(0, 1);
+    await shop.deploy(db, { isPruning: true, forgetData: ["shop_uploads"] });
+    await shop.deploy(describeShop(1, undefined, upgrade).slice(0, 1), { forgetData: ["shop_db"] });
+    await operator.call("runBackup", { volumes: ["shop_db17"] });
+    await pass(2);
+    await operator.call("rollback", { forgetData: ["shop_db17"] }, "shop-db");
+    await shop.settle();
+    await operator.setSecret("key", "two");
+    await shop.settle();
+    await pass(2);
+    expect((await recover(shop)).sim.view.get("secret", "key")?.content).toBe(first);
+  });
+
+  it("saves a new release before the next backup of the log, even after an outage of the storage", async () => {
+    const { shop, sim, pass } = await start();
+    sim.disks.isOffSiteDown = true;
+    await shop.deploy(describeShop(2, undefined, LOGGED));
+    await shop.deploy(describeShop(3, undefined, LOGGED));
+    await pass(3);
+    sim.disks.isOffSiteDown = false;
+    const begun = sim.disks.history.length;
+    await pass(2);
+    const { id } = sim.volume("shop_log");
+    const tasks = sim.disks.history.slice(begun).map(({ task }) => task);
+    const state = tasks.findIndex(({ type }) => type === "save-state");
+    const log = tasks.findIndex((task) => task.type === "backup" && task.volumes.some((one) => one.id === id));
+    expect(state).toBeGreaterThanOrEqual(0);
+    expect(log).toBeGreaterThan(state);
+  });
+
   it("starts a database before its clients", async () => {
     const { shop, pass } = await start();
     await shop.deploy([...describeShop(1, undefined, LOGGED), { name: "api", version: 1, replicas: 1, after: ["db"] }]);

@@ -4,13 +4,14 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen } from "@keelson/service-records/core";
 import type { Backup, Plan, VolumeRecord } from "@keelson/service-records/schemas";
 import type { LogShipment, TaskResult } from "@keelson/volumes/core";
-import { readCode } from "./code.ts";
+import { findProject, readCode } from "./code.ts";
 import { findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
 import { DAY_MS, HOUR_MS, LOG_INTERVAL_MS, MINUTE_MS } from "./policy.ts";
 import { conflicts, createOperation } from "./queue.ts";
 import { findAvailability } from "./recoverable.ts";
 import { readLineage } from "./stamps.ts";
+import { saveReleaseFirst } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 
 /**
@@ -97,7 +98,10 @@ export function shipLogs(situation: Situation, change: Transaction): void {
     if (incoming !== undefined || !isOnline(view, machineId) || !hasBases(view, volume)) continue;
     const order = { kind: "backup", cause: "schedule", volumes: [volume], request: { isLog: true } } as const;
     const operation = createOperation(situation, order);
-    if (!listOpen(view).some((other) => conflicts(operation, other)))
-      return change.put("operation", operation.id, operation);
+    if (listOpen(view).some((other) => conflicts(operation, other))) continue;
+    const project = findProject(view, volume);
+    const save = project === undefined ? undefined : saveReleaseFirst(situation, change, project);
+    const after = save === undefined ? undefined : [save];
+    return change.put("operation", operation.id, { ...operation, request: { ...operation.request, after } });
   }
 }

@@ -2,6 +2,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { listOpen } from "@keelson/service-records/core";
+import type { OperationRecord } from "@keelson/service-records/schemas";
 import { hashValue } from "./code.ts";
 import { findLocation, listServers } from "./machines.ts";
 import { HOUR_MS, isOlder, MINUTE_MS, RETRY_MS } from "./policy.ts";
@@ -56,6 +57,27 @@ export function saveStateIfDue(situation: Situation, change: Transaction): void 
   const { view } = situation;
   if (view.single("backup")?.isSuspended !== undefined || listServers(view).length === 0 || !isStateDue(situation))
     return;
+  queueSave(situation, change);
+}
+
+/** Returns the id of the new operation. */
+function queueSave(situation: Situation, change: Transaction): string {
   const operation = createOperation(situation, { kind: "state", cause: "schedule", volumes: [] });
   change.put("operation", operation.id, operation);
+  return operation.id;
+}
+
+/**
+ * Returns the save of the state that has to precede the next backup of a project's log, and queues it if necessary.
+ * Otherwise the log could run two migrations ahead of the last release that a recovery knows.
+ */
+export function saveReleaseFirst(situation: Situation, change: Transaction, project: string): string | undefined {
+  const { view } = situation;
+  const { unsavedMs, offSite } = view.single("backup")?.state ?? {};
+  const releasedMs = view.get("timeline", project)?.periods.at(-1)?.fromMs;
+  if (findLocation(view) === undefined || unsavedMs === undefined || releasedMs === undefined) return undefined;
+  if (releasedMs < (offSite?.succeededMs ?? 0)) return undefined;
+  const hasRelease = ({ phaseMs = Infinity }: OperationRecord) => releasedMs < phaseMs;
+  const open = listOpen(view).find((one) => one.kind === "state" && one.request.after === undefined && hasRelease(one));
+  return open?.id ?? queueSave(situation, change);
 }
