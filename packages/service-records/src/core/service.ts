@@ -189,6 +189,11 @@ export const ServiceRecord = z.object({
    * untried revision itself if nothing has.
    */
   lastRun: Spec.optional(),
+  /**
+   * Set if a deploy was paused because of its error rate, until a rollout completes. Its code has served from the
+   * volumes, so a revert returns to it instead of `good`.
+   */
+  served: Spec.optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 

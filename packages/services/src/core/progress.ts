@@ -6,13 +6,13 @@ export const isWaitingForData = ({ phase, failure }: ServiceRecord): boolean =>
   phase === "paused" && failure?.data === "starting";
 
 /** Returns what a service has last run completely. Undefined for a new service that has not got that far. */
-export function findRunningSpec({ phase, failure, wanted, good, lastRun }: ServiceRecord): Spec | undefined {
+export function findRunningSpec({ phase, failure, wanted, good, lastRun, served }: ServiceRecord): Spec | undefined {
   if (lastRun !== undefined) return lastRun;
   // A failed deploy that is not reverted leaves its replicas where they are.
   const hasStayed =
     !wanted.runtime.isJob &&
     (phase === "failed" || (phase === "paused" && wanted.hasVolumes && failure?.unit !== undefined));
-  return hasStayed && failure?.data !== "starting" ? wanted : good;
+  return hasStayed && failure?.data !== "starting" ? wanted : (served ?? good);
 }
 
 /** Reports whether the user wants the service to run at all. */

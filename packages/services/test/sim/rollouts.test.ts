@@ -321,3 +321,25 @@ it("drains the connections that the kernel has forwarded past the proxy", async 
   await fleet.run(600);
   expect(readPid()).not.toBe(pid);
 });
+
+it("returns to a version that has served from its volume, and not to the one before it", async () => {
+  const { sim, fleet } = await start(1);
+  const read = () => sim.view.get("service", "web");
+  const outcomes = { requests: 0, answered: 0, failed: 0, abandoned: 0, open: 0, bytes: 0 };
+  let failed = 0;
+  sim.onStart = (_machine, _unit, content) => {
+    failed = content.includes("run v2") ? 20 : 0;
+  };
+  using _ = fleet.clock.every(1_000, () => {
+    outcomes.requests += 50;
+    outcomes.answered += 50 - failed;
+    outcomes.failed += failed;
+    sim.outcomes.set(1, { ...outcomes });
+  });
+  await sim.complete({ version: 1, replicas: 1, surge: false });
+  await fleet.run(20_000);
+  await sim.complete({ version: 2, replicas: 1, text: VOLUME });
+  expect(read()).toMatchObject({ phase: "paused", good: { revision: 1 } });
+  await sim.complete({ version: 3, replicas: 1, text: VOLUME, behaviour: "fail" });
+  expect(read()).toMatchObject({ phase: "reverted", wanted: { revision: 2, hasVolumes: true } });
+});

@@ -99,7 +99,7 @@ export function undoRelease(record: ServiceRecord, before: Spec, failure: Failur
 
 /** A service without replicas completes its rollout without trying the code, which then proves nothing. */
 function acceptRevision(record: ServiceRecord): Partial<ServiceRecord> {
-  const accepted = { good: record.wanted, failure: undefined, after: [], takeover: [] };
+  const accepted = { good: record.wanted, served: undefined, failure: undefined, after: [], takeover: [] };
   if (record.lastRun !== undefined) return accepted;
   const protection = endsProtection(record) ? { protectedBackups: undefined, mayHaveMigrated: undefined } : {};
   return { ...accepted, ...protection, history: noteOutcome(record, "deployed") };
@@ -123,7 +123,14 @@ function rejectRevision(record: ServiceRecord, failure: Failure | undefined): Pa
 
 /** The gate then keeps the restrictions that the failed deploy has added. */
 function startRevert(record: ServiceRecord, failure: Failure | undefined): Partial<ServiceRecord> {
-  return { ...rejectRevision(record, failure), isReverted: true, after: [], wanted: record.good ?? record.wanted };
+  const good = record.good && findRevertTarget(record.good, record.served);
+  const reverted = { good, served: undefined, wanted: good ?? record.wanted };
+  return { ...rejectRevision(record, failure), ...reverted, isReverted: true, after: [] };
+}
+
+function findRevertTarget(good: Spec, served: Spec | undefined): Spec {
+  if (served === undefined) return good;
+  return { ...served, settings: { ...served.settings, replicas: good.settings.replicas } };
 }
 
 function noteOutcome({ history, wanted }: ServiceRecord, outcome: HistoryEntry["outcome"]): HistoryEntry[] {

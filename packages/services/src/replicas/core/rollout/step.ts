@@ -77,8 +77,9 @@ function detectFailure(seen: Observation, positions: readonly Position[], timers
 function judgeErrorRate({ record, errorRate }: Observation, { failingMs = 0 }: Timers): Step | undefined {
   if (errorRate === undefined) return undefined;
   if (failingMs < CONFIRM_MS) return act(record);
-  const mayRevert = record.mayRevert && !record.wanted.hasVolumes;
-  return errorRate.isOngoing ? act(advance({ ...record, mayRevert }, "fail", errorRate.failure)) : undefined;
+  if (!errorRate.isOngoing) return undefined;
+  const failing = record.wanted.hasVolumes ? { ...record, mayRevert: false, served: record.wanted } : record;
+  return act(advance(failing, "fail", errorRate.failure));
 }
 
 /** A restart or a new secret waits for a replica that may be migrating its data. */
