@@ -63,10 +63,24 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
     const stage = ofWanted.length > 0 ? "wanted" : "inForce";
     const openings = ofWanted.length > 0 ? ofWanted : listOpenings(next, before, after, "inForce", hosts);
     const [first] = openings;
-    if (first === undefined) return;
+    if (first === undefined) return keepLastRunRestricted(next, present, after);
     if (round === ROUNDS_MAX) throw refuse(first);
     for (const [name, own] of Map.groupBy(selectOutermost(openings), ({ service }) => service))
       next.put(closeOpenings(next, next.get(name), own, stage, after));
+  }
+}
+
+/** While a service has untried code and no replicas, the code that it may return to keeps the lists that it inherits. */
+function keepLastRunRestricted(next: NextState, before: Ingress, after: Ingress): void {
+  for (const { name, lastRun, wanted } of next.list()) {
+    if (lastRun === undefined || lastRun.revision === wanted.revision) continue;
+    const own = buildRules(name, lastRun.settings);
+    const former = [...own, ...before.inForce.filter(({ service }) => service !== name)];
+    const others = after.inForce.filter(({ service }) => service !== name);
+    const openings = lastRun.settings.hosts
+      .map((place) => ({ service: name, place, limit: resolveAccess(former, place) }))
+      .filter(({ place, limit }) => exceeds(resolveAccess([...own, ...others], place), limit));
+    if (openings.length > 0) next.update(name, { lastRun: restrict(name, lastRun, openings, others, undefined) });
   }
 }
 
@@ -198,12 +212,13 @@ function followsDeploy(next: NextState, before: Ingress, stage: keyof Ingress, s
  */
 function runsEarlierCode(view: ServiceView, record: ServiceRecord): boolean {
   const deployment = findDeployment(view, record);
-  return (
-    deployment !== undefined &&
-    isOpen(deployment) &&
-    record.good !== undefined &&
-    record.good.release !== deployment.release
-  );
+  if (deployment === undefined || record.good === undefined || record.good.release === deployment.release) return false;
+  // The first failure closes a deployment, but the rollouts of its other services go on.
+  const isRollingOut = (name: string) => {
+    const { phase, wanted } = view.listedService(name) ?? {};
+    return phase === "deploying" && wanted?.release === deployment.release;
+  };
+  return isOpen(deployment) || Object.keys(deployment.services).some(isRollingOut);
 }
 
 /**

@@ -78,6 +78,7 @@ export class HostCheck implements Check {
     const only = findOnly(rest);
     if (only === undefined) return;
     if (only.command.verb === "deploy") this.#verifyAnswered(only, rest.now);
+    if (only.command.verb === "deploy") this.#verifyReverted(only, rest.now);
     if (!hasSucceeded(only, rest.now)) return;
     if (only.command.verb === "deploy") this.#verifyDeploy(only.command.file, rest.now);
     if (["rollback", "restore", "undo"].includes(only.command.verb)) this.#verifyHostNames(only.before, rest.now);
@@ -109,6 +110,25 @@ export class HostCheck implements Check {
         const owner = owners.getOrInsert(endpoint, name);
         demand(owner === name, "one-owner", `both ${owner} and ${name} have ${endpoint}`);
       }
+    }
+  }
+
+  /** A deploy invites visitors to its own code. A service that it has failed to change admits no further ones. */
+  #verifyReverted({ command, before }: Typed, now: Observation): void {
+    const earlier = visit(before.table?.ingress?.hosts);
+    // A list that replaces another one applies at once, and stays if the two have nobody in common.
+    const listed = command.file.flatMap(({ keys: { users = [], admin = [], from = [] } }) => [
+      ...users,
+      ...admin,
+      ...from,
+    ]);
+    for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts)) {
+      if (visitor.split(" ").some((word) => listed.includes(word))) continue;
+      const last = earlier.get(visitor);
+      const hasFailed =
+        command.file.some(({ name }) => name === service) && now.services.get(service)?.phase === "reverted";
+      const isIntruder = hasFailed && isAdmitted && last?.service === service && !last.isAdmitted;
+      demand(!isIntruder, "host-access", `${visitor} was refused, and now reaches the old code of ${service}`);
     }
   }
 
