@@ -2,7 +2,7 @@ import { resolveAccess } from "@keelson/proxy/core";
 import { expect, it } from "vitest";
 import type { SimService } from "../../testing/sim-services.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
-import { listHostRules } from "./host-rules.ts";
+import { listHostRules, listListenerRules } from "./host-rules.ts";
 
 const [root, admin] = ["", "/admin"].map((prefix) => ({ host: "shop.example", prefix })) as [
   { host: string; prefix: string },
@@ -119,4 +119,26 @@ it("does not let a list that a deploy removes hide the stricter one that it adds
     propose({ hosts, allowedClients: [{ scope: root, network: "10.1.0.0/16" }], withoutLogin: [], version: 2 }),
   );
   expect(listAllowed(cluster)).toEqual([["10.1.0.0/16"], ["10.1.0.0/16"]]);
+});
+
+it.each<[string, Partial<SimService>, number[]]>([
+  ["is public", { hosts: [root] }, [9000]],
+  ["has a password", { hosts: [root], logins: [login("ann")] }, []],
+  ["is internal", {}, []],
+])("opens a new port to old code only if that is public: it %s", (_, old, expected) => {
+  const next = propose({ hosts: [root], listeners: [{ port: 9000, target: 80 }], version: 2 });
+  const cluster = new TestCluster().run(propose(old));
+  const listPorts = () => listListenerRules([cluster.read()], listHostRules([cluster.read()])).map(({ port }) => port);
+  cluster.deploy(next);
+  expect(listPorts()).toEqual(expected);
+  cluster.run(next);
+  expect(listPorts()).toEqual([9000]);
+});
+
+it("opens the first host of an internal service when its new code runs", () => {
+  const next = propose({ hosts: [root], version: 2 });
+  const cluster = new TestCluster().run(propose());
+  cluster.deploy(next);
+  expect(listHostRules([cluster.read()])).toEqual([]);
+  expect(listHostRules([cluster.run(next).read()])).toMatchObject([root]);
 });

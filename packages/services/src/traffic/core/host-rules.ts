@@ -1,7 +1,14 @@
 // Turns the settings of services into the rules of the ingress.
 
 import type { Feature } from "@keelson/fleet/internal";
-import { ACCESS_KINDS, type AccessKind, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import {
+  ACCESS_KINDS,
+  type AccessKind,
+  type HostRule,
+  type Ingress,
+  listEnclosing,
+  resolveAccess,
+} from "@keelson/proxy/core";
 import {
   LOGINS_MAX,
   SETTING_KEYS,
@@ -61,13 +68,40 @@ function buildRule(service: string, host: Scope, settings: Settings): HostRule {
 export const buildRules = (service: string, settings: Settings): HostRule[] =>
   settings.hosts.map((host) => buildRule(service, host, settings));
 
+type Routed = Pick<ServiceRecord, "name" | "good" | "wanted" | "isRestored">;
+
+const hasOldCode = ({ good, wanted }: Routed): boolean => good !== undefined && good.revision !== wanted.revision;
+
+const isExposed = ({ good }: Routed): boolean =>
+  good !== undefined && good.settings.hosts.length + good.settings.listeners.length > 0;
+
+/**
+ * Returns the ports of the ingress. One that moves to another service stays with the first one until its deploy has
+ * ended. No list protects a port, so a new one waits for the new code unless the old code is public anyway.
+ */
+export function listListenerRules(records: readonly Routed[], hosts: readonly HostRule[]): Ingress["listeners"] {
+  const isRestricted = (rule: HostRule) => ACCESS_KINDS.some((kind) => resolveAccess(hosts, rule)[kind] !== undefined);
+  const mustWait = (record: Routed, port: number) => {
+    if (!hasOldCode(record)) return false;
+    if (hosts.some((rule) => rule.service === record.name && isRestricted(rule))) return true;
+    return !isExposed(record) && record.wanted.amendments?.taken.includes(`port ${port}`) !== true;
+  };
+  const rules = new Map<number, Ingress["listeners"][number]>();
+  for (const { name, good } of records)
+    for (const listener of good?.settings.listeners ?? [])
+      rules.getOrInsert(listener.port, { ...listener, service: name });
+  for (const record of records)
+    for (const listener of record.wanted.settings.listeners)
+      if (!mustWait(record, listener.port)) rules.getOrInsert(listener.port, { ...listener, service: record.name });
+  if (hosts.length > 0) for (const port of [80, 443]) rules.delete(port);
+  return [...rules.values()].sort((a, b) => a.port - b.port);
+}
+
 /**
  * Returns the rules of all services. While a deploy is under way, both revisions get requests. So a new restriction applies from its start, and one
  * that it removes stays until its end. A host that moves to another service also stays with the first one until then.
  */
-export function listHostRules(
-  records: readonly Pick<ServiceRecord, "name" | "good" | "wanted" | "isRestored">[],
-): HostRule[] {
+export function listHostRules(records: readonly Routed[]): HostRule[] {
   const [good = [], wanted = []] = (["good", "wanted"] as const).map((which) =>
     records.flatMap(({ name, [which]: spec }) => (spec === undefined ? [] : buildRules(name, spec.settings))),
   );
@@ -86,6 +120,8 @@ export function listHostRules(
     // A restored service has no good spec until it runs again, and a path that moves has had a rule of its own.
     const isKnown =
       record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(rule)}`);
+    // Code that has had no host may rely on that, and the new code may bring a login.
+    if (!isKnown && record !== undefined && hasOldCode(record) && !isExposed(record)) continue;
     rules.getOrInsertComputed(identify(rule), () =>
       isKnown ? rule : keepAddressList(addRule(rule, good, wanted), good),
     );

@@ -13,7 +13,7 @@ import { hasEnded } from "../../replicas/core/rollout/ends.ts";
 import { limitSpares } from "../../replicas/core/rollout/spares.ts";
 import { listGroups } from "./groups.ts";
 import { findHoldDeadline } from "./holds.ts";
-import { listHostRules } from "./host-rules.ts";
+import { listHostRules, listListenerRules } from "./host-rules.ts";
 import { listRelays, listUdpRoutes } from "./local-routes.ts";
 import { findOpenPorts } from "./open-ports.ts";
 import { findShortcut } from "./shortcut.ts";
@@ -302,15 +302,7 @@ function ingressOf(
   machineId: MachineId,
   previous?: Ingress,
 ): Ingress {
-  // A port that moves to another service stays with the first one until its deploy has ended.
-  const specs = (["good", "wanted"] as const).flatMap((which) =>
-    records.flatMap(({ name: service, [which]: spec }) => (spec === undefined ? [] : { service, ...spec.settings })),
-  );
   const hosts = listHostRules(records);
-  const listeners = new Map<number, Ingress["listeners"][number]>();
-  for (const spec of specs)
-    for (const listener of spec.listeners) listeners.getOrInsert(listener.port, { ...listener, service: spec.service });
-  if (hosts.length > 0) for (const port of [80, 443]) listeners.delete(port);
   const { trusted = [], proxyProtocol, acme, hasAccessLog, floatingAddress } = view.single("ingress") ?? {};
   const pages = records.flatMap(({ name, maintenance }) =>
     maintenance === undefined ? [] : [[name, maintenance] as const],
@@ -320,7 +312,7 @@ function ingressOf(
     maintenance: pages.length === 0 ? undefined : Object.fromEntries(pages),
     hasAccessLog,
     floating: floatingAddress ? describeFloating(view, floatingAddress, machineId, previous?.floating) : undefined,
-    listeners: [...listeners.values()].sort((a, b) => a.port - b.port),
+    listeners: listListenerRules(records, hosts),
     trusted,
     proxyProtocol,
     challengeHosts: listChallengeHosts(view),
