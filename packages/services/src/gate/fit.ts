@@ -5,20 +5,26 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import { type ReleaseRecord, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
-import { listStoredReleases, nameRelease, readOwn } from "../core/catalog.ts";
+import { findDeployment, listStoredReleases, nameRelease, readOwn } from "../core/catalog.ts";
 import { readPreviousCode } from "../core/older-versions.ts";
 import { findRunningSpec } from "../core/progress.ts";
-import { findCode, findReleasedCode, isMigration } from "../core/revisions.ts";
+import { findCode, findReleasedCode, hasRun, isMigration } from "../core/revisions.ts";
 import { advance } from "../replicas/core/rollout/states.ts";
 import type { NextState } from "./next-state.ts";
 
 /** Fails a rollout that would start without its migration, and refuses such a command. @throws ServiceError */
 export function keepCodeOnItsData(next: NextState): void {
-  if (next.author === "deploy" || next.consent.isForced === true) return;
+  if (next.consent.isForced === true) return;
   for (const { name, before, after } of next.listDifferences()) {
-    if (after === undefined || !startsOtherCode(before, after)) continue;
+    if (after === undefined || !asksForOtherCode(before, after)) continue;
+    if (next.author === "deploy") {
+      checkSkippedMigration(next, after);
+      continue;
+    }
+    const isWaiting = after.after.length > 0;
+    if (isWaiting && (next.author === "controller" || hasSameWantedCode(before, after))) continue;
     if (next.author === "controller" && !isRecorded(next.view, after)) continue;
-    const reason = explainMisfit(next.view, after, after.wanted.revision);
+    const reason = explainMisfit(next.view, after, after.wanted.revision, isWaiting ? findComingSpec : findRunningSpec);
     if (reason === undefined) continue;
     if (next.author === "command")
       throw new ServiceError(
@@ -29,9 +35,39 @@ export function keepCodeOnItsData(next: NextState): void {
   }
 }
 
-/** Reports whether a change lets a service start other code than it has last run. */
-function startsOtherCode(before: ServiceRecord | undefined, after: ServiceRecord): boolean {
-  if (after.after.length > 0 || after.phase === "destroying") return false;
+/** A deploy may bring any code, except that it may not leave out the migration with which that code has just failed. @throws ServiceError */
+function checkSkippedMigration({ view, consent }: NextState, service: ServiceRecord): void {
+  const { project } = service.wanted.runtime;
+  const code = findCode(service, service.wanted.revision);
+  const releases = listStoredReleases(view, project);
+  const last = releases.findLast((release) => readCode(release, service) === code);
+  if (last === undefined || hasRun(service, code)) return;
+  const named = [...(consent.together ?? []).map(({ name }) => name), ...(consent.orphans ?? [])];
+  const isSkipped = (migration: ServiceRecord) =>
+    !named.includes(migration.name) &&
+    migration.phase !== "deploying" &&
+    findDeployment(view, migration)?.release === last.number &&
+    !hasPresentForm(releases, last, migration, findRunningSpec);
+  const skipped = listMigrations(view, last, service.name).find(isSkipped);
+  if (skipped !== undefined)
+    throw new ServiceError(
+      `this version of ${service.name} needs the migration ${skipped.name}, which has failed. Deploy them together`,
+    );
+}
+
+const hasSameWantedCode = (before: ServiceRecord | undefined, after: ServiceRecord): boolean =>
+  before !== undefined && findCode(before, before.wanted.revision) === findCode(after, after.wanted.revision);
+
+/** Returns the spec of a migration that counts for the data. */
+type FindSpec = (migration: ServiceRecord) => Spec | undefined;
+
+/** Code that waits for a migration will find the data as that leaves it. */
+const findComingSpec: FindSpec = (migration) =>
+  migration.phase === "deploying" ? migration.wanted : findRunningSpec(migration);
+
+/** Reports whether a service is to start other code than it has last run or is already starting. */
+function asksForOtherCode(before: ServiceRecord | undefined, after: ServiceRecord): boolean {
+  if (after.phase === "destroying") return false;
   if (before === undefined) return true;
   const code = findCode(after, after.wanted.revision);
   const allowed = [
@@ -47,14 +83,21 @@ const isRecorded = (view: ServiceView, { wanted }: ServiceRecord): boolean =>
   view.get("release", nameRelease(wanted.runtime.project, wanted.release)) !== undefined;
 
 /** Returns why a revision of a service may not fit the present data, or undefined if it does. */
-export function explainMisfit(view: ServiceView, service: ServiceRecord, revision: number): string | undefined {
+export function explainMisfit(
+  view: ServiceView,
+  service: ServiceRecord,
+  revision: number,
+  findSpec: FindSpec = findRunningSpec,
+): string | undefined {
   const code = findCode(service, revision);
   const releases = listStoredReleases(view, service.wanted.runtime.project);
   const own = releases.filter((release) => readCode(release, service) === code);
   const following = releases.filter((release) => readPreviousCode(releases, release, service) === code);
   const witnesses = [...own, ...following];
   const needed = [own.at(-1), releases.at(-1)].flatMap((release) => listMigrations(view, release, service.name));
-  const misfit = needed.find((migration) => !witnesses.some((one) => hasPresentForm(releases, one, migration)));
+  const fits = (migration: ServiceRecord) =>
+    witnesses.some((one) => hasPresentForm(releases, one, migration, findSpec));
+  const misfit = needed.find((migration) => !fits(migration));
   return misfit && `it has never run with the migration that ${misfit.name} has last completed`;
 }
 
@@ -91,9 +134,14 @@ function listMigrations(view: ServiceView, release: ReleaseRecord | undefined, s
 }
 
 /** Reports whether a release lists the code that a migration has last run, has turned it off, or came after its removal. */
-function hasPresentForm(releases: readonly ReleaseRecord[], release: ReleaseRecord, migration: ServiceRecord): boolean {
+function hasPresentForm(
+  releases: readonly ReleaseRecord[],
+  release: ReleaseRecord,
+  migration: ServiceRecord,
+  findSpec: FindSpec,
+): boolean {
   const later = releases.slice(releases.indexOf(release));
   if (!later.some(({ services }) => Object.hasOwn(services, migration.name))) return true;
   if (readOwn(release.services, migration.name)?.settings.replicas === 0) return true;
-  return readCode(release, migration) === findCode(migration, findRunningSpec(migration)?.revision);
+  return readCode(release, migration) === findCode(migration, findSpec(migration)?.revision);
 }

@@ -95,10 +95,11 @@ function renewSecrets(edit: Edit, proposal: Proposal): Change {
 }
 
 /** Reports whether a migration has run, and the project has not stayed with the release that it belongs to. */
-function isFinishedMigration(view: ServiceView, { wanted, good, isReverted }: ServiceRecord): boolean {
+function isFinishedMigration(view: ServiceView, record: ServiceRecord): boolean {
+  const { wanted, good, isReverted } = record;
   const { runtime, revision, release = 0 } = wanted;
   if (!isMigration(wanted) || revision !== good?.revision) return false;
-  if (isReverted || view.get("deployment", nameRelease(runtime.project, release))?.failure !== undefined) return true;
+  if (isReverted || findDeployment(view, record)?.failure !== undefined) return true;
   // Rollbacks and restores have a cause.
   return listStoredReleases(view, runtime.project).some(
     ({ number, cause }) => number >= release && cause !== undefined,
