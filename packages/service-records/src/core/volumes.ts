@@ -113,8 +113,10 @@ export const VolumeRecord = z.object({
   scheduledMs: number.optional(),
   /** When its last complete prune began. 0 asks for the next one at once. */
   prunedMs: number.optional(),
-  /** The last operation that has replaced its data with something else. */
-  replaced: z.object({ operation: text, atMs: number, savedMs: CopyFacts.shape.savedMs }).optional(),
+  /** The last operation that has replaced its data. `restoredMs` is the time in its own past to which it has returned. */
+  replaced: z
+    .object({ operation: text, atMs: number, savedMs: CopyFacts.shape.savedMs, restoredMs: number.optional() })
+    .optional(),
   /** When an operation last gave it new files, even if it only moved them. */
   arrivedMs: number.optional(),
   /** Since when it has been the log volume of a service. */

@@ -53,10 +53,11 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       savedAs,
       leaves: isLeaving ? undefined : leaves,
     };
+    const replaced = { operation: id, atMs: nowMs, savedMs, restoredMs: findRestoredMs(operation, volume) };
     return {
       machineId: targetId,
       machineName: view.nameOf(targetId),
-      replaced: kind === "move" ? volume.replaced : { operation: id, atMs: nowMs, savedMs },
+      replaced: kind === "move" ? volume.replaced : replaced,
       arrivedMs: nowMs,
       backups: volume.backups.map((one) => (one.id === savedAs ? { ...one, replacedMs: nowMs } : one)),
       incoming: isFilled(operation, volume) ? incoming : undefined,
@@ -67,6 +68,15 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
     };
   });
   change.updateState(URGENT);
+}
+
+/** Returns the time to which an operation returns a volume, if it uses that volume's own backups. */
+function findRestoredMs({ plan }: OperationRecord, { id }: VolumeRecord): number | undefined {
+  const restores = plan?.restores ?? [];
+  const own = restores.find(({ volume, repository }) => volume === id && repository === id);
+  const log = restores.find(({ backup, replay }) => replay !== undefined && backup.log?.volumes.includes(id));
+  if (own === undefined || log === undefined) return own?.backup.atMs;
+  return Math.min(log.backup.atMs, log.replay?.untilMs ?? Infinity);
 }
 
 /** @throws ServiceError if a deploy or another unit has got in the way since the operation was planned */

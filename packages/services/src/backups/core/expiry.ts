@@ -51,13 +51,13 @@ function listNeeded(view: ServiceView, retention: Retention): Set<Backup | undef
   ]);
 }
 
-/** Reports whether a restore point would take a backup. It takes the last one until its own time that has run with the same code. */
+/** Reports whether a restore point would take a backup. It takes the last one until its own time, if that has run with the same code. */
 function isPartOfPoint(view: ServiceView, volume: VolumeRecord, backup: Backup, anchors: readonly Backup[]): boolean {
   const code = backup.stamp?.code;
   if (!code || backup.log !== undefined || backup.inconsistency !== undefined) return false;
   const next = volume.backups
     .slice(volume.backups.indexOf(backup) + 1)
-    .find(({ stamp, inconsistency }) => stamp?.code === code && inconsistency === undefined);
+    .find(({ stamp, inconsistency }) => Boolean(stamp?.code) && inconsistency === undefined);
   return anchors.some(
     ({ atMs, stamp }) =>
       atMs >= backup.atMs &&

@@ -64,25 +64,25 @@ function listParts(view: ServiceView, release: SavedRelease): Part[] {
   return [...sets, ...volumes.flatMap((volume): Part[] => (isInSet(volume) ? [] : [{ data: [volume] }]))];
 }
 
-/** With `code`, a volume without a log gets only a backup that has run with that code. */
-function chooseForPart(part: Part, query: MomentQuery, code?: string): Moment | undefined {
+/** `fits` limits the backups of a volume without a log. */
+function chooseForPart(part: Part, query: MomentQuery, fits?: (backup: Backup) => boolean): Moment | undefined {
   const { atMs, id } = query;
   // No backup of the log is left for the data of that time, so it starts empty.
   if (part.log !== undefined && part.data.length === 0)
     return id === undefined ? { atMs, selections: [{ volume: part.log }] } : undefined;
   if (part.log !== undefined) return chooseMoment(part, query);
   const [volume] = part.data;
-  const backup = findLastBackup(volume, query, ({ stamp }) => code === undefined || stamp?.code === code);
+  const backup = findLastBackup(volume, query, fits);
   return backup && { atMs: backup.atMs, selections: [{ volume, backup }] };
 }
 
 /** Returns what a part gets in a release if its data has run with that release's code. */
 function chooseMatching(view: ServiceView, part: Part, release: SavedRelease, query: MomentQuery): Moment | undefined {
-  if (part.log === undefined) return chooseForPart(part, query, release.volumes[part.data[0].id]);
-  const moment = chooseForPart(part, query);
+  // Only backups from the middle of a deploy are passed over. Code that a rollback has brought back has older ones, too.
+  const moment = chooseForPart(part, query, ({ stamp }) => Boolean(stamp?.code));
   if (moment === undefined || part.data.length === 0) return moment;
   const { log } = part;
-  if (moment.selections.every(({ replay }) => replay === undefined)) {
+  if (log === undefined || moment.selections.every(({ replay }) => replay === undefined)) {
     const fits = ({ volume, backup }: Selection) =>
       backup === undefined || backup.stamp?.code === release.volumes[volume.id];
     return moment.selections.every(fits) ? moment : undefined;
@@ -132,6 +132,18 @@ function startInLog(view: ServiceView, log: VolumeRecord, anchor: Backup, query:
   return moment && { name: period.release, release, moment };
 }
 
+/**
+ * Returns the time to which a part was restored, if it has had no backup between that restore and `atMs`. What it had
+ * at that time is then the newest copy of its data.
+ */
+function findUnsavedRestoreMs({ data }: Part, atMs: number, isAvailable?: Availability): number | undefined {
+  const [volume] = data;
+  const replaced = volume?.replaced;
+  if (volume === undefined || replaced === undefined || atMs < replaced.atMs) return undefined;
+  const last = findLastBackup(volume, { atMs, isAvailable });
+  return last !== undefined && last.atMs >= replaced.atMs ? undefined : replaced.restoredMs;
+}
+
 function buildPoint(
   view: ServiceView,
   volume: VolumeRecord,
@@ -146,14 +158,17 @@ function buildPoint(
   const unmatched: VolumeRecord[] = [];
   const isOwn = (one: VolumeRecord | undefined) => moment.selections.some((own) => own.volume.id === one?.id);
   for (const part of listParts(view, release).filter(({ log, data }) => ![log, ...data].some(isOwn))) {
-    const ofPart = { atMs: reachMs, doneMs: query.atMs, isAvailable: query.isAvailable };
+    const restoredMs = findUnsavedRestoreMs(part, moment.atMs, query.isAvailable);
+    const ofPart = { atMs: restoredMs ?? reachMs, doneMs: query.atMs, isAvailable: query.isAvailable };
     const matched = chooseMatching(view, part, release, ofPart);
     selections.push(...((matched ?? chooseForPart(part, ofPart))?.selections ?? []));
     // Otherwise restored data would be mixed with data from before that restore.
-    const isAbandoned = matched?.selections.some(({ volume: { replaced }, backup }) => {
-      const replacedMs = replaced?.atMs ?? 0;
-      return backup !== undefined && backup.atMs < replacedMs && replacedMs <= moment.atMs;
-    });
+    const isAbandoned =
+      matched?.atMs !== restoredMs &&
+      matched?.selections.some(({ volume: { replaced }, backup }) => {
+        const replacedMs = replaced?.atMs ?? 0;
+        return backup !== undefined && backup.atMs < replacedMs && replacedMs <= moment.atMs;
+      });
     const isThere = (one: Backup) => isConsistent(one) && query.isAvailable?.(one) !== false;
     if (matched === undefined || isAbandoned)
       unmatched.push(...part.data.filter(({ backups }) => backups.some(isThere)));
