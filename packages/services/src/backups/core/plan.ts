@@ -9,6 +9,7 @@ import { findSpareBytes, HARD_LIMIT, isCache } from "./cache.ts";
 import { addRecoveryChoices } from "./holds.ts";
 import { planInPlace } from "./in-place.ts";
 import { chooseTarget, findLocation, isGone, isOnline, listServers } from "./machines.ts";
+import { isConsistent } from "./moments.ts";
 import { findCopy } from "./old-copies.ts";
 import { listPredecessors } from "./predecessors.ts";
 import { planPrune } from "./pruning.ts";
@@ -76,13 +77,15 @@ const PLANNERS = {
   restore(subject) {
     const { view, volumes, first } = subject;
     const operation = addRecoveryChoices(view, subject.operation);
-    const { machineId: targetId = first.machineId, forgetData = [], choices = [] } = operation.request;
+    const { machineId: targetId = first.machineId, forgetData = [], choices = [], backup } = operation.request;
     const needsData = (volume: VolumeRecord) => isCreated(view, volume) && listUsers(view, volume).length > 0;
+    const hasBackup = ({ backups }: VolumeRecord) =>
+      backups.some(isConsistent) || backups.some(({ id }) => id === backup);
     const wanted = volumes.filter(
       (volume) =>
         volumes.length === 1 ||
         choices.some((one) => one.volume === volume.id) ||
-        (!forgetData.includes(volume.id) && (volume.backups.length > 0 || needsData(volume))),
+        (!forgetData.includes(volume.id) && (hasBackup(volume) || needsData(volume))),
     );
     const plan = planRestores(view, operation, wanted, targetId);
     if (operation.cause === "user") requireWantedTime(subject, listChoicesOf(plan), operation.request);

@@ -7,7 +7,7 @@ import { type MachineId, quoteShellWord } from "@keelson/types";
 import { findRestoredSet, readShippedSet } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
 import { chooseMoment, findLastBackup, isConsistent, toChoice } from "./moments.ts";
-import { formatName, listPins, readVolumes } from "./usage.ts";
+import { formatName, listPins, listUsers, readVolumes } from "./usage.ts";
 
 // oxlint-disable-next-line no-restricted-globals -- it reads no clock
 export const formatTime = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace("T", " ")} UTC`;
@@ -90,9 +90,13 @@ export function chooseBackups(view: ServiceView, query: Query, volumes: readonly
     ? others[0]?.backups.findLast((one) => one.atMs <= atMs && isShared(one, isConsistent))
     : undefined;
   const request = { ...query.request, backup: id ?? common?.id };
-  return volumes.map(
-    (volume) => known.find((one) => one.volume === volume.id) ?? chooseBackup(view, volume, { ...query, request }),
-  );
+  // A volume that a service has given up changes machines with the others, whether or not it has the wanted backup.
+  const isUsed = (volume: VolumeRecord) => listUsers(view, volume).length > 0;
+  const isPassenger = (volume: VolumeRecord) =>
+    !isUsed(volume) && volumes.some(isUsed) && findLastBackup(volume, { atMs, id: request.backup }) === undefined;
+  const choose = (volume: VolumeRecord) =>
+    chooseBackup(view, volume, { ...query, request: isPassenger(volume) ? {} : request });
+  return volumes.map((volume) => known.find((one) => one.volume === volume.id) ?? choose(volume));
 }
 
 export const listChoicesOf = ({ restores = [] }: Plan): Choice[] =>
