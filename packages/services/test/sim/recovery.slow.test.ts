@@ -253,6 +253,24 @@ describe("a recovery", () => {
     expect(log).toBeGreaterThan(state);
   });
 
+  it("replays the log of the history to which an undo has just returned", async () => {
+    const { shop, sim, operator, pass, now, readStatus, problems } = await start();
+    const atMs = now() - MINUTE_MS;
+    await pass(5);
+    await shop.restore({ atMs, exactMs: atMs });
+    await pass(3);
+    sim.disks.onTask = ({ task }) => (task.type === "backup" ? 10 * MINUTE_MS : 100);
+    await operator.call("undoVolume", { volume: "shop" });
+    const isRunning = () => sim.fleet.hosts("shop-db@1.service").length > 0;
+    const isBack = () => sim.view.get("restore", "shop")?.phase === "starting" && isRunning();
+    await sim.fleet.until("the database has started again", isBack, 5 * MINUTE_MS);
+    expect(await problems()).toContain("volume shop_db: it is recoverable only up to");
+    await sim.fleet.run(40_000);
+    const shownMs = (await readStatus()).recoverable?.find(({ volume }) => volume === "shop_db")?.untilMs ?? 0;
+    expect(shownMs).toBeGreaterThan(atMs + 4 * MINUTE_MS);
+    expect((await recover(shop)).sim.view.get("restore", "shop")?.atMs).toBeGreaterThanOrEqual(shownMs);
+  });
+
   it("starts a database before its clients", async () => {
     const { shop, pass } = await start();
     await shop.deploy([...describeShop(1, undefined, LOGGED), { name: "api", version: 1, replicas: 1, after: ["db"] }]);
@@ -394,6 +412,42 @@ describe("a recovery takes the newest data", () => {
     expect(plan).toContain("WARNING: the volume shop_uploads has no backup that has run with this release");
   });
 
+  it("of the uploads, although a rollback has brought back the code of much older ones", async () => {
+    const { shop, sim, operator, pass } = await start();
+    await shop.deploy(describeShop(2, undefined, LOGGED));
+    await sim.skip(2 * DAY_MS);
+    const { id } = sim.volume("shop_uploads");
+    sim.disks.onTask = ({ task }) => {
+      const isBack = sim.view.get("service", "shop-web")?.good?.revision === 3;
+      if (isBack && task.type === "backup" && task.volumes.some((one) => one.id === id)) throw new Error("EIO");
+      return 100;
+    };
+    await operator.call("rollback", {}, "shop-web");
+    await shop.settle();
+    await pass(3);
+    const newest = sim.volume("shop_uploads").backups.at(-1)?.id;
+    const { choices } = (await recover(shop)).sim.view.get("restore", "shop") ?? {};
+    expect(choices?.find(({ volume }) => volume === id)?.from?.backup).toBe(newest);
+  });
+
+  it("of the database, although another one has been stopped since a restore", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const mounts = { "/data": "shop_stats", "/log": "shop_log" };
+    const stats = { name: "stats", version: 1, replicas: 1, declared: ["/data"], mounts, backupLog: "/log" };
+    await shop.deploy([...describeShop(1), stats]);
+    await sim.skip(HOUR_MS);
+    await pass(3);
+    const atMs = now() - 70_000;
+    await operator.call("scale", { replicas: 0 }, "shop-stats");
+    await shop.settle();
+    await shop.restore({ atMs, exactMs: atMs });
+    await sim.skip(2 * DAY_MS);
+    await pass(2);
+    const { plan } = await recover(shop);
+    expect(plan).toContain(readRows(sim));
+    expect(plan).not.toContain("WARNING");
+  });
+
   it("with the password of the database's backup, although the uploads are newer", async () => {
     const { shop, sim, operator, pass } = await start({});
     const content = sim.view.get("secret", "key")?.content;
@@ -405,6 +459,21 @@ describe("a recovery takes the newest data", () => {
     expect(recovered.plan).toContain("the secret key returns to its value of that time");
     expect(recovered.sim.view.get("secret", "key")?.content).toBe(content);
   });
+});
+
+it("restores a chosen backup on another machine, although the service has given up another volume", async () => {
+  const { shop, sim, operator } = await start({});
+  const upgrade = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+  await shop.deploy(describeShop(1, undefined, {}).slice(0, 1), { isPruning: true, forgetData: ["shop_uploads"] });
+  await shop.deploy(describeShop(1, undefined, upgrade).slice(0, 1), { forgetData: ["shop_db"] });
+  await operator.call("runBackup", { volumes: ["shop_db17"] });
+  await shop.settle();
+  const { backups, machineId: home } = sim.volume("shop_db17");
+  const machineId = sim.fleet.machines.find(({ id }) => id !== home)?.id;
+  sim.fleet.machines.find(({ id }) => id === home)?.kill();
+  await sim.fleet.run(MINUTE_MS);
+  await shop.restore({ volume: "shop_db17", backup: backups.at(-1)?.id, machineId, isForced: true });
+  expect([sim.volume("shop_db17").machineId, sim.volume("shop_db").machineId]).toEqual([machineId, machineId]);
 });
 
 describe("code does not start without its data", () => {

@@ -28,9 +28,10 @@ function createShipment(
 }
 
 /** Lets the last backup of a series stand for those that have replaced it. */
-function extend(view: ServiceView, last: Backup, end: LogEnd | undefined): Backup {
+function extend(view: ServiceView, { replaced }: VolumeRecord, last: Backup, end: LogEnd | undefined): Backup {
   const log = last.log && { ...last.log, isOpen: true, isFound: end === undefined ? last.log.isFound : true };
-  if (end === undefined || end.atMs <= last.atMs) return { ...last, log };
+  // The state knows how a series has ended before a restore or an undo, and it tells histories apart by that time.
+  if (end === undefined || end.atMs <= Math.max(last.atMs, replaced?.atMs ?? 0)) return { ...last, log };
   // Other code may have run since, which only the timeline knows.
   const project = last.stamp?.release && view.get("saved", last.stamp.release)?.project;
   const hasTimeline = project !== undefined && view.get("timeline", project) !== undefined;
@@ -53,7 +54,9 @@ export function openLog(view: ServiceView, log: VolumeRecord, ends: readonly Log
   const kept = log.backups.filter((one) => newest?.log === undefined || !isReplaced(view, log, one, newest));
   const opened = kept.map((backup) => {
     const end = ends.find(({ series }) => findLastOf(series) === backup);
-    return backup.log !== undefined && (backup === newest || end !== undefined) ? extend(view, backup, end) : backup;
+    return backup.log !== undefined && (backup === newest || end !== undefined)
+      ? extend(view, log, backup, end)
+      : backup;
   });
   const unknown = ends.filter(({ series }) => findLastOf(series) === undefined);
   const found = unknown.flatMap((end) => createShipment(view, log, end, location)).sort((a, b) => a.atMs - b.atMs);

@@ -13,10 +13,10 @@ export interface LoggedSet {
 
 /** `BackupLog=` counts only when its deploy has succeeded. Until then the service may not be writing a log. */
 function readBackupLog(view: ServiceView, unit: UnitName): string | undefined {
-  const { good, wanted } = findService(view, unit) ?? {};
+  const { good, wanted, isRestored } = findService(view, unit) ?? {};
   const isStopped = view.fleet.unit(unit) === undefined;
   // A restore takes the good revision away for a moment, and a stopped service has no unit file in which to find its log again.
-  return (good ?? (isStopped ? wanted : undefined))?.settings.backupLog;
+  return (good ?? (isStopped || isRestored ? wanted : undefined))?.settings.backupLog;
 }
 
 function findLog(view: ServiceView, unit: UnitName, own: readonly VolumeRecord[]): VolumeRecord | undefined {

@@ -91,6 +91,7 @@ export function writeDisasters(seed: number, rng: Prng, { steps = 12, isRealTime
     () => ["disks fast"],
     () => ["offsite down", pause(), ...rng.pick(choices)(), pause(), ...(isRealTime ? [] : ["disaster"]), "offsite up"],
     () => [rng.pick(["undo", "rollback", "restart db"])],
+    () => [...restore(), "wait", pause(), "undo --no-block", `wait ${rng.between(5, 60)}s`],
     () => [`${rng.pick(["crash", "reboot"])} m${rng.between(1, 3)} --for=${rng.pick(["2s", "20s"])}`],
     () => [isRealTime ? pause() : `wait ${rng.pick(["2h", "1d", "3d"])}`],
   ];
