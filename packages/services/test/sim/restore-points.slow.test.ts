@@ -384,9 +384,10 @@ describe("with a log volume", () => {
     const saved = sim.volume("shop_db").backups.at(-1);
     expect(saved?.inconsistency).toContain("had not replayed");
     await pass(1);
-    // The newest data is that of the log, and not the earlier backup that was waiting for it.
+    // The newest data is what the last restore has chosen, and not the backup that was waiting for its log.
+    const count = listReplays().length;
     await shop.restore();
-    expect(listReplays().at(-1)?.untilMs).toBeGreaterThan(atMs + MINUTE_MS);
+    expect(listReplays().slice(count)).toEqual([{ untilMs: atMs - 1 }]);
     await shop.restore({ volume: "shop_db", backup: saved?.id });
     const last = sim.disks.history.findLast(({ task }) => task.type === "restore")?.task;
     expect(last).toMatchObject({ volumes: [{ snapshot: saved?.snapshot }] });

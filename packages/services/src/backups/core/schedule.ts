@@ -170,12 +170,11 @@ function isUploadDue(situation: Situation, volume: VolumeRecord, retryMs = RETRY
 }
 
 /** A test should replay the log, so it waits for a backup of the log that continues the last one of the data. */
-function isAwaitingLog(situation: Situation, volume: VolumeRecord, { atMs, doneMs = atMs }: Backup): boolean {
-  const { view } = situation;
+function isAwaitingLog({ view }: Situation, volume: VolumeRecord, { atMs, doneMs = atMs }: Backup): boolean {
   const log = findLoggedSet(view, volume)?.log;
   if (log === undefined) return false;
   const shipped = listBases(log, readLineage(view, log)).at(-1);
-  return shipped === undefined || (shipped.atMs <= doneMs && !isOlder(situation, doneMs, HOUR_MS));
+  return shipped === undefined || (shipped.atMs <= doneMs && log.failures.backup === undefined);
 }
 
 function isTestDue(situation: Situation, volume: VolumeRecord): boolean {
