@@ -115,7 +115,7 @@ export function addServiceCommands(add: Add, program: Command): void {
         isForced: f["force"] === true,
       }),
     )
-      .option("--force", "start the earlier code even if it has never run with the present migrations")
+      .option("--force", "start the earlier code even if it has never run with the present migrations or paths")
       .addOption(forgetData())
       .option(...NO_BACKUP),
   );

@@ -5,7 +5,7 @@ import { Settings } from "./settings.ts";
 import { name, port } from "./syntax.ts";
 
 /** All ways to reach one service. */
-const Exposure = Settings.pick({ allowFrom: true, networks: true, redirects: true }).extend({
+const Exposure = Settings.pick({ allowFrom: true, networks: true, redirects: true, stripPrefixes: true }).extend({
   service: name,
   /** Each has the lists that apply to it, including those that it inherits. */
   hosts: z.array(

@@ -42,6 +42,7 @@ export function readExposure(view: ServiceView, record: ServiceRecord, rules: re
     networks: wanted.settings.networks,
     maintenance: record.maintenance,
     redirects: good.settings.redirects,
+    stripPrefixes: good.settings.stripPrefixes,
   };
 }
 

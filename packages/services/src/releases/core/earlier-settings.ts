@@ -1,58 +1,129 @@
-// Fits the settings of an earlier release to the host names that a service has now.
-import type { HostRule } from "@keelson/proxy/core";
+// Fits the settings of an earlier release to the hosts and paths that a service has now.
+import { type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Settings } from "@keelson/service-records/schemas";
-import { isSamePlace } from "../../traffic/core/host-rules.ts";
+import { buildRules, isSamePlace } from "../../traffic/core/host-rules.ts";
 
 type Place = Settings["hosts"][number];
+type Scoped = { readonly scope?: Place };
 
 const unlessEmpty = <T>(items: T[]) => (items.length === 0 ? undefined : items);
+const isIn = (places: readonly Place[], place: Place) => places.some((one) => isSamePlace(one, place));
+const isBelow = (inner: string, outer: string) => `${inner}/`.startsWith(`${outer}/`);
 
-/** Returns the earlier settings for the host names that the service has now. `taken` has the rules of other services. */
+/** Returns the rule that passes the requests for a place to the service's code. A redirect does not. */
+function findServing(settings: Settings, place: Place): HostRule | undefined {
+  const [rule] = listEnclosing(buildRules("", settings), place);
+  return rule?.redirect === undefined ? rule : undefined;
+}
+
+/** Returns the prefix that the ingress removes from the requests for a place. */
+function findStripped(settings: Settings, place: Place): string {
+  const prefixes = findServing(settings, place)?.stripPrefixes?.filter((prefix) => isBelow(place.prefix, prefix));
+  return prefixes?.toSorted((a, b) => a.length - b.length).at(-1) ?? "";
+}
+
+/** Returns the path at which the code sees a place. */
+const findOwnPath = (settings: Settings, place: Place): string =>
+  place.prefix.slice(findStripped(settings, place).length);
+
+const listServed = (settings: Settings): Place[] => settings.hosts.filter((place) => findServing(settings, place));
+
+/** Returns the earlier settings for the hosts and paths that the service has now. `taken` has the rules of other services. */
 export function moveToHosts(then: Settings, now: Settings, taken: readonly HostRule[]): Settings {
-  const namesThen = new Set(then.hosts.map(({ host }) => host));
-  const namesNow = new Set(now.hosts.map(({ host }) => host));
-  const newNames = [...namesNow.difference(namesThen)];
-  const isServing = (name: string) =>
-    now.redirects?.some(({ scope }) => scope?.host === name && scope.prefix === "") !== true;
-  // The list of a host that was renamed applies to the new names, and so does that of a path in the earlier code.
-  const rename = ({ host, prefix }: Place): Place[] => {
-    const names = namesNow.has(host) ? [host, ...(prefix === "" ? [] : newNames.filter(isServing))] : newNames;
-    return names.map((name) => ({ host: name, prefix }));
-  };
-  const isServed = (place: Place) =>
-    now.hosts.some(({ host, prefix }) => host === place.host && `${place.prefix}/`.startsWith(`${prefix}/`)) &&
-    !taken.some((rule) => isSamePlace(rule, place));
-  const moveList = <Entry extends { scope?: Place }>(entries: readonly Entry[] = []) =>
-    entries.flatMap((entry): Entry[] => {
-      if (entry.scope === undefined) return now.hosts.length > 0 ? [entry] : [];
-      return rename(entry.scope).flatMap((scope) => (isServed(scope) ? { ...entry, scope } : []));
-    });
-  const [logins, allowedClients] = [moveList(then.logins), moveList(then.allowedClients)];
+  const redirects = moveRedirects(then, now);
+  const routed = { ...then, hosts: now.hosts, redirects, stripPrefixes: moveStripping(then, now, now.hosts) };
+  const isFree = ({ scope }: Scoped) => scope === undefined || !isIn(taken, scope);
+  const logins = moveList(then, routed, then.logins, now.logins).filter(isFree);
+  const allowedClients = moveList(then, routed, then.allowedClients, now.allowedClients).filter(isFree);
   // A path that had its own list gets its `Host=` back, or the old code behind it would be open.
-  const places = [...now.hosts, ...[...logins, ...allowedClients].flatMap(({ scope }) => scope ?? [])];
-  const hosts = places.filter((place, i) => places.findIndex((other) => isSamePlace(other, place)) === i);
-  const isIn = (list: readonly Place[], place: Place) => list.some((one) => isSamePlace(one, place));
-  const mergeActions = <Entry extends { scope?: Place }>(old: readonly Entry[] = [], recent: readonly Entry[] = []) =>
-    unlessEmpty([
-      ...old.filter(({ scope }) => (scope === undefined ? hosts.length > 0 : isIn(hosts, scope))),
-      ...recent.filter(({ scope }) => scope !== undefined && !isIn(then.hosts, scope)),
-    ]);
-  // A redirect must not lead to a name that the service has given up.
-  const givenUp = namesThen.difference(namesNow);
-  const hasTarget = ({ to }: { to: string }) => !givenUp.has(URL.parse(to)?.hostname ?? to);
+  const hosts = [...now.hosts];
+  for (const { scope } of [...logins, ...allowedClients]) if (scope && !isIn(hosts, scope)) hosts.push(scope);
   const withoutLogin = [
     ...(then.withoutLogin ?? []).filter((place) => isIn(hosts, place)),
     // If the earlier release had no password here, it would not have asked for one either.
     ...(now.withoutLogin ?? []).filter((place) => !isIn(then.hosts, place) && then.logins === undefined),
   ];
   return {
-    ...then,
+    ...routed,
     hosts,
     certificate: now.certificate,
     logins: unlessEmpty(logins),
     allowedClients: unlessEmpty(allowedClients),
     withoutLogin: (then.withoutLogin ?? now.withoutLogin) && withoutLogin,
-    redirects: mergeActions(then.redirects?.filter(hasTarget), now.redirects),
-    stripPrefixes: mergeActions(then.stripPrefixes, now.stripPrefixes),
+    stripPrefixes: moveStripping(then, now, hosts),
   };
+}
+
+/** Reports whether moved settings lead to none of the paths that the earlier code has served. */
+export function missesEarlierPaths(then: Settings, moved: Settings): boolean {
+  const earlier = listServed(then).map((place) => findOwnPath(then, place));
+  const reaches = (place: Place) =>
+    findServing(then, place) !== undefined || earlier.some((path) => isBelow(path, findOwnPath(moved, place)));
+  const present = listServed(moved);
+  return earlier.length > 0 && present.length > 0 && !present.some(reaches);
+}
+
+const keepApplicable = <Entry extends Scoped>(entries: readonly Entry[] = [], hosts: readonly Place[] = []) =>
+  entries.filter(({ scope }) => (scope === undefined ? hosts.length > 0 : isIn(hosts, scope)));
+
+/** An earlier redirect returns, unless it leads to a place that the service no longer serves. */
+function moveRedirects(then: Settings, now: Settings): Settings["redirects"] {
+  const recent = now.redirects?.filter(({ scope }) => scope !== undefined && !isIn(then.hosts, scope)) ?? [];
+  const earlier = keepApplicable(then.redirects, now.hosts);
+  const merged = { ...now, redirects: [...earlier, ...recent] };
+  const hasName = ({ hosts }: Settings, name: string) => hosts.some(({ host }) => host === name);
+  const hasTarget = ({ to }: { to: string }) => {
+    const url = URL.parse(to);
+    const target = { host: url?.hostname ?? to, prefix: url?.pathname.replace(/\/$/, "") ?? "" };
+    if (hasName(then, target.host) && !hasName(now, target.host)) return false;
+    return findServing(then, target) === undefined || findServing(merged, target) !== undefined;
+  };
+  return unlessEmpty([...earlier.filter(hasTarget), ...recent]);
+}
+
+/** A new path loses the prefixes that it lost on an earlier host. If no earlier host had it, it stays as it is now. */
+function moveStripping(then: Settings, now: Settings, hosts: readonly Place[]): Settings["stripPrefixes"] {
+  const entries = keepApplicable(then.stripPrefixes, hosts);
+  const general = entries.filter(({ scope }) => scope === undefined).map(({ prefix }) => prefix);
+  const listPrefixes = (place: Place) => {
+    const outer = listEnclosing(now.hosts, place)[0] ?? place;
+    const twin = [place, outer]
+      .map(({ prefix }) => listServed(then).find((one) => one.prefix === prefix))
+      .find(Boolean);
+    return (twin === undefined ? findServing(now, place) : findServing(then, twin))?.stripPrefixes ?? [];
+  };
+  for (const scope of hosts.filter((place) => !isIn(then.hosts, place)))
+    for (const prefix of listPrefixes(scope)) if (!general.includes(prefix)) entries.push({ prefix, scope });
+  return unlessEmpty(entries);
+}
+
+/** A list protects a path of the code. So it also applies wherever a new host or path leads to that one. */
+function moveList<Entry extends Scoped>(
+  then: Settings,
+  routed: Settings,
+  earlier: readonly Entry[] = [],
+  present: readonly Entry[] = [],
+): Entry[] {
+  const newWays = listServed(routed).filter((place) => findServing(then, place) === undefined);
+  const listScopes = (scope: Place): Place[] => {
+    const own = listEnclosing(routed.hosts, scope).length > 0 ? [scope] : [];
+    const below = routed.hosts.filter((place) => listEnclosing([scope], place).length > 0 && own.length === 0);
+    // A private host may stay beside a new public one, such as that for staging.
+    const staysPrivate = scope.prefix === "" && present.some((one) => one.scope && isSamePlace(one.scope, scope));
+    if (staysPrivate && own.length > 0) return own;
+    const moved = newWays.map((way) => translatePath(routed, way, findOwnPath(then, scope)));
+    const all = [...own, ...below, ...moved.filter((place) => place !== undefined)];
+    return all.filter((place, i) => !isIn(all.slice(0, i), place));
+  };
+  return earlier.flatMap((entry) => {
+    if (entry.scope === undefined) return keepApplicable([entry], routed.hosts);
+    return listScopes(entry.scope).map((scope) => ({ ...entry, scope }));
+  });
+}
+
+/** Returns the part of a host or path that leads to some path of the code, if there is one. */
+function translatePath(settings: Settings, way: Place, path: string): Place | undefined {
+  const prefix = findStripped(settings, way) + path;
+  if (isBelow(prefix, way.prefix)) return { host: way.host, prefix };
+  return isBelow(way.prefix, prefix) ? way : undefined;
 }

@@ -98,9 +98,10 @@ function keepLastHosts(view: ServiceView, earlier: Proposal, peers: Peers): Prop
   const lost = settings.hosts.filter((place) => listEnclosing(hosts, place).length === 0);
   if (lost.length === 0 && hosts.every((place) => isIn(settings.hosts, place))) return earlier;
   const redirects = last.redirects?.filter(({ scope }) => scope === undefined || isIn(hosts, scope));
+  const present = { ...settings, hosts, redirects, stripPrefixes: last.stripPrefixes };
   return {
     ...earlier,
-    settings: Settings.parse(moveToHosts(settings, { ...settings, hosts, redirects }, [])),
+    settings: Settings.parse(moveToHosts(settings, present, [])),
     amendments: { ...NO_AMENDMENTS, closed: lost.map((place) => claimHost(place).subject) },
   };
 }

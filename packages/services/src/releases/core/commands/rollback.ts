@@ -23,6 +23,7 @@ import { isSettled } from "../../../replicas/core/rollout/model.ts";
 import { listChangedSettings } from "../causes.ts";
 import { refuseOneOff } from "../checks.ts";
 import { bringBack } from "../creation.ts";
+import { missesEarlierPaths } from "../earlier-settings.ts";
 import { cancelMigration, failWaiting } from "../pending-migrations.ts";
 import { type Circumstances, type Plan, type PlannedChange, planRelease } from "../plan.ts";
 import { isEffective } from "../prerequisites.ts";
@@ -70,7 +71,7 @@ export function planServiceRollback(view: ServiceView, service: ServiceRecord, o
 function rollBack(view: ServiceView, target: Target, given: Command, orphans: string[], options: RollbackOptions) {
   const { nowMs, findZone, isForced, done = [] } = options;
   const cause = `rollback to ${target.label}`;
-  const together = target.services.map((earlier) => ({ ...adaptToToday(view, earlier, target.services), cause }));
+  const together = target.services.map((earlier) => ({ ...adaptOrRefuse(view, earlier, target, isForced), cause }));
   const left = together.filter(({ name }) => !done.includes(name));
   const proposals = left.slice(0, TRANSACTION_SERVICES_MAX);
   const hasMore = left.length > proposals.length;
@@ -94,6 +95,15 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   if (isUseless && options.number === undefined) throw refuseUseless(cause, target, warnings);
   const changed = [...next.proposals.values(), ...left.slice(proposals.length)];
   return { ...plan, warnings, number: target.number, hasMore, changed, orphans };
+}
+
+/** @throws ServiceError */
+function adaptOrRefuse(view: ServiceView, earlier: Proposal, target: Target, isForced = false): Proposal {
+  const adapted = adaptToToday(view, earlier, target.services);
+  if (isForced || !missesEarlierPaths(earlier.settings, adapted.settings)) return adapted;
+  throw new ServiceError(
+    `${earlier.name} has served other paths in ${target.label}, and a rollback keeps the present ones. Deploy the earlier files instead. If that version works at the present paths, add --force`,
+  );
 }
 
 function rollBackService(edit: Edit, proposal: Proposal): Change {
