@@ -62,11 +62,15 @@ export const listFormerLogs = (view: ServiceView, { id, machineId }: VolumeRecor
 
 export const isLogVolume = ({ loggedMs }: VolumeRecord): boolean => loggedMs !== undefined;
 
-/** Returns some volumes, and those that must be restored together with them. */
+/**
+ * Returns some volumes, and those that must be restored together with them. A service that lives on without a removed
+ * volume does not get it back.
+ */
 export function addLogs(view: ServiceView, volumes: readonly VolumeRecord[]): VolumeRecord[] {
   const sets = volumes.flatMap((volume) => findRestoredSet(view, volume) ?? []);
   const others = sets.flatMap(({ log, data }) => [...data, log]);
+  const isUnused = others.every((one) => listUsers(view, one).length === 0);
   const isNear = ({ machineId, isRemoved }: VolumeRecord) =>
-    volumes.some((one) => one.machineId === machineId && one.isRemoved === isRemoved);
+    volumes.some((one) => one.machineId === machineId && (one.isRemoved === isRemoved || isUnused));
   return [...new Map([...volumes, ...others.filter(isNear)].map((volume) => [volume.id, volume])).values()];
 }

@@ -98,10 +98,6 @@ const PLANNERS = {
     const id = operation.request.backup;
     const candidates = volumes.map((volume) => (id === undefined ? volume.oldCopies.at(-1) : findCopy(volume, id)));
     const [copy] = candidates.filter((one) => one !== undefined).sort((a, b) => b.atMs - a.atMs);
-    if (copy === undefined)
-      throw new ServiceError(
-        `${operation.subject} has no old copy ${id ?? "to return to"} (see: fleetctl backup list)`,
-      );
     const cleared = volumes.find(
       ({ backups, replaced, arrivedMs }) =>
         arrivedMs === replaced?.atMs && backups.some(({ replacedMs }) => replacedMs && replacedMs === replaced?.atMs),
@@ -110,6 +106,10 @@ const PLANNERS = {
     if (cleared !== undefined && id === undefined)
       throw new ServiceError(
         `${formatName(cleared)} was restored in place, which leaves no old copy. To return, run fleetctl backup restore ${quoteShellWord(formatName(cleared))} --in-place --id ${saved?.id}`,
+      );
+    if (copy === undefined)
+      throw new ServiceError(
+        `${operation.subject} has no old copy ${id ?? "to return to"} (see: fleetctl backup list)`,
       );
     return { ...planSwitch(subject, copy.machineId, ["check-copy"]), copies: [copy.operation] };
   },
@@ -164,7 +164,8 @@ export function requireWholeGroup(view: ServiceView, volumes: readonly VolumeRec
 /** Plans an operation that replaces the volumes with what the phases of `fill` put on a machine. @throws ServiceError */
 function planSwitch(subject: Subject, targetId: MachineId, fill: readonly Phase[]): Plan {
   const { view, operation, volumes, first } = subject;
-  const { machineId, machineName, isLost, isRemoved } = first;
+  const { machineId, machineName, isLost } = first;
+  const isRemoved = volumes.every((one) => one.isRemoved);
   if (targetId === machineId && operation.kind === "move")
     throw new ServiceError(`${operation.subject} is already on ${machineName}`);
   if (targetId === machineId && !isOnline(view, machineId))
@@ -175,7 +176,7 @@ function planSwitch(subject: Subject, targetId: MachineId, fill: readonly Phase[
     return { phases: [...fill, ...SWITCH], sourceId: machineId, targetId, units: listTouching(view, volumes) };
   const group = requireWholeGroup(view, volumes);
   chooseTarget(view, group, targetId);
-  const hasNoSource = isLost === true || isRemoved === true || isGone(subject, machineId);
+  const hasNoSource = isLost === true || isRemoved || isGone(subject, machineId);
   const sourceId = !hasNoSource && isOnline(view, machineId) ? machineId : undefined;
   if (sourceId === undefined && !hasNoSource && operation.request.isForced !== true)
     throw new ServiceError(
