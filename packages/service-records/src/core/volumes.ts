@@ -48,6 +48,8 @@ const Backup = Snapshot.extend({
   location: text.optional(),
   /** When it arrived at `location`. Missing in version 0.6.0. */
   offSiteMs: number.optional(),
+  /** Set while its only copy is on a server that has been offline for some time. */
+  isStranded: flag,
   tested: z.object({ atMs: number, filesOnly: text.optional() }).optional(),
   /** When it was complete. The data is from some instant between `atMs` and this time. */
   doneMs: number.optional(),
@@ -117,6 +119,8 @@ export const VolumeRecord = z.object({
   replaced: z
     .object({ operation: text, atMs: number, savedMs: CopyFacts.shape.savedMs, restoredMs: number.optional() })
     .optional(),
+  /** Since when a server with some of its backups has been offline, if the cluster has no off-site location. */
+  serverOfflineMs: number.optional(),
   /** When an operation last gave it new files, even if it only moved them. */
   arrivedMs: number.optional(),
   /** Since when it has been the log volume of a service. */

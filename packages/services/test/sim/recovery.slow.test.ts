@@ -476,6 +476,34 @@ it("restores a chosen backup on another machine, although the service has given 
   expect([sim.volume("shop_db17").machineId, sim.volume("shop_db").machineId]).toEqual([machineId, machineId]);
 });
 
+it.each(["shop_db", "shop_log"])("replays the log of a destroyed database after volume rm %s", async (volume) => {
+  const { shop, sim, operator } = await start();
+  for (const { name } of operator.listServices()) await operator.call("destroyService", {}, name);
+  await shop.settle();
+  await operator.call("removeVolume", { volume, scope: "volume" });
+  await shop.settle();
+  sim.expected.clear();
+  const begun = sim.disks.history.length;
+  await shop.restore({ volume: "shop_db" });
+  const restored = sim.disks.history.slice(begun).flatMap(({ task }) => (task.type === "restore" ? task.volumes : []));
+  expect(restored.filter(({ replay }) => replay !== undefined)).toHaveLength(1);
+  expect([sim.volume("shop_db").isRemoved, sim.volume("shop_log").isRemoved]).toEqual([undefined, undefined]);
+});
+
+it("replaces the backups on a dead server, if the cluster has no off-site location", async () => {
+  await using shop = await SimShop.start({});
+  const { sim, operator } = shop;
+  await shop.deploy(describeShop(1, undefined, LOGGED).slice(0, 1));
+  await sim.skip(HOUR_MS);
+  await sim.skip(MINUTE_MS);
+  const deadId = sim.volume("shop_db").backups.at(-1)?.serverId;
+  sim.fleet.machines.find(({ id }) => id === deadId)?.kill();
+  await sim.fleet.run(5 * MINUTE_MS);
+  const { recoverable } = await operator.call("getBackupStatus", {});
+  expect(sim.situation.nowMs - (recoverable?.[0]?.untilMs ?? 0)).toBeLessThan(2 * MINUTE_MS);
+  expect(await shop.restore({ volume: "shop-db" })).toMatch(/^restored .* and .*log/);
+});
+
 describe("code does not start without its data", () => {
   it("if it is switched to a volume on another machine", async () => {
     const { shop, sim, operator } = await start({});

@@ -30,6 +30,8 @@ function explainLogLag({ view }: Situation, volume: VolumeRecord, log: VolumeRec
   if (bases.length === 0) return "its log waits for a backup of the data";
   const failure = log.failures.backup ?? log.failures.offSite;
   if (failure !== undefined) return `the backup of its log has failed: ${failure.message}`;
+  if (bases.every(({ isStranded }) => isStranded))
+    return "the backup that its log continues is on a server that is offline";
   if (!bases.some(findAvailability(view))) return "the backup that its log continues is not off-site yet";
   if (unsavedMs !== undefined && unsavedMs === findRecoverableMs(view, volume))
     return "a changed secret or release is not off-site yet";

@@ -14,7 +14,7 @@ import { findPoint } from "./points.ts";
  */
 export function findAvailability(view: ServiceView): Availability {
   const location = findLocation(view);
-  if (location === undefined) return () => true;
+  if (location === undefined) return ({ isStranded }) => isStranded !== true;
   const savedMs = view.single("backup")?.state.offSite.succeededMs ?? -Infinity;
   // A recovery finds a log in the storage, but knows the other backups only from the cluster's state.
   const isKnown = ({ log, atMs, doneMs = atMs, offSiteMs = doneMs }: Backup) =>

@@ -88,7 +88,9 @@ function orderBase(situation: Situation, volume: VolumeRecord, log: VolumeRecord
   const isPast = (atMs: number) => atMs < nowMs + MINUTE_MS;
   const sinceMs = listBases(log, lineage).findLast(({ atMs }) => isPast(atMs))?.log?.sinceMs ?? 0;
   // A log does not continue a backup from before its oldest file, or one that a wrong clock has dated to the future.
-  const bases = listBases(volume, lineage).filter(({ atMs }) => atMs >= sinceMs && isPast(atMs));
+  const bases = listBases(volume, lineage).filter(
+    ({ atMs, isStranded }) => atMs >= sinceMs && isPast(atMs) && !isStranded,
+  );
   if (bases.length > 0) {
     const isOffSite = bases.some(({ location }) => location === findLocation(view)?.id);
     const isDue = !isOffSite && isUploadDue(situation, volume, MINUTE_MS);
@@ -145,6 +147,7 @@ function isBackupDue(situation: Situation, volume: VolumeRecord): boolean {
   const dueMs = findDueMs(situation, volume, last?.atMs);
   if (dueMs === undefined || !isOnline(view, machineId) || !isOlder(situation, failures.backup?.atMs, RETRY_MS))
     return false;
+  if (last?.isStranded) return true;
   // A reboot is over within an hour. After that another server takes over, although it has to store everything again.
   if (nowMs >= dueMs + HOUR_MS || (last?.atMs ?? scheduledMs) > nowMs + DAY_MS) return true;
   if (!isSteady(situation, machineId) || !isSteady(situation, last?.serverId ?? machineId)) return false;

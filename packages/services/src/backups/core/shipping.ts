@@ -54,7 +54,7 @@ export const findUnchangedBackup = ({ backups }: VolumeRecord, { log, isDirect, 
     .slice(-1)
     // No upload follows a direct backup.
     .filter((one) => !isDirect || one.location === location)
-    .find((one) => log && one.log?.series === log.series && one.inconsistency === undefined);
+    .find((one) => log && one.log?.series === log.series && one.inconsistency === undefined && !one.isStranded);
 
 /** Returns what a machine needs to know in order to back up a log volume. */
 export function describeShipment(plan: Plan, [volume]: readonly VolumeRecord[]): LogShipment | undefined {

@@ -9,6 +9,7 @@ import { findLoggedSet } from "./log-volumes.ts";
 import { isDraining, isGone, isOnline } from "./machines.ts";
 import { DAY_MS, findSchedule, MINUTE_MS } from "./policy.ts";
 import { listHolding } from "./queue.ts";
+import { markStranded } from "./stranded.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { formatName, isCopyable, listPins, listUsers } from "./usage.ts";
 
@@ -85,10 +86,11 @@ export function refreshVolumes(situation: Situation, change: Transaction): void 
         outer.path !== volume.path &&
         isWithin(volume.path, outer.path),
     );
-    const next = refresh(
+    const refreshed = refresh(
       situation,
       isAbsorbed && volume.incoming === undefined ? { ...volume, isRemoved: true } : volume,
     );
+    const next = markStranded(situation, refreshed);
     const isEmpty = [next.backups, next.oldCopies, next.servers, listPins(view, next)].every(
       ({ length }) => length === 0,
     );
