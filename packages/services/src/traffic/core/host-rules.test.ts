@@ -1,5 +1,6 @@
 import { resolveAccess } from "@keelson/proxy/core";
 import { expect, it } from "vitest";
+import { amend } from "../../gate/amendments.ts";
 import type { SimService } from "../../testing/sim-services.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
 import { listHostRules, listListenerRules } from "./host-rules.ts";
@@ -135,10 +136,24 @@ it.each<[string, Partial<SimService>, number[]]>([
   expect(listPorts()).toEqual([9000]);
 });
 
-it("opens the first host of an internal service when its new code runs", () => {
+it.each<[string, Partial<SimService>]>([
+  ["was internal", {}],
+  ["had only a path", { hosts: [admin] }],
+])("opens a host when the new code runs, if the service %s", (_, old) => {
   const next = propose({ hosts: [root], version: 2 });
-  const cluster = new TestCluster().run(propose());
+  const cluster = new TestCluster().run(propose(old));
   cluster.deploy(next);
-  expect(listHostRules([cluster.read()])).toEqual([]);
+  expect(listHostRules([cluster.read()])).toMatchObject(old.hosts ?? []);
   expect(listHostRules([cluster.run(next).read()])).toMatchObject([root]);
+});
+
+it("does not let a moved host lead to internal old code", () => {
+  const cluster = new TestCluster().run(propose());
+  cluster.deploy(propose({ hosts: [root], version: 2 }));
+  const record = cluster.read();
+  const moved = {
+    ...record,
+    wanted: amend(record.wanted, record.wanted.settings, { taken: ["the host shop.example"] }),
+  };
+  expect(listHostRules([moved])).toEqual([]);
 });

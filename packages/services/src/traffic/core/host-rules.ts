@@ -72,8 +72,21 @@ type Routed = Pick<ServiceRecord, "name" | "good" | "wanted" | "isRestored">;
 
 const hasOldCode = ({ good, wanted }: Routed): boolean => good !== undefined && good.revision !== wanted.revision;
 
-const isExposed = ({ good }: Routed): boolean =>
-  good !== undefined && good.settings.hosts.length + good.settings.listeners.length > 0;
+/** Reports whether a service can be reached from outside the cluster. */
+export const isExposed = ({ hosts, listeners }: Settings): boolean => hosts.length + listeners.length > 0;
+
+/** Code that could not be reached from outside may rely on that, and the new code may bring a login. */
+const hasInternalCode = (record: Routed): boolean =>
+  record.good !== undefined && hasOldCode(record) && !isExposed(record.good.settings);
+
+/** Reports whether a new path would lead to pages of the old code that none of its present paths has. */
+function revealsPages(record: Routed, { prefix }: Scope): boolean {
+  const settings = record.good?.settings;
+  if (settings === undefined || !hasOldCode(record) || settings.listeners.length > 0) return false;
+  return (
+    settings.stripPrefixes === undefined && !settings.hosts.some((one) => `${prefix}/`.startsWith(`${one.prefix}/`))
+  );
+}
 
 /**
  * Returns the ports of the ingress. One that moves to another service stays with the first one until its deploy has
@@ -81,18 +94,14 @@ const isExposed = ({ good }: Routed): boolean =>
  */
 export function listListenerRules(records: readonly Routed[], hosts: readonly HostRule[]): Ingress["listeners"] {
   const isRestricted = (rule: HostRule) => ACCESS_KINDS.some((kind) => resolveAccess(hosts, rule)[kind] !== undefined);
-  const mustWait = (record: Routed, port: number) => {
-    if (!hasOldCode(record)) return false;
-    if (hosts.some((rule) => rule.service === record.name && isRestricted(rule))) return true;
-    return !isExposed(record) && record.wanted.amendments?.taken.includes(`port ${port}`) !== true;
-  };
+  const hasList = ({ name }: Routed) => hosts.some((rule) => rule.service === name && isRestricted(rule));
+  const mustWait = (record: Routed) => hasInternalCode(record) || (hasOldCode(record) && hasList(record));
   const rules = new Map<number, Ingress["listeners"][number]>();
   for (const { name, good } of records)
     for (const listener of good?.settings.listeners ?? [])
       rules.getOrInsert(listener.port, { ...listener, service: name });
-  for (const record of records)
-    for (const listener of record.wanted.settings.listeners)
-      if (!mustWait(record, listener.port)) rules.getOrInsert(listener.port, { ...listener, service: record.name });
+  for (const { name, wanted } of records.filter((record) => !mustWait(record)))
+    for (const listener of wanted.settings.listeners) rules.getOrInsert(listener.port, { ...listener, service: name });
   if (hosts.length > 0) for (const port of [80, 443]) rules.delete(port);
   return [...rules.values()].sort((a, b) => a.port - b.port);
 }
@@ -120,8 +129,8 @@ export function listHostRules(records: readonly Routed[]): HostRule[] {
     // A restored service has no good spec until it runs again, and a path that moves has had a rule of its own.
     const isKnown =
       record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(rule)}`);
-    // Code that has had no host may rely on that, and the new code may bring a login.
-    if (!isKnown && record !== undefined && hasOldCode(record) && !isExposed(record)) continue;
+    const isWay = record !== undefined && rule.redirect === undefined;
+    if (isWay && (hasInternalCode(record) || (!isKnown && revealsPages(record, rule)))) continue;
     rules.getOrInsertComputed(identify(rule), () =>
       isKnown ? rule : keepAddressList(addRule(rule, good, wanted), good),
     );
