@@ -2,13 +2,13 @@
 // that the operator has last chosen.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { ServiceRecord, Settings, Spec } from "@keelson/service-records/schemas";
+import { type ServiceRecord, type Settings, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { findRunningSpec, wantsReplicas } from "../../core/progress.ts";
 import { findCode, hasFailed, hasRun } from "../../core/revisions.ts";
-import { listRulesInForce } from "../../gate/exposure.ts";
+import { claimHost } from "../../gate/claims.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { intersectCallers } from "../../traffic/core/access/access-lists.ts";
-import { moveToHosts } from "./earlier-settings.ts";
+import { isSamePlace } from "../../traffic/core/host-rules.ts";
 
 export const withReplicas = (spec: Spec, replicas: number): Spec => ({
   ...spec,
@@ -58,16 +58,20 @@ function reviveLastRun(view: ServiceView, service: ServiceRecord, lastRun: Spec)
 }
 
 /**
- * The old code keeps its own restrictions, since the untried deploy has lifted them only for the new code. But it gets
- * today's names and networks, because the earlier ones may belong to other services by now.
+ * The old code keeps its own hosts and restrictions, since the untried deploy has changed them only for the new code.
+ * But it gets today's names and networks, and no host that belongs to another service by now.
  */
 function adaptSettings(view: ServiceView, name: string, then: Settings, now: Settings): Settings {
   const { replicas, aliases, localNames, networks } = now;
-  const others = listRulesInForce(view.listedServices()).filter(({ service }) => service !== name);
+  const others = view.listedServices().filter((other) => other.name !== name);
+  const taken = others.flatMap(specsOf).flatMap(({ settings }) => settings.hosts);
+  let own = then;
+  for (const place of then.hosts) if (taken.some((one) => isSamePlace(one, place))) own = claimHost(place).drop(own);
   const keepOpen = (present: Settings["listeners"], earlier: Settings["listeners"] = []) =>
     present.filter(({ target }) => earlier.some((one) => one.target === target));
   return {
-    ...moveToHosts(then, now, others),
+    ...own,
+    certificate: now.certificate,
     replicas,
     aliases,
     localNames,
