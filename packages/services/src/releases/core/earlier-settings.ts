@@ -1,5 +1,5 @@
 // Fits the settings of an earlier release to the hosts and paths that a service has now.
-import { type HostRule, listEnclosing } from "@keelson/proxy/core";
+import { type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Settings } from "@keelson/service-records/schemas";
 import { buildRules, isSamePlace } from "../../traffic/core/host-rules.ts";
 
@@ -33,8 +33,10 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
   const redirects = moveRedirects(then, now);
   const routed = { ...then, hosts: now.hosts, redirects, stripPrefixes: moveStripping(then, now, now.hosts) };
   const isFree = ({ scope }: Scoped) => scope === undefined || !isIn(taken, scope);
-  const logins = moveList(then, routed, then.logins, now.logins).filter(isFree);
-  const allowedClients = moveList(then, routed, then.allowedClients, now.allowedClients).filter(isFree);
+  const inherited = copyInherited(then, routed, taken);
+  const logins = [...moveList(then, routed, then.logins, now.logins), ...inherited.logins].filter(isFree);
+  const ownClients = moveList(then, routed, then.allowedClients, now.allowedClients);
+  const allowedClients = [...ownClients, ...inherited.allowedClients].filter(isFree);
   // A path that had its own list gets its `Host=` back, or the old code behind it would be open.
   const hosts = [...now.hosts];
   for (const { scope } of [...logins, ...allowedClients]) if (scope && !isIn(hosts, scope)) hosts.push(scope);
@@ -104,21 +106,44 @@ function moveList<Entry extends Scoped>(
   earlier: readonly Entry[] = [],
   present: readonly Entry[] = [],
 ): Entry[] {
-  const newWays = listServed(routed).filter((place) => findServing(then, place) === undefined);
   const listScopes = (scope: Place): Place[] => {
     const own = listEnclosing(routed.hosts, scope).length > 0 ? [scope] : [];
     const below = routed.hosts.filter((place) => listEnclosing([scope], place).length > 0 && own.length === 0);
     // A private host may stay beside a new public one, such as that for staging.
     const staysPrivate = scope.prefix === "" && present.some((one) => one.scope && isSamePlace(one.scope, scope));
     if (staysPrivate && own.length > 0) return own;
-    const moved = newWays.map((way) => translatePath(routed, way, findOwnPath(then, scope)));
-    const all = [...own, ...below, ...moved.filter((place) => place !== undefined)];
+    const all = [...own, ...below, ...listNewWays(then, routed, scope)];
     return all.filter((place, i) => !isIn(all.slice(0, i), place));
   };
   return earlier.flatMap((entry) => {
     if (entry.scope === undefined) return keepApplicable([entry], routed.hosts);
     return listScopes(entry.scope).map((scope) => ({ ...entry, scope }));
   });
+}
+
+/** Returns the lists that earlier paths inherit from other services, for the new ways to them that inherit none. */
+function copyInherited(then: Settings, routed: Settings, others: readonly HostRule[]) {
+  const own = buildRules("", then);
+  const copy = (kind: AccessKind) =>
+    listServed(then).flatMap((place) => {
+      const guard = findGuard([...own, ...others], place, kind);
+      if (guard === undefined || own.includes(guard)) return [];
+      const open = listNewWays(then, routed, place).filter((way) => findGuard(others, way, kind) === undefined);
+      return open.map((scope) => ({ scope, guard }));
+    });
+  return {
+    logins: copy("logins").flatMap(({ scope, guard }) => (guard.logins ?? []).map((login) => ({ ...login, scope }))),
+    allowedClients: copy("allowedClients").flatMap(({ scope, guard }) =>
+      (guard.allowedClients ?? []).map((network) => ({ network, scope })),
+    ),
+  };
+}
+
+/** Returns the new hosts and paths that lead to what the code has served at some place. */
+function listNewWays(then: Settings, routed: Settings, place: Place): Place[] {
+  const added = listServed(routed).filter((way) => findServing(then, way) === undefined);
+  const ways = added.map((way) => translatePath(routed, way, findOwnPath(then, place)));
+  return ways.filter((way) => way !== undefined);
 }
 
 /** Returns the part of a host or path that leads to some path of the code, if there is one. */

@@ -101,7 +101,7 @@ function keepLastHosts(view: ServiceView, earlier: Proposal, peers: Peers): Prop
   const present = { ...settings, hosts, redirects, stripPrefixes: last.stripPrefixes };
   return {
     ...earlier,
-    settings: Settings.parse(moveToHosts(settings, present, [])),
+    settings: Settings.parse(moveToHosts(settings, present, inForce)),
     amendments: { ...NO_AMENDMENTS, closed: lost.map((place) => claimHost(place).subject) },
   };
 }

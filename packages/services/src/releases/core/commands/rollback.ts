@@ -15,11 +15,13 @@ import {
 import { planEndOfHolds, requireNoHolds } from "../../../backups/core/deploys.ts";
 import { awaitsPruning } from "../../../core/catalog.ts";
 import { listMembers } from "../../../core/history.ts";
-import type { Change, Proposal } from "../../../core/proposal.ts";
+import { type Change, type Proposal, requirementsOf } from "../../../core/proposal.ts";
+import { findCode } from "../../../core/revisions.ts";
 import { findRivals } from "../../../data/core/writers.ts";
 import { competesWith } from "../../../gate/claims.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { isSettled } from "../../../replicas/core/rollout/model.ts";
+import { isExposed } from "../../../traffic/core/host-rules.ts";
 import { listChangedSettings } from "../causes.ts";
 import { refuseOneOff } from "../checks.ts";
 import { bringBack } from "../creation.ts";
@@ -100,10 +102,20 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
 /** @throws ServiceError */
 function adaptOrRefuse(view: ServiceView, earlier: Proposal, target: Target, isForced = false): Proposal {
   const adapted = adaptToToday(view, earlier, target.services);
-  if (isForced || !missesEarlierPaths(earlier.settings, adapted.settings)) return adapted;
+  const reason = isForced ? undefined : explainOtherPlace(view, earlier, adapted);
+  if (reason === undefined) return adapted;
   throw new ServiceError(
-    `${earlier.name} has served other paths in ${target.label}, and a rollback keeps the present ones. Deploy the earlier files instead. If that version works at the present paths, add --force`,
+    `${earlier.name} ${reason} in ${target.label}, and a rollback keeps its present hosts and paths. Deploy the earlier files instead. If that version can serve those, add --force`,
   );
+}
+
+/** Returns why earlier code may not be meant for the present hosts and paths. */
+function explainOtherPlace(view: ServiceView, earlier: Proposal, adapted: Proposal): string | undefined {
+  if (missesEarlierPaths(earlier.settings, adapted.settings)) return "served other paths";
+  const record = view.listedService(earlier.name);
+  const isSameCode = record !== undefined && findCode(record, record.good?.revision) === earlier.code;
+  const wasInternal = !isExposed(earlier.settings) && requirementsOf(earlier).ports === undefined;
+  return wasInternal && !isSameCode && adapted.settings.hosts.length > 0 ? "was internal" : undefined;
 }
 
 function rollBackService(edit: Edit, proposal: Proposal): Change {
