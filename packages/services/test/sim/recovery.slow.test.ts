@@ -504,6 +504,45 @@ it("replaces the backups on a dead server, if the cluster has no off-site locati
   expect(await shop.restore({ volume: "shop-db" })).toMatch(/^restored .* and .*log/);
 });
 
+describe("a log that its service no longer mounts", () => {
+  const WITHOUT_LOG = { forgetData: ["shop_log"] };
+  const listReplayed = ({ disks }: SimVolumes) =>
+    disks.history.flatMap(({ task }) => (task.type === "restore" ? task.volumes.filter(({ replay }) => replay) : []));
+
+  it("is not restored for a service that could not replay it", async () => {
+    const { shop, pass, now } = await start();
+    await pass(3);
+    const atMs = now() - 2 * MINUTE_MS;
+    await shop.deploy(describeShop(1), WITHOUT_LOG);
+    await expect(shop.restore({ volume: "shop-db", atMs, exactMs: atMs })).rejects.toThrow(
+      "use fleetctl backup restore shop.",
+    );
+  });
+
+  it("returns with its release if a recovery has nothing newer", async () => {
+    const { shop, sim, operator, pass } = await start();
+    await pass(3);
+    sim.disks.onTask = ({ task }) => (task.type === "backup" && task.log === undefined ? HOUR_MS : 100);
+    await operator.deploy(describeShop(1, undefined, { mounts: { "/data": "shop_db" } }), {
+      ...WITHOUT_LOG,
+      skipsBackup: true,
+    });
+    await sim.fleet.run(2 * MINUTE_MS);
+    const { sim: copy } = await recover(shop);
+    expect(listReplayed(copy)).toHaveLength(1);
+    expect(copy.view.get("service", "shop-db")?.good?.settings.backupLog).toBe("/log");
+  });
+
+  it("gives way to the log that has replaced it", async () => {
+    const { shop, sim, pass } = await start();
+    const renamed = { ...LOGGED, mounts: { "/data": "shop_db", "/log": "shop_wal" } };
+    await shop.deploy(describeShop(1, undefined, renamed), WITHOUT_LOG);
+    await pass(5);
+    await shop.restore({ volume: "shop_db" });
+    expect(listReplayed(sim).at(-1)?.id).toBe(sim.volume("shop_wal").id);
+  });
+});
+
 describe("code does not start without its data", () => {
   it("if it is switched to a volume on another machine", async () => {
     const { shop, sim, operator } = await start({});

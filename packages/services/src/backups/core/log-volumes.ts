@@ -47,14 +47,19 @@ export const readShippedSet = (view: ServiceView, log: VolumeRecord, shipped: Ba
 
 /** Returns the set with which a volume is restored. The backups of a log still name its data after the service is gone. */
 export function findRestoredSet(view: ServiceView, volume: VolumeRecord): LoggedSet | undefined {
-  for (const log of view.all("volume").values()) {
+  const live = findLoggedSet(view, volume);
+  for (const log of live === undefined ? view.all("volume").values() : [live.log]) {
     const shipped = log.backups.findLast((one) => one.log !== undefined);
     if (shipped === undefined || ![log.id, ...(shipped.log?.volumes ?? [])].includes(volume.id)) continue;
     // A service may have begun to use the volume for something else.
     if (shipped === log.backups.at(-1) || listUsers(view, log).length === 0) return readShippedSet(view, log, shipped);
   }
-  return findLoggedSet(view, volume);
+  return live;
 }
+
+/** Reports whether a service lives on without its log volume, and so could not replay it. */
+export const isLogGivenUp = (view: ServiceView, { log, data }: LoggedSet): boolean =>
+  listUsers(view, log).length === 0 && data.some((volume) => listUsers(view, volume).length > 0);
 
 /** Returns the logs on a volume's machine that have continued it at some time. */
 export const listFormerLogs = (view: ServiceView, { id, machineId }: VolumeRecord): VolumeRecord[] =>

@@ -8,11 +8,13 @@ import { planBackup, planUpload } from "./backup-plan.ts";
 import { findSpareBytes, HARD_LIMIT, isCache } from "./cache.ts";
 import { addRecoveryChoices } from "./holds.ts";
 import { planInPlace } from "./in-place.ts";
+import { isLogVolume } from "./log-volumes.ts";
 import { chooseTarget, findLocation, isGone, isOnline, listServers } from "./machines.ts";
 import { isConsistent } from "./moments.ts";
 import { findCopy } from "./old-copies.ts";
 import { listPredecessors } from "./predecessors.ts";
 import { planPrune } from "./pruning.ts";
+import { isAwaitingReplay } from "./replay.ts";
 import { listChangedUnits } from "./saved-units.ts";
 import { planSession } from "./sessions.ts";
 import { requireWantedTime } from "./shortfall.ts";
@@ -66,7 +68,13 @@ const PLANNERS = {
   // The controller plans its own tidy-ups, so this one follows `fleetctl backup rm`.
   tidy: ({ view, first }) => planPrune(view, first, "everywhere"),
   remove: planRemoval,
-  export: (subject) => ({ phases: ["export"], sourceId: requireSource(subject) }),
+  export(subject) {
+    if (!isLogVolume(subject.first) && isAwaitingReplay(subject.view, subject.first))
+      throw new ServiceError(
+        `${formatName(subject.first)} is incomplete until its service has replayed the restored log. Start that service first`,
+      );
+    return { phases: ["export"], sourceId: requireSource(subject) };
+  },
   test: planTest,
   move(subject) {
     const { view, operation, volumes } = subject;

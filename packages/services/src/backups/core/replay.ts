@@ -2,7 +2,8 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { VolumeRecord } from "@keelson/service-records/schemas";
-import { findRestoredSet } from "./log-volumes.ts";
+import { listOpenRestores } from "./holds.ts";
+import { findRestoredSet, isLogGivenUp } from "./log-volumes.ts";
 import { checkReady } from "./readiness.ts";
 import { listUsers } from "./usage.ts";
 
@@ -15,8 +16,11 @@ export function findRestoredLog(view: ServiceView, volume: VolumeRecord): Volume
   if (replaced === undefined) return undefined;
   if (backups.some(({ atMs, inconsistency }) => atMs >= replaced.atMs && inconsistency !== UNREPLAYED))
     return undefined;
-  const log = findRestoredSet(view, volume)?.log;
-  return log?.replaced?.operation === replaced.operation ? log : undefined;
+  const set = findRestoredSet(view, volume);
+  if (set?.log.replaced?.operation !== replaced.operation) return undefined;
+  // The restore of a project brings back a release that has the log.
+  const isReturning = listOpenRestores(view).some(({ choices }) => choices.some((one) => one.volume === set.log.id));
+  return isLogGivenUp(view, set) && !isReturning ? undefined : set.log;
 }
 
 /**

@@ -4,9 +4,10 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { Backup, Choice, OperationRecord, Plan, Restore, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import { type MachineId, quoteShellWord } from "@keelson/types";
-import { findRestoredSet, readShippedSet } from "./log-volumes.ts";
+import { findProject } from "./code.ts";
+import { findRestoredSet, isLogGivenUp, type LoggedSet, readShippedSet } from "./log-volumes.ts";
 import { isOnline, listServers } from "./machines.ts";
-import { chooseMoment, findLastBackup, isConsistent, toChoice } from "./moments.ts";
+import { chooseMoment, findLastBackup, isConsistent, type MomentQuery, toChoice } from "./moments.ts";
 import { formatName, listPins, listUsers, readVolumes } from "./usage.ts";
 
 // oxlint-disable-next-line no-restricted-globals -- it reads no clock
@@ -22,7 +23,7 @@ export const listAncestors = (view: ServiceView, volume: VolumeRecord): VolumeRe
     .filter((other) => other.id !== volume.id && other.path === volume.path && listPins(view, other).length === 0)
     .sort((a, b) => (b.backups.at(-1)?.atMs ?? 0) - (a.backups.at(-1)?.atMs ?? 0));
 
-type Query = Pick<OperationRecord, "kind" | "request" | "volumes">;
+type Query = Pick<OperationRecord, "kind" | "request" | "volumes"> & Partial<Pick<OperationRecord, "cause">>;
 
 /** Returns the backup that a request selects for one volume, regardless of logs. @throws ServiceError */
 export function chooseBackup(view: ServiceView, volume: VolumeRecord, { kind, request, volumes }: Query): Choice {
@@ -53,8 +54,21 @@ export function chooseBackup(view: ServiceView, volume: VolumeRecord, { kind, re
   throw new ServiceError(`${name} has no ${wanted} (see: fleetctl backup list ${quoteShellWord(name)})`);
 }
 
+/** Only a service that mounts a log can replay it. An operator who could have the commits is told how. @throws ServiceError */
+function chooseReplayable(view: ServiceView, set: LoggedSet, wanted: MomentQuery, { kind, cause }: Query) {
+  const moment = chooseMoment(set, wanted);
+  if (!isLogGivenUp(view, set) || moment?.selections.every(({ replay }) => replay === undefined)) return moment;
+  if (moment === undefined || kind !== "restore" || cause === "recovery")
+    return chooseMoment(set, { ...wanted, isAvailable: ({ log }) => log === undefined });
+  const [project = "PROJECT"] = set.data.map((volume) => findProject(view, volume));
+  throw new ServiceError(
+    `the last changes until that time are in ${formatName(set.log)}, which the service no longer uses. To bring back the release that has it, use fleetctl backup restore ${project}. To do without them, choose a backup of the data with --id`,
+  );
+}
+
 /** Returns the choices for the volumes of services that have a log volume, if they are restored together with it. @throws ServiceError */
-function chooseWithLogs(view: ServiceView, volumes: readonly VolumeRecord[], { request }: Query): Choice[] {
+function chooseWithLogs(view: ServiceView, volumes: readonly VolumeRecord[], query: Query): Choice[] {
+  const { request } = query;
   const [id, atMs] = [request.backup, request.exactMs ?? request.atMs ?? Infinity];
   const isIncluded = (volume: VolumeRecord) => volumes.some((one) => one.id === volume.id);
   return volumes.flatMap((log) => {
@@ -68,7 +82,7 @@ function chooseWithLogs(view: ServiceView, volumes: readonly VolumeRecord[], { r
     const missing = present.data.find((one) => !isIncluded(one) && !isChosen(one));
     if (set === undefined && missing !== undefined)
       throw new ServiceError(`${formatName(log)} can only be restored together with ${formatName(missing)}`);
-    const moment = set && request.from === undefined ? chooseMoment(set, { atMs, id }) : undefined;
+    const moment = set && request.from === undefined ? chooseReplayable(view, set, { atMs, id }, query) : undefined;
     // Without one, the data comes from another volume, and no log continues it.
     return moment?.selections.map((selection) => toChoice(selection)) ?? { volume: log.id };
   });

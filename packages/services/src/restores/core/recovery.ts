@@ -17,10 +17,16 @@ import { describePlan } from "./plan-text.ts";
  * Returns the services that must return to the release of a point. The cluster's state is usually newer than its data, and its other changes are
  * wanted. So only the services that could have changed a volume since go back, together with those that they have replaced.
  */
-function listOutpaced(view: ServiceView, { release }: RestorePoint): string[] {
-  const changed = readVolumes(view, Object.keys(release.volumes)).filter(
-    (volume) => (readCode(view, volume) ?? release.volumes[volume.id]) !== release.volumes[volume.id],
+function listOutpaced(view: ServiceView, { release, selections }: RestorePoint): string[] {
+  // Only the earlier release can replay a log that has been turned off since.
+  const givenUp = selections.filter(
+    ({ volume, replay }) => replay !== undefined && readCode(view, volume) === undefined,
   );
+  const lacksLog = (id: string) => givenUp.some(({ backup }) => backup?.log?.volumes.includes(id));
+  const changed = readVolumes(view, Object.keys(release.volumes)).filter((volume) => {
+    const saved = release.volumes[volume.id];
+    return (readCode(view, volume) ?? saved) !== saved || lacksLog(volume.id);
+  });
   const dependents = changed.flatMap((volume) => listDependents(view, volume).map(({ name }) => name));
   const pruned = Object.keys(release.services).filter((name) => !view.get("service", name) && view.get("pruned", name));
   const own = dependents.filter((name) => view.get("service", name)?.wanted.runtime.project === release.project);
