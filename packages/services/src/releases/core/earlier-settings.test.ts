@@ -81,7 +81,9 @@ it.each<[string, File[], File[], boolean]>([
   ["a part of its host", [serve("a.test")], [serve("a.test/api")], false],
   ["a stripped path", [serve("a.test")], [serve("b.test/app"), strip("/app")], false],
   ["another path", [serve("a.test/v1")], [serve("a.test/api")], true],
-  ["a path of another host", [serve("a.test")], [serve("b.test/app")], true],
+  ["one more path", [serve("a.test/v1")], [serve("a.test/v1", "a.test/v2")], false],
+  ["all of its host", [serve("a.test/api")], [serve("a.test", "a.test/api")], true],
+  ["its first host", [], [serve("a.test")], true],
 ])("knows whether earlier code still gets its paths at %s", (_, then, now, isMissed) => {
   const earlier = readSettings(then);
   expect(missesEarlierPaths(earlier, moveToHosts(earlier, readSettings(now), []))).toBe(isMissed);

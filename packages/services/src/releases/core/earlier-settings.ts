@@ -2,31 +2,24 @@
 import { type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Settings } from "@keelson/service-records/schemas";
 import { buildRules, isSamePlace } from "../../traffic/core/host-rules.ts";
+import {
+  findOwnPath,
+  findServing,
+  findStripped,
+  isBelow,
+  listServing,
+  revealsPages,
+} from "../../traffic/core/own-paths.ts";
 
 type Place = Settings["hosts"][number];
 type Scoped = { readonly scope?: Place };
 
 const unlessEmpty = <T>(items: T[]) => (items.length === 0 ? undefined : items);
 const isIn = (places: readonly Place[], place: Place) => places.some((one) => isSamePlace(one, place));
-const isBelow = (inner: string, outer: string) => `${inner}/`.startsWith(`${outer}/`);
+const readRules = (settings: Settings) => buildRules("", settings);
 
-/** Returns the rule that passes the requests for a place to the service's code. A redirect does not. */
-function findServing(settings: Settings, place: Place): HostRule | undefined {
-  const [rule] = listEnclosing(buildRules("", settings), place);
-  return rule?.redirect === undefined ? rule : undefined;
-}
-
-/** Returns the prefix that the ingress removes from the requests for a place. */
-function findStripped(settings: Settings, place: Place): string {
-  const prefixes = findServing(settings, place)?.stripPrefixes?.filter((prefix) => isBelow(place.prefix, prefix));
-  return prefixes?.toSorted((a, b) => a.length - b.length).at(-1) ?? "";
-}
-
-/** Returns the path at which the code sees a place. */
-const findOwnPath = (settings: Settings, place: Place): string =>
-  place.prefix.slice(findStripped(settings, place).length);
-
-const listServed = (settings: Settings): Place[] => settings.hosts.filter((place) => findServing(settings, place));
+const listServed = (settings: Settings): Place[] =>
+  listServing(readRules(settings)).map(({ host, prefix }) => ({ host, prefix }));
 
 /** Returns the earlier settings for the hosts and paths that the service has now. `taken` has the rules of other services. */
 export function moveToHosts(then: Settings, now: Settings, taken: readonly HostRule[]): Settings {
@@ -56,13 +49,16 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
   };
 }
 
-/** Reports whether moved settings lead to none of the paths that the earlier code has served. */
+/**
+ * Reports whether earlier code is not meant for the settings that it gets: they lead to none of the paths that it has
+ * served, or to all of its pages although it has served only some.
+ */
 export function missesEarlierPaths(then: Settings, moved: Settings): boolean {
-  const earlier = listServed(then).map((place) => findOwnPath(then, place));
-  const reaches = (place: Place) =>
-    findServing(then, place) !== undefined || earlier.some((path) => isBelow(path, findOwnPath(moved, place)));
-  const present = listServed(moved);
-  return earlier.length > 0 && present.length > 0 && !present.some(reaches);
+  const earlier = readRules(then);
+  const present = listServing(readRules(moved));
+  const unknown = present.filter((rule) => revealsPages(earlier, rule));
+  if (unknown.some((rule) => findOwnPath([rule], rule) === "")) return true;
+  return unknown.length > 0 && unknown.length === present.length;
 }
 
 const keepApplicable = <Entry extends Scoped>(entries: readonly Entry[] = [], hosts: readonly Place[] = []) =>
@@ -78,7 +74,7 @@ function moveRedirects(then: Settings, now: Settings): Settings["redirects"] {
     const url = URL.parse(to);
     const target = { host: url?.hostname ?? to, prefix: url?.pathname.replace(/\/$/, "") ?? "" };
     if (hasName(then, target.host) && !hasName(now, target.host)) return false;
-    return findServing(then, target) === undefined || findServing(merged, target) !== undefined;
+    return findServing(readRules(then), target) === undefined || findServing(readRules(merged), target) !== undefined;
   };
   return unlessEmpty([...earlier.filter(hasTarget), ...recent]);
 }
@@ -92,7 +88,10 @@ function moveStripping(then: Settings, now: Settings, hosts: readonly Place[]): 
     const twin = [place, outer]
       .map(({ prefix }) => listServed(then).find((one) => one.prefix === prefix))
       .find(Boolean);
-    return (twin === undefined ? findServing(now, place) : findServing(then, twin))?.stripPrefixes ?? [];
+    return (
+      (twin === undefined ? findServing(readRules(now), place) : findServing(readRules(then), twin))?.stripPrefixes ??
+      []
+    );
   };
   for (const scope of hosts.filter((place) => !isIn(then.hosts, place)))
     for (const prefix of listPrefixes(scope)) if (!general.includes(prefix)) entries.push({ prefix, scope });
@@ -141,14 +140,14 @@ function copyInherited(then: Settings, routed: Settings, others: readonly HostRu
 
 /** Returns the new hosts and paths that lead to what the code has served at some place. */
 function listNewWays(then: Settings, routed: Settings, place: Place): Place[] {
-  const added = listServed(routed).filter((way) => findServing(then, way) === undefined);
-  const ways = added.map((way) => translatePath(routed, way, findOwnPath(then, place)));
+  const added = listServed(routed).filter((way) => findServing(readRules(then), way) === undefined);
+  const ways = added.map((way) => translatePath(routed, way, findOwnPath(readRules(then), place)));
   return ways.filter((way) => way !== undefined);
 }
 
 /** Returns the part of a host or path that leads to some path of the code, if there is one. */
 function translatePath(settings: Settings, way: Place, path: string): Place | undefined {
-  const prefix = findStripped(settings, way) + path;
+  const prefix = findStripped(readRules(settings), way) + path;
   if (isBelow(prefix, way.prefix)) return { host: way.host, prefix };
   return isBelow(way.prefix, prefix) ? way : undefined;
 }

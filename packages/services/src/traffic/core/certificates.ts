@@ -1,5 +1,6 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { specsOf } from "@keelson/service-records/schemas";
+import { listHostRules } from "./host-rules.ts";
 
 /** Returns `Certificate=` by host: a secret, `none`, or undefined for ACME. Services may share a host, and a secret of one counts for all. */
 function sourcesOf(view: ServiceView): Map<string, string | undefined> {
@@ -23,6 +24,8 @@ export function certificateContents(view: ServiceView): Map<string, string> {
 
 /** Returns the hosts that need a certificate by ACME. HTTP-01 proves no wildcard, address or local name. */
 export function acmeHosts(view: ServiceView): string[] {
+  // The first host may wait for its deploy, and port 80 is closed until then.
+  if (listHostRules(view.listedServices()).length === 0) return [];
   return [...sourcesOf(view)].flatMap(([host, source]) =>
     source === undefined && /^[^*]+\.(?!localhost$|\d+$)[^.]+$/.test(host) ? host : [],
   );

@@ -123,7 +123,7 @@ it("does not let a list that a deploy removes hide the stricter one that it adds
 });
 
 it.each<[string, Partial<SimService>, number[]]>([
-  ["is public", { hosts: [root] }, [9000]],
+  ["has another port", { listeners: [{ port: 8000, target: 80 }] }, [8000, 9000]],
   ["has a password", { hosts: [root], logins: [login("ann")] }, []],
   ["is internal", {}, []],
 ])("opens a new port to old code only if that is public: it %s", (_, old, expected) => {
@@ -139,6 +139,7 @@ it.each<[string, Partial<SimService>, number[]]>([
 it.each<[string, Partial<SimService>]>([
   ["was internal", {}],
   ["had only a path", { hosts: [admin] }],
+  ["had only a port", { listeners: [{ port: 8000, target: 80 }] }],
 ])("opens a host when the new code runs, if the service %s", (_, old) => {
   const next = propose({ hosts: [root], version: 2 });
   const cluster = new TestCluster().run(propose(old));
@@ -156,4 +157,12 @@ it("does not let a moved host lead to internal old code", () => {
     wanted: amend(record.wanted, record.wanted.settings, { taken: ["the host shop.example"] }),
   };
   expect(listHostRules([moved])).toEqual([]);
+});
+
+it("strips a new prefix only for the new code", () => {
+  const next = propose({ hosts: [admin], stripPrefixes: [{ prefix: "/admin" }], version: 2 });
+  const cluster = new TestCluster().run(propose({ hosts: [admin] }));
+  cluster.deploy(next);
+  expect(listHostRules([cluster.read()])[0]?.stripPrefixes).toBeUndefined();
+  expect(listHostRules([cluster.run(next).read()])[0]?.stripPrefixes).toEqual(["/admin"]);
 });

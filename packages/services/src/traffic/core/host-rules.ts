@@ -19,6 +19,7 @@ import {
 import { routesOf } from "../../core/names.ts";
 import { predatesInheritance } from "../../core/older-versions.ts";
 import { haveCommonClient, intersectAccess } from "./access/access-lists.ts";
+import { findServing, revealsPages } from "./own-paths.ts";
 
 type Scope = Settings["hosts"][number];
 
@@ -72,36 +73,22 @@ type Routed = Pick<ServiceRecord, "name" | "good" | "wanted" | "isRestored">;
 
 const hasOldCode = ({ good, wanted }: Routed): boolean => good !== undefined && good.revision !== wanted.revision;
 
-/** Reports whether a service can be reached from outside the cluster. */
-export const isExposed = ({ hosts, listeners }: Settings): boolean => hosts.length + listeners.length > 0;
-
-/** Code that could not be reached from outside may rely on that, and the new code may bring a login. */
-const hasInternalCode = (record: Routed): boolean =>
-  record.good !== undefined && hasOldCode(record) && !isExposed(record.good.settings);
-
-/** Reports whether a new path would lead to pages of the old code that none of its present paths has. */
-function revealsPages(record: Routed, { prefix }: Scope): boolean {
-  const settings = record.good?.settings;
-  if (settings === undefined || !hasOldCode(record) || settings.listeners.length > 0) return false;
-  return (
-    settings.stripPrefixes === undefined && !settings.hosts.some((one) => `${prefix}/`.startsWith(`${one.prefix}/`))
-  );
-}
-
 /**
  * Returns the ports of the ingress. One that moves to another service stays with the first one until its deploy has
- * ended. No list protects a port, so a new one waits for the new code unless the old code is public anyway.
+ * ended. No list protects a port, so a new one waits for the new code, unless another port has the same target.
  */
 export function listListenerRules(records: readonly Routed[], hosts: readonly HostRule[]): Ingress["listeners"] {
-  const isRestricted = (rule: HostRule) => ACCESS_KINDS.some((kind) => resolveAccess(hosts, rule)[kind] !== undefined);
-  const hasList = ({ name }: Routed) => hosts.some((rule) => rule.service === name && isRestricted(rule));
-  const mustWait = (record: Routed) => hasInternalCode(record) || (hasOldCode(record) && hasList(record));
   const rules = new Map<number, Ingress["listeners"][number]>();
   for (const { name, good } of records)
     for (const listener of good?.settings.listeners ?? [])
       rules.getOrInsert(listener.port, { ...listener, service: name });
-  for (const { name, wanted } of records.filter((record) => !mustWait(record)))
-    for (const listener of wanted.settings.listeners) rules.getOrInsert(listener.port, { ...listener, service: name });
+  for (const record of records) {
+    const targets = record.good?.settings.listeners.map(({ target }) => target) ?? [];
+    const open = record.wanted.settings.listeners.filter(
+      ({ target }) => !hasOldCode(record) || targets.includes(target),
+    );
+    for (const listener of open) rules.getOrInsert(listener.port, { ...listener, service: record.name });
+  }
   if (hosts.length > 0) for (const port of [80, 443]) rules.delete(port);
   return [...rules.values()].sort((a, b) => a.port - b.port);
 }
@@ -116,26 +103,40 @@ export function listHostRules(records: readonly Routed[]): HostRule[] {
   );
   const identify = ({ host, prefix }: HostRule) => host + prefix;
   const successors = new Map(wanted.map((rule) => [`${rule.service} ${identify(rule)}`, rule]));
+  const changing = new Set(records.filter(hasOldCode).map(({ name }) => name));
+  // Old code may rely on some of its pages being internal, and the new code may bring a login for them.
+  const mustWait = (rule: HostRule) => {
+    if (leadsAround(rule, good, wanted)) return true;
+    const own = good.filter(({ service }) => service === rule.service);
+    // A path below one of its own may add a restriction, which must not wait.
+    return changing.has(rule.service) && findServing(own, rule) === undefined && revealsPages(own, rule);
+  };
   const rules = new Map<string, HostRule>();
   for (const old of good) {
     const next = successors.get(`${old.service} ${identify(old)}`);
     // A host that stops redirecting is a new way to its service.
-    const mustWait = old.redirect !== undefined && next !== undefined && leadsAround(next, good, wanted);
-    const merged = mustWait ? old : mergeRules(old, next, wanted);
-    rules.getOrInsert(identify(old), keepAddressList(merged, good));
+    const isHeld = old.redirect !== undefined && next !== undefined && mustWait(next);
+    const merged = isHeld ? old : mergeRules(old, next, wanted);
+    const stripPrefixes = changing.has(old.service) ? old.stripPrefixes : merged.stripPrefixes;
+    rules.getOrInsert(identify(old), keepAddressList({ ...merged, stripPrefixes }, good));
   }
-  for (const rule of wanted.filter((one) => !rules.has(identify(one)) && !leadsAround(one, good, wanted))) {
+  for (const added of wanted.filter((one) => !rules.has(identify(one)) && !mustWait(one))) {
+    const rule = changing.has(added.service) ? keepStripping(added, good) : added;
     const record = records.find(({ name }) => name === rule.service);
     // A restored service has no good spec until it runs again, and a path that moves has had a rule of its own.
     const isKnown =
       record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(rule)}`);
-    const isWay = record !== undefined && rule.redirect === undefined;
-    if (isWay && (hasInternalCode(record) || (!isKnown && revealsPages(record, rule)))) continue;
     rules.getOrInsertComputed(identify(rule), () =>
       isKnown ? rule : keepAddressList(addRule(rule, good, wanted), good),
     );
   }
   return [...rules.values()];
+}
+
+/** Old code gets the requests for a new path below one of its own as it has got them before. */
+function keepStripping(rule: HostRule, good: readonly HostRule[]): HostRule {
+  const outer = findServing(good, rule);
+  return outer?.service === rule.service ? { ...rule, stripPrefixes: outer.stripPrefixes } : rule;
 }
 
 /**

@@ -15,13 +15,14 @@ import {
 import { planEndOfHolds, requireNoHolds } from "../../../backups/core/deploys.ts";
 import { awaitsPruning } from "../../../core/catalog.ts";
 import { listMembers } from "../../../core/history.ts";
-import { type Change, type Proposal, requirementsOf } from "../../../core/proposal.ts";
+import { routesOf } from "../../../core/names.ts";
+import type { Change, Proposal } from "../../../core/proposal.ts";
+import { parsePortWord } from "../../../core/published-ports.ts";
 import { findCode } from "../../../core/revisions.ts";
 import { findRivals } from "../../../data/core/writers.ts";
 import { competesWith } from "../../../gate/claims.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { isSettled } from "../../../replicas/core/rollout/model.ts";
-import { isExposed } from "../../../traffic/core/host-rules.ts";
 import { listChangedSettings } from "../causes.ts";
 import { refuseOneOff } from "../checks.ts";
 import { bringBack } from "../creation.ts";
@@ -102,20 +103,20 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
 /** @throws ServiceError */
 function adaptOrRefuse(view: ServiceView, earlier: Proposal, target: Target, isForced = false): Proposal {
   const adapted = adaptToToday(view, earlier, target.services);
-  const reason = isForced ? undefined : explainOtherPlace(view, earlier, adapted);
-  if (reason === undefined) return adapted;
+  if (isForced || !missesEarlierPaths(earlier.settings, adapted.settings) || isPublicAnyway(view, adapted))
+    return adapted;
   throw new ServiceError(
-    `${earlier.name} ${reason} in ${target.label}, and a rollback keeps its present hosts and paths. Deploy the earlier files instead. If that version can serve those, add --force`,
+    `${earlier.name} did not serve its present hosts and paths in ${target.label}, and a rollback keeps those. Deploy the earlier files instead. If that version may serve them, add --force`,
   );
 }
 
-/** Returns why earlier code may not be meant for the present hosts and paths. */
-function explainOtherPlace(view: ServiceView, earlier: Proposal, adapted: Proposal): string | undefined {
-  if (missesEarlierPaths(earlier.settings, adapted.settings)) return "served other paths";
-  const record = view.listedService(earlier.name);
-  const isSameCode = record !== undefined && findCode(record, record.good?.revision) === earlier.code;
-  const wasInternal = !isExposed(earlier.settings) && requirementsOf(earlier).ports === undefined;
-  return wasInternal && !isSameCode && adapted.settings.hosts.length > 0 ? "was internal" : undefined;
+/** Reports whether earlier code serves the present paths already, or all of its pages through a port. */
+function isPublicAnyway(view: ServiceView, { name, code, runtime, settings, container }: Proposal): boolean {
+  const record = view.listedService(name);
+  if (record !== undefined && findCode(record, record.good?.revision) === code) return true;
+  const http = routesOf(runtime).find(({ id }) => id === "h0")?.exposed;
+  const published = container?.words.map(({ raw }) => parsePortWord(raw)) ?? [];
+  return [...settings.listeners, ...published].some((port) => port !== undefined && port.target === http);
 }
 
 function rollBackService(edit: Edit, proposal: Proposal): Change {
