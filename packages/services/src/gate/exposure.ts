@@ -67,9 +67,9 @@ export function changesExposure({ before, after }: Difference): boolean {
 }
 
 function summarize({ settings, published = [] }: Spec): string {
-  const { hosts, logins, withoutLogin, allowedClients, listeners, ipv6Ports } = settings;
+  const { hosts, logins, withoutLogin, allowedClients, listeners, ipv6Ports, redirects } = settings;
   const { aliases, localNames, allowFrom, networks } = settings;
-  const ofIngress = [hosts, logins, withoutLogin, allowedClients, listeners, ipv6Ports];
+  const ofIngress = [hosts, logins, withoutLogin, allowedClients, listeners, ipv6Ports, redirects];
   return JSON.stringify([ofIngress, aliases, localNames, allowFrom, networks, published]);
 }
 

@@ -155,7 +155,7 @@ function listOpenings(
   const rules = after[stage];
   const isAffected = ({ host }: Place) => hosts.has(host) || hosts.has(host.replace(/^[^.]+/, "*"));
   const returning = rules.filter((rule) => isAffected(rule) && isNewWay(before.inForce, rule));
-  const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule, rules)]));
+  const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule, stage)]));
   const formerPlaces = [...former].flatMap(([{ host }, earlier]) => earlier.map(({ prefix }) => ({ host, prefix })));
   const places = [...rules, ...before.inForce, ...formerPlaces].filter(isAffected);
   const openings: Opening[] = [];
@@ -230,11 +230,14 @@ function listFormerRules(
   next: NextState,
   before: Ingress,
   { service, host }: HostRule,
-  rules: readonly HostRule[],
+  stage: keyof Ingress,
 ): (Place & Access)[] {
   if (next.author === "deploy") return [];
   const { view } = next;
-  const { runtime, settings } = next.get(service).wanted;
+  const { wanted, good = wanted } = next.get(service);
+  const { runtime, settings } = stage === "wanted" ? wanted : good;
+  // Nobody knows what the other hosts have inherited in the past, so only the service's own lists count as old ones.
+  const rules = buildRules(service, settings);
   const record = view.listedService(service);
   const present = record === undefined ? [] : readExposure(view, record, before.inForce).hosts;
   const remembered = recallExposure(view, runtime.project, service)?.hosts ?? [];
