@@ -1,5 +1,6 @@
 // The rule: only a deploy widens access. Everything else keeps the restrictions that are in force, and says so.
 
+import type { ServiceView } from "@keelson/service-records/core";
 import {
   type Exposure,
   ServiceError,
@@ -9,6 +10,7 @@ import {
   shareNetwork,
   specsOf,
 } from "@keelson/service-records/schemas";
+import { listStoredReleases, readOwn } from "../core/catalog.ts";
 import { routesOf } from "../core/names.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
@@ -38,7 +40,6 @@ const listRequested = (next: NextState): Requested[] =>
 
 /** Limits the ports of services, and the containers that may call them. @throws ServiceError */
 function keepServicesRestricted(next: NextState, differences: readonly Difference[]): void {
-  const open = next.view.listedServices().flatMap(listOpenPorts);
   for (const { name, before, after } of differences) {
     if (after === undefined || after.phase === "destroying") continue;
     const service = { name, runtime: after.wanted.runtime };
@@ -47,7 +48,7 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     checkPublished(after, last);
     checkSuccessorNetworks(next, service, last);
     const present = before && withoutTakenPorts(next, name, before.wanted.settings);
-    const wasOpen = judgePorts(before, last, open);
+    const wasOpen = judgePorts(before, last, (port) => hasMovedAway(next.view, service, port));
     const isOpen: PortTest = (spec, one) => next.reinstated.has(`port ${one.port}`) || wasOpen(spec, one);
     const limit = { isOpen, present };
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
@@ -70,7 +71,18 @@ function checkReachable(next: NextState, proposal: Requested, all: readonly Requ
     );
 }
 
-const listOpenPorts = ({ wanted, good = wanted }: ServiceRecord): number[] => [good, wanted].flatMap(listProxyPorts);
+/** Reports whether a port has gone from a service straight to others of its project, and has been open ever since. */
+function hasMovedAway(
+  view: ServiceView,
+  { name, runtime }: Pick<Requested, "name"> & Pick<Spec, "runtime">,
+  port: number,
+): boolean {
+  const owners = listStoredReleases(view, runtime.project).map(({ services }) =>
+    Object.keys(services).find((one) => readOwn(services, one)?.settings.listeners.some((own) => own.port === port)),
+  );
+  const isOpen = view.listedServices().some((record) => specsOf(record).flatMap(listProxyPorts).includes(port));
+  return isOpen && owners.includes(name) && !owners.slice(owners.lastIndexOf(name)).includes(undefined);
+}
 
 /** A published port is part of the unit file, which the gate cannot change. @throws ServiceError */
 function checkPublished({ name, wanted }: ServiceRecord, { published }: Exposure): void {
@@ -91,11 +103,11 @@ function withoutTakenPorts(next: NextState, name: string, settings: Settings): S
 
 type PortTest = (spec: Spec, listener: Listeners[number]) => boolean;
 
-/** Returns a test for the listeners that a service may have. `open` are the ports of all services. */
-function judgePorts(before: ServiceRecord | undefined, last: Exposure, open: readonly number[]): PortTest {
+/** Returns a test for the listeners that a service may have. */
+function judgePorts(before: ServiceRecord | undefined, last: Exposure, hasMoved: (port: number) => boolean): PortTest {
   const isRestricted = last.hosts.some(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined);
   // A port may return from another service, or to another target, unless it would lead around a list.
-  if (!isRestricted) return (_, { port }) => last.ports.includes(port) || open.includes(port);
+  if (!isRestricted) return (_, { port }) => last.ports.includes(port) || hasMoved(port);
   const leadsAround: PortTest = ({ runtime }, { target }) =>
     routesOf(runtime).some(({ id, exposed }) => id === "h0" && exposed === target);
   const present = before === undefined ? [] : specsOf(before);
