@@ -35,23 +35,20 @@ export function keepCodeOnItsData(next: NextState): void {
   }
 }
 
-/** A deploy may bring any code, except that it may not leave out the migration with which that code has just failed. @throws ServiceError */
+/** A deploy may bring any code, except that new code may not leave out a migration that has failed. @throws ServiceError */
 function checkSkippedMigration({ view, consent }: NextState, service: ServiceRecord): void {
-  const { project } = service.wanted.runtime;
-  const code = findCode(service, service.wanted.revision);
-  const releases = listStoredReleases(view, project);
-  const last = releases.findLast((release) => readCode(release, service) === code);
-  if (last === undefined || hasRun(service, code)) return;
+  const releases = listStoredReleases(view, service.wanted.runtime.project);
+  if (hasRun(service, findCode(service, service.wanted.revision))) return;
   const named = [...(consent.together ?? []).map(({ name }) => name), ...(consent.orphans ?? [])];
-  const isSkipped = (migration: ServiceRecord) =>
-    !named.includes(migration.name) &&
-    migration.phase !== "deploying" &&
-    findDeployment(view, migration)?.release === last.number &&
-    !hasPresentForm(releases, last, migration, findRunningSpec);
-  const skipped = listMigrations(view, last, service.name).find(isSkipped);
+  const isSkipped = (migration: ServiceRecord) => {
+    const attempt = releases.find(({ number }) => number === findDeployment(view, migration)?.release);
+    if (attempt === undefined || named.includes(migration.name) || migration.phase === "deploying") return false;
+    return !hasPresentForm(releases, attempt, migration, findRunningSpec);
+  };
+  const skipped = listMigrations(view, releases.at(-1), service.name).find(isSkipped);
   if (skipped !== undefined)
     throw new ServiceError(
-      `this version of ${service.name} needs the migration ${skipped.name}, which has failed. Deploy them together`,
+      `${service.name} needs the migration ${skipped.name}, whose last deploy has failed. Deploy them together`,
     );
 }
 
