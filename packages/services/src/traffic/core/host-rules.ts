@@ -120,15 +120,15 @@ export function listHostRules(records: readonly Routed[]): HostRule[] {
     const stripPrefixes = changing.has(old.service) ? old.stripPrefixes : merged.stripPrefixes;
     rules.getOrInsert(identify(old), keepAddressList({ ...merged, stripPrefixes }, good));
   }
-  for (const added of wanted.filter((one) => !rules.has(identify(one)) && !mustWait(one))) {
-    const rule = changing.has(added.service) ? keepStripping(added, good) : added;
-    const record = records.find(({ name }) => name === rule.service);
+  for (const added of wanted.filter((one) => !rules.has(identify(one)))) {
+    const record = records.find(({ name }) => name === added.service);
     // A restored service has no good spec until it runs again, and a path that moves has had a rule of its own.
     const isKnown =
-      record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(rule)}`);
-    rules.getOrInsertComputed(identify(rule), () =>
-      isKnown ? rule : keepAddressList(addRule(rule, good, wanted), good),
-    );
+      record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(added)}`);
+    const own = changing.has(added.service) ? keepStripping(added, good) : added;
+    const isWaiting = mustWait(added);
+    const rule = isKnown && !isWaiting ? own : addRule(own, good, wanted, isWaiting);
+    if (rule !== undefined) rules.getOrInsert(identify(rule), rule);
   }
   return [...rules.values()];
 }
@@ -163,23 +163,30 @@ function leadsAround(rule: HostRule, good: readonly HostRule[], wanted: readonly
 }
 
 /**
- * Returns the rule of a new host or path. If another service answers there now, it goes on doing so for the visitors
- * whom both admit, so that a new service that fails causes no outage.
+ * Returns the rule of a new host or path, if it has one yet. If another service answers there now, it goes on doing so
+ * for the visitors whom both admit, so that a new service that fails causes no outage.
  */
-function addRule(rule: HostRule, good: readonly HostRule[], wanted: readonly HostRule[]): HostRule {
+function addRule(
+  rule: HostRule,
+  good: readonly HostRule[],
+  wanted: readonly HostRule[],
+  isWaiting: boolean,
+): HostRule | undefined {
   const [outer] = listEnclosing(good, rule);
-  if (outer === undefined) return rule;
+  if (outer === undefined) return isWaiting ? undefined : rule;
   const present = resolveAccess(good, rule);
   const requested = resolveAccess(wanted, rule);
   if (outer.service === rule.service) {
     // The old code answers there, so it keeps a password that the new path turns off.
     const isLifted = requested.logins === undefined && present.logins !== undefined;
-    return isLifted ? { ...rule, logins: present.logins, lifts: undefined } : rule;
+    const own = isLifted ? { ...rule, logins: present.logins, lifts: undefined } : rule;
+    return isWaiting ? undefined : keepAddressList(own, good);
   }
-  if (!haveCommonClient(present, requested)) return rule;
+  // A list cannot be empty, so the path stays as it is.
+  if (!haveCommonClient(present, requested)) return undefined;
   const access = intersectAccess(present, requested);
   const lifts = outer.lifts?.filter((kind) => access[kind] === undefined);
-  return { ...outer, ...access, host: rule.host, prefix: rule.prefix, lifts };
+  return keepAddressList({ ...outer, ...access, host: rule.host, prefix: rule.prefix, lifts }, good);
 }
 
 /** A list with all addresses is how a path lifts its `AllowIP=`. So the list in force stays, as if it had been removed. */
