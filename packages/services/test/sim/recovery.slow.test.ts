@@ -544,6 +544,35 @@ describe("a log that its service no longer mounts", () => {
 });
 
 describe("code does not start without its data", () => {
+  const UPGRADE = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+
+  async function upgrade() {
+    const story = await start({});
+    const { shop, sim, operator } = story;
+    const atMs = story.now();
+    await sim.skip(HOUR_MS);
+    const [db] = describeShop(1, undefined, UPGRADE);
+    await shop.deploy(db === undefined ? [] : [db], { forgetData: ["shop_db"], orphans: [] });
+    await operator.call("runBackup", { volumes: [] });
+    await shop.settle();
+    return { ...story, atMs };
+  }
+
+  it("if an undo needs a volume that has been deleted", async () => {
+    const { shop, operator, atMs } = await upgrade();
+    await shop.restore({ atMs });
+    await operator.call("removeVolume", { volume: "shop_db17", scope: "volume" });
+    await shop.settle();
+    await expect(shop.restore({}, "undoVolume")).rejects.toThrow("used the volume shop_db17, which has been deleted");
+  });
+
+  it("if a recovery returns to a time whose volume has been deleted with its backups", async () => {
+    const { shop, operator, atMs } = await upgrade();
+    await operator.call("removeVolume", { volume: "shop_db", scope: "everything" });
+    await shop.settle();
+    await expect(shop.recover({ atMs })).rejects.toThrow("Repeat the command with a later time");
+  });
+
   it("if it is switched to a volume on another machine", async () => {
     const { shop, sim, operator } = await start({});
     const machineId = sim.fleet.machines.find(({ id }) => id !== sim.volume("shop_db").machineId)?.id;

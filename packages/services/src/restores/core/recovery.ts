@@ -1,10 +1,10 @@
 // Chooses a restore point for each project of a cluster that was started from a backup.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Choice, ProjectRestore } from "@keelson/service-records/schemas";
+import { type Choice, type ProjectRestore, ServiceError } from "@keelson/service-records/schemas";
 import { listDependents, readCode } from "../../backups/core/code.ts";
 import { isConsistent } from "../../backups/core/moments.ts";
-import { chooseTime, findPoint, type RestorePoint, type WantedTime } from "../../backups/core/points.ts";
+import { chooseTime, findPoint, lacksVolume, type RestorePoint, type WantedTime } from "../../backups/core/points.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { readVolumes } from "../../backups/core/usage.ts";
@@ -52,7 +52,7 @@ const isOvertaken = ({ selections, atMs: pointMs }: RestorePoint, atMs: number):
     volume.backups.some((one) => !one.stamp && isConsistent(one) && one.atMs > pointMs && one.atMs <= atMs),
   );
 
-/** Returns the restore of a project, or undefined if each of its volumes just gets its last backup. */
+/** Returns the restore of a project, or undefined if each of its volumes just gets its last backup. @throws ServiceError */
 export function planProjectRecovery(
   situation: Situation,
   project: string,
@@ -78,6 +78,10 @@ function planReturn(
   const { view, nowMs, createId } = situation;
   if (point === undefined || !hasExisted(view, point, atMs) || isOvertaken(point, atMs)) return undefined;
   const isWhole = atMs !== Infinity && draftRelease(view, project).name !== point.name;
+  if (isWhole && lacksVolume(view, point))
+    throw new ServiceError(
+      `at that time, ${project} had a volume that has been deleted together with its backups. Repeat the command with a later time or with none. To start with that volume empty, then use fleetctl backup restore ${project} --id ${point.anchor.id}`,
+    );
   const own = listChoices(view, point).filter((choice) => !hasMovedOn(view, project, choice, atMs));
   const secrets = selectReturningSecrets(view, point.release, own);
   const changed = new Set([...listOutpaced(view, point), ...listSecretUsers(point.release, Object.keys(secrets))]);

@@ -82,6 +82,23 @@ function findChosenTarget(view: ServiceView, project: string, id: string): Targe
   return { groups: [...groups.values()], release: copy.release, atMs: copy.atMs };
 }
 
+/** A release must not start on a new, empty volume in place of one that the user has deleted since. @throws ServiceError */
+function requireVolumes(
+  view: ServiceView,
+  project: string,
+  release = "",
+  returning: readonly VolumeRecord[] = [],
+): void {
+  for (const id of Object.keys(view.get("saved", release)?.volumes ?? {})) {
+    const volume = view.get("volume", id);
+    if (volume !== undefined && (volume.isRemoved !== true || returning.includes(volume))) continue;
+    const name = volume === undefined ? "a volume" : `the volume ${formatName(volume)}`;
+    throw new ServiceError(
+      `before the restore, ${project} used ${name}, which has been deleted since. Use a restore point instead (see: fleetctl backup list ${project})`,
+    );
+  }
+}
+
 /**
  * Starts the return of a project to the data and the release from before a restore, by default its last one.
  *
@@ -102,6 +119,7 @@ export function orderProjectUndo(
   requireIdle(view, project);
   const { groups, release, atMs } =
     id === undefined ? findLastTarget(view, project) : findChosenTarget(view, project, id);
+  requireVolumes(view, project, release, groups.flat());
   const draft: ProjectRestore = {
     id: createId(),
     project,
