@@ -20,7 +20,7 @@ import type { Change, Proposal } from "../../../core/proposal.ts";
 import { parsePortWord } from "../../../core/published-ports.ts";
 import { findCode } from "../../../core/revisions.ts";
 import { findRivals } from "../../../data/core/writers.ts";
-import { competesWith } from "../../../gate/claims.ts";
+import { competesWith, findClaim, listClaims } from "../../../gate/claims.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { isSettled } from "../../../replicas/core/rollout/model.ts";
 import { listChangedSettings } from "../causes.ts";
@@ -89,6 +89,8 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   const ofPending = done.length === 0 ? target.pending.map((migration) => cancelMigration(next, migration)) : [];
   const plan = planRelease(next, releases, changes, options);
 
+  for (const earlier of target.services) checkHandedBack(next, earlier, orphans);
+
   const staying = target.added.filter((name) => !orphans.includes(name));
   const ofStaying = staying.map((name) => `${name} stays as it is, because it was added after ${target.label}`);
   const warnings = [...plan.warnings, ...ofStaying, ...ofPending, ...target.warnings];
@@ -137,6 +139,21 @@ function listSuccessors(view: ServiceView, { project, services }: Target): strin
     (other) => twins.some(({ name }) => name === other.name) || returning.some((one) => competesWith(view, other, one)),
   );
   return successors.map(({ name }) => name);
+}
+
+/** A successor goes only if the service that returns gets the hosts and ports for which it has to go. @throws ServiceError */
+function checkHandedBack(next: NextState, earlier: Proposal, successors: readonly string[]): void {
+  const { name } = earlier;
+  const returning = next.proposals.has(name) ? next.get(name).wanted : undefined;
+  if (returning === undefined) return;
+  const withheld = listClaims(name, earlier).filter(({ subject }) => findClaim(name, returning, subject) === undefined);
+  for (const successor of successors) {
+    const claim = withheld.find(({ subject }) => findClaim(successor, next.get(successor).wanted, subject));
+    if (claim !== undefined)
+      throw new ServiceError(
+        `${name} would replace ${successor}, but only a deploy can give it ${claim.subject} again. Deploy the earlier files instead`,
+      );
+  }
 }
 
 function hasEffect(view: ServiceView, { kind, record }: PlannedChange): boolean {
