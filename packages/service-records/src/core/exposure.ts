@@ -1,21 +1,13 @@
 // Who could reach the services of a project before they gave up their hosts and ports.
 import * as z from "zod";
-import { Maintenance, PublishedPort } from "./service.ts";
+import { GuardedPlace, Maintenance, PublishedPort } from "./service.ts";
 import { Settings } from "./settings.ts";
 import { name, port } from "./syntax.ts";
 
 /** All ways to reach one service. */
 const Exposure = Settings.pick({ allowFrom: true, networks: true, redirects: true, stripPrefixes: true }).extend({
   service: name,
-  /** Each has the lists that apply to it, including those that it inherits. */
-  hosts: z.array(
-    z.object({
-      host: z.string(),
-      prefix: z.string(),
-      logins: z.array(z.object({ user: z.string(), hash: z.string() })).optional(),
-      allowedClients: z.array(z.string()).optional(),
-    }),
-  ),
+  hosts: z.array(GuardedPlace),
   /** The ports of `Listen=` and `PublishIPv6=`. */
   ports: z.array(port),
   maintenance: Maintenance.optional(),

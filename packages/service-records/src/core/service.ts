@@ -125,6 +125,14 @@ export const Maintenance = z.object({
   exempt: list(subnet),
 });
 
+/** A host or path with the lists that apply to it, including those that it inherits. */
+export const GuardedPlace = z.object({
+  host: z.string(),
+  prefix: z.string(),
+  logins: z.array(z.object({ user: z.string(), hash: z.string() })).optional(),
+  allowedClients: z.array(z.string()).optional(),
+});
+
 /** `services/service/<name>`. */
 export const ServiceRecord = z.object({
   name,
@@ -194,6 +202,8 @@ export const ServiceRecord = z.object({
    * volumes, so a revert returns to it instead of `good`.
    */
   served: Spec.optional(),
+  /** Lists that a deploy has removed and that no spec has any more. They stay in force until a rollout completes. */
+  lifting: z.array(GuardedPlace).optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 

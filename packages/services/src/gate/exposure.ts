@@ -58,8 +58,11 @@ export function recallExposure(view: ServiceView, project: string, name: string)
 export function changesExposure({ before, after }: Difference): boolean {
   if (before === undefined || after === undefined) return true;
   if ((before.phase === "destroying") !== (after.phase === "destroying")) return true;
+  if (before.lifting !== after.lifting) return true;
   if (specsOf(before).length === 0 || specsOf(after).length === 0)
     return specsOf(before).length !== specsOf(after).length;
+  // Until its first deploy is complete, another service may answer at its hosts.
+  if (before.good === undefined && after.good !== undefined && after.good.settings.hosts.length > 0) return true;
   const isSame = (a: Spec, b: Spec) => a === b || summarize(a) === summarize(b);
   // A rollback can take the place of a deploy that is about to lift a restriction.
   if (before.wanted.release !== after.wanted.release && !isSame(after.wanted, after.good ?? after.wanted)) return true;
@@ -73,7 +76,7 @@ function summarize({ settings, published = [] }: Spec): string {
   return JSON.stringify([ofIngress, aliases, localNames, allowFrom, networks, published]);
 }
 
-/** Stores the exposure of the services that lose a host or their record. */
+/** Stores the exposure of the services that lose a host, or begin to be destroyed. */
 export function rememberExposure(next: NextState): void {
   const { view } = next;
   const losers = next.listDifferences().filter(losesExposure);
@@ -92,8 +95,9 @@ export function rememberExposure(next: NextState): void {
 }
 
 function losesExposure({ before, after }: Difference): boolean {
-  if (before === undefined || before.wanted.runtime.isJob) return false;
-  if (after === undefined) return true;
+  // While its replicas stop, a successor may already answer at its hosts.
+  if (before === undefined || before.wanted.runtime.isJob || before.phase === "destroying") return false;
+  if (after === undefined || after.phase === "destroying") return true;
   const listHosts = (record: ServiceRecord) => specsOf(record).flatMap(({ settings }) => settings.hosts);
   const remaining = listHosts(after);
   return listHosts(before).some((place) => !remaining.some((one) => isSamePlace(one, place)));

@@ -50,9 +50,10 @@ const ROUNDS_MAX = 8;
 /** Gives each service the lists without which one of its paths would admit a visitor who is refused now. @throws ServiceError */
 export function keepHostsRestricted(next: NextState, differences: readonly Difference[]): void {
   const { view } = next;
-  const hosts = new Set(differences.flatMap(listHostNames));
+  const hosts = listAffectedHosts(next, differences);
   const present = readIngress(view, view.listedServices());
   narrowCopies(next, present);
+  if (next.author === "deploy") postponeLifting(next, present);
   // A deploy may admit whom its files admit. But until it has ended, old and new rules mix, and that must admit nobody else.
   const orphans = next.listOrphans();
   const staying = next.list().filter((record) => !orphans.includes(record));
@@ -67,6 +68,22 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
     if (round === ROUNDS_MAX) throw refuse(first);
     for (const [name, own] of Map.groupBy(selectOutermost(openings), ({ service }) => service))
       next.put(closeOpenings(next, next.get(name), own, stage, after));
+  }
+}
+
+/**
+ * A deploy can replace an unfinished one, or remove the service from which a path inherits. The replicas that still run
+ * may rely on those lists.
+ */
+function postponeLifting(next: NextState, before: Ingress): void {
+  const after = listRulesInForce(next.list());
+  for (const name of next.proposals.keys()) {
+    const earlier = next.view.listedService(name);
+    if (earlier === undefined || earlier.wanted.revision === next.get(name).wanted.revision) continue;
+    const { hosts } = readExposure(next.view, earlier, before.inForce);
+    const isLifted = (place: Place & Access) =>
+      ACCESS_KINDS.some((kind) => place[kind] !== undefined && resolveAccess(after, place)[kind] === undefined);
+    if (hosts.some(isLifted)) next.update(name, { lifting: hosts });
   }
 }
 
@@ -126,9 +143,16 @@ function readIngress(view: ServiceView, records: readonly ServiceRecord[]): Ingr
   return { inForce: listRulesInForce(records), wanted: listWantedRules(records.filter((one) => !isOrphan(one))) };
 }
 
-function listHostNames({ before, after }: Difference): string[] {
-  const specs = [before?.wanted, before?.good, after?.wanted, after?.good];
-  return specs.flatMap((spec) => spec?.settings.hosts ?? []).map(({ host }) => host);
+const listHostNames = (record: ServiceRecord | undefined): string[] =>
+  [record?.wanted, record?.good].flatMap((spec) => spec?.settings.hosts ?? []).map(({ host }) => host);
+
+/** Whether the new host of a service has to wait depends on its old one, so a change of that one affects both. */
+function listAffectedHosts(next: NextState, differences: readonly Difference[]): Set<string> {
+  const changed = differences.flatMap(({ before, after }) => [...listHostNames(before), ...listHostNames(after)]);
+  const hosts = new Set(changed);
+  const moving = next.list().filter(({ wanted, good = wanted }) => good.release !== wanted.release);
+  const related = moving.map(listHostNames).filter((own) => own.some((host) => hosts.has(host)));
+  return new Set([...changed, ...related.flat()]);
 }
 
 const refuse = ({ service, place }: Opening): ServiceError =>
@@ -201,6 +225,7 @@ function followsDeploy(next: NextState, before: Ingress, stage: keyof Ingress, s
   if (findOwner(before.wanted, place)?.service !== service) return false;
   if (next.author === "deploy") return true;
   const record = next.get(service);
+  if (record.isReverted && next.view.listedService(service)?.lifting !== undefined) return false;
   const isServing = findOwner(before.inForce, place)?.service === service;
   if (stage === "inForce" && isServing && runsEarlierCode(next.view, record)) return false;
   return next.view.listedService(service)?.wanted.release === record.wanted.release;

@@ -69,6 +69,27 @@ it("brings a pruned service back with the redirects of its last hosts", async ()
   expect(visit("www.test")).toBe("https://shop.test");
 });
 
+it("gives a renamed service its host back, although its successor was ready before it had gone", async () => {
+  const { deploy, rollBack, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await deploy(define("app", 2, { hosts: [SHOP] }));
+  await rollBack();
+  expect(visit("shop.test")).toBe("shop-web for all");
+});
+
+it("keeps the password that old code has inherited from a service that is replaced", async () => {
+  const { deploy, visit } = await start();
+  await deploy(
+    define("gate", 1, { hosts: [SHOP], logins: [ANN] }),
+    define("api", 1, { hosts: [ADMIN], withoutLogin: [] }),
+  );
+  await deploy(
+    define("front", 1, { hosts: [SHOP] }),
+    define("api", 2, { hosts: [ADMIN], withoutLogin: [], behaviour: "unready" }),
+  );
+  expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-front for all", "shop-api for ann"]);
+});
+
 it("restores no redirect to a name that is gone", async () => {
   const { deploy, rollBack, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP, WWW], redirects: TO_SHOP }));

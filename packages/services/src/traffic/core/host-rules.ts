@@ -69,7 +69,7 @@ function buildRule(service: string, host: Scope, settings: Settings): HostRule {
 export const buildRules = (service: string, settings: Settings): HostRule[] =>
   settings.hosts.map((host) => buildRule(service, host, settings));
 
-type Routed = Pick<ServiceRecord, "name" | "good" | "wanted" | "isRestored">;
+type Routed = Pick<ServiceRecord, "name" | "good" | "wanted" | "isRestored" | "lifting">;
 
 const hasOldCode = ({ good, wanted }: Routed): boolean => good !== undefined && good.revision !== wanted.revision;
 
@@ -127,10 +127,24 @@ export function listHostRules(records: readonly Routed[]): HostRule[] {
       record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(added)}`);
     const own = changing.has(added.service) ? keepStripping(added, good) : added;
     const isWaiting = mustWait(added);
-    const rule = isKnown && !isWaiting ? own : addRule(own, good, wanted, isWaiting);
+    const rule =
+      isKnown && !isWaiting ? own : addRule(own, good, wanted, { isWaiting, isNew: record?.good === undefined });
     if (rule !== undefined) rules.getOrInsert(identify(rule), rule);
   }
-  return [...rules.values()];
+  return keepLifting([...rules.values()], records);
+}
+
+/** Adds the lists that wait for a rollout, wherever no other list has taken their place. */
+function keepLifting(rules: readonly HostRule[], records: readonly Routed[]): HostRule[] {
+  const waiting = new Map(records.map(({ name, lifting }) => [name, lifting]));
+  return rules.map((rule) => {
+    const [earlier] = listEnclosing(waiting.get(rule.service) ?? [], rule);
+    if (earlier === undefined) return rule;
+    const present = resolveAccess(rules, rule);
+    const kept = ACCESS_KINDS.filter((kind) => present[kind] === undefined && earlier[kind] !== undefined);
+    const lifts = rule.lifts?.filter((kind) => !kept.includes(kind));
+    return { ...rule, ...Object.fromEntries(kept.map((kind) => [kind, earlier[kind]])), lifts };
+  });
 }
 
 /** Old code gets the requests for a new path below one of its own as it has got them before. */
@@ -170,7 +184,7 @@ function addRule(
   rule: HostRule,
   good: readonly HostRule[],
   wanted: readonly HostRule[],
-  isWaiting: boolean,
+  { isWaiting, isNew }: { isWaiting: boolean; isNew: boolean },
 ): HostRule | undefined {
   const [outer] = listEnclosing(good, rule);
   if (outer === undefined) return isWaiting ? undefined : rule;
@@ -182,8 +196,8 @@ function addRule(
     const own = isLifted ? { ...rule, logins: present.logins, lifts: undefined } : rule;
     return isWaiting ? undefined : keepAddressList(own, good);
   }
-  // A list cannot be empty, so the path stays as it is.
-  if (!haveCommonClient(present, requested)) return undefined;
+  // A list cannot be empty. A new service gets the path, since it has no old code that could answer there.
+  if (!haveCommonClient(present, requested)) return isNew ? keepAddressList(rule, good) : undefined;
   const access = intersectAccess(present, requested);
   const lifts = outer.lifts?.filter((kind) => access[kind] === undefined);
   return keepAddressList({ ...outer, ...access, host: rule.host, prefix: rule.prefix, lifts }, good);

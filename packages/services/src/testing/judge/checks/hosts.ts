@@ -124,8 +124,6 @@ export class HostCheck implements Check {
     ]);
     for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts)) {
       if (visitor.split(" ").some((word) => listed.includes(word))) continue;
-      // The lists of a paused deploy have never been those of the old code.
-      if (before.services.get(service)?.phase === "paused") continue;
       const last = earlier.get(visitor);
       const hasFailed =
         command.file.some(({ name }) => name === service) && now.services.get(service)?.phase === "reverted";
