@@ -66,7 +66,7 @@ export function listDependents(view: ServiceView, volume: VolumeRecord): Service
 function identify({ history }: ServiceRecord, spec: Spec | undefined, revision = spec?.revision): string | undefined {
   const entry = history.find((one) => one.revision === revision);
   if (spec === undefined || isMigration(spec)) return spec && entry?.hash;
-  return spec.settings.backup === false ? undefined : entry?.image;
+  return entry?.image;
 }
 
 /** Reports whether a service has begun to run other code than `findRunningSpec` says. */

@@ -37,7 +37,7 @@ export function planDeployBackup(
   if (kind !== "revision") return old?.backup?.isPending === true ? old.backup : undefined;
   const running = record.history.find(({ revision }) => revision === record.good?.revision);
   const isRun = runtime.isJob === true && settings.schedule === undefined && settings.replicas > 0;
-  const hasNewImage = running !== undefined && running.image !== image && settings.backup !== false;
+  const hasNewImage = running !== undefined && running.image !== image;
   if (!isRun && !hasNewImage)
     return old?.backup?.isPending === true && old.phase === "deploying" ? old.backup : undefined;
   const services = new Set([name]);
