@@ -18,9 +18,11 @@ const shorten = (image = "") => image.replace(/(@sha256:\w{12})\w+/, "$1");
 
 function describeServices(view: ServiceView, then: SavedRelease, scope: readonly string[]): string[] {
   const now = draftRelease(view, then.project).release;
+  const isLost = [...view.all("volume").values()].some((volume) => volume.isLost);
+  const ofVolumes = isLost ? "Its volumes are not restored, but their backups stay" : "Its volumes stay";
   return scope.flatMap((name) => {
     const [before, present] = [readOwn(then.services, name), readOwn(now.services, name)];
-    if (before === undefined) return `the service ${name} is destroyed, because it was added later. Its volumes stay`;
+    if (before === undefined) return `the service ${name} is destroyed, because it was added later. ${ofVolumes}`;
     if (present === undefined) return `the service ${name} is created again`;
     if (before.image !== present.image && before.image !== undefined)
       return `the service ${name} returns to the image ${shorten(before.image)}`;
