@@ -504,6 +504,37 @@ it("replaces the backups on a dead server, if the cluster has no off-site locati
   expect(await shop.restore({ volume: "shop-db" })).toMatch(/^restored .* and .*log/);
 });
 
+it("offers and keeps the copy of a move, if the new machine dies before the next backup", async () => {
+  const { shop, sim, operator, problems } = await start({});
+  const homeId = sim.volume("shop_db").machineId;
+  const used = [homeId, sim.volume("shop_uploads").machineId, sim.volume("shop_db").backups.at(-1)?.serverId];
+  const target = sim.fleet.machines.findLast(({ id }) => !used.includes(id));
+  await sim.skip(HOUR_MS);
+  sim.touch("shop-db@1.service");
+  await operator.call("moveVolume", { volume: "shop_db", machineId: target?.id ?? "" });
+  await shop.settle();
+  target?.kill();
+  sim.removed.push(target?.id ?? "");
+  await sim.fleet.run(MINUTE_MS);
+  expect(await problems()).toContain("run: fleetctl volume undo shop-db.");
+  await shop.restore({ volume: "shop-db", machineId: homeId, isForced: true });
+  await sim.skip(8 * DAY_MS);
+  await sim.skip(HOUR_MS);
+  expect(sim.volume("shop_db").oldCopies.filter(({ isMoved }) => isMoved)).toHaveLength(1);
+});
+
+it("backs up a database before a new image of a client that has no backups of its own", async () => {
+  const { shop, sim } = await start({});
+  const [db] = describeShop(1);
+  const file = (version: number) =>
+    [db ?? [], { name: "api", version, image: `api:${version}`, replicas: 1, after: ["db"], backup: false }].flat();
+  await shop.deploy(file(1), { orphans: [] });
+  const count = () => sim.volume("shop_db").backups.filter(({ cause }) => cause === "deploy").length;
+  const before = count();
+  await shop.deploy(file(2), { orphans: [] });
+  expect(count()).toBe(before + 1);
+});
+
 describe("a log that its service no longer mounts", () => {
   const WITHOUT_LOG = { forgetData: ["shop_log"] };
   const listReplayed = ({ disks }: SimVolumes) =>

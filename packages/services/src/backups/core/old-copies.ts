@@ -39,9 +39,14 @@ export function describeReplaced(view: ServiceView, volume: VolumeRecord, operat
 }
 
 /** Reports whether a copy may have writes that are nowhere else. Those of a log are in the copy of its data, too. */
-export function hasUnsavedChanges(
-  volume: VolumeRecord,
-  { isMoved, savedMs = -Infinity, changedMs = Infinity }: OldCopy,
-): boolean {
-  return isMoved !== true && !isLogVolume(volume) && changedMs > savedMs;
+export function hasUnsavedChanges(volume: VolumeRecord, copy: OldCopy): boolean {
+  const { savedMs = -Infinity, changedMs = Infinity } = copy;
+  return !isSuperseded(volume, copy) && !isLogVolume(volume) && changedMs > savedMs;
+}
+
+/** The copy that a move leaves has nothing of its own, unless the moved data was replaced before it had a backup. */
+function isSuperseded({ replaced, backups }: VolumeRecord, { isMoved, atMs }: OldCopy): boolean {
+  if (isMoved !== true) return false;
+  if (replaced === undefined || replaced.atMs < atMs) return true;
+  return backups.some((one) => isConsistent(one) && atMs < one.atMs && one.atMs < replaced.atMs);
 }

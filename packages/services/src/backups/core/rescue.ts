@@ -29,6 +29,20 @@ function nameSubject(view: ServiceView, volume: VolumeRecord): string {
   return (isSingle ? parseReplicaUnit(unit)?.service : undefined) ?? formatUnit(unit);
 }
 
+/** Returns the advice for a volume whose last move has left a copy that is newer than its backups. */
+function describeMovedCopy(situation: Situation, volume: VolumeRecord, savedMs: number): string | undefined {
+  const { view, nowMs } = situation;
+  const copy = volume.oldCopies.at(-1);
+  if (copy?.isMoved !== true || copy.atMs <= savedMs || !isOnline(view, copy.machineId)) return undefined;
+  const isRemoved = isGone(situation, volume.machineId);
+  const lead = isRemoved
+    ? "To continue"
+    : `If ${volume.machineName} is lost, make sure that it is switched off. To continue`;
+  const command = `fleetctl volume undo ${quoteShellWord(nameSubject(view, volume))}${isRemoved ? "" : " --force"}`;
+  const time = `${formatInstant(copy.atMs)} (${formatAge(nowMs - copy.atMs)} ago)`;
+  return `${lead} with the copy that its move has left on ${view.nameOf(copy.machineId)}, run: ${command}. Then ${formatName(volume)} would lose what was written after ${time}`;
+}
+
 /** Returns the advice for a volume whose machine is offline or has been removed. */
 export function describeRescue(situation: Situation, volume: VolumeRecord): string {
   const { view, nowMs } = situation;
@@ -38,6 +52,8 @@ export function describeRescue(situation: Situation, volume: VolumeRecord): stri
   const data = group.volumes.filter((one) => !isLogVolume(one));
   const times = new Map(data.map((one) => [one, measureSelections(selectNewest(view, one, isAvailable), one)]));
   const lacking = data.filter((one) => times.get(one) === undefined).map(formatName);
+  const moved = describeMovedCopy(situation, volume, Math.min(...Array.from(times.values(), (atMs) => atMs ?? 0)));
+  if (moved !== undefined) return moved;
   if (lacking.length === data.length)
     return `${lacking.join(", ")} has no backup outside of ${machineName}, so only that machine can bring it back`;
   const losses = Array.from(times, ([one, atMs]) =>
