@@ -54,7 +54,7 @@ export function chooseBackup(view: ServiceView, volume: VolumeRecord, { kind, re
   throw new ServiceError(`${name} has no ${wanted} (see: fleetctl backup list ${quoteShellWord(name)})`);
 }
 
-/** Only a service that mounts a log can replay it. An operator who could have the commits is told how. @throws ServiceError */
+/** Only a service that mounts a log can replay it. A restore that would need it is refused. @throws ServiceError */
 function chooseReplayable(view: ServiceView, set: LoggedSet, wanted: MomentQuery, { kind, cause }: Query) {
   const moment = chooseMoment(set, wanted);
   if (!isLogGivenUp(view, set) || moment?.selections.every(({ replay }) => replay === undefined)) return moment;

@@ -24,7 +24,12 @@ const readSettings = (parts: readonly File[]) => propose(Object.assign({}, ...pa
 function describeRules(then: readonly File[], now: readonly File[]): string[] {
   const rules = buildRules("web", moveToHosts(readSettings(then), readSettings(now), []));
   return rules.map(({ host, prefix, logins, stripPrefixes, redirect: target }) => {
-    const words = [host + prefix, logins && "protected", stripPrefixes && `without ${stripPrefixes}`, target?.to];
+    const words = [
+      host + prefix,
+      logins && "protected",
+      stripPrefixes && `without ${stripPrefixes.join()}`,
+      target?.to,
+    ];
     return words.filter(Boolean).join(" ");
   });
 }
