@@ -108,8 +108,11 @@ export class RollbackTargets {
 
   /** Releases whose migrations a restore has undone are skipped. If none fits the data, the gate explains that. */
   #findPrevious(members: readonly ServiceRecord[]): PastRelease | undefined {
-    const listStates = (release: PastRelease) =>
-      [...this.#readStates(release)].filter(([name]) => this.#findRecord(name) !== undefined);
+    const mayReturn = ([name, state]: [string, State]) => {
+      const record = this.#findRecord(name);
+      return record !== undefined && (this.#findLive(name) !== undefined || !this.#isMigration(record, state));
+    };
+    const listStates = (release: PastRelease) => [...this.#readStates(release)].filter(mayReturn);
     const candidates = this.#releases.filter((release) => {
       const states = listStates(release);
       if (!release.hasSucceeded || states.some(([name, state]) => this.#hasFailed(name, state))) return false;

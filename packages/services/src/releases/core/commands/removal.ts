@@ -3,6 +3,7 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { isWaitingForData } from "../../../core/progress.ts";
+import { isMigration } from "../../../core/revisions.ts";
 import { type Admitted, admit } from "../../../gate/gate.ts";
 import { NextState } from "../../../gate/next-state.ts";
 import { activeRun, updateRun } from "../../../jobs/core/runs.ts";
@@ -36,7 +37,10 @@ export function planDestroy(view: ServiceView, name: string): Admitted {
   const next = new NextState(view, "command");
   checkNotRestoring(view, next.get(name));
   failWaiting(next, name, "destroyed");
-  next.destroy(name);
+  // What a migration has done stays in the data, so the rule on fit still needs its record.
+  const record = next.get(name);
+  if (isMigration(record.wanted) && !record.isOneOff && record.phase !== "destroying") next.prune(name);
+  else next.destroy(name);
   return admit(next);
 }
 
