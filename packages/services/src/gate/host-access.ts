@@ -201,7 +201,7 @@ function listOpenings(
     const isAsked = followsDeploy(next, before, stage, owner.service, place);
     if (isAsked && !exceeds(access, requested)) continue;
     // The lists that a deploy adds are in force from its start, so the service can only be held to those.
-    openings.push({ service: owner.service, place, limit: isAsked ? intersectAccess(limit, requested) : limit });
+    openings.push({ service: owner.service, place, limit: isAsked ? requested : limit });
   }
   return openings;
 }

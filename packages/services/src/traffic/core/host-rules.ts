@@ -116,7 +116,7 @@ export function listHostRules(records: readonly Routed[]): HostRule[] {
     const next = successors.get(`${old.service} ${identify(old)}`);
     // A host that stops redirecting is a new way to its service.
     const isHeld = old.redirect !== undefined && next !== undefined && mustWait(next);
-    const merged = isHeld ? old : mergeRules(old, next, wanted);
+    const merged = isHeld ? old : mergeRules(old, next, good, wanted);
     const stripPrefixes = changing.has(old.service) ? old.stripPrefixes : merged.stripPrefixes;
     rules.getOrInsert(identify(old), keepAddressList({ ...merged, stripPrefixes }, good));
   }
@@ -127,8 +127,7 @@ export function listHostRules(records: readonly Routed[]): HostRule[] {
       record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(added)}`);
     const own = changing.has(added.service) ? keepStripping(added, good) : added;
     const isWaiting = mustWait(added);
-    const rule =
-      isKnown && !isWaiting ? own : addRule(own, good, wanted, { isWaiting, isNew: record?.good === undefined });
+    const rule = isKnown && !isWaiting ? own : addRule(own, good, wanted, isWaiting);
     if (rule !== undefined) rules.getOrInsert(identify(rule), rule);
   }
   return keepLifting([...rules.values()], records);
@@ -161,13 +160,15 @@ function leadsAround(rule: HostRule, good: readonly HostRule[], wanted: readonly
   const own = good.filter(({ service, redirect }) => service === rule.service && redirect === undefined);
   if (rule.redirect !== undefined || listEnclosing(own, rule).length > 0) return false;
   const hosts = [...new Set(own.map(({ host }) => host))];
+  // The answer must not change when another service completes its takeover of an old path.
+  const earlier = [...own, ...good.filter((other) => !own.some((one) => isSamePlace(one, other)))];
   return own.some(({ prefix, stripPrefixes }) => {
     // If the prefix is stripped, the old code has those pages at its root.
     const place = { host: rule.host, prefix: stripPrefixes === undefined ? prefix : rule.prefix };
     if (listEnclosing(wanted, place)[0] !== rule) return false;
     const isStricter = (host: string) => {
-      if (listEnclosing(good, { host, prefix })[0]?.service !== rule.service) return true;
-      const present = resolveAccess(good, { host, prefix });
+      if (listEnclosing(earlier, { host, prefix })[0]?.service !== rule.service) return true;
+      const present = resolveAccess(earlier, { host, prefix });
       return ACCESS_KINDS.some(
         (kind) => present[kind] !== undefined && resolveAccess(wanted, place)[kind] === undefined,
       );
@@ -184,7 +185,7 @@ function addRule(
   rule: HostRule,
   good: readonly HostRule[],
   wanted: readonly HostRule[],
-  { isWaiting, isNew }: { isWaiting: boolean; isNew: boolean },
+  isWaiting: boolean,
 ): HostRule | undefined {
   const [outer] = listEnclosing(good, rule);
   if (outer === undefined) return isWaiting ? undefined : rule;
@@ -196,8 +197,8 @@ function addRule(
     const own = isLifted ? { ...rule, logins: present.logins, lifts: undefined } : rule;
     return isWaiting ? undefined : keepAddressList(own, good);
   }
-  // A list cannot be empty. A new service gets the path, since it has no old code that could answer there.
-  if (!haveCommonClient(present, requested)) return isNew ? keepAddressList(rule, good) : undefined;
+  // A list cannot be empty, so nobody can stand in.
+  if (!haveCommonClient(present, requested)) return isWaiting ? undefined : keepAddressList(rule, good);
   const access = intersectAccess(present, requested);
   const lifts = outer.lifts?.filter((kind) => access[kind] === undefined);
   return keepAddressList({ ...outer, ...access, host: rule.host, prefix: rule.prefix, lifts }, good);
@@ -211,12 +212,21 @@ function keepAddressList(rule: HostRule, good: readonly HostRule[]): HostRule {
 }
 
 /** Returns the rule of a host that already exists. `next` is undefined if the deploy removes that host. */
-function mergeRules(old: HostRule, next: HostRule | undefined, wanted: readonly HostRule[]): HostRule {
+function mergeRules(
+  old: HostRule,
+  next: HostRule | undefined,
+  good: readonly HostRule[],
+  wanted: readonly HostRule[],
+): HostRule {
   // A list that is being removed must not hide the one that the path is about to inherit. If the two have nobody in
   // common and the service gives the path up, the old list stays, since the new one may be meant for another service.
   const inherited = resolveAccess(wanted, old);
-  const both = next === undefined ? intersectAccess(inherited, old) : intersectAccess(old, inherited);
-  const choose = <Kind extends AccessKind>(kind: Kind) => next?.[kind] ?? (old[kind] && both[kind]);
+  const both =
+    next === undefined ? intersectAccess(inherited, resolveAccess(good, old)) : intersectAccess(old, inherited);
+  // The list of the service that takes a path over applies from the start, like any new one.
+  const isTakenOver = next === undefined && wanted.some((rule) => isSamePlace(rule, old));
+  const hasList = (kind: AccessKind) => (old[kind] ?? (isTakenOver ? inherited[kind] : undefined)) !== undefined;
+  const choose = <Kind extends AccessKind>(kind: Kind) => next?.[kind] ?? (hasList(kind) ? both[kind] : undefined);
   const staysLifted = (kind: AccessKind) =>
     next === undefined ? inherited[kind] === undefined : next.lifts?.includes(kind);
   const lifts = old.lifts?.filter(staysLifted);

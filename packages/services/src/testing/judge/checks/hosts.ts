@@ -142,7 +142,7 @@ export class HostCheck implements Check {
         continue;
       const hasHost = listHostNames(now, previous)
         .split(",")
-        .some((host) => visitor.includes(` at ${host}`));
+        .some((host) => host !== "" && visitor.includes(` at ${host}`));
       // The earlier service may only stand in for visitors whom both admit.
       const withoutNew = visit(rules.filter((rule) => unqualify(rule.service) !== service));
       const isWelcome = isAdmitted && withoutNew.get(visitor)?.isAdmitted !== false;
