@@ -48,7 +48,10 @@ function awaitDependencies(next: NextState, proposal: Proposal, started: readonl
   const { name, after = [], afterStart = [] } = proposal;
   // In a command of several transactions, an earlier service may have failed by now.
   const isUnderway = (other: string) => next.find(other)?.phase === "deploying" || started.includes(other);
-  const needed = [...after, ...listMigrations(next, name)].filter(isUnderway);
+  const { wanted, good } = next.get(name);
+  // More replicas of the code that is serving need no migration, and must not fail with one.
+  const migrations = wanted.revision === good?.revision ? [] : listMigrations(next, name);
+  const needed = [...after, ...migrations].filter(isUnderway);
   next.update(name, { after: [...new Set([...next.get(name).after, ...needed])] });
   const newcomers = afterStart.filter((other) => next.find(other)?.good === undefined);
   if (newcomers.length > 0) next.update(name, { afterStart: newcomers });
