@@ -6,6 +6,7 @@ import { findLocation } from "./machines.ts";
 import { findVolumes } from "./names.ts";
 import { enqueue } from "./orders.ts";
 import { listAncestors } from "./sources.ts";
+import { queueSave } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { formatName } from "./usage.ts";
 
@@ -26,6 +27,8 @@ export function removeBackup(situation: Situation, change: Transaction, name: st
     throw new ServiceError(
       `the operation ${user.id} is using that backup. Wait for it, or run fleetctl volume cancel ${user.id}`,
     );
+  // The state off-site must stop naming the backup before it is deleted there.
+  const after = findLocation(view) === undefined ? undefined : [queueSave(situation, change)];
   return volumes.map((volume) => {
     if (volume.incoming?.savedAs === id)
       throw new ServiceError(
@@ -50,7 +53,7 @@ export function removeBackup(situation: Situation, change: Transaction, name: st
       needsPrune: true,
     }));
     change.updateState({ isStale: true });
-    return enqueue(situation, change, { kind: "tidy", volumes: [volume], request: { backup: id } });
+    return enqueue(situation, change, { kind: "tidy", volumes: [volume], request: { backup: id, after } });
   });
 }
 

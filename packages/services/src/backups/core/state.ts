@@ -61,7 +61,7 @@ export function saveStateIfDue(situation: Situation, change: Transaction): void 
 }
 
 /** Returns the id of the new operation. */
-function queueSave(situation: Situation, change: Transaction): string {
+export function queueSave(situation: Situation, change: Transaction): string {
   const operation = createOperation(situation, { kind: "state", cause: "schedule", volumes: [] });
   change.put("operation", operation.id, operation);
   return operation.id;
