@@ -271,6 +271,28 @@ describe("a recovery", () => {
     expect((await recover(shop)).sim.view.get("restore", "shop")?.atMs).toBeGreaterThanOrEqual(shownMs);
   });
 
+  it("keeps the present release of a project whose backups were turned off", async () => {
+    const { shop, sim, pass } = await start({});
+    const file = (version: number) => describeShop(version).map((one) => (one.isJob ? one : { ...one, backup: false }));
+    await shop.deploy(file(1));
+    await sim.skip(DAY_MS);
+    await shop.deploy(file(2));
+    await pass(2);
+    expect((await recover(shop)).sim.view.get("service", "shop-web")?.wanted.revision).toBe(2);
+  });
+
+  it("needs no backup that the operator has just deleted", async () => {
+    const { shop, sim, operator, pass } = await start({});
+    await operator.call("runBackup", { volumes: [] });
+    await shop.settle();
+    await pass(2);
+    const begun = sim.disks.history.length;
+    await operator.call("removeBackup", { volume: "shop_db", backup: sim.volume("shop_db").backups.at(-1)?.id ?? "" });
+    await shop.settle();
+    const types = sim.disks.history.slice(begun).map(({ task }) => task.type);
+    expect(types.filter((type) => type === "save-state" || type.startsWith("prune"))[0]).toBe("save-state");
+  });
+
   it("starts a database before its clients", async () => {
     const { shop, pass } = await start();
     await shop.deploy([...describeShop(1, undefined, LOGGED), { name: "api", version: 1, replicas: 1, after: ["db"] }]);

@@ -1,13 +1,14 @@
 // Chooses a restore point for each project of a cluster that was started from a backup.
 
 import type { ServiceView } from "@keelson/service-records/core";
-import { type Choice, type ProjectRestore, ServiceError } from "@keelson/service-records/schemas";
-import { listDependents, readCode } from "../../backups/core/code.ts";
+import { type Choice, type ProjectRestore, ServiceError, type VolumeRecord } from "@keelson/service-records/schemas";
+import { findProject, listDependents, readCode } from "../../backups/core/code.ts";
 import { isConsistent } from "../../backups/core/moments.ts";
 import { chooseTime, findPoint, lacksVolume, type RestorePoint, type WantedTime } from "../../backups/core/points.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { readVolumes } from "../../backups/core/usage.ts";
+import { listStoredReleases } from "../../core/catalog.ts";
 import { listMembers } from "../../core/history.ts";
 import { listSecretUsers, selectReturningSecrets } from "./data-secrets.ts";
 import { listAllServices, listChoices } from "./orders.ts";
@@ -46,6 +47,17 @@ function hasExisted(view: ServiceView, { release }: RestorePoint, atMs: number):
   return listMembers(view, release.project).length > 0 || Object.keys(release.services).some(isLater);
 }
 
+/** A project that has given up its volumes or their backups makes no more points, so its last one can be months old. */
+function isLeftBehind(view: ServiceView, { release }: RestorePoint, atMs: number): boolean {
+  const { project } = release;
+  const isBackedUp = (volume: VolumeRecord) =>
+    volume.scheduledMs !== undefined && findProject(view, volume) === project;
+  if (listMembers(view, project).length === 0 || view.all("volume").values().some(isBackedUp)) return false;
+  return listStoredReleases(view, project).some(
+    ({ number, createdMs }) => number > release.number && createdMs <= atMs,
+  );
+}
+
 /** Reports whether a server of Keelson 0.5.0 has made newer backups. They belong to no restore point, but they are all that the operator has. */
 const isOvertaken = ({ selections, atMs: pointMs }: RestorePoint, atMs: number): boolean =>
   selections.some(({ volume }) =>
@@ -77,6 +89,7 @@ function planReturn(
 ): ProjectRestore | undefined {
   const { view, nowMs, createId } = situation;
   if (point === undefined || !hasExisted(view, point, atMs) || isOvertaken(point, atMs)) return undefined;
+  if (isLeftBehind(view, point, atMs)) return undefined;
   const isWhole = atMs !== Infinity && draftRelease(view, project).name !== point.name;
   if (isWhole && lacksVolume(view, point))
     throw new ServiceError(
