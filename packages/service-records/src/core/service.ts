@@ -7,6 +7,14 @@ import { Runtime, Settings } from "./settings.ts";
 import { contentId, list, name, options, port, subnet } from "./syntax.ts";
 import { DeployBackup } from "./volumes.ts";
 
+/** A host or path with the lists that apply to it, including those that it inherits. */
+export const GuardedPlace = z.object({
+  host: z.string(),
+  prefix: z.string(),
+  logins: z.array(z.object({ user: z.string(), hash: z.string() })).optional(),
+  allowedClients: z.array(z.string()).optional(),
+});
+
 /** What the gate has noted about, or changed in, the settings that a user has asked for. The next deploy of the service ends that. */
 const Amendments = z.object({
   /** The restrictions that would have been lifted, such as `AllowIP= for shop.example/admin`. */
@@ -21,6 +29,8 @@ const Amendments = z.object({
   regained: z.array(z.string()),
   /** The entries of `hosts` that the gate has added. Another service may take them. */
   hosts: z.array(z.object({ host: z.string(), prefix: z.string() })),
+  /** The restricted paths of earlier code that other services have now. Their lists apply again when those go. */
+  yielded: z.array(GuardedPlace).optional(),
   /** The lists that the gate has spelled out for paths that would otherwise inherit them from other services. */
   copied: z
     .array(z.object({ host: z.string(), prefix: z.string(), kind: z.enum(["logins", "allowedClients"]) }))
@@ -123,14 +133,6 @@ export const Maintenance = z.object({
     .min(1)
     .refine((text) => new TextEncoder().encode(text).length <= PAGE_BYTES_MAX, `has more than ${PAGE_BYTES_MAX} bytes`),
   exempt: list(subnet),
-});
-
-/** A host or path with the lists that apply to it, including those that it inherits. */
-export const GuardedPlace = z.object({
-  host: z.string(),
-  prefix: z.string(),
-  logins: z.array(z.object({ user: z.string(), hash: z.string() })).optional(),
-  allowedClients: z.array(z.string()).optional(),
 });
 
 /** `services/service/<name>`. */

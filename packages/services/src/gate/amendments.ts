@@ -8,7 +8,7 @@ export const NO_AMENDMENTS: Amendments = { kept: [], closed: [], lost: [], taken
 
 /** Returns a spec with other settings, and with the reasons for them. */
 export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amendments, "hosts">>): Spec {
-  const { kept, closed, lost, taken, regained, hosts, copied = [] } = spec.amendments ?? NO_AMENDMENTS;
+  const { kept, closed, lost, taken, regained, hosts, yielded, copied = [] } = spec.amendments ?? NO_AMENDMENTS;
   const isAdded = (place: Settings["hosts"][number]) =>
     hosts.some((one) => isSamePlace(one, place)) || !spec.settings.hosts.some((one) => isSamePlace(one, place));
   const copies = new Map([...copied, ...(reasons.copied ?? [])].map((one) => [`${one.kind} ${formatPlace(one)}`, one]));
@@ -19,6 +19,7 @@ export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amen
     taken: [...new Set([...taken, ...(reasons.taken ?? [])])],
     regained: [...new Set([...regained, ...(reasons.regained ?? [])])],
     hosts: settings.hosts.filter(isAdded),
+    yielded,
     copied: copies.size === 0 ? undefined : [...copies.values()],
   };
   return { ...spec, settings, amendments };

@@ -90,6 +90,16 @@ it("keeps the password that old code has inherited from a service that is replac
   expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-front for all", "shop-api for ann"]);
 });
 
+it("protects a path of earlier code again when the service that has taken it is destroyed", async () => {
+  const { user, finish, deploy, rollBack, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP, ADMIN], logins: [{ ...ANN, scope: ADMIN }] }));
+  await deploy(define("web", 2, { hosts: [SHOP] }), define("admin", 1, { hosts: [ADMIN] }));
+  await rollBack();
+  expect(visit("shop.test", "/admin")).toBe("shop-admin for all");
+  await finish(user.call("destroyService", {}, "shop-admin"));
+  expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-web for all", "shop-web for ann"]);
+});
+
 it("restores no redirect to a name that is gone", async () => {
   const { deploy, rollBack, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP, WWW], redirects: TO_SHOP }));

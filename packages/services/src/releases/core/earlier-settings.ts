@@ -1,6 +1,6 @@
 // Fits the settings of an earlier release to the hosts and paths that a service has now.
 import { type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
-import type { Settings } from "@keelson/service-records/schemas";
+import type { Exposure, Settings } from "@keelson/service-records/schemas";
 import { buildRules, isSamePlace } from "../../traffic/core/host-rules.ts";
 import {
   findOwnPath,
@@ -48,6 +48,23 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
     stripPrefixes: moveStripping(then, now, hosts),
   };
 }
+
+/** Returns the restricted paths of earlier code that it has to do without, if there are any. */
+export function listYielded(then: Settings, moved: Settings): Exposure["hosts"] | undefined {
+  const lost = readRules(then).filter(
+    (rule) => !isIn(moved.hosts, rule) && listEnclosing(moved.hosts, rule).length > 0,
+  );
+  const copy = ({ host, prefix, logins, allowedClients }: HostRule) => ({
+    host,
+    prefix,
+    logins: logins?.slice(),
+    allowedClients: allowedClients?.slice(),
+  });
+  return unlessEmpty(lost.filter((rule) => hasOwnList(then, rule)).map(copy));
+}
+
+const hasOwnList = ({ logins = [], allowedClients = [] }: Settings, place: Place): boolean =>
+  [...logins, ...allowedClients].some(({ scope }) => scope !== undefined && isSamePlace(scope, place));
 
 /**
  * Reports whether earlier code is not meant for the settings that it gets: they lead to none of the paths that it has

@@ -5,10 +5,12 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { type ServiceRecord, type Settings, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { findRunningSpec, wantsReplicas } from "../../core/progress.ts";
 import { findCode, hasFailed, hasRun } from "../../core/revisions.ts";
+import { NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { intersectCallers } from "../../traffic/core/access/access-lists.ts";
 import { isSamePlace } from "../../traffic/core/host-rules.ts";
+import { listYielded } from "./earlier-settings.ts";
 
 export const withReplicas = (spec: Spec, replicas: number): Spec => ({
   ...spec,
@@ -50,11 +52,9 @@ function reviveLastRun(view: ServiceView, service: ServiceRecord, lastRun: Spec)
   if (good === undefined || !hasRun(service, findCode(service, lastRun.revision))) return undefined;
   if (good.revision === lastRun.revision) return good;
   if (explainNoWayBack(view, service, lastRun) !== undefined) return undefined;
-  return {
-    ...lastRun,
-    settings: adaptSettings(view, service.name, lastRun.settings, good.settings),
-    amendments: undefined,
-  };
+  const settings = adaptSettings(view, service.name, lastRun.settings, good.settings);
+  const yielded = listYielded(lastRun.settings, settings);
+  return { ...lastRun, settings, amendments: yielded && { ...NO_AMENDMENTS, yielded } };
 }
 
 /**

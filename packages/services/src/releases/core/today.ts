@@ -13,7 +13,7 @@ import { findLastExposure } from "../../gate/returning.ts";
 import { keepSpelling } from "../../traffic/core/access/spelling.ts";
 import { isSamePlace } from "../../traffic/core/host-rules.ts";
 import { findPruned } from "./creation.ts";
-import { moveToHosts } from "./earlier-settings.ts";
+import { listYielded, moveToHosts } from "./earlier-settings.ts";
 
 /** The services of the release to which a project returns. */
 type Peers = readonly Pick<Proposal, "name" | "settings">[];
@@ -72,8 +72,10 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const moves = earlier.settings.hosts.filter((place) => ofLater.some((rule) => isSamePlace(rule, place)));
   const closed = moves.map((place) => claimHost(place).subject);
   const copied = amendments?.copied;
-  const isAmended = hosts.length + closed.length > 0 || copied !== undefined;
-  return { ...earlier, settings, amendments: isAmended ? { ...NO_AMENDMENTS, hosts, closed, copied } : undefined };
+  const yielded = listYielded(earlier.settings, settings);
+  const isAmended = hosts.length + closed.length > 0 || (copied ?? yielded) !== undefined;
+  const noted = { ...NO_AMENDMENTS, hosts, closed, copied, yielded };
+  return { ...earlier, settings, amendments: isAmended ? noted : undefined };
 }
 
 function keepLastReplicas(view: ServiceView, earlier: Proposal): Proposal {

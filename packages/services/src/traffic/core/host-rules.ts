@@ -130,7 +130,20 @@ export function listHostRules(records: readonly Routed[]): HostRule[] {
     const rule = isKnown && !isWaiting ? own : addRule(own, good, wanted, isWaiting);
     if (rule !== undefined) rules.getOrInsert(identify(rule), rule);
   }
+  for (const rule of listYieldedRules([...rules.values()], records)) rules.getOrInsert(identify(rule), rule);
   return keepLifting([...rules.values()], records);
+}
+
+/** Returns the restricted paths of earlier code that have fallen back to its service, since their last owner has gone. */
+function listYieldedRules(rules: readonly HostRule[], records: readonly Routed[]): HostRule[] {
+  return records.flatMap(({ name, good, wanted }) => {
+    const places = [good, wanted].flatMap((spec) => spec?.amendments?.yielded ?? []);
+    const own = places.filter((place) => listEnclosing(rules, place)[0]?.service === name);
+    return own.map((place) => {
+      const access = intersectAccess(place, resolveAccess(rules, place));
+      return { ...listEnclosing(rules, place)[0], ...place, ...access, service: name, lifts: undefined };
+    });
+  });
 }
 
 /** Adds the lists that wait for a rollout, wherever no other list has taken their place. */
