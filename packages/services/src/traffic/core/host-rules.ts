@@ -120,14 +120,15 @@ export function listHostRules(records: readonly Routed[]): HostRule[] {
     const stripPrefixes = changing.has(old.service) ? old.stripPrefixes : merged.stripPrefixes;
     rules.getOrInsert(identify(old), keepAddressList({ ...merged, stripPrefixes }, good));
   }
-  for (const added of wanted.filter((one) => !rules.has(identify(one)))) {
+  const additions = wanted.filter((one) => !rules.has(identify(one)));
+  const open = additions.filter((one) => !mustWait(one));
+  for (const added of additions) {
     const record = records.find(({ name }) => name === added.service);
     // A restored service has no good spec until it runs again, and a path that moves has had a rule of its own.
     const isKnown =
       record?.isRestored === true || record?.wanted.amendments?.taken.includes(`the host ${identify(added)}`);
     const own = changing.has(added.service) ? keepStripping(added, good) : added;
-    const isWaiting = mustWait(added);
-    const rule = isKnown && !isWaiting ? own : addRule(own, good, wanted, isWaiting);
+    const rule = isKnown && open.includes(added) ? own : addRule(own, good, wanted, open);
     if (rule !== undefined) rules.getOrInsert(identify(rule), rule);
   }
   for (const rule of listYieldedRules([...rules.values()], records)) rules.getOrInsert(identify(rule), rule);
@@ -192,17 +193,23 @@ function leadsAround(rule: HostRule, good: readonly HostRule[], wanted: readonly
 
 /**
  * Returns the rule of a new host or path, if it has one yet. If another service answers there now, it goes on doing so
- * for the visitors whom both admit, so that a new service that fails causes no outage.
+ * for the visitors whom both admit, so that a new service that fails causes no outage. `open` are the new rules that
+ * do not wait for new code.
  */
 function addRule(
   rule: HostRule,
   good: readonly HostRule[],
   wanted: readonly HostRule[],
-  isWaiting: boolean,
+  open: readonly HostRule[],
 ): HostRule | undefined {
-  const [outer] = listEnclosing(good, rule);
+  const isWaiting = !open.some((one) => one.service === rule.service && isSamePlace(one, rule));
+  // The lists of a path that waits also apply in a host that the same deploy adds.
+  const mustClose = isWaiting && (rule.logins ?? rule.allowedClients) !== undefined;
+  const added = mustClose ? open.filter(({ service }) => service !== rule.service) : [];
+  const above = listEnclosing(good, rule).length > 0 ? good : added;
+  const [outer] = listEnclosing(above, rule);
   if (outer === undefined) return isWaiting ? undefined : rule;
-  const present = resolveAccess(good, rule);
+  const present = resolveAccess(above, rule);
   const requested = resolveAccess(wanted, rule);
   if (outer.service === rule.service) {
     // The old code answers there, so it keeps a password that the new path turns off.
@@ -210,8 +217,8 @@ function addRule(
     const own = isLifted ? { ...rule, logins: present.logins, lifts: undefined } : rule;
     return isWaiting ? undefined : keepAddressList(own, good);
   }
-  // A list cannot be empty, so nobody can stand in.
-  if (!haveCommonClient(present, requested)) return isWaiting ? undefined : keepAddressList(rule, good);
+  // A list cannot be empty, so nobody can stand in. The path has lists of its own then, and those protect any old code.
+  if (!haveCommonClient(present, requested)) return keepAddressList(rule, good);
   const access = intersectAccess(present, requested);
   const lifts = outer.lifts?.filter((kind) => access[kind] === undefined);
   return keepAddressList({ ...outer, ...access, host: rule.host, prefix: rule.prefix, lifts }, good);
