@@ -91,14 +91,20 @@ function postponeLifting(next: NextState, before: Ingress): void {
 function keepLastRunRestricted(next: NextState, before: Ingress, after: Ingress): void {
   for (const { name, lastRun, wanted } of next.list()) {
     if (lastRun === undefined || lastRun.revision === wanted.revision) continue;
-    const own = buildRules(name, lastRun.settings);
-    const former = [...own, ...before.inForce.filter(({ service }) => service !== name)];
-    const others = after.inForce.filter(({ service }) => service !== name);
-    const openings = lastRun.settings.hosts
-      .map((place) => ({ service: name, place, limit: resolveAccess(former, place) }))
-      .filter(({ place, limit }) => exceeds(resolveAccess([...own, ...others], place), limit));
-    if (openings.length > 0) next.update(name, { lastRun: restrict(name, lastRun, openings, others, undefined) });
+    const kept = keepInherited(name, lastRun, before.inForce, after.inForce);
+    if (kept !== lastRun) next.update(name, { lastRun: kept });
   }
+}
+
+/** Returns a spec to which a service may return later, with the lists that it inherits `before` and would lose `after`. */
+export function keepInherited(name: string, spec: Spec, before: readonly HostRule[], after: readonly HostRule[]): Spec {
+  const own = buildRules(name, spec.settings);
+  const former = [...own, ...before.filter(({ service }) => service !== name)];
+  const others = after.filter(({ service }) => service !== name);
+  const openings = spec.settings.hosts
+    .map((place) => ({ service: name, place, limit: resolveAccess(former, place) }))
+    .filter(({ place, limit }) => exceeds(resolveAccess([...own, ...others], place), limit));
+  return openings.length === 0 ? spec : restrict(name, spec, openings, others, undefined);
 }
 
 /**

@@ -22,7 +22,10 @@ import { adoptRelease, findLastNumber, joinOlderSpec, leaveOlderAtomic } from ".
 import { findRunningSpec } from "../../core/progress.ts";
 import type { Change } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
+import { listRulesInForce } from "../../gate/exposure.ts";
+import { keepInherited } from "../../gate/host-access.ts";
 import type { NextState } from "../../gate/next-state.ts";
+import { listWantedRules } from "../../traffic/core/host-rules.ts";
 import { isEffective } from "./prerequisites.ts";
 import { explainIrreversible } from "./undo.ts";
 
@@ -191,8 +194,7 @@ class ReleaseDraft {
   #createDeployment(next: NextState, members: readonly Change[]): DeploymentRecord {
     const { id, cause, isAtomic, hasMore } = this.#command;
     const services = { ...this.#begun?.services };
-    for (const change of members)
-      services[change.proposal.name] = this.#describe(change, next.get(change.proposal.name));
+    for (const change of members) services[change.proposal.name] = this.#describe(next, change);
     const canRevert = Object.entries(services).some(([name, { before }]) => {
       const record = next.find(name);
       return record !== undefined && explainIrreversible(this.#view, record, before) === undefined;
@@ -210,13 +212,21 @@ class ReleaseDraft {
     };
   }
 
-  #describe({ kind, cause }: Change, record: ServiceRecord): DeploymentRecord["services"][string] {
+  #describe(next: NextState, { kind, cause, proposal }: Change): DeploymentRecord["services"][string] {
+    const record = next.get(proposal.name);
     const entry = { revision: record.wanted.revision, cause: kind === "unchanged" ? "unchanged" : cause };
     if (this.#command.isAtomic !== true) return entry;
     const last = findDeployment(this.#view, record);
     // If this deploy fails too, it returns to the state before the unfinished one, and not to a half of it.
     const inherited = last && isOpen(last) && last.isAtomic ? readOwn(last.services, record.name)?.before : undefined;
-    return { ...entry, before: inherited ?? (kind === "unchanged" ? undefined : record.good) };
+    const before = inherited ?? (kind === "unchanged" ? undefined : record.good);
+    if (before === undefined || before.revision === record.wanted.revision) return { ...entry, before };
+    if (!before.settings.hosts.some(({ prefix }) => prefix !== "")) return { ...entry, before };
+    // The service above may keep its new revision, and then lacks the lists that the earlier code relies on.
+    const orphans = next.listOrphans();
+    const staying = next.list().filter((one) => !orphans.includes(one));
+    const present = listRulesInForce(this.#view.listedServices());
+    return { ...entry, before: keepInherited(record.name, before, present, listWantedRules(staying)) };
   }
 
   #createRelease(next: NextState, createdMs: number): ReleaseRecord {
