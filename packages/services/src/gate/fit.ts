@@ -43,6 +43,8 @@ function checkSkippedMigration({ view, consent }: NextState, service: ServiceRec
   const isSkipped = (migration: ServiceRecord) => {
     const attempt = releases.find(({ number }) => number === findDeployment(view, migration)?.release);
     if (attempt === undefined || named.includes(migration.name) || migration.phase === "deploying") return false;
+    // The user has given up a migration that is pruned or destroyed.
+    if (view.get("service", migration.name) !== migration) return false;
     return !hasPresentForm(releases, attempt, migration, findRunningSpec);
   };
   const skipped = listMigrations(view, releases.at(-1), service.name).find(isSkipped);
