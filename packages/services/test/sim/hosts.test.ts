@@ -100,6 +100,14 @@ it("protects a path of earlier code again when the service that has taken it is 
   expect([visit("shop.test"), visit("shop.test", "/admin")]).toEqual(["shop-web for all", "shop-web for ann"]);
 });
 
+it("refuses a rollback that would close the last port of a service", async () => {
+  const { deploy, rollBack } = await start();
+  const listen = (port: number) => ({ ports: [{ port, isHttp: true }], listeners: [{ port, target: port }] });
+  await deploy(define("web", 1, listen(3000)));
+  await deploy(define("web", 2, listen(8080)));
+  await expect(rollBack()).rejects.toThrow("shop-web would have no port left");
+});
+
 it("restores no redirect to a name that is gone", async () => {
   const { deploy, rollBack, visit } = await start();
   await deploy(define("web", 1, { hosts: [SHOP, WWW], redirects: TO_SHOP }));

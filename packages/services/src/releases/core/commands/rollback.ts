@@ -90,6 +90,7 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
   const plan = planRelease(next, releases, changes, options);
 
   for (const earlier of target.services) checkHandedBack(next, earlier, orphans);
+  for (const earlier of isForced ? [] : target.services) checkWayIn(next, earlier);
 
   const staying = target.added.filter((name) => !orphans.includes(name));
   const ofStaying = staying.map((name) => `${name} stays as it is, because it was added after ${target.label}`);
@@ -154,6 +155,17 @@ function checkHandedBack(next: NextState, earlier: Proposal, successors: readonl
         `${name} would replace ${successor}, but only a deploy can give it ${claim.subject} again. Deploy the earlier files instead`,
       );
   }
+}
+
+/** Its earlier ports stay closed, and its present ones go. That must not leave a service without any. @throws ServiceError */
+function checkWayIn(next: NextState, { name, settings }: Proposal): void {
+  const isReachable = (record: ServiceRecord | undefined) =>
+    record !== undefined && record.wanted.settings.hosts.length + record.wanted.settings.listeners.length > 0;
+  const [closed] = settings.listeners;
+  if (closed !== undefined && isReachable(next.view.listedService(name)) && !isReachable(next.find(name)))
+    throw new ServiceError(
+      `${name} would have no port left, because only a deploy can open port ${closed.port} again. Deploy the earlier files instead`,
+    );
 }
 
 function hasEffect(view: ServiceView, { kind, record }: PlannedChange): boolean {
