@@ -125,15 +125,15 @@ it("alerts on the age of the last backup when none is even attempted", async () 
   expect(problems()).toContain("volume rows: its last backup was 2d ago");
 });
 
-it("waits an hour for the server with the backups, and then uses another one", async () => {
+it("waits two minutes for the server with the only backups, and then uses another one", async () => {
   const { sim, backUp } = await start([{ ...DATABASE, backup: { cron: "*/10 * * * *", zone: "UTC" } }]);
   await backUp();
   sim.fleet.machines[1]?.kill();
   await sim.fleet.run(10_000);
-  await sim.skip(30 * MINUTE_MS);
+  await sim.skip(MINUTE_MS);
   expect(sim.volume().servers).toEqual(["m2"]);
   await expect(sim.submit((now) => orderRestore(now, "rows", {}))).rejects.toThrow("only on a server that is offline");
-  await sim.skip(HOUR_MS);
+  await sim.skip(2 * MINUTE_MS);
   expect(sim.volume().servers).toEqual(["m2", "m3"]);
   sim.removed.push("m2");
   sim.rejoined.push("m2");
