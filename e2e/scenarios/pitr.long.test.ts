@@ -138,7 +138,9 @@ describe.skipIf(reason !== undefined)("point-in-time recovery", { timeout: scale
     await sh("fleetctl backup run shop_log");
     expect(await sh("fleetctl backup test shop_db")).toContain("became ready");
     const segment = (await inLog("find -name '????????????????????????.zst' | sort | tail -n 1")).trim();
-    await inLog(`cp -p ${segment} /disk/intact; truncate -s 50 ${segment}; fleetctl backup run shop_log`);
+    // A file with a new time would count as deleted, and the log would begin again.
+    await inLog(`cp -p ${segment} /disk/intact; truncate -s 50 ${segment}; touch -r /disk/intact ${segment}`);
+    await sh("fleetctl backup run shop_log");
     await expect(sh("fleetctl backup test shop_db")).rejects.toThrow(/pitr: .* is damaged/);
     await inLog(`cp -p /disk/intact ${segment}; fleetctl backup run shop_log; fleetctl backup test shop_db`);
   });
