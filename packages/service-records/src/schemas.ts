@@ -71,6 +71,7 @@ export {
   type Failure,
   type HistoryEntry,
   type ImageConfig,
+  type Move,
   type PublishedPort,
   RevisionRecord,
   type Revisions,

@@ -15,6 +15,23 @@ export const GuardedPlace = z.object({
   allowedClients: z.array(z.string()).optional(),
 });
 
+/** A host, a port or an alias that a deploy takes from another service, in the form in which that service had it. */
+const Move = z.object({
+  /** Such as `the host shop.example`. */
+  subject: z.string(),
+  from: name,
+  /** Set if `--prune` destroys that service when its successors have run. */
+  isReplacing: z.literal(true).optional(),
+  host: GuardedPlace.extend({
+    lifts: z.array(z.enum(["logins", "allowedClients"])),
+    redirect: Settings.shape.redirects.unwrap().element.optional(),
+    stripPrefixes: z.array(z.string()).optional(),
+  }).optional(),
+  listener: Settings.shape.listeners.element.optional(),
+  alias: z.string().optional(),
+});
+export type Move = z.infer<typeof Move>;
+
 /** What the gate has noted about, or changed in, the settings that a user has asked for. The next deploy of the service ends that. */
 const Amendments = z.object({
   /** The restrictions that would have been lifted, such as `AllowIP= for shop.example/admin`. */
@@ -23,8 +40,8 @@ const Amendments = z.object({
   closed: z.array(z.string()),
   /** The hosts and ports that a reverted service has taken back. */
   lost: z.array(z.string()),
-  /** The hosts and ports that its deploy takes from other services. They return there if the deploy fails. */
-  taken: z.array(z.string()),
+  /** What its deploy takes from other services. It returns there if the deploy fails. */
+  moves: z.array(Move).optional(),
   /** The hosts and ports that it has got back, because the service that was to take them has failed. */
   regained: z.array(z.string()),
   /** The entries of `hosts` that the gate has added. Another service may take them. */
@@ -204,8 +221,8 @@ export const ServiceRecord = z.object({
    * volumes, so a revert returns to it instead of `good`.
    */
   served: Spec.optional(),
-  /** Lists that a deploy has removed and that no spec has any more. They stay in force until a rollout completes. */
-  lifting: z.array(GuardedPlace).optional(),
+  /** Who could reach it when a command began to replace its code. Nobody else can until the rollout has completed. */
+  admitted: z.array(GuardedPlace).optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;
 

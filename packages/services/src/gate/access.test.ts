@@ -7,7 +7,7 @@ import { propose, TestCluster } from "../testing/test-cluster.ts";
 import { listAccess, warnAboutAccess } from "../traffic/core/access/access-changes.ts";
 import { intersectNetworks } from "../traffic/core/access/access-lists.ts";
 import { buildRules } from "../traffic/core/host-rules.ts";
-import { listRulesInForce } from "./exposure.ts";
+import { listHostRules } from "../traffic/core/rules-in-force.ts";
 import { admit } from "./gate.ts";
 import { NextState } from "./next-state.ts";
 
@@ -54,7 +54,7 @@ function restore(then: Settings, now: Settings) {
 
 /** Returns the users whom the ingress admits at a place. */
 function listUsers({ view }: TestCluster, place: string): string {
-  const { logins } = resolveAccess(listRulesInForce(view.listedServices()), parsePlace(place));
+  const { logins } = resolveAccess(listHostRules(view.listedServices()), parsePlace(place));
   return logins?.map(({ user }) => user).join() ?? "everybody";
 }
 
@@ -101,7 +101,14 @@ it("keeps the password of a path that falls to another service, until a deploy c
   const cluster = new TestCluster().run(define("web", "a")).run(define("admin", "a/admin:ann"));
   expect([listUsers(destroy(cluster, "admin"), "a/admin"), listUsers(cluster, "a")]).toEqual(["ann", "everybody"]);
   cluster.deploy(define("admin", "a/admin:bob"));
+  cluster.end("admin", "complete");
   expect([listUsers(cluster, "a/admin"), cluster.read().wanted.settings.hosts.length]).toEqual(["bob", 1]);
+});
+
+it("admits nobody to a path that falls to a service with other users", () => {
+  const cluster = new TestCluster().run(define("web", "a:ann")).run(define("admin", "a/admin:bob"));
+  const rules = listHostRules(destroy(cluster, "admin").view.listedServices());
+  expect(resolveAccess(rules, parsePlace("a/admin")).allowedClients).toEqual(["0.0.0.0/32"]);
 });
 
 it("refuses to bring back a path if nobody may use it both then and now", () => {
@@ -145,6 +152,20 @@ it.each([
   expect(cluster.read().wanted.published?.map(({ port }) => port)).toEqual(expected);
 });
 
+it("keeps a renumbered port on the address of the earlier code", () => {
+  const publish = (flags: string) =>
+    propose({ replicas: 1, text: `ExecStartPre=/rt-prepare image ${flags} -- serve` }, { network: "bridge" });
+  const cluster = new TestCluster().run(publish("--port=80-tcp:9000"));
+  cluster.restore(keepPlace(cluster.view, publish("--port=80-tcp:10.8.0.1:8000")));
+  expect(cluster.read().wanted.published?.map(({ port }) => port)).toEqual(["10.8.0.1:9000/tcp"]);
+});
+
+it("does not let a later `off` open earlier code that has inherited a password", () => {
+  const cluster = new TestCluster().run(define("web", "a:ann")).run(define("api", "a/api a/api/hook:off", 2));
+  cluster.restore(keepPlace(cluster.view, define("api", "a/api")));
+  expect(listUsers(cluster, "a/api/hook")).toBe("ann");
+});
+
 it("does not point an open port at an application that has gained a password", () => {
   const listen = (text: string, target: number) => parse(text, { listeners: [{ port: 8000, target }] });
   const define = (settings: Settings) => ({ ...propose({}, { network: "bridge" }), settings });
@@ -179,6 +200,7 @@ it.each([
   ["does not let that list replace one in force", "a a/admin:ann", "a:bob", "a:bob a/admin:bob", 2],
   ["does not turn a password off", "a:ann a/hook:off", "a:ann a/hook", "a:ann a/hook:ann", 1],
   ["keeps a path open that both releases leave open", "a a/hook", "a:ann a/hook:off", "a:ann a/hook", 1],
+  ["keeps a removed user out of a renamed path", "a a/admin:ann,bob", "a a/staff:ann", "a a/admin:ann a/staff:ann", 2],
   ["protects a renamed host", "old:ann old/admin:bob", "new", "new:ann new/admin:bob", 0],
   ["needs no list without hosts", "a:ann", "", "", 0],
 ])("a rollback %s", (_, then, now, expected, keptCount) => {

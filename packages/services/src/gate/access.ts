@@ -14,6 +14,7 @@ import { listStoredReleases, readOwn } from "../core/catalog.ts";
 import { routesOf } from "../core/names.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
+import { noteAdmitted } from "./admitted.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { changesExposure, listListeners, listProxyPorts } from "./exposure.ts";
 import { keepHostsRestricted } from "./host-access.ts";
@@ -25,6 +26,7 @@ type Listeners = Settings["listeners"];
 
 /** @throws ServiceError */
 export function keepAccessRestricted(next: NextState): void {
+  noteAdmitted(next);
   const differences = next.listDifferences().filter(changesExposure);
   if (differences.length === 0) return;
   if (next.author !== "deploy") keepServicesRestricted(next, differences);

@@ -4,11 +4,11 @@ import { formatPlace, isSamePlace } from "../traffic/core/host-rules.ts";
 
 type Amendments = NonNullable<Spec["amendments"]>;
 
-export const NO_AMENDMENTS: Amendments = { kept: [], closed: [], lost: [], taken: [], regained: [], hosts: [] };
+export const NO_AMENDMENTS: Amendments = { kept: [], closed: [], lost: [], regained: [], hosts: [] };
 
 /** Returns a spec with other settings, and with the reasons for them. */
 export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amendments, "hosts">>): Spec {
-  const { kept, closed, lost, taken, regained, hosts, yielded, copied = [] } = spec.amendments ?? NO_AMENDMENTS;
+  const { kept, closed, lost, moves, regained, hosts, yielded, copied = [] } = spec.amendments ?? NO_AMENDMENTS;
   const isAdded = (place: Settings["hosts"][number]) =>
     hosts.some((one) => isSamePlace(one, place)) || !spec.settings.hosts.some((one) => isSamePlace(one, place));
   const copies = new Map([...copied, ...(reasons.copied ?? [])].map((one) => [`${one.kind} ${formatPlace(one)}`, one]));
@@ -16,7 +16,7 @@ export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amen
     kept: [...new Set([...kept, ...(reasons.kept ?? [])])],
     closed: [...new Set([...closed, ...(reasons.closed ?? [])])],
     lost: [...new Set([...lost, ...(reasons.lost ?? [])])],
-    taken: [...new Set([...taken, ...(reasons.taken ?? [])])],
+    moves: reasons.moves ?? moves,
     regained: [...new Set([...regained, ...(reasons.regained ?? [])])],
     hosts: settings.hosts.filter(isAdded),
     yielded,

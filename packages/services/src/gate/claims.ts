@@ -1,20 +1,16 @@
 // What only one service can have: names, hosts and ports.
 import { DOMAIN } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import {
-  LIST_MAX,
-  replicaUnit,
-  type ServiceRecord,
-  type Settings,
-  type Spec,
-  specsOf,
-} from "@keelson/service-records/schemas";
-import { hostNames, routesOf } from "../core/names.ts";
+import { replicaUnit, type ServiceRecord, type Settings, type Spec, specsOf } from "@keelson/service-records/schemas";
+import { hostNames } from "../core/names.ts";
 import { type Proposal, requirementsOf } from "../core/proposal.ts";
-import { isSamePlace } from "../traffic/core/host-rules.ts";
+import { isSamePlace, type Place } from "../traffic/core/host-rules.ts";
+import { nameHost, namePort } from "../traffic/core/moves.ts";
+import { amend, amendBoth } from "./amendments.ts";
+import type { NextState } from "./next-state.ts";
 
 type Claimant = Pick<Spec, "runtime" | "settings">;
-type Place = Settings["hosts"][number];
+type Listener = Settings["listeners"][number];
 
 export interface Claim {
   /** Such as `the host shop.example`. */
@@ -23,8 +19,10 @@ export interface Claim {
   readonly setting: string;
   /** Returns settings without that setting. */
   readonly drop: (settings: Settings) => Settings;
-  /** Returns the settings of another spec with that setting, or undefined if that spec cannot serve it. */
-  readonly addTo?: (spec: Spec) => Settings | undefined;
+  /** The entry of that setting, if it can move to another service. */
+  readonly place?: Place;
+  readonly listener?: Listener;
+  readonly alias?: string;
 }
 
 export function listClaims(name: string, spec: Claimant): Claim[] {
@@ -34,6 +32,7 @@ export function listClaims(name: string, spec: Claimant): Claim[] {
     return {
       subject: `the name ${host}`,
       setting: alias === undefined ? "" : `Alias=${alias}`,
+      alias,
       drop: (settings) => ({ ...settings, aliases: settings.aliases.filter((one) => one !== alias) }),
     };
   });
@@ -44,45 +43,20 @@ export function listClaims(name: string, spec: Claimant): Claim[] {
       drop: (settings) => ({ ...settings, localNames: settings.localNames?.filter((one) => one !== host) }),
     }),
   );
-  const ofHosts = hosts.map((place) => ({
-    ...claimHost(place),
-    addTo: (to: Spec) => addHost(to, place, spec.settings),
-  }));
-  return [...ofNames, ...ofLocalNames, ...ofHosts, ...listeners.map(claimPort)];
+  return [...ofNames, ...ofLocalNames, ...hosts.map(claimHost), ...listeners.map(claimPort)];
 }
 
-function claimPort(listener: Settings["listeners"][number]): Claim {
-  const { port, target } = listener;
-  return {
-    subject: `port ${port}`,
-    setting: `Listen=${port}`,
-    drop: (settings) => ({ ...settings, listeners: settings.listeners.filter((one) => one.port !== port) }),
-    addTo({ runtime, settings }) {
-      const hasTarget = routesOf(runtime).some(({ id, exposed }) => id === "all" || exposed === target);
-      return hasTarget ? { ...settings, listeners: [...settings.listeners, listener] } : undefined;
-    },
-  };
-}
-
-/** Adds a host with its redirect and its stripped prefixes. The rule on access then gives it its lists. */
-function addHost({ runtime, settings }: Spec, place: Place, source: Settings): Settings | undefined {
-  if (!routesOf(runtime).some(({ id }) => id === "h0") || settings.hosts.length >= LIST_MAX) return undefined;
-  const join = <Entry extends { scope?: Place }>(own: readonly Entry[] = [], earlier: readonly Entry[] = []) => {
-    const added = earlier.filter(({ scope = place }) => isSamePlace(scope, place));
-    const entries = [...own, ...added.map((entry) => ({ ...entry, scope: place }))].slice(0, LIST_MAX);
-    return entries.length === 0 ? undefined : entries;
-  };
-  return {
-    ...settings,
-    hosts: [...settings.hosts, place],
-    redirects: join(settings.redirects, source.redirects),
-    stripPrefixes: join(settings.stripPrefixes, source.stripPrefixes),
-  };
-}
+const claimPort = (listener: Listener): Claim => ({
+  subject: namePort(listener),
+  setting: `Listen=${listener.port}`,
+  listener,
+  drop: (settings) => ({ ...settings, listeners: settings.listeners.filter(({ port }) => port !== listener.port) }),
+});
 
 export const claimHost = (place: Place): Claim => ({
-  subject: `the host ${place.host}${place.prefix}`,
+  subject: nameHost(place),
   setting: `Host=${place.host}${place.prefix}`,
+  place,
   drop: (settings) => dropHost(settings, place),
 });
 
@@ -104,8 +78,8 @@ function dropHost(settings: Settings, place: Place): Settings {
   };
 }
 
-/** Reports whether a proposal needs a name, a host or a port that an existing service has. */
-export function competesWith(view: ServiceView, other: ServiceRecord, proposal: Proposal): boolean {
+/** Returns the names, hosts and ports that a proposal needs and that an existing service has. */
+export function listContested(view: ServiceView, other: ServiceRecord, proposal: Proposal): string[] {
   const describePort = (port: string) => `port ${port.replace(/.*:/, "").replace("/tcp", "")}`;
   const published = view.fleet.unit(replicaUnit(other.name, 1))?.requirements.ports ?? [];
   const claimed = specsOf(other).flatMap((spec) => listClaims(other.name, spec));
@@ -115,8 +89,18 @@ export function competesWith(view: ServiceView, other: ServiceRecord, proposal: 
     ...(proposal.settings.hosts.length > 0 ? ["port 80", "port 443"] : []),
     ...(requirementsOf(proposal).ports ?? []).map(describePort),
   ];
-  return needed.some((subject) => taken.has(subject));
+  return needed.filter((subject) => taken.has(subject));
 }
 
 export const findClaim = (name: string, spec: Claimant, subject: string): Claim | undefined =>
   listClaims(name, spec).find((claim) => claim.subject === subject);
+
+/** Takes a name, a host or a port away from a service. The service's status names those in `lost`. */
+export function giveUp(next: NextState, name: string, subject: string, lost = [subject]): void {
+  const record = next.get(name);
+  const amended = amendBoth(record, (spec) => {
+    const claim = findClaim(name, spec, subject);
+    return claim === undefined ? spec : amend(spec, claim.drop(spec.settings), { lost });
+  });
+  if (amended !== record) next.put(amended);
+}

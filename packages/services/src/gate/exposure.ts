@@ -1,18 +1,23 @@
 // The exposure of a service is every way to reach it. The gate remembers it when the service gives it up.
 
-import { type HostRule, resolveAccess } from "@keelson/proxy/core";
+import { type Access, type HostRule, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Exposure, type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { findOlderPruned, readPublished } from "../core/older-versions.ts";
-import { isSamePlace, listHostRules } from "../traffic/core/host-rules.ts";
+import { isSamePlace, type Place } from "../traffic/core/host-rules.ts";
+import { listHostRules } from "../traffic/core/rules-in-force.ts";
 import type { Difference, NextState } from "./next-state.ts";
 
 /** The number of services whose exposure a project remembers. */
 const REMEMBERED_MAX = 100;
 
-/** Returns the rules that the ingress has for some services. */
-export const listRulesInForce = (records: readonly ServiceRecord[]): HostRule[] =>
-  listHostRules(records.filter((record) => specsOf(record).length > 0));
+/** Returns a place with its lists, in the form that is stored. */
+export const guardPlace = ({ host, prefix }: Place, { logins, allowedClients }: Access): Exposure["hosts"][number] => ({
+  host,
+  prefix,
+  logins: logins?.slice(),
+  allowedClients: allowedClients?.slice(),
+});
 
 /** Returns the ports that a spec asks the proxies to open, with their targets. */
 export const listListeners = ({ settings }: Spec): Spec["settings"]["listeners"] => [
@@ -28,10 +33,7 @@ export function readExposure(view: ServiceView, record: ServiceRecord, rules: re
   const specs = [good, wanted];
   const hosts = rules
     .filter(({ service }) => service === name)
-    .map(({ host, prefix }) => {
-      const { logins, allowedClients } = resolveAccess(rules, { host, prefix });
-      return { host, prefix, logins: logins?.slice(), allowedClients: allowedClients?.slice() };
-    });
+    .map((rule) => guardPlace(rule, resolveAccess(rules, rule)));
   const published = specs.map((spec) => readPublished(view, name, spec)).filter((ports) => ports !== undefined);
   return {
     service: name,
@@ -51,20 +53,20 @@ export function recallExposure(view: ServiceView, project: string, name: string)
   const remembered = view.get("exposure", project)?.services.find(({ service }) => service === name);
   if (remembered !== undefined) return remembered;
   const pruned = findOlderPruned(view, project, name);
-  return pruned && readExposure(view, pruned, listRulesInForce([pruned, ...view.listedServices()]));
+  return pruned && readExposure(view, pruned, listHostRules([pruned, ...view.listedServices()]));
 }
 
 /** Reports whether a change could affect who reaches a service, or which names it has. */
 export function changesExposure({ before, after }: Difference): boolean {
   if (before === undefined || after === undefined) return true;
   if ((before.phase === "destroying") !== (after.phase === "destroying")) return true;
-  if (before.lifting !== after.lifting) return true;
   if (specsOf(before).length === 0 || specsOf(after).length === 0)
     return specsOf(before).length !== specsOf(after).length;
   // Until its first deploy is complete, another service may answer at its hosts.
   if (before.good === undefined && after.good !== undefined && after.good.settings.hosts.length > 0) return true;
   const isSame = (a: Spec, b: Spec) => a === b || summarize(a) === summarize(b);
-  // A rollback can take the place of a deploy that is about to lift a restriction.
+  // A revert or a rollback can take the place of a deploy that is about to lift a restriction, even an inherited one.
+  if (before.wanted.release !== after.wanted.release && after.wanted.settings.hosts.length > 0) return true;
   if (before.wanted.release !== after.wanted.release && !isSame(after.wanted, after.good ?? after.wanted)) return true;
   return !isSame(before.wanted, after.wanted) || !isSame(before.good ?? before.wanted, after.good ?? after.wanted);
 }
@@ -81,7 +83,7 @@ export function rememberExposure(next: NextState): void {
   const { view } = next;
   const losers = next.listDifferences().filter(losesExposure);
   if (losers.length === 0) return;
-  const rules = listRulesInForce(view.listedServices());
+  const rules = listHostRules(view.listedServices());
   const records = losers.map(({ before }) => before).filter((record) => record !== undefined);
   for (const [project, own] of Map.groupBy(records, ({ wanted }) => wanted.runtime.project)) {
     const stored = view.get("exposure", project)?.services ?? [];

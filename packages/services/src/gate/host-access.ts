@@ -1,5 +1,8 @@
 // The part of the rule on access that concerns hosts and paths. A path can inherit its lists from another service, or
 // fall to another service when its own goes away, so the whole ingress is compared.
+//
+// The ingress admits nobody whom the wanted specs refuse (traffic/core/rules-in-force.ts). So it is enough that only a
+// deploy can make those admit more visitors.
 
 import {
   ACCESS_KINDS,
@@ -20,16 +23,22 @@ import {
   type Spec,
   specsOf,
 } from "@keelson/service-records/schemas";
-import { findDeployment, isOpen, readOwn } from "../core/catalog.ts";
-import { haveCommonClient, intersectAccess, isWider } from "../traffic/core/access/access-lists.ts";
+import { isOpen, readOwn } from "../core/catalog.ts";
+import {
+  admitBoth,
+  exceeds,
+  haveCommonClient,
+  intersectAccess,
+  intersectNetworks,
+  isWider,
+} from "../traffic/core/access/access-lists.ts";
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
-import { buildRules, formatPlace, isSamePlace, listWantedRules } from "../traffic/core/host-rules.ts";
+import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-rules.ts";
+import { listHostRules } from "../traffic/core/rules-in-force.ts";
 import { amend } from "./amendments.ts";
-import { listRulesInForce, readExposure, recallExposure } from "./exposure.ts";
+import { readExposure, recallExposure } from "./exposure.ts";
 import type { Difference, NextState } from "./next-state.ts";
 import { listSuccessors } from "./returning.ts";
-
-type Place = Settings["hosts"][number];
 
 /** The rules of the ingress: those that it has now, and those that it will have when all deploys have succeeded. */
 interface Ingress {
@@ -49,49 +58,30 @@ const ROUNDS_MAX = 8;
 
 /** Gives each service the lists without which one of its paths would admit a visitor who is refused now. @throws ServiceError */
 export function keepHostsRestricted(next: NextState, differences: readonly Difference[]): void {
-  const { view } = next;
-  const hosts = listAffectedHosts(next, differences);
-  const present = readIngress(view, view.listedServices());
-  narrowCopies(next, present);
-  if (next.author === "deploy") postponeLifting(next, present);
-  // A deploy may admit whom its files admit. But until it has ended, old and new rules mix, and that must admit nobody else.
-  const orphans = next.listOrphans();
-  const staying = next.list().filter((record) => !orphans.includes(record));
-  const before = next.author === "deploy" ? { ...present, wanted: readIngress(view, staying).wanted } : present;
-  for (let round = 0; ; round++) {
-    const after = readIngress(view, next.list());
-    const ofWanted = next.author === "deploy" ? [] : listOpenings(next, before, after, "wanted", hosts);
-    const stage = ofWanted.length > 0 ? "wanted" : "inForce";
-    const openings = ofWanted.length > 0 ? ofWanted : listOpenings(next, before, after, "inForce", hosts);
-    const [first] = openings;
-    if (first === undefined) return keepLastRunRestricted(next, present, after);
-    if (round === ROUNDS_MAX) throw refuse(first);
-    for (const [name, own] of Map.groupBy(selectOutermost(openings), ({ service }) => service))
-      next.put(closeOpenings(next, next.get(name), own, stage, after));
-  }
+  const before = readIngress(next.view, next.view.listedServices());
+  narrowCopies(next, before);
+  if (next.author !== "deploy") closeAllOpenings(next, before, listAffectedHosts(differences));
+  keepLastRunRestricted(next, before.inForce);
 }
 
-/**
- * A deploy can replace an unfinished one, or remove the service from which a path inherits. The replicas that still run
- * may rely on those lists.
- */
-function postponeLifting(next: NextState, before: Ingress): void {
-  const after = listRulesInForce(next.list());
-  for (const name of next.proposals.keys()) {
-    const earlier = next.view.listedService(name);
-    if (earlier === undefined || earlier.wanted.revision === next.get(name).wanted.revision) continue;
-    const { hosts } = readExposure(next.view, earlier, before.inForce);
-    const isLifted = (place: Place & Access) =>
-      ACCESS_KINDS.some((kind) => place[kind] !== undefined && resolveAccess(after, place)[kind] === undefined);
-    if (hosts.some(isLifted)) next.update(name, { lifting: hosts });
+/** @throws ServiceError */
+function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<string>): void {
+  for (let round = 0; ; round++) {
+    const rules = listFinalRules(next.view, next.list());
+    const openings = listOpenings(next, before, rules, hosts);
+    const [first] = openings;
+    if (first === undefined) return;
+    if (round === ROUNDS_MAX) throw refuse(first);
+    for (const [name, own] of Map.groupBy(selectOutermost(openings), ({ service }) => service))
+      next.put(closeOpenings(next, next.get(name), own, rules));
   }
 }
 
 /** While a service has untried code and no replicas, the code that it may return to keeps the lists that it inherits. */
-function keepLastRunRestricted(next: NextState, before: Ingress, after: Ingress): void {
+function keepLastRunRestricted(next: NextState, before: readonly HostRule[]): void {
   for (const { name, lastRun, wanted } of next.list()) {
     if (lastRun === undefined || lastRun.revision === wanted.revision) continue;
-    const kept = keepInherited(name, lastRun, before.inForce, after.inForce);
+    const kept = keepInherited(name, lastRun, before, listHostRules(next.list()));
     if (kept !== lastRun) next.update(name, { lastRun: kept });
   }
 }
@@ -122,23 +112,29 @@ function narrowCopies(next: NextState, before: Ingress): void {
   for (const { name, wanted } of next.list()) {
     const copies = wanted.amendments?.copied ?? [];
     if (copies.length === 0) continue;
-    const after = readIngress(next.view, next.list());
-    const others = after.wanted.filter(({ service }) => service !== name);
+    const after = listFinalRules(next.view, next.list());
+    const others = after.filter(({ service }) => service !== name);
     const former = before.wanted.filter(({ service }) => service !== name);
     const limits = new Map<string, Opening>();
     for (const { kind, ...place } of copies) {
       const inherited = resolveAccess(others, place);
-      const isOwn = findOwner(after.wanted, place)?.service === name;
+      const isOwn = findOwner(after, place)?.service === name;
       const isLater = isWider(resolveAccess(former, place), inherited, kind);
-      if (!isOwn || !isLater || !isWider(resolveAccess(after.wanted, place), inherited, kind)) continue;
+      if (!isOwn || !isLater || !isWider(resolveAccess(after, place), inherited, kind)) continue;
       const limit = { ...limits.get(formatPlace(place))?.limit, [kind]: inherited[kind] };
       limits.set(formatPlace(place), { service: name, place, limit });
     }
-    if (limits.size > 0) next.put(closeOpenings(next, next.get(name), [...limits.values()], "wanted", after));
+    if (limits.size > 0) next.put(closeOpenings(next, next.get(name), [...limits.values()], after));
   }
 }
 
-function readIngress(view: ServiceView, records: readonly ServiceRecord[]): Ingress {
+const readIngress = (view: ServiceView, records: readonly ServiceRecord[]): Ingress => ({
+  inForce: listHostRules(records),
+  wanted: listFinalRules(view, records),
+});
+
+/** Returns the rules that the ingress will have when all deploys have succeeded, and have pruned their orphans. */
+function listFinalRules(view: ServiceView, records: readonly ServiceRecord[]): HostRule[] {
   const releases = new Map(records.map(({ name, wanted }) => [name, wanted.release]));
   // A deployment prunes nothing once one of its services has been reverted or replaced.
   const isIntact = ({ services, release }: DeploymentRecord) =>
@@ -146,20 +142,14 @@ function readIngress(view: ServiceView, records: readonly ServiceRecord[]): Ingr
   const pruning = [...view.all("deployment").values()].filter((one) => isOpen(one) && isIntact(one));
   const isOrphan = ({ name, generation }: ServiceRecord) =>
     pruning.some(({ orphans }) => readOwn(orphans, name) === generation);
-  return { inForce: listRulesInForce(records), wanted: listWantedRules(records.filter((one) => !isOrphan(one))) };
+  return listWantedRules(records.filter((one) => !isOrphan(one)));
 }
 
 const listHostNames = (record: ServiceRecord | undefined): string[] =>
   [record?.wanted, record?.good].flatMap((spec) => spec?.settings.hosts ?? []).map(({ host }) => host);
 
-/** Whether the new host of a service has to wait depends on its old one, so a change of that one affects both. */
-function listAffectedHosts(next: NextState, differences: readonly Difference[]): Set<string> {
-  const changed = differences.flatMap(({ before, after }) => [...listHostNames(before), ...listHostNames(after)]);
-  const hosts = new Set(changed);
-  const moving = next.list().filter(({ wanted, good = wanted }) => good.release !== wanted.release);
-  const related = moving.map(listHostNames).filter((own) => own.some((host) => hosts.has(host)));
-  return new Set([...changed, ...related.flat()]);
-}
+const listAffectedHosts = (differences: readonly Difference[]): Set<string> =>
+  new Set(differences.flatMap(({ before, after }) => [...listHostNames(before), ...listHostNames(after)]));
 
 const refuse = ({ service, place }: Opening): ServiceError =>
   new ServiceError(
@@ -174,82 +164,66 @@ function isNewWay(inForce: readonly HostRule[], rule: HostRule): boolean {
   return owner?.service !== rule.service || (owner.redirect !== undefined && rule.redirect === undefined);
 }
 
-/** Compares some rules with the ingress before the change, on the given hosts and on those that their wildcards cover. */
+/** Compares the wanted rules with the ingress before the change, on some hosts and on those that their wildcards cover. */
 function listOpenings(
   next: NextState,
   before: Ingress,
-  after: Ingress,
-  stage: keyof Ingress,
+  rules: readonly HostRule[],
   hosts: ReadonlySet<string>,
 ): Opening[] {
-  const rules = after[stage];
   const isAffected = ({ host }: Place) => hosts.has(host) || hosts.has(host.replace(/^[^.]+/, "*"));
   const returning = rules.filter((rule) => isAffected(rule) && isNewWay(before.inForce, rule));
-  const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule, stage)]));
+  const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule)]));
   const formerPlaces = [...former].flatMap(([{ host }, earlier]) => earlier.map(({ prefix }) => ({ host, prefix })));
-  const places = [...rules, ...before.inForce, ...formerPlaces].filter(isAffected);
+  const places = [...rules, ...before.inForce, ...before.wanted, ...formerPlaces].filter(isAffected);
   const openings: Opening[] = [];
-  for (const { host, prefix } of new Map(places.map((one) => [one.host + one.prefix, one])).values()) {
+  for (const { host, prefix } of new Map(places.map((one) => [formatPlace(one), one])).values()) {
     const place = { host, prefix };
     const owner = findOwner(rules, place);
-    if (owner === undefined || isStandingIn(next, owner)) continue;
+    if (owner === undefined) continue;
+    const { service } = owner;
     const access = resolveAccess(rules, place);
-    const present = resolveAccess(before.inForce, place);
+    const requested = resolveAccess(before.wanted, place);
+    if (followsDeploy(next, before, service, place)) {
+      if (exceeds(access, requested)) openings.push({ service, place, limit: requested });
+      continue;
+    }
     const earlier = resolveFormer(former.get(owner) ?? [], prefix);
-    const limit = [...earlier, present].reduce(intersectAccess, {});
+    const known = keepKnownClients(access, before.inForce, service);
+    const limit = [known, requested, ...earlier, resolveAccess(before.inForce, place)].reduce(intersectAccess);
     // A list cannot be empty. The list of another place was never meant for this service, so it cannot stand in.
     const isForeign = !before.inForce.some((rule) => isSamePlace(rule, place));
     if (next.author === "command" && isForeign && !earlier.every((one) => haveCommonClient(one, limit)))
-      throw refuse({ service: owner.service, place, limit });
-    if (!exceeds(access, limit)) continue;
-    // Each check covers both kinds of lists. A path that loses its password before it has its address list is public.
-    const requested = resolveAccess(before.wanted, place);
-    const isAsked = followsDeploy(next, before, stage, owner.service, place);
-    if (isAsked && !exceeds(access, requested)) continue;
-    // The lists that a deploy adds are in force from its start, so the service can only be held to those.
-    openings.push({ service: owner.service, place, limit: isAsked ? requested : limit });
+      throw refuse({ service, place, limit });
+    // A path that only falls to the service must not bring it the users of another one.
+    if (exceeds(access, limit))
+      openings.push({ service, place, limit: isFalling(before, owner, place) ? admitBoth(access, limit) : limit });
   }
   return openings;
 }
 
-/**
- * Reports whether a service only answers at a path until a new service there is ready. It admits nobody else
- * meanwhile.
- */
-function isStandingIn(next: NextState, rule: HostRule): boolean {
-  const specs = specsOf(next.get(rule.service));
-  return !specs.some(({ settings }) => settings.hosts.some((place) => isSamePlace(place, rule)));
+/** Reports whether a deploy has asked a service to serve a place, and the service stays in the release of that deploy. */
+const followsDeploy = (next: NextState, before: Ingress, service: string, place: Place): boolean =>
+  findOwner(before.wanted, place)?.service === service &&
+  next.view.listedService(service)?.wanted.release === next.get(service).wanted.release;
+
+/** Reports whether a service gets a path of another one only because it has the path above. */
+function isFalling(before: Ingress, owner: HostRule, place: Place): boolean {
+  const previous = findOwner(before.inForce, place);
+  return previous !== undefined && previous.service !== owner.service && listEnclosing([previous], owner).length === 0;
 }
 
-const exceeds = (access: Access, limit: Access): boolean => ACCESS_KINDS.some((kind) => isWider(access, limit, kind));
-
-/**
- * Reports whether a deploy has asked a service to serve a place, and neither a revert nor a rollback has taken the service
- * out of its release. The access that the deploy has asked for may then come into force, even in a controller's step.
- */
-function followsDeploy(next: NextState, before: Ingress, stage: keyof Ingress, service: string, place: Place): boolean {
-  if (findOwner(before.wanted, place)?.service !== service) return false;
-  if (next.author === "deploy") return true;
-  const record = next.get(service);
-  if (record.isReverted && next.view.listedService(service)?.lifting !== undefined) return false;
-  const isServing = findOwner(before.inForce, place)?.service === service;
-  if (stage === "inForce" && isServing && runsEarlierCode(next.view, record)) return false;
-  return next.view.listedService(service)?.wanted.release === record.wanted.release;
-}
-
-/**
- * Reports whether a service has yet to get the code of a deploy that is under way. Its old code keeps what it has
- * inherited.
- */
-function runsEarlierCode(view: ServiceView, record: ServiceRecord): boolean {
-  const deployment = findDeployment(view, record);
-  if (deployment === undefined || record.good === undefined || record.good.release === deployment.release) return false;
-  // The first failure closes a deployment, but the rollouts of its other services go on.
-  const isRollingOut = (name: string) => {
-    const { phase, wanted } = view.listedService(name) ?? {};
-    return phase === "deploying" && wanted?.release === deployment.release;
+/** A path may have been renamed. So a list that returns loses the clients who are on none of the service's lists now. */
+function keepKnownClients(access: Access, inForce: readonly HostRule[], service: string): Access {
+  const present = inForce.filter((rule) => rule.service === service).map((rule) => resolveAccess(inForce, rule));
+  const logins = present.flatMap((one) => one.logins ?? []);
+  const networks = present.flatMap((one) => one.allowedClients ?? []);
+  const known = logins.filter(({ user }) => access.logins?.some((one) => one.user === user));
+  const near = intersectNetworks(access.allowedClients ?? [], networks);
+  return {
+    logins: known.length === 0 ? undefined : [...new Map(known.map((login) => [login.user, login])).values()],
+    allowedClients: near.length === 0 ? undefined : [...new Set(near)],
   };
-  return isOpen(deployment) || Object.keys(deployment.services).some(isRollingOut);
 }
 
 /**
@@ -257,16 +231,9 @@ function runsEarlierCode(view: ServiceView, record: ServiceRecord): boolean {
  * the hosts that have replaced it, and the restrictions that its other hosts have gained. A user who was removed
  * meanwhile must not return through another name.
  */
-function listFormerRules(
-  next: NextState,
-  before: Ingress,
-  { service, host }: HostRule,
-  stage: keyof Ingress,
-): (Place & Access)[] {
-  if (next.author === "deploy") return [];
+function listFormerRules(next: NextState, before: Ingress, { service, host }: HostRule): (Place & Access)[] {
   const { view } = next;
-  const { wanted, good = wanted } = next.get(service);
-  const { runtime, settings } = stage === "wanted" ? wanted : good;
+  const { runtime, settings } = next.get(service).wanted;
   // Nobody knows what the other hosts have inherited in the past, so only the service's own lists count as old ones.
   const rules = buildRules(service, settings);
   const record = view.listedService(service);
@@ -289,23 +256,19 @@ function resolveFormer(rules: readonly (Place & Access)[], prefix: string): Acce
   return Array.from(hosts, (host) => listEnclosing(rules, { host, prefix })[0] ?? {});
 }
 
-/** A rule that is in force comes from the good spec. A deploy that is under way keeps the lists that it has asked for. */
+/** The old code of a deploy that is under way needs no amendment, since the ingress also enforces the wanted lists. */
 function closeOpenings(
   next: NextState,
   record: ServiceRecord,
   openings: readonly Opening[],
-  stage: keyof Ingress,
-  after: Ingress,
+  rules: readonly HostRule[],
 ): ServiceRecord {
   const { name, wanted, good } = record;
-  const others = after[stage].filter(({ service }) => service !== name);
+  const others = rules.filter(({ service }) => service !== name);
   const present = next.view.listedService(name)?.wanted.settings;
   const close = (spec: Spec) => restrict(name, spec, openings, others, present);
-  if (good === undefined) return { ...record, wanted: close(wanted) };
-  const isBoth = stage === "wanted" || !runsEarlierCode(next.view, record);
-  if (isBoth && JSON.stringify(good.settings) === JSON.stringify(wanted.settings))
-    return { ...record, wanted: close(wanted), good: close(good) };
-  return stage === "wanted" ? { ...record, wanted: close(wanted) } : { ...record, good: close(good) };
+  const isSettled = good !== undefined && good.release === wanted.release;
+  return { ...record, wanted: close(wanted), good: isSettled ? close(good) : good };
 }
 
 /** Returns a spec that stays within the limits. A restricted path needs its own `Host=`, which it may not have yet. */

@@ -4,7 +4,8 @@ import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listMembers } from "../core/history.ts";
 import { isSamePlace } from "../traffic/core/host-rules.ts";
-import { listRulesInForce, recallExposure } from "./exposure.ts";
+import { listHostRules } from "../traffic/core/rules-in-force.ts";
+import { recallExposure } from "./exposure.ts";
 import type { Difference, NextState } from "./next-state.ts";
 
 /** Gives a service the page that its project shows at a host or path that the service is about to get. */
@@ -22,7 +23,7 @@ export function keepMaintenancePages(next: NextState, differences: readonly Diff
 function findPage(next: NextState, service: ServiceRecord, places: ServiceRecord["wanted"]["settings"]["hosts"]) {
   const members = listMembers(next.view, service.wanted.runtime.project);
   const closed = members.filter(({ maintenance }) => maintenance !== undefined);
-  const rules = listRulesInForce(next.view.listedServices());
+  const rules = listHostRules(next.view.listedServices());
   const owners = places.map((place) => listEnclosing(rules, place)[0]?.service);
   const hasPlace = ({ name, wanted }: ServiceRecord) =>
     owners.includes(name) || wanted.settings.hosts.some((one) => places.some((place) => isSamePlace(one, place)));

@@ -29,6 +29,9 @@ export interface Difference {
   readonly after: ServiceRecord | undefined;
 }
 
+export const isLive = (record: ServiceRecord | undefined): record is ServiceRecord =>
+  record !== undefined && record.phase !== "destroying";
+
 interface Effects {
   readonly conditions?: readonly Condition[];
   readonly writes?: readonly Write[];
@@ -41,7 +44,7 @@ export class NextState {
   readonly consent: Consent;
   /** The unit files and settings that the changed services are asked to run, by service. */
   readonly proposals = new Map<string, Proposal>();
-  /** What a failed move returns to a service whose lists are still the same, such as `port 8000`. */
+  /** What a failed move returns to a service, such as `port 8000`. */
   readonly reinstated = new Set<string>();
   readonly #services = new Map<string, ServiceRecord | undefined>();
   readonly #conditions = new Map<string, Condition>();

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { planScale } from "../releases/core/commands/adjustments.ts";
 import { propose, TestCluster } from "../testing/test-cluster.ts";
-import { listHostRules } from "../traffic/core/host-rules.ts";
+import { listHostRules, listListenerRules } from "../traffic/core/rules-in-force.ts";
 import { describeAmendments } from "./amendments.ts";
 
 const CLAIMS = {
@@ -64,4 +64,63 @@ it("returns no host to its earlier owner once the move has succeeded", () => {
     .end("gateway", "complete")
     .restore(...file);
   expect(cluster.end("gateway", "fail").read().wanted.settings.hosts).toEqual([]);
+});
+
+const ALL_CLAIMS = Object.assign({}, ...Object.values(CLAIMS));
+
+/** Returns the services to which the host and the port lead. */
+function listOwners({ view }: TestCluster): string[] {
+  const hosts = listHostRules(view.listedServices());
+  return [...hosts, ...listListenerRules(view.listedServices(), hosts)].map(({ service }) => service);
+}
+
+it.for([
+  ["web", "api"],
+  ["api", "web"],
+] as const)("moves a host and a port when %s and then %s have completed", ([first, second]) => {
+  const cluster = new TestCluster().run(propose(ALL_CLAIMS)).run(propose({ name: "api" }));
+  cluster.deploy([propose({ version: 2 }), propose({ name: "api", version: 2, ...ALL_CLAIMS })]);
+  expect(listOwners(cluster.end(first, "complete"))).toEqual(["web", "web"]);
+  expect(listOwners(cluster.end(second, "complete"))).toEqual(["api", "api"]);
+});
+
+it("returns an alias if the service that was to get it fails", () => {
+  const cluster = new TestCluster().run(propose({ aliases: ["store"] }));
+  cluster.deploy([propose({ version: 2 }), propose({ name: "api", aliases: ["store"] })]);
+  cluster.end("web", "complete").end("api", "fail");
+  expect(["web", "api"].map((name) => cluster.read(name).wanted.settings.aliases)).toEqual([["store"], []]);
+});
+
+it.for([
+  ["complete", "shop", "destroying"],
+  ["fail", "web", "deployed"],
+] as const)("replaces a renamed service only when its successor has run: %s", ([event, owner, phase]) => {
+  const cluster = new TestCluster().run(propose(ALL_CLAIMS));
+  cluster.deploy(propose({ name: "shop", ...ALL_CLAIMS }), { orphans: ["web"], isPruning: true });
+  expect(listOwners(cluster)).toEqual(["web", "web"]);
+  expect([...listOwners(cluster.end("shop", event)), cluster.read().phase]).toEqual([owner, owner, phase]);
+});
+
+it("leaves a service with all of its hosts if one of its two successors fails", () => {
+  const cluster = new TestCluster().run(propose(ALL_CLAIMS));
+  const successors = [propose({ name: "a", ...CLAIMS["port 8000"] }), propose({ name: "b", hosts: ALL_CLAIMS.hosts })];
+  cluster.deploy(successors, { orphans: ["web"], isPruning: true });
+  expect(listOwners(cluster.end("a", "complete").end("b", "fail"))).toEqual(["web", "web"]);
+  expect(cluster.read("a").wanted.settings.listeners).toEqual([]);
+});
+
+const publish = (name: string, flags: string) =>
+  propose({ name, replicas: 1, text: `ExecStartPre=/rt-prepare image ${flags} -- serve` }, { network: "bridge" });
+
+it.for([
+  ["port 8000", publish("web", "--port=80-tcp:8000"), [publish("web", ""), publish("api", "--port=80-tcp:8000")]],
+  [
+    "the host api.example",
+    propose(CLAIMS["the host api.example"]),
+    [propose({ ports: [] }), propose({ name: "api", ...CLAIMS["the host api.example"] })],
+  ],
+] as const)("moves %s only with --no-revert if it could not return", ([subject, first, second]) => {
+  const cluster = new TestCluster().run(first);
+  expect(() => cluster.deploy(second)).toThrow(`if api fails, ${subject} cannot return to web`);
+  expect(cluster.deploy(second, { mayRevert: false }).changes).toHaveLength(2);
 });

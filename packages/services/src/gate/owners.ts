@@ -3,25 +3,28 @@
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listPossibleSpecs } from "../core/history.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
-import { amend, amendBoth } from "./amendments.ts";
-import { type Claim, claimHost, competesWith, findClaim, listClaims } from "./claims.ts";
-import { noteMoves, undoFailedMoves } from "./failed-moves.ts";
+import { listMoves } from "../traffic/core/moves.ts";
+import { type Claim, claimHost, findClaim, giveUp, listClaims, listContested } from "./claims.ts";
 import { checkIngressPorts } from "./ingress-ports.ts";
-import type { Difference, NextState } from "./next-state.ts";
+import { finishReplacements, forgetUntriedMoves, noteMoves, undoFailedMoves } from "./moves.ts";
+import { type Difference, isLive, type NextState } from "./next-state.ts";
 
 /** Refuses a command that claims what another service has. A revert takes it back instead. @throws ServiceError */
 export function keepOneOwner(next: NextState): void {
   const proposals = [...next.proposals.values()];
-  for (const orphan of next.listOrphans())
-    if (proposals.some((proposal) => competesWith(next.view, orphan, proposal))) next.prune(orphan.name);
-
   if (next.author === "deploy") noteMoves(next);
-  else undoFailedMoves(next);
+  for (const orphan of next.listOrphans())
+    if (proposals.some((proposal) => isInTheWay(next, orphan, proposal))) next.prune(orphan.name);
+  if (next.author !== "deploy") undoFailedMoves(next);
+  finishReplacements(next);
+  forgetUntriedMoves(next);
+
   // If two files of one command ask for the same thing, the error names the later one.
   const gains = next.listDifferences().toReversed().flatMap(listGains);
   const holders = gains.length === 0 ? new Map<string, Set<string>>() : listHolders(next);
   for (const { name, claim } of gains)
-    for (const holder of holders.get(claim.subject) ?? []) if (holder !== name) settle(next, claim, name, holder);
+    for (const holder of holders.get(claim.subject) ?? [])
+      if (holder !== name && !isReplacing(next.get(name), holder, claim.subject)) settle(next, claim, name, holder);
 
   if (proposals.length === 0) return;
   for (const proposal of proposals) checkWebPorts(next, proposal);
@@ -29,8 +32,15 @@ export function keepOneOwner(next: NextState): void {
   checkIngressPorts(next.view, next.list(), changes);
 }
 
-const isLive = (record: ServiceRecord | undefined): record is ServiceRecord =>
-  record !== undefined && record.phase !== "destroying";
+/** Reports whether a service takes a subject from one that `--prune` destroys, which may keep it until then. */
+const isReplacing = (receiver: ServiceRecord, orphan: string, subject: string): boolean =>
+  listMoves(receiver).some((move) => move.isReplacing === true && move.from === orphan && move.subject === subject);
+
+/** Reports whether an orphan has to go before another service can start. */
+const isInTheWay = (next: NextState, orphan: ServiceRecord, proposal: Proposal): boolean =>
+  listContested(next.view, orphan, proposal).some(
+    (subject) => !isReplacing(next.get(proposal.name), orphan.name, subject),
+  );
 
 /** Returns what a service begins to ask for. */
 function listGains({ name, before, after }: Difference): { name: string; claim: Claim }[] {
@@ -64,16 +74,7 @@ function settle(next: NextState, claim: Claim, claimant: string, holder: string)
   }
   // No service can give up its own name.
   const isOwnName = findClaim(holder, wanted, subject)?.setting === "";
-  giveUp(next, isOwnName ? claimant : holder, subject, [subject]);
-}
-
-function giveUp(next: NextState, name: string, subject: string, lost: string[]): void {
-  const record = next.get(name);
-  const amended = amendBoth(record, (spec) => {
-    const claim = findClaim(name, spec, subject);
-    return claim === undefined ? spec : amend(spec, claim.drop(spec.settings), { lost });
-  });
-  if (amended !== record) next.put(amended);
+  giveUp(next, isOwnName ? claimant : holder, subject);
 }
 
 /** The ingress needs ports 80 and 443 as soon as any service has a host. @throws ServiceError */

@@ -1,5 +1,6 @@
 // A rollback or a restore can bring back a service that was pruned or destroyed. It may have lived on under another name,
 // and nothing records that. So it is limited by its own last exposure, and by the services that its project has gained.
+
 import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Exposure, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
@@ -8,9 +9,10 @@ import { listMembers } from "../core/history.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
+import { listHostRules } from "../traffic/core/rules-in-force.ts";
 import { amend } from "./amendments.ts";
 import { claimHost } from "./claims.ts";
-import { listRulesInForce, readExposure, recallExposure } from "./exposure.ts";
+import { readExposure, recallExposure } from "./exposure.ts";
 import type { NextState } from "./next-state.ts";
 
 type Service = Pick<Proposal, "name" | "runtime">;
@@ -25,7 +27,7 @@ export function isReturning(view: ServiceView, { name, runtime }: Service): bool
 /** Returns the exposures of the services that may have succeeded a returning one. */
 export function listSuccessors(view: ServiceView, service: Service, peers: Peers): Exposure[] {
   if (!isReturning(view, service)) return [];
-  const rules = listRulesInForce(view.listedServices());
+  const rules = listHostRules(view.listedServices());
   const isLater = ({ name, wanted }: ServiceRecord) => !wanted.runtime.isJob && !peers.some((one) => one.name === name);
   const later = listMembers(view, service.runtime.project).filter(isLater);
   return later.map((record) => readExposure(view, record, rules));
@@ -37,7 +39,7 @@ export function findLastExposure(view: ServiceView, service: Service, peers: Pee
   const record = view.listedService(name);
   const last =
     record?.wanted.runtime.project === runtime.project
-      ? readExposure(view, record, listRulesInForce(view.listedServices()))
+      ? readExposure(view, record, listHostRules(view.listedServices()))
       : recallExposure(view, runtime.project, name);
   const successors = listSuccessors(view, service, peers);
   if (last === undefined || successors.length === 0) return last;

@@ -2,14 +2,7 @@
 import { type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Exposure, Settings } from "@keelson/service-records/schemas";
 import { buildRules, isSamePlace } from "../../traffic/core/host-rules.ts";
-import {
-  findOwnPath,
-  findServing,
-  findStripped,
-  isBelow,
-  listServing,
-  revealsPages,
-} from "../../traffic/core/own-paths.ts";
+import { findOwnPath, findServing, findStripped, isBelow, listServing, revealsPages } from "./own-paths.ts";
 
 type Place = Settings["hosts"][number];
 type Scoped = { readonly scope?: Place };
@@ -36,7 +29,7 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
   const withoutLogin = [
     ...(then.withoutLogin ?? []).filter((place) => isIn(hosts, place)),
     // If the earlier release had no password here, it would not have asked for one either.
-    ...(now.withoutLogin ?? []).filter((place) => !isIn(then.hosts, place) && then.logins === undefined),
+    ...(now.withoutLogin ?? []).filter((place) => !isIn(then.hosts, place) && !hadPassword(then, place, taken)),
   ];
   return {
     ...routed,
@@ -47,6 +40,14 @@ export function moveToHosts(then: Settings, now: Settings, taken: readonly HostR
     withoutLogin: (then.withoutLogin ?? now.withoutLogin) && withoutLogin,
     stripPrefixes: moveStripping(then, now, hosts),
   };
+}
+
+/** Reports whether earlier code had a password of its own, or has inherited one at a place. */
+function hadPassword(then: Settings, place: Place, others: readonly HostRule[]): boolean {
+  const own = readRules(then);
+  const isInherited =
+    findServing(own, place) !== undefined && findGuard([...own, ...others], place, "logins") !== undefined;
+  return then.logins !== undefined || isInherited;
 }
 
 /** Returns the restricted paths of earlier code that it has to do without, if there are any. */

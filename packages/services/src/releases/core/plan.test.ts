@@ -67,10 +67,9 @@ it.each([
   expect(cluster.read().mayExit).toBe(mayExit);
 });
 
-it("prunes at once only the orphan whose host is needed", () => {
-  const hosts = [{ host: "shop.example", prefix: "" }];
-  const cluster = new TestCluster().run(propose({ hosts })).run(propose({ name: "other" }));
-  const { displaced } = cluster.deploy(propose({ name: "shop", hosts }), {
+it("prunes at once only the orphan whose name is needed", () => {
+  const cluster = new TestCluster().run(propose()).run(propose({ name: "other" }));
+  const { displaced } = cluster.deploy(propose({ name: "shop", aliases: ["web"] }), {
     orphans: ["web", "other", "gone"],
     isPruning: true,
   });

@@ -22,10 +22,10 @@ import { adoptRelease, findLastNumber, joinOlderSpec, leaveOlderAtomic } from ".
 import { findRunningSpec } from "../../core/progress.ts";
 import type { Change } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
-import { listRulesInForce } from "../../gate/exposure.ts";
 import { keepInherited } from "../../gate/host-access.ts";
 import type { NextState } from "../../gate/next-state.ts";
 import { listWantedRules } from "../../traffic/core/host-rules.ts";
+import { listHostRules } from "../../traffic/core/rules-in-force.ts";
 import { isEffective } from "./prerequisites.ts";
 import { explainIrreversible } from "./undo.ts";
 
@@ -225,7 +225,7 @@ class ReleaseDraft {
     // The service above may keep its new revision, and then lacks the lists that the earlier code relies on.
     const orphans = next.listOrphans();
     const staying = next.list().filter((one) => !orphans.includes(one));
-    const present = listRulesInForce(this.#view.listedServices());
+    const present = listHostRules(this.#view.listedServices());
     return { ...entry, before: keepInherited(record.name, before, present, listWantedRules(staying)) };
   }
 

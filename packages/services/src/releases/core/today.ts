@@ -8,10 +8,11 @@ import { type Proposal, refusal } from "../../core/proposal.ts";
 import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
 import { NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
-import { listRulesInForce, recallExposure } from "../../gate/exposure.ts";
+import { recallExposure } from "../../gate/exposure.ts";
 import { findLastExposure } from "../../gate/returning.ts";
 import { keepSpelling } from "../../traffic/core/access/spelling.ts";
 import { isSamePlace } from "../../traffic/core/host-rules.ts";
+import { listHostRules } from "../../traffic/core/rules-in-force.ts";
 import { findPruned } from "./creation.ts";
 import { listYielded, moveToHosts } from "./earlier-settings.ts";
 
@@ -61,7 +62,7 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   // The hosts that an unfinished deploy adds or removes are not today's yet.
   const { wanted, good = wanted } = service;
   const { settings: present, amendments } = good.release === wanted.release ? wanted : good;
-  const others = listRulesInForce(view.listedServices()).filter((rule) => rule.service !== name);
+  const others = listHostRules(view.listedServices()).filter((rule) => rule.service !== name);
   const moved = { ...moveToHosts(earlier.settings, present, others), replicas: wanted.settings.replicas };
   // The schema puts the fields into the order in which settings are compared.
   const settings = Settings.parse(keepSpelling(name, moved, present, others));
@@ -91,7 +92,7 @@ function keepLastHosts(view: ServiceView, earlier: Proposal, peers: Peers): Prop
   const { name, runtime, settings } = earlier;
   const last = recallExposure(view, runtime.project, name);
   if (last === undefined) return earlier;
-  const inForce = listRulesInForce(view.listedServices()).filter((rule) => rule.service !== name);
+  const inForce = listHostRules(view.listedServices()).filter((rule) => rule.service !== name);
   const others = [...inForce, ...peers.flatMap((peer) => peer.settings.hosts)];
   const isIn = (places: Settings["hosts"], place: Settings["hosts"][number]) =>
     places.some((one) => isSamePlace(one, place));
@@ -119,7 +120,13 @@ function keepPublishedPorts(view: ServiceView, earlier: Proposal, peers: Peers):
 
   const isRenumbered = (one: PublishedPort): one is Required<PublishedPort> =>
     closed.some(({ target }) => target === one.target) && !ports.some(({ port }) => port === one.port);
-  const renumbered = new Set(open.filter(isRenumbered).map(formatPortWord));
+  // Earlier code that was published on one address gets no others.
+  const keepAddress = (one: Required<PublishedPort>) => {
+    const earlier = closed.find(({ target }) => target === one.target)?.port;
+    const address = one.port.includes(":") ? undefined : earlier?.match(/.*:/)?.[0];
+    return address === undefined ? one : { ...one, port: address + one.port };
+  };
+  const renumbered = new Set(open.filter(isRenumbered).map(keepAddress).map(formatPortWord));
   const isClosed = (word: string) => closed.some(({ port }) => port === parsePortWord(word)?.port);
   const words = container.words.map(({ raw }) => raw);
   const command = container.command.length === 0 ? [] : ["--", ...container.command];

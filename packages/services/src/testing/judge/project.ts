@@ -14,7 +14,7 @@ const LISTEN_PORTS = ["8000", "8001"];
 const PUBLISHED_PORTS: Readonly<Record<string, string>> = { web: "9000", api: "9001", front: "9002" };
 
 interface Draft {
-  readonly name: string;
+  name: string;
   version: number;
   readonly keys: Partial<Record<Key, readonly string[]>>;
 }
@@ -124,8 +124,18 @@ export class Project {
   #changeMembers(): void {
     const name = this.#rng.pick(["api", "front"]);
     const isNeeded = this.#drafts.some(({ keys }) => keys.after?.includes(name));
-    if (!this.#drafts.some((draft) => draft.name === name)) this.#add(name);
+    const other = this.#drafts.find((draft) => draft.name === (name === "api" ? "front" : "api"));
+    const isMissing = !this.#drafts.some((draft) => draft.name === name);
+    const isOtherNeeded = this.#drafts.some(({ keys }) => other && keys.after?.includes(other.name));
+    if (isMissing && other !== undefined && !isOtherNeeded && this.#rng.chance(0.4)) this.#rename(other, name);
+    else if (isMissing) this.#add(name);
     else if (!isNeeded) this.#drafts = this.#drafts.filter((draft) => draft.name !== name);
+  }
+
+  #rename(draft: Draft, name: string): void {
+    draft.name = name;
+    // Each name has its own published port.
+    delete draft.keys.publish;
   }
 
   /** Gives a value to one service, and takes it away from all others. */

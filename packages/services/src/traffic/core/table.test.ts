@@ -87,13 +87,13 @@ it("keeps the traffic of a record that it cannot read, and never overwrites that
   expect(() => cluster.put("service", "web", record)).toThrow("later release");
 });
 
-it("serves the hosts of both revisions during a deploy, and checks only the port if their paths differ", () => {
+it("serves the old hosts during a deploy, and checks only the port if the health paths differ", () => {
   const cluster = start("m2");
   expect(build(cluster).services[0]?.healthPath).toBe("/up");
   cluster.deploy(propose({ hosts: [{ host: "new.example", prefix: "" }] }, { healthPath: "/ready" }));
   expect(build(cluster)).toMatchObject({
     services: [{ healthPath: undefined }],
-    ingress: { hosts: [{ host: "shop.example" }, { host: "new.example" }] },
+    ingress: { hosts: [{ host: "shop.example" }] },
   });
 });
 

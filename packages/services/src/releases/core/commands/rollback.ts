@@ -20,7 +20,7 @@ import type { Change, Proposal } from "../../../core/proposal.ts";
 import { parsePortWord } from "../../../core/published-ports.ts";
 import { findCode } from "../../../core/revisions.ts";
 import { findRivals } from "../../../data/core/writers.ts";
-import { competesWith, findClaim, listClaims } from "../../../gate/claims.ts";
+import { findClaim, listClaims, listContested } from "../../../gate/claims.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { isSettled } from "../../../replicas/core/rollout/model.ts";
 import { listChangedSettings } from "../causes.ts";
@@ -136,9 +136,8 @@ function listSuccessors(view: ServiceView, { project, services }: Target): strin
   const returning = services.filter(({ name }) => view.get("pruned", name) !== undefined);
   const added = listMembers(view, project).filter(({ name }) => !services.some((one) => one.name === name));
   const twins = returning.flatMap((one) => findRivals(view, one)).filter(({ isTwin }) => isTwin);
-  const successors = added.filter(
-    (other) => twins.some(({ name }) => name === other.name) || returning.some((one) => competesWith(view, other, one)),
-  );
+  const competes = (other: ServiceRecord) => returning.some((one) => listContested(view, other, one).length > 0);
+  const successors = added.filter((other) => twins.some(({ name }) => name === other.name) || competes(other));
   return successors.map(({ name }) => name);
 }
 

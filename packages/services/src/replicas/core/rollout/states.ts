@@ -85,8 +85,7 @@ export function advance(record: ServiceRecord, event: RolloutEvent, failure?: Fa
   const state = readState(record);
   const row = TRANSITIONS.find(({ from, on, when }) => from === state && on === event && when?.(record) !== false);
   assert(row !== undefined, "the rollout has a transition for the event", { state, event });
-  const lifting = event === "complete" ? undefined : record.lifting;
-  return { ...record, ...row.write?.(record, failure), lifting, phase: PHASES[row.to] };
+  return { ...record, ...row.write?.(record, failure), phase: PHASES[row.to] };
 }
 
 /** Reports whether an event can happen in the state of a record. */

@@ -1,6 +1,6 @@
 // Who gets through each host and path, and which service owns it.
 import { type HostRule, listEnclosing, type Table } from "@keelson/proxy/core";
-import { unqualify } from "../file.ts";
+import { parsePlace, unqualify } from "../file.ts";
 import { type Check, findOnly, hasSucceeded, listDoomed, type Model, type Rest, type Typed } from "../model.ts";
 import { isServing, listEndpoints, listServers, type Observation } from "../observation.ts";
 import { demand } from "../promises.ts";
@@ -20,6 +20,13 @@ function listHostNames(now: Observation, service: string): string {
   return [...new Set(urls.map((url) => new URL(url).host))].sort().join();
 }
 
+/** Returns the hosts and paths that a service answers now, and that a deploy asks for again. */
+function listStaying({ command, before }: Typed): string[] {
+  const served = [...before.services].filter(([name]) => isServing(before, name));
+  const urls = served.flatMap(([, status]) => listEndpoints(status));
+  return command.file.flatMap(({ keys }) => keys.host ?? []).filter((place) => urls.includes(`http://${place}`));
+}
+
 export class HostCheck implements Check {
   readonly #model: Model;
   /** The visitors whom a deploy has asked to admit, as long as that deploy may still take effect. */
@@ -29,12 +36,16 @@ export class HostCheck implements Check {
   /** The visitors whom each service has refused at the last rest at which it had their path. */
   readonly #refused = new Map<string, Set<string>>();
 
+  /** The hosts and paths that stay in the file, while a deploy is the only command. */
+  #staying: string[] = [];
+
   constructor(model: Model) {
     this.#model = model;
   }
 
   onAccepted(typed: Typed): void {
     const { command, before } = typed;
+    this.#staying = command.verb === "deploy" && typed.wasAtRest ? listStaying(typed) : [];
     if (command.verb !== "deploy") return;
     const doomed = listDoomed(typed);
     const names = command.file.map(({ name }) => name);
@@ -59,6 +70,8 @@ export class HostCheck implements Check {
 
   onTable(machineId: string, { ingress }: Table): void {
     if (ingress === undefined) return;
+    for (const place of this.#staying)
+      demand(listEnclosing(ingress.hosts, parsePlace(place)).length > 0, "host-answered", `no service has ${place}`);
     const before = this.#verdicts.get(machineId);
     const verdicts = visit(ingress.hosts);
     this.#verdicts.set(machineId, verdicts);
@@ -85,6 +98,7 @@ export class HostCheck implements Check {
   }
 
   learn({ now }: Rest): void {
+    this.#staying = [];
     for (const [visitor, { service, isAdmitted }] of visit(now.table?.ingress?.hosts))
       if (!isAdmitted) this.#listRefused(service).add(visitor);
     // The deploy of a service that is paused or has no replicas may go on later.
@@ -140,6 +154,11 @@ export class HostCheck implements Check {
       const previous = earlier.get(visitor)?.service;
       if (previous === undefined || before.services.has(service) || now.services.get(service)?.phase === "deployed")
         continue;
+      const hasPath = rules.some(
+        (rule) => unqualify(rule.service) === service && visitor.endsWith(` at ${rule.host}${rule.prefix}`),
+      );
+      const isReplaced = hasPath && isServing(before, previous) && !now.services.has(previous);
+      demand(!isReplaced, "host-answered", `${previous} was destroyed, although ${service} has failed`);
       const hasHost = listHostNames(now, previous)
         .split(",")
         .some((host) => host !== "" && visitor.includes(` at ${host}`));

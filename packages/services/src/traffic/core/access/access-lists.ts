@@ -1,5 +1,5 @@
 // Compares access lists. Two networks either nest or have nothing in common.
-import type { Access, AccessKind } from "@keelson/proxy/core";
+import { ACCESS_KINDS, type Access, type AccessKind } from "@keelson/proxy/core";
 
 const formatBits = (value: number, width: number): string => value.toString(2).padStart(width, "0");
 const spellIpv4 = (address: string): string =>
@@ -58,11 +58,25 @@ export function isWider(wanted: Access, inForce: Access, kind: AccessKind): bool
     : wanted.allowedClients?.some((network) => !isCovered(network, allowedClients)) === true;
 }
 
+export const exceeds = (access: Access, limit: Access): boolean =>
+  ACCESS_KINDS.some((kind) => isWider(access, limit, kind));
+
+export const isSameAccess = (a: Access, b: Access): boolean => !exceeds(a, b) && !exceeds(b, a);
+
 /** Reports whether some user and some address are on the lists of both. */
 export function haveCommonClient(a: Access, b: Access): boolean {
   const users = a.logins?.filter(({ user }) => b.logins?.some((one) => one.user === user) !== false);
   const networks = a.allowedClients && b.allowedClients && intersectNetworks(a.allowedClients, b.allowedClients);
   return users?.length !== 0 && networks?.length !== 0;
+}
+
+/** A list cannot be empty, but no client has this address. */
+const NOBODY = "0.0.0.0/32";
+
+/** Like `intersectAccess`, but admits nobody if the two have no client in common. */
+export function admitBoth(wanted: Access, inForce: Access): Access {
+  const both = intersectAccess(wanted, inForce);
+  return haveCommonClient(wanted, inForce) ? both : { ...both, allowedClients: [NOBODY] };
 }
 
 /** Returns the projects that both lists of `AllowFrom=` admit. */

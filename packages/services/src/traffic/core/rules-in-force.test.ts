@@ -1,9 +1,8 @@
 import { resolveAccess } from "@keelson/proxy/core";
 import { expect, it } from "vitest";
-import { amend } from "../../gate/amendments.ts";
 import type { SimService } from "../../testing/sim-services.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
-import { listHostRules, listListenerRules } from "./host-rules.ts";
+import { listHostRules, listListenerRules } from "./rules-in-force.ts";
 
 const [root, admin] = ["", "/admin"].map((prefix) => ({ host: "shop.example", prefix })) as [
   { host: string; prefix: string },
@@ -123,10 +122,10 @@ it("does not let a list that a deploy removes hide the stricter one that it adds
 });
 
 it.each<[string, Partial<SimService>, number[]]>([
-  ["has another port", { listeners: [{ port: 8000, target: 80 }] }, [8000, 9000]],
+  ["has another port", { listeners: [{ port: 8000, target: 80 }] }, [8000]],
   ["has a password", { hosts: [root], logins: [login("ann")] }, []],
   ["is internal", {}, []],
-])("opens a new port to old code only if that is public: it %s", (_, old, expected) => {
+])("opens a port when the new code runs, if the service %s", (_, old, expected) => {
   const next = propose({ hosts: [root], listeners: [{ port: 9000, target: 80 }], version: 2 });
   const cluster = new TestCluster().run(propose(old));
   const listPorts = () => listListenerRules([cluster.read()], listHostRules([cluster.read()])).map(({ port }) => port);
@@ -146,17 +145,6 @@ it.each<[string, Partial<SimService>]>([
   cluster.deploy(next);
   expect(listHostRules([cluster.read()])).toMatchObject(old.hosts ?? []);
   expect(listHostRules([cluster.run(next).read()])).toMatchObject([root]);
-});
-
-it("does not let a moved host lead to internal old code", () => {
-  const cluster = new TestCluster().run(propose());
-  cluster.deploy(propose({ hosts: [root], version: 2 }));
-  const record = cluster.read();
-  const moved = {
-    ...record,
-    wanted: amend(record.wanted, record.wanted.settings, { taken: ["the host shop.example"] }),
-  };
-  expect(listHostRules([moved])).toEqual([]);
 });
 
 it("strips a new prefix only for the new code", () => {

@@ -1,0 +1,34 @@
+// Old code may rely on the lists that it has, wherever those come from. So the gate stores them when a command begins to
+// replace that code, and the ingress enforces them until the rollout has completed.
+import { type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { intersectAccess } from "../traffic/core/access/access-lists.ts";
+import { isOnTrial, listHostRules } from "../traffic/core/rules-in-force.ts";
+import { guardPlace } from "./exposure.ts";
+import { isLive, type NextState } from "./next-state.ts";
+
+export function noteAdmitted(next: NextState): void {
+  const rules = next.proposals.size === 0 ? [] : listHostRules(next.view.listedServices());
+  for (const { name, before, after } of next.listDifferences()) {
+    if (after === undefined) continue;
+    if (next.proposals.has(name) && isLive(before) && isOnTrial(after))
+      next.update(name, { admitted: listAdmitted(rules, after) });
+    else if (after.admitted !== undefined && !(before && isOnTrial(before) && isOnTrial(after)))
+      next.update(name, { admitted: undefined });
+  }
+}
+
+/** Returns who can reach a service, or undefined if everybody can wherever it may answer. */
+function listAdmitted(rules: readonly HostRule[], { name, good }: ServiceRecord): ServiceRecord["admitted"] {
+  const own = rules.filter(({ service }) => service === name);
+  const admitted = [];
+  for (const rule of rules) {
+    const [nearest] = listEnclosing(own, rule);
+    if (nearest === undefined) continue;
+    // The path of another service falls to this one if that gives it up.
+    admitted.push(guardPlace(rule, intersectAccess(resolveAccess(rules, rule), resolveAccess(rules, nearest))));
+  }
+  const hasList = admitted.some(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined);
+  const hasClosedHost = good?.settings.hosts.some((place) => listEnclosing(own, place).length === 0);
+  return hasList || hasClosedHost ? admitted : undefined;
+}

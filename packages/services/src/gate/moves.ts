@@ -1,0 +1,214 @@
+// A deploy can move a host, a port or an alias to another service. The first service keeps it until the second one has
+// run, and for good if that fails, because otherwise nobody would answer there.
+import { ACCESS_KINDS, resolveAccess } from "@keelson/proxy/core";
+import type { ServiceView } from "@keelson/service-records/core";
+import { LIST_MAX, type Move, type ServiceRecord, type Settings, type Spec } from "@keelson/service-records/schemas";
+import { readPublished } from "../core/older-versions.ts";
+import { isWaitingForData, wantsReplicas } from "../core/progress.ts";
+import { type Proposal, refusal } from "../core/proposal.ts";
+import { isSamePlace, type Place } from "../traffic/core/host-rules.ts";
+import { canServe, isAskedFor, listMoves, listOpenMoves } from "../traffic/core/moves.ts";
+import { listHostRules } from "../traffic/core/rules-in-force.ts";
+import { amend, amendBoth } from "./amendments.ts";
+import { type Claim, findClaim, giveUp, listClaims } from "./claims.ts";
+import { type Difference, isLive, type NextState } from "./next-state.ts";
+
+/** Notes what a deploy takes from other services. @throws ServiceError if that could not return after a failure */
+export function noteMoves(next: NextState): void {
+  const orphans = next.listOrphans().map(({ name }) => name);
+  for (const proposal of next.proposals.values()) {
+    const { name, wanted, good } = next.get(proposal.name);
+    const gained = listClaims(name, wanted).filter(({ subject }) => !(good && findClaim(name, good, subject)));
+    const moves: Move[] = [];
+    for (const claim of gained) {
+      const move = findMove(next, name, claim);
+      if (move === undefined || !mayReturn(next, proposal, move)) continue;
+      moves.push(orphans.includes(move.from) ? { ...move, isReplacing: true } : move);
+    }
+    checkPublished(next, proposal);
+    if (moves.length > 0) next.update(name, { wanted: amend(wanted, wanted.settings, { moves }) });
+  }
+}
+
+function findMove({ view }: NextState, receiver: string, { subject }: Claim): Move | undefined {
+  const records = view.listedServices().filter(isLive);
+  // A deploy that replaces an unfinished one continues its moves.
+  const begun = records.flatMap(listOpenMoves).find((move) => move.subject === subject);
+  if (begun !== undefined) return begun;
+  for (const { name, wanted, good = wanted } of records) {
+    const { place, listener, alias } = (name === receiver ? undefined : findClaim(name, good, subject)) ?? {};
+    if ((place ?? listener ?? alias) === undefined) continue;
+    const host = place && copyRule(view, name, good, place);
+    if (place === undefined || host !== undefined) return { subject, from: name, host, listener, alias };
+  }
+  return undefined;
+}
+
+/** Returns the rule with which a service answers at a place, including the lists that it inherits. */
+function copyRule(view: ServiceView, service: string, { settings }: Spec, place: Place): Move["host"] {
+  const rules = listHostRules(view.listedServices());
+  const rule = rules.find((one) => one.service === service && isSamePlace(one, place));
+  if (rule === undefined) return undefined;
+  const access = resolveAccess(rules, place);
+  return {
+    ...place,
+    logins: access.logins?.slice(),
+    allowedClients: access.allowedClients?.slice(),
+    lifts: ACCESS_KINDS.filter((kind) => access[kind] === undefined),
+    redirect: settings.redirects?.find(({ scope }) => isSamePlace(scope, place)),
+    stripPrefixes: rule.stripPrefixes?.slice(),
+  };
+}
+
+/** Reports whether the first service can go on serving what it gives up. @throws ServiceError */
+function mayReturn(next: NextState, receiver: Proposal, move: Move): boolean {
+  const giver = next.find(move.from);
+  if (!isLive(giver)) return false;
+  const { wanted, good = wanted } = giver;
+  if (!isAskedFor(wanted, move) && !canServe(wanted, move)) {
+    const reason = "this deploy removes the port that it leads to. Keep that port until the move has succeeded, or";
+    requireNoRevert(next, receiver, giver.name, move.subject, reason);
+    return false;
+  }
+  // No list protects a port, so it would lead around those that the deploy gives to the service.
+  const formatLists = ({ settings }: Spec) => JSON.stringify([settings.logins, settings.allowedClients]);
+  const hasLists = (wanted.settings.logins ?? wanted.settings.allowedClients) !== undefined;
+  return move.listener === undefined || !hasLists || formatLists(wanted) === formatLists(good);
+}
+
+/** Only one replica on a machine can publish a port, so the first service must close it before the second one starts. */
+function checkPublished(next: NextState, receiver: Proposal): void {
+  const { view } = next;
+  const listPorts = (name: string, spec: Spec | undefined) =>
+    (spec && readPublished(view, name, spec))?.map(
+      ({ port }) => `port ${port.replace(/.*:/, "").replace("/tcp", "")}`,
+    ) ?? [];
+  const { wanted, good } = next.get(receiver.name);
+  const own = listPorts(receiver.name, good);
+  const gained = listPorts(receiver.name, wanted).filter((port) => !own.includes(port));
+  if (gained.length === 0) return;
+  const orphans = next.listOrphans();
+  for (const giver of next.list().filter(isLive)) {
+    const kept = orphans.includes(giver) ? [] : listPorts(giver.name, giver.wanted);
+    const port = listPorts(giver.name, giver.good).find((one) => gained.includes(one) && !kept.includes(one));
+    if (port === undefined) continue;
+    const reason = "only one service can publish it. Try the new service on another port first, and then";
+    requireNoRevert(next, receiver, giver.name, port, reason);
+  }
+}
+
+/** @throws ServiceError unless the user accepts that a failure is not reverted, or the first service does not run */
+function requireNoRevert(next: NextState, receiver: Proposal, giver: string, subject: string, reason: string): void {
+  const present = next.view.listedService(giver);
+  if (!next.get(receiver.name).mayRevert || present?.good === undefined || !wantsReplicas(present)) return;
+  throw refusal(
+    receiver,
+    "",
+    `if ${receiver.name} fails, ${subject} cannot return to ${giver}, because ${reason} add --no-revert to accept the risk`,
+  );
+}
+
+/** Returns what a failed deploy was moving to the services that had it. */
+export function undoFailedMoves(next: NextState): void {
+  for (const difference of next.listDifferences()) {
+    for (const move of listAbandoned(difference)) {
+      const isWanted = next
+        .list()
+        .some(({ name, wanted }) => !isParty(name, difference, move) && isAskedFor(wanted, move));
+      if (isWanted || !giveBack(next, move)) continue;
+      if (difference.name !== move.from) giveUp(next, difference.name, move.subject);
+      if (move.isReplacing) cancelReplacement(next, move.from);
+    }
+  }
+}
+
+const isParty = (name: string, receiver: Difference, { from }: Move): boolean =>
+  name === receiver.name || name === from;
+
+/** Returns what a service has asked for and will not serve, because its deploy has failed or is given up. */
+function listAbandoned({ before, after }: Difference): Move[] {
+  if (before === undefined || after === undefined) return [];
+  const hasStopped = ["failed", "paused", "destroying"].includes(after.phase) && !isWaitingForData(after);
+  if (hasStopped) return listOpenMoves(before);
+  // An atomic deploy also takes back the moves that were complete.
+  const undone = after.isReverted ? listMoves(before) : listOpenMoves(before);
+  const isGone = after.good === undefined && after.isReverted;
+  return undone.filter((move) => isGone || !isAskedFor(after.wanted, move));
+}
+
+/** Reports whether the first service has the subject of a move again. The rule on access then gives a host its lists. */
+function giveBack(next: NextState, move: Move): boolean {
+  const giver = next.find(move.from);
+  if (!isLive(giver)) return false;
+  const amended = amendBoth(giver, (spec) =>
+    isAskedFor(spec, move) || !canServe(spec, move)
+      ? spec
+      : amend(spec, addSubject(spec.settings, move), { regained: [move.subject] }),
+  );
+  if (amended !== giver) {
+    next.put(amended);
+    next.reinstated.add(move.subject);
+  }
+  return isAskedFor(amended.wanted, move);
+}
+
+function addSubject(settings: Settings, { host, listener, alias }: Move): Settings {
+  if (alias !== undefined) return { ...settings, aliases: [...settings.aliases, alias] };
+  if (listener !== undefined) return { ...settings, listeners: [...settings.listeners, listener] };
+  if (host === undefined) return settings;
+  const scope = { host: host.host, prefix: host.prefix };
+  const join = <Entry>(own: readonly Entry[] = [], added: readonly Entry[] = []) => {
+    const entries = [...own, ...added].slice(0, LIST_MAX);
+    return entries.length === 0 ? undefined : entries;
+  };
+  return {
+    ...settings,
+    hosts: [...settings.hosts, scope],
+    redirects: join(settings.redirects, host.redirect && [host.redirect]),
+    stripPrefixes: join(
+      settings.stripPrefixes,
+      host.stripPrefixes?.map((prefix) => ({ prefix, scope })),
+    ),
+  };
+}
+
+/** Returns the moves from a service that `--prune` replaces, and that still has their subjects. */
+function listReplacements(next: NextState, orphan: ServiceRecord): { receiver: ServiceRecord; move: Move }[] {
+  const isDue = (move: Move) =>
+    move.isReplacing === true && move.from === orphan.name && isAskedFor(orphan.wanted, move);
+  const receivers = next.list().filter((record) => isLive(record) && record.name !== orphan.name);
+  return receivers.flatMap((receiver) =>
+    listMoves(receiver)
+      .filter(isDue)
+      .map((move) => ({ receiver, move })),
+  );
+}
+
+/** Leaves a service that `--prune` was to replace with all that it has. */
+function cancelReplacement(next: NextState, name: string): void {
+  for (const { receiver, move } of listReplacements(next, next.get(name))) giveUp(next, receiver.name, move.subject);
+}
+
+/** Destroys a service that `--prune` replaces when all of its successors have run, unless the user wants it again. */
+export function finishReplacements(next: NextState): void {
+  const replacing = next
+    .list()
+    .flatMap(listMoves)
+    .filter(({ isReplacing }) => isReplacing);
+  for (const name of new Set(replacing.map(({ from }) => from))) {
+    const orphan = next.view.listedService(name);
+    if (!isLive(orphan) || !isLive(next.find(name))) continue;
+    const replacements = listReplacements(next, orphan);
+    const isReady = ({ receiver, move }: (typeof replacements)[number]) => !listOpenMoves(receiver).includes(move);
+    if (next.consent.together?.some((one) => one.name === name)) cancelReplacement(next, name);
+    else if (replacements.length > 0 && replacements.every(isReady)) next.prune(name);
+  }
+}
+
+/** Code without replicas is accepted untried, and may fail much later. Its moves are final by then. */
+export function forgetUntriedMoves(next: NextState): void {
+  for (const { after } of next.listDifferences()) {
+    if (after?.lastRun === undefined || after.phase !== "deployed" || listMoves(after).length === 0) continue;
+    next.put(amendBoth(after, (spec) => amend(spec, spec.settings, { moves: [] })));
+  }
+}

@@ -1,0 +1,170 @@
+// The rules that the ingress has now. Old and new code both get requests while a deploy is under way, so:
+//
+// - A service keeps the hosts, paths and ports of its old code until its rollout completes, and gets no others.
+// - What moves to another service stays with the first one until both have completed.
+// - A visitor must pass the lists of the old code and those of the deploy.
+import { ACCESS_KINDS, type HostRule, type Ingress, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import { type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
+import { admitBoth, intersectAccess, isSameAccess } from "./access/access-lists.ts";
+import { buildRules, formatPlace, listWantedRules, type Place } from "./host-rules.ts";
+import { canServe, listMoves, listOpenMoves, nameHost, namePort } from "./moves.ts";
+
+type ListenerRule = Ingress["listeners"][number];
+
+/** A host, a path or a port, and the service to which it leads. */
+interface Way {
+  readonly subject: string;
+  readonly host?: HostRule;
+  readonly listener?: ListenerRule;
+}
+
+/** Reports whether a service runs code that a deploy has yet to replace. */
+export const isOnTrial = ({ phase, isReverted }: ServiceRecord): boolean =>
+  !isReverted && (phase === "deploying" || phase === "paused" || phase === "failed");
+
+const readAdmitted = (record: ServiceRecord) => (isOnTrial(record) ? record.admitted : undefined);
+
+/** A restored service has no good spec until it runs again, but it is not new. */
+const isNew = ({ good, isRestored }: ServiceRecord): boolean => good === undefined && isRestored !== true;
+
+function listWaysOf(service: string, { settings }: Spec): Way[] {
+  return [
+    ...buildRules(service, settings).map((host) => ({ subject: nameHost(host), host })),
+    ...settings.listeners.map((listener) => ({ subject: namePort(listener), listener: { ...listener, service } })),
+  ];
+}
+
+function listOwnWays(record: ServiceRecord): Way[] {
+  const { name, good, wanted } = record;
+  if (good === undefined) return listWaysOf(name, wanted);
+  // The code that has last run becomes the good one again for a trial, but its hosts return only if that fails.
+  const admitted = readAdmitted(record);
+  const isOpen = ({ host }: Way) =>
+    host === undefined || admitted === undefined || listEnclosing(admitted, host).length > 0;
+  return listWaysOf(name, good).filter(isOpen);
+}
+
+/** Returns the ways that a service is waiting for. They still lead to the services that have given them up. */
+function listAwaitedWays(record: ServiceRecord, live: readonly ServiceRecord[]): Way[] {
+  const moves = listOpenMoves(record).filter((move) =>
+    live.some(({ name, wanted }) => name === move.from && canServe(wanted, move)),
+  );
+  return moves.map(({ subject, from: service, host, listener }) => ({
+    subject,
+    host: host && {
+      ...host,
+      service,
+      redirect: host.redirect && { to: host.redirect.to, status: host.redirect.status },
+    },
+    listener: listener && { ...listener, service },
+  }));
+}
+
+/** Returns one way for each host, path and port. */
+function listWays(all: readonly ServiceRecord[]): Way[] {
+  const records = all.filter((record) => specsOf(record).length > 0);
+  const live = records.filter(({ phase }) => phase !== "destroying");
+  const leaving = records.filter(({ phase }) => phase === "destroying");
+  const established = live.filter((record) => !isNew(record));
+  const listUnmoved = (record: ServiceRecord) =>
+    listOwnWays(record).filter(({ subject }) => !listMoves(record).some((move) => move.subject === subject));
+  const candidates = [
+    ...established.flatMap(listUnmoved),
+    ...established.flatMap(listOwnWays),
+    ...live.flatMap((record) => listAwaitedWays(record, live)),
+    ...leaving.flatMap(listOwnWays),
+  ];
+  // A new service takes no visitors from another one before it has run, so that its failure causes no outage.
+  const served = candidates.map(({ host }) => host).filter((host) => host !== undefined);
+  const isFree = ({ host }: Way) => host === undefined || listEnclosing(served, host).length === 0;
+  const ofNew = live.filter(isNew).flatMap(listOwnWays).filter(isFree);
+
+  const ways = new Map<string, Way>();
+  for (const way of [...candidates, ...ofNew]) ways.getOrInsert(way.subject, way);
+  return [...ways.values()];
+}
+
+/** Returns the ports of the ingress. */
+export function listListenerRules(records: readonly ServiceRecord[], hosts: readonly HostRule[]): ListenerRule[] {
+  const rules = listWays(records)
+    .map(({ listener }) => listener)
+    .filter((listener) => listener !== undefined);
+  const isUsable = ({ port }: ListenerRule) => hosts.length === 0 || (port !== 80 && port !== 443);
+  return rules.filter(isUsable).sort((a, b) => a.port - b.port);
+}
+
+/** Returns the tables of lists that apply to a service besides those of its settings. */
+function listLimits(record: ServiceRecord) {
+  const yielded = specsOf(record).map(({ amendments }) => amendments?.yielded);
+  return [readAdmitted(record), ...yielded].filter((table) => table !== undefined);
+}
+
+/** Returns the rules of all hosts and paths. */
+export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
+  const ways = listWays(records)
+    .map(({ host }) => host)
+    .filter((host) => host !== undefined);
+  const wanted = listWantedRules(records);
+  const limits = new Map(records.map((record) => [record.name, listLimits(record)]));
+  const rules = new Map(ways.map((rule) => [formatPlace(rule), rule]));
+  const places = listPlaces([...ways, ...wanted, ...[...limits.values()].flat(2)]);
+
+  for (const [host, own] of Map.groupBy(places, (place) => place.host)) {
+    const names = [host, toWildcard(host)];
+    const select = (all: readonly HostRule[]) => all.filter((rule) => names.includes(rule.host));
+    const lists = { ways: select(ways), wanted: select(wanted), limits };
+    let present = select([...rules.values()]);
+    for (const place of own) {
+      const rule = spellOut(place, lists);
+      if (rule === undefined || isImplied(rule, present)) continue;
+      rules.set(formatPlace(place), rule);
+      present = select([...rules.values()]);
+    }
+  }
+  return [...rules.values()];
+}
+
+const toWildcard = (host: string): string => host.replace(/^[^.]+/, "*");
+
+/** Returns the places at which the access can change, the outermost first. A host also has the paths of its wildcard. */
+function listPlaces(rules: readonly Place[]): Place[] {
+  const byHost = Map.groupBy(rules, ({ host }) => host);
+  const places = [...byHost].flatMap(([host, own]) => {
+    const ofWildcard = byHost.get(toWildcard(host)) ?? [];
+    const prefixes = new Set([...own, ...ofWildcard].map(({ prefix }) => prefix));
+    return Array.from(prefixes, (prefix) => ({ host, prefix }));
+  });
+  const rank = ({ host }: Place) => (host.startsWith("*") ? 0 : 1);
+  return places.sort((a, b) => rank(a) - rank(b) || a.prefix.length - b.prefix.length);
+}
+
+/** Everything that has a say in who is admitted. */
+interface Lists {
+  readonly ways: readonly HostRule[];
+  readonly wanted: readonly HostRule[];
+  /** By service. */
+  readonly limits: ReadonlyMap<string, ReturnType<typeof listLimits>>;
+}
+
+/** Returns a rule for a place that inherits nothing, or undefined if no service answers there. */
+function spellOut(place: Place, { ways, wanted, limits }: Lists): HostRule | undefined {
+  const [owner] = listEnclosing(ways, place);
+  if (owner === undefined) return undefined;
+  let access = resolveAccess(ways, place);
+  for (const table of limits.get(owner.service) ?? []) {
+    const [limit = {}] = listEnclosing(table, place);
+    access = intersectAccess(access, limit);
+  }
+  // The two lists may have nobody in common. The new one then applies only to the service for which it is meant.
+  const requested = resolveAccess(wanted, place);
+  const [successor] = listEnclosing(wanted, place);
+  if (successor?.service === owner.service) access = intersectAccess(access, requested);
+  else if (successor !== undefined && listEnclosing([successor], owner).length === 0)
+    access = admitBoth(requested, access);
+  else access = intersectAccess(requested, access);
+  return { ...owner, ...place, ...access, lifts: ACCESS_KINDS.filter((kind) => access[kind] === undefined) };
+}
+
+/** Reports whether other rules already lead the same visitors to the same service. */
+const isImplied = (rule: HostRule, rules: readonly HostRule[]): boolean =>
+  listEnclosing(rules, rule)[0]?.service === rule.service && isSameAccess(resolveAccess(rules, rule), rule);
