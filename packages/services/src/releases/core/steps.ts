@@ -181,7 +181,10 @@ function chooseTick(
  * run again. The ticks that a schedule has missed are dropped.
  */
 export function liftStop({ next }: Edit, name: string): string[] {
-  if (next.get(name).isStopped !== true) return [];
+  const { isStopped, phase, wanted } = next.get(name);
+  if (isStopped !== true) return [];
   next.update(name, { isStopped: undefined, ended: undefined, tick: undefined });
+  // The old replicas that `--no-revert` had left running are gone, so another failure would leave none.
+  if (phase === "paused" && !wanted.hasVolumes) next.update(name, { mayRevert: true });
   return ["start"];
 }
