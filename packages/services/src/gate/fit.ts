@@ -54,6 +54,18 @@ function checkSkippedMigration({ view, consent }: NextState, service: ServiceRec
     );
 }
 
+/** Refuses to run a job by hand whose deploy has failed because of a migration. @throws ServiceError */
+export function checkManualRun(view: ServiceView, job: ServiceRecord): void {
+  const { name, wanted, isReverted } = job;
+  if (isReverted && isMigration(wanted))
+    throw new ServiceError(
+      `the last deploy of ${name} has failed, so this would run its previous revision. Deploy the project again`,
+    );
+  const reason = hasRun(job, findCode(job, wanted.revision)) ? undefined : explainMisfit(view, job, wanted.revision);
+  if (reason !== undefined)
+    throw new ServiceError(`${name} may not understand the data, because ${reason}. Deploy the project again`);
+}
+
 const hasSameWantedCode = (before: ServiceRecord | undefined, after: ServiceRecord): boolean =>
   before !== undefined && findCode(before, before.wanted.revision) === findCode(after, after.wanted.revision);
 

@@ -5,7 +5,7 @@ import { ServiceError } from "@keelson/service-records/schemas";
 import type { ChangesEntity } from "../api/entities.ts";
 import type { CallRequest } from "../api/validation.ts";
 import type { Proposal } from "../core/proposal.ts";
-import { findFittingFallback } from "../gate/fit.ts";
+import { checkManualRun, findFittingFallback } from "../gate/fit.ts";
 import { admit } from "../gate/gate.ts";
 import { NextState } from "../gate/next-state.ts";
 import { proposeOneOff } from "../jobs/core/one-off.ts";
@@ -52,6 +52,7 @@ export async function startRun(parts: Parts, name: string): Promise<{ number: nu
       throw new ServiceError(`${name} is already running (see: fleetctl journal -f ${name})`);
     if (job.phase === "deploying" || job.phase === "destroying")
       throw new ServiceError(`${name} is ${job.phase} (see: fleetctl status ${name})`);
+    checkManualRun(view, job);
     const next = new NextState(view, "command");
     next.put(withRun(job, { cause: "manual", createdMs: clock.wallMs() }));
     return { ...admit(next), then: { number: activeRun(next.get(name))?.number ?? 0 } };

@@ -128,6 +128,17 @@ it("runs a one-off command once, whatever is done to it", async () => {
   expect(starts.filter((unit) => unit.startsWith(name))).toHaveLength(1);
 });
 
+it("starts no job by hand that a failed migration has left behind", async () => {
+  const migrate: FileService = { name: "migrate", version: 1, isJob: true };
+  const report: FileService = { name: "report", version: 1, isJob: true, after: ["migrate"] };
+  const { user } = await start(
+    [migrate, web(1, { after: ["migrate"] })],
+    [{ ...migrate, version: 2, behaviour: "fail" }, web(2, { after: ["migrate"] }), report],
+  );
+  await expect(user.call("startRun", {}, "shop-report")).rejects.toThrow("may not understand the data");
+  await expect(user.call("startRun", {}, "shop-migrate")).rejects.toThrow("would run its previous revision");
+});
+
 it("lets a job wait for its database when a secret runs it again", async () => {
   const job: FileService = { name: "migrate", version: 1, isJob: true, secrets: ["key"], after: ["web"] };
   const { user, read } = await start([web(1), job]);
