@@ -163,7 +163,14 @@ async function debianRoot(suite: DebianSuite, further: readonly string[], cached
   ];
   const key = createHash("sha256").update(options.join("\n")).digest("hex").slice(0, 8);
   const target = join(defaultCacheDir(), `test-root-${suite}-${key}`);
-  if (existsSync(target)) return target;
+  if (!existsSync(target)) await installations.getOrInsertComputed(target, () => installRoot(suite, options, target));
+  return target;
+}
+
+/** By target. The servers of a cluster boot at the same time, and share one root. */
+const installations = new Map<string, Promise<void>>();
+
+async function installRoot(suite: DebianSuite, options: readonly string[], target: string): Promise<void> {
   await mkdir(dirname(target), { recursive: true });
   const work = await mkdtemp(`${target}.work-`);
   try {
@@ -172,9 +179,9 @@ async function debianRoot(suite: DebianSuite, further: readonly string[], cached
       timeoutMs: scaled(500_000),
       ownGroup: true,
     });
-    await rename(root, target);
+    // Another test may have finished first.
+    if (!existsSync(target)) await rename(root, target);
   } finally {
     await rm(work, { recursive: true, force: true });
   }
-  return target;
 }

@@ -1,118 +1,170 @@
-// Turns the settings of services into the rules of the ingress.
+// The rules that the ingress has now. Old and new code both get requests while a deploy is under way, so:
+//
+// - A service keeps the hosts, paths and ports of its old code until its rollout completes, and gets no others.
+// - What moves to another service stays with the first one until both have completed.
+// - A visitor must pass the lists of the old code and those of the deploy.
+import { ACCESS_KINDS, type HostRule, type Ingress, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import { type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
+import { admitBoth, intersectAccess, isSameAccess } from "./access/access-lists.ts";
+import { buildRules, formatPlace, listWantedRules, type Place } from "./host-rules.ts";
+import { canServe, listMoves, listOpenMoves, nameHost, namePort } from "./moves.ts";
 
-import type { Feature } from "@keelson/fleet/internal";
-import { ACCESS_KINDS, type HostRule, resolveAccess } from "@keelson/proxy/core";
-import {
-  LOGINS_MAX,
-  SETTING_KEYS,
-  type ServiceRecord,
-  type Settings,
-  type Spec,
-} from "@keelson/service-records/schemas";
-import { routesOf } from "../../core/names.ts";
-import { predatesInheritance } from "../../core/older-versions.ts";
-import { listMoves, nameHost } from "./moves.ts";
+type ListenerRule = Ingress["listeners"][number];
 
-/** A host with a path. */
-export type Place = Settings["hosts"][number];
-
-/** The settings that can be limited to one `Host=`. */
-const SCOPED_FIELDS = ["redirects", "stripPrefixes", "logins", "allowedClients"] as const;
-/** Maximum number of entries of such a setting, if each counts once for every host to which it applies. */
-const ENTRIES_MAX = 1_000;
-
-export const isSamePlace = (a: Place, b: Place): boolean => a.host === b.host && a.prefix === b.prefix;
-
-/** Returns the entries of a setting that apply to one host, or undefined if there are none. */
-function selectFor<Entry extends { scope?: Place }>(host: Place, entries: readonly Entry[] = []): Entry[] | undefined {
-  const found = entries.filter(({ scope = host }) => isSamePlace(scope, host));
-  return found.length === 0 ? undefined : found;
+/** A host, a path or a port, and the service to which it leads. */
+interface Way {
+  readonly subject: string;
+  readonly host?: HostRule;
+  readonly listener?: ListenerRule;
 }
 
-/** Returns a service's access list for one of its hosts. A list for that host, or for one that encloses it, replaces the list for all hosts. */
-function selectList<Entry extends { scope?: Place }>(host: Place, entries: readonly Entry[] = []): Entry[] | undefined {
-  const general = entries.filter(({ scope }) => scope === undefined);
-  const encloses = (scope: Place) => scope.host === host.host && `${host.prefix}/`.startsWith(`${scope.prefix}/`);
-  const [nearest] = entries
-    .flatMap(({ scope }) => (scope !== undefined && encloses(scope) ? scope : []))
-    .sort((a, b) => b.prefix.length - a.prefix.length);
-  if (general.length === 0 && nearest?.prefix !== host.prefix) return undefined;
-  return nearest === undefined ? general : entries.filter(({ scope }) => scope && isSamePlace(scope, nearest));
+/** Reports whether a service runs code that a deploy has yet to replace. */
+export const isOnTrial = ({ phase, isReverted }: ServiceRecord): boolean =>
+  !isReverted && (phase === "deploying" || phase === "paused" || phase === "failed");
+
+const readAdmitted = (record: ServiceRecord) => (isOnTrial(record) ? record.admitted : undefined);
+
+/** A restored service has no good spec until it runs again, but it is not new. */
+const isNew = ({ good, isRestored }: ServiceRecord): boolean => good === undefined && isRestored !== true;
+
+function listWaysOf(service: string, { settings }: Spec): Way[] {
+  return [
+    ...buildRules(service, settings).map((host) => ({ subject: nameHost(host), host })),
+    ...settings.listeners.map((listener) => ({ subject: namePort(listener), listener: { ...listener, service } })),
+  ];
 }
 
-function buildRule(service: string, host: Place, settings: Settings): HostRule {
-  const [redirect] = selectFor(host, settings.redirects) ?? [];
-  const isOff = settings.withoutLogin?.some((place) => isSamePlace(place, host)) === true;
-  const allowedClients = selectList(host, settings.allowedClients)?.map(({ network }) => network);
-  const logins = isOff ? undefined : selectList(host, settings.logins)?.map(({ user, hash }) => ({ user, hash }));
-  // An upgrade alone must not close a path.
-  const wasOpen = predatesInheritance(settings) && host.prefix !== "" && (allowedClients ?? logins) === undefined;
-  return {
-    ...host,
-    service,
-    allowedClients,
-    logins,
-    lifts: wasOpen ? ACCESS_KINDS : isOff ? ["logins"] : undefined,
-    redirect: redirect && { to: redirect.to, status: redirect.status },
-    stripPrefixes: selectFor(host, settings.stripPrefixes)?.map(({ prefix }) => prefix),
-  };
+function listOwnWays(record: ServiceRecord): Way[] {
+  const { name, good, wanted } = record;
+  if (good === undefined) return listWaysOf(name, wanted);
+  // The code that has last run becomes the good one again for a trial, but its hosts return only if that fails.
+  const admitted = readAdmitted(record);
+  const isOpen = ({ host }: Way) =>
+    host === undefined || admitted === undefined || listEnclosing(admitted, host).length > 0;
+  return listWaysOf(name, good).filter(isOpen);
 }
 
-/** Returns the rules of one service, as they are when no deploy is under way. */
-export const buildRules = (service: string, settings: Settings): HostRule[] =>
-  settings.hosts.map((host) => buildRule(service, host, settings));
-
-/** Returns the feature that a machine needs in order to enforce the restrictions of a service, if there are any. `rules` are those of all services. */
-export function findAccessFeature({ settings, release }: Spec, rules: readonly HostRule[]): Feature | undefined {
-  // Version 0.5.0 admits whatever any list of the host admits, and inherits nothing.
-  const isMisread = (host: Place) => {
-    const { logins, allowedClients } = resolveAccess(rules, host);
-    const isWider = (applied: readonly unknown[] | undefined, merged: readonly unknown[] | undefined) =>
-      applied !== undefined && (merged === undefined || merged.length > applied.length);
-    return (
-      isWider(logins, selectFor(host, settings.logins)) ||
-      isWider(allowedClients, selectFor(host, settings.allowedClients))
-    );
-  };
-  // What that version has deployed itself gets no worse on its machines.
-  if (release !== undefined && settings.hosts.some(isMisread)) return "nearestAccess";
-  return (settings.logins ?? settings.allowedClients) === undefined ? undefined : "accessLists";
+/** Returns the ways that a service is waiting for. They still lead to the services that have given them up. */
+function listAwaitedWays(record: ServiceRecord, live: readonly ServiceRecord[]): Way[] {
+  const moves = listOpenMoves(record).filter((move) =>
+    live.some(({ name, wanted }) => name === move.from && canServe(wanted, move)),
+  );
+  return moves.map(({ subject, from: service, host, listener }) => ({
+    subject,
+    host: host && {
+      ...host,
+      service,
+      redirect: host.redirect && { to: host.redirect.to, status: host.redirect.status },
+    },
+    listener: listener && { ...listener, service },
+  }));
 }
 
-/** Returns the rules that are in force when all deploys have succeeded. */
-export function listWantedRules(records: readonly ServiceRecord[]): HostRule[] {
+/** Returns one way for each host, path and port. */
+function listWays(all: readonly ServiceRecord[]): Way[] {
+  const records = all.filter((record) => specsOf(record).length > 0);
   const live = records.filter(({ phase }) => phase !== "destroying");
-  // A service that `--prune` replaces has its hosts until it is destroyed.
-  const replaced = live.flatMap(listMoves).filter(({ isReplacing }) => isReplacing);
-  const isReplaced = (rule: HostRule) =>
-    replaced.some(({ from, subject }) => from === rule.service && subject === nameHost(rule));
-  return live.flatMap(({ name, wanted }) => buildRules(name, wanted.settings)).filter((rule) => !isReplaced(rule));
+  const leaving = records.filter(({ phase }) => phase === "destroying");
+  const established = live.filter((record) => !isNew(record));
+  const listUnmoved = (record: ServiceRecord) =>
+    listOwnWays(record).filter(({ subject }) => !listMoves(record).some((move) => move.subject === subject));
+  const candidates = [
+    ...established.flatMap(listUnmoved),
+    ...established.flatMap(listOwnWays),
+    ...live.flatMap((record) => listAwaitedWays(record, live)),
+    ...leaving.flatMap(listOwnWays),
+  ];
+  // A new service takes no visitors from another one before it has run, so that its failure causes no outage.
+  const served = candidates.map(({ host }) => host).filter((host) => host !== undefined);
+  const isFree = ({ host }: Way) => host === undefined || listEnclosing(served, host).length === 0;
+  const ofNew = live.filter(isNew).flatMap(listOwnWays).filter(isFree);
+
+  const ways = new Map<string, Way>();
+  for (const way of [...candidates, ...ofNew]) ways.getOrInsert(way.subject, way);
+  return [...ways.values()];
 }
 
-/** Returns a key whose rule could not take effect, and the reason. */
-export function findIngressProblem({ settings, runtime }: Spec): [key: string, reason: string] | undefined {
-  const { hosts, isGrpc, isSticky } = settings;
-  for (const field of SCOPED_FIELDS) {
-    const [key, entries] = [`${SETTING_KEYS[field]}=`, settings[field] ?? []];
-    const stray = entries.find(({ scope }) => !hosts.some((host) => isSamePlace(scope ?? host, host)));
-    if (stray?.scope !== undefined) return [key, `needs Host=${stray.scope.host}${stray.scope.prefix}`];
-    if (stray !== undefined) return [key, "needs Host=, because it applies only to requests through the ingress"];
-    const count = entries.reduce((sum, { scope }) => sum + (scope === undefined ? hosts.length : 1), 0);
-    const max = field === "logins" ? LOGINS_MAX : ENTRIES_MAX;
-    if (count > max) return [key, `has ${count} entries for all hosts together, but at most ${max} are possible`];
-  }
-  for (const place of settings.withoutLogin ?? []) {
-    const text = place.host + place.prefix;
-    if (!hosts.some((host) => isSamePlace(host, place))) return ["BasicAuth=", `needs Host=${text}`];
-    if (settings.logins?.some(({ scope }) => scope && isSamePlace(scope, place)))
-      return ["BasicAuth=", `has both users and "off" for ${text}: remove one of them`];
-  }
-  const hasHttp = routesOf(runtime).some(({ id }) => id === "h0");
-  if (!hasHttp && (isGrpc || isSticky))
-    return [isGrpc ? "GRPC=" : "Sticky=", "needs an HTTP port, such as Port=8080/http"];
-  if (isGrpc && runtime.healthPath !== undefined)
-    return ["HealthPath=", "cannot be used with GRPC=true: use HealthCmd= with a program such as grpc_health_probe"];
-  return undefined;
+/** Returns the ports of the ingress. */
+export function listListenerRules(records: readonly ServiceRecord[], hosts: readonly HostRule[]): ListenerRule[] {
+  const rules = listWays(records)
+    .map(({ listener }) => listener)
+    .filter((listener) => listener !== undefined);
+  const isUsable = ({ port }: ListenerRule) => hosts.length === 0 || (port !== 80 && port !== 443);
+  return rules.filter(isUsable).sort((a, b) => a.port - b.port);
 }
 
-export const formatPlace = ({ host, prefix }: Place): string => host + prefix;
+/** Returns the tables of lists that apply to a service besides those of its settings. */
+function listLimits(record: ServiceRecord) {
+  const yielded = specsOf(record).map(({ amendments }) => amendments?.yielded);
+  return [readAdmitted(record), ...yielded].filter((table) => table !== undefined);
+}
+
+/** Returns the rules of all hosts and paths. */
+export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
+  const ways = listWays(records)
+    .map(({ host }) => host)
+    .filter((host) => host !== undefined);
+  const wanted = listWantedRules(records);
+  const limits = new Map(records.map((record) => [record.name, listLimits(record)]));
+  const rules = new Map(ways.map((rule) => [formatPlace(rule), rule]));
+  const places = listPlaces([...ways, ...wanted, ...[...limits.values()].flat(2)]);
+
+  for (const [host, own] of Map.groupBy(places, (place) => place.host)) {
+    const names = [host, toWildcard(host)];
+    const select = (all: readonly HostRule[]) => all.filter((rule) => names.includes(rule.host));
+    const lists = { ways: select(ways), wanted: select(wanted), limits };
+    let present = select([...rules.values()]);
+    for (const place of own) {
+      const rule = spellOut(place, lists);
+      if (rule === undefined || isImplied(rule, present)) continue;
+      rules.set(formatPlace(place), rule);
+      present = select([...rules.values()]);
+    }
+  }
+  return [...rules.values()];
+}
+
+const toWildcard = (host: string): string => host.replace(/^[^.]+/, "*");
+
+/** Returns the places at which the access can change, the outermost first. A host also has the paths of its wildcard. */
+function listPlaces(rules: readonly Place[]): Place[] {
+  const byHost = Map.groupBy(rules, ({ host }) => host);
+  const places = [...byHost].flatMap(([host, own]) => {
+    const ofWildcard = byHost.get(toWildcard(host)) ?? [];
+    const prefixes = new Set([...own, ...ofWildcard].map(({ prefix }) => prefix));
+    return Array.from(prefixes, (prefix) => ({ host, prefix }));
+  });
+  const rank = ({ host }: Place) => (host.startsWith("*") ? 0 : 1);
+  return places.sort((a, b) => rank(a) - rank(b) || a.prefix.length - b.prefix.length);
+}
+
+/** Everything that has a say in who is admitted. */
+interface Lists {
+  readonly ways: readonly HostRule[];
+  readonly wanted: readonly HostRule[];
+  /** By service. */
+  readonly limits: ReadonlyMap<string, ReturnType<typeof listLimits>>;
+}
+
+/** Returns a rule for a place that inherits nothing, or undefined if no service answers there. */
+function spellOut(place: Place, { ways, wanted, limits }: Lists): HostRule | undefined {
+  const [owner] = listEnclosing(ways, place);
+  if (owner === undefined) return undefined;
+  let access = resolveAccess(ways, place);
+  for (const table of limits.get(owner.service) ?? []) {
+    const [limit = {}] = listEnclosing(table, place);
+    access = intersectAccess(access, limit);
+  }
+  // The two lists may have nobody in common. The new one then applies only to the service for which it is meant.
+  const requested = resolveAccess(wanted, place);
+  const [successor] = listEnclosing(wanted, place);
+  if (successor?.service === owner.service) access = intersectAccess(access, requested);
+  else if (successor !== undefined && listEnclosing([successor], owner).length === 0)
+    access = admitBoth(requested, access);
+  else access = intersectAccess(requested, access);
+  return { ...owner, ...place, ...access, lifts: ACCESS_KINDS.filter((kind) => access[kind] === undefined) };
+}
+
+/** Reports whether other rules already lead the same visitors to the same service. */
+const isImplied = (rule: HostRule, rules: readonly HostRule[]): boolean =>
+  listEnclosing(rules, rule)[0]?.service === rule.service && isSameAccess(resolveAccess(rules, rule), rule);
