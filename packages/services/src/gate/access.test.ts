@@ -6,8 +6,8 @@ import { keepPlace } from "../releases/core/today.ts";
 import { propose, TestCluster } from "../testing/test-cluster.ts";
 import { listAccess, warnAboutAccess } from "../traffic/core/access/access-changes.ts";
 import { intersectNetworks } from "../traffic/core/access/access-lists.ts";
-import { buildRules } from "../traffic/core/host-rules.ts";
-import { listHostRules } from "../traffic/core/rules-in-force.ts";
+import { listHostRules } from "../traffic/core/host-rules.ts";
+import { buildRules } from "../traffic/core/host-settings.ts";
 import { admit } from "./gate.ts";
 import { NextState } from "./next-state.ts";
 

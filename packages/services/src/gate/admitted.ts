@@ -3,7 +3,7 @@
 import { type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { intersectAccess } from "../traffic/core/access/access-lists.ts";
-import { isOnTrial, listHostRules } from "../traffic/core/rules-in-force.ts";
+import { isOnTrial, listHostRules } from "../traffic/core/host-rules.ts";
 import { guardPlace } from "./exposure.ts";
 import { isLive, type NextState } from "./next-state.ts";
 

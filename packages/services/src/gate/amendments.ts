@@ -1,6 +1,6 @@
 // Notes in a spec what the gate has changed, so that the command and the status can say so.
 import type { ServiceRecord, Settings, Spec } from "@keelson/service-records/schemas";
-import { formatPlace, isSamePlace } from "../traffic/core/host-rules.ts";
+import { formatPlace, isSamePlace } from "../traffic/core/host-settings.ts";
 
 type Amendments = NonNullable<Spec["amendments"]>;
 

@@ -4,7 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { replicaUnit, type ServiceRecord, type Settings, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { hostNames } from "../core/names.ts";
 import { type Proposal, requirementsOf } from "../core/proposal.ts";
-import { isSamePlace, type Place } from "../traffic/core/host-rules.ts";
+import { isSamePlace, type Place } from "../traffic/core/host-settings.ts";
 import { nameHost, namePort } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import type { NextState } from "./next-state.ts";

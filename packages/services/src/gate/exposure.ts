@@ -4,8 +4,8 @@ import { type Access, type HostRule, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Exposure, type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { findOlderPruned, readPublished } from "../core/older-versions.ts";
-import { isSamePlace, type Place } from "../traffic/core/host-rules.ts";
-import { listHostRules } from "../traffic/core/rules-in-force.ts";
+import { listHostRules } from "../traffic/core/host-rules.ts";
+import { isSamePlace, type Place } from "../traffic/core/host-settings.ts";
 import type { Difference, NextState } from "./next-state.ts";
 
 /** The number of services whose exposure a project remembers. */

@@ -1,7 +1,7 @@
 // The part of the rule on access that concerns hosts and paths. A path can inherit its lists from another service, or
 // fall to another service when its own goes away, so the whole ingress is compared.
 //
-// The ingress admits nobody whom the wanted specs refuse (traffic/core/rules-in-force.ts). So it is enough that only a
+// The ingress admits nobody whom the wanted specs refuse (traffic/core/host-rules.ts). So it is enough that only a
 // deploy can make those admit more visitors.
 
 import {
@@ -33,8 +33,8 @@ import {
   isWider,
 } from "../traffic/core/access/access-lists.ts";
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
-import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-rules.ts";
-import { listHostRules } from "../traffic/core/rules-in-force.ts";
+import { listHostRules } from "../traffic/core/host-rules.ts";
+import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
 import { amend } from "./amendments.ts";
 import { readExposure, recallExposure } from "./exposure.ts";
 import type { Difference, NextState } from "./next-state.ts";

@@ -3,8 +3,8 @@
 import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { listMembers } from "../core/history.ts";
-import { isSamePlace } from "../traffic/core/host-rules.ts";
-import { listHostRules } from "../traffic/core/rules-in-force.ts";
+import { listHostRules } from "../traffic/core/host-rules.ts";
+import { isSamePlace } from "../traffic/core/host-settings.ts";
 import { recallExposure } from "./exposure.ts";
 import type { Difference, NextState } from "./next-state.ts";
 

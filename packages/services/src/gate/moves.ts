@@ -6,9 +6,9 @@ import { LIST_MAX, type Move, type ServiceRecord, type Settings, type Spec } fro
 import { readPublished } from "../core/older-versions.ts";
 import { isWaitingForData, wantsReplicas } from "../core/progress.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
-import { isSamePlace, type Place } from "../traffic/core/host-rules.ts";
+import { listHostRules } from "../traffic/core/host-rules.ts";
+import { isSamePlace, type Place } from "../traffic/core/host-settings.ts";
 import { canServe, isAskedFor, listMoves, listOpenMoves } from "../traffic/core/moves.ts";
-import { listHostRules } from "../traffic/core/rules-in-force.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { type Claim, findClaim, giveUp, listClaims } from "./claims.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";

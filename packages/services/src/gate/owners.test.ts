@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { planScale } from "../releases/core/commands/adjustments.ts";
 import { propose, TestCluster } from "../testing/test-cluster.ts";
-import { listHostRules, listListenerRules } from "../traffic/core/rules-in-force.ts";
+import { listHostRules, listListenerRules } from "../traffic/core/host-rules.ts";
 import { describeAmendments } from "./amendments.ts";
 
 const CLAIMS = {

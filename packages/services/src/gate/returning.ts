@@ -9,7 +9,7 @@ import { listMembers } from "../core/history.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
-import { listHostRules } from "../traffic/core/rules-in-force.ts";
+import { listHostRules } from "../traffic/core/host-rules.ts";
 import { amend } from "./amendments.ts";
 import { claimHost } from "./claims.ts";
 import { readExposure, recallExposure } from "./exposure.ts";

@@ -24,8 +24,8 @@ import { isSpare } from "../replicas/core/rollout/spares.ts";
 import { certificateEntities } from "../traffic/certificates/describe.ts";
 import { listAccess } from "../traffic/core/access/access-changes.ts";
 import { certificateContents } from "../traffic/core/certificates.ts";
+import { listHostRules } from "../traffic/core/host-rules.ts";
 import { listNetworkWarnings } from "../traffic/core/network.ts";
-import { listHostRules } from "../traffic/core/rules-in-force.ts";
 
 /** Returns a function that describes services. What they have in common is calculated once. */
 export function createDescriber(

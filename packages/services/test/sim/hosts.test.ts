@@ -6,7 +6,7 @@ import { admit } from "../../src/gate/gate.ts";
 import { NextState } from "../../src/gate/next-state.ts";
 import { defineService, type FileService, SimOperator } from "../../src/testing/sim-operator.ts";
 import { SimServices } from "../../src/testing/sim-services.ts";
-import { listHostRules } from "../../src/traffic/core/rules-in-force.ts";
+import { listHostRules } from "../../src/traffic/core/host-rules.ts";
 
 const SHOP = { host: "shop.test", prefix: "" };
 const WWW = { host: "www.test", prefix: "" };

@@ -3,7 +3,7 @@
 
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Definition, ServiceRecord } from "@keelson/service-records/schemas";
-import { buildRules, formatPlace, isSamePlace } from "../../traffic/core/host-rules.ts";
+import { buildRules, formatPlace, isSamePlace } from "../../traffic/core/host-settings.ts";
 import { listLiveSpecs } from "./specs.ts";
 
 type Settings = Definition["settings"];

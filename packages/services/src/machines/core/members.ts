@@ -4,7 +4,7 @@ import { FEATURES, type Feature, type Finding, WHOLE_CLUSTER } from "@keelson/fl
 import type { ServiceView } from "@keelson/service-records/core";
 import type { Singletons } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
-import { findAccessFeature, listWantedRules } from "../../traffic/core/host-rules.ts";
+import { findAccessFeature, listWantedRules } from "../../traffic/core/host-settings.ts";
 
 /** Stands in the list of ingress machines if all are barred, since an empty list means all servers. */
 const NO_MACHINE = "none";

@@ -9,7 +9,7 @@ import {
 } from "@keelson/service-records/schemas";
 import { hostNames } from "../../core/names.ts";
 import type { Proposal } from "../../core/proposal.ts";
-import { formatPlace } from "../../traffic/core/host-rules.ts";
+import { formatPlace } from "../../traffic/core/host-settings.ts";
 
 /** Who has sent the files of a deploy. */
 export type Sender = "admin" | "credential";

@@ -16,7 +16,7 @@ import { hostNames, routesOf } from "../../core/names.ts";
 import { type Change, type Proposal, type Proposed, refusal, requirementsOf } from "../../core/proposal.ts";
 import { isData } from "../../data/core/volumes.ts";
 import { type NextState } from "../../gate/next-state.ts";
-import { findAccessFeature, findIngressProblem } from "../../traffic/core/host-rules.ts";
+import { findAccessFeature, findIngressProblem } from "../../traffic/core/host-settings.ts";
 
 /** The first of fleet's own ports. */
 const API_PORT = 49153;

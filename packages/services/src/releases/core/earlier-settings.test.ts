@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import type { SimService } from "../../testing/sim-services.ts";
 import { propose } from "../../testing/test-cluster.ts";
-import { buildRules } from "../../traffic/core/host-rules.ts";
+import { buildRules } from "../../traffic/core/host-settings.ts";
 import { missesEarlierPaths, moveToHosts } from "./earlier-settings.ts";
 
 type File = Partial<SimService>;

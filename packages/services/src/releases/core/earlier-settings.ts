@@ -1,7 +1,7 @@
 // Fits the settings of an earlier release to the hosts and paths that a service has now.
 import { type AccessKind, findGuard, type HostRule, listEnclosing } from "@keelson/proxy/core";
 import type { Exposure, Settings } from "@keelson/service-records/schemas";
-import { buildRules, isSamePlace } from "../../traffic/core/host-rules.ts";
+import { buildRules, isSamePlace } from "../../traffic/core/host-settings.ts";
 import { findOwnPath, findServing, findStripped, isBelow, listServing, revealsPages } from "./own-paths.ts";
 
 type Place = Settings["hosts"][number];

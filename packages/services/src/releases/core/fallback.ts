@@ -9,7 +9,7 @@ import { NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { intersectCallers } from "../../traffic/core/access/access-lists.ts";
-import { isSamePlace } from "../../traffic/core/host-rules.ts";
+import { isSamePlace } from "../../traffic/core/host-settings.ts";
 import { listYielded } from "./earlier-settings.ts";
 
 export const withReplicas = (spec: Spec, replicas: number): Spec => ({

@@ -24,8 +24,8 @@ import type { Change } from "../../core/proposal.ts";
 import { findCode } from "../../core/revisions.ts";
 import { keepInherited } from "../../gate/host-access.ts";
 import type { NextState } from "../../gate/next-state.ts";
-import { listWantedRules } from "../../traffic/core/host-rules.ts";
-import { listHostRules } from "../../traffic/core/rules-in-force.ts";
+import { listHostRules } from "../../traffic/core/host-rules.ts";
+import { listWantedRules } from "../../traffic/core/host-settings.ts";
 import { isEffective } from "./prerequisites.ts";
 import { explainIrreversible } from "./undo.ts";
 

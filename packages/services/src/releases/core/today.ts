@@ -11,8 +11,8 @@ import { claimHost } from "../../gate/claims.ts";
 import { recallExposure } from "../../gate/exposure.ts";
 import { findLastExposure } from "../../gate/returning.ts";
 import { keepSpelling } from "../../traffic/core/access/spelling.ts";
-import { isSamePlace } from "../../traffic/core/host-rules.ts";
-import { listHostRules } from "../../traffic/core/rules-in-force.ts";
+import { listHostRules } from "../../traffic/core/host-rules.ts";
+import { isSamePlace } from "../../traffic/core/host-settings.ts";
 import { findPruned } from "./creation.ts";
 import { listYielded, moveToHosts } from "./earlier-settings.ts";
 

@@ -1,6 +1,6 @@
 import type { ServiceView } from "@keelson/service-records/core";
 import { specsOf } from "@keelson/service-records/schemas";
-import { listHostRules } from "./rules-in-force.ts";
+import { listHostRules } from "./host-rules.ts";
 
 /** Returns `Certificate=` by host: a secret, `none`, or undefined for ACME. Services may share a host, and a secret of one counts for all. */
 function sourcesOf(view: ServiceView): Map<string, string | undefined> {

@@ -2,7 +2,7 @@ import { resolveAccess } from "@keelson/proxy/core";
 import { expect, it } from "vitest";
 import type { SimService } from "../../testing/sim-services.ts";
 import { propose, TestCluster } from "../../testing/test-cluster.ts";
-import { listHostRules, listListenerRules } from "./rules-in-force.ts";
+import { listHostRules, listListenerRules } from "./host-rules.ts";
 
 const [root, admin] = ["", "/admin"].map((prefix) => ({ host: "shop.example", prefix })) as [
   { host: string; prefix: string },

@@ -6,7 +6,7 @@
 import { ACCESS_KINDS, type HostRule, type Ingress, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import { type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { admitBoth, intersectAccess, isSameAccess } from "./access/access-lists.ts";
-import { buildRules, formatPlace, listWantedRules, type Place } from "./host-rules.ts";
+import { buildRules, formatPlace, listWantedRules, type Place } from "./host-settings.ts";
 import { canServe, listMoves, listOpenMoves, nameHost, namePort } from "./moves.ts";
 
 type ListenerRule = Ingress["listeners"][number];

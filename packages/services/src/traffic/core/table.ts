@@ -13,9 +13,9 @@ import { hasEnded } from "../../replicas/core/rollout/ends.ts";
 import { limitSpares } from "../../replicas/core/rollout/spares.ts";
 import { listGroups } from "./groups.ts";
 import { findHoldDeadline } from "./holds.ts";
+import { listHostRules, listListenerRules } from "./host-rules.ts";
 import { listRelays, listUdpRoutes } from "./local-routes.ts";
 import { findOpenPorts } from "./open-ports.ts";
-import { listHostRules, listListenerRules } from "./rules-in-force.ts";
 import { findShortcut } from "./shortcut.ts";
 import { TableCache } from "./table-cache.ts";
 

@@ -1,7 +1,7 @@
 // What a deploy says about access: the resulting table, and a warning for everything that becomes reachable for more people.
 
 import { ACCESS_KINDS, type AccessKind, findGuard, type HostRule, resolveAccess } from "@keelson/proxy/core";
-import { formatPlace, isSamePlace } from "../host-rules.ts";
+import { formatPlace, isSamePlace } from "../host-settings.ts";
 
 /** Who may reach a host and path. A missing list admits everybody. */
 export interface AccessRow {

@@ -1,7 +1,7 @@
 // The same access can be written in several ways, since a path inherits the lists that it does not have itself.
 import { type Access, type AccessKind, type HostRule, resolveAccess } from "@keelson/proxy/core";
 import { LIST_MAX, LOGINS_MAX, type Settings } from "@keelson/service-records/schemas";
-import { buildRules } from "../host-rules.ts";
+import { buildRules } from "../host-settings.ts";
 
 type Place = Settings["hosts"][number];
 
