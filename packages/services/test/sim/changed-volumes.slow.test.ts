@@ -1,0 +1,206 @@
+// Restores and backups of volumes that have been given up, removed or moved.
+import { assert, describe, expect, it, onTestFinished } from "vitest";
+import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { formatVolumeMetrics } from "../../src/backups/monitoring.ts";
+import { listClusterFindings } from "../../src/monitoring/conditions/cluster.ts";
+import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
+import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
+import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
+import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
+import { LOGGED, ROWS, recover, start } from "./shop-stories.ts";
+
+it("restores a chosen backup on another machine, although the service has given up another volume", async () => {
+  const { shop, sim, operator } = await start({});
+  const upgrade = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+  await shop.deploy(describeShop(1, undefined, {}).slice(0, 1), { isPruning: true, forgetData: ["shop_uploads"] });
+  await shop.deploy(describeShop(1, undefined, upgrade).slice(0, 1), { forgetData: ["shop_db"] });
+  await operator.call("runBackup", { volumes: ["shop_db17"] });
+  await shop.settle();
+  const { backups, machineId: home } = sim.volume("shop_db17");
+  const machineId = sim.fleet.machines.find(({ id }) => id !== home)?.id;
+  sim.fleet.machines.find(({ id }) => id === home)?.kill();
+  await sim.fleet.run(MINUTE_MS);
+  await shop.restore({ volume: "shop_db17", backup: backups.at(-1)?.id, machineId, isForced: true });
+  expect([sim.volume("shop_db17").machineId, sim.volume("shop_db").machineId]).toEqual([machineId, machineId]);
+});
+
+it.each(["shop_db", "shop_log"])("replays the log of a destroyed database after volume rm %s", async (volume) => {
+  const { shop, sim, operator } = await start();
+  for (const { name } of operator.listServices()) await operator.call("destroyService", {}, name);
+  await shop.settle();
+  await operator.call("removeVolume", { volume, scope: "volume" });
+  await shop.settle();
+  sim.expected.clear();
+  const begun = sim.disks.history.length;
+  await shop.restore({ volume: "shop_db" });
+  const restored = sim.disks.history.slice(begun).flatMap(({ task }) => (task.type === "restore" ? task.volumes : []));
+  expect(restored.filter(({ replay }) => replay !== undefined)).toHaveLength(1);
+  expect([sim.volume("shop_db").isRemoved, sim.volume("shop_log").isRemoved]).toEqual([undefined, undefined]);
+});
+
+it("replaces the backups on a dead server, if the cluster has no off-site location", async () => {
+  await using shop = await SimShop.start({});
+  const { sim, operator } = shop;
+  await shop.deploy(describeShop(1, undefined, LOGGED).slice(0, 1));
+  await sim.skip(HOUR_MS);
+  await sim.skip(MINUTE_MS);
+  const deadId = sim.volume("shop_db").backups.at(-1)?.serverId;
+  sim.fleet.machines.find(({ id }) => id === deadId)?.kill();
+  await sim.fleet.run(5 * MINUTE_MS);
+  const { recoverable } = await operator.call("getBackupStatus", {});
+  expect(sim.situation.nowMs - (recoverable?.[0]?.untilMs ?? 0)).toBeLessThan(2 * MINUTE_MS);
+  expect(await shop.restore({ volume: "shop-db" })).toMatch(/^restored .* and .*log/);
+});
+
+it("offers and keeps the copy of a move, if the new machine dies before the next backup", async () => {
+  const { shop, sim, operator, problems } = await start({});
+  const homeId = sim.volume("shop_db").machineId;
+  const used = [homeId, sim.volume("shop_uploads").machineId, sim.volume("shop_db").backups.at(-1)?.serverId];
+  const target = sim.fleet.machines.findLast(({ id }) => !used.includes(id));
+  assert(target !== undefined);
+  await sim.skip(HOUR_MS);
+  sim.touch("shop-db@1.service");
+  await operator.call("moveVolume", { volume: "shop_db", machineId: target.id });
+  await shop.settle();
+  target.kill();
+  sim.removed.push(target.id);
+  await sim.fleet.run(MINUTE_MS);
+  expect(await problems()).toContain("run: fleetctl volume undo shop-db.");
+  await shop.restore({ volume: "shop-db", machineId: homeId, isForced: true });
+  await sim.skip(8 * DAY_MS);
+  await sim.skip(HOUR_MS);
+  expect(sim.volume("shop_db").oldCopies.filter(({ isMoved }) => isMoved)).toHaveLength(1);
+});
+
+it("backs up a database before a new image of a client that has no backups of its own", async () => {
+  const { shop, sim } = await start({});
+  const [db] = describeShop(1);
+  const file = (version: number) =>
+    [db ?? [], { name: "api", version, image: `api:${version}`, replicas: 1, after: ["db"], backup: false }].flat();
+  await shop.deploy(file(1), { orphans: [] });
+  const count = () => sim.volume("shop_db").backups.filter(({ cause }) => cause === "deploy").length;
+  const before = count();
+  await shop.deploy(file(2), { orphans: [] });
+  expect(count()).toBe(before + 1);
+});
+
+describe("a log that its service no longer mounts", () => {
+  const WITHOUT_LOG = { forgetData: ["shop_log"] };
+  const listReplayed = ({ disks }: SimVolumes) =>
+    disks.history.flatMap(({ task }) => (task.type === "restore" ? task.volumes.filter(({ replay }) => replay) : []));
+
+  it("is not restored for a service that could not replay it", async () => {
+    const { shop, pass, now } = await start();
+    await pass(3);
+    const atMs = now() - 2 * MINUTE_MS;
+    await shop.deploy(describeShop(1), WITHOUT_LOG);
+    await expect(shop.restore({ volume: "shop-db", atMs, exactMs: atMs })).rejects.toThrow(
+      "use fleetctl backup restore shop.",
+    );
+  });
+
+  it("returns with its release if a recovery has nothing newer", async () => {
+    const { shop, sim, operator, pass } = await start();
+    await pass(3);
+    sim.disks.onTask = ({ task }) => (task.type === "backup" && task.log === undefined ? HOUR_MS : 100);
+    await operator.deploy(describeShop(1, undefined, { mounts: { "/data": "shop_db" } }), {
+      ...WITHOUT_LOG,
+      skipsBackup: true,
+    });
+    await sim.fleet.run(2 * MINUTE_MS);
+    const { sim: copy } = await recover(shop);
+    expect(listReplayed(copy)).toHaveLength(1);
+    expect(copy.view.get("service", "shop-db")?.good?.settings.backupLog).toBe("/log");
+  });
+
+  it("gives way to the log that has replaced it", async () => {
+    const { shop, sim, pass } = await start();
+    const renamed = { ...LOGGED, mounts: { "/data": "shop_db", "/log": "shop_wal" } };
+    await shop.deploy(describeShop(1, undefined, renamed), WITHOUT_LOG);
+    await pass(5);
+    await shop.restore({ volume: "shop_db" });
+    expect(listReplayed(sim).at(-1)?.id).toBe(sim.volume("shop_wal").id);
+  });
+});
+
+describe("code does not start without its data", () => {
+  const UPGRADE = { version: 2, image: "db:2", mounts: { "/data": "shop_db17" } };
+
+  async function upgrade() {
+    const story = await start({});
+    const { shop, sim, operator } = story;
+    const atMs = story.now();
+    await sim.skip(HOUR_MS);
+    const [db] = describeShop(1, undefined, UPGRADE);
+    await shop.deploy(db === undefined ? [] : [db], { forgetData: ["shop_db"], orphans: [] });
+    await operator.call("runBackup", { volumes: [] });
+    await shop.settle();
+    return { ...story, atMs };
+  }
+
+  it("if an undo needs a volume that has been deleted", async () => {
+    const { shop, operator, atMs } = await upgrade();
+    await shop.restore({ atMs });
+    await operator.call("removeVolume", { volume: "shop_db17", scope: "volume" });
+    await shop.settle();
+    await expect(shop.restore({}, "undoVolume")).rejects.toThrow("used the volume shop_db17, which has been deleted");
+  });
+
+  it("if a recovery returns to a time whose volume has been deleted with its backups", async () => {
+    const { shop, operator, atMs } = await upgrade();
+    await operator.call("removeVolume", { volume: "shop_db", scope: "everything" });
+    await shop.settle();
+    await expect(shop.recover({ atMs })).rejects.toThrow("Repeat the command with a later time");
+  });
+
+  it("if it is switched to a volume on another machine", async () => {
+    const { shop, sim, operator } = await start({});
+    const machineId = sim.fleet.machines.find(({ id }) => id !== sim.volume("shop_db").machineId)?.id;
+    await shop.restore({ volume: "shop_new", from: "shop_db", machineId });
+    const services = describeShop(1, undefined, { version: 2, mounts: { "/data": "shop_new" } }).map(defineService);
+    await expect(operator.call("deploy", { services, forgetData: ["shop_db"] })).rejects.toThrow(
+      `First run fleetctl move shop-db@1 ${machineId}`,
+    );
+  });
+
+  it("if the migration that it waits for is rolled back", async () => {
+    const { shop, operator } = await start({});
+    await operator.deploy(describeShop(2));
+    await operator.call("rollback", {}, "shop-migrate");
+    await shop.settle();
+    expect([await operator.listRunning("web"), shop.schema.version]).toEqual([["v1"], 1]);
+  });
+});
+
+describe("a return to the time before a major upgrade, whose old volume has been removed", () => {
+  async function upgrade() {
+    const story = await start({});
+    const { shop, operator, pass, now } = story;
+    const atMs = now();
+    const services = describeShop(1, undefined, { version: 2, mounts: { "/data": "shop_db17" } }).map(defineService);
+    await operator.call("deploy", { services, forgetData: ["shop_db"] });
+    await shop.settle();
+    await operator.call("runBackup", { volumes: ["shop_db17"] });
+    await shop.settle();
+    await operator.call("removeVolume", { volume: "shop_db", scope: "volume" });
+    await pass(3);
+    return { ...story, atMs };
+  }
+
+  it("works in a recovery", async () => {
+    const { sim, atMs } = await upgrade();
+    const recovery = await recoverElsewhere(sim, () => {}, { atMs });
+    onTestFinished(() => recovery.sim[Symbol.asyncDispose]());
+    await recovery.sim.fleet.run(90_000);
+    expect(await recovery.user.listRunning("db")).toEqual(["v1"]);
+  });
+
+  it("works after the database has moved", async () => {
+    const { shop, sim, operator, atMs } = await upgrade();
+    await operator.call("moveVolume", { volume: "shop_db17" });
+    await shop.settle();
+    await shop.restore({ atMs });
+    expect(await operator.listRunning("db")).toEqual(["v1"]);
+    expect(sim.volume("shop_db").machineId).toBe(sim.volume("shop_db17").machineId);
+  });
+});

@@ -1,0 +1,152 @@
+// What the status promises, and what a restore or an undo then brings back. The judge checks the same at random.
+import { assert, describe, expect, it, onTestFinished } from "vitest";
+import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { formatVolumeMetrics } from "../../src/backups/monitoring.ts";
+import { listClusterFindings } from "../../src/monitoring/conditions/cluster.ts";
+import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
+import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
+import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
+import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
+import { LOGGED, ROWS, recover, start } from "./shop-stories.ts";
+
+describe("the status", () => {
+  it("reports a log that is two minutes behind, until the storage is back", async () => {
+    const { sim, pass, now, readStatus, problems } = await start();
+    const readAgeMs = async () => now() - ((await readStatus()).recoverable?.[0]?.untilMs ?? 0);
+    expect(await readAgeMs()).toBeLessThan(2 * MINUTE_MS);
+    sim.disks.isOffSiteDown = true;
+    await pass(3);
+    expect(await readAgeMs()).toBeGreaterThan(3 * MINUTE_MS);
+    expect(await problems()).toMatch(
+      /error: volume shop_db: it is recoverable only up to .* the location is unreachable/,
+    );
+    expect(formatVolumeMetrics(sim.situation)).toMatch(/fleet_volume_behind\{volume="shop_db".* 1/);
+    sim.disks.isOffSiteDown = false;
+    await pass(2);
+    expect(await problems()).not.toContain("error");
+  });
+
+  it("claims no time after a secret that has not arrived off-site", async () => {
+    const { shop, sim, operator, pass, problems } = await start();
+    sim.disks.onTask = ({ task }) => {
+      if (task.type === "save-state") throw new Error("the repository is damaged");
+      return 100;
+    };
+    await operator.setSecret("key", "two");
+    await shop.settle();
+    await pass(3);
+    expect(await problems()).toContain("because a changed secret or release is not off-site yet");
+  });
+
+  it("names the loss and the command when the database's machine has died", async () => {
+    const { shop, sim, operator } = await start();
+    const { machineId } = sim.volume("shop_db");
+    sim.fleet.machines.find(({ id }) => id === machineId)?.kill();
+    await sim.fleet.run(60_000);
+    const message = listClusterFindings(sim.situation).find(({ name }) => name === "shop-db")?.message;
+    const command = /run: fleetctl backup restore (\S+) --machine (\S+) --force\. Then shop_db would lose what/.exec(
+      `${message}`,
+    );
+    await operator.call("restoreBackup", { volume: `${command?.[1]}`, machineId: command?.[2], isForced: true });
+    await shop.settle();
+    expect([sim.volume("shop_log").machineId, await operator.listRunning("db")]).toEqual([command?.[2], ["v1"]]);
+  });
+});
+
+describe("a restore to a time", () => {
+  it("refuses one in a gap, and names the nearest", async () => {
+    const { shop, sim, operator, pass, now } = await start();
+    const first = now();
+    await pass(2);
+    await operator.call("stopProject", {}, "shop");
+    await shop.settle();
+    await shop.restore({ atMs: first });
+    await pass(5);
+    const atMs = now();
+    await operator.call("startProject", {}, "shop");
+    await shop.settle();
+    await pass(2);
+    const { spans = [] } = await operator.call("listBackups", { volume: "shop_db" });
+    expect(spans.map(({ untilMs }) => untilMs < atMs)).toEqual([true, false]);
+    for (const volume of ["shop", "shop_db"])
+      await expect(shop.restore({ volume, atMs })).rejects.toThrow(
+        /cannot return to .* repeat the command with --at '/,
+      );
+    await shop.restore({ volume: "shop_db", atMs: spans[0]?.untilMs });
+    expect(sim.volume("shop_db").oldCopies).toHaveLength(2);
+  });
+
+  it("refuses one in the middle of a migration for the project, but not for the database", async () => {
+    const { shop, sim, operator, pass, now } = await start();
+    const slow = describeShop(2, "slow", LOGGED).map((one) => ({ ...one, timeoutMs: HOUR_MS }));
+    await operator.deploy(slow);
+    await sim.fleet.run(100_000);
+    const atMs = now();
+    await shop.settle();
+    await pass(2);
+    await expect(shop.restore({ atMs })).rejects.toThrow("a deploy or a restore was under way");
+    expect((await operator.call("planRestore", { volume: "shop_db", atMs })).plan.join()).toContain("and its log");
+  });
+
+  it("reaches every second of the last 30 days with a few backups of the log", async () => {
+    const { sim, operator, now } = await start();
+    for (let hours = 0; hours < 35 * 24; hours += 12) await sim.skip(12 * HOUR_MS);
+    const { spans = [] } = await operator.call("listBackups", { volume: "shop" });
+    expect(spans.map(({ fromMs }) => Math.floor((now() - fromMs) / DAY_MS))).toEqual([expect.toBeOneOf([30, 31, 32])]);
+    expect(sim.volume("shop_log").backups.length).toBeLessThan(35);
+  });
+
+  it("keeps the backups of a log whose files were deleted, and begins it again", async () => {
+    const { sim, operator, pass, now, problems } = await start();
+    const atMs = now();
+    await pass(1);
+    sim.disks.missingFiles = 3;
+    await pass(3);
+    const series = new Set(sim.volume("shop_log").backups.map(({ log }) => log?.series));
+    expect([series.size, await problems()]).toEqual([2, expect.stringContaining("3 of its files were deleted")]);
+    await sim.skip(3 * DAY_MS);
+    expect((await operator.call("planRestore", { volume: "shop", atMs })).plan.join()).toContain("and its log");
+  });
+});
+
+describe("an old copy", () => {
+  it("can be chosen after two restores, together with its release", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const atMs = now();
+    await shop.deploy(describeShop(2));
+    await pass(1);
+    await shop.restore({ atMs });
+    await shop.restore({ atMs });
+    const { oldCopies = [] } = await operator.call("listBackups", { volume: "shop" });
+    const backup = oldCopies[0]?.id;
+    const session = await operator.call("execInBackup", { service: "shop-db", backup });
+    await operator.call("browseBackup", { volume: "shop_db", backup });
+    await sim.settle();
+    expect(sim.view.get("operation", session.id)?.end?.message).toBe("a client has looked into an old copy");
+    expect(sim.disks.history.map(({ task }) => task.type)).toEqual(
+      expect.arrayContaining(["clone-copy", "browse-copy"]),
+    );
+    await shop.restore({ volume: "shop_db", backup }, "undoVolume");
+    expect([await operator.listRunning("web"), shop.schema.version]).toEqual([["v2"], 2]);
+  });
+
+  it("stays and is reported if it has changes that are in no backup, and expires otherwise", async () => {
+    const { shop, sim, operator, problems } = await start({});
+    const listCopies = () => [...sim.disks.directories.keys()].filter((key) => key.includes(`${ROWS} old`));
+    await shop.restore({ volume: "shop_db" });
+    await sim.skip(HOUR_MS);
+    const [unsaved] = listCopies();
+    await operator.call("runBackup", { volumes: [] });
+    await shop.settle();
+    await shop.restore({ volume: "shop_db" });
+    sim.disks.findChangeTime = () => 0;
+    for (let week = 0; week < 3; week++) await sim.skip(7 * DAY_MS);
+    expect([listCopies(), await problems()]).toEqual([
+      [unsaved],
+      expect.stringContaining("changes that are in no backup"),
+    ]);
+    await operator.call("removeVolume", { volume: "shop_db", scope: "old-copies" });
+    await sim.settle();
+    expect(listCopies()).toEqual([]);
+  });
+});
