@@ -2,7 +2,7 @@
 // replace that code, and the ingress enforces them until the rollout has completed.
 import { type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
-import { intersectAccess } from "../traffic/core/access/access-lists.ts";
+import { exceeds, intersectAccess } from "../traffic/core/access/access-lists.ts";
 import { isOnTrial, listHostRules } from "../traffic/core/host-rules.ts";
 import { guardPlace } from "./exposure.ts";
 import { isLive, type NextState } from "./next-state.ts";
@@ -15,6 +15,20 @@ export function noteAdmitted(next: NextState): void {
       next.update(name, { admitted: listAdmitted(rules, after) });
     else if (after.admitted !== undefined && !(before && isOnTrial(before) && isOnTrial(after)))
       next.update(name, { admitted: undefined });
+  }
+}
+
+/** The lists of another service's deploy also apply to old code. If that deploy is reverted, they stay for this one. */
+export function keepAdmitted(next: NextState, before: readonly HostRule[]): void {
+  const after = listHostRules(next.list());
+  const opened = before.filter(
+    (rule) =>
+      listEnclosing(after, rule)[0]?.service === rule.service &&
+      exceeds(resolveAccess(after, rule), resolveAccess(before, rule)),
+  );
+  for (const name of new Set(opened.map(({ service }) => service))) {
+    const record = next.get(name);
+    if (isOnTrial(record) && record.good !== undefined) next.update(name, { admitted: listAdmitted(before, record) });
   }
 }
 

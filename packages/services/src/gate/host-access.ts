@@ -35,6 +35,7 @@ import {
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
+import { keepAdmitted } from "./admitted.ts";
 import { amend } from "./amendments.ts";
 import { readExposure, recallExposure } from "./exposure.ts";
 import type { Difference, NextState } from "./next-state.ts";
@@ -60,7 +61,10 @@ const ROUNDS_MAX = 8;
 export function keepHostsRestricted(next: NextState, differences: readonly Difference[]): void {
   const before = readIngress(next.view, next.view.listedServices());
   narrowCopies(next, before);
-  if (next.author !== "deploy") closeAllOpenings(next, before, listAffectedHosts(differences));
+  if (next.author !== "deploy") {
+    closeAllOpenings(next, before, listAffectedHosts(differences));
+    keepAdmitted(next, before.inForce);
+  }
   keepLastRunRestricted(next, before.inForce);
 }
 
