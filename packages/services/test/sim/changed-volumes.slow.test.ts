@@ -1,13 +1,11 @@
 // Restores and backups of volumes that have been given up, removed or moved.
 import { assert, describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
-import { formatVolumeMetrics } from "../../src/backups/monitoring.ts";
-import { listClusterFindings } from "../../src/monitoring/conditions/cluster.ts";
-import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
+import { defineService } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
 import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
-import { LOGGED, ROWS, recover, start } from "./shop-stories.ts";
+import { LOGGED, recover, start } from "./shop-stories.ts";
 
 it("restores a chosen backup on another machine, although the service has given up another volume", async () => {
   const { shop, sim, operator } = await start({});

@@ -1,13 +1,10 @@
 // What the status promises, and what a restore or an undo then brings back. The judge checks the same at random.
-import { assert, describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
 import { formatVolumeMetrics } from "../../src/backups/monitoring.ts";
 import { listClusterFindings } from "../../src/monitoring/conditions/cluster.ts";
-import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
-import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
-import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
-import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
-import { LOGGED, ROWS, recover, start } from "./shop-stories.ts";
+import { describeShop } from "../../src/testing/sim-shop.ts";
+import { LOGGED, ROWS, start } from "./shop-stories.ts";
 
 describe("the status", () => {
   it("reports a log that is two minutes behind, until the storage is back", async () => {
@@ -88,6 +85,13 @@ describe("a restore to a time", () => {
     expect((await operator.call("planRestore", { volume: "shop_db", atMs })).plan.join()).toContain("and its log");
   });
 
+  it("refuses one that a copy with --from would miss", async () => {
+    const { shop, pass, now } = await start();
+    await pass(3);
+    const request = { volume: "shop_copy", from: "shop_db", atMs: now() - 2 * MINUTE_MS };
+    await expect(shop.restore(request)).rejects.toThrow(/without its log.* --id /);
+  });
+
   it("reaches every second of the last 30 days with a few backups of the log", async () => {
     const { sim, operator, now } = await start();
     for (let hours = 0; hours < 35 * 24; hours += 12) await sim.skip(12 * HOUR_MS);
@@ -128,6 +132,14 @@ describe("an old copy", () => {
     );
     await shop.restore({ volume: "shop_db", backup }, "undoVolume");
     expect([await operator.listRunning("web"), shop.schema.version]).toEqual([["v2"], 2]);
+  });
+
+  it("of a log does not return without that of its data", async () => {
+    const { shop, operator } = await start();
+    await shop.restore({ volume: "shop-db" });
+    await operator.call("removeVolume", { volume: "shop_db", scope: "old-copies" });
+    await shop.settle();
+    await expect(shop.restore({ volume: "shop-db" }, "undoVolume")).rejects.toThrow("only the log shop_log");
   });
 
   it("stays and is reported if it has changes that are in no backup, and expires otherwise", async () => {

@@ -1,12 +1,9 @@
 // The beginning of the stories about restores and recoveries: a shop whose first backups have been made.
-import { assert, describe, expect, it, onTestFinished } from "vitest";
-import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
-import { formatVolumeMetrics } from "../../src/backups/monitoring.ts";
-import { listClusterFindings } from "../../src/monitoring/conditions/cluster.ts";
-import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
+import { onTestFinished } from "vitest";
+import { HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
+import { type FileService } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
-import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
 
 export const LOGGED = { mounts: { "/data": "shop_db", "/log": "shop_log" }, backupLog: "/log" };
 export const ROWS = "/var/lib/rkt/volumes/shop_db";

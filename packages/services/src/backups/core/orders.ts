@@ -21,6 +21,7 @@ import { findSchedule, groupForBackup } from "./policy.ts";
 import { conflicts, createOperation, type Order } from "./queue.ts";
 import { isReplayPostponed } from "./replay.ts";
 import { groupForTest } from "./schedule.ts";
+import { requireWantedTime } from "./shortfall.ts";
 import { chooseBackup } from "./sources.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { addVolume, createVolume } from "./upkeep.ts";
@@ -121,7 +122,8 @@ export function orderRestore(
     const volume = createNamedVolume(situation, name, request.machineId);
     const complete = { ...request, from: requireUnambiguous(from, findVolumes(situation, from)).id };
     // No volume is created for a backup that does not exist.
-    chooseBackup(situation.view, volume, { kind: "restore", request: complete, volumes: [volume.id] });
+    const choice = chooseBackup(situation.view, volume, { kind: "restore", request: complete, volumes: [volume.id] });
+    requireWantedTime(situation, [choice], complete);
     return [{ kind: "restore", volumes: [volume], request: complete }];
   }
   const selected = selectVolumes(situation, name, ({ machineId }) => (request.machineId ?? machineId) !== machineId);

@@ -119,6 +119,13 @@ const PLANNERS = {
       throw new ServiceError(
         `${operation.subject} has no old copy ${id ?? "to return to"} (see: fleetctl backup list)`,
       );
+    const returning = volumes.filter(({ oldCopies }) =>
+      oldCopies.some(({ operation }) => operation === copy.operation),
+    );
+    if (returning.every(isLogVolume))
+      throw new ServiceError(
+        `only the log ${returning.map(formatName).join(", ")} still has that old copy, and it is of no use without its data. Restore a backup instead (see: fleetctl backup list)`,
+      );
     return { ...planSwitch(subject, copy.machineId, ["check-copy"]), copies: [copy.operation] };
   },
 } satisfies Record<string, (subject: Subject) => Plan>;
