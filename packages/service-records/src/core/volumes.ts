@@ -148,6 +148,8 @@ export const VolumeRecord = z.object({
   isStateDirectory: flag,
   /** Whether it belonged to the cluster from whose backup this one was started, and has not been restored yet. */
   isLost: flag,
+  /** Set if a recovery has returned to a time before its first backup, until it is restored. */
+  isLeftOut: flag,
   isRemoved: flag,
 });
 export type VolumeRecord = z.infer<typeof VolumeRecord>;

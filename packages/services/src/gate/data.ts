@@ -2,12 +2,15 @@
 import { pinAdopted } from "../data/core/adoption.ts";
 import { guardData } from "../data/core/guard.ts";
 import { pinHomes } from "../data/core/homes.ts";
+import { checkLostVolumes } from "../data/core/lost-volumes.ts";
 import type { NextState } from "./next-state.ts";
 
 /** Stops an orphan whose volume another service takes, and pins each service to its data. @throws ServiceError */
 export function keepDataSafe(next: NextState): void {
   const { view, consent } = next;
   const proposals = [...next.proposals.values()];
+  for (const proposal of next.author === "deploy" ? proposals : [])
+    checkLostVolumes(view, proposal, consent.forgetData);
   const guarded = guardData(view, proposals, consent);
   for (const name of new Set(guarded.displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
 

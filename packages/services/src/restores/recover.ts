@@ -117,6 +117,9 @@ export async function adoptRecords(parts: Parts, adoption: Adoption): Promise<vo
     await decide(parts, (_, change) =>
       change.updateVolumes([volume], (log) => ({ backups: openLog(view, log, logEnds[volume] ?? [], source.id) })),
     );
+  for (const { id, backups, isRemoved } of view.all("volume").values())
+    if (atMs !== undefined && !isRemoved && backups.every((backup) => backup.atMs > atMs))
+      await decide(parts, (_, change) => change.updateVolumes([id], () => ({ isLeftOut: true })));
   for (const unit of listPinnedWithoutData(readSituation(parts)))
     await decide(parts, (_, change) => change.unpin(unit));
   for (const project of listSavedProjects(view))

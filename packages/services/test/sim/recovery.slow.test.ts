@@ -1,13 +1,11 @@
 // What a new cluster gets back from the off-site location. The judge checks the same at random.
 import { assert, describe, expect, it, onTestFinished } from "vitest";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../src/backups/core/policy.ts";
-import { formatVolumeMetrics } from "../../src/backups/monitoring.ts";
-import { listClusterFindings } from "../../src/monitoring/conditions/cluster.ts";
 import { defineService, type FileService } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
-import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
+import { describeShop } from "../../src/testing/sim-shop.ts";
 import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
-import { LOGGED, ROWS, recover, start } from "./shop-stories.ts";
+import { LOGGED, recover, start } from "./shop-stories.ts";
 
 describe("a recovery", () => {
   it("finds a log of which the saved state knows only the base", async () => {
@@ -222,13 +220,38 @@ describe("a recovery takes the newest data", () => {
   it("up to a time before the database got another volume", async () => {
     const { shop, sim, operator, pass, now } = await start({});
     const atMs = now();
-    await shop.deploy(describeShop(1, undefined, { version: 2, mounts: { "/data": "shop_db", "/more": "shop_more" } }));
+    const file = describeShop(1, undefined, { version: 2, mounts: { "/data": "shop_db", "/more": "shop_more" } });
+    await shop.deploy(file);
     await operator.call("runBackup", { volumes: ["shop"] });
     await pass(3);
     const recovery = await recoverElsewhere(sim, () => {}, { atMs });
     onTestFinished(() => recovery.sim[Symbol.asyncDispose]());
     await recovery.sim.fleet.run(90_000);
     expect(await recovery.user.listRunning("db")).toEqual(["v1"]);
+    await expect(recovery.user.deploy(file)).rejects.toThrow("the volume shop_more has not been restored");
+    await recovery.user.call("restoreBackup", { volume: "shop_more" });
+    await recovery.sim.settle();
+    await recovery.user.deploy(file);
+    await recovery.user.settle();
+    expect(await recovery.user.listRunning("db")).toEqual(["v2"]);
+  });
+
+  it("up to a time before a service was added, which then does not start empty", async () => {
+    const { shop, sim, operator, pass, now } = await start({});
+    const atMs = now();
+    const file = [...describeShop(1, undefined, {}), { name: "mail", ...database, mounts: { "/data": "shop_mail" } }];
+    await shop.deploy(file);
+    await operator.call("runBackup", { volumes: ["shop"] });
+    await pass(3);
+    const recovery = await recoverElsewhere(sim, () => {}, { atMs });
+    onTestFinished(() => recovery.sim[Symbol.asyncDispose]());
+    await recovery.sim.fleet.run(90_000);
+    await expect(recovery.user.deploy(file)).rejects.toThrow("fleetctl backup restore shop_mail --machine");
+    await recovery.user.call("restoreBackup", { volume: "shop_mail", machineId: "n1" });
+    await recovery.sim.settle();
+    await recovery.user.deploy(file);
+    await recovery.user.settle();
+    expect(await recovery.user.listRunning("mail")).toEqual(["v1"]);
   });
 
   it("of a volume that is no longer a log", async () => {

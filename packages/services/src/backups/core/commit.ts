@@ -64,6 +64,7 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       oldCopies: leavesCopy ? [...volume.oldCopies, copy] : volume.oldCopies,
       failures: { ...volume.failures, recovery: undefined, drain: undefined, tidy: undefined },
       isLost: undefined,
+      isLeftOut: isFilled(operation, volume) ? undefined : volume.isLeftOut,
       isRemoved: undefined,
     };
   });
