@@ -42,6 +42,18 @@ it.each<[string, File[], File[], string[]]>([
     ["b.test/app without /app", "b.test/app/admin protected without /app"],
   ],
   [
+    "a list follows its path below a stripped prefix of the same host",
+    [serve("a.test", "a.test/admin"), protect("a.test/admin")],
+    [serve("a.test/app"), strip("/app")],
+    ["a.test/app without /app", "a.test/app/admin protected without /app"],
+  ],
+  [
+    "a list follows its path from a wildcard to one of its hosts",
+    [serve("*.a.test", "*.a.test/admin"), protect("*.a.test/admin")],
+    [serve("x.a.test")],
+    ["x.a.test", "x.a.test/admin protected"],
+  ],
+  [
     "a list follows its path to the root of a host",
     [serve("b.test/app", "b.test/app/admin"), strip("/app"), protect("b.test/app/admin")],
     [serve("a.test")],

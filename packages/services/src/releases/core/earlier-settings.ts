@@ -158,8 +158,13 @@ function copyInherited(then: Settings, routed: Settings, others: readonly HostRu
 
 /** Returns the new hosts and paths that lead to what the code has served at some place. */
 function listNewWays(then: Settings, routed: Settings, place: Place): Place[] {
-  const added = listServed(routed).filter((way) => findServing(readRules(then), way) === undefined);
-  const ways = added.map((way) => translatePath(routed, way, findOwnPath(readRules(then), place)));
+  const earlier = readRules(then);
+  const present = readRules(routed);
+  // A host has none of the lists of its wildcard, and a stripped prefix leads to other pages of the code.
+  const isKnown = (way: Place) =>
+    findServing(earlier, way)?.host === way.host && findOwnPath(earlier, way) === findOwnPath(present, way);
+  const added = listServed(routed).filter((way) => !isKnown(way));
+  const ways = added.map((way) => translatePath(routed, way, findOwnPath(earlier, place)));
   return ways.filter((way) => way !== undefined);
 }
 
