@@ -6,7 +6,7 @@ import { admit } from "../../src/gate/gate.ts";
 import { NextState } from "../../src/gate/next-state.ts";
 import { defineService, type FileService, SimOperator } from "../../src/testing/sim-operator.ts";
 import { SimServices } from "../../src/testing/sim-services.ts";
-import { listHostRules } from "../../src/traffic/core/host-rules.ts";
+import { listHostRules, listListenerRules } from "../../src/traffic/core/host-rules.ts";
 
 const SHOP = { host: "shop.test", prefix: "" };
 const WWW = { host: "www.test", prefix: "" };
@@ -58,6 +58,19 @@ it("lets no host that has stopped redirecting lead around a password", async () 
   await deploy(define("web", 2, { hosts: [SHOP, ADMIN, WWW], logins: [{ ...ANN, scope: ADMIN }], redirects: TO_SHOP }));
   await rollBack();
   expect([visit("www.test"), visit("www.test", "/admin")]).toEqual(["shop-web for all", "shop-web for ann"]);
+});
+
+it("leads no host and no port of later code around the password of the code that a rollback starts", async () => {
+  const { sim, user, deploy, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP, ADMIN, WWW], logins: [{ ...ANN, scope: ADMIN }], redirects: TO_SHOP }));
+  await deploy(define("web", 2, { hosts: [SHOP, WWW], listeners: [{ port: 81, target: 8080 }] }));
+  await user.call("rollbackProject", {}, "shop");
+  expect(sim.view.get("service", "shop-web")?.phase).toBe("deploying");
+  expect([visit("www.test", "/admin"), visit("shop.test", "/admin")]).toEqual([
+    "https://shop.test",
+    "shop-web for ann",
+  ]);
+  expect(listListenerRules(sim.view.listedServices(), [])).toEqual([]);
 });
 
 it("brings a pruned service back with the redirects of its last hosts", async () => {

@@ -163,6 +163,7 @@ export const withoutOptions = (service: ServiceRecord): ServiceRecord => ({
   mayExit: undefined,
   afterStart: undefined,
   isRestored: undefined,
+  isRolledBack: undefined,
 });
 
 /** A tick that is due stays due. */

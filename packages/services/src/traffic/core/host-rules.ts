@@ -1,6 +1,7 @@
 // The rules that the ingress has now. Old and new code both get requests while a deploy is under way, so:
 //
 // - A service keeps the hosts, paths and ports of its old code until its rollout completes, and gets no others.
+//   In a rollback, the old code is the one that returns.
 // - What moves to another service stays with the first one until both have completed.
 // - A visitor must pass the lists of the old code and those of the deploy.
 import { ACCESS_KINDS, type HostRule, type Ingress, listEnclosing, resolveAccess } from "@keelson/proxy/core";
@@ -37,11 +38,23 @@ function listWaysOf(service: string, { settings }: Spec): Way[] {
 function listOwnWays(record: ServiceRecord): Way[] {
   const { name, good, wanted } = record;
   if (good === undefined) return listWaysOf(name, wanted);
+  if (record.isRolledBack && isOnTrial(record) && good.release !== wanted.release) return listEarlierWays(record, good);
   // The code that has last run becomes the good one again for a trial, but its hosts return only if that fails.
   const admitted = readAdmitted(record);
   const isOpen = ({ host }: Way) =>
     host === undefined || admitted === undefined || listEnclosing(admitted, host).length > 0;
   return listWaysOf(name, good).filter(isOpen);
+}
+
+/** Earlier code must not get the ports of later code, or a host that it has only redirected. */
+function listEarlierWays({ name, wanted }: ServiceRecord, later: Spec): Way[] {
+  const present = buildRules(name, later.settings);
+  // Stripping leads to other pages of the code, so it needs the consent of both versions.
+  const keepStripping = (rule: HostRule) => {
+    const stripped = listEnclosing(present, rule)[0]?.stripPrefixes;
+    return { ...rule, stripPrefixes: stripped && rule.stripPrefixes?.filter((prefix) => stripped.includes(prefix)) };
+  };
+  return listWaysOf(name, wanted).map((way) => ({ ...way, host: way.host && keepStripping(way.host) }));
 }
 
 /** Returns the ways that a service is waiting for. They still lead to the services that have given them up. */

@@ -126,7 +126,7 @@ function rollBackService(edit: Edit, proposal: Proposal): Change {
   bringBack(edit.next, proposal);
   const change = applyProposal(edit, proposal);
   if (!isEffective(change)) return change;
-  edit.next.put({ ...withoutOptions(edit.next.get(proposal.name)), after: [] });
+  edit.next.put({ ...withoutOptions(edit.next.get(proposal.name)), after: [], isRolledBack: true });
   failWaiting(edit.next, proposal.name, "rolled back");
   return change;
 }
