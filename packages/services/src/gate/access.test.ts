@@ -258,3 +258,18 @@ it("warns when a path that release 0.5.0 left open begins to inherit a list", ()
     "a/hook now inherits a restriction from a. To keep it open, add BasicAuth=a/hook off",
   ]);
 });
+
+it("keeps a password that a failed deploy was to lift when the service that has it is destroyed", () => {
+  const cluster = new TestCluster().run(define("guard", "*.a:ann")).run(define("api", "x.a/api"));
+  cluster.deploy(define("web", "x.a"));
+  expect(listUsers(destroy(cluster.end("web", "fail"), "guard"), "x.a/api")).toBe("ann");
+});
+
+it("lets no path with a maintenance page fall to a service without one", () => {
+  const cluster = new TestCluster().run(define("web", "a")).run(define("api", "a/api"));
+  const maintenance = { page: "soon", exempt: [] };
+  cluster.update({ maintenance }, "api");
+  expect(() => destroy(cluster, "api")).toThrow("a/api would lead to web, which shows no maintenance page");
+  expect(() => cluster.deploy(define("api", "b", 2))).toThrow("First run fleetctl maintenance on web");
+  expect(listUsers(destroy(cluster.update({ maintenance }), "api"), "a/api")).toBe("everybody");
+});

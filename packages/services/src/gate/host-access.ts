@@ -8,6 +8,7 @@ import {
   ACCESS_KINDS,
   type Access,
   type AccessKind,
+  findGuard,
   type HostRule,
   listEnclosing,
   resolveAccess,
@@ -21,7 +22,6 @@ import {
   type ServiceRecord,
   type Settings,
   type Spec,
-  specsOf,
 } from "@keelson/service-records/schemas";
 import { isOpen, readOwn } from "../core/catalog.ts";
 import {
@@ -38,7 +38,7 @@ import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } fro
 import { keepAdmitted } from "./admitted.ts";
 import { amend } from "./amendments.ts";
 import { readExposure, recallExposure } from "./exposure.ts";
-import type { Difference, NextState } from "./next-state.ts";
+import { type Difference, isLive, type NextState } from "./next-state.ts";
 import { listSuccessors } from "./returning.ts";
 
 /** The rules of the ingress: those that it has now, and those that it will have when all deploys have succeeded. */
@@ -206,10 +206,19 @@ function listOpenings(
   return openings;
 }
 
-/** Reports whether a deploy has asked a service to serve a place, and the service stays in the release of that deploy. */
-const followsDeploy = (next: NextState, before: Ingress, service: string, place: Place): boolean =>
-  findOwner(before.wanted, place)?.service === service &&
-  next.view.listedService(service)?.wanted.release === next.get(service).wanted.release;
+/**
+ * Reports whether a deploy has asked a service to serve a place, and that deploy still stands. A user's command must also
+ * leave the services alone whose lists are in force there, since the deploy may never lift those.
+ */
+function followsDeploy(next: NextState, before: Ingress, service: string, place: Place): boolean {
+  const keepsRelease = (name: string) =>
+    next.view.listedService(name)?.wanted.release === next.get(name).wanted.release;
+  const isLeftAlone = (name: string) =>
+    keepsRelease(name) && isLive(next.get(name)) === isLive(next.view.listedService(name));
+  const guards = ACCESS_KINDS.map((kind) => findGuard(before.inForce, place, kind));
+  const isDisturbed = next.author === "command" && guards.some((guard) => guard && !isLeftAlone(guard.service));
+  return findOwner(before.wanted, place)?.service === service && keepsRelease(service) && !isDisturbed;
+}
 
 /** Reports whether a service gets a path of another one only because it has the path above. */
 function isFalling(before: Ingress, owner: HostRule, place: Place): boolean {

@@ -1,10 +1,10 @@
 // The part of the rule on access that concerns maintenance pages. Only `fleetctl maintenance off` ends one.
 
 import { listEnclosing } from "@keelson/proxy/core";
-import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { listMembers } from "../core/history.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
-import { isSamePlace } from "../traffic/core/host-settings.ts";
+import { formatPlace, isSamePlace, listWantedRules } from "../traffic/core/host-settings.ts";
 import { recallExposure } from "./exposure.ts";
 import type { Difference, NextState } from "./next-state.ts";
 
@@ -17,6 +17,23 @@ export function keepMaintenancePages(next: NextState, differences: readonly Diff
     const gained = after.wanted.settings.hosts.filter((place) => !known.some((one) => isSamePlace(one, place)));
     const maintenance = gained.length === 0 ? undefined : findPage(next, after, gained);
     if (maintenance !== undefined) next.update(name, { maintenance });
+  }
+  if (next.author !== "controller" && next.consent.isForced !== true) checkClosedPaths(next);
+}
+
+/** A page covers a whole service, so the service above a closed path cannot show it for that path alone. @throws ServiceError */
+function checkClosedPaths(next: NextState): void {
+  const closed = next.view.listedServices().filter(({ maintenance }) => maintenance !== undefined);
+  if (closed.length === 0) return;
+  const orphans = next.listOrphans();
+  const rules = listWantedRules(next.list().filter((record) => !orphans.includes(record)));
+  for (const { service, ...place } of listWantedRules(closed)) {
+    const heir = listEnclosing(rules, place)[0]?.service;
+    if (heir === undefined || heir === service || next.get(heir).maintenance !== undefined) continue;
+    if (next.get(heir).wanted.runtime.project !== next.get(service).wanted.runtime.project) continue;
+    throw new ServiceError(
+      `${formatPlace(place)} would lead to ${heir}, which shows no maintenance page. First run fleetctl maintenance on ${heir}, or fleetctl maintenance off ${service}`,
+    );
   }
 }
 
