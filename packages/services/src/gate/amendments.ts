@@ -33,16 +33,17 @@ export function amendBoth(record: ServiceRecord, change: (spec: Spec) => Spec): 
 }
 
 /** Explains how a service differs from what its user has asked for. */
-export function describeAmendments({ name, wanted }: ServiceRecord): string[] {
+export function describeAmendments({ name, wanted, lastRun }: ServiceRecord): string[] {
   const { kept, closed, lost, regained } = wanted.amendments ?? NO_AMENDMENTS;
   const notes: string[] = [];
   if (kept.length > 0)
     notes.push(`${name} keeps its current ${kept.join(" and ")}, because only a deploy lifts a restriction`);
   for (const subject of closed) notes.push(`${subject} of ${name} stays closed, because only a deploy widens access`);
+  const cause = lastRun === undefined ? "a deploy has failed" : "its new version has not run";
   if (lost.length > 0)
-    notes.push(`${name} does not have ${lost.join(" and ")} until the next deploy, because a deploy has failed`);
+    notes.push(`${name} does not have ${lost.join(" and ")} until the next deploy, because ${cause}`);
   const retained = regained.filter((subject) => !closed.includes(subject));
   if (retained.length > 0)
-    notes.push(`${name} still has ${retained.join(" and ")}, because the deploy that was to move it has failed`);
+    notes.push(`${name} still has ${retained.join(" and ")}, because the deploy that was to move it has not succeeded`);
   return notes;
 }

@@ -24,6 +24,7 @@ import {
   type Spec,
 } from "@keelson/service-records/schemas";
 import { isOpen, readOwn } from "../core/catalog.ts";
+import { isWaitingForData } from "../core/progress.ts";
 import {
   admitBoth,
   exceeds,
@@ -139,8 +140,10 @@ const readIngress = (view: ServiceView, records: readonly ServiceRecord[]): Ingr
 
 /** Returns the rules that the ingress will have when all deploys have succeeded, and have pruned their orphans. */
 function listFinalRules(view: ServiceView, records: readonly ServiceRecord[]): HostRule[] {
-  const releases = new Map(records.map(({ name, wanted }) => [name, wanted.release]));
-  // A deployment prunes nothing once one of its services has been reverted or replaced.
+  const isSound = (record: ServiceRecord) =>
+    record.phase === "deploying" || record.phase === "deployed" || isWaitingForData(record);
+  const releases = new Map(records.filter(isSound).map(({ name, wanted }) => [name, wanted.release]));
+  // A deployment prunes nothing once one of its services has failed or has been replaced.
   const isIntact = ({ services, release }: DeploymentRecord) =>
     Object.keys(services).every((name) => releases.get(name) === release);
   const pruning = [...view.all("deployment").values()].filter((one) => isOpen(one) && isIntact(one));

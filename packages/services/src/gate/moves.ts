@@ -23,7 +23,9 @@ export function noteMoves(next: NextState): void {
     for (const claim of gained) {
       const move = findMove(next, name, claim);
       if (move === undefined || !mayReturn(next, proposal, move)) continue;
-      moves.push(orphans.includes(move.from) ? { ...move, isReplacing: true } : move);
+      if (!orphans.includes(move.from)) moves.push(move);
+      // A successor for which the file asks no replicas will never run, so its orphan has nothing to wait for.
+      else if (wantsReplicas(next.get(name))) moves.push({ ...move, isReplacing: true });
     }
     checkPublished(next, proposal);
     if (moves.length > 0) next.update(name, { wanted: amend(wanted, wanted.settings, { moves }) });
@@ -125,11 +127,12 @@ export function undoFailedMoves(next: NextState): void {
 const isParty = (name: string, receiver: Difference, { from }: Move): boolean =>
   name === receiver.name || name === from;
 
-/** Returns what a service has asked for and will not serve, because its deploy has failed or is given up. */
+/** Returns what a service has asked for and will not serve, because its deploy has failed or has not tried its code. */
 function listAbandoned({ before, after }: Difference): Move[] {
   if (before === undefined || after === undefined) return [];
   const hasStopped = ["failed", "paused", "destroying"].includes(after.phase) && !isWaitingForData(after);
-  if (hasStopped) return listOpenMoves(before);
+  const isUntried = after.phase === "deployed" && after.lastRun !== undefined;
+  if (hasStopped || isUntried) return listOpenMoves(before);
   // An atomic deploy also takes back the moves that were complete.
   const undone = after.isReverted ? listMoves(before) : listOpenMoves(before);
   const isGone = after.good === undefined && after.isReverted;
@@ -187,6 +190,8 @@ function listReplacements(next: NextState, orphan: ServiceRecord): { receiver: S
 /** Leaves a service that `--prune` was to replace with all that it has. */
 function cancelReplacement(next: NextState, name: string): void {
   for (const { receiver, move } of listReplacements(next, next.get(name))) giveUp(next, receiver.name, move.subject);
+  // A deployment prunes only the generation that it has seen.
+  next.update(name, { generation: next.get(name).generation + 1 });
 }
 
 /** Destroys a service that `--prune` replaces when all of its successors have run, unless the user wants it again. */
@@ -200,15 +205,8 @@ export function finishReplacements(next: NextState): void {
     if (!isLive(orphan) || !isLive(next.find(name))) continue;
     const replacements = listReplacements(next, orphan);
     const isReady = ({ receiver, move }: (typeof replacements)[number]) => !listOpenMoves(receiver).includes(move);
+    if (replacements.length === 0) continue;
     if (next.consent.together?.some((one) => one.name === name)) cancelReplacement(next, name);
-    else if (replacements.length > 0 && replacements.every(isReady)) next.prune(name);
-  }
-}
-
-/** Code without replicas is accepted untried, and may fail much later. Its moves are final by then. */
-export function forgetUntriedMoves(next: NextState): void {
-  for (const { after } of next.listDifferences()) {
-    if (after?.lastRun === undefined || after.phase !== "deployed" || listMoves(after).length === 0) continue;
-    next.put(amendBoth(after, (spec) => amend(spec, spec.settings, { moves: [] })));
+    else if (replacements.every(isReady)) next.prune(name);
   }
 }

@@ -6,7 +6,7 @@ import { type Proposal, refusal } from "../core/proposal.ts";
 import { listMoves } from "../traffic/core/moves.ts";
 import { type Claim, claimHost, findClaim, giveUp, listClaims, listContested } from "./claims.ts";
 import { checkIngressPorts } from "./ingress-ports.ts";
-import { finishReplacements, forgetUntriedMoves, noteMoves, undoFailedMoves } from "./moves.ts";
+import { finishReplacements, noteMoves, undoFailedMoves } from "./moves.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 
 /** Refuses a command that claims what another service has. A revert takes it back instead. @throws ServiceError */
@@ -17,7 +17,6 @@ export function keepOneOwner(next: NextState): void {
     if (proposals.some((proposal) => isInTheWay(next, orphan, proposal))) next.prune(orphan.name);
   if (next.author !== "deploy") undoFailedMoves(next);
   finishReplacements(next);
-  forgetUntriedMoves(next);
 
   // If two files of one command ask for the same thing, the error names the later one.
   const gains = next.listDifferences().toReversed().flatMap(listGains);
