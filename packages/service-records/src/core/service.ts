@@ -223,7 +223,7 @@ export const ServiceRecord = z.object({
    * volumes, so a revert returns to it instead of `good`.
    */
   served: Spec.optional(),
-  /** Who could reach it when a command began to replace its code. Nobody else can until the rollout has completed. */
+  /** Who could reach it when a command began to replace or destroy its code. Nobody else can until that is gone. */
   admitted: z.array(GuardedPlace).optional(),
 });
 export type ServiceRecord = z.infer<typeof ServiceRecord>;

@@ -1,20 +1,23 @@
 // Old code may rely on the lists that it has, wherever those come from. So the gate stores them when a command begins to
-// replace that code, and the ingress enforces them until the rollout has completed.
+// replace or destroy that code, and the ingress enforces them until it is gone.
 import { type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceRecord } from "@keelson/service-records/schemas";
 import { exceeds, intersectAccess } from "../traffic/core/access/access-lists.ts";
-import { isOnTrial, listHostRules } from "../traffic/core/host-rules.ts";
+import { hasOldReplicas, isOnTrial, listHostRules } from "../traffic/core/host-rules.ts";
 import { guardPlace } from "./exposure.ts";
-import { isLive, type NextState } from "./next-state.ts";
+import { type Difference, isLive, type NextState } from "./next-state.ts";
 
 export function noteAdmitted(next: NextState): void {
-  const rules = next.proposals.size === 0 ? [] : listHostRules(next.view.listedServices());
-  for (const { name, before, after } of next.listDifferences()) {
+  const isBeginning = ({ name, before, after }: Difference) =>
+    isLive(before) && after !== undefined && hasOldReplicas(after) && (next.proposals.has(name) || !isLive(after));
+  const differences = next.listDifferences();
+  const rules = differences.some(isBeginning) ? listHostRules(next.view.listedServices()) : [];
+  for (const difference of differences) {
+    const { name, before, after } = difference;
     if (after === undefined) continue;
-    if (next.proposals.has(name) && isLive(before) && isOnTrial(after))
-      next.update(name, { admitted: listAdmitted(rules, after) });
-    else if (after.admitted !== undefined && !(before && isOnTrial(before) && isOnTrial(after)))
-      next.update(name, { admitted: undefined });
+    const isGoingOn = before !== undefined && hasOldReplicas(before) && hasOldReplicas(after);
+    if (isBeginning(difference)) next.update(name, { admitted: listAdmitted(rules, after) });
+    else if (after.admitted !== undefined && !isGoingOn) next.update(name, { admitted: undefined });
   }
 }
 

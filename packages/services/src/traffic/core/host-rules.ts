@@ -19,11 +19,14 @@ interface Way {
   readonly listener?: ListenerRule;
 }
 
-/** Reports whether a service runs code that a deploy has yet to replace. */
+/** Reports whether a rollout of a service has begun, and has neither completed nor been reverted. */
 export const isOnTrial = ({ phase, isReverted }: ServiceRecord): boolean =>
   !isReverted && (phase === "deploying" || phase === "paused" || phase === "failed");
 
-const readAdmitted = (record: ServiceRecord) => (isOnTrial(record) ? record.admitted : undefined);
+/** Reports whether a service may have replicas that its wanted spec does not describe. */
+export const hasOldReplicas = (record: ServiceRecord): boolean => isOnTrial(record) || record.phase === "destroying";
+
+const readAdmitted = (record: ServiceRecord) => (hasOldReplicas(record) ? record.admitted : undefined);
 
 /** A restored service has no good spec until it runs again, but it is not new. */
 const isNew = ({ good, isRestored }: ServiceRecord): boolean => good === undefined && isRestored !== true;
