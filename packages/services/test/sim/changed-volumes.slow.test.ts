@@ -97,6 +97,17 @@ describe("a log that its service no longer mounts", () => {
     );
   });
 
+  it("is needed until the service has replayed it after a restore", async () => {
+    const { shop, operator } = await start();
+    await operator.call("stopProject", {}, "shop");
+    await shop.restore({ volume: "shop_db" });
+    const withoutLog = describeShop(1, undefined, { version: 2 });
+    await expect(operator.deploy(withoutLog, WITHOUT_LOG)).rejects.toThrow("lacks the changes in that log");
+    await shop.deploy(describeShop(1, undefined, LOGGED));
+    await shop.deploy(withoutLog, WITHOUT_LOG);
+    expect(await operator.listRunning("db")).toEqual(["v2"]);
+  });
+
   it("returns with its release if a recovery has nothing newer", async () => {
     const { shop, sim, operator, pass } = await start();
     await pass(3);

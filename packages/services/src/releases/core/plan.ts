@@ -16,6 +16,7 @@ import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { listWantedRules } from "../../traffic/core/host-settings.ts";
 import { checkAccess, checkOrder, checkService } from "./checks.ts";
 import { checkNetworks, warnAboutNetworks } from "./networks.ts";
+import { checkPendingReplay } from "./pending-replay.ts";
 import { addPrerequisites, isEffective, type RolloutOptions } from "./prerequisites.ts";
 import type { ReleaseDrafts } from "./record.ts";
 
@@ -105,6 +106,9 @@ const addRecords = (next: NextState, changes: readonly Change[]): PlannedChange[
 function prepare(next: NextState, changes: readonly Change[], options: RolloutOptions): void {
   const { view } = next;
   for (const change of addRecords(next, changes.filter(isEffective))) checkService(view, change);
+  // A restore brings the data that belongs to its release.
+  const onOldData = addRecords(next, changes.filter(isEffective)).filter(({ record }) => record.isRestored !== true);
+  for (const { proposal } of onOldData) checkPendingReplay(next, proposal);
   addPrerequisites(next, changes, options);
   for (const { proposal } of changes) checkOrder(next, proposal);
   // An answer of "unchanged" must be true as well.
