@@ -102,10 +102,29 @@ describe("a log that its service no longer mounts", () => {
     await operator.call("stopProject", {}, "shop");
     await shop.restore({ volume: "shop_db" });
     const withoutLog = describeShop(1, undefined, { version: 2 });
-    await expect(operator.deploy(withoutLog, WITHOUT_LOG)).rejects.toThrow("lacks the changes in that log");
+    await expect(operator.deploy(withoutLog, WITHOUT_LOG)).rejects.toThrow("lacks the changes in the log");
+    const onlyMounted = describeShop(1, undefined, { version: 2, mounts: LOGGED.mounts });
+    await expect(operator.deploy(onlyMounted)).rejects.toThrow("lacks the changes in the log");
     await shop.deploy(describeShop(1, undefined, LOGGED));
     await shop.deploy(withoutLog, WITHOUT_LOG);
     expect(await operator.listRunning("db")).toEqual(["v2"]);
+  });
+
+  it("cannot be removed or left out while a destroyed service has yet to replay it", async () => {
+    const { shop, sim, operator, pass } = await start();
+    for (const { name } of operator.listServices()) await operator.call("destroyService", {}, name);
+    await pass(3);
+    const recovery = await recoverElsewhere(sim, () => {});
+    onTestFinished(() => recovery.sim[Symbol.asyncDispose]());
+    await recovery.sim.fleet.run(MINUTE_MS);
+    const withoutLog = describeShop(1, undefined, {})
+      .slice(0, 1)
+      .map((db) => ({ ...db, secrets: [] }));
+    await expect(recovery.user.deploy(withoutLog)).rejects.toThrow("lacks the changes in the log");
+
+    await shop.restore({ volume: "shop_db" });
+    const removal = operator.call("removeVolume", { volume: "shop_log", scope: "volume" });
+    await expect(removal).rejects.toThrow("shop_db is incomplete until its service has replayed the restored log");
   });
 
   it("returns with its release if a recovery has nothing newer", async () => {

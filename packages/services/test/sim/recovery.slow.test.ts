@@ -169,6 +169,16 @@ describe("a recovery takes the newest data", () => {
     expect(plan.match(/the volume shop_db .*/g)).toEqual([expect.stringContaining(readRows(sim))]);
   });
 
+  it("of a database with a log that has moved to another project", async () => {
+    const story = await start();
+    const { shop, operator, pass } = story;
+    for (const { name } of operator.listServices()) await operator.call("destroyService", {}, name);
+    await shop.settle();
+    await deployAs(story, "store", { name: "db", ...database, ...LOGGED });
+    await pass(3);
+    expect((await recover(shop)).plan).toContain("the volume shop_db replays its log");
+  });
+
   it("of a volume that another project reads", async () => {
     const story = await start({});
     const { sim, operator, pass } = story;

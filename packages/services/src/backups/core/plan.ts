@@ -8,7 +8,7 @@ import { planBackup, planUpload } from "./backup-plan.ts";
 import { findSpareBytes, HARD_LIMIT, isCache } from "./cache.ts";
 import { addRecoveryChoices } from "./holds.ts";
 import { planInPlace } from "./in-place.ts";
-import { isLogVolume } from "./log-volumes.ts";
+import { findRestoredSet, isLogVolume } from "./log-volumes.ts";
 import { chooseTarget, findLocation, isGone, isOnline, listServers } from "./machines.ts";
 import { isConsistent } from "./moments.ts";
 import { findCopy } from "./old-copies.ts";
@@ -69,10 +69,7 @@ const PLANNERS = {
   tidy: ({ view, first }) => planPrune(view, first, "everywhere"),
   remove: planRemoval,
   export(subject) {
-    if (!isLogVolume(subject.first) && isAwaitingReplay(subject.view, subject.first))
-      throw new ServiceError(
-        `${formatName(subject.first)} is incomplete until its service has replayed the restored log. Start that service first`,
-      );
+    requireReplayed(subject.view, subject.first);
     return { phases: ["export"], sourceId: requireSource(subject) };
   },
   test: planTest,
@@ -100,7 +97,11 @@ const PLANNERS = {
     const whole = { ...plan, ...planSwitch(subject, targetId, ["check-target", ...plan.phases]) };
     return operation.request.isInPlace ? planInPlace(view, volumes, whole) : whole;
   },
-  import: (subject) => planSwitch(subject, subject.first.machineId, ["check-target", "import"]),
+  import(subject) {
+    // The service would replay the log onto the imported data.
+    requireReplayed(subject.view, subject.first);
+    return planSwitch(subject, subject.first.machineId, ["check-target", "import"]);
+  },
   undo(subject) {
     const { volumes, operation } = subject;
     const id = operation.request.backup;
@@ -129,6 +130,14 @@ const PLANNERS = {
     return { ...planSwitch(subject, copy.machineId, ["check-copy"]), copies: [copy.operation] };
   },
 } satisfies Record<string, (subject: Subject) => Plan>;
+
+/** @throws ServiceError */
+function requireReplayed(view: ServiceView, volume: VolumeRecord): void {
+  if (!isLogVolume(volume) && !volume.isRemoved && isAwaitingReplay(view, volume))
+    throw new ServiceError(
+      `${formatName(volume)} is incomplete until its service has replayed the restored log. Start that service first`,
+    );
+}
 
 function planForServers({ view, nowMs }: Situation, { kind, request }: OperationRecord): Plan {
   const machines = listServers(view);
@@ -229,6 +238,8 @@ function planRemoval(subject: Subject): Plan {
     throw new ServiceError(
       `${operation.subject} is used by ${users.map(formatUnit).join(", ")}. Destroy the service or remove the volume from its file first`,
     );
+  const set = scope === "old-copies" ? undefined : findRestoredSet(view, first);
+  for (const volume of set?.log.id === first.id ? set.data : []) requireReplayed(view, volume);
   const hasData = scope !== "old-copies" && !first.isRemoved && !first.isLost && !isGone(subject, first.machineId);
   const sourceId = hasData ? requireSource(subject) : undefined;
   const involved = [

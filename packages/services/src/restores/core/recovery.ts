@@ -6,6 +6,7 @@ import { findProject, listDependents, readCode } from "../../backups/core/code.t
 import { isConsistent } from "../../backups/core/moments.ts";
 import { chooseTime, findPoint, lacksVolume, type RestorePoint, type WantedTime } from "../../backups/core/points.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
+import { findChosenBackup } from "../../backups/core/sources.ts";
 import type { Situation } from "../../backups/core/transaction.ts";
 import { readVolumes } from "../../backups/core/usage.ts";
 import { listStoredReleases } from "../../core/catalog.ts";
@@ -35,7 +36,9 @@ function listOutpaced(view: ServiceView, { release, selections }: RestorePoint):
 }
 
 /** Reports whether a volume has gone to another project until some time. That project restores it then. */
-function hasMovedOn(view: ServiceView, project: string, { volume }: Choice, atMs: number): boolean {
+function hasMovedOn(view: ServiceView, project: string, choice: Choice, atMs: number): boolean {
+  // A log goes with its data.
+  const volume = findChosenBackup(view, choice)?.log?.volumes[0] ?? choice.volume;
   const backups = view.get("volume", volume)?.backups ?? [];
   const last = backups.findLast((one) => isConsistent(one) && one.atMs <= atMs && one.stamp?.release !== undefined);
   return last?.stamp?.release?.startsWith(`${project}.`) === false;
