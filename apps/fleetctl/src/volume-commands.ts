@@ -18,7 +18,7 @@ import { expandVolumeName } from "./sort-names.ts";
 const NO_BLOCK = ["--no-block", "return without waiting; the cluster completes the operation"] as const;
 const FORCE = [
   "--force",
-  "continue although the volume's machine is offline; make sure first that it is powered off",
+  "continue although a site would lose its service, or the volume's machine is offline; make sure first that it is powered off",
 ] as const;
 
 const AT_HELP =

@@ -33,12 +33,12 @@ import { findProjectOfCopy, orderProjectUndo } from "./core/undo.ts";
 type Order = (situation: Situation, change: Transaction) => ProjectRestore;
 
 /** Returns the restore that an order would start, after all checks that are possible before the services stop. @throws ServiceError */
-async function check(parts: Parts, order: Order): Promise<ProjectRestore> {
+async function check(parts: Parts, order: Order, { isForced }: { isForced?: boolean }): Promise<ProjectRestore> {
   const { view } = parts;
   requireFeature(view, "restorePoints");
   const restore = order(readSituation(parts), new Transaction(view));
   const files = await readReleaseFiles(parts, restore);
-  const kept = checkRelease(readSituation(parts), restore, files);
+  const kept = checkRelease(readSituation(parts), restore, files, isForced);
   const [servers, retained] = [listImageServers(view), listRetainedImages(view)];
   const isGone = (image = "") => isPushed(image) && listHolders(servers, retained.get(image)?.id ?? "").length === 0;
   const lacking = files.saved.find(({ image, runtime }) =>
@@ -53,7 +53,7 @@ async function check(parts: Parts, order: Order): Promise<ProjectRestore> {
 
 export async function restoreProject(parts: Parts, { volume: project, ...request }: CallRequest<"restoreBackup">) {
   const order: Order = (situation, change) => orderProjectRestore(situation, change, project, request);
-  await check(parts, order);
+  await check(parts, order, request);
   return await decide(parts, order);
 }
 
@@ -63,7 +63,7 @@ export async function undoProject(
   request: Omit<CallRequest<"undoVolume">, "volume">,
 ): Promise<ProjectRestore> {
   const order: Order = (situation, change) => orderProjectUndo(situation, change, project, request);
-  await check(parts, order);
+  await check(parts, order, request);
   return await decide(parts, order);
 }
 
@@ -138,7 +138,7 @@ export async function planRestore(
     };
   try {
     const { choices, plan } = isProjectName(readSituation(parts), name)
-      ? await check(parts, (situation, change) => orderProjectRestore(situation, change, name, request))
+      ? await check(parts, (situation, change) => orderProjectRestore(situation, change, name, request), request)
       : planVolumes(readSituation(parts), given);
     return { plan, laggingLogs: listLaggingLogs(view, choices, request) };
   } catch (error) {

@@ -15,6 +15,7 @@ import { listStoredVolumes } from "../../data/core/volumes.ts";
 import { describeAmendments } from "../../gate/amendments.ts";
 import { planRestore } from "../../releases/core/commands/restore.ts";
 import { keepPlace } from "../../releases/core/today.ts";
+import { findLostHosts } from "./lost-hosts.ts";
 
 /** The number of services that one transaction deploys, and the number that it destroys. */
 const BATCH_MAX = 15;
@@ -87,9 +88,22 @@ function planBatch(situation: Situation, restore: ProjectRestore, files: Release
   return { ...planRestore(view, proposals, { ...options, project }), left };
 }
 
-/** Returns the restrictions that the release would keep. @throws ServiceError if it could not be deployed now */
-export function checkRelease(situation: Situation, restore: ProjectRestore, files: ReleaseFiles): string[] {
-  return planBatch(situation, restore, files, true).changes.flatMap(({ record }) => describeAmendments(record));
+/** Returns warnings about the restrictions and the hosts of the release. @throws ServiceError if it could not be deployed now */
+export function checkRelease(
+  situation: Situation,
+  restore: ProjectRestore,
+  files: ReleaseFiles,
+  isForced = false,
+): string[] {
+  const { changes, displaced } = planBatch(situation, restore, files, true);
+  const records = changes.map(({ record }) => record);
+  const { places, stranded } = findLostHosts(situation.view, files.saved, records, displaced);
+  const loss = `no service would answer at ${places.join(", ")}`;
+  if (stranded !== undefined && !isForced)
+    throw new ServiceError(
+      `${loss}, because the restore destroys the service that is there, and only a deploy can move it to ${stranded}. Add --force, and deploy the earlier files afterwards`,
+    );
+  return [...records.flatMap(describeAmendments), ...(places.length === 0 ? [] : [loss])];
 }
 
 /** Returns the next transaction of the phase `releasing`. @throws ServiceError */

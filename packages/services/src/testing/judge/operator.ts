@@ -60,7 +60,12 @@ async function restore({ user }: Cluster, command: Command, before: Observation)
   const position = Number(readFlag(command, "point") ?? 1);
   const machineId = readFlag(command, "machine");
   const request = async (name: string, backup: string, restored: BackupEntity[]) => {
-    const answer = await user.call("restoreBackup", { volume: name, backup, machineId });
+    const answer = await user.call("restoreBackup", {
+      volume: name,
+      backup,
+      machineId,
+      isForced: hasFlag(command, "force"),
+    });
     return { ...fromOperations(answer), restored };
   };
   if (volume !== undefined) {
