@@ -78,6 +78,7 @@ export {
   type Run,
   ServiceRecord,
   type Spec,
+  type Ways,
 } from "./core/service.ts";
 export {
   FENCE_MS_MAX,

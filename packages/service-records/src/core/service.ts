@@ -15,6 +15,18 @@ export const GuardedPlace = z.object({
   allowedClients: z.array(z.string()).optional(),
 });
 
+/** The settings that say how the ingress leads to a service. */
+const Ways = Settings.pick({
+  hosts: true,
+  redirects: true,
+  stripPrefixes: true,
+  logins: true,
+  withoutLogin: true,
+  allowedClients: true,
+  listeners: true,
+});
+export type Ways = z.infer<typeof Ways>;
+
 /** A host, a port or an alias that a deploy takes from another service, in the form in which that service had it. */
 const Move = z.object({
   /** Such as `the host shop.example`. */
@@ -223,6 +235,8 @@ export const ServiceRecord = z.object({
    * volumes, so a revert returns to it instead of `good`.
    */
   served: Spec.optional(),
+  /** Its hosts and ports until the rollout has ended, if those of the good spec do not fit the code that runs. */
+  ways: Ways.optional(),
   /** Who could reach it when a command began to replace or destroy its code. Nobody else can until that is gone. */
   admitted: z.array(GuardedPlace).optional(),
 });

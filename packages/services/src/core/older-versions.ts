@@ -164,7 +164,8 @@ export const adoptCurrentDefaults = (record: ServiceRecord): ServiceRecord =>
   hasCurrentDefaults(record) ? record : { ...record, hasBackups: true };
 
 /** Reports whether version 0.5.0 has written some settings. It documented that a path without lists inherits none. */
-export const predatesInheritance = ({ withoutLogin }: Settings): boolean => withoutLogin === undefined;
+export const predatesInheritance = ({ withoutLogin }: Pick<Settings, "withoutLogin">): boolean =>
+  withoutLogin === undefined;
 
 /** Returns the code that a service was running when a release began. For version 0.6.0, it is the last that had succeeded. */
 export function readPreviousCode(

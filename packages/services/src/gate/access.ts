@@ -14,22 +14,23 @@ import { listStoredReleases, readOwn } from "../core/catalog.ts";
 import { routesOf } from "../core/names.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
-import { noteAdmitted } from "./admitted.ts";
+import { namePort } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { changesExposure, listListeners, listProxyPorts } from "./exposure.ts";
 import { keepHostsRestricted } from "./host-access.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
+import { protectOldCode } from "./old-code.ts";
 import { checkSuccessorNetworks, findLastExposure, isReturning, keepHostsClosed } from "./returning.ts";
 
 type Listeners = Settings["listeners"];
 
 /** @throws ServiceError */
 export function keepAccessRestricted(next: NextState): void {
-  noteAdmitted(next);
   const differences = next.listDifferences().filter(changesExposure);
-  if (differences.length === 0) return;
   if (next.author !== "deploy") keepServicesRestricted(next, differences);
+  protectOldCode(next);
+  if (differences.length === 0) return;
   const proposals = next.author === "command" ? listRequested(next) : [];
   for (const proposal of proposals) checkReachable(next, proposal, proposals);
   keepHostsRestricted(next, differences);
@@ -51,13 +52,18 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     checkSuccessorNetworks(next, service, last);
     const present = before && withoutTakenPorts(next, name, before.wanted.settings);
     const wasOpen = judgePorts(before, last, (port) => hasMovedAway(next.view, service, port));
-    const isOpen: PortTest = (spec, one) => next.reinstated.has(`port ${one.port}`) || wasOpen(spec, one);
+    const isUndone = before !== undefined && isFailedRollback(before, after);
+    const isOpen: PortTest = (spec, one) => isUndone || next.reinstated.has(namePort(one)) || wasOpen(spec, one);
     const limit = { isOpen, present };
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
     next.put(amendBoth(after, restrict));
     if (isReturning(next.view, service)) next.put(amendBoth(next.get(name), (spec) => keepHostsClosed(spec, last)));
   }
 }
+
+/** A rollback that fails has closed no port for good, since the service returns to what its last deploy has asked for. */
+const isFailedRollback = (before: ServiceRecord, after: ServiceRecord): boolean =>
+  before.isRolledBack === true && after.isReverted && !before.isReverted;
 
 /** The networks stay as they are, so earlier code may be cut off from the services that it has worked with. @throws ServiceError */
 function checkReachable(next: NextState, proposal: Requested, all: readonly Requested[]): void {

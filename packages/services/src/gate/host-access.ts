@@ -36,10 +36,10 @@ import {
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
-import { keepAdmitted } from "./admitted.ts";
 import { amend } from "./amendments.ts";
 import { readExposure, recallExposure } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
+import { keepAdmitted } from "./old-code.ts";
 import { listSuccessors } from "./returning.ts";
 
 /** The rules of the ingress: those that it has now, and those that it will have when all deploys have succeeded. */
@@ -72,7 +72,9 @@ export function keepHostsRestricted(next: NextState, differences: readonly Diffe
 /** @throws ServiceError */
 function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<string>): void {
   for (let round = 0; ; round++) {
-    const rules = listFinalRules(next.view, next.list());
+    const orphans = next.listOrphans();
+    const staying = next.list().filter((record) => !orphans.includes(record));
+    const rules = listFinalRules(next.view, staying);
     const openings = listOpenings(next, before, rules, hosts);
     const [first] = openings;
     if (first === undefined) return;
@@ -217,7 +219,9 @@ function followsDeploy(next: NextState, before: Ingress, service: string, place:
   const keepsRelease = (name: string) =>
     next.view.listedService(name)?.wanted.release === next.get(name).wanted.release;
   const isLeftAlone = (name: string) =>
-    keepsRelease(name) && isLive(next.get(name)) === isLive(next.view.listedService(name));
+    keepsRelease(name) &&
+    !next.listOrphans().includes(next.get(name)) &&
+    isLive(next.get(name)) === isLive(next.view.listedService(name));
   const guards = ACCESS_KINDS.map((kind) => findGuard(before.inForce, place, kind));
   const isDisturbed = next.author === "command" && guards.some((guard) => guard && !isLeftAlone(guard.service));
   return findOwner(before.wanted, place)?.service === service && keepsRelease(service) && !isDisturbed;

@@ -2,7 +2,15 @@
 // run, and for good if that fails, because otherwise nobody would answer there.
 import { ACCESS_KINDS, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import { LIST_MAX, type Move, type ServiceRecord, type Settings, type Spec } from "@keelson/service-records/schemas";
+import {
+  type DeploymentRecord,
+  LIST_MAX,
+  type Move,
+  type ServiceRecord,
+  type Settings,
+  type Spec,
+} from "@keelson/service-records/schemas";
+import { isOpen } from "../core/catalog.ts";
 import { readPublished } from "../core/older-versions.ts";
 import { isWaitingForData, wantsReplicas } from "../core/progress.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
@@ -13,23 +21,38 @@ import { amend, amendBoth } from "./amendments.ts";
 import { type Claim, findClaim, giveUp, listClaims } from "./claims.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 
-/** Notes what a deploy takes from other services. @throws ServiceError if that could not return after a failure */
+/**
+ * Notes what a deploy takes from other services, and a rollback from those that it destroys.
+ *
+ * @throws ServiceError if that could not return after a failure
+ */
 export function noteMoves(next: NextState): void {
   const orphans = next.listOrphans().map(({ name }) => name);
-  for (const proposal of next.proposals.values()) {
+  const isDeploy = next.author === "deploy";
+  for (const proposal of isDeploy || orphans.length > 0 ? next.proposals.values() : []) {
     const { name, wanted, good } = next.get(proposal.name);
     const gained = listClaims(name, wanted).filter(({ subject }) => !(good && findClaim(name, good, subject)));
     const moves: Move[] = [];
     for (const claim of gained) {
       const move = findMove(next, name, claim);
-      if (move === undefined || !mayReturn(next, proposal, move)) continue;
+      if (move === undefined || (!isDeploy && !orphans.includes(move.from))) continue;
+      if (!mayReturn(next, proposal, move)) continue;
       if (!orphans.includes(move.from)) moves.push(move);
       // A successor for which the file asks no replicas will never run, so its orphan has nothing to wait for.
       else if (wantsReplicas(next.get(name))) moves.push({ ...move, isReplacing: true });
     }
-    checkPublished(next, proposal);
+    if (isDeploy) checkPublished(next, proposal);
     if (moves.length > 0) next.update(name, { wanted: amend(wanted, wanted.settings, { moves }) });
+    for (const move of moves) if (move.from !== name) forgetEarlierMove(next, move);
   }
+}
+
+/** The service that gives something up may have taken it from the receiver once. That move is over. */
+function forgetEarlierMove(next: NextState, { from, subject }: Move): void {
+  const { wanted } = next.get(from);
+  const earlier = wanted.amendments?.moves ?? [];
+  const moves = earlier.filter((one) => one.subject !== subject);
+  if (moves.length < earlier.length) next.update(from, { wanted: amend(wanted, wanted.settings, { moves }) });
 }
 
 function findMove({ view }: NextState, receiver: string, { subject }: Claim): Move | undefined {
@@ -194,7 +217,10 @@ function cancelReplacement(next: NextState, name: string): void {
   next.update(name, { generation: next.get(name).generation + 1 });
 }
 
-/** Destroys a service that `--prune` replaces when all of its successors have run, unless the user wants it again. */
+/**
+ * Destroys a service that `--prune` replaces when all of its successors have run, unless the user wants it again. An atomic
+ * deployment may still fail then, and prunes it at its end.
+ */
 export function finishReplacements(next: NextState): void {
   const replacing = next
     .list()
@@ -202,11 +228,20 @@ export function finishReplacements(next: NextState): void {
     .filter(({ isReplacing }) => isReplacing);
   for (const name of new Set(replacing.map(({ from }) => from))) {
     const orphan = next.view.listedService(name);
-    if (!isLive(orphan) || !isLive(next.find(name))) continue;
-    const replacements = listReplacements(next, orphan);
-    const isReady = ({ receiver, move }: (typeof replacements)[number]) => !listOpenMoves(receiver).includes(move);
+    const replacements = isLive(orphan) && isLive(next.find(name)) ? listReplacements(next, orphan) : [];
     if (replacements.length === 0) continue;
-    if (next.consent.together?.some((one) => one.name === name)) cancelReplacement(next, name);
-    else if (replacements.every(isReady)) next.prune(name);
+    const isWanted = next.consent.together?.some((one) => one.name === name) === true;
+    const deployments = replacements.map(({ receiver }) => findAtomic(next, receiver));
+    const hasFailed = deployments.some((one) => one?.failure !== undefined);
+    const isWatched = deployments.some((one) => one !== undefined && isOpen(one));
+    const haveRun = replacements.every(({ receiver, move }) => !listOpenMoves(receiver).includes(move));
+    if (isWanted || hasFailed) cancelReplacement(next, name);
+    else if (haveRun && !isWatched) next.prune(name);
   }
+}
+
+/** Returns the deployment of a service's wanted spec, if it is atomic. */
+function findAtomic(next: NextState, { wanted }: ServiceRecord): DeploymentRecord | undefined {
+  const deployment = next.findDeployment(wanted.runtime.project, wanted.release ?? 0);
+  return deployment?.isAtomic ? deployment : undefined;
 }

@@ -1,8 +1,9 @@
 // What a command or a controller proposes. Nothing of it is written before `admit` has accepted it.
 import type { Condition, Write } from "@keelson/coordination";
 import type { ServiceView } from "@keelson/service-records/core";
-import type { Networked, ServiceRecord } from "@keelson/service-records/schemas";
+import type { DeploymentRecord, Networked, ServiceRecord } from "@keelson/service-records/schemas";
 import { assert } from "@keelson/types";
+import { nameRelease } from "../core/catalog.ts";
 import type { Proposal } from "../core/proposal.ts";
 import type { DataOptions } from "../data/core/guard.ts";
 
@@ -47,6 +48,7 @@ export class NextState {
   /** What a failed move returns to a service, such as `port 8000`. */
   readonly reinstated = new Set<string>();
   readonly #services = new Map<string, ServiceRecord | undefined>();
+  readonly #deployments = new Map<string, DeploymentRecord>();
   readonly #conditions = new Map<string, Condition>();
   readonly #writes = new Map<string, Write>();
 
@@ -90,6 +92,20 @@ export class NextState {
   /** Deletes the record of a service whose replicas are gone. */
   remove(name: string): void {
     this.#services.set(name, undefined);
+  }
+
+  findDeployment(project: string, release: number): DeploymentRecord | undefined {
+    const key = nameRelease(project, release);
+    return this.#deployments.get(key) ?? this.view.get("deployment", key);
+  }
+
+  putDeployment(deployment: DeploymentRecord): void {
+    const key = nameRelease(deployment.project, deployment.release);
+    this.#deployments.set(key, deployment);
+    this.add({
+      conditions: [this.view.unchanged("deployment", key)],
+      writes: [this.view.put("deployment", key, deployment)],
+    });
   }
 
   /** Leaves a service as it is now. */

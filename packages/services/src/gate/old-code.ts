@@ -1,13 +1,14 @@
-// Old code may rely on the lists that it has, wherever those come from. So the gate stores them when a command begins to
-// replace or destroy that code, and the ingress enforces them until it is gone.
+// Old code may rely on the ways to it and on the lists that it has, wherever those come from. So the gate stores them when
+// a command begins to replace or destroy that code, and the ingress keeps to them until it is gone.
 import { type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
-import type { ServiceRecord } from "@keelson/service-records/schemas";
+import { LIST_MAX, type ServiceRecord, type Ways } from "@keelson/service-records/schemas";
 import { exceeds, intersectAccess } from "../traffic/core/access/access-lists.ts";
-import { hasOldReplicas, isOnTrial, listHostRules } from "../traffic/core/host-rules.ts";
+import { hasOldReplicas, isOnTrial, listHostRules, readWays } from "../traffic/core/host-rules.ts";
+import { buildRules } from "../traffic/core/host-settings.ts";
 import { guardPlace } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 
-export function noteAdmitted(next: NextState): void {
+export function protectOldCode(next: NextState): void {
   const isBeginning = ({ name, before, after }: Difference) =>
     isLive(before) && after !== undefined && hasOldReplicas(after) && (next.proposals.has(name) || !isLive(after));
   const differences = next.listDifferences();
@@ -16,9 +17,45 @@ export function noteAdmitted(next: NextState): void {
     const { name, before, after } = difference;
     if (after === undefined) continue;
     const isGoingOn = before !== undefined && hasOldReplicas(before) && hasOldReplicas(after);
-    if (isBeginning(difference)) next.update(name, { admitted: listAdmitted(rules, after) });
-    else if (after.admitted !== undefined && !isGoingOn) next.update(name, { admitted: undefined });
+    if (before !== undefined && isBeginning(difference))
+      next.update(name, { admitted: listAdmitted(rules, name), ways: chooseWays(before, after) });
+    else if ((after.admitted ?? after.ways) !== undefined && !isGoingOn)
+      next.update(name, { admitted: undefined, ways: undefined });
   }
+}
+
+/** Returns the ways that a service keeps during a rollout, or undefined if they are those of its good spec. */
+function chooseWays(before: ServiceRecord, after: ServiceRecord): Ways | undefined {
+  const { wanted, good = wanted } = after;
+  const isNewRelease = wanted.release !== before.wanted.release;
+  // A restore has stopped all replicas before.
+  if (isNewRelease && after.isRestored) return undefined;
+  const present = selectWays(readWays(before));
+  const ways = isNewRelease && after.isRolledBack ? narrowWays(selectWays(wanted.settings), present) : present;
+  return JSON.stringify(ways) === JSON.stringify(selectWays(good.settings)) ? undefined : ways;
+}
+
+function selectWays({ hosts, redirects, stripPrefixes, logins, withoutLogin, allowedClients, listeners }: Ways): Ways {
+  return { hosts, redirects, stripPrefixes, logins, withoutLogin, allowedClients, listeners };
+}
+
+/**
+ * In a rollback, the code that returns gets its own redirects from the start. A port or a stripped prefix leads to pages
+ * that one of the two versions may not want to show, so it needs both.
+ */
+function narrowWays(earlier: Ways, present: Ways): Ways {
+  const rules = buildRules("", present);
+  const stripPrefixes = buildRules("", earlier).flatMap(({ host, prefix, stripPrefixes: own = [] }) => {
+    const scope = { host, prefix };
+    const shared = own.filter((one) => listEnclosing(rules, scope)[0]?.stripPrefixes?.includes(one));
+    return shared.map((one) => ({ scope, prefix: one }));
+  });
+  const isSame = JSON.stringify(earlier.stripPrefixes) === JSON.stringify(present.stripPrefixes);
+  return {
+    ...earlier,
+    stripPrefixes: isSame ? earlier.stripPrefixes : stripPrefixes.slice(0, LIST_MAX),
+    listeners: earlier.listeners.filter(({ port }) => present.listeners.some((one) => one.port === port)),
+  };
 }
 
 /** The lists of another service's deploy also apply to old code. If that deploy is reverted, they stay for this one. */
@@ -31,12 +68,12 @@ export function keepAdmitted(next: NextState, before: readonly HostRule[]): void
   );
   for (const name of new Set(opened.map(({ service }) => service))) {
     const record = next.get(name);
-    if (isOnTrial(record) && record.good !== undefined) next.update(name, { admitted: listAdmitted(before, record) });
+    if (isOnTrial(record) && record.good !== undefined) next.update(name, { admitted: listAdmitted(before, name) });
   }
 }
 
-/** Returns who can reach a service, or undefined if everybody can wherever it may answer. */
-function listAdmitted(rules: readonly HostRule[], { name, good }: ServiceRecord): ServiceRecord["admitted"] {
+/** Returns who can reach a service, or undefined if everybody can. */
+function listAdmitted(rules: readonly HostRule[], name: string): ServiceRecord["admitted"] {
   const own = rules.filter(({ service }) => service === name);
   const admitted = [];
   for (const rule of rules) {
@@ -46,6 +83,5 @@ function listAdmitted(rules: readonly HostRule[], { name, good }: ServiceRecord)
     admitted.push(guardPlace(rule, intersectAccess(resolveAccess(rules, rule), resolveAccess(rules, nearest))));
   }
   const hasList = admitted.some(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined);
-  const hasClosedHost = good?.settings.hosts.some((place) => listEnclosing(own, place).length === 0);
-  return hasList || hasClosedHost ? admitted : undefined;
+  return hasList ? admitted : undefined;
 }

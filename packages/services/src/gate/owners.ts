@@ -12,7 +12,7 @@ import { type Difference, isLive, type NextState } from "./next-state.ts";
 /** Refuses a command that claims what another service has. A revert takes it back instead. @throws ServiceError */
 export function keepOneOwner(next: NextState): void {
   const proposals = [...next.proposals.values()];
-  if (next.author === "deploy") noteMoves(next);
+  noteMoves(next);
   for (const orphan of next.listOrphans())
     if (proposals.some((proposal) => isInTheWay(next, orphan, proposal))) next.prune(orphan.name);
   if (next.author !== "deploy") undoFailedMoves(next);

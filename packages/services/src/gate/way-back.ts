@@ -16,7 +16,9 @@ export function explainNoWayBack(view: ServiceView, service: ServiceRecord, earl
 }
 
 /** Returns a port of an earlier spec that is closed now, if the service could not be reached without it. */
-function findOnlyWayIn({ wanted, good = wanted }: ServiceRecord, { settings }: Spec): { port: number } | undefined {
+function findOnlyWayIn(service: ServiceRecord, { settings }: Spec): { port: number } | undefined {
+  const { wanted, good = wanted, isRolledBack } = service;
+  if (isRolledBack) return undefined;
   const present = [good, wanted].flatMap((spec) => spec.settings.listeners);
   const isOpen = ({ port, target }: (typeof present)[number]) =>
     present.some((one) => one.port === port || one.target === target);

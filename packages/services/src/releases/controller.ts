@@ -60,8 +60,8 @@ export class Deployments {
     for (const record of undone) next.put(record);
     for (const orphan of pruned) next.prune(orphan.name);
     // Every command rewrites the serial, so a step that has not seen the last one is refused.
-    next.add({ conditions: [view.unchanged("cluster", "serial"), view.unchanged("deployment", name)] });
-    next.add({ writes: [view.put("deployment", name, deployment)] });
+    next.add({ conditions: [view.unchanged("cluster", "serial")] });
+    next.putDeployment(deployment);
     const records = [...undone, ...pruned].map((record) => next.get(record.name));
     // A command that is being planned must see these changes, too.
     if (records.length > 0) next.add({ writes: [view.putSingle("serial", {})] });

@@ -90,6 +90,19 @@ it("gives a renamed service its host back, although its successor was ready befo
   expect(visit("shop.test")).toBe("shop-web for all");
 });
 
+it("keeps a renamed service until the one that a rollback brings back has run", async () => {
+  const { user, deploy, visit } = await start();
+  await deploy(define("web", 1, { hosts: [SHOP] }));
+  await deploy(define("app", 2, { hosts: [SHOP] }));
+  await user.call("rollbackProject", {}, "shop");
+  expect(visit("shop.test")).toBe("shop-app for all");
+  await user.settle();
+  expect([visit("shop.test"), ...user.listServices().map(({ name }) => name)]).toEqual([
+    "shop-web for all",
+    "shop-web",
+  ]);
+});
+
 it("keeps the password that old code has inherited from a service that is replaced", async () => {
   const { deploy, visit } = await start();
   await deploy(

@@ -212,7 +212,8 @@ it("prunes without a client and across a crash of the controller, and a rollback
 it("undoes a rename, and keeps the restriction that came with it", async () => {
   const { user, finish, read, rollBack, listRunning } = await start([web(1)]);
   await finish(user.deploy([worker(2, { hosts: [ROOT], allowedClients: OFFICE })], { isPruning: true }));
-  expect(await rollBack()).toMatchObject({ displaced: ["shop-worker"], access: [{ networks: ["192.0.2.0/24"] }] });
+  const notice = expect.arrayContaining(["shop-worker will be destroyed when the rollback has succeeded"]);
+  expect(await rollBack()).toMatchObject({ warnings: notice, access: [{ networks: ["192.0.2.0/24"] }] });
   expect([await listRunning(), read("worker")]).toEqual(["v1", undefined]);
 });
 

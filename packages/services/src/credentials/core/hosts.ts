@@ -46,7 +46,7 @@ function describeInfluence(settings: Settings | undefined, foreign: readonly Pla
   const encloses = (outer: Place, inner: Place) =>
     hasPathOf(outer, inner) &&
     (outer.host === inner.host || (outer.host === widenHost(inner.host) && !hasRoot(inner.host)));
-  for (const rule of buildRules("", { ...settings, replicas: 0 })) {
+  for (const rule of buildRules("", settings)) {
     const heir = foreign.find((place) => encloses(rule, place));
     if (heir !== undefined)
       influence.set(

@@ -154,3 +154,15 @@ it("strips a new prefix only for the new code", () => {
   expect(listHostRules([cluster.read()])[0]?.stripPrefixes).toBeUndefined();
   expect(listHostRules([cluster.run(next).read()])[0]?.stripPrefixes).toEqual(["/admin"]);
 });
+
+it("gives the replicas of a failed first deploy no host and no port of the next one", () => {
+  const cluster = new TestCluster();
+  cluster.deploy(propose({ hosts: [root], logins: staff }));
+  cluster
+    .end("web", "fail")
+    .deploy(propose({ hosts: [root, other], listeners: [{ port: 81, target: 80 }], version: 2 }));
+  const listAll = () => [...listHostRules([cluster.read()]), ...listListenerRules([cluster.read()], [])];
+  expect(listAll()).toMatchObject([{ ...root, logins: [{ user: "staff" }] }]);
+  cluster.end("web", "complete");
+  expect(listAll()).toMatchObject([root, other, { port: 81 }]);
+});

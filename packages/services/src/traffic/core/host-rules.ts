@@ -1,11 +1,10 @@
 // The rules that the ingress has now. Old and new code both get requests while a deploy is under way, so:
 //
 // - A service keeps the hosts, paths and ports of its old code until its rollout completes, and gets no others.
-//   In a rollback, the old code is the one that returns.
 // - What moves to another service stays with the first one until both have completed.
 // - A visitor must pass the lists of the old code and those of the deploy.
 import { ACCESS_KINDS, type HostRule, type Ingress, listEnclosing, resolveAccess } from "@keelson/proxy/core";
-import { type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
+import { type ServiceRecord, specsOf, type Ways } from "@keelson/service-records/schemas";
 import { admitBoth, intersectAccess, isSameAccess } from "./access/access-lists.ts";
 import { buildRules, formatPlace, listWantedRules, type Place } from "./host-settings.ts";
 import { canServe, listMoves, listOpenMoves, nameHost, namePort } from "./moves.ts";
@@ -24,40 +23,33 @@ export const isOnTrial = ({ phase, isReverted }: ServiceRecord): boolean =>
   !isReverted && (phase === "deploying" || phase === "paused" || phase === "failed");
 
 /** Reports whether a service may have replicas that its wanted spec does not describe. */
-export const hasOldReplicas = (record: ServiceRecord): boolean => isOnTrial(record) || record.phase === "destroying";
+export const hasOldReplicas = (record: ServiceRecord): boolean =>
+  isOnTrial(record) || record.phase === "reverting" || record.phase === "destroying";
+
+/** Returns the settings by which the ingress leads to a service now. */
+export function readWays(record: ServiceRecord): Ways {
+  const { wanted, good = wanted } = record;
+  return (hasOldReplicas(record) ? record.ways : undefined) ?? good.settings;
+}
 
 const readAdmitted = (record: ServiceRecord) => (hasOldReplicas(record) ? record.admitted : undefined);
 
 /** A restored service has no good spec until it runs again, but it is not new. */
 const isNew = ({ good, isRestored }: ServiceRecord): boolean => good === undefined && isRestored !== true;
 
-function listWaysOf(service: string, { settings }: Spec): Way[] {
+function listWaysOf(service: string, ways: Ways): Way[] {
   return [
-    ...buildRules(service, settings).map((host) => ({ subject: nameHost(host), host })),
-    ...settings.listeners.map((listener) => ({ subject: namePort(listener), listener: { ...listener, service } })),
+    ...buildRules(service, ways).map((host) => ({ subject: nameHost(host), host })),
+    ...ways.listeners.map((listener) => ({ subject: namePort(listener), listener: { ...listener, service } })),
   ];
 }
 
 function listOwnWays(record: ServiceRecord): Way[] {
-  const { name, good, wanted } = record;
-  if (good === undefined) return listWaysOf(name, wanted);
-  if (record.isRolledBack && isOnTrial(record) && good.release !== wanted.release) return listEarlierWays(record, good);
-  // The code that has last run becomes the good one again for a trial, but its hosts return only if that fails.
-  const admitted = readAdmitted(record);
-  const isOpen = ({ host }: Way) =>
-    host === undefined || admitted === undefined || listEnclosing(admitted, host).length > 0;
-  return listWaysOf(name, good).filter(isOpen);
-}
-
-/** Earlier code must not get the ports of later code, or a host that it has only redirected. */
-function listEarlierWays({ name, wanted }: ServiceRecord, later: Spec): Way[] {
-  const present = buildRules(name, later.settings);
-  // Stripping leads to other pages of the code, so it needs the consent of both versions.
-  const keepStripping = (rule: HostRule) => {
-    const stripped = listEnclosing(present, rule)[0]?.stripPrefixes;
-    return { ...rule, stripPrefixes: stripped && rule.stripPrefixes?.filter((prefix) => stripped.includes(prefix)) };
-  };
-  return listWaysOf(name, wanted).map((way) => ({ ...way, host: way.host && keepStripping(way.host) }));
+  const ways = listWaysOf(record.name, readWays(record));
+  if (record.ways === undefined) return ways;
+  // Another service may have taken some of them meanwhile.
+  const claimed = specsOf(record).flatMap(({ settings }) => listWaysOf(record.name, settings));
+  return ways.filter(({ subject }) => claimed.some((one) => one.subject === subject));
 }
 
 /** Returns the ways that a service is waiting for. They still lead to the services that have given them up. */

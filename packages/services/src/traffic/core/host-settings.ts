@@ -8,6 +8,7 @@ import {
   type ServiceRecord,
   type Settings,
   type Spec,
+  type Ways,
 } from "@keelson/service-records/schemas";
 import { routesOf } from "../../core/names.ts";
 import { predatesInheritance } from "../../core/older-versions.ts";
@@ -40,7 +41,7 @@ function selectList<Entry extends { scope?: Place }>(host: Place, entries: reado
   return nearest === undefined ? general : entries.filter(({ scope }) => scope && isSamePlace(scope, nearest));
 }
 
-function buildRule(service: string, host: Place, settings: Settings): HostRule {
+function buildRule(service: string, host: Place, settings: Ways): HostRule {
   const [redirect] = selectFor(host, settings.redirects) ?? [];
   const isOff = settings.withoutLogin?.some((place) => isSamePlace(place, host)) === true;
   const allowedClients = selectList(host, settings.allowedClients)?.map(({ network }) => network);
@@ -59,7 +60,7 @@ function buildRule(service: string, host: Place, settings: Settings): HostRule {
 }
 
 /** Returns the rules of one service, as they are when no deploy is under way. */
-export const buildRules = (service: string, settings: Settings): HostRule[] =>
+export const buildRules = (service: string, settings: Ways): HostRule[] =>
   settings.hosts.map((host) => buildRule(service, host, settings));
 
 /** Returns the feature that a machine needs in order to enforce the restrictions of a service, if there are any. `rules` are those of all services. */

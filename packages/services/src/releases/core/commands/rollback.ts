@@ -94,7 +94,9 @@ function rollBack(view: ServiceView, target: Target, given: Command, orphans: st
 
   const staying = target.added.filter((name) => !orphans.includes(name));
   const ofStaying = staying.map((name) => `${name} stays as it is, because it was added after ${target.label}`);
-  const warnings = [...plan.warnings, ...ofStaying, ...ofPending, ...target.warnings];
+  const replaced = orphans.filter((name) => !plan.displaced.includes(name));
+  const ofReplaced = replaced.map((name) => `${name} will be destroyed when the rollback has succeeded`);
+  const warnings = [...plan.warnings, ...ofReplaced, ...ofStaying, ...ofPending, ...target.warnings];
   const hasCancelled = target.pending.some(({ name }) => next.get(name).phase !== "deploying");
   const hasChanged = hasCancelled || plan.changes.some((change) => hasEffect(view, change));
   const isUseless = !hasMore && done.length === 0 && !hasChanged;
