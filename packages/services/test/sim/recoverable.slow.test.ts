@@ -134,6 +134,15 @@ describe("an old copy", () => {
     expect([await operator.listRunning("web"), shop.schema.version]).toEqual([["v2"], 2]);
   });
 
+  it.each(["shop", "shop_db"])("cannot be deleted in advance while %s is being restored", async (volume) => {
+    const { shop, operator } = await start({});
+    await operator.call("restoreBackup", { volume });
+    const remove = () => operator.call("removeVolume", { volume: "shop_db", scope: "old-copies" });
+    await expect(remove()).rejects.toThrow("the data of shop_db is being replaced");
+    await shop.settle();
+    expect((await remove()).operations).toHaveLength(1);
+  });
+
   it("of a log does not return without that of its data", async () => {
     const { shop, operator } = await start();
     await shop.restore({ volume: "shop-db" });

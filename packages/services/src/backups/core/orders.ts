@@ -1,10 +1,11 @@
 // Turns the commands of users into operations.
 
-import { listOpen, requireFeature } from "@keelson/service-records/core";
+import { listOpen, requireFeature, type ServiceView } from "@keelson/service-records/core";
 import type { OperationRecord, VolumeRecord } from "@keelson/service-records/schemas";
 import { ServiceError } from "@keelson/service-records/schemas";
 import type { MachineId } from "@keelson/types";
 import { NAMED } from "../../data/core/volumes.ts";
+import { listOpenRestores } from "./holds.ts";
 import { addLogs, isLogVolume } from "./log-volumes.ts";
 import { chooseTarget, isOnline } from "./machines.ts";
 import {
@@ -195,5 +196,17 @@ function createNamedVolume(situation: Situation, name: string, machineId: Machin
 export function orderRemoval(situation: Situation, name: string, request: Request): UserOrder[] {
   const named = matchVolumes(situation, name);
   const existing = named.filter(({ isRemoved }) => !isRemoved);
-  return [{ kind: "remove", volumes: [requireUnambiguous(name, existing.length > 0 ? existing : named)], request }];
+  const volume = requireUnambiguous(name, existing.length > 0 ? existing : named);
+  // The removal would wait for its turn, and then delete data and copies that the user has not seen.
+  if (isBeingReplaced(situation.view, volume))
+    throw new ServiceError(
+      `the data of ${formatName(volume)} is being replaced or moved. Wait until that has ended, or cancel it (see: fleetctl volume operations)`,
+    );
+  return [{ kind: "remove", volumes: [volume], request }];
+}
+
+function isBeingReplaced(view: ServiceView, { id }: VolumeRecord): boolean {
+  const replacing = listOpen(view).filter(({ kind }) => ["restore", "undo", "import", "move"].includes(kind));
+  const choices = listOpenRestores(view).flatMap((restore) => restore.choices);
+  return replacing.some(({ volumes }) => volumes.includes(id)) || choices.some(({ volume }) => volume === id);
 }
