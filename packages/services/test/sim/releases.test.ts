@@ -209,6 +209,19 @@ it("prunes without a client and across a crash of the controller, and a rollback
   expect([await listRunning(), read("worker")?.wanted.settings.replicas]).toEqual(["v1 v1", 2]);
 });
 
+it("keeps a renamed service if its successor crashes while an atomic deploy watches it", async () => {
+  const { sim, user, read, crash, listPhases } = await start([web(1)]);
+  await user.deploy([worker(2, { hosts: [ROOT] })], { isPruning: true, isAtomic: true });
+  await sim.fleet.until("the deploy is watching", () => listPhases().at(-1) === "observing");
+  crash("shop-worker@1.service");
+  await sim.fleet.until("the deploy has failed", () => listPhases().at(-1) === "failed");
+  expect([read()?.phase, read()?.wanted.settings.hosts, read("worker")?.wanted.settings.hosts]).toEqual([
+    "deployed",
+    [ROOT],
+    [],
+  ]);
+});
+
 it("undoes a rename, and keeps the restriction that came with it", async () => {
   const { user, finish, read, rollBack, listRunning } = await start([web(1)]);
   await finish(user.deploy([worker(2, { hosts: [ROOT], allowedClients: OFFICE })], { isPruning: true }));

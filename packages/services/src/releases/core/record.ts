@@ -26,6 +26,7 @@ import { keepInherited } from "../../gate/host-access.ts";
 import type { NextState } from "../../gate/next-state.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { listWantedRules } from "../../traffic/core/host-settings.ts";
+import { listMoves } from "../../traffic/core/moves.ts";
 import { isEffective } from "./prerequisites.ts";
 import { explainIrreversible } from "./undo.ts";
 
@@ -197,7 +198,10 @@ class ReleaseDraft {
     for (const change of members) services[change.proposal.name] = this.#describe(next, change);
     const canRevert = Object.entries(services).some(([name, { before }]) => {
       const record = next.find(name);
-      return record !== undefined && explainIrreversible(this.#view, record, before) === undefined;
+      if (record === undefined) return false;
+      // A renamed service can return to the one that it replaces.
+      const isReplacing = listMoves(record).some((move) => move.isReplacing);
+      return (this.#command.isAtomic && isReplacing) || explainIrreversible(this.#view, record, before) === undefined;
     });
     return {
       project: this.#project,
