@@ -1,15 +1,22 @@
 // A rollback or a restore can bring back a service that was pruned or destroyed. It may have lived on under another name,
-// and nothing records that. So it is limited by its own last exposure, and by the services that its project has gained.
+// and nothing records that. So it is limited by its own last exposure, and by the services that may have succeeded it.
 
 import { listEnclosing } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
-import { type Exposure, ServiceError, type ServiceRecord, type Spec } from "@keelson/service-records/schemas";
-import { isPartOf } from "../core/catalog.ts";
+import {
+  type Exposure,
+  type ReleasedService,
+  ServiceError,
+  type ServiceRecord,
+  type Spec,
+} from "@keelson/service-records/schemas";
+import { isPartOf, listStoredReleases } from "../core/catalog.ts";
 import { listMembers } from "../core/history.ts";
 import type { Proposal } from "../core/proposal.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
+import { isSamePlace } from "../traffic/core/host-settings.ts";
 import { amend } from "./amendments.ts";
 import { claimHost } from "./claims.ts";
 import { readExposure, recallExposure } from "./exposure.ts";
@@ -29,8 +36,22 @@ export function listSuccessors(view: ServiceView, service: Service, peers: Peers
   if (!isReturning(view, service)) return [];
   const rules = listHostRules(view.listedServices());
   const isLater = ({ name, wanted }: ServiceRecord) => !wanted.runtime.isJob && !peers.some((one) => one.name === name);
-  const later = listMembers(view, service.runtime.project).filter(isLater);
-  return later.map((record) => readExposure(view, record, rules));
+  const heirs = listHeirs(view, service);
+  const members = listMembers(view, service.runtime.project);
+  const successors = members.filter((record) => isLater(record) || heirs.includes(record.name));
+  return successors.map((record) => readExposure(view, record, rules));
+}
+
+/** Returns the services that have had a host or a port of a service since that has gone, as after a merge. */
+function listHeirs(view: ServiceView, { name, runtime }: Service): string[] {
+  const { hosts = [], ports = [] } = recallExposure(view, runtime.project, name) ?? {};
+  const hasInherited = ({ settings }: ReleasedService) =>
+    settings.listeners.some(({ port }) => ports.includes(port)) ||
+    settings.hosts.some((place) => hosts.some((one) => isSamePlace(one, place)));
+  const releases = listStoredReleases(view, runtime.project);
+  const later = releases.slice(releases.findLastIndex(({ services }) => Object.hasOwn(services, name)) + 1);
+  const entries = later.flatMap(({ services }) => Object.entries(services));
+  return entries.filter(([, released]) => hasInherited(released)).map(([heir]) => heir);
 }
 
 /** Returns the exposure that a service has now. For a returning one, it is what both it and its successors have had. */
