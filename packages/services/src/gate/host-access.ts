@@ -36,7 +36,7 @@ import {
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
-import { amend } from "./amendments.ts";
+import { amend, amendBoth } from "./amendments.ts";
 import { readExposure, recallExposure } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 import { keepAdmitted } from "./old-code.ts";
@@ -62,7 +62,8 @@ const ROUNDS_MAX = 8;
 export function keepHostsRestricted(next: NextState, differences: readonly Difference[]): void {
   const before = readIngress(next.view, next.view.listedServices());
   narrowCopies(next, before);
-  if (next.author !== "deploy") {
+  if (next.author === "deploy") keepOrphansRestricted(next, before);
+  else {
     closeAllOpenings(next, before, listAffectedHosts(differences));
     keepAdmitted(next, before.inForce);
   }
@@ -83,6 +84,30 @@ function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<s
       next.put(closeOpenings(next, next.get(name), own, rules));
   }
 }
+
+/** A deploy has not asked to admit anybody to a service that it is going to prune. */
+function keepOrphansRestricted(next: NextState, before: Ingress): void {
+  const after = listWantedRules(next.list());
+  for (const orphan of next.listOrphans()) {
+    const others = after.filter(({ service }) => service !== orphan.name);
+    const keep = (spec: Spec) => {
+      const rules = [...buildRules(orphan.name, spec.settings), ...others];
+      const openings: Opening[] = [];
+      for (const place of spec.settings.hosts) {
+        const access = resolveAccess(rules, place);
+        // A list that replaces the inherited one applies all the same.
+        const limit = intersectAccess(resolveLimit(before, place), access);
+        if (exceeds(access, limit)) openings.push({ service: orphan.name, place, limit });
+      }
+      return openings.length === 0 ? spec : restrict(orphan.name, spec, openings, others, undefined);
+    };
+    const kept = amendBoth(orphan, keep);
+    if (kept !== orphan) next.put(kept);
+  }
+}
+
+const resolveLimit = ({ wanted, inForce }: Ingress, place: Place): Access =>
+  intersectAccess(resolveAccess(wanted, place), resolveAccess(inForce, place));
 
 /** While a service has untried code and no replicas, the code that it may return to keeps the lists that it inherits. */
 function keepLastRunRestricted(next: NextState, before: readonly HostRule[]): void {

@@ -59,18 +59,26 @@ function findMove({ view }: NextState, receiver: string, { subject }: Claim): Mo
   const records = view.listedServices().filter(isLive);
   // A deploy that replaces an unfinished one continues its moves.
   const begun = records.flatMap(listOpenMoves).find((move) => move.subject === subject);
+  if (begun?.host !== undefined) return { ...begun, host: copyRule(view, begun.from, begun.host) ?? begun.host };
   if (begun !== undefined) return begun;
   for (const { name, wanted, good = wanted } of records) {
     const { place, listener, alias } = (name === receiver ? undefined : findClaim(name, good, subject)) ?? {};
     if ((place ?? listener ?? alias) === undefined) continue;
-    const host = place && copyRule(view, name, good, place);
+    const redirect = place && good.settings.redirects?.find(({ scope }) => isSamePlace(scope, place));
+    const host = place && copyRule(view, name, { ...place, redirect });
     if (place === undefined || host !== undefined) return { subject, from: name, host, listener, alias };
   }
   return undefined;
 }
 
+type MovedHost = NonNullable<Move["host"]>;
+
 /** Returns the rule with which a service answers at a place, including the lists that it inherits. */
-function copyRule(view: ServiceView, service: string, { settings }: Spec, place: Place): Move["host"] {
+function copyRule(
+  view: ServiceView,
+  service: string,
+  place: Place & Pick<MovedHost, "redirect">,
+): MovedHost | undefined {
   const rules = listHostRules(view.listedServices());
   const rule = rules.find((one) => one.service === service && isSamePlace(one, place));
   if (rule === undefined) return undefined;
@@ -80,7 +88,6 @@ function copyRule(view: ServiceView, service: string, { settings }: Spec, place:
     logins: access.logins?.slice(),
     allowedClients: access.allowedClients?.slice(),
     lifts: ACCESS_KINDS.filter((kind) => access[kind] === undefined),
-    redirect: settings.redirects?.find(({ scope }) => isSamePlace(scope, place)),
     stripPrefixes: rule.stripPrefixes?.slice(),
   };
 }

@@ -2,7 +2,7 @@
 // a command begins to replace or destroy that code, and the ingress keeps to them until it is gone.
 import { type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import { LIST_MAX, type ServiceRecord, type Ways } from "@keelson/service-records/schemas";
-import { exceeds, intersectAccess } from "../traffic/core/access/access-lists.ts";
+import { admitBoth, exceeds } from "../traffic/core/access/access-lists.ts";
 import { hasOldReplicas, isOnTrial, listHostRules, readWays } from "../traffic/core/host-rules.ts";
 import { buildRules } from "../traffic/core/host-settings.ts";
 import { guardPlace } from "./exposure.ts";
@@ -80,7 +80,7 @@ function listAdmitted(rules: readonly HostRule[], name: string): ServiceRecord["
     const [nearest] = listEnclosing(own, rule);
     if (nearest === undefined) continue;
     // The path of another service falls to this one if that gives it up.
-    admitted.push(guardPlace(rule, intersectAccess(resolveAccess(rules, rule), resolveAccess(rules, nearest))));
+    admitted.push(guardPlace(rule, admitBoth(resolveAccess(rules, rule), resolveAccess(rules, nearest))));
   }
   const hasList = admitted.some(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined);
   return hasList ? admitted : undefined;
