@@ -52,6 +52,13 @@ function listOwnWays(record: ServiceRecord): Way[] {
   return ways.filter(({ subject }) => claimed.some((one) => one.subject === subject));
 }
 
+/** Leaves out what a service has got from another one, which may still answer there with its old code. */
+function listFirstWays(record: ServiceRecord): Way[] {
+  const added = specsOf(record).flatMap(({ amendments }) => amendments?.hosts ?? []);
+  const received = [...listMoves(record).map(({ subject }) => subject), ...added.map(nameHost)];
+  return listOwnWays(record).filter(({ subject }) => !received.includes(subject));
+}
+
 /** Returns the ways that a service is waiting for. They still lead to the services that have given them up. */
 function listAwaitedWays(record: ServiceRecord, live: readonly ServiceRecord[]): Way[] {
   const moves = listOpenMoves(record).filter((move) =>
@@ -74,10 +81,8 @@ function listWays(all: readonly ServiceRecord[]): Way[] {
   const live = records.filter(({ phase }) => phase !== "destroying");
   const leaving = records.filter(({ phase }) => phase === "destroying");
   const established = live.filter((record) => !isNew(record));
-  const listUnmoved = (record: ServiceRecord) =>
-    listOwnWays(record).filter(({ subject }) => !listMoves(record).some((move) => move.subject === subject));
   const candidates = [
-    ...established.flatMap(listUnmoved),
+    ...established.flatMap(listFirstWays),
     ...established.flatMap(listOwnWays),
     ...live.flatMap((record) => listAwaitedWays(record, live)),
     ...leaving.flatMap(listOwnWays),
