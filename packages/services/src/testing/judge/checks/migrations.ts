@@ -83,6 +83,9 @@ export class MigrationCheck implements Check {
   #migrate(schema: number): void {
     for (const { service, version } of this.#cluster.listUnits()) this.#allow(service, version, schema);
     for (const [service, version] of [...this.#lastRun, ...this.#lastServed]) this.#allow(service, version, schema);
+    // A simulated job succeeds even without its database, whose files then keep the earlier schema.
+    if (this.#model.latest.has("db") && !this.#cluster.listUnits().some(({ service }) => service === "db"))
+      for (const schemas of this.#schemas.values()) if (schemas.has(schema)) schemas.add(this.#ledger.readSchema());
     this.#ledger.migrate(schema);
     // A service without replicas falls behind with the next migration.
     const running = this.#cluster.listUnits().map(({ service }) => service);
