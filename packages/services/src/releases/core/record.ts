@@ -244,7 +244,9 @@ class ReleaseDraft {
       const declared = next.consent.together?.find((one) => one.name === name)?.dependsOn;
       const dependsOn = declared?.slice() ?? readOwn(known, name)?.dependsOn;
       // Code that has already missed a deploy for lack of replicas is not serving next to this one either.
-      const hasMissed = this.#view.get("service", name)?.lastRun !== undefined;
+      const present = this.#view.get("service", name);
+      const isStillRunning = present?.phase === "paused" && present.isStopped !== true;
+      const hasMissed = present?.lastRun !== undefined && !isStillRunning;
       const previousCode = (hasMissed ? undefined : findCode(record, findRunningSpec(record)?.revision)) ?? null;
       return [name, { revision, hash: findHash(record, revision) ?? "", settings, dependsOn, previousCode }];
     };
