@@ -197,7 +197,7 @@ it.each([
   ["takes the narrower network", "a:10.0.0.0/8", "a:10.1.0.0/16,192.0.2.1", "a:10.1.0.0/16", 1],
   ["combines the two kinds", "a:ann", "a:10.0.0.0/8", "a:ann,10.0.0.0/8", 1],
   ["brings back a path with its list", "a a/admin:ann", "a", "a a/admin:ann", 0],
-  ["does not let that list replace one in force", "a a/admin:ann", "a:bob", "a:bob a/admin:bob", 2],
+  ["does not let that list replace one in force", "a a/admin:ann", "a:bob", "a:bob a/admin:bob,0.0.0.0/32", 3],
   ["does not turn a password off", "a:ann a/hook:off", "a:ann a/hook", "a:ann a/hook:ann", 1],
   ["keeps a path open that both releases leave open", "a a/hook", "a:ann a/hook:off", "a:ann a/hook", 1],
   ["keeps a removed user out of a renamed path", "a a/admin:ann,bob", "a a/staff:ann", "a a/admin:ann a/staff:ann", 2],
@@ -272,4 +272,23 @@ it("lets no path with a maintenance page fall to a service without one", () => {
   expect(() => destroy(cluster, "api")).toThrow("a/api would lead to web, which shows no maintenance page");
   expect(() => cluster.deploy(define("api", "b", 2))).toThrow("First run fleetctl maintenance on web");
   expect(listUsers(destroy(cluster.update({ maintenance }), "api"), "a/api")).toBe("everybody");
+});
+
+it.for([
+  ["a deploy that renames it", [define("web", "a:staff a/manage:owner", 2)]],
+  ["one that moves it to another service", [define("web", "a:staff", 2), define("admin", "b:owner")]],
+] as const)("keeps the list of a path that has other users than its host through %s, and its revert", ([, file]) => {
+  const cluster = new TestCluster().run(define("web", "a:staff a/admin:owner"));
+  cluster.deploy(file);
+  expect(listUsers(cluster, "a/admin")).toBe("owner");
+  expect(format(cluster.end("web", "fail").read().wanted.settings)).toContain("a/admin:owner");
+});
+
+it.for(["a/admin:owner", "a/admin:off"])("leaves %s as it was if both its service and the one above fail", (path) => {
+  const cluster = new TestCluster().run(define("web", "a:staff")).run(define("admin", path));
+  const readAccess = () => resolveAccess(listHostRules(cluster.view.listedServices()), parsePlace("a/admin"));
+  const before = readAccess();
+  cluster.deploy([define("web", "a:staff", 2), define("admin", "b:owner", 2)]);
+  cluster.end("web", "fail").end("admin", "fail");
+  expect(readAccess()).toEqual(before);
 });

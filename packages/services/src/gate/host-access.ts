@@ -35,7 +35,14 @@ import {
 } from "../traffic/core/access/access-lists.ts";
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
-import { buildRules, formatPlace, isSamePlace, listWantedRules, type Place } from "../traffic/core/host-settings.ts";
+import {
+  buildRules,
+  formatPlace,
+  isDeeper,
+  isSamePlace,
+  listWantedRules,
+  type Place,
+} from "../traffic/core/host-settings.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { readExposure, recallExposure } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
@@ -224,14 +231,21 @@ function listOpenings(
     }
     const earlier = resolveFormer(former.get(owner) ?? [], prefix);
     const known = keepKnownClients(access, before.inForce, service);
-    const limit = [known, requested, ...earlier, resolveAccess(before.inForce, place)].reduce(intersectAccess);
+    // The lists in force include the wanted ones that are meant for their service.
+    const coming = findOwner(before.inForce, place)?.service === service ? {} : requested;
+    const limit = [known, coming, ...earlier, resolveAccess(before.inForce, place)].reduce(intersectAccess);
     // A list cannot be empty. The list of another place was never meant for this service, so it cannot stand in.
     const isForeign = !before.inForce.some((rule) => isSamePlace(rule, place));
     if (next.author === "command" && isForeign && !earlier.every((one) => haveCommonClient(one, limit)))
       throw refuse({ service, place, limit });
-    // A path that only falls to the service must not bring it the users of another one.
-    if (exceeds(access, limit))
-      openings.push({ service, place, limit: isFalling(before, owner, place) ? admitBoth(access, limit) : limit });
+    if (!exceeds(access, limit)) continue;
+    const isStrict = isMisplaced(before.inForce, rules, place);
+    const isRollback = next.proposals.has(service) && next.consent.isForced !== true;
+    if (isRollback && isStrict && !haveCommonClient(access, limit))
+      throw new ServiceError(
+        `nobody could reach ${formatPlace(place)}, because the earlier version admits only visitors who are refused there now. Deploy the earlier files instead, or add --force`,
+      );
+    openings.push({ service, place, limit: isStrict ? admitBoth(access, limit) : limit });
   }
   return openings;
 }
@@ -252,10 +266,15 @@ function followsDeploy(next: NextState, before: Ingress, service: string, place:
   return findOwner(before.wanted, place)?.service === service && keepsRelease(service) && !isDisturbed;
 }
 
-/** Reports whether a service gets a path of another one only because it has the path above. */
-function isFalling(before: Ingress, owner: HostRule, place: Place): boolean {
-  const previous = findOwner(before.inForce, place);
-  return previous !== undefined && previous.service !== owner.service && listEnclosing([previous], owner).length === 0;
+/**
+ * Reports whether the lists in force at a place were not meant for what the next rules lead to: the path only falls to
+ * another service, or it gets back a list of its own. Their users must not get in by that.
+ */
+function isMisplaced(inForce: readonly HostRule[], rules: readonly HostRule[], place: Place): boolean {
+  const previous = findOwner(inForce, place);
+  const owner = findOwner(rules, place);
+  if (previous?.service !== owner?.service && isDeeper(previous, owner)) return true;
+  return ACCESS_KINDS.some((kind) => isDeeper(findGuard(rules, place, kind), findGuard(inForce, place, kind)));
 }
 
 /** A path may have been renamed. So a list that returns loses the clients who are on none of the service's lists now. */

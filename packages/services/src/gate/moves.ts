@@ -11,11 +11,13 @@ import {
   type Spec,
 } from "@keelson/service-records/schemas";
 import { isOpen } from "../core/catalog.ts";
+import { routesOf } from "../core/names.ts";
 import { readPublished } from "../core/older-versions.ts";
 import { isWaitingForData, wantsReplicas } from "../core/progress.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
+import { exceeds } from "../traffic/core/access/access-lists.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
-import { isSamePlace, type Place } from "../traffic/core/host-settings.ts";
+import { buildRules, isSamePlace, type Place } from "../traffic/core/host-settings.ts";
 import { canServe, isAskedFor, listMoves, listOpenMoves } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { type Claim, findClaim, giveUp, listClaims } from "./claims.ts";
@@ -102,10 +104,18 @@ function mayReturn(next: NextState, receiver: Proposal, move: Move): boolean {
     requireNoRevert(next, receiver, giver.name, move.subject, reason);
     return false;
   }
-  // No list protects a port, so it would lead around those that the deploy gives to the service.
-  const formatLists = ({ settings }: Spec) => JSON.stringify([settings.logins, settings.allowedClients]);
-  const hasLists = (wanted.settings.logins ?? wanted.settings.allowedClients) !== undefined;
-  return move.listener === undefined || !hasLists || formatLists(wanted) === formatLists(good);
+  if (move.listener === undefined || !leadsAroundNewList(good, wanted, move.listener.target)) return true;
+  const reason = "it would lead around the lists that this deploy adds there. Deploy those lists first, or";
+  requireNoRevert(next, receiver, giver.name, move.subject, reason);
+  return false;
+}
+
+/** No list protects a port. Reports whether a port leads to the pages for which a service is getting stricter lists. */
+function leadsAroundNewList(good: Spec, wanted: Spec, target: number): boolean {
+  if (!routesOf(wanted.runtime).some(({ id, exposed }) => id === "h0" && exposed === target)) return false;
+  const before = buildRules("", good.settings);
+  const after = buildRules("", wanted.settings);
+  return after.some((rule) => exceeds(resolveAccess(before, rule), resolveAccess(after, rule)));
 }
 
 /** Only one replica on a machine can publish a port, so the first service must close it before the second one starts. */

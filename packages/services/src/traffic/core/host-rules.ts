@@ -3,10 +3,19 @@
 // - A service keeps the hosts, paths and ports of its old code until its rollout completes, and gets no others.
 // - What moves to another service stays with the first one until both have completed.
 // - A visitor must pass the lists of the old code and those of the deploy.
-import { ACCESS_KINDS, type HostRule, type Ingress, listEnclosing, resolveAccess } from "@keelson/proxy/core";
+import {
+  ACCESS_KINDS,
+  type Access,
+  type AccessKind,
+  findGuard,
+  type HostRule,
+  type Ingress,
+  listEnclosing,
+  resolveAccess,
+} from "@keelson/proxy/core";
 import { type ServiceRecord, specsOf, type Ways } from "@keelson/service-records/schemas";
 import { admitBoth, intersectAccess, isSameAccess } from "./access/access-lists.ts";
-import { buildRules, formatPlace, listWantedRules, type Place } from "./host-settings.ts";
+import { buildRules, formatPlace, isDeeper, isSamePlace, listWantedRules, type Place } from "./host-settings.ts";
 import { canServe, listMoves, listOpenMoves, nameHost, namePort } from "./moves.ts";
 
 type ListenerRule = Ingress["listeners"][number];
@@ -117,7 +126,12 @@ export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
   const ways = listWays(records)
     .map(({ host }) => host)
     .filter((host) => host !== undefined);
-  const wanted = listWantedRules(records);
+  // A rule that the gate has added is meant for the time when the other service at that place has gone.
+  const byName = new Map(records.map((record) => [record.name, record]));
+  const isWaiting = (rule: HostRule) =>
+    byName.get(rule.service)?.wanted.amendments?.hosts.some((one) => isSamePlace(one, rule)) === true &&
+    ways.some((way) => way.service !== rule.service && isSamePlace(way, rule));
+  const wanted = listWantedRules(records).filter((rule) => !isWaiting(rule));
   const limits = new Map(records.map((record) => [record.name, listLimits(record)]));
   const rules = new Map(ways.map((rule) => [formatPlace(rule), rule]));
   const places = listPlaces([...ways, ...wanted, ...[...limits.values()].flat(2)]);
@@ -160,7 +174,8 @@ interface Lists {
 }
 
 /** Returns a rule for a place that inherits nothing, or undefined if no service answers there. */
-function spellOut(place: Place, { ways, wanted, limits }: Lists): HostRule | undefined {
+function spellOut(place: Place, lists: Lists): HostRule | undefined {
+  const { ways, limits } = lists;
   const [owner] = listEnclosing(ways, place);
   if (owner === undefined) return undefined;
   let access = resolveAccess(ways, place);
@@ -168,14 +183,27 @@ function spellOut(place: Place, { ways, wanted, limits }: Lists): HostRule | und
     const [limit = {}] = listEnclosing(table, place);
     access = intersectAccess(access, limit);
   }
-  // The two lists may have nobody in common. The new one then applies only to the service for which it is meant.
-  const requested = resolveAccess(wanted, place);
-  const [successor] = listEnclosing(wanted, place);
-  if (successor?.service === owner.service) access = intersectAccess(access, requested);
-  else if (successor !== undefined && listEnclosing([successor], owner).length === 0)
-    access = admitBoth(requested, access);
-  else access = intersectAccess(requested, access);
+  access = applyWanted(access, owner, place, lists);
   return { ...owner, ...place, ...access, lifts: ACCESS_KINDS.filter((kind) => access[kind] === undefined) };
+}
+
+/** Limits the present access at a place by the wanted lists. Which list wins if two have nobody in common depends on whom each is for. */
+function applyWanted(access: Access, owner: HostRule, place: Place, { ways, wanted }: Lists): Access {
+  const [successor] = listEnclosing(wanted, place);
+  if (successor === undefined) return access;
+  const requested = resolveAccess(wanted, place);
+  if (successor.service === owner.service) {
+    // A new list replaces one of the same service, but not the list of a path below it.
+    const choose = (kind: AccessKind) =>
+      isDeeper(findGuard(ways, place, kind), findGuard(wanted, place, kind))
+        ? intersectAccess(requested, access)
+        : intersectAccess(access, requested);
+    return { logins: choose("logins").logins, allowedClients: choose("allowedClients").allowedClients };
+  }
+  if (isDeeper(successor, owner)) return admitBoth(requested, access);
+  // A service that gives a path up to the one above keeps its own lists there, and goes on inheriting the others.
+  const rules = isDeeper(owner, successor) ? [owner, ...wanted] : wanted;
+  return intersectAccess(resolveAccess(rules, place), access);
 }
 
 /** Reports whether other rules already lead the same visitors to the same service. */

@@ -1,7 +1,7 @@
 // Turns the settings of services into the rules of the ingress.
 
 import type { Feature } from "@keelson/fleet/internal";
-import { ACCESS_KINDS, type HostRule, resolveAccess } from "@keelson/proxy/core";
+import { ACCESS_KINDS, type HostRule, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import {
   LOGINS_MAX,
   SETTING_KEYS,
@@ -23,6 +23,10 @@ const SCOPED_FIELDS = ["redirects", "stripPrefixes", "logins", "allowedClients"]
 const ENTRIES_MAX = 1_000;
 
 export const isSamePlace = (a: Place, b: Place): boolean => a.host === b.host && a.prefix === b.prefix;
+
+/** Reports whether one of two rules that enclose the same place is nearer to it. */
+export const isDeeper = (inner: Place | undefined, outer: Place | undefined): boolean =>
+  inner !== undefined && outer !== undefined && listEnclosing([inner], outer).length === 0;
 
 /** Returns the entries of a setting that apply to one host, or undefined if there are none. */
 function selectFor<Entry extends { scope?: Place }>(host: Place, entries: readonly Entry[] = []): Entry[] | undefined {

@@ -1,4 +1,5 @@
 // Which commands must be accepted, which must succeed, and what a success means.
+
 import type { Cluster } from "../cluster.ts";
 import { hasData, isBroken, isJob, listClaims, readNumber } from "../file.ts";
 import { type Check, findOnly, hasSucceeded, listDoomed, type Model, type Rest, type Typed } from "../model.ts";
@@ -13,6 +14,7 @@ import {
 } from "../observation.ts";
 import { demand } from "../promises.ts";
 import { hasFlag, readWord, type Service } from "../script.ts";
+import { listOpenPorts } from "./ports.ts";
 
 const describeLayout = ({ keys }: Service): string =>
   JSON.stringify([keys.volume, keys.declares, keys.mount, keys.log, keys.job]);
@@ -85,6 +87,13 @@ export class OutcomeCheck implements Check {
     const claims = [...file.flatMap(listClaims), ...others.flatMap(([, status]) => listEndpoints(status))];
     if (new Set(claims).size < claims.length) return false;
     if (doomed.some((name) => this.#model.listFiles(name).some(hasData))) return false;
+    // A port that a restricted service gives up might not be able to return.
+    const movesPort = ({ name, keys }: Service) =>
+      (keys.users ?? keys.from ?? keys.admin) !== undefined &&
+      listOpenPorts(before, name).some((port) =>
+        file.some((one) => one.name !== name && one.keys.listen?.includes(port)),
+      );
+    if (file.some(movesPort)) return false;
     return file.every(
       (service) => this.#keepsLayout(service) && (service.keys.after ?? []).every((one) => names.includes(one)),
     );
