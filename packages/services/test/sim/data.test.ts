@@ -41,13 +41,13 @@ it("refuses a second name for a running database, but lets services share a volu
   expect(["db", "postgres", "backup"].map((name) => record(name)?.phase)).toEqual(Array(3).fill("deployed"));
 });
 
-it("prunes an orphan first only if another service needs its port", async () => {
+it("prunes an orphan whose port is needed only when its successor has run", async () => {
   const web = { version: 1, listeners: [{ port: 8000, target: 80 }] };
   const { sim, record } = await start(web, { name: "worker", version: 1 });
   const listPhases = () => ["web", "front", "worker"].map((name) => record(name)?.phase);
   await sim.fleet.drive(sim.deploy([{ ...web, name: "front" }], { orphans: ["web", "worker"], isPruning: true }));
-  expect(listPhases()).toEqual(["destroying", "deploying", "deployed"]);
-  await sim.fleet.until("the other orphan is destroyed", () => record("worker") === undefined);
+  expect(listPhases()).toEqual(["deployed", "deploying", "deployed"]);
+  await sim.fleet.until("both orphans are destroyed", () => (record("worker") ?? record("web")) === undefined);
   expect(listPhases()).toEqual([undefined, "deployed", undefined]);
 });
 
