@@ -67,6 +67,8 @@ export type Backup = z.infer<typeof Backup>;
 const CopyFacts = z.object({
   /** Whatever was written until this time is in a backup. */
   savedMs: number.optional(),
+  /** The time of the last backup of its history. Any backups between this time and its return belong to other data. */
+  lastBackupMs: number.optional(),
   /** The saved release that has run on it. */
   release: text.optional(),
   /** The id of the project's restore that has replaced it. */
@@ -116,8 +118,8 @@ export const VolumeRecord = z.object({
   /** When its last complete prune began. 0 asks for the next one at once. */
   prunedMs: number.optional(),
   /** The last operation that has replaced its data. `restoredMs` is the time in its own past to which it has returned. */
-  replaced: z
-    .object({ operation: text, atMs: number, savedMs: CopyFacts.shape.savedMs, restoredMs: number.optional() })
+  replaced: CopyFacts.pick({ savedMs: true, lastBackupMs: true })
+    .extend({ operation: text, atMs: number, restoredMs: number.optional() })
     .optional(),
   /** Since when a server with some of its backups has been offline, if the cluster has no off-site location. */
   serverOfflineMs: number.optional(),

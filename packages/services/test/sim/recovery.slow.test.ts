@@ -227,6 +227,30 @@ describe("a recovery takes the newest data", () => {
     expect((await recover(shop)).plan).toContain(`(the backup ${wanted})`);
   });
 
+  it.each([false, true])(
+    "that a second restore has returned to (after another try and its undo: %s)",
+    async (isUndone) => {
+      const { shop, sim, operator, pass, now } = await start({});
+      const atMs = now();
+      await sim.skip(DAY_MS);
+      await pass(2);
+      const wanted = readRows(sim);
+      const laterMs = now();
+      await shop.restore({ volume: "shop_db", atMs });
+      await sim.skip(HOUR_MS);
+      await pass(2);
+      expect(readRows(sim)).not.toBe(wanted);
+      await shop.restore({ volume: "shop_db", atMs: laterMs });
+      if (isUndone) {
+        await shop.restore({ volume: "shop_db", atMs });
+        await operator.call("undoVolume", { volume: "shop_db" });
+        await shop.settle();
+      }
+      await pass(2);
+      expect((await recover(shop)).plan).toContain(`(the backup ${wanted})`);
+    },
+  );
+
   it("up to a time before the database got another volume", async () => {
     const { shop, sim, operator, pass, now } = await start({});
     const atMs = now();

@@ -53,7 +53,9 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       savedAs,
       leaves: isLeaving ? undefined : leaves,
     };
-    const replaced = { operation: id, atMs: nowMs, savedMs, restoredMs: findRestoredMs(operation, volume) };
+    const lastBackupMs = returning?.lastBackupMs ?? findEndOfHistoryMs(operation, volume) ?? nowMs;
+    const restoredMs = findRestoredMs(operation, volume);
+    const replaced = { operation: id, atMs: nowMs, savedMs, lastBackupMs, restoredMs };
     return {
       machineId: targetId,
       machineName: view.nameOf(targetId),
@@ -78,6 +80,17 @@ function findRestoredMs({ plan }: OperationRecord, { id }: VolumeRecord): number
   const log = restores.find(({ backup, replay }) => replay !== undefined && backup.log?.volumes.includes(id));
   if (own === undefined || log === undefined) return own?.backup.atMs;
   return Math.min(log.backup.atMs, log.replay?.untilMs ?? Infinity);
+}
+
+/** Returns the time of a volume's last backup in the history to which a restore returns. */
+function findEndOfHistoryMs({ plan }: OperationRecord, volume: VolumeRecord): number | undefined {
+  const fromOwnBackups = plan?.restores?.filter((one) => one.repository === one.volume) ?? [];
+  // A log that starts empty has the history of its data.
+  const restored = fromOwnBackups.find((one) => one.volume === volume.id) ?? fromOwnBackups[0];
+  if (restored?.backup.stamp === undefined) return undefined;
+  const { lineage } = restored.backup.stamp;
+  const last = volume.backups.findLast(({ stamp }) => stamp?.lineage === lineage);
+  return (last ?? restored.backup).atMs;
 }
 
 /** @throws ServiceError if a deploy or another unit has got in the way since the operation was planned */

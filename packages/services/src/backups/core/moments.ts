@@ -58,10 +58,10 @@ function dropMisdated(backups: readonly Backup[]): Backup[] {
 
 /** Returns the backups of a volume that are candidates for some time. For the newest data, their order counts. */
 export function listCandidates(volume: VolumeRecord, wantedMs: number, isAvailable?: Availability): Backup[] {
-  const { atMs: replacedMs = Infinity, savedMs = Infinity } = volume.replaced ?? {};
-  // An undo has given up the data that was backed up between the last backup of the old copy and its return.
-  const isUndone = ({ atMs }: Backup) => savedMs < atMs && atMs <= replacedMs && replacedMs <= wantedMs;
-  const usable = volume.backups.filter((one) => isConsistent(one) && !isUndone(one) && isAvailable?.(one) !== false);
+  const { atMs: replacedMs = Infinity, lastBackupMs = Infinity } = volume.replaced ?? {};
+  // An undo or a second restore can return to an earlier history, although another one has newer backups.
+  const isGivenUp = ({ atMs }: Backup) => lastBackupMs < atMs && atMs <= replacedMs && replacedMs <= wantedMs;
+  const usable = volume.backups.filter((one) => isConsistent(one) && !isGivenUp(one) && isAvailable?.(one) !== false);
   return wantedMs === Infinity ? dropMisdated(usable) : usable;
 }
 

@@ -30,12 +30,12 @@ export const listCopiedWith = (view: ServiceView, { operation, machineId }: OldC
 export function describeReplaced(view: ServiceView, volume: VolumeRecord, operation: OperationRecord): CopyFacts {
   const { backups, replaced } = volume;
   const last = backups.findLast((one) => isConsistent(one) && one.atMs >= (replaced?.atMs ?? 0));
-  const savedMs = last?.atMs ?? replaced?.savedMs;
+  const times = { savedMs: last?.atMs ?? replaced?.savedMs, lastBackupMs: last?.atMs ?? replaced?.lastBackupMs };
   const parent = findParent(view, operation);
   if (parent !== undefined)
-    return { savedMs, restore: parent.id, release: parent.canUndo ? parent.previous : undefined };
+    return { ...times, restore: parent.id, release: parent.canUndo ? parent.previous : undefined };
   const project = findProject(view, volume);
-  return { savedMs, release: project && findSavedRelease(view, project) };
+  return { ...times, release: project && findSavedRelease(view, project) };
 }
 
 /** Reports whether a copy may have writes that are nowhere else. Those of a log are in the copy of its data, too. */
