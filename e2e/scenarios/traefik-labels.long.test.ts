@@ -14,7 +14,7 @@ import { EMPTY, KEYS, type LabMachine, openNetwork } from "../../packages/proxy/
 // @boundaries-ignore Its replicas belong to that lab.
 import { send, serviceOn, startReplica } from "../../packages/proxy/test/traffic.ts";
 // @boundaries-ignore Only fleetd turns settings into rules, and this test runs none.
-import { buildRules } from "../../packages/services/src/traffic/core/host-rules.ts";
+import { buildRules } from "../../packages/services/src/traffic/core/host-settings.ts";
 import { DOCKER_PACKAGES, listWithLibraries, startDockerEngine } from "../harness/docker-engine.ts";
 import { BACKENDS, generateProject, HOST, OFFICE, STREET, USERS } from "../harness/traefik-projects.ts";
 
