@@ -198,8 +198,12 @@ export class HostCheck implements Check {
       const verdict = verdicts.get(visitor);
       return verdict?.isAdmitted ? verdict.service : "nothing";
     };
+    // A service that has never run has no rule yet, but its lists apply.
+    const failed = [...this.#model.latest.values()].filter(({ name }) => now.services.get(name)?.phase === "failed");
+    const guarded = visit(failed.flatMap(listRules));
     for (const visitor of new Set([...expected.keys(), ...found.keys()])) {
       const reached = describe(found, visitor);
+      if (reached === "nothing" && guarded.get(visitor)?.isAdmitted === false) continue;
       const wanted = describe(expected, visitor);
       demand(reached === wanted, "exact-access", `${visitor} reaches ${reached} instead of ${wanted}`);
     }
