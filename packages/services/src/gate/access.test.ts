@@ -292,3 +292,14 @@ it.for(["a/admin:owner", "a/admin:off"])("leaves %s as it was if both its servic
   cluster.end("web", "fail").end("admin", "fail");
   expect(readAccess()).toEqual(before);
 });
+
+it.for([
+  ["the same service", [define("web", "*.a *.a/admin:root")]],
+  ["another service", [define("web", "*.a"), define("admin", "*.a/admin:root")]],
+] as const)("keeps a path of %s restricted when a host falls to its wildcard", ([, file]) => {
+  const cluster = new TestCluster().run(define("beta", "beta.a:ann,root"));
+  for (const service of file) cluster.run(service);
+  destroy(cluster, "beta");
+  expect(listUsers(cluster, "beta.a")).not.toBe("everybody");
+  expect(listUsers(cluster, "beta.a/admin")).toBe("root");
+});

@@ -34,7 +34,7 @@ import {
   isWider,
 } from "../traffic/core/access/access-lists.ts";
 import { keepSpelling, spellOut } from "../traffic/core/access/spelling.ts";
-import { listHostRules } from "../traffic/core/host-rules.ts";
+import { listHostRules, listPlaces } from "../traffic/core/host-rules.ts";
 import {
   buildRules,
   formatPlace,
@@ -87,7 +87,9 @@ function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<s
     const [first] = openings;
     if (first === undefined) return;
     if (round === ROUNDS_MAX) throw refuse(first);
-    for (const [name, own] of Map.groupBy(selectOutermost(openings), ({ service }) => service))
+    const outermost = selectOutermost(openings);
+    const closing = new Set([...outermost, ...outermost.flatMap((one) => listHiddenPaths(one, openings, rules))]);
+    for (const [name, own] of Map.groupBy(closing, ({ service }) => service))
       next.put(closeOpenings(next, next.get(name), own, rules));
   }
 }
@@ -144,6 +146,22 @@ function selectOutermost(openings: readonly Opening[]): Opening[] {
   const isBelow = (inner: Opening, outer: Opening) =>
     inner.service !== outer.service && listEnclosing([outer.place], inner.place).length > 0;
   return openings.filter((inner) => !openings.some((outer) => isBelow(inner, outer)));
+}
+
+/** A host that gets a rule for its root no longer has the paths of its wildcard, so these need rules as well. */
+function listHiddenPaths(
+  { place: root }: Opening,
+  openings: readonly Opening[],
+  rules: readonly HostRule[],
+): Opening[] {
+  const wildcard = findOwner(rules, root)?.host;
+  if (root.prefix !== "" || wildcard === root.host) return [];
+  const paths = rules.filter(({ host, prefix }) => host === wildcard && prefix !== "");
+  return paths.map(({ service, prefix }) => {
+    const place = { host: root.host, prefix };
+    const opening = openings.find((one) => isSamePlace(one.place, place));
+    return opening ?? { service: findOwner(rules, place)?.service ?? service, place, limit: {} };
+  });
 }
 
 /** A list that the gate has copied into a path must not hide a later restriction that the path would have inherited. */
@@ -216,10 +234,9 @@ function listOpenings(
   const returning = rules.filter((rule) => isAffected(rule) && isNewWay(before.inForce, rule));
   const former = new Map(returning.map((rule) => [rule, listFormerRules(next, before, rule)]));
   const formerPlaces = [...former].flatMap(([{ host }, earlier]) => earlier.map(({ prefix }) => ({ host, prefix })));
-  const places = [...rules, ...before.inForce, ...before.wanted, ...formerPlaces].filter(isAffected);
+  const places = listPlaces([...rules, ...before.inForce, ...before.wanted, ...formerPlaces]).filter(isAffected);
   const openings: Opening[] = [];
-  for (const { host, prefix } of new Map(places.map((one) => [formatPlace(one), one])).values()) {
-    const place = { host, prefix };
+  for (const place of places) {
     const owner = findOwner(rules, place);
     if (owner === undefined) continue;
     const { service } = owner;
@@ -229,7 +246,7 @@ function listOpenings(
       if (exceeds(access, requested)) openings.push({ service, place, limit: requested });
       continue;
     }
-    const earlier = resolveFormer(former.get(owner) ?? [], prefix);
+    const earlier = resolveFormer(former.get(owner) ?? [], place.prefix);
     const known = keepKnownClients(access, before.inForce, service);
     // The lists in force include the wanted ones that are meant for their service.
     const coming = findOwner(before.inForce, place)?.service === service ? {} : requested;

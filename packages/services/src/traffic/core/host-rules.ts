@@ -154,7 +154,7 @@ export function listHostRules(records: readonly ServiceRecord[]): HostRule[] {
 const toWildcard = (host: string): string => host.replace(/^[^.]+/, "*");
 
 /** Returns the places at which the access can change, the outermost first. A host also has the paths of its wildcard. */
-function listPlaces(rules: readonly Place[]): Place[] {
+export function listPlaces(rules: readonly Place[]): Place[] {
   const byHost = Map.groupBy(rules, ({ host }) => host);
   const places = [...byHost].flatMap(([host, own]) => {
     const ofWildcard = byHost.get(toWildcard(host)) ?? [];
