@@ -25,6 +25,15 @@ export function amend(spec: Spec, settings: Settings, reasons: Partial<Omit<Amen
   return { ...spec, settings, amendments };
 }
 
+/** Returns a spec whose code admits only some visitors at certain paths, whenever it answers there. */
+export function addYielded(spec: Spec, limits: Amendments["yielded"] = []): Spec {
+  if (limits.length === 0) return spec;
+  const amendments = spec.amendments ?? NO_AMENDMENTS;
+  const known = amendments.yielded ?? [];
+  const added = limits.filter((limit) => !known.some((one) => isSamePlace(one, limit)));
+  return added.length === 0 ? spec : { ...spec, amendments: { ...amendments, yielded: [...known, ...added] } };
+}
+
 /** Changes the wanted and the good spec of a service. It returns the same record if neither has changed. */
 export function amendBoth(record: ServiceRecord, change: (spec: Spec) => Spec): ServiceRecord {
   const wanted = change(record.wanted);

@@ -64,6 +64,9 @@ export function changesExposure({ before, after }: Difference): boolean {
     return specsOf(before).length !== specsOf(after).length;
   // Until its first deploy is complete, another service may answer at its hosts.
   if (before.good === undefined && after.good !== undefined && after.good.settings.hosts.length > 0) return true;
+  // Code that is put aside without a successor takes its lists with it.
+  if (before.lastRun === undefined && after.lastRun !== undefined && after.lastRun.settings.hosts.length > 0)
+    return true;
   const isSame = (a: Spec, b: Spec) => a === b || summarize(a) === summarize(b);
   // A revert or a rollback can take the place of a deploy that is about to lift a restriction, even an inherited one.
   if (before.wanted.release !== after.wanted.release && after.wanted.settings.hosts.length > 0) return true;

@@ -43,8 +43,8 @@ import {
   listWantedRules,
   type Place,
 } from "../traffic/core/host-settings.ts";
-import { amend, amendBoth } from "./amendments.ts";
-import { readExposure, recallExposure } from "./exposure.ts";
+import { addYielded, amend, amendBoth } from "./amendments.ts";
+import { guardPlace, readExposure, recallExposure } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 import { keepAdmitted } from "./old-code.ts";
 import { listSuccessors } from "./returning.ts";
@@ -118,24 +118,41 @@ function keepOrphansRestricted(next: NextState, before: Ingress): void {
 const resolveLimit = ({ wanted, inForce }: Ingress, place: Place): Access =>
   intersectAccess(resolveAccess(wanted, place), resolveAccess(inForce, place));
 
-/** While a service has untried code and no replicas, the code that it may return to keeps the lists that it inherits. */
+/** While a service has untried code and no replicas, the code that it may return to keeps the lists that it has had. */
 function keepLastRunRestricted(next: NextState, before: readonly HostRule[]): void {
   for (const { name, lastRun, wanted } of next.list()) {
     if (lastRun === undefined || lastRun.revision === wanted.revision) continue;
-    const kept = keepInherited(name, lastRun, before, listHostRules(next.list()));
+    // From the next change on, the service's own rules are those of the untried code.
+    const hasJustStopped = next.view.listedService(name)?.lastRun?.revision !== lastRun.revision;
+    const former = before.filter(({ service }) => hasJustStopped || service !== name);
+    const kept = keepInherited(name, lastRun, former, listWantedRules(next.list()));
     if (kept !== lastRun) next.update(name, { lastRun: kept });
   }
 }
 
-/** Returns a spec to which a service may return later, with the lists that it inherits `before` and would lose `after`. */
+/**
+ * Returns a spec to which a service may return later, with the lists that it has `before` and would lose `after`. It
+ * has them from the service above it, or because another service answers at a restricted path below it.
+ */
 export function keepInherited(name: string, spec: Spec, before: readonly HostRule[], after: readonly HostRule[]): Spec {
   const own = buildRules(name, spec.settings);
-  const former = [...own, ...before.filter(({ service }) => service !== name)];
-  const others = after.filter(({ service }) => service !== name);
-  const openings = spec.settings.hosts
-    .map((place) => ({ service: name, place, limit: resolveAccess(former, place) }))
-    .filter(({ place, limit }) => exceeds(resolveAccess([...own, ...others], place), limit));
-  return openings.length === 0 ? spec : restrict(name, spec, openings, others, undefined);
+  const isOwn = ({ service }: HostRule) => service === name;
+  const former = [...before.filter(isOwn), ...own, ...before.filter((rule) => !isOwn(rule))];
+  const others = after.filter((rule) => !isOwn(rule));
+  const later = [...own, ...others];
+  const isOpening = (place: Place) =>
+    findOwner(later, place)?.service === name && exceeds(resolveAccess(later, place), resolveAccess(former, place));
+
+  const openings = own.filter(isOpening).map(({ host, prefix }) => {
+    const place = { host, prefix };
+    return { service: name, place, limit: resolveAccess(former, place) };
+  });
+  const kept = openings.length === 0 ? spec : restrict(name, spec, openings, others, undefined);
+  const fallen = before.filter((rule) => !own.some((one) => isSamePlace(one, rule)) && isOpening(rule));
+  const limits = fallen.map((rule) =>
+    guardPlace(rule, admitBoth(resolveAccess(later, rule), resolveAccess(former, rule))),
+  );
+  return addYielded(kept, limits);
 }
 
 /**

@@ -5,7 +5,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { type ServiceRecord, type Settings, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { findRunningSpec, wantsReplicas } from "../../core/progress.ts";
 import { findCode, hasFailed, hasRun } from "../../core/revisions.ts";
-import { NO_AMENDMENTS } from "../../gate/amendments.ts";
+import { addYielded } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { intersectCallers } from "../../traffic/core/access/access-lists.ts";
@@ -53,8 +53,8 @@ function reviveLastRun(view: ServiceView, service: ServiceRecord, lastRun: Spec)
   if (good.revision === lastRun.revision) return good;
   if (explainNoWayBack(view, service, lastRun) !== undefined) return undefined;
   const settings = adaptSettings(view, service.name, lastRun.settings, good.settings);
-  const yielded = listYielded(lastRun.settings, settings);
-  return { ...lastRun, settings, amendments: yielded && { ...NO_AMENDMENTS, yielded } };
+  const revived = addYielded({ ...lastRun, settings, amendments: undefined }, lastRun.amendments?.yielded);
+  return addYielded(revived, listYielded(lastRun.settings, settings));
 }
 
 /**

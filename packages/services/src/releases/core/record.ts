@@ -225,8 +225,8 @@ class ReleaseDraft {
     const inherited = last && isOpen(last) && last.isAtomic ? readOwn(last.services, record.name)?.before : undefined;
     const before = inherited ?? (kind === "unchanged" ? undefined : record.good);
     if (before === undefined || before.revision === record.wanted.revision) return { ...entry, before };
-    if (!before.settings.hosts.some(({ prefix }) => prefix !== "")) return { ...entry, before };
-    // The service above may keep its new revision, and then lacks the lists that the earlier code relies on.
+    if (before.settings.hosts.length === 0) return { ...entry, before };
+    // Another service may keep its new revision, and then lacks the lists that the earlier code relies on.
     const orphans = next.listOrphans();
     const staying = next.list().filter((one) => !orphans.includes(one));
     const present = listHostRules(this.#view.listedServices());
