@@ -40,8 +40,10 @@ export function isDispensable(view: ServiceView, volume: VolumeRecord): boolean 
   // A volume that is never backed up is in no saved release, however old it is.
   if (!findSchedule(view, { ...volume, isLost: undefined })) return false;
   const users = listUsers(view, volume).map((unit) => parseReplicaUnit(unit)?.service ?? "");
-  return listOpenRestores(view).some(({ cause, release = "", services }) => {
-    const isLater = view.get("saved", release)?.volumes[volume.id] === undefined;
+  return listOpenRestores(view).some(({ cause, release = "", services, choices }) => {
+    // A volume that was deleted and created again gets the backup of its predecessor.
+    const isChosen = choices.some((one) => one.volume === volume.id && one.from !== undefined);
+    const isLater = !isChosen && view.get("saved", release)?.volumes[volume.id] === undefined;
     return cause === "recovery" && isLater && users.every((name) => services.includes(name));
   });
 }

@@ -19,16 +19,18 @@ import { describePlan } from "./plan-text.ts";
  * Returns the services that must return to the release of a point. The cluster's state is usually newer than its data, and its other changes are
  * wanted. So only the services that could have changed a volume since go back, together with those that they have replaced.
  */
-function listOutpaced(view: ServiceView, { release, selections }: RestorePoint): string[] {
+function listOutpaced(view: ServiceView, { release, selections }: RestorePoint, choices: readonly Choice[]): string[] {
   // Only the earlier release can replay a log that has been turned off since.
   const givenUp = selections.filter(
     ({ volume, replay }) => replay !== undefined && readCode(view, volume) === undefined,
   );
   const lacksLog = (id: string) => givenUp.some(({ backup }) => backup?.log?.volumes.includes(id));
-  const changed = readVolumes(view, Object.keys(release.volumes)).filter((volume) => {
-    const saved = release.volumes[volume.id];
-    return (readCode(view, volume) ?? saved) !== saved || lacksLog(volume.id);
-  });
+  const changed: VolumeRecord[] = [];
+  for (const [id, saved] of Object.entries(release.volumes)) {
+    const targetId = choices.find(({ from }) => from?.repository === id)?.volume ?? id;
+    const target = view.get("volume", targetId);
+    if (target !== undefined && ((readCode(view, target) ?? saved) !== saved || lacksLog(id))) changed.push(target);
+  }
   const dependents = changed.flatMap((volume) => listDependents(view, volume).map(({ name }) => name));
   const pruned = Object.keys(release.services).filter((name) => !view.get("service", name) && view.get("pruned", name));
   const own = dependents.filter((name) => view.get("service", name)?.wanted.runtime.project === release.project);
@@ -100,7 +102,7 @@ function planReturn(
     );
   const own = listChoices(view, point).filter((choice) => !hasMovedOn(view, project, choice, atMs));
   const secrets = selectReturningSecrets(view, point.release, own);
-  const changed = new Set([...listOutpaced(view, point), ...listSecretUsers(point.release, Object.keys(secrets))]);
+  const changed = new Set([...listOutpaced(view, point, own), ...listSecretUsers(point.release, Object.keys(secrets))]);
   const services = isWhole ? listAllServices(view, project, point.name) : [...changed].sort();
   // Unless the release returns, a volume that is no longer used is only restored on request.
   const choices = own.filter(
