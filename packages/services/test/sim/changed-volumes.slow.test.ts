@@ -64,10 +64,31 @@ it("offers and keeps the copy of a move, if the new machine dies before the next
   sim.removed.push(target.id);
   await sim.fleet.run(MINUTE_MS);
   expect(await problems()).toContain("run: fleetctl volume undo shop-db.");
+  const [moved] = sim.volume("shop_db").oldCopies;
   await shop.restore({ volume: "shop-db", machineId: homeId, isForced: true });
+  // A backup of the restored data does not have the writes of that copy, even after a further restore.
+  await sim.skip(HOUR_MS);
+  await shop.restore({ volume: "shop-db" });
   await sim.skip(8 * DAY_MS);
   await sim.skip(HOUR_MS);
-  expect(sim.volume("shop_db").oldCopies.filter(({ isMoved }) => isMoved)).toHaveLength(1);
+  expect(sim.volume("shop_db").oldCopies.map(({ operation }) => operation)).toContain(moved?.operation);
+});
+
+it("recovers a deleted project with its release, if it has been deployed again and has no new backup", async () => {
+  const { shop, sim, operator } = await start({});
+  const backups = ["shop_db", "shop_uploads"].map((name) => sim.volume(name).backups.at(-1)?.id);
+  for (const name of ["web", "migrate", "db"]) await operator.call("destroyService", {}, `shop-${name}`);
+  await shop.settle();
+  for (const volume of ["shop_db", "shop_uploads"]) await operator.call("removeVolume", { volume, scope: "volume" });
+  await shop.settle();
+  sim.expected.clear();
+  await shop.deploy(describeShop(2));
+  await sim.fleet.run(MINUTE_MS);
+  const recovered = await recover(shop);
+  expect(recovered.plan).toContain("shop-web returns to the image web:1");
+  const operations = [...recovered.sim.view.all("operation").values()].filter(({ kind }) => kind === "restore");
+  const restores = operations.flatMap(({ plan }) => plan?.restores ?? []);
+  expect(restores.map(({ backup }) => backup.id).sort()).toEqual(backups.sort());
 });
 
 it("backs up a database before a new image of a client that has no backups of its own", async () => {

@@ -5,7 +5,7 @@ import { isData, isWithin } from "../../data/core/volumes.ts";
 import { isFilled, isOptional } from "./assignments.ts";
 import { isDispensable } from "./holds.ts";
 import { chooseTarget, isGone } from "./machines.ts";
-import { describeReplaced } from "./old-copies.ts";
+import { describeReplaced, keepUnsavedMoves } from "./old-copies.ts";
 import { requireWholeGroup } from "./plan.ts";
 import { URGENT } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
@@ -56,6 +56,7 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
     const lastBackupMs = returning?.lastBackupMs ?? findEndOfHistoryMs(operation, volume) ?? nowMs;
     const restoredMs = findRestoredMs(operation, volume);
     const replaced = { operation: id, atMs: nowMs, savedMs, lastBackupMs, restoredMs };
+    const oldCopies = kind === "move" ? volume.oldCopies : keepUnsavedMoves(volume);
     return {
       machineId: targetId,
       machineName: view.nameOf(targetId),
@@ -63,7 +64,7 @@ export function commitSwitch(situation: Situation, change: Transaction, operatio
       arrivedMs: nowMs,
       backups: volume.backups.map((one) => (one.id === savedAs ? { ...one, replacedMs: nowMs } : one)),
       incoming: isFilled(operation, volume) ? incoming : undefined,
-      oldCopies: leavesCopy ? [...volume.oldCopies, copy] : volume.oldCopies,
+      oldCopies: leavesCopy ? [...oldCopies, copy] : oldCopies,
       failures: { ...volume.failures, recovery: undefined, drain: undefined, tidy: undefined },
       isLost: undefined,
       isLeftOut: isFilled(operation, volume) ? undefined : volume.isLeftOut,

@@ -38,13 +38,22 @@ export function describeReplaced(view: ServiceView, volume: VolumeRecord, operat
   return { ...times, release: project && findSavedRelease(view, project) };
 }
 
+/**
+ * Returns the old copies of a volume whose data is being replaced. If that data has had no backup since a move, the copy
+ * that the move has left is no longer a mere duplicate.
+ */
+export function keepUnsavedMoves({ oldCopies, backups }: VolumeRecord): OldCopy[] {
+  const isSaved = (copy: OldCopy) => backups.some((backup) => isConsistent(backup) && backup.atMs > copy.atMs);
+  return oldCopies.map((copy) => (copy.isMoved && !isSaved(copy) ? { ...copy, isMoved: undefined } : copy));
+}
+
 /** Reports whether a copy may have writes that are nowhere else. Those of a log are in the copy of its data, too. */
 export function hasUnsavedChanges(volume: VolumeRecord, copy: OldCopy): boolean {
   const { savedMs = -Infinity, changedMs = Infinity } = copy;
   return !isSuperseded(volume, copy) && !isLogVolume(volume) && changedMs > savedMs;
 }
 
-/** The copy that a move leaves has nothing of its own, unless the moved data was replaced before it had a backup. */
+/** The copy that a move leaves has nothing of its own, unless version 0.6.0 has replaced the moved data before its backup. */
 function isSuperseded({ replaced, backups }: VolumeRecord, { isMoved, atMs }: OldCopy): boolean {
   if (isMoved !== true) return false;
   if (replaced === undefined || replaced.atMs < atMs) return true;
