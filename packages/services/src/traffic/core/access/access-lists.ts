@@ -1,6 +1,9 @@
 // Compares access lists. Two networks either nest or have nothing in common.
 import { ACCESS_KINDS, type Access, type AccessKind } from "@keelson/proxy/core";
 
+/** A list cannot be empty, but no client has this address. */
+const NOBODY = "0.0.0.0/32";
+
 const formatBits = (value: number, width: number): string => value.toString(2).padStart(width, "0");
 const spellIpv4 = (address: string): string =>
   address
@@ -55,7 +58,7 @@ export function isWider(wanted: Access, inForce: Access, kind: AccessKind): bool
   const { logins = [], allowedClients = [] } = inForce;
   return kind === "logins"
     ? wanted.logins?.some(({ user, hash }) => !logins.some((one) => one.user === user && one.hash === hash)) === true
-    : wanted.allowedClients?.some((network) => !isCovered(network, allowedClients)) === true;
+    : wanted.allowedClients?.some((network) => network !== NOBODY && !isCovered(network, allowedClients)) === true;
 }
 
 export const exceeds = (access: Access, limit: Access): boolean =>
@@ -69,9 +72,6 @@ export function haveCommonClient(a: Access, b: Access): boolean {
   const networks = a.allowedClients && b.allowedClients && intersectNetworks(a.allowedClients, b.allowedClients);
   return users?.length !== 0 && networks?.length !== 0;
 }
-
-/** A list cannot be empty, but no client has this address. */
-const NOBODY = "0.0.0.0/32";
 
 /** Like `intersectAccess`, but admits nobody if the two have no client in common. */
 export function admitBoth(wanted: Access, inForce: Access): Access {
