@@ -34,6 +34,12 @@ export function addYielded(spec: Spec, limits: Amendments["yielded"] = []): Spec
   return added.length === 0 ? spec : { ...spec, amendments: { ...amendments, yielded: [...known, ...added] } };
 }
 
+/** Makes what the gate has kept a spec's own settings. Its moves stay, since an atomic deploy may still take them back. */
+export function adoptAmendments(spec: Spec): Spec {
+  const moves = spec.amendments?.moves;
+  return { ...spec, amendments: moves && { ...NO_AMENDMENTS, moves } };
+}
+
 /** Changes the wanted and the good spec of a service. It returns the same record if neither has changed. */
 export function amendBoth(record: ServiceRecord, change: (spec: Spec) => Spec): ServiceRecord {
   const wanted = change(record.wanted);

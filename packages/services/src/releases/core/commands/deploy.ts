@@ -3,7 +3,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { planEndOfHolds } from "../../../backups/core/deploys.ts";
 import { type Change, type Proposal, refusal } from "../../../core/proposal.ts";
 import { findEntry } from "../../../core/revisions.ts";
-import { amendBoth } from "../../../gate/amendments.ts";
+import { adoptAmendments, amendBoth } from "../../../gate/amendments.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { recordApproval, type Sender } from "../approval.ts";
 import { listChangedSettings } from "../causes.ts";
@@ -56,7 +56,7 @@ function deployService(edit: Edit, proposal: Proposal, options: DeployOptions): 
   if (isEffective(change)) next.put({ ...withoutOptions(next.get(name)), mayRevert, after: [] });
   // The file asks for exactly what the gate had kept, so those settings are the service's own now.
   const isAdopted = change.kind === "unchanged" && next.get(name).wanted.amendments !== undefined;
-  if (isAdopted) next.put(amendBoth(next.get(name), (spec) => ({ ...spec, amendments: undefined })));
+  if (isAdopted) next.put(amendBoth(next.get(name), adoptAmendments));
   const approved = recordApproval(next.get(name), { ...proposal, old, sender });
   if (approved !== next.get(name)) next.put(approved);
   return change;
