@@ -213,6 +213,8 @@ export const ServiceRecord = z.object({
   isRestored: z.boolean().optional(),
   /** Set if a rollback has asked for the wanted spec. */
   isRolledBack: z.literal(true).optional(),
+  /** The ports that were open when that rollback began. They open again if it fails. */
+  portsBeforeRollback: z.array(z.number()).optional(),
   /** Written only by version 0.5.0, for `--atomic`. If a service with the same `id` fails, this one returns to `before`. */
   atomic: z.object({ id: z.string(), before: Spec.optional() }).optional(),
   /** Set for the job of `fleetctl run SERVICE -- COMMAND`, which is destroyed after its run. */

@@ -52,8 +52,9 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
     checkSuccessorNetworks(next, service, last);
     const present = before && withoutTakenPorts(next, name, before.wanted.settings);
     const wasOpen = judgePorts(before, last, (port) => hasMovedAway(next.view, service, port));
-    const isUndone = before !== undefined && isFailedRollback(before, after);
-    const isOpen: PortTest = (spec, one) => isUndone || next.reinstated.has(namePort(one)) || wasOpen(spec, one);
+    const returning = listPortsOfFailedRollback(before, after);
+    const isOpen: PortTest = (spec, one) =>
+      returning.includes(one.port) || next.reinstated.has(namePort(one)) || wasOpen(spec, one);
     const limit = { isOpen, present };
     const restrict = (spec: Spec) => keepNetworks(keepCallers(keepPortsClosed(spec, limit), last), last);
     next.put(amendBoth(after, restrict));
@@ -62,8 +63,10 @@ function keepServicesRestricted(next: NextState, differences: readonly Differenc
 }
 
 /** A rollback that fails has closed no port for good, since the service returns to what its last deploy has asked for. */
-const isFailedRollback = (before: ServiceRecord, after: ServiceRecord): boolean =>
-  before.isRolledBack === true && after.isReverted && !before.isReverted;
+function listPortsOfFailedRollback(before: ServiceRecord | undefined, after: ServiceRecord): readonly number[] {
+  const isFailing = before !== undefined && after.isReverted && !before.isReverted;
+  return (isFailing ? before.portsBeforeRollback : undefined) ?? [];
+}
 
 /** The networks stay as they are, so earlier code may be cut off from the services that it has worked with. @throws ServiceError */
 function checkReachable(next: NextState, proposal: Requested, all: readonly Requested[]): void {

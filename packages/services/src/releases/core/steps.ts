@@ -164,6 +164,7 @@ export const withoutOptions = (service: ServiceRecord): ServiceRecord => ({
   afterStart: undefined,
   isRestored: undefined,
   isRolledBack: undefined,
+  portsBeforeRollback: undefined,
 });
 
 /** A tick that is due stays due. */

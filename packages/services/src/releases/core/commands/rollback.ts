@@ -5,11 +5,13 @@
 // - The rollback of a project is atomic. It runs no job, and cancels a migration that has not begun.
 //
 // rollback-target.ts chooses the earlier state. What a rollback may never do is in gate/gate.ts.
+
 import type { ServiceView } from "@keelson/service-records/core";
 import {
   type Revisions,
   ServiceError,
   type ServiceRecord,
+  specsOf,
   TRANSACTION_SERVICES_MAX,
 } from "@keelson/service-records/schemas";
 import { planEndOfHolds, requireNoHolds } from "../../../backups/core/deploys.ts";
@@ -21,6 +23,7 @@ import { parsePortWord } from "../../../core/published-ports.ts";
 import { findCode } from "../../../core/revisions.ts";
 import { findRivals } from "../../../data/core/writers.ts";
 import { findClaim, listClaims, listContested } from "../../../gate/claims.ts";
+import { listProxyPorts } from "../../../gate/exposure.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { isSettled } from "../../../replicas/core/rollout/model.ts";
 import { listChangedSettings } from "../causes.ts";
@@ -128,7 +131,10 @@ function rollBackService(edit: Edit, proposal: Proposal): Change {
   bringBack(edit.next, proposal);
   const change = applyProposal(edit, proposal);
   if (!isEffective(change)) return change;
-  edit.next.put({ ...withoutOptions(edit.next.get(proposal.name)), after: [], isRolledBack: true });
+  const present = edit.next.view.listedService(proposal.name);
+  const portsBeforeRollback = present && specsOf(present).flatMap(listProxyPorts);
+  const record = withoutOptions(edit.next.get(proposal.name));
+  edit.next.put({ ...record, after: [], isRolledBack: true, portsBeforeRollback });
   failWaiting(edit.next, proposal.name, "rolled back");
   return change;
 }
