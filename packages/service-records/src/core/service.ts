@@ -40,6 +40,8 @@ const Move = z.object({
     stripPrefixes: z.array(z.string()).optional(),
   }).optional(),
   listener: Settings.shape.listeners.element.optional(),
+  /** For a port: the lists that the first service had beside it. */
+  lists: z.array(GuardedPlace).optional(),
   alias: z.string().optional(),
 });
 export type Move = z.infer<typeof Move>;

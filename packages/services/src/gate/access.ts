@@ -11,12 +11,11 @@ import {
   specsOf,
 } from "@keelson/service-records/schemas";
 import { listStoredReleases, readOwn } from "../core/catalog.ts";
-import { routesOf } from "../core/names.ts";
 import { isAlreadyOpen } from "../core/published-ports.ts";
 import { intersectCallers } from "../traffic/core/access/access-lists.ts";
 import { namePort } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
-import { changesExposure, listListeners, listProxyPorts } from "./exposure.ts";
+import { changesExposure, isHttpPort, listListeners, listProxyPorts } from "./exposure.ts";
 import { keepHostsRestricted } from "./host-access.ts";
 import { keepMaintenancePages } from "./maintenance.ts";
 import type { Difference, NextState, Requested } from "./next-state.ts";
@@ -119,8 +118,7 @@ function judgePorts(before: ServiceRecord | undefined, last: Exposure, hasMoved:
   const isRestricted = last.hosts.some(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined);
   // A port may return from another service, or to another target, unless it would lead around a list.
   if (!isRestricted) return (_, { port }) => last.ports.includes(port) || hasMoved(port);
-  const leadsAround: PortTest = ({ runtime }, { target }) =>
-    routesOf(runtime).some(({ id, exposed }) => id === "h0" && exposed === target);
+  const leadsAround: PortTest = (spec, { target }) => isHttpPort(spec, target);
   const present = before === undefined ? [] : specsOf(before);
   const alreadyLeadsAround = (port: number) =>
     present.some((spec) => listListeners(spec).some((one) => one.port === port && leadsAround(spec, one)));

@@ -3,6 +3,7 @@
 import { type Access, type HostRule, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import { type Exposure, type ServiceRecord, type Spec, specsOf } from "@keelson/service-records/schemas";
+import { routesOf } from "../core/names.ts";
 import { findOlderPruned, readPublished } from "../core/older-versions.ts";
 import { listHostRules } from "../traffic/core/host-rules.ts";
 import { isSamePlace, type Place } from "../traffic/core/host-settings.ts";
@@ -26,6 +27,10 @@ export const listListeners = ({ settings }: Spec): Spec["settings"]["listeners"]
 ];
 
 export const listProxyPorts = (spec: Spec): number[] => listListeners(spec).map(({ port }) => port);
+
+/** Reports whether a port of the container is the one behind its hosts. A listener for it leads around their lists. */
+export const isHttpPort = ({ runtime }: Spec, target: number): boolean =>
+  routesOf(runtime).some(({ id, exposed }) => id === "h0" && exposed === target);
 
 /** Returns who can reach a service. `rules` are those of all services. */
 export function readExposure(view: ServiceView, record: ServiceRecord, rules: readonly HostRule[]): Exposure {

@@ -1,6 +1,6 @@
 // A deploy can move a host, a port or an alias to another service. The first service keeps it until the second one has
 // run, and for good if that fails, because otherwise nobody would answer there.
-import { ACCESS_KINDS, resolveAccess } from "@keelson/proxy/core";
+import { ACCESS_KINDS, listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import type { ServiceView } from "@keelson/service-records/core";
 import {
   type DeploymentRecord,
@@ -11,7 +11,6 @@ import {
   type Spec,
 } from "@keelson/service-records/schemas";
 import { isOpen } from "../core/catalog.ts";
-import { routesOf } from "../core/names.ts";
 import { readPublished } from "../core/older-versions.ts";
 import { isWaitingForData, wantsReplicas } from "../core/progress.ts";
 import { type Proposal, refusal } from "../core/proposal.ts";
@@ -21,6 +20,7 @@ import { buildRules, isSamePlace, type Place } from "../traffic/core/host-settin
 import { canServe, isAskedFor, listMoves, listOpenMoves } from "../traffic/core/moves.ts";
 import { amend, amendBoth } from "./amendments.ts";
 import { type Claim, findClaim, giveUp, listClaims } from "./claims.ts";
+import { isHttpPort, readExposure } from "./exposure.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 
 /**
@@ -63,12 +63,14 @@ function findMove({ view }: NextState, receiver: string, { subject }: Claim): Mo
   const begun = records.flatMap(listOpenMoves).find((move) => move.subject === subject);
   if (begun?.host !== undefined) return { ...begun, host: copyRule(view, begun.from, begun.host) ?? begun.host };
   if (begun !== undefined) return begun;
-  for (const { name, wanted, good = wanted } of records) {
+  for (const record of records) {
+    const { name, wanted, good = wanted } = record;
     const { place, listener, alias } = (name === receiver ? undefined : findClaim(name, good, subject)) ?? {};
     if ((place ?? listener ?? alias) === undefined) continue;
     const redirect = place && good.settings.redirects?.find(({ scope }) => isSamePlace(scope, place));
     const host = place && copyRule(view, name, { ...place, redirect });
-    if (place === undefined || host !== undefined) return { subject, from: name, host, listener, alias };
+    const lists = listener && readExposure(view, record, listHostRules(records)).hosts;
+    if (place === undefined || host !== undefined) return { subject, from: name, host, listener, lists, alias };
   }
   return undefined;
 }
@@ -112,7 +114,7 @@ function mayReturn(next: NextState, receiver: Proposal, move: Move): boolean {
 
 /** No list protects a port. Reports whether a port leads to the pages for which a service is getting stricter lists. */
 function leadsAroundNewList(good: Spec, wanted: Spec, target: number): boolean {
-  if (!routesOf(wanted.runtime).some(({ id, exposed }) => id === "h0" && exposed === target)) return false;
+  if (!isHttpPort(wanted, target)) return false;
   const before = buildRules("", good.settings);
   const after = buildRules("", wanted.settings);
   return after.some((rule) => exceeds(resolveAccess(before, rule), resolveAccess(after, rule)));
@@ -188,11 +190,17 @@ function giveBack(next: NextState, move: Move): boolean {
       ? spec
       : amend(spec, addSubject(spec.settings, move), { regained: [move.subject] }),
   );
-  if (amended !== giver) {
-    next.put(amended);
-    next.reinstated.add(move.subject);
-  }
+  if (amended !== giver) next.put(amended);
+  if (!leadsAroundLaterList(next, move)) next.reinstated.add(move.subject);
   return isAskedFor(amended.wanted, move);
+}
+
+/** Reports whether a port would return to pages that have been restricted since it began to move. */
+function leadsAroundLaterList(next: NextState, { from, listener, lists = [] }: Move): boolean {
+  if (listener === undefined || !isHttpPort(next.get(from).wanted, listener.target)) return false;
+  const rules = listHostRules(next.view.listedServices());
+  const own = rules.filter(({ service }) => service === from);
+  return own.some((rule) => exceeds(listEnclosing(lists, rule)[0] ?? {}, resolveAccess(rules, rule)));
 }
 
 function addSubject(settings: Settings, { host, listener, alias }: Move): Settings {
