@@ -27,6 +27,7 @@ import { isOpen, readOwn } from "../core/catalog.ts";
 import { isWaitingForData } from "../core/progress.ts";
 import {
   admitBoth,
+  admitsNobody,
   exceeds,
   haveCommonClient,
   intersectAccess,
@@ -275,7 +276,7 @@ function listOpenings(
     if (!exceeds(access, limit)) continue;
     const isStrict = isMisplaced(before.inForce, rules, place);
     const isRollback = next.proposals.has(service) && next.consent.isForced !== true;
-    if (isRollback && isStrict && !haveCommonClient(access, limit))
+    if (isRollback && isStrict && admitsNobody(admitBoth(access, limit)))
       throw new ServiceError(
         `nobody could reach ${formatPlace(place)}, because the earlier version admits only visitors who are refused there now. Deploy the earlier files instead, or add --force`,
       );

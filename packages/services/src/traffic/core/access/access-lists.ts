@@ -73,11 +73,20 @@ export function haveCommonClient(a: Access, b: Access): boolean {
   return users?.length !== 0 && networks?.length !== 0;
 }
 
-/** Like `intersectAccess`, but admits nobody if the two have no client in common. */
+/**
+ * Like `intersectAccess`, for the lists of two different places. Nobody is admitted if they have no client in common,
+ * and a user name with two passwords counts as two users.
+ */
 export function admitBoth(wanted: Access, inForce: Access): Access {
-  const both = intersectAccess(wanted, inForce);
-  return haveCommonClient(wanted, inForce) ? both : { ...both, allowedClients: [NOBODY] };
+  const isShared = ({ user, hash }: { user: string; hash: string }) =>
+    inForce.logins?.some((one) => one.user === user && one.hash === hash) !== false;
+  const shared = { ...wanted, logins: wanted.logins?.filter(isShared) };
+  const both = intersectAccess(shared, inForce);
+  return haveCommonClient(shared, inForce) ? both : { ...both, allowedClients: [NOBODY] };
 }
+
+export const admitsNobody = ({ allowedClients }: Access): boolean =>
+  allowedClients?.every((network) => network === NOBODY) === true;
 
 /** Returns the projects that both lists of `AllowFrom=` admit. */
 export function intersectCallers(wanted: readonly string[], inForce: readonly string[]): string[] {
