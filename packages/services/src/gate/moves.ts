@@ -191,8 +191,13 @@ function giveBack(next: NextState, move: Move): boolean {
       : amend(spec, addSubject(spec.settings, move), { regained: [move.subject] }),
   );
   if (amended !== giver) next.put(amended);
-  if (!leadsAroundLaterList(next, move)) next.reinstated.add(move.subject);
+  reinstate(next, move);
   return isAskedFor(amended.wanted, move);
+}
+
+/** Lets the rule on access accept that the subject of a move returns to its first service. */
+export function reinstate(next: NextState, move: Move): void {
+  if (!leadsAroundLaterList(next, move)) next.reinstated.add(move.subject);
 }
 
 /** Reports whether a port would return to pages that have been restricted since it began to move. */

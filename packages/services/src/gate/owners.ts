@@ -6,7 +6,7 @@ import { type Proposal, refusal } from "../core/proposal.ts";
 import { listMoves } from "../traffic/core/moves.ts";
 import { type Claim, claimHost, findClaim, giveUp, listClaims, listContested } from "./claims.ts";
 import { checkIngressPorts } from "./ingress-ports.ts";
-import { finishReplacements, noteMoves, undoFailedMoves } from "./moves.ts";
+import { finishReplacements, noteMoves, reinstate, undoFailedMoves } from "./moves.ts";
 import { type Difference, isLive, type NextState } from "./next-state.ts";
 
 /** Refuses a command that claims what another service has. A revert takes it back instead. @throws ServiceError */
@@ -71,6 +71,8 @@ function settle(next: NextState, claim: Claim, claimant: string, holder: string)
     const remedy = next.author === "command" ? `. Deploy the earlier files instead, or destroy ${holder} first` : "";
     throw refusal(proposal, setting, `conflicts with the service ${holder}, which has ${subject}${remedy}`);
   }
+  const undone = listMoves(next.get(holder)).find((move) => move.subject === subject && move.from === claimant);
+  if (undone !== undefined) reinstate(next, undone);
   // No service can give up its own name.
   const isOwnName = findClaim(holder, wanted, subject)?.setting === "";
   giveUp(next, isOwnName ? claimant : holder, subject);
