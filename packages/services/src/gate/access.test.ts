@@ -3,6 +3,7 @@ import { Settings } from "@keelson/service-records/schemas";
 import { expect, it } from "vitest";
 import { planDestroy } from "../releases/core/commands/removal.ts";
 import { keepPlace } from "../releases/core/today.ts";
+import { undoRelease } from "../replicas/core/rollout/states.ts";
 import { propose, TestCluster } from "../testing/test-cluster.ts";
 import { listAccess, warnAboutAccess } from "../traffic/core/access/access-changes.ts";
 import { intersectNetworks } from "../traffic/core/access/access-lists.ts";
@@ -302,4 +303,26 @@ it.for([
   destroy(cluster, "beta");
   expect(listUsers(cluster, "beta.a")).not.toBe("everybody");
   expect(listUsers(cluster, "beta.a/admin")).toBe("root");
+});
+
+it("admits nobody to a path that falls to a service whose user has the same name, but another password", () => {
+  const admin = define("admin", "a/admin:root");
+  const logins = admin.settings.logins?.map((login) => ({ ...login, hash: `{SHA}${"b".repeat(27)}=` }));
+  const cluster = new TestCluster().run(define("web", "a:root"));
+  cluster.run({ ...admin, settings: { ...admin.settings, logins } });
+  const rules = listHostRules(destroy(cluster, "admin").view.listedServices());
+  expect(resolveAccess(rules, parsePlace("a/admin")).allowedClients).toEqual(["0.0.0.0/32"]);
+});
+
+it.for([
+  ["open", [8000]],
+  ["closed", []],
+] as const)("gives a failed rollback the state before it, in which a port was %s", ([, ports]) => {
+  const cluster = new TestCluster().run(propose({ listeners: [{ port: 8000, target: 80 }] }));
+  const before = cluster.read().wanted;
+  cluster.run(propose({ version: 2 })).update({ isRolledBack: true, portsBeforeRollback: [...ports] });
+  const next = new NextState(cluster.view, "controller");
+  next.put(undoRelease(cluster.read(), before, { reason: "another service has failed" }));
+  cluster.apply(...admit(next).writes);
+  expect(cluster.read().wanted.settings.listeners.map(({ port }) => port)).toEqual(ports);
 });
