@@ -5,11 +5,12 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { type ServiceRecord, type Settings, type Spec, specsOf } from "@keelson/service-records/schemas";
 import { findRunningSpec, wantsReplicas } from "../../core/progress.ts";
 import { findCode, hasFailed, hasRun } from "../../core/revisions.ts";
-import { addYielded } from "../../gate/amendments.ts";
+import { addYielded, NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
 import { explainNoWayBack } from "../../gate/way-back.ts";
 import { intersectCallers } from "../../traffic/core/access/access-lists.ts";
 import { isSamePlace } from "../../traffic/core/host-settings.ts";
+import { namePort } from "../../traffic/core/moves.ts";
 import { listYielded } from "./earlier-settings.ts";
 
 export const withReplicas = (spec: Spec, replicas: number): Spec => ({
@@ -53,7 +54,11 @@ function reviveLastRun(view: ServiceView, service: ServiceRecord, lastRun: Spec)
   if (good.revision === lastRun.revision) return good;
   if (explainNoWayBack(view, service, lastRun) !== undefined) return undefined;
   const settings = adaptSettings(view, service.name, lastRun.settings, good.settings);
-  const revived = addYielded({ ...lastRun, settings, amendments: undefined }, lastRun.amendments?.yielded);
+  const isClosed = ({ target }: Settings["listeners"][number]) =>
+    !settings.listeners.some((one) => one.target === target);
+  const closed = lastRun.settings.listeners.filter(isClosed).map(namePort);
+  const amendments = closed.length === 0 ? undefined : { ...NO_AMENDMENTS, closed };
+  const revived = addYielded({ ...lastRun, settings, amendments }, lastRun.amendments?.yielded);
   return addYielded(revived, listYielded(lastRun.settings, settings));
 }
 
