@@ -5,7 +5,7 @@ import { defineService } from "../../src/testing/sim-operator.ts";
 import { recoverElsewhere } from "../../src/testing/sim-recovery.ts";
 import { describeShop, SimShop } from "../../src/testing/sim-shop.ts";
 import type { SimVolumes } from "../../src/testing/sim-volumes.ts";
-import { LOGGED, recover, start } from "./shop-stories.ts";
+import { LOGGED, ROWS, recover, start } from "./shop-stories.ts";
 
 it("restores a chosen backup on another machine, although the service has given up another volume", async () => {
   const { shop, sim, operator } = await start({});
@@ -72,6 +72,21 @@ it("offers and keeps the copy of a move, if the new machine dies before the next
   await sim.skip(8 * DAY_MS);
   await sim.skip(HOUR_MS);
   expect(sim.volume("shop_db").oldCopies.map(({ operation }) => operation)).toContain(moved?.operation);
+});
+
+it("restores no deleted volume without the log that continues it", async () => {
+  const { shop, sim, operator, pass, now } = await start();
+  const atMs = now();
+  await pass(2);
+  for (const name of ["web", "migrate", "db"]) await operator.call("destroyService", {}, `shop-${name}`);
+  await shop.settle();
+  await operator.call("removeVolume", { volume: "shop_db", scope: "volume" });
+  await shop.settle();
+  sim.expected.delete(ROWS);
+  await shop.deploy(describeShop(1, undefined, LOGGED));
+  await pass(1);
+  const restored = shop.restore({ volume: "shop-db", atMs, exactMs: atMs });
+  await expect(restored).rejects.toThrow("To replay it, use fleetctl backup restore shop.");
 });
 
 it("recovers a deleted project with its release, if it has been deployed again and has no new backup", async () => {

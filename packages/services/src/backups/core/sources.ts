@@ -88,6 +88,25 @@ function chooseWithLogs(view: ServiceView, volumes: readonly VolumeRecord[], que
   });
 }
 
+/** The log of a deleted volume is only replayed by the restore of its project. @throws ServiceError */
+function refuseSkippedLog(view: ServiceView, volume: VolumeRecord, choice: Choice): void {
+  const ancestorId = choice.from?.repository;
+  const backup = findChosenBackup(view, choice);
+  if (backup === undefined || ancestorId === undefined || ancestorId === volume.id) return;
+  const continues = ({ log, atMs }: Backup) => log?.volumes.includes(ancestorId) === true && atMs > backup.atMs;
+  if (
+    !view
+      .all("volume")
+      .values()
+      .some(({ backups }) => backups.some(continues))
+  )
+    return;
+  const project = findProject(view, volume) ?? "PROJECT";
+  throw new ServiceError(
+    `that data is from an earlier volume ${formatName(volume)}, and its last changes are in a log. To replay it, use fleetctl backup restore ${project}. To do without them, add --id ${backup.id}`,
+  );
+}
+
 /** Returns what a request puts into each of some volumes. @throws ServiceError */
 export function chooseBackups(view: ServiceView, query: Query, volumes: readonly VolumeRecord[]): Choice[] {
   const { backup: id, atMs = Infinity, from, choices = [] } = query.request;
@@ -108,8 +127,11 @@ export function chooseBackups(view: ServiceView, query: Query, volumes: readonly
   const isUsed = (volume: VolumeRecord) => listUsers(view, volume).length > 0;
   const isPassenger = (volume: VolumeRecord) =>
     !isUsed(volume) && volumes.some(isUsed) && findLastBackup(volume, { atMs, id: request.backup }) === undefined;
-  const choose = (volume: VolumeRecord) =>
-    chooseBackup(view, volume, { ...query, request: isPassenger(volume) ? {} : request });
+  const choose = (volume: VolumeRecord) => {
+    const choice = chooseBackup(view, volume, { ...query, request: isPassenger(volume) ? {} : request });
+    if (query.cause !== "recovery" && (id ?? from) === undefined) refuseSkippedLog(view, volume, choice);
+    return choice;
+  };
   return volumes.map((volume) => known.find((one) => one.volume === volume.id) ?? choose(volume));
 }
 
