@@ -23,6 +23,26 @@ describe("the status", () => {
     expect(await problems()).not.toContain("error");
   });
 
+  it("claims no time while the state off-site lacks an undo", async () => {
+    const { shop, sim, operator, pass, now, readStatus, problems } = await start();
+    const atMs = now() - MINUTE_MS;
+    await pass(5);
+    await shop.restore({ volume: "shop-db", atMs, exactMs: atMs });
+    await pass(3);
+    sim.disks.isOffSiteDown = true;
+    await operator.call("undoVolume", { volume: "shop_db" });
+    await pass(3);
+    const readUntilMs = async () =>
+      (await readStatus()).recoverable?.find(({ volume }) => volume === "shop_db")?.untilMs;
+    expect(await readUntilMs()).toBeUndefined();
+    expect(await problems()).toContain(
+      "error: volume shop_db: a recovery would bring back the data that its last undo",
+    );
+    sim.disks.isOffSiteDown = false;
+    await pass(4);
+    expect(await readUntilMs()).toBeGreaterThan(now() - 2 * MINUTE_MS);
+  });
+
   it("claims no time after a secret that has not arrived off-site", async () => {
     const { shop, sim, operator, pass, problems } = await start();
     sim.disks.onTask = ({ task }) => {

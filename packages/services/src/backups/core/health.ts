@@ -15,6 +15,7 @@ import { hasUnsavedChanges, identifyCopy } from "./old-copies.ts";
 import { DAY_MS, findDueMs, HOUR_MS, isBackedUpByDefault, readSettings, WEEK_MS } from "./policy.ts";
 import { GRACE_MS, measureLag } from "./promise.ts";
 import { listHolding } from "./queue.ts";
+import { isReturnUnsaved } from "./recoverable.ts";
 import { isAwaited, planRecovery } from "./recovery.ts";
 import { isReplayPostponed } from "./replay.ts";
 import { describeRescue } from "./rescue.ts";
@@ -132,11 +133,11 @@ export function listVolumeProblems(situation: Situation, volume: VolumeRecord): 
 
 /** For a volume without a log, a failure already says that it is behind. */
 function listLag(situation: Situation, volume: VolumeRecord, hasFailed: boolean): Problem[] {
-  const lag =
-    hasFailed && findLoggedSet(situation.view, volume) === undefined ? undefined : measureLag(situation, volume);
+  const { view } = situation;
+  const isSaid = hasFailed && findLoggedSet(view, volume) === undefined && !isReturnUnsaved(view, volume);
+  const lag = isSaid ? undefined : measureLag(situation, volume);
   if (lag === undefined) return [];
-  if (situation.view.fleet.machine(volume.machineId) !== undefined)
-    return [(lag.isExcused ? warn : raise)(lag.message)];
+  if (view.fleet.machine(volume.machineId) !== undefined) return [(lag.isExcused ? warn : raise)(lag.message)];
   return [raise(`${volume.machineName} is offline. ${describeRescue(situation, volume)}`)];
 }
 

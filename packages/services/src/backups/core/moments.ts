@@ -56,12 +56,16 @@ function dropMisdated(backups: readonly Backup[]): Backup[] {
   return inOrder.reverse();
 }
 
+/** An undo or a second restore can return to an earlier history, although another one has newer backups. */
+export function isGivenUp({ replaced }: VolumeRecord, { atMs }: Backup): boolean {
+  return replaced?.lastBackupMs !== undefined && replaced.lastBackupMs < atMs && atMs <= replaced.atMs;
+}
+
 /** Returns the backups of a volume that are candidates for some time. For the newest data, their order counts. */
 export function listCandidates(volume: VolumeRecord, wantedMs: number, isAvailable?: Availability): Backup[] {
-  const { atMs: replacedMs = Infinity, lastBackupMs = Infinity } = volume.replaced ?? {};
-  // An undo or a second restore can return to an earlier history, although another one has newer backups.
-  const isGivenUp = ({ atMs }: Backup) => lastBackupMs < atMs && atMs <= replacedMs && replacedMs <= wantedMs;
-  const usable = volume.backups.filter((one) => isConsistent(one) && !isGivenUp(one) && isAvailable?.(one) !== false);
+  const isAfterReturn = wantedMs >= (volume.replaced?.atMs ?? Infinity);
+  const isWanted = (one: Backup) => !(isAfterReturn && isGivenUp(volume, one));
+  const usable = volume.backups.filter((one) => isConsistent(one) && isWanted(one) && isAvailable?.(one) !== false);
   return wantedMs === Infinity ? dropMisdated(usable) : usable;
 }
 

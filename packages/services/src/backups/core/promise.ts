@@ -5,7 +5,7 @@ import type { VolumeRecord } from "@keelson/service-records/schemas";
 import { findLoggedSet, isLogVolume } from "./log-volumes.ts";
 import { findLocation } from "./machines.ts";
 import { findDueMs, HOUR_MS, MINUTE_MS } from "./policy.ts";
-import { findAvailability, findRecoverableMs } from "./recoverable.ts";
+import { findAvailability, findRecoverableMs, isReturnUnsaved } from "./recoverable.ts";
 import { isAwaitingReplay, isReplayPostponed } from "./replay.ts";
 import { listBases } from "./shipping.ts";
 import { formatInstant } from "./sources.ts";
@@ -44,6 +44,12 @@ export function measureLag(situation: Situation, volume: VolumeRecord): Lag | un
   const { scheduledMs, replaced } = volume;
   if (scheduledMs === undefined || isLogVolume(volume)) return undefined;
   if (view.single("backup")?.isSuspended || isReplayPostponed(view, volume)) return undefined;
+  if (isReturnUnsaved(view, volume))
+    return {
+      message:
+        "a recovery would bring back the data that its last undo or restore has given up, because the cluster's state is not off-site yet (see: fleetctl volume operations)",
+      isExcused: nowMs <= (replaced?.atMs ?? 0) + LOG_PROMISE_MS,
+    };
   const untilMs = findRecoverableMs(view, volume);
   const log = findLoggedSet(view, volume)?.log;
   const configuredMs = findLocation(view)?.createdMs ?? 0;

@@ -5,7 +5,7 @@ import type { Backup, VolumeRecord } from "@keelson/service-records/schemas";
 import { findProject } from "./code.ts";
 import { findRestoredSet } from "./log-volumes.ts";
 import { findLocation } from "./machines.ts";
-import { type Availability, chooseMoment, findLastBackup, type Selection } from "./moments.ts";
+import { type Availability, chooseMoment, findLastBackup, isGivenUp, type Selection } from "./moments.ts";
 import { findPoint } from "./points.ts";
 
 /**
@@ -62,6 +62,17 @@ export function selectForRecovery(view: ServiceView, volume: VolumeRecord): read
 }
 
 /**
+ * Reports whether a volume has returned to an earlier history, and the state off-site does not know that yet. A recovery
+ * would then bring back the data that was given up.
+ */
+export function isReturnUnsaved(view: ServiceView, volume: VolumeRecord): boolean {
+  const savedMs = view.single("backup")?.state.offSite.succeededMs ?? -Infinity;
+  if (findLocation(view) === undefined || (volume.replaced?.atMs ?? -Infinity) <= savedMs) return false;
+  const isAvailable = findAvailability(view);
+  return volume.backups.some((backup) => isGivenUp(volume, backup) && isAvailable(backup));
+}
+
+/**
  * Returns the time up to which a recovery would bring back a volume, together with the secrets and releases of that
  * time.
  */
@@ -69,6 +80,7 @@ export function findRecoverableMs(view: ServiceView, volume: VolumeRecord): numb
   const set = findRestoredSet(view, volume);
   // A log has no data of its own.
   const subject = set?.log.id === volume.id ? (set.data[0] ?? volume) : volume;
+  if (isReturnUnsaved(view, subject)) return undefined;
   const atMs = measureSelections(selectForRecovery(view, subject), subject);
   const unsavedMs = findLocation(view) && view.single("backup")?.state.unsavedMs;
   return atMs && Math.min(atMs, unsavedMs ?? Infinity);
