@@ -94,6 +94,7 @@ export class HostCheck implements Check {
     if (only.command.verb === "deploy") this.#verifyReverted(only, rest.now);
     if (!hasSucceeded(only, rest.now)) return;
     if (only.command.verb === "deploy") this.#verifyDeploy(only.command.file, rest.now);
+    if (only.command.verb === "rollback") this.#verifyStillServed(only.before, rest.now);
     if (["rollback", "restore", "undo"].includes(only.command.verb)) this.#verifyHostNames(only.before, rest.now);
   }
 
@@ -206,6 +207,17 @@ export class HostCheck implements Check {
       if (reached === "nothing" && guarded.get(visitor)?.isAdmitted === false) continue;
       const wanted = describe(expected, visitor);
       demand(reached === wanted, "exact-access", `${visitor} reaches ${reached} instead of ${wanted}`);
+    }
+  }
+
+  /** A service that a rollback brings back must run if it takes the visitors of one that did. */
+  #verifyStillServed(before: Observation, now: Observation): void {
+    const earlier = visit(before.table?.ingress?.hosts);
+    for (const [visitor, { service }] of visit(now.table?.ingress?.hosts)) {
+      const previous = earlier.get(visitor)?.service;
+      if (previous === undefined || now.services.has(previous) || before.services.has(service)) continue;
+      const isAnswered = isServing(now, service) || !isServing(before, previous);
+      demand(isAnswered, "host-answered", `${visitor} has gone from ${previous} to ${service}, which does not run`);
     }
   }
 
