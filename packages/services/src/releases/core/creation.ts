@@ -5,7 +5,10 @@ import type { ServiceView } from "@keelson/service-records/core";
 import { ServiceError, type ServiceRecord } from "@keelson/service-records/schemas";
 import { crc32 } from "@keelson/types";
 import { listMembers } from "../../core/history.ts";
+import { wantsReplicas } from "../../core/progress.ts";
 import type { Proposal } from "../../core/proposal.ts";
+import { findRivals } from "../../data/core/writers.ts";
+import { listContested } from "../../gate/claims.ts";
 import type { NextState } from "../../gate/next-state.ts";
 import { specOf } from "./spec.ts";
 
@@ -39,14 +42,28 @@ export function createIfMissing(next: NextState, proposal: Proposal, range = nex
   });
 }
 
-/** Like `createIfMissing`, for a rollback or a restore. Those start nothing that the user has stopped. */
+/** Like `createIfMissing`, for a rollback or a restore. Those start nothing that the user has stopped, except in place of a running service. */
 export function bringBack(next: NextState, proposal: Proposal): void {
   const members = listMembers(next.view, proposal.runtime.project);
   if (members.some(({ name }) => name === proposal.name)) return;
   createIfMissing(next, proposal);
   const isProjectStopped = members.length > 0 && members.every(({ isStopped }) => isStopped);
-  if (isProjectStopped || findPruned(next.view, proposal)?.isStopped === true)
-    next.update(proposal.name, { isStopped: true });
+  const isReplacing = listReplaced(next.view, proposal, next.consent.together ?? []).some(wantsReplicas);
+  const wasStopped = findPruned(next.view, proposal)?.isStopped === true;
+  if (isProjectStopped || (wasStopped && !isReplacing)) next.update(proposal.name, { isStopped: true });
+}
+
+/** Returns the services that have taken the place of one that returns together with `peers`, as after a rename. */
+export function listReplaced(
+  view: ServiceView,
+  returning: Proposal,
+  peers: readonly Pick<Proposal, "name">[],
+): ServiceRecord[] {
+  const members = listMembers(view, returning.runtime.project);
+  const added = members.filter(({ name }) => !peers.some((peer) => peer.name === name));
+  const twins = findRivals(view, returning).filter(({ isTwin }) => isTwin);
+  const isTwin = (other: ServiceRecord) => twins.some(({ name }) => name === other.name);
+  return added.filter((other) => isTwin(other) || listContested(view, other, returning).length > 0);
 }
 
 export function findPruned(view: ServiceView, { name, runtime }: Proposal): ServiceRecord | undefined {

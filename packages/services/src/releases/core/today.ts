@@ -13,7 +13,7 @@ import { findLastExposure } from "../../gate/returning.ts";
 import { keepSpelling } from "../../traffic/core/access/spelling.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
 import { isSamePlace } from "../../traffic/core/host-settings.ts";
-import { findPruned } from "./creation.ts";
+import { findPruned, listReplaced } from "./creation.ts";
 import { listYielded, moveToHosts } from "./earlier-settings.ts";
 
 /** The services of the release to which a project returns. */
@@ -58,7 +58,7 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const { name, runtime } = earlier;
   const service = view.listedService(name);
   if (service === undefined || !isPartOf(service, runtime.project))
-    return keepLastHosts(view, keepLastReplicas(view, earlier), peers);
+    return keepLastHosts(view, keepLastReplicas(view, earlier, peers), peers);
   // The hosts that an unfinished deploy adds or removes are not today's yet.
   const { wanted, good = wanted } = service;
   const { settings: present, amendments } = good.release === wanted.release ? wanted : good;
@@ -79,9 +79,12 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   return { ...earlier, settings, amendments: isAmended ? noted : undefined };
 }
 
-function keepLastReplicas(view: ServiceView, earlier: Proposal): Proposal {
-  const replicas = findPruned(view, earlier)?.wanted.settings.replicas;
-  return replicas === undefined ? earlier : { ...earlier, settings: { ...earlier.settings, replicas } };
+/** A service may have been scaled to 0 only to make way for its successor, whose replicas it then takes over. */
+function keepLastReplicas(view: ServiceView, earlier: Proposal, peers: Peers): Proposal {
+  const last = findPruned(view, earlier)?.wanted.settings.replicas ?? earlier.settings.replicas;
+  const ofSuccessors = listReplaced(view, earlier, peers).map(({ wanted }) => wanted.settings.replicas);
+  const replicas = last > 0 ? last : Math.max(0, ...ofSuccessors);
+  return { ...earlier, settings: { ...earlier.settings, replicas } };
 }
 
 /**

@@ -16,19 +16,17 @@ import {
 } from "@keelson/service-records/schemas";
 import { planEndOfHolds, requireNoHolds } from "../../../backups/core/deploys.ts";
 import { awaitsPruning } from "../../../core/catalog.ts";
-import { listMembers } from "../../../core/history.ts";
 import { routesOf } from "../../../core/names.ts";
 import type { Change, Proposal } from "../../../core/proposal.ts";
 import { parsePortWord } from "../../../core/published-ports.ts";
 import { findCode } from "../../../core/revisions.ts";
-import { findRivals } from "../../../data/core/writers.ts";
-import { findClaim, listClaims, listContested } from "../../../gate/claims.ts";
+import { findClaim, listClaims } from "../../../gate/claims.ts";
 import { listProxyPorts } from "../../../gate/exposure.ts";
 import { type Consent, NextState } from "../../../gate/next-state.ts";
 import { isSettled } from "../../../replicas/core/rollout/model.ts";
 import { listChangedSettings } from "../causes.ts";
 import { refuseOneOff } from "../checks.ts";
-import { bringBack } from "../creation.ts";
+import { bringBack, listReplaced } from "../creation.ts";
 import { missesEarlierPaths } from "../earlier-settings.ts";
 import { cancelMigration, failWaiting } from "../pending-migrations.ts";
 import { type Circumstances, type Plan, type PlannedChange, planRelease } from "../plan.ts";
@@ -140,13 +138,10 @@ function rollBackService(edit: Edit, proposal: Proposal): Change {
 }
 
 /** Returns the services that have taken the place of a pruned one, as after a rename. They must go when it returns. */
-function listSuccessors(view: ServiceView, { project, services }: Target): string[] {
+function listSuccessors(view: ServiceView, { services }: Target): string[] {
   const returning = services.filter(({ name }) => view.get("pruned", name) !== undefined);
-  const added = listMembers(view, project).filter(({ name }) => !services.some((one) => one.name === name));
-  const twins = returning.flatMap((one) => findRivals(view, one)).filter(({ isTwin }) => isTwin);
-  const competes = (other: ServiceRecord) => returning.some((one) => listContested(view, other, one).length > 0);
-  const successors = added.filter((other) => twins.some(({ name }) => name === other.name) || competes(other));
-  return successors.map(({ name }) => name);
+  const successors = returning.flatMap((one) => listReplaced(view, one, services));
+  return [...new Set(successors.map(({ name }) => name))].sort();
 }
 
 /** A successor goes only if the service that returns gets the hosts and ports for which it has to go. @throws ServiceError */
