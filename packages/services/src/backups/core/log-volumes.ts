@@ -39,11 +39,11 @@ export function findLoggedSet(view: ServiceView, volume: VolumeRecord): LoggedSe
   return undefined;
 }
 
-/** Returns the set that a backup of a log volume continues. */
-export const readShippedSet = (view: ServiceView, log: VolumeRecord, shipped: Backup): LoggedSet => ({
-  log,
-  data: readVolumes(view, shipped.log?.volumes ?? []),
-});
+/** Returns the set that a backup of a log volume continues, without the volumes that were deleted with their backups. */
+export function readShippedSet(view: ServiceView, log: VolumeRecord, shipped: Backup): LoggedSet {
+  const listed = readVolumes(view, shipped.log?.volumes ?? []);
+  return { log, data: listed.filter(({ isRemoved, backups }) => !isRemoved || backups.length > 0) };
+}
 
 /** Returns the set with which a volume is restored. The backups of a log still name its data after the service is gone. */
 export function findRestoredSet(view: ServiceView, volume: VolumeRecord): LoggedSet | undefined {
