@@ -23,7 +23,7 @@ import { UNREPLAYED } from "./replay.ts";
 import { changeSettings } from "./settings.ts";
 import { countMissingFiles, findUnchangedBackup } from "./shipping.ts";
 import { readStamp, settleStamp } from "./stamps.ts";
-import { URGENT } from "./state.ts";
+import { queueSave, URGENT } from "./state.ts";
 import type { Situation, Transaction } from "./transaction.ts";
 import { findService, formatName, listPins, listUsers, readVolumes } from "./usage.ts";
 
@@ -233,6 +233,20 @@ function recordRemoval({ view, change, operation, plan }: Success): void {
     for (const [unit, pin] of listPins(view, volume))
       change.putPin(unit, { ...pin, volumes: pin.volumes.filter(isKept), created: pin.created.filter(isKept) });
   }
+}
+
+/**
+ * The state off-site must stop naming backups before they are deleted there. So a removal that has dropped some returns
+ * to the queue behind a save of the state. Reports whether it has.
+ */
+export function saveStateBeforePruning(success: Success): boolean {
+  const { view, change, operation, plan } = success;
+  const backups = readVolumes(view, operation.volumes).flatMap((volume) => volume.backups);
+  const hasOffSite = plan.location !== undefined && backups.some(({ location }) => location === plan.location);
+  if (operation.request.scope !== "everything" || !hasOffSite) return false;
+  const request = { ...operation.request, after: [queueSave(success, change)] };
+  change.put("operation", operation.id, { ...operation, plan: undefined, request });
+  return true;
 }
 
 /** Returns under which activity the volumes remember a failure. One that only concerns the user who is waiting for it has none. */

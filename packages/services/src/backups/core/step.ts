@@ -21,7 +21,7 @@ import { findDuePrune, isPrune, noteLeftovers } from "./pruning.ts";
 import { canCancel, conflicts, findPredecessor, isDetached, listWaitingUnits, readPhase } from "./queue.ts";
 import { checkReady, type Obstacle } from "./readiness.ts";
 import { isAwaitingReplay } from "./replay.ts";
-import { classifyFailure, EFFECTS, restartBrokenLog } from "./results.ts";
+import { classifyFailure, EFFECTS, restartBrokenLog, saveStateBeforePruning } from "./results.ts";
 import { adviseOnRoom, retryElsewhere } from "./retries.ts";
 import { planShipment } from "./shipping.ts";
 import { readStamp } from "./stamps.ts";
@@ -266,6 +266,7 @@ function succeed(step: Step, plan: Plan, result: TaskResult): void {
   };
   const success = { ...step, operation, plan, result };
   EFFECTS[phase]?.(success);
+  if (phase === "remove" && saveStateBeforePruning(success)) return;
   const end = phases.length === 0 ? { ...summarize(success), atMs: nowMs } : undefined;
   change.put("operation", operation.id, { ...operation, plan: { ...plan, phases }, phaseMs: nowMs, end });
 }
