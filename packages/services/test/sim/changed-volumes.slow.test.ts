@@ -268,3 +268,35 @@ describe("a return to the time before a major upgrade, whose old volume has been
     expect(sim.volume("shop_db").machineId).toBe(sim.volume("shop_db17").machineId);
   });
 });
+
+describe("a third volume of a database, if it is deleted with its backups,", () => {
+  async function deleteDumps() {
+    const story = await start({ ...LOGGED, mounts: { ...LOGGED.mounts, "/dumps": "shop_dumps" } });
+    const { shop, operator, pass, now } = story;
+    const atMs = now();
+    await pass(2);
+    await shop.deploy(describeShop(1, undefined, LOGGED), { forgetData: ["shop_dumps"] });
+    await operator.call("removeVolume", { volume: "shop_dumps", scope: "everything" });
+    await shop.settle();
+    return { ...story, atMs };
+  }
+
+  it("leaves the earlier times of the log restorable", async () => {
+    const { shop, pass, atMs } = await deleteDumps();
+    await pass(2);
+    expect(await shop.restore({ volume: "shop-db", atMs, exactMs: atMs })).toContain("and its log up to");
+  });
+
+  it("is not needed by a recovery right afterwards", async () => {
+    const { shop } = await deleteDumps();
+    expect((await recover(shop)).started).toContain("shop-db@1.service");
+  });
+});
+
+it("warns in a recovery about the last backup of a volume whose backups were turned off", async () => {
+  const { shop, sim, pass } = await start({});
+  await shop.deploy(describeShop(2, undefined, { backup: false }));
+  await sim.skip(DAY_MS);
+  await pass(2);
+  expect((await recover(shop)).plan).toContain("WARNING: the volume shop_db is not part of this restore point");
+});

@@ -4,6 +4,7 @@ import type { ServiceView } from "@keelson/service-records/core";
 import type { Choice, SavedRelease } from "@keelson/service-records/schemas";
 import { describeChoices, describeSecrets } from "../../backups/core/choice-text.ts";
 import { findProject } from "../../backups/core/code.ts";
+import { findLastBackup } from "../../backups/core/moments.ts";
 import { lacksVolume, listPoints, type RestorePoint } from "../../backups/core/points.ts";
 import { draftRelease } from "../../backups/core/saved.ts";
 import { explainShortfall } from "../../backups/core/shortfall.ts";
@@ -87,6 +88,21 @@ function describeGaps(view: ServiceView, point: RestorePoint, choices: readonly 
   ];
 }
 
+/** A lost volume whose backups were turned off is in no restore point, and gets its last backup. */
+function describeOutdated(view: ServiceView, project: string, choices: readonly Choice[], atMs = Infinity): string[] {
+  const lines: string[] = [];
+  for (const volume of view.all("volume").values()) {
+    const isTurnedOff = volume.isLost === true && volume.scheduledMs === undefined;
+    const isLeftOver = isTurnedOff && !choices.some((one) => one.volume === volume.id);
+    const last = isLeftOver && findProject(view, volume) === project ? findLastBackup(volume, { atMs }) : undefined;
+    if (last !== undefined)
+      lines.push(
+        `WARNING: the volume ${formatName(volume)} is not part of this restore point. It gets its last backup, from ${formatInstant(last.atMs)}, which may not fit this release`,
+      );
+  }
+  return lines;
+}
+
 interface Scope {
   readonly choices: readonly Choice[];
   /** The services that the restore deploys or destroys, and the secrets that return to their earlier values. */
@@ -116,5 +132,6 @@ export function describePlan(
     ...describeInterruption(view, point),
     ...(shortfall === undefined ? [] : [`WARNING: ${shortfall.problem}`]),
     ...describeGaps(view, point, choices, atMs),
+    ...describeOutdated(view, release.project, choices, atMs),
   ];
 }
