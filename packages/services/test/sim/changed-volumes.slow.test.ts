@@ -300,3 +300,15 @@ it("warns in a recovery about the last backup of a volume whose backups were tur
   await pass(2);
   expect((await recover(shop)).plan).toContain("WARNING: the volume shop_db is not part of this restore point");
 });
+
+it.each(["shop_db", "shop"])("asks which copy an undo of %s means after a restore and a move", async (volume) => {
+  const { shop, sim, operator } = await start({});
+  await shop.restore({ volume });
+  const [restored] = sim.volume("shop_db").oldCopies;
+  const id = restored?.restore ?? restored?.operation;
+  const target = sim.fleet.machines.find((machine) => machine.id !== sim.volume("shop_db").machineId);
+  await operator.call("moveVolume", { volume: "shop_db", machineId: target?.id });
+  await shop.settle();
+  await expect(shop.restore({ volume }, "undoVolume")).rejects.toThrow(`add --id ${id}`);
+  expect(await shop.restore({ volume, backup: id }, "undoVolume")).toMatch(/^returned to/);
+});

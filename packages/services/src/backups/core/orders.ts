@@ -16,7 +16,7 @@ import {
   matchVolumes,
   requireUnambiguous,
 } from "./names.ts";
-import { findCopy } from "./old-copies.ts";
+import { findCopy, identifyCopy } from "./old-copies.ts";
 import { planOperation } from "./plan.ts";
 import { findSchedule, groupForBackup } from "./policy.ts";
 import { conflicts, createOperation, type Order } from "./queue.ts";
@@ -157,11 +157,23 @@ export function orderUndo(situation: Situation, name: string, request: Request):
     name,
     (volume) => (choose(volume)?.machineId ?? volume.machineId) !== volume.machineId,
   );
+  if (id === undefined) for (const volume of named) requireOneWayBack(situation.view, volume);
   const operations = named.map((volume) => choose(volume)?.operation).filter((one) => one !== undefined);
   const others = listKnownVolumes(situation).filter((volume) =>
     operations.some((one) => one === choose(volume)?.operation),
   );
   return [{ kind: "undo", volumes: [...new Set([...named, ...others])], request }];
+}
+
+/** After a restore and a move, which an update may have made, an undo could mean either. @throws ServiceError */
+function requireOneWayBack(view: ServiceView, volume: VolumeRecord): void {
+  const { oldCopies, replaced, machineId } = volume;
+  const moved = oldCopies.at(-1);
+  const earlier = oldCopies.find(({ operation }) => operation === replaced?.operation);
+  if (moved?.isMoved !== true || earlier === undefined || !isOnline(view, machineId)) return;
+  throw new ServiceError(
+    `${formatName(volume)} has moved since its data was replaced. To return to the data from before that, add --id ${identifyCopy(earlier)}. To undo only the move, add --id ${identifyCopy(moved)}`,
+  );
 }
 
 export const orderExport = (situation: Situation, name: string): UserOrder[] => [

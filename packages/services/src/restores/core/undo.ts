@@ -5,7 +5,7 @@ import type { OperationRecord, ProjectRestore, VolumeRecord } from "@keelson/ser
 import { ServiceError } from "@keelson/service-records/schemas";
 import { isHolding } from "../../backups/core/holds.ts";
 import { matchUsers, matchVolumes } from "../../backups/core/names.ts";
-import { findCopy } from "../../backups/core/old-copies.ts";
+import { findCopy, identifyCopy } from "../../backups/core/old-copies.ts";
 import type { Situation, Transaction } from "../../backups/core/transaction.ts";
 import { formatName, readVolumes } from "../../backups/core/usage.ts";
 import { findUndoable, isProjectName, listAllServices, listReplaced, requireIdle, storeRestore } from "./orders.ts";
@@ -52,6 +52,11 @@ function findLastTarget(view: ServiceView, project: string): Target {
   ).find(({ oldCopies, replaced: { operation = "", atMs = 0 } = {} }) =>
     undone.operations.includes(operation) ? oldCopies.at(-1)?.operation !== operation : atMs > undone.createdMs,
   );
+  const kept = lacking?.oldCopies.find(({ operation }) => undone.operations.includes(operation));
+  if (lacking !== undefined && kept !== undefined)
+    throw new ServiceError(
+      `the volume ${formatName(lacking)} has been moved or replaced since the restore of ${project}. To return to the data from before that restore, add --id ${identifyCopy(kept)}`,
+    );
   if (lacking !== undefined)
     throw new ServiceError(
       `the volume ${formatName(lacking)} no longer has its data from before the restore of ${project}. Use a restore point instead (see: fleetctl backup list ${project})`,
