@@ -1,6 +1,7 @@
 import { ApiError } from "@keelson/fleet";
 import type { Parts } from "@keelson/service-records";
 import type { ServiceView } from "@keelson/service-records/core";
+import { replicaInfo } from "@keelson/service-records/core";
 import {
   CONTENT_BYTES_MAX,
   keyIdOf,
@@ -14,6 +15,7 @@ import {
 } from "@keelson/service-records/schemas";
 import type { ChangeEntity, ChangesEntity, SecretsEntity } from "../api/entities.ts";
 import { keyWarnings } from "../core/key-warnings.ts";
+import { instancesOf } from "../core/units.ts";
 import { commit, describeResult, readCircumstances } from "../releases/commit.ts";
 import { checkServers } from "../releases/core/checks.ts";
 import { planSecrets } from "../releases/core/commands/adjustments.ts";
@@ -42,9 +44,21 @@ function outdatedUsers(view: ServiceView, name: string, content: string): string
   return outdated.map((record) => record.name);
 }
 
+/** A service that has never succeeded has no good spec, but can have replicas of earlier attempts. */
+function hasFailedReplicas(
+  view: ServiceView,
+  { name, good, wanted, history }: ServiceRecord,
+  content: string,
+): boolean {
+  if (good !== undefined || !wanted.runtime.secrets.some((one) => one.content === content)) return false;
+  const revisions = Array.from(instancesOf(view, name), ({ options }) => replicaInfo(options)?.revision);
+  return history.some(({ revision, contents }) => revisions.includes(revision) && !contents.includes(content));
+}
+
 /** Returns the services that may still run with another value. In a deploy that is paused or slow, the old replicas do. */
 function listLaggingUsers(view: ServiceView, name: string, content: string): string[] {
-  const isLagging = (record: ServiceRecord) => specsOf(record).some((spec) => hasOtherValue(spec, name, content));
+  const isLagging = (record: ServiceRecord) =>
+    specsOf(record).some((spec) => hasOtherValue(spec, name, content)) || hasFailedReplicas(view, record, content);
   return usersOf(view, name)
     .filter(isLagging)
     .map((record) => record.name);
