@@ -227,7 +227,15 @@ export class RollbackTargets {
     const isSameCode = findCode(record, revision) === findCode(record, state.revision);
     const format = (one: Settings) =>
       JSON.stringify(Settings.parse({ ...one, replicas: 0, withoutLogin: one.withoutLogin ?? [] }));
-    return !(isSameFile || isSameCode) || format(settings) !== format(state.settings ?? file.settings ?? settings);
+    const then = format(state.settings ?? file.settings ?? settings);
+    const hasSameSettings = [settings, this.#findAskedSettings(record)].some((one) => format(one) === then);
+    return !(isSameFile || isSameCode) || !hasSameSettings;
+  }
+
+  /** Returns the settings of a service without what the gate has added since their release, which is no deploy either. */
+  #findAskedSettings({ name, wanted }: ServiceRecord): Settings {
+    const release = wanted.amendments && this.#releases.find(({ number }) => number === wanted.release);
+    return readOwn(release?.services ?? {}, name)?.settings ?? wanted.settings;
   }
 
   /** @throws ServiceError */
