@@ -53,7 +53,17 @@ function reviveLastRun(view: ServiceView, service: ServiceRecord, lastRun: Spec)
   if (good === undefined || !hasRun(service, findCode(service, lastRun.revision))) return undefined;
   if (good.revision === lastRun.revision) return good;
   if (explainNoWayBack(view, service, lastRun) !== undefined) return undefined;
-  const settings = adaptSettings(view, service.name, lastRun.settings, good.settings);
+  return adaptSpec(view, service.name, lastRun, good);
+}
+
+/** Returns the code that has last run, if a service has accepted other code without trying it. */
+export function findPutAside(view: ServiceView, { name, lastRun, wanted }: ServiceRecord): Spec | undefined {
+  const isUntried = lastRun !== undefined && lastRun.revision !== wanted.revision;
+  return isUntried ? adaptSpec(view, name, lastRun, wanted) : undefined;
+}
+
+function adaptSpec(view: ServiceView, name: string, lastRun: Spec, present: Spec): Spec {
+  const settings = adaptSettings(view, name, lastRun.settings, present.settings);
   const isClosed = ({ target }: Settings["listeners"][number]) =>
     !settings.listeners.some((one) => one.target === target);
   const closed = lastRun.settings.listeners.filter(isClosed).map(namePort);

@@ -1,20 +1,28 @@
 // A rollback and a restore bring back code and its settings. Whatever is kept beside those stays as it is today.
 
-import { listEnclosing } from "@keelson/proxy/core";
+import { listEnclosing, resolveAccess } from "@keelson/proxy/core";
 import { isReadable, readContainerFacts, type ServiceView } from "@keelson/service-records/core";
-import { contentsOf, type PublishedPort, ServiceError, Settings } from "@keelson/service-records/schemas";
+import {
+  contentsOf,
+  type Exposure,
+  type PublishedPort,
+  ServiceError,
+  Settings,
+  type Spec,
+} from "@keelson/service-records/schemas";
 import { isPartOf } from "../../core/catalog.ts";
 import { type Proposal, refusal } from "../../core/proposal.ts";
 import { formatPortWord, isAlreadyOpen, parsePortWord } from "../../core/published-ports.ts";
 import { NO_AMENDMENTS } from "../../gate/amendments.ts";
 import { claimHost } from "../../gate/claims.ts";
-import { recallExposure } from "../../gate/exposure.ts";
+import { guardPlace, recallExposure } from "../../gate/exposure.ts";
 import { findLastExposure } from "../../gate/returning.ts";
 import { keepSpelling } from "../../traffic/core/access/spelling.ts";
 import { listHostRules } from "../../traffic/core/host-rules.ts";
-import { isSamePlace } from "../../traffic/core/host-settings.ts";
+import { buildRules, isSamePlace } from "../../traffic/core/host-settings.ts";
 import { findPruned, listReplaced } from "./creation.ts";
 import { listYielded, moveToHosts } from "./earlier-settings.ts";
+import { findPutAside } from "./fallback.ts";
 
 /** The services of the release to which a project returns. */
 type Peers = readonly Pick<Proposal, "name" | "settings">[];
@@ -59,9 +67,10 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const service = view.listedService(name);
   if (service === undefined || !isPartOf(service, runtime.project))
     return keepLastHosts(view, keepLastReplicas(view, earlier, peers), peers);
-  // The hosts that an unfinished deploy adds or removes are not today's yet.
+  // The hosts that an unfinished or untried deploy adds or removes are not today's yet.
   const { wanted, good = wanted } = service;
-  const { settings: present, amendments } = good.release === wanted.release ? wanted : good;
+  const lastRun = findPutAside(view, service);
+  const { settings: present, amendments } = lastRun ?? (good.release === wanted.release ? wanted : good);
   const others = listHostRules(view.listedServices()).filter((rule) => rule.service !== name);
   const moved = { ...moveToHosts(earlier.settings, present, others), replicas: wanted.settings.replicas };
   // The schema puts the fields into the order in which settings are compared.
@@ -73,10 +82,19 @@ function keepHostsAndReplicas(view: ServiceView, earlier: Proposal, peers: Peers
   const moves = earlier.settings.hosts.filter((place) => ofLater.some((rule) => isSamePlace(rule, place)));
   const closed = moves.map((place) => claimHost(place).subject);
   const copied = amendments?.copied;
-  const yielded = listYielded(earlier.settings, settings);
+  const limits = [...(listYielded(earlier.settings, settings) ?? []), ...(lastRun ? listLimits(lastRun) : [])];
+  const yielded = limits.length === 0 ? undefined : limits;
   const isAmended = hosts.length + closed.length > 0 || (copied ?? yielded) !== undefined;
   const noted = { ...NO_AMENDMENTS, hosts, closed, copied, yielded };
   return { ...earlier, settings, amendments: isAmended ? noted : undefined };
+}
+
+/** Returns the lists with which code has last run. An untried deploy has lifted them only for its own code. */
+function listLimits({ settings, amendments }: Spec): Exposure["hosts"] {
+  const own = buildRules("", settings);
+  const limits = own.map((rule) => guardPlace(rule, resolveAccess(own, rule)));
+  const all = [...(amendments?.yielded ?? []), ...limits];
+  return all.some(({ logins, allowedClients }) => (logins ?? allowedClients) !== undefined) ? all : [];
 }
 
 /** A service may have been scaled to 0 only to make way for its successor, whose replicas it then takes over. */
