@@ -326,3 +326,12 @@ it.for([
   cluster.apply(...admit(next).writes);
   expect(cluster.read().wanted.settings.listeners.map(({ port }) => port)).toEqual(ports);
 });
+
+it.for([
+  ["a user", "ann", "bob"],
+  ["a network", "10.0.0.0/8", "192.0.2.0/24"],
+] as const)("readmits no removed client to a renamed path, if it is %s", ([, removed, added]) => {
+  const { settings } = restore(parse(`a a/admin:${removed}`), parse(`a a/manage:${added}`));
+  const access = resolveAccess(buildRules("web", settings), parsePlace("a/admin"));
+  expect(access.allowedClients).toEqual(["0.0.0.0/32"]);
+});

@@ -28,6 +28,7 @@ import { isWaitingForData } from "../core/progress.ts";
 import {
   admitBoth,
   admitsNobody,
+  closeToAll,
   exceeds,
   haveCommonClient,
   intersectAccess,
@@ -268,13 +269,15 @@ function listOpenings(
     const known = keepKnownClients(access, before.inForce, service);
     // The lists in force include the wanted ones that are meant for their service.
     const coming = findOwner(before.inForce, place)?.service === service ? {} : requested;
-    const limit = [known, coming, ...earlier, resolveAccess(before.inForce, place)].reduce(intersectAccess);
+    const shared = [known, coming, ...earlier, resolveAccess(before.inForce, place)].reduce(intersectAccess);
+    const isOutdated = hasOnlyRemovedClients(before.inForce, rules, service, place);
+    const limit = isOutdated ? closeToAll(shared) : shared;
     // A list cannot be empty. The list of another place was never meant for this service, so it cannot stand in.
     const isForeign = !before.inForce.some((rule) => isSamePlace(rule, place));
     if (next.author === "command" && isForeign && !earlier.every((one) => haveCommonClient(one, limit)))
       throw refuse({ service, place, limit });
     if (!exceeds(access, limit)) continue;
-    const isStrict = isMisplaced(before.inForce, rules, place);
+    const isStrict = isOutdated || isMisplaced(before.inForce, rules, place);
     const isRollback = next.proposals.has(service) && next.consent.isForced !== true;
     if (isRollback && isStrict && admitsNobody(admitBoth(access, limit)))
       throw new ServiceError(
@@ -323,6 +326,26 @@ function keepKnownClients(access: Access, inForce: readonly HostRule[], service:
     logins: known.length === 0 ? undefined : [...new Map(known.map((login) => [login.user, login])).values()],
     allowedClients: near.length === 0 ? undefined : [...new Set(near)],
   };
+}
+
+/**
+ * Reports whether a list returns to a path while another path of the service loses its list, as when a rename is taken
+ * back, and none of its clients is on a present list of the service.
+ */
+function hasOnlyRemovedClients(
+  inForce: readonly HostRule[],
+  rules: readonly HostRule[],
+  service: string,
+  place: Place,
+): boolean {
+  const access = resolveAccess(rules, place);
+  const known = keepKnownClients(access, inForce, service);
+  const own = inForce.filter((rule) => rule.service === service);
+  return ACCESS_KINDS.some((kind) => {
+    const isReturning = access[kind] !== undefined && findGuard(inForce, place, kind) === undefined;
+    const isLosing = (rule: HostRule) => rule[kind] !== undefined && findGuard(rules, rule, kind) === undefined;
+    return isReturning && known[kind] === undefined && own.some(isLosing);
+  });
 }
 
 /**

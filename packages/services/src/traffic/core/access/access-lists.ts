@@ -82,8 +82,10 @@ export function admitBoth(wanted: Access, inForce: Access): Access {
     inForce.logins?.some((one) => one.user === user && one.hash === hash) !== false;
   const shared = { ...wanted, logins: wanted.logins?.filter(isShared) };
   const both = intersectAccess(shared, inForce);
-  return haveCommonClient(shared, inForce) ? both : { ...both, allowedClients: [NOBODY] };
+  return haveCommonClient(shared, inForce) ? both : closeToAll(both);
 }
+
+export const closeToAll = (access: Access): Access => ({ ...access, allowedClients: [NOBODY] });
 
 export const admitsNobody = ({ allowedClients }: Access): boolean =>
   allowedClients?.every((network) => network === NOBODY) === true;
