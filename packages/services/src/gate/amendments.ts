@@ -62,3 +62,18 @@ export function describeAmendments({ name, wanted, lastRun }: ServiceRecord): st
     notes.push(`${name} still has ${retained.join(" and ")}, because the deploy that was to move it has not succeeded`);
   return notes;
 }
+
+/** Names the hosts that a service lacks although it has completed, because their first service has not. */
+export function describeHeldHosts({ name, wanted }: ServiceRecord, all: readonly ServiceRecord[]): string[] {
+  const notes: string[] = [];
+  for (const holder of all.filter((other) => other.phase === "paused" && other.name !== name)) {
+    const held = wanted.settings.hosts.filter((place) =>
+      holder.good?.settings.hosts.some((one) => isSamePlace(one, place)),
+    );
+    for (const place of held)
+      notes.push(
+        `${name} does not get ${formatPlace(place)} while the deploy of ${holder.name} is paused. Deploy ${holder.name} again`,
+      );
+  }
+  return notes;
+}

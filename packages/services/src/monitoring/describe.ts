@@ -13,7 +13,7 @@ import { keyWarnings } from "../core/key-warnings.ts";
 import { hostNames, routesOf } from "../core/names.ts";
 import { listNeeded } from "../core/stop-order.ts";
 import { isWithin, listStoredVolumes, nameVolume, type StoredVolume } from "../data/core/volumes.ts";
-import { describeAmendments } from "../gate/amendments.ts";
+import { describeAmendments, describeHeldHosts } from "../gate/amendments.ts";
 import { dueMsOf } from "../jobs/core/schedule.ts";
 import { describeAtomicDeploy } from "../releases/describe.ts";
 import { CLEAN_EXIT } from "../replicas/core/health/readiness.ts";
@@ -52,7 +52,8 @@ export function createDescriber(
   }).flatMap(([code, messages]) => messages.map((message) => ({ code, message })));
   const reported = [...new Set(view.fleet.machines().map(({ record }) => view.get("proxy", record.id)?.architecture))];
   const architectures = reported.length > 0 && reported.every((one) => one !== undefined) ? reported.sort() : undefined;
-  const rules = listHostRules(view.listedServices());
+  const all = view.listedServices();
+  const rules = listHostRules(all);
   return (record) => {
     const { name, address, generation, requested, phase, wanted, failure, history } = record;
     const seen = observe(view, record);
@@ -106,7 +107,7 @@ export function createDescriber(
       },
       endpoints: wanted.runtime.isJob ? [] : endpointsOf(view, record, machineId, secure),
       access: wanted.settings.hosts.length === 0 ? undefined : listAccess(rules, [name]),
-      amendments: wanted.amendments && describeAmendments(record),
+      amendments: describeNotes(record, all),
       certificates: certificates.filter(({ host }) => wanted.settings.hosts.some((rule) => rule.host === host)),
       warnings: problems.map(({ message }) => message),
       problems,
@@ -172,4 +173,9 @@ function endpointsOf(
     ...wanted.settings.listeners.map(({ port }) => `*:${port}`),
     ...(wanted.runtime.network === "bridge" ? publishedOf(view, name) : []),
   ];
+}
+
+function describeNotes(record: ServiceRecord, all: readonly ServiceRecord[]): string[] | undefined {
+  const notes = [...describeAmendments(record), ...describeHeldHosts(record, all)];
+  return notes.length === 0 ? undefined : notes;
 }

@@ -7,7 +7,7 @@ import { requireNoHolds } from "../../backups/core/deploys.ts";
 import { isOpen } from "../../core/catalog.ts";
 import type { Change, Proposed } from "../../core/proposal.ts";
 import type { DataOptions } from "../../data/core/guard.ts";
-import { describeAmendments } from "../../gate/amendments.ts";
+import { describeAmendments, describeHeldHosts } from "../../gate/amendments.ts";
 import { admit } from "../../gate/gate.ts";
 import type { NextState } from "../../gate/next-state.ts";
 import type { FindZone } from "../../jobs/core/time-zone.ts";
@@ -131,6 +131,7 @@ function describe(
     if (after === undefined) continue;
     if (after.phase === "destroying" && before?.phase !== "destroying") displaced.push(name);
     if (after.wanted.amendments !== before?.wanted.amendments) warnings.push(...describeAmendments(after));
+    if (next.proposals.has(name)) warnings.push(...describeHeldHosts(after, next.list()));
   }
   const names = changes.map(({ proposal }) => proposal.name);
   return { changes: addRecords(next, changes), displaced, access: listAccess(listFinalRules(next), names), warnings };

@@ -192,6 +192,10 @@ export class HostCheck implements Check {
 
   #verifyDeploy(file: readonly Service[], now: Observation): void {
     if (now.table === undefined || !file.every(({ name, keys }) => keys.job || isServing(now, name))) return;
+    // A paused service keeps its hosts, and the status of the one that waits for them says so.
+    const isWaiting = ({ name }: Service) =>
+      now.services.get(name)?.amendments?.some((note) => note.includes("is paused"));
+    if (file.some(isWaiting)) return;
     this.#verifyInherited(file, now);
     const expected = visit(combineRules(file, now));
     const found = visit(now.table.ingress?.hosts);
