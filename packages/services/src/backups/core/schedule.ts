@@ -126,7 +126,9 @@ function isOutdated(situation: Situation, volume: VolumeRecord): boolean {
   const { view } = situation;
   const { machineId, failures, scheduledMs, replaced } = volume;
   const stamp = volume.backups.at(-1)?.stamp;
-  if (scheduledMs === undefined || stamp === undefined) return false;
+  // A new volume waits for its first backup, unless it has been given data.
+  const isFilled = volume.backups.length === 0 && replaced !== undefined;
+  if (scheduledMs === undefined || (stamp === undefined && !isFilled)) return false;
   if (!isSteady(situation, machineId) || !isOlder(situation, failures.backup?.atMs, RETRY_MS)) return false;
   const code = readCode(view, volume);
   // The operator may still be trying out backups. But a project needs a complete restore point.
