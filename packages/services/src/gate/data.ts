@@ -9,8 +9,12 @@ import type { NextState } from "./next-state.ts";
 export function keepDataSafe(next: NextState): void {
   const { view, consent } = next;
   const proposals = [...next.proposals.values()];
-  for (const proposal of next.author === "deploy" ? proposals : [])
-    checkLostVolumes(view, proposal, consent.forgetData);
+  for (const proposal of proposals) {
+    const { isRolledBack, wanted } = next.get(proposal.name);
+    const isRollback = isRolledBack === true && wanted.release !== view.listedService(proposal.name)?.wanted.release;
+    if (isRollback || next.author === "deploy")
+      checkLostVolumes(view, proposal, { forgetData: consent.forgetData, isRollback });
+  }
   const guarded = guardData(view, proposals, consent);
   for (const name of new Set(guarded.displaced)) if (next.get(name).phase !== "destroying") next.prune(name);
 

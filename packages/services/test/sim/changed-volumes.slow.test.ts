@@ -251,6 +251,16 @@ describe("a return to the time before a major upgrade, whose old volume has been
     return { ...story, atMs };
   }
 
+  it("is refused in a rollback, which would start empty", async () => {
+    const { shop, operator } = await upgrade();
+    const rollBack = () => operator.call("rollback", { forgetData: ["shop_db17"] }, "shop-db");
+    await expect(rollBack()).rejects.toThrow("the volume shop_db has been deleted, so it would start empty");
+    await shop.restore({ volume: "shop_db", machineId: shop.sim.volume("shop_db17").machineId });
+    await rollBack();
+    await shop.settle();
+    expect(await operator.listRunning("db")).toEqual(["v1"]);
+  });
+
   it("works in a recovery", async () => {
     const { sim, atMs } = await upgrade();
     const recovery = await recoverElsewhere(sim, () => {}, { atMs });

@@ -1,4 +1,5 @@
-// A recovery to an earlier time leaves out the volumes that are younger than that time. Their backups stay.
+// Some volumes exist only as backups. A recovery to an earlier time leaves out those that are younger than that time, and
+// a rollback can return to one that has been deleted.
 import type { ServiceView } from "@keelson/service-records/core";
 import { replicaUnit, type VolumeRecord } from "@keelson/service-records/schemas";
 import { quoteShellWord } from "@keelson/types";
@@ -6,25 +7,34 @@ import { type Proposal, refusal } from "../../core/proposal.ts";
 import { listVolumes, nameVolume } from "./volumes.ts";
 
 /** Returns the record of such a volume, unless a service has begun to use its path again. */
-function findUnrestored(view: ServiceView, path: string): VolumeRecord | undefined {
-  const isCreated = [...view.fleet.pins()].some(([, { created }]) => created.includes(path));
-  const isLeftOut = (one: VolumeRecord) => one.path === path && one.isLeftOut === true && one.backups.length > 0;
-  return isCreated ? undefined : view.all("volume").values().find(isLeftOut);
+function findUnrestored(view: ServiceView, path: string, isRollback: boolean): VolumeRecord | undefined {
+  if ([...view.fleet.pins()].some(([, { created }]) => created.includes(path))) return undefined;
+  const records = [...view.all("volume").values()].filter((one) => one.path === path);
+  const isDeleted = isRollback && records.every(({ isRemoved }) => isRemoved);
+  return records.find(({ isLeftOut, backups }) => (isLeftOut === true || isDeleted) && backups.length > 0);
 }
 
 /** Refuses to start a service on an empty volume in place of one that only the backups have. @throws ServiceError */
-export function checkLostVolumes(view: ServiceView, proposal: Proposal, forgetData: readonly string[] = []): void {
+export function checkLostVolumes(
+  view: ServiceView,
+  proposal: Proposal,
+  {
+    forgetData = [],
+    isRollback,
+  }: { readonly forgetData?: readonly string[] | undefined; readonly isRollback: boolean },
+): void {
   const unit = replicaUnit(proposal.name, 1);
   for (const { path } of listVolumes(proposal.options, unit)) {
     const name = nameVolume({ unit, path });
-    const volume = findUnrestored(view, path);
+    const volume = findUnrestored(view, path, isRollback);
     if (volume === undefined || forgetData.includes(name) || forgetData.includes(path)) continue;
     const word = quoteShellWord(name);
     const command = `fleetctl backup restore ${word}${volume.isLost || volume.isRemoved ? " --machine MACHINE" : ""}`;
+    const reason = volume.isLeftOut ? "has not been restored" : "has been deleted";
     throw refusal(
       proposal,
       "",
-      `the volume ${name} has not been restored, so it would start empty. Run ${command} first. To start without its data, add --forget-data ${word}`,
+      `the volume ${name} ${reason}, so it would start empty. Run ${command} first. To start without its data, add --forget-data ${word}`,
     );
   }
 }
