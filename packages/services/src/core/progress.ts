@@ -6,8 +6,11 @@ export const isWaitingForData = ({ phase, failure }: ServiceRecord): boolean =>
   phase === "paused" && failure?.data === "starting";
 
 /** Returns what a service has last run completely. Undefined for a new service that has not got that far. */
-export function findRunningSpec({ phase, failure, wanted, good, lastRun, served }: ServiceRecord): Spec | undefined {
+export function findRunningSpec(record: ServiceRecord): Spec | undefined {
+  const { phase, failure, wanted, good, lastRun, served, after } = record;
   if (lastRun !== undefined) return lastRun;
+  // It has failed while it waited for another service, so its code has never started.
+  if (phase === "failed" && after.length > 0) return served ?? good;
   // A failed deploy that is not reverted leaves its replicas where they are.
   const hasStayed =
     !wanted.runtime.isJob &&
