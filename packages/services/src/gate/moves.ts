@@ -40,13 +40,24 @@ export function noteMoves(next: NextState): void {
       if (move === undefined || (!isDeploy && !orphans.includes(move.from))) continue;
       if (!mayReturn(next, proposal, move)) continue;
       if (!orphans.includes(move.from)) moves.push(move);
-      // A successor for which the file asks no replicas will never run, so its orphan has nothing to wait for.
       else if (wantsReplicas(next.get(name))) moves.push({ ...move, isReplacing: true });
+      else refuseIdleSuccessor(next, proposal, move);
     }
     if (isDeploy) checkPublished(next, proposal);
     if (moves.length > 0) next.update(name, { wanted: amend(wanted, wanted.settings, { moves }) });
     for (const move of moves) if (move.from !== name) forgetEarlierMove(next, move);
   }
+}
+
+/** A successor without replicas will never run, so it can only replace a service that has none either. @throws ServiceError */
+function refuseIdleSuccessor(next: NextState, successor: Proposal, { from, subject }: Move): void {
+  const orphan = next.view.listedService(from);
+  if (orphan?.good === undefined || !wantsReplicas(orphan)) return;
+  throw refusal(
+    successor,
+    "",
+    `it has no replicas, so nothing would answer at ${subject} after --prune has destroyed ${from}. Give it replicas in its file or with fleetctl scale, or destroy ${from} first`,
+  );
 }
 
 /** The service that gives something up may have taken it from the receiver once. That move is over. */

@@ -87,6 +87,10 @@ export class OutcomeCheck implements Check {
     const claims = [...file.flatMap(listClaims), ...others.flatMap(([, status]) => listEndpoints(status))];
     if (new Set(claims).size < claims.length) return false;
     if (doomed.some((name) => this.#model.listFiles(name).some(hasData))) return false;
+    // A service without replicas cannot replace a running one.
+    const isIdle = (service: Service) =>
+      (readNumber(service, "replicas") ?? before.services.get(service.name)?.wanted) === 0;
+    if (doomed.length > 0 && file.some(isIdle)) return false;
     // A port that a restricted service gives up might not be able to return.
     const movesPort = ({ name, keys }: Service) =>
       (keys.users ?? keys.from ?? keys.admin) !== undefined &&
