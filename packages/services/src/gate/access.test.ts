@@ -335,3 +335,10 @@ it.for([
   const access = resolveAccess(buildRules("web", settings), parsePlace("a/admin"));
   expect(access.allowedClients).toEqual(["0.0.0.0/32"]);
 });
+
+it("keeps an inherited password with its own service, if the path of the destroyed one falls to a third", () => {
+  const cluster = new TestCluster().run(define("web", "a")).run(define("admin", "a/admin:ann"));
+  cluster.run(define("api", "a/admin/api"));
+  destroy(cluster, "admin").run(define("web", "a", 2));
+  expect(listUsers(cluster, "a/admin/api")).toBe("ann");
+});

@@ -89,7 +89,7 @@ function closeAllOpenings(next: NextState, before: Ingress, hosts: ReadonlySet<s
     const [first] = openings;
     if (first === undefined) return;
     if (round === ROUNDS_MAX) throw refuse(first);
-    const outermost = selectOutermost(openings);
+    const outermost = selectOutermost(openings, rules);
     const closing = new Set([...outermost, ...outermost.flatMap((one) => listHiddenPaths(one, openings, rules))]);
     for (const [name, own] of Map.groupBy(closing, ({ service }) => service))
       next.put(closeOpenings(next, next.get(name), own, rules));
@@ -159,12 +159,13 @@ export function keepInherited(name: string, spec: Spec, before: readonly HostRul
 
 /**
  * Leaves out the paths below an opening of another service. They may inherit its list, and then need none of their
- * own.
+ * own. That does not hold below a path which only falls to that service, since its next deploy drops the list there.
  */
-function selectOutermost(openings: readonly Opening[]): Opening[] {
+function selectOutermost(openings: readonly Opening[], rules: readonly HostRule[]): Opening[] {
+  const guards = openings.filter(({ place }) => rules.some((rule) => isSamePlace(rule, place)));
   const isBelow = (inner: Opening, outer: Opening) =>
     inner.service !== outer.service && listEnclosing([outer.place], inner.place).length > 0;
-  return openings.filter((inner) => !openings.some((outer) => isBelow(inner, outer)));
+  return openings.filter((inner) => !guards.some((outer) => isBelow(inner, outer)));
 }
 
 /** A host that gets a rule for its root no longer has the paths of its wildcard, so these need rules as well. */
